@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 # Suites that create their own clusters.
 SUITES = adopt aws assess contract systems install manual clusters look usage reports policies change loss drills monitoring upgrades histories alerts
-.PHONY: help setup setup-tests setup-install setup-aws up down status check test test-slow test-full test-status test-all list-tests test-vm test-arm64 test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess drills docs lock release record-release site pictures screenshots fmt clean
+.PHONY: help setup setup-tests setup-install setup-aws up down status check test test-slow test-full test-status test-all list-tests test-vm test-arm64 test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess drills docs lock newer release record-release site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
 # Chooses among the tests of a target: docs/development/testing.md.
 export ONLY
@@ -112,6 +112,9 @@ docs: node_modules/.ready ## generate docs/reference and the JSON Schema
 
 lock: node_modules/.ready ## pin the digests of upstream's downloads, for all listed releases or those in ARGS (internet)
 	@node scripts/run-ts.mjs scripts/lock/main.ts $(ARGS)
+
+newer: node_modules/.ready ## list the components that have a newer patch release (Go module proxy)
+	@node scripts/run-ts.mjs scripts/lock/newer.ts
 
 release: node_modules/.ready ## write archives for Linux and macOS, the npm package, checksums and SBOMs to dist/release
 	@node scripts/run-ts.mjs scripts/release/main.ts '$(or $(RELEASE_DIR),dist/release)' '$(NODE_FROM)' $(PLATFORMS)

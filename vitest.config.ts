@@ -18,6 +18,7 @@ const SLOW = [
   'artifacts/lossy-line',
   'artifacts/replica.mocks',
   'assess/model/every-order',
+  'change/unread.mocks',
   'backup/kubeadm-backup',
   'backup-archive/keys',
   'bench/growth',

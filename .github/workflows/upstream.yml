@@ -89,3 +89,16 @@ jobs:
         with:
           name: lock
           path: src/artifacts/lock.json
+
+  # Fails while a pinned component has a newer patch release, and lists them.
+  newer:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - run: make newer

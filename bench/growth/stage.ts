@@ -16,10 +16,16 @@ import { type HealthyFleet, healthyFleet } from '../../test/helpers/observed.ts'
 import { ETCD_FILE, FACTS_DIR, OPERATOR_FILE, OPERATOR_KUBECONFIG, SPEC_FILE, YAML_FILE } from './directory.ts';
 import { growthYaml } from './spec.ts';
 
+type Answer = ReturnType<typeof healthyApi>;
+
 const YEAR_MS = 365 * 86_400_000;
 
 /** Sets a healthy cluster up below `directory`; returns what takes its API servers down. Throws EADDRINUSE. */
-export async function setStage(spec: ClusterSpec, directory: string): Promise<() => Promise<void>> {
+export async function setStage(
+  spec: ClusterSpec,
+  directory: string,
+  around: (healthy: Answer) => Answer = (healthy) => healthy,
+): Promise<() => Promise<void>> {
   const fleet = await healthyFleet(spec, Date.now());
   await mkdir(join(directory, FACTS_DIR), { recursive: true });
   await writeFile(join(directory, SPEC_FILE), JSON.stringify(spec));
@@ -30,7 +36,7 @@ export async function setStage(spec: ClusterSpec, directory: string): Promise<()
     await writeFile(join(directory, FACTS_DIR, machine.name), factsText(facts));
   }
   await writeFile(join(directory, YAML_FILE), growthYaml(spec.machines.length));
-  return serve(spec, fleet);
+  return serve(spec, fleet, around(healthyApi(spec, kubeOf(fleet.observed), fleet.material.cas.ca.certificate)));
 }
 
 /** What a machine has beyond what quorate wrote: the virtual IP, and what a kubelet made for itself. */
@@ -64,8 +70,7 @@ async function kubeletCertificates({ name }: MachineSpec, material: SharedMateri
 }
 
 /** One API server for each control plane, and the load balancer at the endpoint. */
-async function serve(spec: ClusterSpec, fleet: HealthyFleet): Promise<() => Promise<void>> {
-  const answer = healthyApi(spec, kubeOf(fleet.observed), fleet.material.cas.ca.certificate);
+async function serve(spec: ClusterSpec, fleet: HealthyFleet, answer: Answer): Promise<() => Promise<void>> {
   const [first] = controlPlanes(spec);
   const places = [...controlPlanes(spec), ...(first ? [{ name: first.name, address: spec.endpoint.host }] : [])];
   const closers: (() => Promise<void>)[] = [];

@@ -48,7 +48,7 @@ export function renderArtifactsPage(): string {
         `- flannel lacks the backends ${projects.FLANNEL_EXCLUDED_BACKENDS.map(code).join(', ')}.`,
         '- Cilium has no Envoy, so HTTP rules in policies do not work. [Why](../adr/0019-cilium-image.md)',
         "- busybox is Debian's `busybox-static`.",
-        "- Traefik cannot be compiled from its Go module. Its image is packed from upstream's release, or on amd64 from conda-forge's build if `micromamba` is installed.",
+        '- Traefik has no dashboard, and no DNS providers for ACME.',
         '- Prometheus and Alertmanager have an API but no web UI. Prometheus finds targets only by file, static list and DNS.',
       ].join('\n'),
     ],

@@ -28,8 +28,8 @@ function seenMachine(spec: ClusterSpec, machine: MachineSpec): SecurityFacts {
 /** What the control finds in a new cluster; for files and objects, what it expects. */
 function quorateValue(control: Control, spec: ClusterSpec, machine: SecurityFacts): string {
   const finding = 'on' in control ? control.check(machine, spec) : undefined;
-  if (finding === undefined || finding.verdict === 'unseen') return control.expects;
-  if (finding.verdict === 'good' || control.owner === 'you') return finding.found;
+  if (finding === undefined || finding.state === 'unknown') return control.expects;
+  if (finding.state === 'ok' || control.owner === 'you') return finding.found;
   return `${finding.found} (the benchmark expects ${control.expects})`;
 }
 

@@ -97,6 +97,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   },
   'local volumes, DNS zones, runtimes': { local: 'manual/applications', adopted: NO, never: 'a GPU, gVisor, Kata' },
   'charts and manifests': { local: 'clusters/addons' },
+  'add-ons that run, but do not do their job': { local: 'clusters/jobs' },
   FIPS: { local: 'clusters/fips', adopted: NO },
   'offline bundles': { ssh: 'clusters/offline' },
   'downloads, from a replica of upstream': {

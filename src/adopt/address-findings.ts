@@ -45,7 +45,8 @@ function* endpointFindings(survey: Survey): Iterable<Finding> {
   const single = endpoint && planeAt(survey, endpoint);
   const hasEndpoint = endpoint !== undefined && single === undefined;
   const isLocal = balancesOnEachNode(survey);
-  if (!hasEndpoint && !isLocal) {
+  // Without the API, no kubeconfig that was found may have named the endpoint.
+  if (!hasEndpoint && !isLocal && (endpoint !== undefined || survey.api !== undefined)) {
     const [first] = planesOf(survey);
     const text = endpoint
       ? `the endpoint ${endpoint.host} is ${single} itself: its clients lose the API with that machine`

@@ -1,4 +1,5 @@
 // Adds quorate's marks, tools and timers to a surveyed cluster.
+
 import { uncopiedKey } from '../backup/backup-key.ts';
 import type { UncopiedKey } from '../backup-archive/keys.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster } from '../change/change-cluster.ts';
@@ -6,7 +7,9 @@ import { openFleet } from '../change/open-cluster.ts';
 import { ADOPTION_PHASES } from '../change/phases/index.ts';
 import { recordCluster } from '../change/phases/record-cluster.ts';
 import { observe } from '../cluster/observe/observe.ts';
+import { whyUnread } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
+import { isPresent } from '../core/reading.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 export interface AdoptedReport extends ChangeReport {
@@ -22,11 +25,11 @@ export function adopt(ctx: Context, spec: ClusterSpec, options: ChangeOptions): 
   return changeCluster(ctx, spec, { ...options, verb: 'adopt' }, async ({ apply }) => {
     const fleet = openFleet(ctx, spec, options);
     const observed = await observe(ctx, fleet);
-    if (observed.kube === undefined)
-      ctx.emit('warning', { text: 'the API cannot be read, so the cluster record is left to the next quorate up' });
+    const unknown = whyUnread(observed, 'api');
+    if (unknown) ctx.emit('warning', { text: `${unknown}; the cluster record is left to the next quorate up` });
     // An existing record can hold an unfinished upgrade.
-    const phases = [...ADOPTION_PHASES, ...(observed.kube && !observed.kube.record ? [recordCluster] : [])];
-    const { report } = await apply({ fleet, observed }, { phases, ignoresApi: observed.kube === undefined });
+    const phases = [...ADOPTION_PHASES, ...(isPresent(observed.kube) && !observed.kube.record ? [recordCluster] : [])];
+    const { report } = await apply({ fleet, observed }, { phases, ignoresApi: unknown !== undefined });
     return { ...report, backupKey: await uncopiedKey(spec, observed) };
   });
 }

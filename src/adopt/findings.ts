@@ -15,7 +15,7 @@ import { endOfLifeDate, isoDate, whyUnsupported } from '../spec/releases.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { addressFindings } from './address-findings.ts';
 import { planesOf, toolOf } from './cluster-file.ts';
-import { blocker, type Finding, fault, note } from './finding.ts';
+import { blocker, type Finding, fault, note, unknown } from './finding.ts';
 import { caKeyPathOf } from './survey.ts';
 import type { Survey, SurveyedMachine } from './surveyed.ts';
 
@@ -67,7 +67,7 @@ function* accessFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
 function* apiFindings({ api, apiProblem, kubeconfigProblem }: Survey): Iterable<Finding> {
   if (api === undefined) {
     const text = `the API cannot be read, so the file lacks every node that --host does not name: ${apiProblem}`;
-    yield fault('api-unreadable', text, 'repair it: quorate recover; then complete the file: quorate adopt --force');
+    yield unknown('api-unreadable', text, 'repair it: quorate recover; then complete the file: quorate adopt --force');
     return;
   }
   if (kubeconfigProblem !== undefined)
@@ -177,7 +177,11 @@ function* memberFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
       grow,
     );
   if (members === undefined) {
-    yield fault('etcd-unreadable', 'no etcd member lists the members, so they were not checked', 'quorate etcd status');
+    yield unknown(
+      'etcd-unreadable',
+      'no etcd member lists the members, so they were not checked',
+      'quorate etcd status',
+    );
     return;
   }
   const voters = members.filter(({ isLearner }) => !isLearner).length;

@@ -108,7 +108,11 @@ async function waysTo(
 ): Promise<readonly HostChoice[]> {
   const { ssh } = access.listed?.find(({ address }) => addresses.includes(address)) ?? {};
   const hosts = [...(await aliasesOf(ctx, access, name)), ...addresses].filter((host) => host !== ssh?.host);
-  return [...(ssh ? [{ ...ssh, user: access.user ?? ssh.user }] : []), ...hosts.map((host) => ({ host }))];
+  // A machine that the file lacks is most likely reached like those that it has.
+  const { user, port, keyPath } = access.listed?.[0]?.ssh ?? {};
+  const alike = ssh === undefined && access.listed?.length ? [{ user: access.user ?? user, port, keyPath }, {}] : [{}];
+  const others = alike.flatMap((settings) => hosts.map((host) => ({ ...settings, host })));
+  return [...(ssh ? [{ ...ssh, user: access.user ?? ssh.user }] : []), ...others];
 }
 
 async function aliasesOf(ctx: Context, access: AccessOptions, name: string): Promise<readonly string[]> {

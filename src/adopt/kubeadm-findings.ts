@@ -5,6 +5,7 @@ import type { Comparison } from '../change/kubeadm/comparison.ts';
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
 import { observe } from '../cluster/observe/observe.ts';
+import { hasReadApi, whyUnread } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf } from '../core/errors.ts';
 import { count } from '../core/terminal/format.ts';
@@ -12,7 +13,7 @@ import { firstLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import { hasLevel } from '../spec/owners.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { type Finding, fault } from './finding.ts';
+import { type Finding, fault, unknown } from './finding.ts';
 import { caKeyPathOf } from './survey.ts';
 import type { Survey } from './surveyed.ts';
 
@@ -29,12 +30,12 @@ export async function kubeadmFindings(
   try {
     const fleet = openFleet(ctx, spec, options);
     const observed = await observe(ctx, fleet, { parts: ['kube'] });
-    if (observed.kube === undefined) throw new Error(observed.kubeError?.message ?? 'no API server is ready');
+    if (!hasReadApi(observed)) throw new Error(whyUnread(observed, 'api'));
     return comparisonFindings(survey, await compareWithKubeadm(ctx, fleet, observed, await connectKube(ctx, fleet)));
   } catch (error) {
     throwIfAborted(ctx);
     const text = `could not check whether kubeadm writes what runs: ${firstLine(messageOf(error))}`;
-    return [fault('kubeadm-unchecked', text, 'quorate import kubeadm')];
+    return [unknown('kubeadm-unchecked', text, 'quorate import kubeadm')];
   }
 }
 

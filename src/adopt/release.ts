@@ -16,6 +16,7 @@ import { mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { findByName } from '../core/per-object.ts';
+import { ifPresent, isUnread } from '../core/reading.ts';
 import { firstLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import { healBeforeLeaving } from '../drills/heal.ts';
@@ -59,8 +60,8 @@ export function release(ctx: Context, spec: ClusterSpec, options: ReleaseOptions
     const isOwnApi = await servesThisCluster(ctx, cluster);
     const base = { cluster: spec.name, loadBalancers: loadBalancers(spec).map(({ name }) => name) };
     const { kube } = cluster.observed;
-    if (marked.length === 0 && !(isOwnApi && kube?.record)) {
-      const api = kube === undefined ? [{ name: 'the API', reason: 'it cannot be read' }] : [];
+    if (marked.length === 0 && !(isOwnApi && ifPresent(kube)?.record)) {
+      const api = isUnread(kube) ? [{ name: 'the API', reason: firstLine(kube.unread.message) }] : [];
       return { ...base, released: [], kept: [], skipped: [...skipped, ...api] };
     }
     await options.confirm(marked);
@@ -78,7 +79,7 @@ async function openWithRecorded(ctx: Context, spec: ClusterSpec, options: Driver
     return { fleet, observed: await observe(ctx, fleet, { parts: ['kube'] }) };
   };
   const named = await open([]);
-  const { record, nodes } = named.observed.kube ?? {};
+  const { record, nodes } = ifPresent(named.observed.kube) ?? {};
   const dropped = (record?.machines ?? []).filter(
     ({ name }) => !findByName(spec.machines, name) && findByName(nodes, name),
   );

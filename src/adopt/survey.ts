@@ -32,10 +32,10 @@ export async function survey(ctx: Context, options: SurveyOptions): Promise<Surv
   const { kubeconfig } = options;
   const own = kubeconfig && (await attempt(ctx, () => readApi(ctx, kubeconfig.connect)));
   const seeds = await reachSeeds(ctx, options, own?.api === undefined);
-  const { api, problem } = own?.api
-    ? own
-    : await attempt(ctx, () => readApiThrough(ctx, options, firstControlPlane(seeds, own?.problem)));
-  const nodes = api ? await reachNodes(ctx, options, api, seeds) : await withoutApi(ctx, options, seeds);
+  const { api, problem, known } = own?.api
+    ? { ...own, known: [] }
+    : await throughHosts(ctx, options, seeds, own?.problem);
+  const nodes = api ? await reachNodes(ctx, options, api, [...seeds, ...known]) : known;
   const plane = firstControlPlane(nodes.filter(({ role }) => role === 'control-plane'));
   const resolved = await resolveNames(ctx, plane, namesOfApi(api, nodes));
   const machines = [
@@ -65,6 +65,26 @@ async function attempt(ctx: Context, read: () => Promise<ApiView>): Promise<{ ap
     if (!hasCode(error, 'API_UNREACHABLE', 'API_AUTH_FAILED', 'KUBE_FAILED')) throw error;
     return { problem: messageOf(error).replace(/\s*\n\s*/g, ' ') };
   }
+}
+
+/** If the first control plane cannot serve, its peers may. `known`: the machines that were found on the way. */
+async function throughHosts(
+  ctx: Context,
+  options: SurveyOptions,
+  seeds: readonly ReachedHost[],
+  kubeconfigProblem?: string,
+): Promise<{ api?: ApiView; problem?: string; known: readonly SurveyedMachine[] }> {
+  const read = (plane: ControlPlaneHost) => attempt(ctx, () => readApiThrough(ctx, options, plane));
+  const plane = firstControlPlane(seeds, kubeconfigProblem);
+  const first = await read(plane);
+  if (first.api) return { ...first, known: [] };
+  const known = await withoutApi(ctx, options, seeds);
+  for (const { facts, remote, ssh } of known) {
+    if (!facts?.layout.components['kube-apiserver']?.pid || remote === undefined || remote === plane.remote) continue;
+    const { api } = await read({ facts, remote, ssh });
+    if (api) return { api, known };
+  }
+  return { ...first, known };
 }
 
 /** The hosts of --host without a name. Without the API also those with a name, and else the kubeconfig's server. */
@@ -150,19 +170,25 @@ async function reachNodes(
   );
 }
 
-/** The hosts that the user named, and the control planes that their etcd flags name. */
+/** The named hosts, and the other members of their etcd. kubeadm's first member has only itself as a flag. */
 async function withoutApi(
   ctx: Context,
   options: SurveyOptions,
   seeds: readonly ReachedHost[],
 ): Promise<readonly SurveyedMachine[]> {
-  const peers = seeds.flatMap(({ facts }) =>
-    hostsIn(facts?.layout.components.etcd?.flags.get('initial-cluster')?.at(-1)),
-  );
+  const members = (await readMembers(ctx, seeds)) ?? [];
+  const peers = [
+    ...members.map(peerAddress),
+    ...seeds.flatMap(({ facts }) => hostsIn(facts?.layout.components.etcd?.flags.get('initial-cluster')?.at(-1))),
+  ];
   const others = [...new Set(peers)].filter(
     (peer) => !isLoopback(peer) && !seeds.some(({ facts }) => facts?.addresses.includes(peer)),
   );
-  const found = await mapLimit(others, HOSTS_AT_ONCE, (host) => reachHost(ctx, options, host, { host }));
+  const found = await mapLimit(others, HOSTS_AT_ONCE, (host) =>
+    isIPv4(host)
+      ? findHost(ctx, options, { name: host, addresses: [host] }, [])
+      : reachHost(ctx, options, host, { host }),
+  );
   return [...seeds, ...found].flatMap((host): SurveyedMachine[] => {
     const { node, apiServer } = host.facts?.layout ?? {};
     const address = addressOf(host.facts, [host.ssh.host, ...(host.facts?.addresses.slice(0, 1) ?? [])]);
@@ -235,7 +261,7 @@ function refuseUnusedChoices(choices: readonly HostChoice[], machines: readonly 
   throw new QuorateError('USAGE', text, { hint });
 }
 
-async function readMembers(ctx: Context, machines: readonly SurveyedMachine[]): Promise<Survey['members']> {
+async function readMembers(ctx: Context, machines: readonly ReachedHost[]): Promise<Survey['members']> {
   const holders = machines.flatMap(({ facts, remote }) =>
     facts?.layout.components.etcd?.pid && remote ? [withDiscoveredEtcdctl(remote)] : [],
   );

@@ -11,7 +11,7 @@ import { DEFAULT_KUBERNETES_VERSION } from '../spec/releases.ts';
 import { resolveSpec } from '../spec/resolve.ts';
 import { adoptedSchema } from '../spec/schema.ts';
 import { type ApiView, declined, readApi } from './api.ts';
-import type { AccessOptions } from './hosts.ts';
+import type { AccessOptions, ReachedHost } from './hosts.ts';
 import type { ControlPlaneHost, Survey, SurveyedMachine } from './surveyed.ts';
 
 const UNKNOWN_ID = '00000000-0000-0000-0000-000000000000';
@@ -89,10 +89,7 @@ interface GatewayMember {
 }
 
 /** A host whose etcd is a service may have no etcdctl before the adoption. The members' health stays unknown. */
-export async function readMembersByHttp(
-  ctx: Context,
-  machines: readonly SurveyedMachine[],
-): Promise<Survey['members']> {
+export async function readMembersByHttp(ctx: Context, machines: readonly ReachedHost[]): Promise<Survey['members']> {
   for (const { facts, remote } of machines) {
     const { localUrl, caFile, client } = facts?.layout.member ?? {};
     if (remote === undefined || localUrl === undefined) continue;

@@ -25,7 +25,7 @@ export interface ComponentVersions {
   /** Creates and deletes the directories of local volumes. */
   readonly busybox: string;
   readonly traefik: string;
-  /** The version that Traefik is built with. */
+  /** Traefik v3.7 supports v1.5. */
   readonly gatewayApi: string;
 }
 
@@ -76,7 +76,7 @@ const COMPONENTS: Parts = {
   metallb: 'v0.16.2',
   localPathProvisioner: 'v0.0.37',
   busybox: '1.37.0-musl',
-  traefik: 'v3.7.1',
+  traefik: 'v3.7.10',
   gatewayApi: 'v1.5.1',
 };
 

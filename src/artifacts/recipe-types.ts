@@ -44,7 +44,6 @@ export interface SourceProject {
   readonly fips?: FipsModule;
   /** Set if this host cannot run the result, or is not Linux. */
   readonly platform?: Platform;
-  readonly whyUnbuildable?: string;
 }
 
 /** A file that upstream publishes together with its sha256. */
@@ -58,13 +57,6 @@ export interface ReleaseFile {
   readonly signing?: FileSigning;
 }
 
-export interface CondaPackage {
-  /** name=version=build */
-  readonly spec: string;
-  /** Of the binary in the package. */
-  readonly sha256: string;
-}
-
 export interface BinaryRecipe {
   readonly name: string;
   readonly version: string;
@@ -73,8 +65,6 @@ export interface BinaryRecipe {
   readonly source: string;
   /** Absent if upstream publishes no binary with a checksum. */
   readonly release?: ReleaseFile;
-  /** Tried if the release cannot be downloaded. */
-  readonly conda?: CondaPackage;
   readonly fips?: FipsModule;
   readonly platform?: Platform;
 }

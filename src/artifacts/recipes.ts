@@ -15,7 +15,7 @@ import {
   VERSITYGW_VERSION,
 } from './catalog.ts';
 import { archOf, goArch, isNative, osOf, platformOf } from './platform.ts';
-import type { BinaryRecipe, CondaPackage, ReleaseFile, SourceProject } from './recipe-types.ts';
+import type { BinaryRecipe, ReleaseFile, SourceProject } from './recipe-types.ts';
 import { discoveredReleases } from './releases/store.ts';
 import { containerdSigning, KUBERNETES_SIGNING, RUNC_SIGNING } from './signatures/signers.ts';
 import type { Artifact, BinaryArtifact, ImageArtifact } from './types.ts';
@@ -154,14 +154,6 @@ function podNetworks({ kubernetes, flannel, cilium }: ComponentVersions): readon
   ];
 }
 
-/** By version and architecture. */
-const TRAEFIK_IN_CONDA: Readonly<Record<string, CondaPackage>> = {
-  'v3.7.1 amd64': {
-    spec: 'traefik=3.7.1=h1266ff2_0',
-    sha256: 'd7c2a9516e14603c86653449dbca21a8cdad7169c6a434d2178be9d36f81f158',
-  },
-};
-
 function forApplications(versions: ComponentVersions, arch: string): readonly BinaryRecipe[] {
   const { kubernetes, metallb, localPathProvisioner, traefik } = versions;
   return [
@@ -173,14 +165,11 @@ function forApplications(versions: ComponentVersions, arch: string): readonly Bi
       projects.localPathProvisioner(localPathProvisioner, kubernetes),
       'github.com/rancher/local-path-provisioner',
     ),
-    {
-      ...recipe('traefik', projects.traefik(traefik), 'github.com/traefik/traefik/v3/cmd/traefik', {
-        url: github('traefik/traefik', traefik, `traefik_${traefik}_linux_${arch}.tar.gz`),
-        checksum: `traefik_${traefik}_checksums.txt`,
-        entry: 'traefik',
-      }),
-      conda: TRAEFIK_IN_CONDA[`${traefik} ${arch}`],
-    },
+    recipe('traefik', projects.traefik(traefik), 'github.com/traefik/traefik/v3/cmd/traefik', {
+      url: github('traefik/traefik', traefik, `traefik_${traefik}_linux_${arch}.tar.gz`),
+      checksum: `traefik_${traefik}_checksums.txt`,
+      entry: 'traefik',
+    }),
   ];
 }
 
@@ -275,5 +264,5 @@ function recipeNamed(artifact: Artifact, binary: string): BinaryRecipe {
   // Upstream publishes no FIPS builds.
   return fips === undefined
     ? found
-    : { ...found, fips, project: projects.withFips(found.project, fips), release: undefined, conda: undefined };
+    : { ...found, fips, project: projects.withFips(found.project, fips), release: undefined };
 }

@@ -1,8 +1,10 @@
 // The model's verdict on single failures, for `status` and the dashboard. It never delays or fails them.
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { EMPTY_OBSERVATION, type Observed } from '../cluster/observe/observed.ts';
+import { EMPTY_OBSERVATION, type Observation } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf } from '../core/errors.ts';
+import { isPresent } from '../core/reading.ts';
 import { scaledTimeout } from '../core/scaled-timeout.ts';
 import { escapeControlCharacters } from '../core/terminal/escape.ts';
 import { firstLine } from '../core/text.ts';
@@ -64,7 +66,7 @@ export interface Limits {
 export async function assessBeside(
   ctx: Context,
   fleet: Fleet,
-  observing: Promise<Observed>,
+  observing: Promise<Observation>,
   { objects, extraMs }: Limits,
 ): Promise<AssessmentSummary> {
   const stop = new AbortController();
@@ -76,8 +78,8 @@ export async function assessBeside(
   const onProgress = (count: number): void => {
     if (count > objects) stop.abort(TOO_LARGE);
   };
-  const onObserved = ({ kube }: Observed): void => {
-    if (kube === undefined) stop.abort(API_DOWN);
+  const onObserved = ({ kube }: Observation): void => {
+    if (!isPresent(kube)) stop.abort(API_DOWN);
     else scaledTimeout(extraMs).signal.addEventListener('abort', () => stop.abort(TOO_SLOW));
   };
   const assess = async (): Promise<AssessmentSummary> => {

@@ -1,5 +1,5 @@
 // Starts the backup unit of a control plane, as its timer does, and waits for its result.
-import type { Observed } from '../cluster/observe/observed.ts';
+import type { Observation } from '../cluster/observe/observed.ts';
 import { clusterView } from '../cluster/view.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
@@ -17,7 +17,7 @@ const POLL_MS = 500;
 const SETTLE_MS = 1_000;
 
 /** Reachable control planes that can make a backup. With stacked etcd, the local member must be a healthy voter. */
-export function healthyMachines(spec: ClusterSpec, observed: Observed): readonly string[] {
+export function healthyMachines(spec: ClusterSpec, observed: Observation): readonly string[] {
   const view = clusterView(spec, observed);
   const canSave = (name: string) => {
     const { facts, member } = view.machine(name);

@@ -13,7 +13,7 @@ import { changeCluster } from '../change/change-cluster.ts';
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import { refreshMachineFiles } from '../change/steps/share-files.ts';
 import { observe } from '../cluster/observe/observe.ts';
-import type { Observed } from '../cluster/observe/observed.ts';
+import type { Observation } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import type { Fleet } from '../machines/fleet.ts';
@@ -27,7 +27,7 @@ import type { ClusterSpec } from '../spec/types.ts';
  * The backup key, while this host has its only copy. Undefined if cluster.yaml lists recipients, who keep their own
  * keys, or if backups carry a passphrase-protected copy.
  */
-export async function uncopiedKey(spec: ClusterSpec, { machines }: Observed): Promise<UncopiedKey | undefined> {
+export async function uncopiedKey(spec: ClusterSpec, { machines }: Observation): Promise<UncopiedKey | undefined> {
   const isLocked = Object.values(machines).some(({ facts }) => facts?.files[encryptedIdentityPath(spec)] !== undefined);
   return isLocked || spec.etcd.snapshots.recipients.length > 0
     ? undefined

@@ -19,7 +19,6 @@ import { returnMachines } from '../change/phases/return-nodes.ts';
 import { rollWorkers } from '../change/phases/roll-workers.ts';
 import { startMachines } from '../change/phases/start-machines.ts';
 import { observe } from '../cluster/observe/observe.ts';
-import type { Observed } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
 import { createCa } from '../pki/certificate.ts';
@@ -110,7 +109,8 @@ async function ownPlan(
     prepareHost,
     startMachines,
     fenceControlPlanes(source),
-    prepareMachines,
+    // The API is fenced, so there is nothing to ask.
+    { ...prepareMachines, needs: undefined },
     restoreMembers(source),
     compareData(source),
     startApiServers(source),
@@ -118,7 +118,7 @@ async function ownPlan(
     resumeNodes(source),
   ];
   const rest = [formCluster, returnMachines, rollWorkers, finishChange, verifyRestore(source)];
-  return { plan: { phases, rest, expected: withoutEtcd, ignoresApi: true } };
+  return { plan: { phases, rest, ignoresApi: true } };
 }
 
 /** Neither kind of backup has what the other kind of cluster needs. Throws WRONG_CLUSTER. */
@@ -131,11 +131,6 @@ function requireSameBuilder(spec: ClusterSpec, { machines }: OpenBackup): void {
   throw new QuorateError('WRONG_CLUSTER', text, {
     hint: "get the backup's own file: quorate restore ARCHIVE --write-spec restored.yaml",
   });
-}
-
-/** Drops the etcd and API observations: they describe the state that the restore replaces. */
-function withoutEtcd({ etcd: _etcd, kubeError: _error, ...observed }: Observed): Observed {
-  return observed;
 }
 
 /** Kubernetes reads the data of the same minor version, and of the one before. Throws ARCHIVE_VERSION. */

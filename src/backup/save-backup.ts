@@ -7,7 +7,7 @@ import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import { refreshMachineFiles } from '../change/steps/share-files.ts';
 import { refuseSplit } from '../cluster/etcd/split.ts';
 import { observe } from '../cluster/observe/observe.ts';
-import type { Observed } from '../cluster/observe/observed.ts';
+import type { Observation } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
 import type { Timeout } from '../core/time-factor.ts';
@@ -78,7 +78,7 @@ async function warnOfAbsentMachines(ctx: Context, spec: ClusterSpec, maker: Mach
   }
 }
 
-function chooseMachine(fleet: Fleet, observed: Observed, wanted: string | undefined): Machine {
+function chooseMachine(fleet: Fleet, observed: Observation, wanted: string | undefined): Machine {
   // If etcd is split, a backup of the wrong side would become the newest backup.
   refuseSplit(observed);
   if (wanted === undefined) {

@@ -1,11 +1,13 @@
 // Waits until a machine, or a cluster whose certificates had expired, works after a renewal.
+
 import { SERIAL_LANE, type Step } from '../change/step.ts';
 import type { Toolbox } from '../change/toolbox.ts';
 import { readMemberStatus } from '../cluster/etcd/membership.ts';
 import { COMPONENT_LEASES, readLeases, readNodeHeartbeat } from '../cluster/kube/read.ts';
-import type { Observed } from '../cluster/observe/observed.ts';
+import type { Observation } from '../cluster/observe/observed.ts';
 import { runsEtcd } from '../cluster/view.ts';
 import type { Context } from '../core/context.ts';
+import { isPresent } from '../core/reading.ts';
 import { waitFor } from '../core/wait.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../spec/types.ts';
 
@@ -52,12 +54,12 @@ export async function awaitMachine(
  */
 const BACK_DEADLINE_MS = 600_000;
 
-export function awaitApi(observed: Observed): Step {
+export function awaitApi(observed: Observation): Step {
   return {
     id: 'api',
     lane: SERIAL_LANE,
     title: 'wait until the API answers',
-    why: observed.kube === undefined ? 'the API is unreachable' : 'certificates had expired',
+    why: isPresent(observed.kube) ? 'certificates had expired' : 'the API is unreachable',
     run: (ctx, tools) =>
       waitFor(ctx, { condition: 'the API answers', deadlineMs: BACK_DEADLINE_MS, intervalMs: 1_000 }, async () => {
         await tools.kube(ctx);

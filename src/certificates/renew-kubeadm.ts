@@ -4,7 +4,7 @@ import { type Phase, SERIAL_LANE, type Step } from '../change/step.ts';
 import { awaitReloaded } from '../change/steps/reloaded.ts';
 import type { Toolbox } from '../change/toolbox.ts';
 import { COMPONENT_LEASES } from '../cluster/kube/read.ts';
-import type { Observed } from '../cluster/observe/observed.ts';
+import type { Observation } from '../cluster/observe/observed.ts';
 import { clusterView } from '../cluster/view.ts';
 import type { Context } from '../core/context.ts';
 import { count } from '../core/terminal/format.ts';
@@ -46,7 +46,7 @@ interface Renewal {
 export function kubeadmRenewal(
   ctx: Context,
   spec: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   choice: CertificateFilter,
 ): ChangePlan {
   for (const text of renewalsOf(spec, observed, choice).flatMap(({ warnings }) => warnings))
@@ -57,8 +57,9 @@ export function kubeadmRenewal(
 export function kubeadmRenewalPhase(choice: CertificateFilter): Phase {
   return {
     id: 'renew-certificates',
+    issuesCertificates: true,
     title: 'Renew certificates with kubeadm, one machine at a time',
-    needs: ['etcd', 'kube'],
+    needs: 'what-answers',
     plan: (spec, observed) => {
       const isClusterRunning = !hasExpired(spec, observed);
       const steps = renewalsOf(spec, observed, choice)
@@ -76,14 +77,14 @@ function leavesOf(spec: ClusterSpec, facts: MachineFacts, nowMs: number): readon
   });
 }
 
-function hasExpired(spec: ClusterSpec, { machines, takenAtMs }: Observed): boolean {
+function hasExpired(spec: ClusterSpec, { machines, takenAtMs }: Observation): boolean {
   return spec.machines.some(({ name, role }) => {
     const facts = machines[name]?.facts;
     return role !== 'worker' && facts !== undefined && leavesOf(spec, facts, takenAtMs).some(({ days }) => days < 0);
   });
 }
 
-function renewalsOf(spec: ClusterSpec, observed: Observed, choice: CertificateFilter): readonly Renewal[] {
+function renewalsOf(spec: ClusterSpec, observed: Observation, choice: CertificateFilter): readonly Renewal[] {
   const { leaderLast } = clusterView(spec, observed);
   const { names, machines, withinDays } = choice;
   const order = [
@@ -114,14 +115,14 @@ function renewalsOf(spec: ClusterSpec, observed: Observed, choice: CertificateFi
   });
 }
 
-function caHolder(spec: ClusterSpec, { machines }: Observed): string | undefined {
+function caHolder(spec: ClusterSpec, { machines }: Observation): string | undefined {
   return controlPlanes(spec).find(({ name }) => {
     const facts = machines[name]?.facts;
     return facts?.files[caKeyPathOf(facts.layout, 'ca')] !== undefined;
   })?.name;
 }
 
-function renewalStep(spec: ClusterSpec, observed: Observed, renewal: Renewal, isClusterRunning: boolean): Step {
+function renewalStep(spec: ClusterSpec, observed: Observation, renewal: Renewal, isClusterRunning: boolean): Step {
   const { machine, facts, leaves } = renewal;
   const least = Math.min(...leaves.map(({ days }) => (Number.isNaN(days) ? -1 : days)));
   // Waiting for a healthy cluster is worse than any fault of a renewal when certificates are about to expire.
@@ -159,7 +160,7 @@ function electedOn({ layout }: MachineFacts): readonly (typeof COMPONENT_LEASES)
 }
 
 /** Returns whether kubeadm has renewed any. */
-async function renew(ctx: Context, tools: Toolbox, observed: Observed, renewal: Renewal): Promise<boolean> {
+async function renew(ctx: Context, tools: Toolbox, observed: Observation, renewal: Renewal): Promise<boolean> {
   const { machine, facts, leaves } = renewal;
   const { layout } = facts;
   const remote = tools.fleet.machine(machine.name);
@@ -180,7 +181,7 @@ async function renew(ctx: Context, tools: Toolbox, observed: Observed, renewal: 
   return names.length > 0;
 }
 
-async function readCa(ctx: Context, { fleet }: Toolbox, observed: Observed): Promise<KeyPair> {
+async function readCa(ctx: Context, { fleet }: Toolbox, observed: Observation): Promise<KeyPair> {
   const name = caHolder(fleet.spec, observed) ?? '';
   const layout = observed.machines[name]?.facts?.layout;
   const read = async (path: string | undefined) =>

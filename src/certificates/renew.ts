@@ -6,7 +6,7 @@ import { type Phase, SERIAL_LANE, type Step } from '../change/step.ts';
 import { issueLeafCertificates } from '../change/steps/certificates.ts';
 import { awaitReloaded } from '../change/steps/reloaded.ts';
 import { observe } from '../cluster/observe/observe.ts';
-import type { Observed } from '../cluster/observe/observed.ts';
+import type { Observation } from '../cluster/observe/observed.ts';
 import { clusterView } from '../cluster/view.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
@@ -44,7 +44,7 @@ export function renewCertificates(
 }
 
 /** A certificate expires no later than its CA. */
-function refuseExpiredCas({ machines, takenAtMs }: Observed): void {
+function refuseExpiredCas({ machines, takenAtMs }: Observation): void {
   for (const { name, facts } of Object.values(machines)) {
     for (const path of CA_NAMES.map((ca) => (facts ? caPathOf(facts.layout, ca) : certificatePath(ca)))) {
       const notAfter = tryParseCertificate(facts?.certificates[path])?.notAfter;
@@ -61,7 +61,7 @@ function refuseExpiredCas({ machines, takenAtMs }: Observed): void {
  * Whether a certificate of a control plane or member has expired. If so, the cluster may be down, and the renewal does
  * not wait for health.
  */
-export function hasExpired(spec: ClusterSpec, observed: Observed): boolean {
+export function hasExpired(spec: ClusterSpec, observed: Observation): boolean {
   return renewingMachines(spec).some((machine) => {
     const certificates = observed.machines[machine.name]?.facts?.certificates ?? {};
     return leafCertificatesOf(spec, machine).some(({ path }) => {
@@ -74,8 +74,9 @@ export function hasExpired(spec: ClusterSpec, observed: Observed): boolean {
 export function renewalPhase(choice: CertificateFilter): Phase {
   return {
     id: 'renew-certificates',
+    issuesCertificates: true,
     title: 'Renew certificates, one machine at a time',
-    needs: ['etcd', 'kube'],
+    needs: 'what-answers',
     plan: (spec, observed) => {
       const { leaderLast } = clusterView(spec, observed);
       const order = [
@@ -92,7 +93,7 @@ export function renewalPhase(choice: CertificateFilter): Phase {
 
 function renewalSteps(
   spec: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   machine: MachineSpec,
   choice: CertificateFilter,
   isClusterRunning: boolean,

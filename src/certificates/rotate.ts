@@ -7,7 +7,7 @@ import { refusePkiConflicts } from '../change/steps/certificates.ts';
 import { currentRotation, ROTATION_COMMANDS } from '../change/steps/rotation-state.ts';
 import { describeWorkload, type StaleCaWorkloads, workloadsWithStaleCa } from '../cluster/kube/ca-bundle.ts';
 import { awaitKube } from '../cluster/kube/connect.ts';
-import type { Observed } from '../cluster/observe/observed.ts';
+import type { Observation } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import { formatDuration } from '../core/wait.ts';
@@ -106,7 +106,7 @@ export function rotate(ctx: Context, spec: ClusterSpec, options: RotateOptions):
 }
 
 /** A machine that misses a stage would be cut off, or bring back the old keys. Throws MACHINE_UNREACHABLE. */
-function requireAll(spec: ClusterSpec, observed: Observed): void {
+function requireAll(spec: ClusterSpec, observed: Observation): void {
   const unreachable = spec.machines.filter(({ name }) => observed.machines[name]?.facts === undefined);
   if (unreachable.length === 0) return;
   const names = unreachable.map(({ name }) => name).join(', ');
@@ -116,7 +116,7 @@ function requireAll(spec: ClusterSpec, observed: Observed): void {
 }
 
 /** The unfinished rotation. Throws ROTATION_UNFINISHED for one of another kind, PKI_CONFLICT for different keys. */
-function requireSameKind(spec: ClusterSpec, observed: Observed, kind: RotationKind): RotationState | undefined {
+function requireSameKind(spec: ClusterSpec, observed: Observation, kind: RotationKind): RotationState | undefined {
   const state = currentRotation(spec, observed)?.state;
   if (state === undefined) refusePkiConflicts(spec, observed);
   if (state === undefined || state.kind === kind) return state;
@@ -136,7 +136,7 @@ function stagePlan(
 ): ChangePlan {
   const { kind, stage } = state;
   const write = writeStage(state, material);
-  const expected = (observed: Observed) => predictObserved(spec, observed, state, material);
+  const expected = (observed: Observation) => predictObserved(spec, observed, state, material);
   if (kind !== 'encryption') {
     const changesTrust = kind === 'authorities' && ['trust', 'distrust', 'restore'].includes(stage);
     const publish = changesTrust ? [publishCaBundle(restartWorkloads)] : [];
@@ -160,7 +160,7 @@ const TOKEN_AGE_MS = 60 * 60_000;
 /** Throws ROTATION_REFUSED while pods may have tokens that the old key signed. */
 function requireOldTokensExpired(
   spec: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   { minAgeMs = TOKEN_AGE_MS }: RotateOptions,
 ): void {
   const written = machinesWithSharedPki(spec).map(

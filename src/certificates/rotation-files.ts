@@ -4,7 +4,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { isFileOutdated } from '../change/files/managed-files.ts';
 import type { Phase, Step } from '../change/step.ts';
 import { currentRotation } from '../change/steps/rotation-state.ts';
-import type { Observed } from '../cluster/observe/observed.ts';
+import type { Observation } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
 import type { FileContent } from '../core/file.ts';
@@ -46,7 +46,7 @@ import type { ClusterSpec } from '../spec/types.ts';
 export async function rotationMaterial(
   ctx: Context,
   fleet: Fleet,
-  observed: Observed,
+  observed: Observation,
   kind: RotationKind,
 ): Promise<RotationMaterial> {
   const isUnfinished = currentRotation(fleet.spec, observed) !== undefined;
@@ -61,7 +61,7 @@ export async function rotationMaterial(
 async function readAll(
   ctx: Context,
   fleet: Fleet,
-  observed: Observed,
+  observed: Observation,
   kind: RotationKind,
   when: 'before' | 'after' | undefined,
 ): Promise<SharedContents> {
@@ -130,6 +130,7 @@ export const STAGE_TITLES: Readonly<Record<RotationStage, string>> = {
 export function writeStage(state: RotationState, material: RotationMaterial): Phase {
   return {
     id: `write-${state.stage}`,
+    issuesCertificates: true,
     title: `Rotation: ${STAGE_TITLES[state.stage]}`,
     plan: (spec, observed) =>
       changedFiles(spec, observed, state, material).map(({ name, changed }) => ({
@@ -144,12 +145,12 @@ export function writeStage(state: RotationState, material: RotationMaterial): Ph
 }
 
 /** The cluster as it will be observed once these files are written. */
-export function predictObserved(
+export function predictObserved<O extends Observation>(
   spec: ClusterSpec,
-  observed: Observed,
+  observed: O,
   state: RotationState,
   material: RotationMaterial,
-): Observed {
+): O {
   const machines = { ...observed.machines };
   for (const { name, facts, changed } of changedFiles(spec, observed, state, material)) {
     const files = { ...facts.files };
@@ -166,7 +167,7 @@ export function predictObserved(
 
 function changedFiles(
   spec: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   state: RotationState,
   material: RotationMaterial,
 ): { readonly name: string; readonly facts: MachineFacts; readonly changed: readonly FileContent[] }[] {

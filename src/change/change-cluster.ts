@@ -8,17 +8,18 @@ import { awaitHealthy, type Health } from '../cluster/health/await-healthy.ts';
 import type { CheckedCondition } from '../cluster/health/condition.ts';
 import { withoutPreviousNetwork } from '../cluster/observe/former-network.ts';
 import { type ObserveOptions, observe } from '../cluster/observe/observe.ts';
-import type { Observed } from '../cluster/observe/observed.ts';
+import { hasFailedRead, hasReadApi, type Observation, requireApi } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { errorData, failureOutcome, QuorateError } from '../core/errors.ts';
 import { withLock } from '../core/lock.ts';
 import { runtimeDir } from '../core/paths.ts';
-import { findByName } from '../core/per-object.ts';
+import { isUnread } from '../core/reading.ts';
 import { type ClusterSpec, publicUrl } from '../spec/types.ts';
-import { type ApplyResult, applyPhases } from './engine/apply.ts';
+import { type ApplyResult, applyPhases, stepKey } from './engine/apply.ts';
 import { refuseCordoned, refuseQuorumRisk, requirePodAdmission } from './engine/gate.ts';
 import { refuseUnfinishedRecovery } from './engine/guard.ts';
 import { refuseOtherCluster } from './engine/guard-adopted.ts';
+import { type NotRun, type Pass, stepsNotRun } from './engine/not-run.ts';
 import { withOperatorLock } from './engine/operator-lock.ts';
 import {
   explainPlan,
@@ -27,11 +28,12 @@ import {
   type PlanReport,
   planReport,
   skippedMachines,
+  unplanned,
 } from './engine/plan.ts';
 import { createToolbox, type ToolboxOptions } from './engine/toolbox.ts';
 import { ensureReleaseKnown } from './known-release.ts';
-import { type DriverOptions, type OpenCluster, observeWithRetries, openFleet } from './open-cluster.ts';
-import type { Phase } from './step.ts';
+import { type DriverOptions, type OpenCluster, observeWithRetries, openCluster, openFleet } from './open-cluster.ts';
+import { type Phase, withObserved } from './step.ts';
 import { type AffectedVolume, volumesIn } from './volumes/affected.ts';
 
 export interface ChangeOptions extends ToolboxOptions, DriverOptions {
@@ -63,7 +65,7 @@ export interface ChangePlan<T = unknown> {
   /** Phases that follow, usually PHASES. */
   readonly rest?: readonly Phase[];
   /** The cluster as it will be after `phases`; the plan of `rest` is made from it. */
-  readonly expected?: (observed: Observed) => Observed;
+  readonly expected?: (observed: Observation) => Observation;
   /** The API is down or about to be replaced, so the plan does not use it. */
   readonly ignoresApi?: boolean;
   /** The plan repairs a broken cluster, so it waits for no application. Default: ignoresApi. */
@@ -86,6 +88,8 @@ export interface ChangeReport {
   readonly conditions: readonly CheckedCondition[];
   /** Unreachable machines. */
   readonly skipped: PlanReport['skipped'];
+  /** Confirmed steps that did not run. */
+  readonly notRun?: readonly NotRun[];
   /** The volumes whose data the change has deleted or orphaned, or has found lost. */
   readonly volumes?: readonly AffectedVolume[];
   readonly durationMs: number;
@@ -131,46 +135,83 @@ async function recorded<T>(ctx: Context, spec: ClusterSpec, verb: string, work: 
   }
 }
 
+/** While the API is down, only the repairs can be planned. The rest is planned, and confirmed, after them. */
 async function apply<T>(
   ctx: Context,
   cluster: OpenCluster,
   plan: ChangePlan<T>,
   settings: ChangeSettings,
 ): Promise<AppliedChange<T>> {
-  const { fleet, observed } = cluster;
-  const { spec } = fleet;
+  const { spec, wipeForeign } = cluster.fleet;
   const start = Date.now();
-  if (!plan.ignoresApi) refuseUnreadable(observed);
-  const planned = planOf(spec, observed, plan);
-  await refuseEarly(ctx, cluster, plan, planned);
-  await runPrechecks(ctx, cluster, plan, planned, settings);
-  const agreed = planReport(spec, observed, await explainPlan(ctx, fleet, planned));
-  if (agreed.changes > 0) {
-    await refuseBadBundle(ctx, settings.bundle, architecturesOf(observed.machines));
-    await settings.confirm?.(agreed);
+  const first = await applyOnce(ctx, cluster, plan, settings);
+  const passes = [first];
+  let last = cluster;
+  if (first.isUnfinished) {
+    const isConfirmed = plan.ignoresApi || first.agreed.incomplete === undefined;
+    last = isConfirmed
+      ? { ...cluster, observed: await observeWithRetries(ctx, cluster.fleet) }
+      : await openCluster(ctx, spec, { ...settings, wipeForeign });
+    const second = { phases: plan.rest ?? [], isRepair: plan.isRepair ?? plan.ignoresApi };
+    passes.push(await applyOnce(ctx, last, second, isConfirmed ? { ...settings, confirm: undefined } : settings));
   }
-  const { steps, phases, results } =
-    agreed.changes > 0 ? await run(ctx, cluster, plan, agreed, settings) : { steps: 0, phases: [], results: [] };
-  const health = plan.rest ? await settle(ctx, cluster, steps > 0, settings) : undefined;
+  const [phases, results] = [passes.flatMap((one) => one.phases), passes.flatMap((one) => one.results)];
+  const health = plan.rest ? await settle(ctx, last, phases.length > 0, settings) : undefined;
+  const { notRun, missed } = stepsNotRun(ctx, passes);
   // A machine may have stopped answering since the plan was made.
   const lost = health === undefined ? [] : skippedMachines(spec, health.observed);
-  const volumes = volumesIn([...agreed.phases.flatMap((phase) => phase.steps), ...results]);
+  const skipped = [...(passes.at(-1)?.agreed.skipped ?? []), ...missed, ...lost];
+  const steps = passes.flatMap(({ agreed }) => agreed.phases.flatMap((phase) => phase.steps));
+  const volumes = volumesIn([...steps, ...results]);
   const report = {
     cluster: spec.name,
     endpoint: publicUrl(spec.endpoint),
-    changes: steps,
+    changes: passes.reduce((sum, one) => sum + one.steps, 0),
     phases,
     conditions: health?.conditions ?? [],
-    skipped: [...agreed.skipped, ...lost.filter(({ name }) => !findByName(agreed.skipped, name))],
+    skipped: skipped.filter((one) => skipped.find(({ name }) => name === one.name) === one),
+    ...(notRun.length === 0 ? {} : { notRun }),
     ...(volumes.length === 0 ? {} : { volumes }),
     durationMs: Date.now() - start,
   };
   return { report, results: results as T[] };
 }
 
+async function applyOnce(
+  ctx: Context,
+  cluster: OpenCluster,
+  plan: ChangePlan,
+  settings: ChangeSettings,
+): Promise<Pass> {
+  const { fleet, observed } = cluster;
+  if (!plan.ignoresApi) refuseUnreadable(fleet.spec, observed, plan);
+  const planned = planOf(fleet.spec, observed, plan);
+  await refuseEarly(ctx, cluster, plan, planned);
+  await runPrechecks(ctx, cluster, plan, planned, settings);
+  const agreed = await describePlan(ctx, cluster, plan, planned);
+  if (agreed.changes > 0) {
+    await refuseBadBundle(ctx, settings.bundle, architecturesOf(observed.machines));
+    await settings.confirm?.(agreed);
+  }
+  if (agreed.changes > 0 || agreed.incomplete !== undefined) return run(ctx, cluster, plan, agreed, settings);
+  return { agreed, steps: 0, phases: [], results: [], ran: new Set(), missed: new Map(), isUnfinished: false };
+}
+
+export async function describePlan(
+  ctx: Context,
+  { fleet, observed }: OpenCluster,
+  plan: ChangePlan,
+  planned: readonly PlannedPhase[],
+): Promise<PlanReport> {
+  const report = planReport(fleet.spec, observed, await explainPlan(ctx, fleet, planned));
+  const [gap] = unplanned(fleet.spec, observed, [...plan.phases, ...(plan.rest ?? [])]);
+  if (gap === undefined) return report;
+  return { ...report, incomplete: plan.ignoresApi ? 'the other steps depend on what the API then shows' : gap.why };
+}
+
 export function planOf(
   spec: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   { phases, expected, rest = [] }: ChangePlan,
 ): readonly PlannedPhase[] {
   return [...makePlan(spec, observed, phases), ...makePlan(spec, expected?.(observed) ?? observed, rest, phases)];
@@ -180,13 +221,20 @@ export function planOf(
  * Refuses to mistake an unreadable cluster for a new one. An API that is down is allowed: the change may repair it.
  * Throws QUORUM_RECOVERY_UNFINISHED, ETCD_SPLIT, API_UNREACHABLE.
  */
-function refuseUnreadable(observed: Observed): void {
+function refuseUnreadable(spec: ClusterSpec, observed: Observation, { phases }: ChangePlan): void {
   refuseUnfinishedRecovery(observed);
   refuseSplit(observed);
-  const { kube, kubeError } = observed;
-  if (kube !== undefined || kubeError === undefined) return;
-  const text = `an API server is ready, but the cluster cannot be read: ${kubeError.message}`;
-  throw new QuorateError('API_UNREACHABLE', text);
+  if (hasFailedRead(observed)) requireApi(observed, 'an API server is ready');
+  const [gap] = unplanned(spec, observed, phases);
+  if (gap === undefined) return;
+  const isEtcd = hasReadApi(observed) && isUnread(observed.etcd);
+  throw new QuorateError(
+    isEtcd ? 'ETCD_UNAVAILABLE' : 'API_UNREACHABLE',
+    `cannot plan "${gap.phase.title}": ${gap.why}`,
+    {
+      hint: 'find the cause: quorate recover; then run the same command again',
+    },
+  );
 }
 
 /** Fails before the first step if the quorum gate would refuse a step in the middle of the run. */
@@ -215,7 +263,10 @@ export async function runPrechecks(
   const tools = createToolbox(fleet, options);
   if (!ignoresApi) await refuseOtherCluster(ctx, tools, observed);
   for (const { phase } of planned)
-    await phase.precheck?.(ctx, tools, phases.includes(phase) ? observed : (expected?.(observed) ?? observed));
+    await withObserved(phase, phases.includes(phase) ? observed : (expected?.(observed) ?? observed))?.precheck(
+      ctx,
+      tools,
+    );
 }
 
 /** Observes again under the operator lock, and asks for confirmation again if the plan has grown. */
@@ -225,23 +276,31 @@ function run(
   plan: ChangePlan,
   agreed: PlanReport,
   settings: ChangeSettings,
-): Promise<ApplyResult> {
+): Promise<Pass> {
   return withOperatorLock(ctx, fleet, seen, settings.verb, async (alone) => {
     const observed = await (plan.ignoresApi ? observe(alone, fleet, MACHINES_ONLY) : observeWithRetries(alone, fleet));
-    if (!plan.ignoresApi) refuseUnreadable(observed);
-    const planned = planOf(fleet.spec, observed, plan);
+    if (!plan.ignoresApi) refuseUnreadable(fleet.spec, observed, plan);
+    const { phases, rest = [] } = plan;
+    const unconfirmed = plan.ignoresApi ? [] : unplanned(fleet.spec, seen, rest).map(({ phase }) => phase);
+    const planned = planOf(fleet.spec, observed, plan).filter(({ phase }) => !unconfirmed.includes(phase));
+    let confirmed = agreed;
     if (hasMore(planned, agreed)) {
       ctx.emit('note', { text: 'the cluster has changed since the plan was made' });
-      await settings.confirm?.(planReport(fleet.spec, observed, await explainPlan(ctx, fleet, planned)));
+      confirmed = { ...(await describePlan(ctx, { fleet, observed }, plan, planned)), incomplete: agreed.incomplete };
+      await settings.confirm?.(confirmed);
     }
     const tools = createToolbox(fleet, settings, plan.isRepair ?? plan.ignoresApi);
-    return applyPhases(alone, tools, observed, [...plan.phases, ...(plan.rest ?? [])]);
+    const earlier = plan.ignoresApi ? observed : seen;
+    return {
+      ...(await applyPhases(alone, tools, observed, phases, { rest, unconfirmed, earlier })),
+      agreed: confirmed,
+    };
   });
 }
 
 function hasMore(planned: readonly PlannedPhase[], agreed: PlanReport): boolean {
-  const known = new Set(agreed.phases.flatMap(({ id, steps }) => steps.map((step) => `${id} ${step.id}`)));
-  return planned.some(({ phase, steps }) => steps.some((step) => !known.has(`${phase.id} ${step.id}`)));
+  const known = new Set(agreed.phases.flatMap((phase) => phase.steps.map((step) => stepKey(phase, step))));
+  return planned.some(({ phase, steps }) => steps.some((step) => !known.has(stepKey(phase, step))));
 }
 
 /** Waits until the cluster is healthy, without the machines that have left it. */

@@ -6,9 +6,10 @@ import { pullArtifacts } from '../artifacts/pull.ts';
 import { withPreviousNetwork } from '../cluster/observe/former-network.ts';
 import { leavingMachines } from '../cluster/observe/leaving.ts';
 import { type ObserveOptions, observe } from '../cluster/observe/observe.ts';
-import type { Observed } from '../cluster/observe/observed.ts';
+import { hasFailedRead, isStarting, type Observation, whyUnread } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
+import { isPresent, isUnread } from '../core/reading.ts';
 import { scaled } from '../core/time-factor.ts';
 import { sleep, throwIfAborted } from '../core/wait.ts';
 import { createDrivers } from '../machines/drivers.ts';
@@ -46,27 +47,27 @@ export function openFleet(ctx: Context, spec: ClusterSpec, options: FleetOptions
 const READ_DEADLINE_MS = 60_000;
 const READ_PAUSE_MS = 2_000;
 
-/** Observes everything; tries again while an API server is ready but cannot be read. Throws only ABORTED. */
+/** Observes everything; tries again while the cluster serves but cannot be read. Throws only ABORTED. */
 export async function observeWithRetries(
   ctx: Context,
   fleet: Fleet,
   inspections: ObserveOptions['inspections'] = {},
-): Promise<Observed> {
+): Promise<Observation> {
   const start = Date.now();
   for (;;) {
     const observed = await observe(ctx, fleet, { inspections });
     // After --timeout, every machine looks unreachable.
     throwIfAborted(ctx);
-    const { kube, kubeError } = observed;
-    if (kube !== undefined || kubeError === undefined || Date.now() - start > scaled(READ_DEADLINE_MS)) return observed;
-    ctx.emit('note', { text: `retrying: ${kubeError.message}` });
+    const isEtcdMissed = isPresent(observed.kube) && isUnread(observed.etcd) && isStarting(observed, 'etcd');
+    if (!(hasFailedRead(observed) || isEtcdMissed) || Date.now() - start > scaled(READ_DEADLINE_MS)) return observed;
+    ctx.emit('note', { text: `retrying: ${whyUnread(observed, 'cluster')}` });
     await sleep(READ_PAUSE_MS, ctx);
   }
 }
 
 export interface OpenCluster {
   readonly fleet: Fleet;
-  readonly observed: Observed;
+  readonly observed: Observation;
 }
 
 /**

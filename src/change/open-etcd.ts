@@ -8,6 +8,7 @@ import { refuseForeignCluster } from '../cluster/observe/foreign.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
+import { isPresent } from '../core/reading.ts';
 import { lastLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
@@ -20,7 +21,7 @@ import { type FleetOptions, type OpenCluster, openCluster } from './open-cluster
 /** openCluster for changes of etcd itself. Throws ETCD_UNAVAILABLE, with what each machine says. */
 export async function openEtcd(ctx: Context, spec: ClusterSpec, options: FleetOptions): Promise<OpenCluster> {
   const cluster = await openCluster(ctx, spec, options);
-  if (cluster.observed.etcd === undefined) {
+  if (!isPresent(cluster.observed.etcd)) {
     refuseForeignCluster(spec, cluster.observed);
     throw await explainUnreachable(ctx, cluster.fleet);
   }
@@ -35,7 +36,7 @@ export async function inspectEtcd(ctx: Context, fleet: Fleet): Promise<ObservedE
     ? await readEtcd(ctx, machinesOf(fleet)).catch(() => undefined)
     : (await observe(ctx, fleet, { parts: ['etcd'] })).etcd;
   throwIfAborted(ctx);
-  if (etcd !== undefined) return etcd;
+  if (isPresent(etcd)) return etcd;
   // Machines that quorate creates never belong to another cluster.
   if (fleet.provider === undefined) refuseForeignCluster(fleet.spec, await observe(ctx, fleet, { parts: [] }));
   throw await explainUnreachable(ctx, fleet);

@@ -1,5 +1,5 @@
-import type { ObservedPart } from '../cluster/observe/observe.ts';
-import type { Observed } from '../cluster/observe/observed.ts';
+import { refuseWrongClock } from '../cluster/observe/clocks.ts';
+import { hasReadApi, type Observation, type Observed, whyUnread } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import type { Disruption, Toolbox } from './toolbox.ts';
@@ -40,12 +40,26 @@ export interface Step<T = unknown> {
   run(ctx: Context, tools: Toolbox): Promise<T>;
 }
 
-/** One kind of work on all machines that need it. Planned again just before it runs. */
-export interface Phase<T = unknown> {
+/**
+ * One kind of work on all machines that need it. Planned again just before it runs. `needs` says from what:
+ * - absent: the machines alone.
+ * - `api`: the API too. The phase is not planned until the API has been read.
+ * - `cluster`: the same for the API and etcd.
+ * - `what-answers`: both, but the phase can repair a cluster that is down, and is then planned without them.
+ */
+export type Phase<T = unknown> = RepairPhase<T> | ApiPhase<T>;
+export type RepairPhase<T = unknown> = PhaseOf<T, Observation> & { readonly needs?: 'what-answers' };
+export type ApiPhase<T = unknown> = PhaseOf<T, Observed> & { readonly needs: 'api' | 'cluster' };
+
+interface PhaseOf<T, O> {
   readonly id: string;
   readonly title: string;
-  /** What must be observed for this phase, in addition to the machines. */
-  readonly needs?: readonly ObservedPart[];
+  /** It can bring back an API that is down, so earlier phases that need the API leave it the first turn. */
+  readonly startsApi?: true;
+  /** Its steps may issue certificates, which begin at this host's time. */
+  readonly issuesCertificates?: true;
+  /** Why something else that it needs could not be read. */
+  readonly lacks?: (observed: Observation) => string | undefined;
   /** The machine that the phase removes. It may come back with another address. */
   readonly retires?: string;
   /** Absent: every cluster. phases/index.ts sets it from the owner of the part that the phase changes. */
@@ -55,12 +69,37 @@ export interface Phase<T = unknown> {
   /** The phase is skipped for a new cluster. */
   readonly needsRunningCluster?: true;
   /** Read-only checks that need queries, before the confirmation of a plan with steps of this phase. Throws. */
-  precheck?(ctx: Context, tools: Toolbox, observed: Observed): Promise<void>;
+  readonly precheck?: (ctx: Context, tools: Toolbox, observed: O) => Promise<void>;
   /**
    * Pure. `results`: what earlier steps have returned. Empty when there is nothing to do. Throws when it must not touch
    * a machine (PKI_CONFLICT, …).
    */
-  plan(spec: ClusterSpec, observed: Observed, results?: readonly unknown[]): readonly Step<T>[];
+  readonly plan: (spec: ClusterSpec, observed: O, results?: readonly unknown[]) => readonly Step<T>[];
+}
+
+/** Why the phase cannot be planned from this observation. */
+export function whyUnplanned({ needs, lacks }: Phase, observed: Observation): string | undefined {
+  return (needs === 'api' || needs === 'cluster' ? whyUnread(observed, needs) : undefined) ?? lacks?.(observed);
+}
+
+/** The phase with the observation that it accepts. Undefined: see whyUnplanned. */
+export function withObserved<T>(phase: Phase<T>, observed: Observation): ReadyPhase<T> | undefined {
+  const bind = <O>({ plan, precheck }: PhaseOf<T, O>, seen: O): ReadyPhase<T> => ({
+    plan: (spec, results) => {
+      const steps = plan(spec, seen, results);
+      if (phase.issuesCertificates && steps.length > 0) refuseWrongClock(observed);
+      return steps;
+    },
+    precheck: async (ctx, tools) => precheck?.(ctx, tools, seen),
+  });
+  if (whyUnplanned(phase, observed) !== undefined) return undefined;
+  if (phase.needs === undefined || phase.needs === 'what-answers') return bind(phase, observed);
+  return hasReadApi(observed) ? bind(phase, observed) : undefined;
+}
+
+interface ReadyPhase<T> {
+  plan(spec: ClusterSpec, results?: readonly unknown[]): readonly Step<T>[];
+  precheck(ctx: Context, tools: Toolbox): Promise<void>;
 }
 
 export function isPhaseDue({ appliesTo, needsRunningCluster }: Phase, spec: ClusterSpec, isNew: boolean): boolean {

@@ -3,7 +3,7 @@ import type { Artifact, CachedArtifact } from '../artifacts/types.ts';
 import type { KubeClient } from '../cluster/kube/client.ts';
 import type { ApiProbe } from '../cluster/kube/probe.ts';
 import type { ObservedPart } from '../cluster/observe/observe.ts';
-import type { Observed } from '../cluster/observe/observed.ts';
+import type { Observation } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { SharedMaterial } from '../pki/shared.ts';
@@ -32,7 +32,7 @@ export interface Toolbox {
   /** Returns a few seconds sooner than `kube`, for steps that retry requests to a starting API server. */
   startingKube(ctx: Context): Promise<KubeClient>;
   /** `machines`: those to inspect, by default all. */
-  observe(ctx: Context, parts?: readonly ObservedPart[], machines?: Fleet['machines']): Promise<Observed>;
+  observe(ctx: Context, parts?: readonly ObservedPart[], machines?: Fleet['machines']): Promise<Observation>;
   /**
    * Checks the quorum gate again, for a step that has waited since the first check. `what` names the action in errors.
    */

@@ -39,7 +39,7 @@ export async function readContent(spec: ClusterSpec, entry: AddonEntry): Promise
       valueTexts: [...files.values.map(({ content }) => decodeText(content).text), writeYaml(entry.values ?? {})],
       values: layers.reduce(merge, {}),
       objects,
-      mask: maskOf([...stringsIn(layers), ...objects.flatMap(secretValuesOf)]),
+      mask: maskOf(textsIn(layers), objects),
     };
   } catch (error) {
     throw invalidEntry(entry, messageOf(error));
@@ -93,22 +93,25 @@ function merge(base: Readonly<Record<string, unknown>>, layer: Readonly<Record<s
   return { ...base, ...Object.fromEntries(changed) };
 }
 
-export function stringsIn(value: unknown): readonly string[] {
+/** Strings and numbers, as messages quote them. Helm's numbers are floats, which Go prints with an exponent. */
+function textsIn(value: unknown): readonly string[] {
   if (typeof value === 'string') return [value];
-  return typeof value === 'object' && value !== null ? Object.values(value).flatMap(stringsIn) : [];
+  if (typeof value === 'number') return [String(value), value.toExponential().replace(/e([+-])(\d)$/, 'e$10$2')];
+  return typeof value === 'object' && value !== null ? Object.values(value).flatMap(textsIn) : [];
 }
 
-/** The decoded values of a Secret; none for other objects. */
-export function secretValuesOf({ kind, data, stringData }: KubeObject): readonly string[] {
-  return kind === 'Secret' ? [...stringsIn(data).map(fromBase64), ...stringsIn(stringData)] : [];
+/** The values of a Secret, also decoded; none for other objects. */
+function secretValuesOf({ kind, data, stringData }: KubeObject): readonly string[] {
+  return kind === 'Secret' ? [...textsIn(data).map(fromBase64), ...textsIn([data, stringData])] : [];
 }
 
 /** Shorter values would mask ordinary words. */
 const SHORTEST_MASKED = 6;
 
-/** Not a Redactor: values can have tens of thousands of lines. */
-function maskOf(values: readonly string[]): Mask {
-  const forms = values
+/** Not a Redactor: values can have tens of thousands of lines. The values of Secrets count even if they are short. */
+export function maskOf(values: readonly string[], objects: readonly KubeObject[]): Mask {
+  const secrets = objects.flatMap(secretValuesOf);
+  const forms = [...values, ...secrets]
     .filter(({ length }) => length >= SHORTEST_MASKED)
     .flatMap((value) => [
       ...value.split('\n').map((line) => line.trim()),
@@ -116,5 +119,9 @@ function maskOf(values: readonly string[]): Mask {
       JSON.stringify(value).slice(1, -1),
     ]);
   const longestFirst = forms.filter(({ length }) => length >= SHORTEST_MASKED).sort((a, b) => b.length - a.length);
-  return (text) => longestFirst.reduce((rest, form) => rest.replaceAll(form, '[redacted]'), text);
+  const short = new Set(secrets.filter(({ length }) => length < SHORTEST_MASKED));
+  // The API quotes a value of the wrong type as `Value:4711`.
+  const maskShort = (text: string) =>
+    text.replace(/(?<=[Vv]alue: ?"?|got )[^\s"{},]+/g, (word) => (short.has(word) ? '[redacted]' : word));
+  return (text) => maskShort(longestFirst.reduce((rest, form) => rest.replaceAll(form, '[redacted]'), text));
 }

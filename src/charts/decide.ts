@@ -1,12 +1,15 @@
 // What `up` has to do with each entry of spec.addons. Pure.
+
 import { entryDigest } from '../cluster/charts/files.ts';
 import { type ChartFiles, type InstalledCharts, workloadsOf } from '../cluster/charts/observe.ts';
-import type { AddonRecord } from '../cluster/charts/record.ts';
+import { type AddonRecord, releaseName } from '../cluster/charts/record.ts';
 import { historyOf, type Revision } from '../cluster/charts/releases.ts';
 import { QuorateError } from '../core/errors.ts';
-import { type AddonEntry, describeSource, namespaceOf } from '../spec/charts.ts';
+import { type AddonEntry, describeSource } from '../spec/charts.ts';
 import { invalidEntry } from './content.ts';
 import { foreignRelease } from './release.ts';
+import { isSameRelease } from './rename.ts';
+import { recordOf } from './run.ts';
 
 export interface EntryState {
   readonly entry: AddonEntry;
@@ -26,7 +29,14 @@ export interface Decision extends EntryState {
 /** Throws ADDON_CONFLICT, ADDON_INVALID. */
 export function decide(entry: AddonEntry, files: ChartFiles | undefined, installed: InstalledCharts): Decision {
   const record = installed.records.find(({ name }) => name === entry.name);
-  const history = entry.chart === undefined ? [] : historyOf(installed.revisions, entry.name, namespaceOf(entry));
+  const wanted = recordOf(entry, record);
+  const history =
+    entry.chart === undefined ? [] : historyOf(installed.revisions, releaseName(wanted), wanted.namespace);
+  const holder = installed.records.find((other) => other.release && other !== record && isSameRelease(other, wanted));
+  if (holder !== undefined && record === undefined) {
+    const text = `add-on ${entry.name}: its release belongs to add-on ${holder.name}, which had this name`;
+    throw new QuorateError('ADDON_CONFLICT', text, { hint: 'give the entry another name, or another namespace' });
+  }
   const state: EntryState = { entry, record, history };
   const isForeign = history[0] !== undefined && !history[0].isOurs;
   if (entry.handOver) {
@@ -57,10 +67,14 @@ function refuseConflicts({ entry, record }: EntryState, isForeign: boolean): voi
     throw refuse('has been handed over', 'add handOver: true to its entry; or, to manage it again, takeOver: true');
   if (isForeign && !entry.takeOver) throw foreignRelease(entry);
   if (record === undefined || record.handedOver) return;
-  const isSamePlace = record.kind === 'chart' ? entry.chart && record.namespace === namespaceOf(entry) : !entry.chart;
+  const isSamePlace =
+    record.kind === 'chart' ? entry.chart && record.namespace === recordOf(entry, record).namespace : !entry.chart;
   if (isSamePlace) return;
   const what = record.kind === 'chart' ? `a chart in namespace ${record.namespace}` : 'manifests';
-  throw refuse(`is installed as ${what}`, 'to replace it, give the entry another name');
+  throw refuse(
+    `is installed as ${what}`,
+    'to replace it, remove the entry, run quorate up, and add it again; its volumes stay where they are',
+  );
 }
 
 /** How the cluster differs from what quorate last applied. */
@@ -97,7 +111,9 @@ export function removalsOf(
     .sort((a, b) => b.installedAtMs - a.installedAtMs)
     .map((record) => {
       if (record.handedOver) return { record, stays: 'it has been handed over' };
-      const [latest] = record.kind === 'chart' ? historyOf(revisions, record.name, record.namespace) : [];
+      const heir = records.find((other) => !dropped.includes(other) && isSameRelease(other, record));
+      if (heir !== undefined) return { record, stays: `it has been renamed to ${heir.name}` };
+      const [latest] = record.kind === 'chart' ? historyOf(revisions, releaseName(record), record.namespace) : [];
       if (record.kind === 'chart' && !latest?.isOurs)
         return { record, stays: latest ? 'quorate did not install its release' : 'it has no release' };
       if (!record.podNetwork || record.applied === undefined) return { record, latest };

@@ -3,7 +3,7 @@ import { describeObject } from '../cluster/charts/record.ts';
 import type { KubeObject } from '../node/object.ts';
 import { formatPath, type SpecPath } from '../spec/problem.ts';
 import { isMap } from '../spec/values.ts';
-import { isKept, keyOf, refOf } from './objects.ts';
+import { droppedFrom, keptOf, keyOf, refOf } from './objects.ts';
 
 interface Difference {
   readonly path: SpecPath;
@@ -49,6 +49,8 @@ export function objectLines(
 ): readonly string[] {
   const byKey = (objects: readonly KubeObject[]) => new Map(objects.map((one) => [keyOf(refOf(one, namespace)), one]));
   const [old, now] = [byKey(before), byKey(after)];
+  const dropped = droppedFrom(before, after, namespace);
+  const kept = keptOf(dropped);
   const nameOf = ({ kind, metadata }: KubeObject) =>
     describeObject({ ...metadata, kind, namespace: metadata.namespace === namespace ? undefined : metadata.namespace });
   return [
@@ -57,8 +59,6 @@ export function objectLines(
       const fields = differences(old.get(key), object).map((one) => fieldLine(object, one));
       return fields.length === 0 ? [] : [`~ ${nameOf(object)}`, ...fields];
     }),
-    ...[...old]
-      .filter(([key]) => !now.has(key))
-      .map(([, object]) => (isKept(object) ? `  ${nameOf(object)} is kept` : `- ${nameOf(object)}`)),
+    ...dropped.map((object) => (kept.includes(object) ? `  ${nameOf(object)} is kept` : `- ${nameOf(object)}`)),
   ];
 }

@@ -1,80 +1,75 @@
 // The details of a plan: which values and objects change. It changes nothing in the cluster.
-import { type AddonRecord, readAppliedObjects } from '../cluster/charts/record.ts';
+import { type AddonRecord, describeObject, readAppliedObjects } from '../cluster/charts/record.ts';
 import { type Revision, readRelease } from '../cluster/charts/releases.ts';
 import { hasCode, messageOf } from '../core/errors.ts';
 import { firstLine } from '../core/text.ts';
-import type { KubeObject } from '../node/object.ts';
-import { type AddonEntry, namespaceOf } from '../spec/charts.ts';
-import { type EntryContent, readContent } from './content.ts';
+import { namespaceOf } from '../spec/charts.ts';
+import { readContent } from './content.ts';
+import type { EntryState } from './decide.ts';
+import { definitionWarnings, missingDefinitions } from './definitions.ts';
 import { objectLines, valueLines } from './differences.ts';
-import { obtainChart } from './fetch.ts';
-import { valueArguments, withHelm } from './helm.ts';
-import { inNamespace } from './manifests.ts';
-import { parseObjects } from './objects.ts';
-import type { AddonTools } from './run.ts';
+import { inNamespace, leftObjects, listedElsewhere } from './manifests.ts';
+import { keyOf, parseObjects, refOf } from './objects.ts';
+import { objectsOfRevision } from './release.ts';
+import { renderChart } from './render.ts';
+import { type AddonTools, recordOf } from './run.ts';
 
-const RENDER_TIMEOUT_MS = 120_000;
+export type Line = string | { readonly warning: string };
 
-/** `installed`: the revision that runs. Throws ADDON_INVALID. */
+const warningsOf = async (...args: Parameters<typeof definitionWarnings>): Promise<readonly Line[]> =>
+  (await definitionWarnings(...args)).map((warning) => ({ warning }));
+
+/** `isNew`: there is no API yet. Throws ADDON_INVALID. */
 export async function explainChart(
   tools: AddonTools,
-  entry: AddonEntry,
-  installed: Revision | undefined,
-): Promise<readonly string[]> {
-  const content = await readContent(tools.spec, entry);
+  { entry, record: before, history }: EntryState,
+  isNew: boolean,
+): Promise<readonly Line[]> {
+  const [content, record] = [await readContent(tools.spec, entry), recordOf(entry, before)];
+  const installed = history.find(({ status }) => status === 'deployed');
   const { config = {}, manifest = '' } = installed === undefined ? {} : await readRelease(tools.api, installed);
-  const values = valueLines(config, content.values);
+  const [values, old] = [valueLines(config, content.values), parseObjects(manifest)];
   try {
-    const rendered = await render(tools, entry, content, installed !== undefined);
-    return [...values, ...objectLines(parseObjects(manifest), rendered, namespaceOf(entry))];
+    const target = isNew ? 'new' : installed === undefined ? 'install' : 'upgrade';
+    const { objects, definitions } = await renderChart(tools, entry, record, content, target);
+    const missing = isNew ? definitions : await missingDefinitions(tools, definitions);
+    const others = installed ? [] : definitions.filter((one) => !missing.includes(one));
+    return [
+      ...values,
+      ...objectLines(old, [...missing, ...objects], record.namespace),
+      ...others.map(({ kind, metadata }) => `  ${kind} ${metadata.name} exists, and stays as it is`),
+      ...(isNew ? [] : await warningsOf(tools, objects, old)),
+    ];
   } catch (error) {
     if (hasCode(error, 'ABORTED')) throw error;
     return [...values, `its objects cannot be listed: ${firstLine(messageOf(error))}`];
   }
 }
 
-/** Charts look up the passwords that they have generated, so an upgrade is rendered with the API. */
-async function render(
-  tools: AddonTools,
-  entry: AddonEntry,
-  { mask, valueTexts }: EntryContent,
-  isUpgrade: boolean,
-): Promise<readonly KubeObject[]> {
-  const { ctx, spec } = tools;
-  const chart = await obtainChart(ctx, spec, entry, tools);
-  return withHelm(ctx, tools.helm, { kube: isUpgrade ? await tools.kube() : undefined, mask }, async (helm) => {
-    const against = isUpgrade ? ['--dry-run=server', '--is-upgrade'] : [`--kube-version=${spec.kubernetesVersion}`];
-    const args = ['template', entry.name, chart, `--namespace=${namespaceOf(entry)}`, '--no-hooks', '--skip-crds'];
-    const { stdout, error } = await helm.run(
-      [...args, ...against, ...(await valueArguments(helm, valueTexts))],
-      RENDER_TIMEOUT_MS,
-    );
-    if (error !== undefined) throw new Error(error);
-    return parseObjects(stdout);
-  });
-}
-
 /** Throws ADDON_INVALID. */
 export async function explainManifests(
   tools: AddonTools,
-  entry: AddonEntry,
-  record: AddonRecord | undefined,
-): Promise<readonly string[]> {
+  { entry, record }: EntryState,
+  isNew: boolean,
+): Promise<readonly Line[]> {
   const namespace = namespaceOf(entry);
   const objects = (await readContent(tools.spec, entry)).objects.map((object) => inNamespace(object, namespace));
-  const before = record?.applied === undefined ? [] : await readAppliedObjects(tools.api, entry.name);
-  return objectLines(before ?? [], objects, namespace);
+  const before = (record?.applied && (await readAppliedObjects(tools.api, entry.name))) ?? [];
+  const moved = await listedElsewhere(tools, entry.name);
+  const staying = before.filter(
+    (one) => !moved.has(keyOf(refOf(one))) || objects.some((own) => keyOf(refOf(own)) === keyOf(refOf(one))),
+  );
+  return [...objectLines(staying, objects, namespace), ...(isNew ? [] : await warningsOf(tools, objects, before))];
 }
 
 /** `installed`: the last revision of a chart. */
 export async function explainRemoval(
-  { api }: AddonTools,
+  tools: AddonTools,
   record: AddonRecord,
   installed: Revision | undefined,
-): Promise<readonly string[]> {
-  const objects =
-    installed === undefined
-      ? record.objects.map(({ apiVersion, kind, ...metadata }) => ({ apiVersion, kind, metadata }))
-      : parseObjects((await readRelease(api, installed)).manifest ?? '');
-  return objectLines(objects, [], record.namespace);
+): Promise<readonly Line[]> {
+  if (installed !== undefined) return objectLines(await objectsOfRevision(tools, installed), [], record.namespace);
+  const { dropped, moved } = await leftObjects(tools, record);
+  const moves = moved.map(({ ref, heir }) => `  ${describeObject(ref)} stays, in add-on ${heir}`);
+  return [...objectLines(dropped, [], record.namespace), ...moves];
 }

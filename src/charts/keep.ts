@@ -1,8 +1,10 @@
 // Keeps definitions and volumes when an add-on is removed, or drops them in a new version.
+
 import { listObjects } from '../cluster/charts/live-objects.ts';
 import type { ObjectRef } from '../cluster/charts/record.ts';
 import { mergePatch } from '../cluster/kube/resources.ts';
-import { isKept } from './objects.ts';
+import type { KubeObject } from '../node/object.ts';
+import { keptOf, refOf } from './objects.ts';
 import type { Resources } from './resources.ts';
 
 const RETAIN = mergePatch({ spec: { persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Retain' } } });
@@ -26,9 +28,18 @@ export async function disownClaims(resources: Resources, doomed: readonly Object
   }
 }
 
-const KEEP = mergePatch({ metadata: { annotations: { 'helm.sh/resource-policy': 'keep' } } });
+/** On objects that outlive their release, so that a later entry may take them over. */
+export const KEPT_ANNOTATION = 'quorate/kept';
 
-/** Helm's upgrade and rollback read this annotation from the live object. */
-export async function markAsKept({ request }: Resources, refs: readonly ObjectRef[]): Promise<void> {
-  for (const ref of refs.filter(isKept)) await request('annotate', ref, KEEP);
+const KEEP = mergePatch({
+  metadata: { annotations: { 'helm.sh/resource-policy': 'keep', [KEPT_ANNOTATION]: 'true' } },
+});
+
+/** Helm's upgrade and rollback read the policy from the live object. `dropped`: what Helm is about to delete. */
+export async function markAsKept(
+  { request }: Resources,
+  dropped: readonly KubeObject[],
+  namespace: string,
+): Promise<void> {
+  for (const object of keptOf(dropped)) await request('annotate', refOf(object, namespace), KEEP);
 }

@@ -1,5 +1,6 @@
 // Applies manifests on the server side, deletes the objects that they drop, and rolls back after a failure.
 
+import type { LiveObject } from '../cluster/charts/live-objects.ts';
 import {
   type AddonRecord,
   describeObject,
@@ -12,17 +13,19 @@ import {
 import { DIGEST_ANNOTATION } from '../cluster/kube/addons.ts';
 import { httpStatus } from '../cluster/kube/client.ts';
 import { applyPatch, mergePatch } from '../cluster/kube/resources.ts';
-import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
+import { hasCode, messageOf, type QuorateError } from '../core/errors.ts';
 import { firstLine } from '../core/text.ts';
 import { throwIfAborted, waitFor } from '../core/wait.ts';
 import type { KubeObject } from '../node/object.ts';
-import { type AddonEntry, timeoutOf, withRollbackTimeout } from '../spec/charts.ts';
+import { type AddonEntry, namespaceOf, timeoutOf, withRollbackTimeout } from '../spec/charts.ts';
 import { addonFailure, type Mask, readContent } from './content.ts';
-import { disownClaims } from './keep.ts';
+import { disownClaims, KEPT_ANNOTATION, markAsKept } from './keep.ts';
 import { prepareNamespace } from './namespace.ts';
-import { isDefinition, isKept, keyOf, refOf } from './objects.ts';
+import { isDefinition, keptOf, keyOf, refOf } from './objects.ts';
+import { conflict } from './ownership.ts';
 import { firstUnready } from './ready.ts';
 import { type AddonTools, appliedVersion, recordOf } from './run.ts';
+import { deleteStuckPods } from './stuck-pods.ts';
 
 /** Not quorate's own field manager: a manifest that labels one of its namespaces must not remove its fields. */
 const APPLY_QUERY = { fieldManager: 'quorate-addons', force: true, fieldValidation: 'Strict' };
@@ -41,7 +44,7 @@ export async function applyManifests(tools: AddonTools, entry: AddonEntry, befor
   const started = { ...record, objects: [...all.values()] };
   await writeRecord(api, { ...started, unfinished: digest });
   try {
-    const refs = await converge(tools, started, placed, mask);
+    const refs = await converge(tools, started, placed, mask, previous === undefined);
     await writeRecord(api, { ...record, applied: appliedVersion(entry, digest), objects: refs }, placed);
   } catch (error) {
     throwIfAborted(ctx);
@@ -49,7 +52,7 @@ export async function applyManifests(tools: AddonTools, entry: AddonEntry, befor
     const why = mask(await reasonOf(tools, error, placed));
     const inspect = `inspect it: quorate kubectl -n ${record.namespace} get pods; then correct the entry, and run: quorate up`;
     if (previous === undefined) throw addonFailure(entry, `failed, and its objects stay: ${why}`, inspect);
-    const refs = await converge(tools, withRollbackTimeout(started), previous, mask).catch((again: unknown) => {
+    const refs = await converge(tools, withRollbackTimeout(started), previous, mask, true).catch((again: unknown) => {
       throwIfAborted(ctx);
       throw addonFailure(entry, `failed: ${why}\nits rollback failed too: ${mask(messageOf(again))}`, inspect);
     });
@@ -76,11 +79,13 @@ export async function refuseForeignObjects(
   { request }: AddonTools,
   entry: AddonEntry,
   objects: readonly KubeObject[],
+  isLeaving = (_metadata: LiveObject['metadata']) => false,
 ): Promise<void> {
   const foreign: string[] = [];
   for (const object of objects.filter(({ kind }) => kind !== 'Namespace')) {
     const { metadata } = (await request('read', refOf(object, entry.namespace ?? 'default'))) ?? {};
     if (metadata === undefined || metadata.labels?.[ENTRY_LABEL] !== undefined) continue;
+    if (metadata.annotations?.[KEPT_ANNOTATION] !== undefined || isLeaving(metadata)) continue;
     const name = describeObject({ ...metadata, kind: object.kind });
     if (metadata.annotations?.[DIGEST_ANNOTATION] !== undefined)
       throw conflict(entry, `${name} is one of quorate's own objects`, 'remove it from the manifests');
@@ -91,16 +96,13 @@ export async function refuseForeignObjects(
   throw conflict(entry, text, 'remove them from the manifests, or add takeOver: true to the entry');
 }
 
-function conflict({ name }: AddonEntry, text: string, hint: string): QuorateError {
-  return new QuorateError('ADDON_CONFLICT', `add-on ${name}: ${text}`, { hint, data: { addon: name } });
-}
-
-/** Makes `objects` the only objects of the record. Nothing is deleted until they are ready. */
+/** Leaves only `objects` in the record. Nothing is deleted until they are ready. `hasFailed`: what runs is broken. */
 async function converge(
   tools: AddonTools,
   record: AddonRecord,
   objects: readonly KubeObject[],
   mask: Mask,
+  hasFailed: boolean,
 ): Promise<ObjectRef[]> {
   const refs: ObjectRef[] = [];
   const waiting = [...objects.filter(isDefinition), ...objects.filter((object) => !isDefinition(object))];
@@ -113,7 +115,9 @@ async function converge(
     }
     for (; ready < refs.length; ready++) {
       const why = await firstUnready(tools, refs.slice(ready, ready + 1));
-      if (why !== undefined) return why;
+      if (why === undefined) continue;
+      await deleteStuckPods(tools, refs.slice(ready), hasFailed);
+      return why;
     }
     return true;
   };
@@ -138,7 +142,7 @@ async function converge(
 }
 
 /** The API reports an unknown field or a wrong type with status 500. */
-function isUntyped(error: unknown): boolean {
+export function isUntyped(error: unknown): boolean {
   return hasCode(error, 'KUBE_FAILED') && error.message.includes('failed to create typed patch object');
 }
 
@@ -153,26 +157,54 @@ async function applyOne(
   const { ref, path } = found;
   const labels = { ...object.metadata.labels, [ENTRY_LABEL]: entry };
   const body = { ...object, metadata: { ...object.metadata, namespace: ref.namespace, labels } };
-  await api(`apply ${describeObject(ref)}`, path, { ...applyPatch(body), query: APPLY_QUERY });
+  const { metadata } = await api<LiveObject>(`apply ${describeObject(ref)}`, path, {
+    ...applyPatch(body),
+    query: APPLY_QUERY,
+  });
+  const unmark = mergePatch({ metadata: { annotations: { [KEPT_ANNOTATION]: null } } });
+  if (metadata.annotations?.[KEPT_ANNOTATION] !== undefined) await api(`annotate ${describeObject(ref)}`, path, unmark);
   return ref;
 }
 
-/** Deletes the objects that still have the entry's label, last first, and waits until they are gone. */
-export async function deleteObjects(tools: AddonTools, record: AddonRecord): Promise<void> {
-  const doomed: ObjectRef[] = [];
-  const uids = new Map<ObjectRef, string | undefined>();
-  const others = (await readRecords(tools.api)).filter(
-    ({ name, kind }) => kind === 'manifests' && name !== record.name,
-  );
-  for (const ref of record.objects.filter((one) => !isKept(one)).reverse()) {
-    const { metadata } = (await tools.request('read', ref)) ?? {};
-    if (metadata?.labels?.[ENTRY_LABEL] !== record.name) continue;
-    // Several entries can list one object. It goes with the last of them.
-    const heir = others.find(({ objects }) => objects.some((one) => keyOf(one) === keyOf(ref)))?.name;
-    if (heir === undefined) doomed.push(ref);
-    else await tools.request('label', ref, mergePatch({ metadata: { labels: { [ENTRY_LABEL]: heir } } }));
-    uids.set(ref, metadata.uid);
+/** By keyOf: the other entry that has an object, or that will have it once it is applied. */
+export async function listedElsewhere(tools: AddonTools, name: string): Promise<ReadonlyMap<string, string>> {
+  const heirs = new Map<string, string>();
+  for (const entry of (tools.spec.addons ?? []).filter((one) => one.manifests && one.name !== name)) {
+    // An entry whose files are on another host is not applied either.
+    const { objects = [] } = (await readContent(tools.spec, entry).catch(() => undefined)) ?? {};
+    for (const ref of objects.map((object) => refOf(object, namespaceOf(entry))))
+      for (const namespace of [ref.namespace, undefined]) heirs.set(keyOf({ ...ref, namespace }), entry.name);
   }
+  return heirs;
+}
+
+/** Of a record's objects, those that still have its label: those that go, and those that another entry lists. */
+export async function leftObjects(tools: AddonTools, record: AddonRecord) {
+  const heirs = new Map(await listedElsewhere(tools, record.name));
+  for (const { name, kind, objects } of await readRecords(tools.api))
+    if (kind === 'manifests' && name !== record.name) for (const ref of objects) heirs.set(keyOf(ref), name);
+  const dropped: (KubeObject & LiveObject)[] = [];
+  const moved: { readonly ref: ObjectRef; readonly heir: string }[] = [];
+  for (const ref of record.objects) {
+    const live = await tools.request<KubeObject & LiveObject>('read', ref);
+    if (live?.metadata.labels?.[ENTRY_LABEL] !== record.name) continue;
+    const heir = heirs.get(keyOf(ref));
+    if (heir === undefined) dropped.push({ ...live, apiVersion: ref.apiVersion, kind: ref.kind });
+    else moved.push({ ref, heir });
+  }
+  return { dropped, moved };
+}
+
+/** Deletes the objects that no entry lists, last first, and waits until they are gone. */
+export async function deleteObjects(tools: AddonTools, record: AddonRecord): Promise<void> {
+  const { dropped, moved } = await leftObjects(tools, record);
+  for (const { ref, heir } of moved)
+    await tools.request('label', ref, mergePatch({ metadata: { labels: { [ENTRY_LABEL]: heir } } }));
+  await markAsKept(tools, dropped, record.namespace);
+  const kept = keptOf(dropped);
+  const going = dropped.filter((object) => !kept.includes(object)).reverse();
+  const uids = new Map(going.map((object) => [refOf(object), object.metadata.uid]));
+  const doomed = [...uids.keys()];
   if (doomed.length === 0) return;
   await disownClaims(tools, doomed);
   const wait = { condition: `the objects that add-on ${record.name} drops are gone`, deadlineMs: timeoutOf(record) };

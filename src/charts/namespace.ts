@@ -3,13 +3,14 @@ import type { AddonRecord } from '../cluster/charts/record.ts';
 import { unlessMissing } from '../cluster/kube/client.ts';
 import type { Api } from '../cluster/kube/resources.ts';
 import { mergePatch } from '../cluster/kube/resources.ts';
-import { type AddonEntry, namespaceOf } from '../spec/charts.ts';
+import type { AddonEntry } from '../spec/charts.ts';
+import { recordOf } from './run.ts';
 
 const ENFORCE = 'pod-security.kubernetes.io/enforce';
 
 /** Creates the namespace of an entry. Removes the Pod Security label only if it is still the one that quorate set. */
 export async function prepareNamespace(api: Api, entry: AddonEntry, before: AddonRecord | undefined): Promise<void> {
-  const name = namespaceOf(entry);
+  const name = recordOf(entry, before).namespace;
   const path = `/api/v1/namespaces/${name}`;
   const found = await unlessMissing(api<LiveObject>(`read namespace ${name}`, path));
   if (found === undefined) {

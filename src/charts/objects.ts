@@ -67,7 +67,29 @@ export function isDefinition(object: Pick<ObjectRef, 'apiVersion' | 'kind'>): bo
   return DEFINITIONS.includes(groupKind(object));
 }
 
-/** quorate never deletes these, because data would go with them. */
-export function isKept(object: Pick<ObjectRef, 'apiVersion' | 'kind'>): boolean {
-  return isDefinition(object) || ['/PersistentVolumeClaim', '/PersistentVolume'].includes(groupKind(object));
+const VOLUMES = ['/PersistentVolumeClaim', '/PersistentVolume'];
+
+/** A claim, or an object that makes or mounts one. Operators' kinds follow the names of the core API. */
+function hasClaims(object: Pick<ObjectRef, 'apiVersion' | 'kind'>): boolean {
+  const fields = /"(volumeClaimTemplates":\[\{|(volumeClaimTemplate|persistentVolumeClaim|storage)":\{)/;
+  return VOLUMES.includes(groupKind(object)) || (!isDefinition(object) && fields.test(JSON.stringify(object)));
+}
+
+/**
+ * Of objects that go together, those that quorate never deletes, because data would go with them. Secrets stay with
+ * claims: a database accepts only the password that it was created with.
+ */
+export function keptOf<T extends Pick<ObjectRef, 'apiVersion' | 'kind'>>(dropped: readonly T[]): readonly T[] {
+  const kinds = dropped.some(hasClaims) ? [...VOLUMES, '/Secret'] : VOLUMES;
+  return dropped.filter((object) => isDefinition(object) || kinds.includes(groupKind(object)));
+}
+
+/** The objects of `before` that `after` lacks. `namespace`: of objects that name none. */
+export function droppedFrom(
+  before: readonly KubeObject[],
+  after: readonly KubeObject[],
+  namespace: string,
+): readonly KubeObject[] {
+  const keys = new Set(after.map((object) => keyOf(refOf(object, namespace))));
+  return before.filter((object) => !keys.has(keyOf(refOf(object, namespace))));
 }

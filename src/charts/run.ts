@@ -24,8 +24,9 @@ export function addonTools(base: Omit<AddonTools, keyof Resources>): AddonTools 
 export function recordOf(entry: AddonEntry, before: AddonRecord | undefined): AddonRecord {
   const { name, chart, timeout, podSecurity, podNetwork } = entry;
   const { applied, objects = [] } = before === undefined || before.handedOver ? {} : before;
+  const { release, namespace = namespaceOf(entry) } = before?.release === undefined ? {} : before;
   return {
-    ...{ name, kind: chart === undefined ? 'manifests' : 'chart', namespace: namespaceOf(entry) },
+    ...{ name, kind: chart === undefined ? 'manifests' : 'chart', namespace: entry.namespace ?? namespace, release },
     ...{ installedAtMs: before?.installedAtMs ?? Date.now(), timeout, podSecurity, podNetwork, applied, objects },
   };
 }

@@ -1,8 +1,10 @@
 // Shared by commands that change a cluster: shows the plan before the confirmation, and the result after it.
+
 import type { ComponentOrigins } from '../artifacts/stock.ts';
 import type { UncopiedKey } from '../backup-archive/keys.ts';
 import type { ChangeReport } from '../change/change-cluster.ts';
 import type { PlanReport } from '../change/engine/plan.ts';
+import { NOT_CHECKED } from '../cluster/health/condition.ts';
 import { FAMILIES } from '../core/error-codes.ts';
 import { count } from '../core/terminal/format.ts';
 import type { Theme } from '../core/terminal/theme.ts';
@@ -46,9 +48,10 @@ function renderChange(
   const { cluster, changes, conditions, skipped, backupKey, components } = report;
   const took = style.dim(formatDuration(report.durationMs));
   const failed = conditions.filter(({ state }) => state === 'failed');
+  const open = conditions.filter(({ unchecked, detail }) => unchecked && detail !== NOT_CHECKED && failed.length === 0);
   const verdict =
     failed.length === 0
-      ? 'is up and healthy'
+      ? `is up${open.length === 0 ? ' and healthy' : ''}`
       : skipped.length > 0
         ? 'is up, with machines missing'
         : 'is up, but unhealthy';
@@ -67,6 +70,7 @@ function renderChange(
     `${failed.length === 0 ? style.green(glyphs.ok) : style.yellow(glyphs.warning)} ${done}`,
     ...skipped.map(({ name, reason }) => style.yellow(`${glyphs.warning} ${name} was skipped: ${reason}`)),
     ...failed.map(({ title, detail }) => style.yellow(`${glyphs.warning} failed: ${title} (${detail})`)),
+    ...open.map(({ title, detail }) => style.yellow(`${glyphs.unknown} unknown: ${title} (${detail})`)),
     ...volumeResults(report.volumes, theme),
     ...(backupKey === undefined ? [] : ['', ...uncopiedKeyLines(backupKey, theme)]),
     ...(changes === 0 ? [] : next),

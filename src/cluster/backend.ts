@@ -1,19 +1,20 @@
 // How a cluster is read. quorate knows the names that it gave; in a kubeadm cluster it has to find them. Pure.
+import { ifPresent } from '../core/reading.ts';
 import { FORMED_PATH } from '../node/paths.ts';
 import { KUBELET_CONF_PATH } from '../pki/names.ts';
 import { byBackend } from '../spec/owners.ts';
 import { type ClusterSpec, type MachineSpec, machinesOf } from '../spec/types.ts';
 import { placeMembers } from './etcd/placement.ts';
-import type { Observed } from './observe/observed.ts';
+import type { Observation } from './observe/observed.ts';
 
 interface ClusterBackend {
   /** quorate's own credentials on a control plane, in the order in which to try them. */
   readonly adminKubeconfigs: readonly string[];
   readonly placeMembers: typeof placeMembers;
   /** Whether the cluster has served before. */
-  hasFormed(spec: ClusterSpec, machines: Observed['machines']): boolean;
+  hasFormed(spec: ClusterSpec, machines: Observation['machines']): boolean;
   /** The machines that quorate removes once cluster.yaml omits them. Undefined: unknown. */
-  managedMachines(kube: Observed['kube']): readonly MachineSpec[] | undefined;
+  managedMachines(kube: Observation['kube']): readonly MachineSpec[] | undefined;
 }
 
 /** kubeadm's super-user kubeconfig: it works even when the cluster's RBAC does not. */
@@ -24,7 +25,7 @@ export const clusterBackend = byBackend<ClusterBackend>({
     adminKubeconfigs: [SUPER_ADMIN],
     placeMembers: (_spec, etcd) => etcd,
     hasFormed: hasServed,
-    managedMachines: (kube) => kube?.record?.machines,
+    managedMachines: (kube) => ifPresent(kube)?.record?.machines,
   },
   kubeadm: {
     // kubeadm writes super-admin.conf only on the first control plane, and only since v1.29.
@@ -36,7 +37,7 @@ export const clusterBackend = byBackend<ClusterBackend>({
 });
 
 /** True if a machine has the marker file of a formed cluster, or a worker has joined. */
-function hasServed(spec: ClusterSpec, machines: Observed['machines']): boolean {
+function hasServed(spec: ClusterSpec, machines: Observation['machines']): boolean {
   const has = (path: string, name: string) => machines[name]?.facts?.files[path] !== undefined;
   return (
     machinesOf(spec, 'worker').some(({ name }) => has(KUBELET_CONF_PATH, name)) ||

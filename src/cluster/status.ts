@@ -1,4 +1,5 @@
 import { findByName } from '../core/per-object.ts';
+import { ifPresent, isPresent } from '../core/reading.ts';
 import type { PowerState } from '../machines/machine.ts';
 import type { RehearsalState } from '../node/facts.ts';
 import { daysLeftByPath } from '../pki/inspect.ts';
@@ -8,7 +9,7 @@ import { HEALTH_CONDITIONS } from './health/health.ts';
 import { healthNotes } from './health/notes.ts';
 import { clusterBackups, type FailedBackup, type SuccessfulBackup } from './observe/backup-attempts.ts';
 import { manuallyJoinedNodes } from './observe/joined-by-hand.ts';
-import type { Observed } from './observe/observed.ts';
+import type { Observation } from './observe/observed.ts';
 import type { Note } from './policies/notes.ts';
 import { clusterView, type MemberView, type Quorum } from './view.ts';
 
@@ -100,7 +101,7 @@ export interface EtcdRow {
   readonly raftIndex?: number;
 }
 
-export function statusReport(spec: ClusterSpec, observed: Observed): StatusReport {
+export function statusReport(spec: ClusterSpec, observed: Observation): StatusReport {
   const { quorum, members } = clusterView(spec, observed);
   const guests = manuallyJoinedNodes(spec, observed).map(({ name, address }) => ({
     name,
@@ -110,7 +111,7 @@ export function statusReport(spec: ClusterSpec, observed: Observed): StatusRepor
   }));
   return {
     cluster: spec.name,
-    kubernetesVersion: observed.kube?.version ?? spec.kubernetesVersion,
+    kubernetesVersion: ifPresent(observed.kube)?.version ?? spec.kubernetesVersion,
     endpoint: {
       url: spec.endpoint.url,
       name: spec.endpoint.name,
@@ -121,12 +122,14 @@ export function statusReport(spec: ClusterSpec, observed: Observed): StatusRepor
     quorum,
     etcd: members.map(etcdRow),
     apiServers: observed.apiServers.map((server) => ({ ...server, ...balancersOf(spec, observed, server.machine) })),
-    leases: Object.entries(observed.kube?.leases ?? {}).map(([name, { holder, renewedMs, transitions }]) => ({
-      name,
-      holder,
-      renewedAgoMs: Math.max(0, observed.takenAtMs - renewedMs),
-      transitions,
-    })),
+    leases: Object.entries(ifPresent(observed.kube)?.leases ?? {}).map(
+      ([name, { holder, renewedMs, transitions }]) => ({
+        name,
+        holder,
+        renewedAgoMs: Math.max(0, observed.takenAtMs - renewedMs),
+        transitions,
+      }),
+    ),
     machines: machineRows(spec, observed),
     ...(guests.length === 0 ? {} : { joinedByHand: guests }),
     certificates: soonestCertificates(observed),
@@ -137,7 +140,7 @@ export function statusReport(spec: ClusterSpec, observed: Observed): StatusRepor
   };
 }
 
-function backupReport(spec: ClusterSpec, { machines, takenAtMs }: Observed): BackupReport {
+function backupReport(spec: ClusterSpec, { machines, takenAtMs }: Observation): BackupReport {
   const { schedule, directory, s3 } = spec.etcd.snapshots;
   const { newest, failures, running, rehearsal } = clusterBackups(spec, machines, takenAtMs);
   const ageOf = (moment: string) => Math.max(0, takenAtMs - Date.parse(moment));
@@ -164,7 +167,7 @@ function etcdRow({ id, name, ownName, hasName, role, status }: MemberView): Etcd
 
 function balancersOf(
   spec: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   server: string,
 ): { balancers: number; balancersUp: number } {
   const views = loadBalancers(spec).flatMap(({ name }) => {
@@ -174,10 +177,10 @@ function balancersOf(
   return { balancers: views.length, balancersUp: views.filter((view) => view.startsWith('UP')).length };
 }
 
-function machineRows(spec: ClusterSpec, observed: Observed): StatusReport['machines'] {
+function machineRows(spec: ClusterSpec, observed: Observation): StatusReport['machines'] {
   return spec.machines.map((machine) => {
     const { name, role, zone, address } = machine;
-    const node = findByName(observed.kube?.nodes, name);
+    const node = findByName(ifPresent(observed.kube)?.nodes, name);
     return {
       name,
       role,
@@ -191,19 +194,19 @@ function machineRows(spec: ClusterSpec, observed: Observed): StatusReport['machi
   });
 }
 
-function versionOf({ kube }: Observed, name: string): { readonly version?: string } {
-  const version = findByName(kube?.nodes, name)?.version;
+function versionOf({ kube }: Observation, name: string): { readonly version?: string } {
+  const version = findByName(ifPresent(kube)?.nodes, name)?.version;
   return version === undefined ? {} : { version };
 }
 
-function nodeState({ kube }: Observed, name: string): 'Ready' | 'NotReady' | 'absent' | 'unknown' {
-  if (kube === undefined) return 'unknown';
+function nodeState({ kube }: Observation, name: string): 'Ready' | 'NotReady' | 'absent' | 'unknown' {
+  if (!isPresent(kube)) return 'unknown';
   const node = findByName(kube.nodes, name);
   if (node === undefined) return 'absent';
   return node.ready ? 'Ready' : 'NotReady';
 }
 
-function failedRenewals({ machines }: Observed): StatusReport['failedRenewals'] {
+function failedRenewals({ machines }: Observation): StatusReport['failedRenewals'] {
   return Object.values(machines).flatMap(({ name, facts }) => {
     const last = facts?.renewal;
     if (last === undefined || last.outcome === 'ok') return [];
@@ -211,7 +214,7 @@ function failedRenewals({ machines }: Observed): StatusReport['failedRenewals'] 
   });
 }
 
-function soonestCertificates(observed: Observed): StatusReport['certificates'] {
+function soonestCertificates(observed: Observation): StatusReport['certificates'] {
   return Object.values(observed.machines).flatMap(({ name, facts }) => {
     const all = daysLeftByPath(facts?.certificates ?? {}, observed.takenAtMs);
     const [first] = [...all].sort((a, b) => a.days - b.days);

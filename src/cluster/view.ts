@@ -3,6 +3,7 @@
 
 import { QuorateError } from '../core/errors.ts';
 import { findByName, memoizeByObject } from '../core/per-object.ts';
+import { ifPresent, isPresent } from '../core/reading.ts';
 import type { PowerState } from '../machines/machine.ts';
 import type { MachineFacts } from '../node/facts.ts';
 import { EMPTY_LAYOUT } from '../node/layout.ts';
@@ -12,7 +13,7 @@ import { clusterBackend } from './backend.ts';
 import { memberOf } from './etcd/members.ts';
 import type { ObservedNode } from './kube/types.ts';
 import { countVotes, leaderId, type MemberView, type Quorum, viewMembers } from './members.ts';
-import type { Observed } from './observe/observed.ts';
+import type { Observation } from './observe/observed.ts';
 import type { QuorumView } from './quorum.ts';
 
 export type { MemberView, Quorum } from './members.ts';
@@ -68,17 +69,18 @@ export interface ClusterView {
   leaderLast<M extends { readonly name: string }>(machines: readonly M[]): readonly M[];
 }
 
-/** The view of an observation, cached per observation. An absent part was not observed, or did not respond. */
-export function clusterView(spec: ClusterSpec, observed: Partial<Observed>): ClusterView {
+/** The view of an observation, cached per observation. `life` says whether etcd was read. */
+export function clusterView(spec: ClusterSpec, observed: Partial<Observation>): ClusterView {
   return viewsOf(observed)(spec);
 }
 
-const viewsOf = memoizeByObject((observed: Partial<Observed>) =>
+const viewsOf = memoizeByObject((observed: Partial<Observation>) =>
   memoizeByObject((spec: ClusterSpec) => makeView(spec, observed)),
 );
 
-function makeView(spec: ClusterSpec, observed: Partial<Observed>): ClusterView {
-  const { machines: seen = {}, leaving = [], etcd = { members: [], alarms: [] }, kube } = observed;
+function makeView(spec: ClusterSpec, observed: Partial<Observation>): ClusterView {
+  const { machines: seen = {}, leaving = [] } = observed;
+  const [etcd = { members: [], alarms: [] }, kube] = [ifPresent(observed.etcd), ifPresent(observed.kube)];
   const machines = [...spec.machines, ...leaving.filter(({ name }) => findByName(spec.machines, name) === undefined)];
   const backend = clusterBackend(spec);
   const members = viewMembers(backend.placeMembers(spec, etcd, seen), machines);
@@ -90,20 +92,15 @@ function makeView(spec: ClusterSpec, observed: Partial<Observed>): ClusterView {
   });
   const hasFormed = backend.hasFormed(spec, seen);
   const hasData = Object.values(seen).some(({ facts }) => facts?.hasEtcdData);
-  const life = observed.etcd ? 'running' : hasData || hasFormed ? 'down' : unseen.length > 0 ? 'unknown' : 'new';
+  const withoutEtcd = hasData || hasFormed ? 'down' : unseen.length > 0 ? 'unknown' : 'new';
+  const life = isPresent(observed.etcd) ? 'running' : withoutEtcd;
 
   const view = (machine: MachineSpec): MachineView => {
     const { state = 'unreachable', facts } = seen[machine.name] ?? {};
     const planningFacts = facts ?? (state === 'absent' ? bareFacts(machine) : undefined);
     const member = memberOf(members, machine);
     const node = findByName(kube?.nodes, machine.name);
-    const about = {
-      state,
-      facts,
-      planningFacts,
-      member,
-      node,
-    };
+    const about = { state, facts, planningFacts, member, node };
     const hasVote = member !== undefined && !member.isLearner && member.isUp;
     const stage = runsEtcd(spec, machine) ? memberStage(about, life, hasFormed) : serverStage(about);
     return { ...about, stage, mayFail: quorum.survives >= (hasVote ? 1 : 0) };
@@ -197,7 +194,7 @@ function bareFacts(machine: MachineSpec): MachineFacts {
 }
 
 /** The machine that runs stand-ins for lost members during an unfinished quorum recovery (ADR 0013). */
-export function standInHost({ machines }: Pick<Observed, 'machines'>): string | undefined {
+export function standInHost({ machines }: Pick<Observation, 'machines'>): string | undefined {
   return Object.values(machines).find(({ facts }) =>
     Object.keys(facts?.files ?? {}).some((path) => path.startsWith(`${STAND_IN_DIR}/`)),
   )?.name;

@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Context } from './context.ts';
 import type { ErrorCode } from './error-codes.ts';
@@ -46,6 +47,8 @@ interface WaitOptions {
   readonly isFinal?: (error: unknown) => boolean;
 }
 
+const inAttempt = new AsyncLocalStorage<true>();
+
 /**
  * Polls a condition until it holds. A probe that throws counts as "not yet", except for final errors. Throws
  * WAIT_TIMED_OUT with the condition, the last reason and earlier ones.
@@ -59,7 +62,7 @@ export async function waitFor(ctx: Context, options: WaitOptions, probe: () => P
   let inARow = 0;
   for (;;) {
     throwIfAborted(ctx);
-    const reason = await attempt(probe, isFinal);
+    const reason = await inAttempt.run(true, () => attempt(probe, isFinal));
     const elapsedMs = Date.now() - start;
     if (reason === true) {
       inARow += 1;
@@ -72,7 +75,9 @@ export async function waitFor(ctx: Context, options: WaitOptions, probe: () => P
       if (log.add(reason)) ctx.emit('condition.changed', { condition, state: 'running', detail: reason, elapsedMs });
     }
     if (elapsedMs + intervalMs > deadlineMs) {
-      ctx.emit('condition.changed', { condition, state: 'failed', detail: log.last, elapsedMs });
+      // The outer wait tries again, and may yet succeed.
+      const state = inAttempt.getStore() ? 'skipped' : 'failed';
+      ctx.emit('condition.changed', { condition, state, detail: log.last, elapsedMs });
       const exact = typeof options.deadlineMs === 'number' ? {} : { isExactTimeout: true };
       throw new QuorateError('WAIT_TIMED_OUT', unmetText(condition, log, elapsedMs), {
         data: { condition, elapsedMs, lastError: log.last, ...exact },

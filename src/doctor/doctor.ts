@@ -2,13 +2,14 @@
 
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import { observe } from '../cluster/observe/observe.ts';
-import type { Observed } from '../cluster/observe/observed.ts';
+import type { Observation } from '../cluster/observe/observed.ts';
+import { stateOf, worstOf } from '../core/check.ts';
 import type { Context } from '../core/context.ts';
 import { isOurs } from '../spec/owners.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { relaxedIfBuilt } from './host/fips-backups.ts';
 import { HOST_CHECKS, type Host, type HostCheck, type HostResult, runHostCheck, thisHost } from './host/index.ts';
-import { isLocal, warning } from './host/types.ts';
+import { isLocal } from './host/types.ts';
 import { inspectionRequests, type MachineResult, runMachineChecks } from './machines/index.ts';
 import { reachableMachines } from './machines/types.ts';
 
@@ -60,7 +61,7 @@ async function checkMachines(
   ctx: Context,
   spec: ClusterSpec,
   options: DoctorOptions,
-): Promise<Pick<DoctorReport, 'checks' | 'uninspected'> & Pick<Observed, 'machines'>> {
+): Promise<Pick<DoctorReport, 'checks' | 'uninspected'> & Pick<Observation, 'machines'>> {
   // Only root can enter local machines; a check of this host reports that.
   if (isLocal(spec) && !(options.host ?? thisHost()).isRoot) return { checks: [], machines: {} };
   const fleet = openFleet(ctx, spec, options);
@@ -82,7 +83,7 @@ async function checkMachines(
   };
 }
 
-function answerResults(spec: ClusterSpec, { machines }: Observed): readonly MachineResult[] {
+function answerResults(spec: ClusterSpec, { machines }: Observation): readonly MachineResult[] {
   const about = { id: 'machine-answers', title: 'every machine answers' };
   const unreachable = spec.machines.flatMap(({ name }): MachineResult[] => {
     const error = machines[name]?.error;
@@ -93,13 +94,15 @@ function answerResults(spec: ClusterSpec, { machines }: Observed): readonly Mach
   const seen = spec.machines.map(({ name }) => name).filter((name) => machines[name]?.facts !== undefined);
   const off = spec.machines.map(({ name }) => name).filter((name) => machines[name]?.state === 'stopped');
   if (off.length > 0)
-    return [...unreachable, { ...about, ...warning(`off: ${off.join(', ')}`, 'quorate up'), machines: off }];
+    return [
+      ...unreachable,
+      { ...about, state: 'warning', evidence: `off: ${off.join(', ')}`, fix: 'quorate up', machines: off },
+    ];
   if (unreachable.length > 0 || seen.length === 0) return unreachable;
   return [{ ...about, state: 'ok', evidence: seen.join(', '), machines: seen }];
 }
 
 function verdictOf(checks: readonly HostResult[]): DoctorReport['verdict'] {
-  const has = (state: HostResult['state']) => checks.some((check) => check.state === state);
-  if (has('failed')) return 'failed';
-  return has('warning') || checks.some(({ unchecked }) => unchecked) ? 'warning' : 'ok';
+  const worst = worstOf(checks.map(stateOf));
+  return worst === 'unknown' ? 'warning' : worst === 'not-applicable' ? 'ok' : worst;
 }

@@ -2,7 +2,7 @@
 import { refuseImpossibleChanges } from '../change/engine/guard.ts';
 import { type Situation, situationsOf } from '../cluster/health/situations.ts';
 import { observe } from '../cluster/observe/observe.ts';
-import type { Observed } from '../cluster/observe/observed.ts';
+import type { Observation } from '../cluster/observe/observed.ts';
 import { clusterView } from '../cluster/view.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
@@ -21,7 +21,7 @@ export interface MachineExamination {
 }
 
 /** Also probes connections between etcd machines if a member has no leader. Throws only ABORTED. */
-export async function examineMachines(ctx: Context, fleet: Fleet, observed: Observed): Promise<MachineExamination> {
+export async function examineMachines(ctx: Context, fleet: Fleet, observed: Observation): Promise<MachineExamination> {
   const { spec } = fleet;
   if (cutOffMembers(spec, observed).length === 0) return evaluateExamination(spec, observed, observed);
   const requests = Object.entries(inspectionRequests(spec, { onlyNew: false, diskMs: 0 }));
@@ -34,7 +34,7 @@ export async function examineMachines(ctx: Context, fleet: Fleet, observed: Obse
 /** `probed`: the same machines, with the results of their probes. Pure. */
 export function evaluateExamination(
   spec: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   probed: MachineCheckInput['observed'],
 ): MachineExamination {
   if (clusterView(spec, observed).life === 'new') return { situations: [], checks: [] };
@@ -54,7 +54,7 @@ export function evaluateExamination(
 }
 
 /** Machines whose etcd member runs with its data, and follows no leader. */
-function cutOffMembers(spec: ClusterSpec, observed: Observed): readonly string[] {
+function cutOffMembers(spec: ClusterSpec, observed: Observation): readonly string[] {
   return etcdMachines(spec).flatMap(({ name }) => {
     const { facts, member } = clusterView(spec, observed).machine(name);
     return facts?.hasEtcdData && facts.running.includes('etcd') && member?.follows === undefined ? [name] : [];
@@ -64,7 +64,7 @@ function cutOffMembers(spec: ClusterSpec, observed: Observed): readonly string[]
 /** Members behind a firewall. Replacing one would discard intact data, and the new member could not join. */
 function blockedMembers(
   spec: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   probed: MachineCheckInput['observed'],
   checks: readonly MachineResult[],
 ): readonly Situation[] {
@@ -94,7 +94,7 @@ function unfitMachine({ title, evidence, fix = '' }: MachineResult): Situation {
 }
 
 /** What would stop every repair, such as a rejected SSH key or an unsupported change to cluster.yaml. */
-function refusal(spec: ClusterSpec, observed: Observed, found: readonly Situation[]): readonly Situation[] {
+function refusal(spec: ClusterSpec, observed: Observation, found: readonly Situation[]): readonly Situation[] {
   try {
     refuseImpossibleChanges(spec, observed);
     return [];

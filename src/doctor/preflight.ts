@@ -2,7 +2,7 @@
 
 import type { BundleOpener } from '../artifacts/bundle/open.ts';
 import { refuseForeignMachines } from '../change/engine/guard.ts';
-import type { Observed } from '../cluster/observe/observed.ts';
+import type { Observation } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import type { ErrorCode } from '../core/error-codes.ts';
 import { QuorateError } from '../core/errors.ts';
@@ -37,7 +37,7 @@ export const QUICK_DISK_TEST_MS = 200;
 export async function preflight(
   ctx: Context,
   spec: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   bundle?: BundleOpener,
 ): Promise<void> {
   const seen = Object.values(observed.machines);
@@ -65,7 +65,7 @@ function refuseUnfit(failures: readonly MachineResult[]): void {
 async function checkThisHost(
   ctx: Context,
   spec: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   bundle?: BundleOpener,
 ): Promise<void> {
   const question = { host: thisHost(), spec, bundle };

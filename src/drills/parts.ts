@@ -1,6 +1,6 @@
 // The injectable dependencies of drills. Tests replace some of them.
 import { observeWithRetries } from '../change/open-cluster.ts';
-import type { Observed } from '../cluster/observe/observed.ts';
+import type { Observation } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import { readHistory } from './history/read-history.ts';
@@ -19,7 +19,7 @@ export interface DrillDependencies extends Evaluators {
   readonly whyNot: typeof skipReason;
   readonly healOutstanding: typeof healOutstanding;
   readonly removeWorkload: typeof removeWorkload;
-  readonly observe: (ctx: Context, fleet: Fleet) => Promise<Observed>;
+  readonly observe: (ctx: Context, fleet: Fleet) => Promise<Observation>;
 }
 
 export interface DependencyOptions {

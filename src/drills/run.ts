@@ -10,7 +10,7 @@ import { awaitHealthy } from '../cluster/health/await-healthy.ts';
 import { describeConditions, evaluate } from '../cluster/health/condition.ts';
 import { CURRENT_STATE_CONDITIONS } from '../cluster/health/health.ts';
 import { needsTunnel } from '../cluster/kube/api-route.ts';
-import type { Observed } from '../cluster/observe/observed.ts';
+import type { Observation } from '../cluster/observe/observed.ts';
 import { poweredOffText } from '../cluster/powered-off.ts';
 import type { Context } from '../core/context.ts';
 import { errorData, hasCode, messageOf, QuorateError } from '../core/errors.ts';
@@ -164,7 +164,7 @@ function sortByFile(spec: ClusterSpec, chosen: readonly Scenario[], options: Dri
 async function sortByMachines(
   ctx: Context,
   { tools, parts, options }: Pick<Drill, 'tools' | 'parts' | 'options'>,
-  observed: Observed,
+  observed: Observation,
   sorted: Sorted,
 ): Promise<Sorted> {
   const skipped = [...sorted.skipped];
@@ -187,7 +187,7 @@ async function sortByMachines(
 }
 
 /** Throws FOREIGN_MACHINE, QUORUM_RECOVERY_UNFINISHED, and DRILL_NOT_STEADY with the conditions that failed. */
-function refuseUnhealthy(spec: ClusterSpec, observed: Observed): void {
+function refuseUnhealthy(spec: ClusterSpec, observed: Observation): void {
   refuseForeignMachines(spec, observed);
   refuseUnfinishedRecovery(observed);
   const conditions = evaluate(CURRENT_STATE_CONDITIONS, spec, observed).filter(({ state }) => state === 'failed');

@@ -1,6 +1,6 @@
 // What an exercise is made of. Each one is a file in exercises/.
 import type { ConditionResult } from '../cluster/health/condition.ts';
-import type { Observed } from '../cluster/observe/observed.ts';
+import type { Observation } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { ClusterSpec } from '../spec/types.ts';
@@ -22,7 +22,7 @@ export interface LabTools {
 
 /** The whole lab at the moment of a check. */
 export interface Inspection extends LabContext, LabTools {
-  readonly observed: Observed;
+  readonly observed: Observation;
 }
 
 /** A goal checks the state of the cluster, never how it was reached. */

@@ -1,5 +1,12 @@
 // Goals that several exercises have.
-import { type Condition, type ConditionResult, failed, ok, skipped } from '../cluster/health/condition.ts';
+import {
+  type CheckedCondition,
+  type Condition,
+  checked,
+  failed,
+  notApplicable,
+  ok,
+} from '../cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../cluster/health/health.ts';
 import { httpStatus } from '../cluster/kube/client.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
@@ -8,22 +15,19 @@ import { firstLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import type { Goal, Inspection } from './exercise.ts';
 
-export interface CheckedGoal extends ConditionResult {
-  readonly id: string;
-  readonly title: string;
-}
+export type CheckedGoal = CheckedCondition;
 
 /** In order. Trials are skipped until everything before them is reached. */
 export async function checkGoals(goals: readonly Goal[], inspection: Inspection): Promise<readonly CheckedGoal[]> {
-  const checked: CheckedGoal[] = [];
+  const all: CheckedGoal[] = [];
   for (const { id, title, isTrial, check } of goals) {
-    const isOpen = isTrial !== true || checked.every(({ state }) => state === 'ok');
-    const result = isOpen ? await check(inspection) : skipped('tested once all goals above are reached');
+    const isOpen = isTrial !== true || all.every(({ state }) => state === 'ok');
+    const result = isOpen ? await check(inspection) : notApplicable('tested once all goals above are reached');
     // After --timeout, every request fails.
     throwIfAborted(inspection.ctx);
-    checked.push({ id, title, ...result });
+    all.push(checked({ id, title }, result));
   }
-  return checked;
+  return all;
 }
 
 /** The conditions that three healthy control planes meet. */

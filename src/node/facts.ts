@@ -88,6 +88,8 @@ export interface LinkNetwork {
 /** Read by one script in each observation (scripts/facts.sh). */
 export interface MachineFacts extends CgroupFacts {
   readonly hostname: string;
+  /** On a control plane: the machines and nodes that it was last told of. */
+  readonly admitted?: readonly { readonly name: string; readonly address: string }[];
   readonly os: { readonly id: string; readonly versionId: string; readonly name: string };
   readonly kernel: string;
   /** Go's name: amd64, arm64. */
@@ -115,6 +117,10 @@ export interface MachineFacts extends CgroupFacts {
   readonly advertisedInterfaces?: readonly string[];
   /** Lower bound of the offset from the operator's clock, milliseconds. Positive: ahead. */
   readonly clockSkewMs: number;
+  /** With a skew: how much larger it may be, because reading it took this long. */
+  readonly clockSlackMs?: number;
+  /** Of the interface with the machine's address. */
+  readonly mtu?: number;
   /** The ids of user and group `etcd`, if both exist. */
   readonly etcdUser?: { readonly uid: number; readonly gid: number };
   /** By absolute path. */

@@ -130,6 +130,7 @@ const ELSEWHERE: readonly (UnrenderedSetting & { readonly isSet: IsSet })[] = [
   },
   { setting: 'storage', instead: "local-path-provisioner's chart", isSet: ({ storage }) => storage !== undefined },
   { setting: 'gateway', instead: 'ingress-controller: traefik', isSet: ({ gateway }) => gateway === true },
+  { setting: 'traefik', instead: 'a HelmChartConfig for rke2-traefik', isSet: ({ traefik }) => traefik !== undefined },
   { setting: 'dns', instead: 'a HelmChartConfig for rke2-coredns', isSet: ({ dns }) => dns !== undefined },
   {
     setting: 'containerd',

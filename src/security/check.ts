@@ -2,6 +2,7 @@
 
 import { type DriverOptions, machineNamed, openFleet } from '../change/open-cluster.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
+import { worstOf } from '../core/check.ts';
 import { mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
@@ -163,9 +164,9 @@ function judgeControl(control: Control, seen: CollectedFacts, names: readonly st
   const findings = 'on' in control ? findOnMachines(control, seen, names) : [findInCluster(control, seen)];
   const { id, cis, title, owner, expects } = control;
   const state = stateOf(findings, owner);
-  const bad = findings.filter(({ verdict }) => verdict === 'bad');
+  const bad = findings.filter(({ state }) => state === 'failed');
   // If any machine does not pass, show only those findings.
-  const open = findings.filter(({ verdict }) => verdict !== 'good');
+  const open = findings.filter(({ state }) => state !== 'ok');
   const shown = open.length > 0 ? open : findings;
   return {
     id,
@@ -189,7 +190,7 @@ function findOnMachines(
   const asked = spec.machines.filter((machine) => names.includes(machine.name) && control.on(machine, spec));
   return asked.flatMap(({ name }) => {
     const machine = machines.find((candidate) => candidate.name === name);
-    if (machine === undefined) return [{ verdict: 'unseen', found: 'no answer', machine: name }];
+    if (machine === undefined) return [{ state: 'unknown', found: 'no answer', machine: name }];
     const finding = control.check(machine, spec);
     return finding === undefined ? [] : [{ ...finding, machine: name }];
   });
@@ -201,7 +202,7 @@ function findInCluster(control: Exclude<Control, { on: unknown }>, seen: Collect
   const empty = NEVER_EMPTY.filter((kind) => objects[kind].length === 0);
   if (empty.length > 0) return unknownFinding(`the API listed no ${empty.join(' and no ')}`);
   const finding = control.check({ ...seen, objects });
-  const unread = control.reads === undefined || finding.verdict !== 'good' ? [] : unreadOn(seen, ...control.reads);
+  const unread = control.reads === undefined || finding.state !== 'ok' ? [] : unreadOn(seen, ...control.reads);
   return unread.length === 0
     ? finding
     : unknownFinding(`the active configuration is unknown on ${abbreviateNames(unread)}`);
@@ -225,10 +226,9 @@ function unreadOn({ spec, machines }: CollectedFacts, name: ProgramName, flag: s
 }
 
 function stateOf(findings: readonly ControlFinding[], owner: Control['owner']): State {
-  const has = (verdict: ControlFinding['verdict']) => findings.some((finding) => finding.verdict === verdict);
-  if (has('bad')) return owner === 'you' ? 'yours' : 'failed';
-  if (has('unseen')) return 'unknown';
-  return has('good') ? 'passed' : 'not-applicable';
+  const worst = worstOf(findings.map(({ state }) => state));
+  if (worst === 'failed' && owner === 'you') return 'yours';
+  return worst === 'ok' || worst === 'warning' ? 'passed' : worst;
 }
 
 /** Machines with identical findings share a line. */

@@ -1,6 +1,7 @@
 // Types of security controls. Their list (controls/index.ts) feeds `quorate security check`, its JSON and the reference
 // page docs/reference/security.md.
 
+import type { CheckState } from '../core/check.ts';
 import type { OfPart } from '../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../spec/types.ts';
 import type { ProgramName, SecurityFacts } from './machine.ts';
@@ -11,8 +12,7 @@ export const BENCHMARK = 'CIS Kubernetes Benchmark 1.12';
 
 /** The result of a control for one machine, or for the whole cluster. */
 export interface ControlFinding {
-  /** unseen: the evidence could not be read. */
-  readonly verdict: 'good' | 'bad' | 'unseen';
+  readonly state: Exclude<CheckState, 'warning' | 'not-applicable'>;
   readonly found: string;
   /** Default: the control's fix. */
   readonly fix?: string;
@@ -68,11 +68,11 @@ export const KUBE_PROXY_NODES: MachineSelector = (machine, { networking }) =>
 export const FIX_RUN_UP = 'quorate up';
 
 export function toFinding(isCompliant: boolean, found: string, fix?: string): ControlFinding {
-  return { verdict: isCompliant ? 'good' : 'bad', found, ...(isCompliant || fix === undefined ? {} : { fix }) };
+  return { state: isCompliant ? 'ok' : 'failed', found, ...(isCompliant || fix === undefined ? {} : { fix }) };
 }
 
 export function unknownFinding(found: string): ControlFinding {
-  return { verdict: 'unseen', found };
+  return { state: 'unknown', found };
 }
 
 /** The first names, and how many more there are. */

@@ -14,6 +14,7 @@ export interface ApplicationSettings {
   readonly services?: { readonly addresses: readonly string[] };
   readonly storage?: { readonly local: boolean };
   readonly gateway?: boolean;
+  readonly traefik?: { readonly extraArgs: Readonly<Record<string, string | number | boolean>> };
   /** Servers by zone. */
   readonly dns?: { readonly forward: Readonly<Record<string, readonly string[]>> };
   readonly containerd?: { readonly runtimes: Readonly<Record<string, RuntimeSpec>> };
@@ -21,12 +22,13 @@ export interface ApplicationSettings {
 
 /** Takes cluster.yaml or a resolved specification. */
 export function applicationSettings(spec: ClusterFile['spec'] | ApplicationSettings): ApplicationSettings {
-  const { services, storage, gateway, dns, containerd } = spec;
+  const { services, storage, gateway, traefik, dns, containerd } = spec;
   const hasAny = (values: object = {}) => Object.keys(values).length > 0;
   return {
     services: hasAny(services?.addresses) ? services : undefined,
     storage: storage?.local ? storage : undefined,
     gateway: gateway || undefined,
+    traefik: hasAny(traefik?.extraArgs) ? traefik : undefined,
     dns: hasAny(dns?.forward) ? dns : undefined,
     containerd: hasAny(containerd?.runtimes) ? containerd : undefined,
   };

@@ -5,7 +5,12 @@ import { firstLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import { writeYaml } from '../core/yaml.ts';
 import { KnownSecrets } from './known-secrets.ts';
-import { masked, secretRanges } from './patterns.ts';
+import { masked, type Range, secretRanges } from './patterns.ts';
+import { logWithoutSpecs, SpecTexts, withoutSpec } from './pod-specs.ts';
+
+/** Files with messages of the kubelet, the runtime or a controller. */
+const REPEATS_PODS =
+  /\.log$|^api\/(pods|events|node-events|deployments|daemonsets)\b|^runs\/|^(status|health|recover)\.yaml$/;
 
 export interface Unread {
   readonly what: string;
@@ -19,6 +24,7 @@ export interface CleanFiles {
 
 export class Collection {
   readonly secrets = new KnownSecrets();
+  readonly specs = new SpecTexts();
   readonly #files = new Map<string, string>();
   readonly #unread: Unread[] = [];
   readonly #ctx: Context;
@@ -29,7 +35,8 @@ export class Collection {
 
   /** Anything but text is written as YAML. Names can come from machines, and must stay inside the archive. */
   add(name: string, content: string | object): void {
-    const text = typeof content === 'string' ? content : writeYaml(JSON.parse(JSON.stringify(content)));
+    const clean = (_key: string, value: unknown) => (typeof value === 'string' ? withoutSpec(value) : value);
+    const text = typeof content === 'string' ? content : writeYaml(JSON.parse(JSON.stringify(content, clean)));
     const parts = name.split('/').filter((part) => !/^\.*$/.test(part));
     if (text.trim() !== '') this.#files.set(parts.join('/').replace(/[^\w./@+-]/g, '_'), text);
   }
@@ -50,16 +57,17 @@ export class Collection {
     }
   }
 
-  /** Both searches see the original text: one mask could cut another secret in two. */
-  #redact(text: string): string {
-    return this.#ctx.redactor.redact(masked(text, [...this.secrets.find(text), ...secretRanges(text)]));
+  /** All searches see the original text: one mask could cut another secret in two. */
+  #redact(text: string, more: readonly Range[] = []): string {
+    return this.#ctx.redactor.redact(masked(text, [...this.secrets.find(text), ...secretRanges(text), ...more]));
   }
 
   /** The only way to the files. Call it once all secrets are known. A file that still has one is left out. */
   clean(): CleanFiles {
     const files = new Map<string, string>();
     for (const [name, raw] of [...this.#files].sort(([a], [b]) => (a < b ? -1 : 1))) {
-      const first = this.#redact(raw);
+      const own = /\.log$/.test(name) ? logWithoutSpecs(raw) : raw;
+      const first = this.#redact(own, REPEATS_PODS.test(name) ? this.specs.find(own) : []);
       // A mask can expose the rest of a word as encoded text.
       const rest = this.secrets.find(first);
       const text = masked(first, rest);

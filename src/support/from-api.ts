@@ -9,6 +9,7 @@ import { paginate } from '../cluster/kube/pages.ts';
 import type { Api } from '../cluster/kube/resources.ts';
 import { listAt } from '../cluster/kube/resources.ts';
 import type { Query } from '../cluster/kube/transport.ts';
+import { STATIC_PODS } from '../machines/log.ts';
 import { ADDONS } from '../node/addons/catalogue.ts';
 import type { Collection } from './collection.ts';
 import type { KnownSecrets } from './known-secrets.ts';
@@ -18,6 +19,18 @@ import { isSecretName } from './patterns.ts';
 export const SYSTEM_NAMESPACES: readonly string[] = [
   ...new Set(['kube-system', 'kube-flannel', 'calico-system', ...ADDONS.flatMap(({ namespace }) => namespace ?? [])]),
 ];
+
+/** Other containers may be applications. `prepare` is the init container of etcd. */
+export const SYSTEM_CONTAINERS: readonly string[] = [
+  ...[...STATIC_PODS, 'prepare', 'kube-proxy', 'coredns', 'metrics-server', 'kube-vip'],
+  ...['kube-flannel', 'cilium-agent', 'cilium-operator', 'calico-node'],
+];
+
+function isSystemPod({ metadata, spec }: V1Pod): boolean {
+  const namespace = metadata?.namespace ?? '';
+  if (namespace !== 'kube-system') return SYSTEM_NAMESPACES.includes(namespace);
+  return spec?.containers.some(({ name }) => SYSTEM_CONTAINERS.includes(name)) === true;
+}
 
 /** A Secret can have 1 MiB. */
 const PAGE = 100;
@@ -41,8 +54,19 @@ const CONTAINER = ['name', 'image', 'resources', 'ports', 'volumeMounts', 'secur
 const POD_SPEC = ['nodeName', 'hostNetwork', 'priorityClassName', 'nodeSelector', 'tolerations'];
 const EVENT = ['type', 'reason', 'message', 'count', 'firstTimestamp', 'lastTimestamp', 'eventTime', 'source'];
 
-/** Without commands, probes and the values of variables. */
-export function podSummary({ metadata, spec, status }: V1Pod): object {
+/** Without commands, probes and the values of variables. Of an application, only names and states. */
+export function podSummary(pod: V1Pod, isSystem = isSystemPod(pod)): object {
+  const { metadata, spec, status } = pod;
+  if (!isSystem) {
+    const states = JSON.stringify(status ?? {}, (key, value) =>
+      /^(message|volumeMounts)$/.test(key) ? undefined : value,
+    );
+    return {
+      metadata: pick(metadata, ['name', 'namespace']),
+      spec: pick(spec, ['nodeName']),
+      status: JSON.parse(states),
+    };
+  }
   const summary = (container: V1Container) => ({
     ...pick(container, CONTAINER),
     env: container.env?.map(({ name }) => name),
@@ -107,7 +131,10 @@ export async function learnFromApi(collection: Collection, api: Api): Promise<vo
     for await (const secret of itemsOf<Secret>(api, '/api/v1/secrets')) learnSecret(secrets, secret);
   });
   await collection.attempt('pods and ConfigMaps, to search for their passwords', async () => {
-    for await (const pod of itemsOf<V1Pod>(api, '/api/v1/pods')) learnPod(secrets, pod);
+    for await (const pod of itemsOf<V1Pod>(api, '/api/v1/pods')) {
+      learnPod(secrets, pod);
+      collection.specs.learn(pod, isSystemPod(pod));
+    }
     for await (const { data = {} } of itemsOf<Secret>(api, '/api/v1/configmaps')) {
       for (const [key, value] of Object.entries(data)) {
         if (isSecretName(key)) secrets.addValue(key, value);
@@ -118,7 +145,12 @@ export async function learnFromApi(collection: Collection, api: Api): Promise<vo
 }
 
 export function learnPod(secrets: KnownSecrets, { spec }: V1Pod): void {
-  for (const { env, command = [], args = [] } of [...(spec?.initContainers ?? []), ...(spec?.containers ?? [])]) {
+  const containers = [
+    ...(spec?.initContainers ?? []),
+    ...(spec?.containers ?? []),
+    ...(spec?.ephemeralContainers ?? []),
+  ];
+  for (const { env, command = [], args = [] } of containers) {
     secrets.addTree(env?.map(({ name, value = '' }) => ({ [name]: value })));
     learnArguments(secrets, [...command, ...args]);
   }

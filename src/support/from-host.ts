@@ -4,7 +4,7 @@ import { findAllIdentities } from '../backup-archive/keys.ts';
 import { JOURNAL_SUFFIX, runsDir } from '../change/engine/journal.ts';
 import { listRuns } from '../change/engine/runs.ts';
 import { parseDocuments } from '../charts/objects.ts';
-import { entryPath, readEntryFiles } from '../cluster/charts/files.ts';
+import { type EntryFile, entryPath, readEntryFiles } from '../cluster/charts/files.ts';
 import { readTextOrUndefined } from '../core/file.ts';
 import { expandHome } from '../core/paths.ts';
 import { proxyPasswords } from '../core/proxy.ts';
@@ -25,7 +25,7 @@ export async function collectFromHost(collection: Collection, spec: ClusterSpec)
   });
 }
 
-/** Files that this host lacks are skipped: the machines and the API have their copies. */
+/** Credential files that this host lacks are skipped: the machines have their copies. */
 export async function learnFromHost(collection: Collection, spec: ClusterSpec): Promise<void> {
   const { secrets } = collection;
   const { addons = [], registries, monitoring, etcd, machines, powerOffCommand = [] } = spec;
@@ -46,7 +46,18 @@ export async function learnFromHost(collection: Collection, spec: ClusterSpec): 
   });
   for (const entry of addons) {
     secrets.addTree(entry.values);
-    const { values = [], manifests = [] } = (await readEntryFiles(spec, entry).catch(() => undefined)) ?? {};
+    // One at a time, so that a missing file does not hide the others.
+    const parts = [
+      ...(entry.valuesFiles ?? []).map((path) => ({ path, own: { valuesFiles: [path] } })),
+      ...(entry.manifests ?? []).map((path) => ({ path, own: { manifests: [path] } })),
+    ];
+    const [values, manifests]: [EntryFile[], EntryFile[]] = [[], []];
+    for (const { path, own } of parts) {
+      const read = () => readEntryFiles(spec, { name: entry.name, ...own });
+      const found = await collection.attempt(`${path}, to search for its secrets`, read);
+      values.push(...(found?.values ?? []));
+      manifests.push(...(found?.manifests ?? []));
+    }
     for (const file of [...values, ...manifests]) {
       const { text } = decodeText(file.content);
       try {

@@ -12,24 +12,19 @@ import type { MachineFacts } from '../node/facts.ts';
 import { EMPTY_LAYOUT, flagOf, type Layout } from '../node/layout.ts';
 import { renderScript } from '../node/script.ts';
 import type { Collection } from './collection.ts';
-import { learnPod, podSummary, SYSTEM_NAMESPACES } from './from-api.ts';
+import { learnPod, podSummary, SYSTEM_CONTAINERS, SYSTEM_NAMESPACES } from './from-api.ts';
 import type { KnownSecrets } from './known-secrets.ts';
 import { isSecretName } from './patterns.ts';
 import collect from './scripts/collect.sh';
 import sections from './scripts/lib/sections.sh';
 import secretFiles from './scripts/secret-files.sh';
 
-/** Other containers may be applications. `prepare` is the init container of etcd. */
-const CONTAINERS = [
-  ...[...STATIC_PODS, 'prepare', 'kube-proxy', 'coredns', 'metrics-server', 'kube-vip'],
-  ...['kube-flannel', 'cilium-agent', 'cilium-operator', 'calico-node'],
-];
 const CONFIG_FILES = [
   ...['/etc/containerd/config.toml', '/etc/haproxy/haproxy.cfg', '/etc/keepalived/keepalived.conf'],
   ...['/etc/quorate/nftables/firewall.nft', '/etc/resolv.conf', '/etc/os-release'],
 ];
 const FAILED = 'quorate could not read this:';
-const CONSTANTS = { NAMESPACES: SYSTEM_NAMESPACES.join(' '), CONTAINERS: CONTAINERS.join(' '), FAILED };
+const CONSTANTS = { NAMESPACES: SYSTEM_NAMESPACES.join(' '), CONTAINERS: SYSTEM_CONTAINERS.join(' '), FAILED };
 const TIMEOUT_MS = 300_000;
 
 export interface MachineOptions {
@@ -72,8 +67,8 @@ export async function collectFromMachine(
     const files = await readSections(ctx, machine, secretFiles, [root, layout.pkiDir, layout.manifestsDir, ...named]);
     for (const [path, content] of files) learnFile(collection.secrets, layout, path, content);
     if (facts !== undefined) addFacts(collection, directory, facts);
-    for (const [name, pod] of staticPods(collection.secrets, layout, files))
-      collection.add(`${directory}/static-pods/${name}.yaml`, podSummary(pod));
+    for (const [name, pod] of staticPods(collection, layout, files))
+      collection.add(`${directory}/static-pods/${name}.yaml`, podSummary(pod, true));
     const configs = [...CONFIG_FILES, layout.node?.configFile ?? '/var/lib/kubelet/config.yaml'];
     for (const [name, content] of await readSections(ctx, machine, collect, [root, String(lines), ...configs])) {
       const text = content.toString();
@@ -95,12 +90,18 @@ function learnFile(secrets: KnownSecrets, layout: Layout, path: string, content:
 }
 
 /** Learns from all static pods, and returns those of the control plane. */
-function staticPods(secrets: KnownSecrets, layout: Layout, files: ReadonlyMap<string, Buffer>): [string, V1Pod][] {
+function staticPods(
+  { secrets, specs }: Collection,
+  layout: Layout,
+  files: ReadonlyMap<string, Buffer>,
+): [string, V1Pod][] {
   return Object.entries(layout.staticPods).flatMap(([name, path]): [string, V1Pod][] => {
     try {
       const [pod = {}] = parseDocuments(files.get(path)?.toString() ?? '') as V1Pod[];
       learnPod(secrets, pod);
-      return STATIC_PODS.some((known) => known === name) ? [[name, pod]] : [];
+      const isSystem = STATIC_PODS.some((known) => known === name);
+      specs.learn(pod, isSystem);
+      return isSystem ? [[name, pod]] : [];
     } catch {
       // The kubelet's log says what is wrong with it.
       return [];

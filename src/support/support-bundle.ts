@@ -1,4 +1,5 @@
 // One archive for a bug report: collected by allow list, redacted, and searched for the secrets of the cluster.
+
 import { open, rm } from 'node:fs/promises';
 import { gzipSync } from 'node:zlib';
 import { evaluate } from '../cluster/health/condition.ts';
@@ -6,13 +7,14 @@ import { HEALTH_CONDITIONS } from '../cluster/health/health.ts';
 import { apiOf } from '../cluster/kube/client.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
 import { inspect } from '../cluster/observe/inspect-cluster.ts';
-import type { Observed } from '../cluster/observe/observed.ts';
+import type { Observation } from '../cluster/observe/observed.ts';
 import { statusReport } from '../cluster/status.ts';
 import { mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import { exists } from '../core/file.ts';
 import { findByName } from '../core/per-object.ts';
+import { ifPresent } from '../core/reading.ts';
 import { packFiles } from '../core/tar.ts';
 import { count } from '../core/terminal/format.ts';
 import { firstLine } from '../core/text.ts';
@@ -82,7 +84,7 @@ export async function writeSupportBundle(ctx: Context, fleet: Fleet, options: Su
   return { cluster: spec.name, path, sizeBytes, files: [...files.keys()], machines, searchedSecrets, unread };
 }
 
-async function collectStatus(ctx: Context, collection: Collection, fleet: Fleet, observed: Observed): Promise<void> {
+async function collectStatus(ctx: Context, collection: Collection, fleet: Fleet, observed: Observation): Promise<void> {
   const parts: Readonly<Record<string, () => object | Promise<object>>> = {
     'status.yaml': () => statusReport(fleet.spec, observed),
     'health.yaml': () => evaluate(HEALTH_CONDITIONS, fleet.spec, observed),
@@ -94,8 +96,8 @@ async function collectStatus(ctx: Context, collection: Collection, fleet: Fleet,
 }
 
 /** Workers that are not Ready come first. */
-function defaultMachines({ machines }: Fleet, observed: Observed | undefined): readonly string[] {
-  const isReady = (name: string) => Number(findByName(observed?.kube?.nodes, name)?.ready === true);
+function defaultMachines({ machines }: Fleet, observed: Observation | undefined): readonly string[] {
+  const isReady = (name: string) => Number(findByName(ifPresent(observed?.kube)?.nodes, name)?.ready === true);
   const named = (isWorker: boolean) =>
     machines.filter(({ role }) => (role === 'worker') === isWorker).map(({ name }) => name);
   const workers = named(true).sort((a, b) => isReady(a) - isReady(b));

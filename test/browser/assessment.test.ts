@@ -20,9 +20,9 @@ describe('the page of an assessment', () => {
   it('shows each node in its zone with what stops, and links to the reason', async () => {
     const { page, requests } = await show(renderAssessmentHtml(shopAssessment()));
     const zone = page.locator('.zone', { hasText: 'Zone eu-1a' });
-    expect(await zone.locator('.nodes .tile.good b').allTextContents()).toEqual(['cp1']);
-    expect(await zone.locator('.nodes .tile.bad :is(b, li)').allTextContents()).toEqual(['w1', 'shop/db']);
-    const target = (await zone.locator('.nodes .tile.bad').getAttribute('href')) ?? '';
+    expect(await zone.locator('.nodes .tile.ok b').allTextContents()).toEqual(['cp1']);
+    expect(await zone.locator('.nodes .tile.failed :is(b, li)').allTextContents()).toEqual(['w1', 'shop/db']);
+    const target = (await zone.locator('.nodes .tile.failed').getAttribute('href')) ?? '';
     expect(await page.locator(`${target} :is(th, td)`).allTextContents()).toContain('its volume is local');
     const links = await page.locator('a[href]').evaluateAll((all) => all.map((link) => link.getAttribute('href')));
     for (const link of new Set(links)) expect(await page.locator(link ?? '').count(), link ?? '').toBe(1);

@@ -1,6 +1,6 @@
 // spec.addons and the support bundle, on one machine whose pod network is the first add-on.
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+
+import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
@@ -17,70 +17,37 @@ import { targetOf } from '../../src/cluster/kube/credentials.ts';
 import { openTunnel } from '../../src/cluster/kube/tunnel.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { cacheDir } from '../../src/core/paths.ts';
-import { writeYaml } from '../../src/core/yaml.ts';
 import type { AddonEntry } from '../../src/spec/charts.ts';
 import { loadSpec } from '../../src/spec/load.ts';
+import {
+  ADDRESS,
+  configMap,
+  DIR,
+  FILE,
+  KUBECONFIG,
+  list,
+  NETWORK,
+  put,
+  SECRET,
+  SETTINGS,
+  SETTINGS_YAML,
+} from '../support/addons-cluster.ts';
 import { artifactPath } from '../support/artifacts.ts';
 import {
   type ChartRepository,
   chartFiles,
+  DATABASE_CHART,
   helmPath,
   PAUSE,
   podNetworkManifest,
   serveCharts,
 } from '../support/charts.ts';
-import { mustRun, quorate, start, VERSION } from '../support/cli.ts';
+import { mustRun, quorate, start } from '../support/cli.ts';
+import { failingPods, LOGGED_MARKERS } from '../support/failing-pods.ts';
 import { until } from '../support/wait.ts';
 
-const DIR = mkdtempSync(join(tmpdir(), 'quorate-addons-'));
-const [FILE, KUBECONFIG] = [join(DIR, 'cluster.yaml'), join(DIR, 'kubeconfig')];
-const ADDRESS = '10.158.0.11';
-/** Plain words, so that nothing recognises them by their shape. */
-const SECRET = {
-  repository: 'amber-otter-sings',
-  inline: 'brisk-walrus-naps',
-  greeting: 'hushed-lemur-waves',
-  file: 'coral-heron-dives',
-  manifest: 'dusty-gecko-hums',
-  api: 'eager "mole" & digs',
-  variable: 'fuzzy-newt-reads',
-  configMap: 'giddy-yak-paints',
-  machine: 'humble-ibis-rows',
-  comment: 'ivory-crab-knits',
-};
-const NETWORK: AddonEntry = {
-  name: 'network',
-  namespace: 'network',
-  manifests: ['network.json'],
-  podNetwork: true,
-  podSecurity: 'privileged',
-};
-const SETTINGS: AddonEntry = { name: 'settings', namespace: 'shop', manifests: ['settings'] };
-const SETTINGS_YAML = `apiVersion: shop.test/v1
-kind: Order
-metadata: { name: first }
----
-apiVersion: v1
-kind: Secret
-metadata: { name: settings }
-stringData: { key: ${SECRET.manifest} }
----
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata: { name: settings }
-spec: { podSelector: {}, ingress: [{ from: [{ podSelector: {} }] }] }
-`;
-const configMap = (name: string, data: string) =>
-  `apiVersion: v1\nkind: ConfigMap\nmetadata: { name: ${name} }\ndata: { ${data} }\n`;
-
 let repository: ChartRepository;
-/** Everything that quorate has printed. */
 let printed = '';
-
-function put(name: string, content: string): void {
-  mkdirSync(dirname(join(DIR, name)), { recursive: true });
-  writeFileSync(join(DIR, name), content);
-}
 
 function shop(values: object = {}, more: Partial<AddonEntry> = {}): AddonEntry {
   const source = {
@@ -91,20 +58,6 @@ function shop(values: object = {}, more: Partial<AddonEntry> = {}): AddonEntry {
   };
   const all = { password: SECRET.inline, greeting: SECRET.greeting, data: true, definition: true, ...values };
   return { name: 'shop', ...source, valuesFiles: ['values.yaml'], values: all, ...more };
-}
-
-function list(...addons: readonly AddonEntry[]): void {
-  const spec = {
-    kubernetesVersion: VERSION,
-    controlPlaneEndpoint: '10.158.0.10:6443',
-    networking: { cni: 'none' },
-    allowSchedulingOnControlPlanes: true,
-    security: { podSecurity: { enforce: 'baseline' } },
-    addons,
-    machines: [{ name: 'cp1', role: 'control-plane', local: {} }],
-  };
-  const file = { apiVersion: 'quorate/v1alpha1', kind: 'Cluster', metadata: { name: 'helm' }, spec };
-  put('cluster.yaml', `# ${SECRET.comment}\n${writeYaml(file)}`);
 }
 
 async function run(...args: readonly string[]) {
@@ -278,6 +231,53 @@ describe('a cluster with add-ons', () => {
     expect(await names('configmap')).not.toContain('configmap/new');
   });
 
+  const DB = { name: 'db', chart: './db', timeout: '20s' };
+  const ofDb = (path: string) => kubectl(`-n db get ${path}`);
+  const IDENTITY = 'pod/db-0 secret/db -o jsonpath={.items[*].metadata.uid}{..data.password}';
+
+  it("creates a chart's missing definitions, and leaves those that exist", async () => {
+    for (const [name, content] of Object.entries(DATABASE_CHART)) put(`db/${name}`, content);
+    list(NETWORK, shop(), SETTINGS, { ...DB, timeout: undefined });
+    const { text } = await run('plan');
+    for (const line of ['+ CustomResourceDefinition tables.shop.test', 'orders.shop.test exists, and stays as it is'])
+      expect(text).toContain(line);
+    await up();
+    expect(await kubectl('get crd orders.shop.test -o jsonpath={.spec.versions[*].name}')).toBe('v1');
+    expect(await ofDb('tables -o name')).toBe('table.shop.test/first');
+  });
+
+  it('ends the rollback of a StatefulSet with a running pod', async () => {
+    list(NETWORK, shop(), SETTINGS, { ...DB, values: { command: '/missing' } });
+    expect(await up(7)).toMatch(/deleted pod db\/db-0 of the failed version.*rolled back to revision 1/s);
+    expect(await ofDb('pod db-0 -o jsonpath={.spec..command}{.status.containerStatuses[0].ready}')).toBe(
+      '["/pause"]true',
+    );
+  });
+
+  it('keeps the pods and the password of a renamed entry, and removes nothing for an invalid one', async () => {
+    const before = await ofDb(IDENTITY);
+    list(NETWORK, shop(), SETTINGS, { ...DB, name: 'database', timeout: undefined });
+    await up();
+    expect((await mustRun(['up', '-f', FILE])).stdout).toContain('nothing to do');
+    list(NETWORK, shop(), SETTINGS, { name: 'next', chart: './chart', values: { replicas: -1 } });
+    expect(await up(7)).toMatch(/next cannot be applied, so nothing was removed: Deployment next\/next.*replicas/s);
+    expect(await ofDb(IDENTITY)).toBe(before);
+  });
+
+  it('keeps the password with the claim, for the next entry', async () => {
+    const password = () => ofDb('secret/db -o jsonpath={.data.password}');
+    const before = await password();
+    list(NETWORK, shop(), SETTINGS);
+    await up();
+    expect(await ofDb('statefulset,pvc,secret -o name')).toBe('persistentvolumeclaim/db\nsecret/db');
+    list(NETWORK, shop(), SETTINGS, { ...DB, name: 'again', namespace: 'db', timeout: undefined });
+    await up();
+    expect(await password()).toBe(before);
+    list(NETWORK, shop(), SETTINGS);
+    await up();
+    await kubectl('delete namespace/db pv/db crd/tables.shop.test --wait=false');
+  });
+
   it('takes over a release or an object of somebody else only with takeOver', async () => {
     await helm(`-n shop install theirs ${join(DIR, 'chart')} --set replicas=0`);
     await kubectl('-n shop create configmap theirs');
@@ -347,13 +347,31 @@ describe('a cluster with add-ons', () => {
       const broken = await unpacked('broken.tar.gz', 12);
       expect(broken).toMatch(/Could not be read:\n.*the Secrets in the API/s);
       expect(broken).toContain('Started kubelet');
-      expect([SECRET.machine, SECRET.inline, ...keys.trim().split('\n')].filter((one) => broken.includes(one))).toEqual(
-        [],
-      );
+      const own = [SECRET.machine, SECRET.inline, ...keys.trim().split('\n')];
+      expect(own.filter((one) => broken.includes(one))).toEqual([]);
     } finally {
       await onMachine('mv /root/kube-apiserver.yaml /etc/kubernetes/manifests/');
       await until('the API is back', () => kubectl('get --raw /readyz'));
     }
+  });
+
+  it("leaves no free text of an application's pod in a support bundle, however the pod fails", async () => {
+    put('failing.json', JSON.stringify(failingPods()));
+    await kubectl('create namespace failing');
+    await kubectl('-n failing wait --for=create serviceaccount/default --timeout=300s');
+    await kubectl('label namespace failing pod-security.kubernetes.io/enforce=privileged');
+    await kubectl(`create -f ${join(DIR, 'failing.json')}`);
+    const logs = () => onMachine('journalctl -u kubelet -u containerd -o cat | grep -oi "marker-[a-z-]*" | sort -u');
+    await until('the logs repeat the pods', async () => {
+      const found = await logs();
+      return LOGGED_MARKERS.every((one) => found.includes(one)) || undefined;
+    });
+    await kubectl('-n failing delete pod gone --timeout=120s');
+    const result = await run('support-bundle', '--out', join(DIR, 'failing.tar.gz'));
+    const { stdout } = await execa('tar', ['-xzOf', join(DIR, 'failing.tar.gz')]);
+    await kubectl(`delete -f ${join(DIR, 'failing.json')} --wait=false --ignore-not-found`);
+    expect([result.exitCode, stdout.split('\n').filter((line) => /marker-/i.test(line))]).toEqual([0, []]);
+    for (const text of ['cmd from runtime service failed" [redacted]', 'failing/start']) expect(stdout).toContain(text);
   });
 
   it('removes entries, but neither the pod network, definitions, volumes, nor what was handed over', async () => {

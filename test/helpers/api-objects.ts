@@ -1,13 +1,14 @@
 // What the API of a healthy cluster holds, as large as upstream's objects are: quorate has to read all of it.
+
 import { stampAddon } from '../../src/cluster/kube/addons.ts';
-import type { Observed } from '../../src/cluster/observe/observed.ts';
 import { addonObjects } from '../../src/node/addons/index.ts';
 import { recordObject } from '../../src/node/cluster-record.ts';
 import type { KubeObject } from '../../src/node/object.ts';
 import { POD_DIGEST_ANNOTATION } from '../../src/node/static-pod.ts';
 import { type ClusterSpec, controlPlanes, isNode, type MachineSpec } from '../../src/spec/types.ts';
+import type { Seen } from './observed.ts';
 
-type Kube = NonNullable<Observed['kube']>;
+type Kube = NonNullable<Seen['kube']>;
 type ShownNode = Kube['nodes'][number];
 
 /** The objects of a healthy cluster. `caCertificate` is PEM. */
@@ -31,7 +32,11 @@ export function leaseObject(name: string, { holder, transitions }: Kube['leases'
     apiVersion: 'coordination.k8s.io/v1',
     kind: 'Lease',
     metadata: { name, namespace: 'kube-system' },
-    spec: { holderIdentity, leaseTransitions: transitions, renewTime: `${new Date().toISOString().slice(0, -1)}000Z` },
+    spec: {
+      holderIdentity,
+      leaseTransitions: transitions,
+      renewTime: `${new Date(Date.now()).toISOString().slice(0, -1)}000Z`,
+    },
   };
 }
 

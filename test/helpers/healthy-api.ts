@@ -2,11 +2,11 @@
 // all the time.
 
 import { ADDON_KINDS } from '../../src/cluster/kube/addons.ts';
-import type { Observed } from '../../src/cluster/observe/observed.ts';
 import type { KubeObject } from '../../src/node/object.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
 import { apiObjects, leaseObject } from './api-objects.ts';
 import type { ApiAnswer, ApiRequest } from './kube-server.ts';
+import type { Seen } from './observed.ts';
 
 /** `/api/v1` or `/apis/GROUP/VERSION`, perhaps a namespace, and the plural of a kind. */
 const LIST = /^(?:\/api\/v1|\/apis\/[^/]+\/[^/]+)(?:\/namespaces\/([^/]+))?\/([a-z]+)$/;
@@ -17,7 +17,7 @@ const LEASE = /^\/apis\/coordination\.k8s\.io\/v1\/namespaces\/kube-system\/leas
 /** What the API server of a healthy cluster answers. `caCertificate` is PEM. */
 export function healthyApi(
   spec: ClusterSpec,
-  kube: NonNullable<Observed['kube']>,
+  kube: NonNullable<Seen['kube']>,
   caCertificate: string,
 ): (request: ApiRequest) => ApiAnswer {
   const objects = apiObjects(spec, kube, caCertificate);
@@ -44,7 +44,7 @@ export function healthyApi(
 }
 
 /** As kubectl gets them. */
-function nodeTable({ nodes }: NonNullable<Observed['kube']>) {
+function nodeTable({ nodes }: NonNullable<Seen['kube']>) {
   const columnDefinitions = ['Name', 'Status', 'Roles', 'Age', 'Version'].map((name) => ({ name }));
   const rows = nodes.map(({ name, ready, version }) => ({
     cells: [name, ready ? 'Ready' : 'NotReady', '', '1d', version],

@@ -111,7 +111,9 @@ export async function startObjectApi(ctx: Context) {
     if (old === undefined && !isCreation) return failure(404, 'NotFound');
     if (method === 'DELETE') objects.delete(key);
     if (method === 'GET' || method === 'DELETE') return [200, old ?? {}];
-    if (name === 'bad') return failure(422, 'Invalid', `Invalid value: ${JSON.stringify(sent?.data)}`);
+    if (name === 'bad')
+      return failure(422, 'Invalid', `Invalid value: ${JSON.stringify(sent?.data ?? sent?.stringData)}`);
+    if (query.has('dryRun')) return [200, sent ?? {}];
     if (name === 'stuck') return void stuck.push(key);
     const metadata = {
       name,

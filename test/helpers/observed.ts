@@ -3,10 +3,13 @@
 import { createHash } from 'node:crypto';
 import { componentVersions, requiredArtifacts } from '../../src/artifacts/catalog.ts';
 import { writtenCopyPath } from '../../src/change/files/written.ts';
+import type { ObservedEtcd } from '../../src/cluster/etcd/types.ts';
 import { addonDigest, addonKey } from '../../src/cluster/kube/addons.ts';
 import type { Observed, ObservedMachine } from '../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../src/core/context.ts';
+import { QuorateError } from '../../src/core/errors.ts';
 import type { FileContent } from '../../src/core/file.ts';
+import { unread } from '../../src/core/reading.ts';
 import { HOST_PACKAGES } from '../../src/machines/packages.ts';
 import { addonObjects } from '../../src/node/addons/index.ts';
 import { kubeadmClusterConfiguration } from '../../src/node/addons/kubeadm-config.ts';
@@ -38,12 +41,18 @@ import {
 import { rootDisk } from './disks.ts';
 import { filesFrom, nodeInput } from './files.ts';
 
+/** An observation in which every part was read. */
+export type Seen = Omit<Observed, 'etcd'> & { readonly etcd?: ObservedEtcd };
+
+/** What an API that does not answer looks like. */
+export const API_DOWN = unread(new QuorateError('API_UNREACHABLE', 'no API server is ready'));
+
 /** Of an identity that was thrown away. */
 const RECIPIENT = 'age18jnmmwq42aej9nx7trdxsuvqkvu266w8h9fa7zd05k2694e3vy6qva9alc';
 
 const NOW = Date.parse('2026-11-20T12:00:00Z');
 
-export function absentCluster(spec: ClusterSpec): Observed {
+export function absentCluster(spec: ClusterSpec): Seen {
   return {
     takenAtMs: NOW,
     machines: Object.fromEntries(spec.machines.map(({ name }) => [name, { name, state: 'absent' as const }])),
@@ -61,7 +70,7 @@ const healthyClusters = new Map<string, Promise<HealthyFleet>>();
  * Everything as the specification says, healthy, with real certificates. Equal specifications have the same result,
  * which must not be changed.
  */
-export async function healthyCluster(spec: ClusterSpec): Promise<Observed> {
+export async function healthyCluster(spec: ClusterSpec): Promise<Seen> {
   const key = JSON.stringify(spec);
   const fleet = healthyClusters.get(key) ?? healthyFleet(spec, NOW);
   healthyClusters.set(key, fleet);
@@ -69,7 +78,7 @@ export async function healthyCluster(spec: ClusterSpec): Promise<Observed> {
 }
 
 /** The machines before their first `up` has ended. */
-export function withoutFormedMark({ machines }: Observed): Observed['machines'] {
+export function withoutFormedMark({ machines }: Seen): Seen['machines'] {
   const entries = Object.values(machines).map(({ facts, ...seen }) => {
     const { [FORMED_PATH]: _mark, ...files } = facts?.files ?? {};
     return [seen.name, { ...seen, facts: facts && { ...facts, files } }];
@@ -79,7 +88,7 @@ export function withoutFormedMark({ machines }: Observed): Observed['machines'] 
 
 /** A healthy cluster and what lies on its machines. */
 export interface HealthyFleet {
-  readonly observed: Observed;
+  readonly observed: Seen;
   /** Managed files by machine, secrets included. */
   readonly files: Readonly<Record<string, readonly FileContent[]>>;
   readonly material: SharedMaterial;
@@ -110,7 +119,7 @@ function observedOf(
   machines: Record<string, ObservedMachine>,
   material: SharedMaterial,
   now: number,
-): Observed {
+): Seen {
   const members = etcdMachines(spec);
   const version = componentVersions(spec.kubernetesVersion).etcd.slice(1);
   return {
@@ -184,7 +193,7 @@ function observedOf(
   };
 }
 
-type ShownPod = NonNullable<Observed['kube']>['staticPods'][string];
+type ShownPod = NonNullable<Seen['kube']>['staticPods'][string];
 
 function podsOf(spec: ClusterSpec, machine: MachineSpec, facts = bareFacts(spec, machine)): [string, ShownPod][] {
   const digests = staticPodDigests(nodeInput(spec, machine, facts));

@@ -6,9 +6,9 @@ const { setTimeout: pause } = timers;
 
 /**
  * In the tests of this file a pause between two looks (`sleep`, `waitFor`) takes no time, and Date.now() says that it
- * has passed. Deadlines of connections and programs stay real.
+ * has passed. Deadlines of connections and programs stay real. With a `factor`, deadlines pass after fewer looks.
  */
-export function skipPauses(): void {
+export function skipPauses(factor = 1): void {
   let skippedMs = 0;
   beforeEach(() => {
     skippedMs = 0;
@@ -16,7 +16,7 @@ export function skipPauses(): void {
     vi.spyOn(Date, 'now').mockImplementation(() => now() + skippedMs);
     timers.setTimeout = async (ms = 0, value, options) => {
       const result = await pause(0, value, options);
-      skippedMs += ms;
+      skippedMs += ms * factor;
       return result;
     };
     // Those who have imported the function by name get the new one, too.

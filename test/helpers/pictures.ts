@@ -1,9 +1,8 @@
 // Pictures of clusters that do not exist, made by the functions that make real ones.
 
-import type { Observed } from '../../src/cluster/observe/observed.ts';
 import { buildClusterState } from '../../src/dashboard/monitor/compose.ts';
 import type { ClusterState } from '../../src/dashboard/monitor/picture.ts';
-import { healthyCluster } from './observed.ts';
+import { healthyCluster, type Seen } from './observed.ts';
 import { makeSpec } from './spec.ts';
 
 /** A healthy cluster, and the same with cp1 switched off. */
@@ -14,7 +13,7 @@ export async function twoPictures(): Promise<readonly [ClusterState, ClusterStat
 }
 
 /** The same cluster after machines lost their power. */
-export function switchedOff(observed: Observed, ...names: readonly string[]): Observed {
+export function switchedOff(observed: Seen, ...names: readonly string[]): Seen {
   const machines = Object.fromEntries(names.map((name) => [name, { name, state: 'stopped' as const }]));
   const members = (observed.etcd?.members ?? []).map(({ status, ...member }) =>
     names.includes(member.name) || status === undefined

@@ -36,7 +36,7 @@ export async function up(...addons: AddonEntry[]): Promise<string> {
   const spec = makeSpec({ overrides: { addons, file: join(directory, 'cluster.yaml') } });
   const tools = { fleet: { spec }, kube: async () => api.kube } as unknown as Toolbox;
   const [charts, chartFiles] = [await observeCharts(ctx, api.kube, spec), await observeChartFiles(ctx, spec)];
-  const observed = { ...EMPTY_OBSERVATION, charts, chartFiles };
+  const observed = { ...EMPTY_OBSERVATION, kube: { nodes: [] } as never, charts, chartFiles };
   const lines: unknown[] = [];
   for (const step of applyAddons.plan(spec, observed))
     lines.push(step.id, ...((await step.explain?.(ctx, tools)) ?? []));
@@ -54,4 +54,5 @@ export const inShop = () =>
 const object = (kind: string, name: string, rest = '') =>
   `---\napiVersion: v1\nkind: ${kind}\nmetadata: { name: ${name} }\n${rest}\n`;
 export const map = (name: string, value = 'a') => object('ConfigMap', name, `data: { key: ${value} }`);
+export const secret = (name: string, value: string) => object('Secret', name, `stringData: { password: ${value} }`);
 export const CLAIM = object('PersistentVolumeClaim', 'data');

@@ -2,16 +2,16 @@
 
 import { RunState } from '../../src/change/applications/run-state.ts';
 import type { Toolbox } from '../../src/change/toolbox.ts';
-import type { Observed } from '../../src/cluster/observe/observed.ts';
 import { createFleet } from '../../src/machines/fleet.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
+import type { Seen } from './observed.ts';
 
 const notUsed = async (): Promise<never> => {
   throw new Error('this tool is not part of the test');
 };
 
 /** Tools that fail when used, except `observe`. */
-export function makeToolbox(spec: ClusterSpec, observe: () => Observed): Toolbox {
+export function makeToolbox(spec: ClusterSpec, observe: () => Seen): Toolbox {
   return {
     fleet: createFleet({ ...spec, machines: [] }, notUsed as never),
     run: new RunState(),

@@ -1,11 +1,16 @@
 // The scripts of the workflows check, audit and nightly.
+
+import { once } from 'node:events';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { componentVersions } from '../../src/artifacts/components.ts';
 import { hasProgram } from '../helpers/programs.ts';
-import { ROOT } from '../support/cli.ts';
+import { ROOT, VERSION } from '../support/cli.ts';
 import { startPublishers } from './publishers.ts';
 
 const directory = await mkdtemp(join(tmpdir(), 'quorate-workflows-'));
@@ -49,4 +54,15 @@ it.each(['site/requirements.txt', 'test/aws/requirements.txt'])('pip-audit reads
   const options = { cwd: ROOT, env: { PIPX_HOME: directory } };
   const { stderr } = await execa('sh', ['scripts/ci/audit.sh', file, '--dry-run'], options);
   expect(stderr).toMatch(/would have audited [1-9]\d+ packages/);
+});
+
+it('lists a newer patch release, and fails', async () => {
+  const { etcd } = componentVersions(VERSION);
+  const newer = etcd.replace(/\d+$/, '999');
+  const proxy = createServer(({ url }, response) => response.end(url?.startsWith('/go.etcd.io/') ? newer : ''));
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void proxy.close());
+  const env = { GOPROXY: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` };
+  const { exitCode, stdout } = await execa('make', ['newer'], { cwd: ROOT, env, reject: false });
+  expect([exitCode, stdout]).toEqual([2, `etcd: ${etcd} is pinned, ${newer} is released`]);
 });

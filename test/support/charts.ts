@@ -79,6 +79,56 @@ export function chartFiles(version: string): Readonly<Record<string, string>> {
   };
 }
 
+const definition = (plural: string, kind: string, version: string) => `---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: { name: ${plural}.shop.test }
+spec:
+  group: shop.test
+  scope: Namespaced
+  names: { plural: ${plural}, kind: ${kind} }
+  versions: [{ name: ${version}, served: true, storage: true, schema: { openAPIV3Schema: { type: object } } }]
+`;
+
+/** A StatefulSet with a generated password and a claim. Its `crds/` have an older definition of the chart shop. */
+export const DATABASE_CHART: Readonly<Record<string, string>> = {
+  'Chart.yaml': 'apiVersion: v2\nname: db\nversion: 1.0.0\n',
+  'values.yaml': 'command: /pause\n',
+  'crds/all.yaml': definition('orders', 'Order', 'v1alpha1') + definition('tables', 'Table', 'v1'),
+  'templates/all.yaml': `{{- $old := lookup "v1" "Secret" .Release.Namespace "db" }}
+apiVersion: v1
+kind: Secret
+metadata: { name: db }
+data:
+  password: {{ if $old }}{{ $old.data.password }}{{ else }}{{ randAlphaNum 16 | b64enc }}{{ end }}
+---
+apiVersion: shop.test/v1
+kind: Table
+metadata: { name: first }
+---
+apiVersion: v1
+kind: PersistentVolume
+metadata: { name: db }
+spec: { accessModes: [ReadWriteOnce], capacity: { storage: 1Mi }, hostPath: { path: /srv/db } }
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: { name: db }
+spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Mi } }, volumeName: db }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: { name: db }
+spec:
+  selector: { matchLabels: { app: db } }
+  template:
+    metadata: { labels: { app: db } }
+    spec:
+      terminationGracePeriodSeconds: 0
+      containers: [{ name: db, image: "${PAUSE}", command: [{{ .Values.command }}] }]
+`,
+};
+
 export interface ChartRepository {
   /** 127.0.0.1:PORT. It serves a repository at /charts, and an OCI registry with the repository charts/shop. */
   readonly host: string;

@@ -122,8 +122,7 @@ const RECIPES: readonly ImageRecipe[] = [
     entrypoint: [],
     cmd: ['sh'],
   },
-  // The shell brings the dynamic loader, which conda-forge's build needs.
-  oneBinary('traefik', `${LOCAL_BIN}/traefik`, { hostTools: ['sh'] }),
+  oneBinary('traefik', `${LOCAL_BIN}/traefik`),
   oneBinary('agnhost', '/agnhost', { cmd: ['pause'], directories: ['/uploads'] }),
 ];
 

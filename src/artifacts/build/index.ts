@@ -34,13 +34,7 @@ interface Workshop extends Compiler {
 export function buildSource(network?: ReleaseNetwork): BinarySource {
   return {
     name: 'build',
-    async obtain(ctx, wanted) {
-      const refused = wanted.flatMap((recipe) =>
-        recipe.project.whyUnbuildable === undefined ? [] : failAll([recipe], recipe.project.whyUnbuildable),
-      );
-      const rest = wanted.filter(({ project }) => project.whyUnbuildable === undefined);
-      return new Map([...refused, ...(rest.length === 0 ? [] : await buildAll(ctx, rest, network))]);
-    },
+    obtain: (ctx, wanted) => buildAll(ctx, wanted, network),
   };
 }
 

@@ -112,6 +112,7 @@ const SUMS: Readonly<Record<string, string>> = {
   'sigs.k8s.io/metrics-server@v0.9.0': 'h1:nlqqZ2H0Xfko8eJC/1qaNVVT17hu4rxndkOi22KTZ4w=',
   'go.universe.tf/metallb@v0.16.2': 'h1:RCSAGoZmqcvTg0e56+Okbwz8iTuQVX30JpKX5mYEPUM=',
   'github.com/rancher/local-path-provisioner@v0.0.37': 'h1:xRGhYXH31HtfbYWA9Qe8zAqCmHuw4dDRZNrDlWe0OQg=',
+  'github.com/traefik/traefik/v3@v3.7.10': 'h1:M1nA8OnQy59LqfDtEpsmXfAtth9NrmXdC2i+miAWgI4=',
   'sigs.k8s.io/gateway-api@v1.5.1': 'h1:RqVRIlkhLhUO8wOHKTLnTJA6o/1un4po4/6M1nRzdd0=',
   'github.com/prometheus/prometheus@v0.315.0': 'h1:sFGZWmC2Hk9N1NBJGCnXYZb5hyLCq8yuAMoEjLAg6ac=',
   'github.com/prometheus/alertmanager@v0.34.2': 'h1:4oOnHs4J41X9n+7MucFjA3I5i5MtasjWTnIY27q5Qkw=',
@@ -196,8 +197,25 @@ export function gatewayApi(version: string): SourceProject {
   return goProject('gateway-api', [goModule('sigs.k8s.io/gateway-api', version)]);
 }
 
+/**
+ * Its module lacks the one of the commercial edition's two empty structs. A build from source has no dashboard, and no
+ * DNS providers for ACME, which bring the clients of more than a hundred services.
+ */
 export function traefik(version: string): SourceProject {
-  return goProject('traefik', [], { version, whyUnbuildable: 'its Go module lacks a directory that its go.mod names' });
+  const path = 'github.com/traefik/traefik/v3';
+  const withoutExtension: SourceEdit = (content) => content.replace(/^.*(?:dynamic\/ext\b|\text\.[A-Z]).*\n/gm, '');
+  const noProvider = 'challenge.Provider(nil), errors.New("this build has no DNS providers")';
+  return goProject('traefik', [goModule(path, version)], {
+    flags: [`-X ${path}/pkg/version.Version=${version.slice(1)}`],
+    edits: {
+      'go.mod': withoutExtension,
+      'pkg/config/dynamic/http_config.go': withoutExtension,
+      'pkg/config/dynamic/zz_generated.deepcopy.go': (content) =>
+        content.replace(/^\tout\.(HTTP|Router) = in\.\1\n/gm, ''),
+      'pkg/provider/acme/provider.go': (content) =>
+        content.replace(/^.*\/providers\/dns"\n/m, '').replace(/dns\.NewDNSChallengeProviderByName\(.*\)/, noProvider),
+    },
+  });
 }
 
 const prometheusVersionFlag = (version: string) =>

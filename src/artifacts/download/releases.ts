@@ -8,8 +8,7 @@ import { binaryKey, makeStagingDir, partialDir, storeInCache } from '../cache.ts
 import { currentLock, type Lock, lockMismatchError } from '../lock.ts';
 import { withProgress } from '../progress.ts';
 import type { BinaryRecipe, ReleaseFile } from '../recipe-types.ts';
-import { type BinarySource, failAll, groupBy, isFatal } from '../source.ts';
-import { downloadFromConda } from './conda.ts';
+import { type BinarySource, failAll, groupBy } from '../source.ts';
 import { verifyFileSignature } from './file-signature.ts';
 import { type ReleaseNetwork, readText, releaseNetwork } from './http.ts';
 import { CONCURRENCY, downloadEach, refuseInterrupted } from './interrupted.ts';
@@ -28,25 +27,10 @@ export function downloadSource(network = releaseNetwork(), concurrency = CONCURR
       const failed = [...errors].flatMap(([group, error]) => group.map((recipe) => [recipe, error] as const));
       refuseInterrupted(failed);
       const failures = new Map(failAll(unpublished, 'upstream publishes no binary with a checksum'));
-      for (const [recipe, error] of failed) {
-        const reason = await orFromConda(ctx, recipe, messageOf(error));
-        if (reason !== undefined) failures.set(recipe, reason);
-      }
+      for (const [recipe, error] of failed) failures.set(recipe, messageOf(error));
       return failures;
     },
   };
-}
-
-/** Returns why the binary is still missing. */
-async function orFromConda(ctx: Context, recipe: BinaryRecipe, reason: string): Promise<string | undefined> {
-  if (recipe.conda === undefined) return reason;
-  try {
-    await downloadFromConda(ctx, recipe, recipe.conda);
-    return undefined;
-  } catch (error) {
-    if (isFatal(error)) throw error;
-    return `${reason}; from conda-forge: ${messageOf(error)}`;
-  }
 }
 
 /** All binaries of one release file. */

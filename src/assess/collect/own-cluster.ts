@@ -2,7 +2,7 @@
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { clusterBackups } from '../../cluster/observe/backup-attempts.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -19,7 +19,7 @@ import { type RecordOptions, recordCluster } from './record.ts';
 export async function recordOwnCluster(
   ctx: Context,
   fleet: Fleet,
-  observed: Observed,
+  observed: Observation,
   options: RecordOptions & { readonly kube?: KubeClient } = {},
 ): Promise<Recording> {
   const kube = options.kube ?? (await connectKube(ctx, fleet));
@@ -30,7 +30,7 @@ export async function recordOwnCluster(
   return { ...recording, name, apiHost: endpoint.host, evidence };
 }
 
-export function evidenceOf(spec: ClusterSpec, observed: Observed): Evidence {
+export function evidenceOf(spec: ClusterSpec, observed: Observation): Evidence {
   const etcdMembers = clusterView(spec, observed).members.map(({ name, machine, isLearner, isUp }) => ({
     name,
     node: machine?.name,

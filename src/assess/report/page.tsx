@@ -139,7 +139,7 @@ function Failure({
   const tone = words.toneOf({ ...scenario, blocksDrain: impacts.some((each) => each.blocksDrain && !each.accepted) });
   if (words.isHarmless(scenario))
     return (
-      <p id={scenarioId(index)} class="failure sign good">
+      <p id={scenarioId(index)} class="failure sign ok">
         {words.harmless(scenario)}
       </p>
     );

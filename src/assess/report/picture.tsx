@@ -9,10 +9,10 @@ const MAX_TILES = 48;
 const MAX_CHIPS = 4;
 
 const LEGEND: Readonly<Record<Tone, string>> = {
-  bad: 'something stays down',
+  failed: 'something stays down',
   warning: 'something stops and returns',
   unknown: 'unknown',
-  good: 'nothing stops',
+  ok: 'nothing stops',
 };
 
 /** Names may contain anything, so ids use the index. */

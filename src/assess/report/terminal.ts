@@ -1,5 +1,7 @@
 // An assessment on a terminal: the answer, the best fixes, then the failures from worst to harmless.
+
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
+import { signOf } from '../../core/terminal/sign.ts';
 import { textWidth } from '../../core/terminal/style.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import type { Impact, Scenario } from '../findings.ts';
@@ -48,12 +50,7 @@ export function renderAssessment(assessment: words.Assessment, theme: Theme, sho
 }
 
 function paint(tone: words.Tone, text: string, { style }: Theme): string {
-  return { bad: style.red, warning: style.yellow, unknown: style.yellow, good: style.green }[tone](text);
-}
-
-function sign(tone: words.Tone, theme: Theme): string {
-  const { failed, warning, unknown, ok } = theme.glyphs;
-  return paint(tone, { bad: failed, warning, unknown, good: ok }[tone], theme);
+  return { failed: style.red, warning: style.yellow, unknown: style.yellow, ok: style.green }[tone](text);
 }
 
 /** Wraps `text` between words and indents it to the end of `lead`; in a narrow terminal it starts below `lead`. */
@@ -75,9 +72,9 @@ function more(hidden: number, { style }: Theme, indent = '  '): string[] {
 }
 
 function verdict({ report, theme }: Screen): string[] {
-  const tone = report.verdict === 'at-risk' ? 'bad' : report.verdict === 'unknown' ? 'unknown' : 'good';
+  const tone = report.verdict === 'at-risk' ? 'failed' : report.verdict === 'unknown' ? 'unknown' : 'ok';
   const style = (line: string): string => theme.style.bold(paint(tone, line, theme));
-  return hanging(`${sign(tone, theme)} `, `${words.headline(report)}.`, theme, style);
+  return hanging(`${signOf(tone, theme)} `, `${words.headline(report)}.`, theme, style);
 }
 
 function answer(screen: Screen): string[] {
@@ -111,7 +108,7 @@ function failures(screen: Screen, scenarios: readonly words.Shown[], limit: numb
     ...more(hidden, theme, ''),
     ...scenarios
       .filter(words.isHarmless)
-      .flatMap((each) => hanging(`${sign('good', theme)} `, words.harmless(each, limits.names), theme)),
+      .flatMap((each) => hanging(`${signOf('ok', theme)} `, words.harmless(each, limits.names), theme)),
   ];
   return [...harmful.slice(0, limit).map((each) => scenario(screen, each)), rest];
 }
@@ -125,7 +122,7 @@ function scenario({ theme, limits }: Screen, each: Scenario): string[] {
   const [subject, outcome] = [column(words.subjectOf), column(words.outcomeOf)];
   const rows = shown.flatMap((impact) => {
     const tone = words.toneOf(impact);
-    const lead = `  ${sign(tone, theme)} ${subject(impact)}  ${paint(tone, outcome(impact), theme)}  `;
+    const lead = `  ${signOf(tone, theme)} ${subject(impact)}  ${paint(tone, outcome(impact), theme)}  `;
     return hanging(lead, words.reasonOf(impact), theme);
   });
   return [
@@ -146,14 +143,16 @@ function section({ theme, limits }: Screen, heading: string, items: readonly str
 
 function risks(screen: Screen): string[] {
   const items = screen.report.risks.map((risk) =>
-    hanging(`  ${sign(words.riskTone(risk), screen.theme)} `, words.riskWords(risk), screen.theme),
+    hanging(`  ${signOf(words.riskTone(risk), screen.theme)} `, words.riskWords(risk), screen.theme),
   );
   return section(screen, 'Risks', items);
 }
 
 function unknowns(screen: Screen): string[] {
   const { report, theme } = screen;
-  const items = report.unknowns.map((each) => hanging(`  ${sign('unknown', theme)} `, words.unknownWords(each), theme));
+  const items = report.unknowns.map((each) =>
+    hanging(`  ${signOf('unknown', theme)} `, words.unknownWords(each), theme),
+  );
   const hints = words.unknownHints(report).flatMap((hint) => hanging('  ', hint, theme));
   return [...section(screen, 'Unknown', items), ...hints];
 }

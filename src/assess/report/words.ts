@@ -1,4 +1,5 @@
 // The sentences that the terminal and the HTML page share.
+import type { CheckState } from '../../core/check.ts';
 import { count } from '../../core/terminal/format.ts';
 import { shellJoin } from '../../core/text.ts';
 import type {
@@ -192,12 +193,14 @@ export function reasonOf(impact: Impact): string {
   return `${impact.why}${behind}${impact.accepted === undefined ? '' : ` (accepted: ${impact.accepted})`}`;
 }
 
-export type Tone = 'bad' | 'warning' | 'unknown' | 'good';
+export type Tone = Exclude<CheckState, 'not-applicable'>;
 
 export function toneOf({ outcome, accepted, blocksDrain }: Pick<Impact, 'outcome' | 'accepted' | 'blocksDrain'>): Tone {
-  if (accepted !== undefined) return 'good';
-  const serving = blocksDrain ? 'warning' : 'good';
-  return ({ 'stays-down': 'bad', returns: 'warning', unknown: 'unknown', 'keeps-serving': serving } as const)[outcome];
+  if (accepted !== undefined) return 'ok';
+  const serving = blocksDrain ? 'warning' : 'ok';
+  return ({ 'stays-down': 'failed', returns: 'warning', unknown: 'unknown', 'keeps-serving': serving } as const)[
+    outcome
+  ];
 }
 
 export function helpOf({ failures, simulated }: Fix): string {
@@ -229,8 +232,8 @@ export function commandOf({ patch, command }: Fix, kubectl: readonly string[]): 
 }
 
 export function riskTone({ severity, accepted }: Risk): Tone {
-  if (accepted !== undefined) return 'good';
-  return severity === 'critical' ? 'bad' : 'warning';
+  if (accepted !== undefined) return 'ok';
+  return severity === 'critical' ? 'failed' : 'warning';
 }
 
 export function riskWords({ message, accepted }: Risk): string {

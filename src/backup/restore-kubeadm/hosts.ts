@@ -2,7 +2,7 @@
 import { type HostProgram, parseHostDescription, valuesOf } from '../../backup-archive/machine-files.ts';
 import type { OpenArchive } from '../../backup-archive/open.ts';
 import { readSurvivor } from '../../cluster/etcd/survivors.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { aptInstall, dnfInstall } from '../../core/package-hints.ts';
@@ -25,7 +25,7 @@ async function inspect(ctx: Context, fleet: Fleet, name: string, wanted: readonl
 }
 
 /** Throws MACHINE_UNFIT with a command for everything that a host lacks. */
-export async function requireFitHosts(ctx: Context, fleet: Fleet, observed: Observed, targets: readonly Target[]) {
+export async function requireFitHosts(ctx: Context, fleet: Fleet, observed: Observation, targets: readonly Target[]) {
   const found = await Promise.all(
     targets.map(async ({ saved }) => {
       const wanted = [
@@ -127,7 +127,7 @@ function downloadCommand({ name, path, version }: HostProgram, arch: string): st
 export async function requireOthersOff(
   ctx: Context,
   fleet: Fleet,
-  observed: Observed,
+  observed: Observation,
   { restored, leftOut }: Targets,
   { machines: saved = [] }: Pick<OpenArchive, 'machines'>,
 ): Promise<readonly string[]> {

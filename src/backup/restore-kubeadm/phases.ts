@@ -54,6 +54,7 @@ export function fencePhase({ meta, restored, leftOut, savedDir }: KubeadmSource)
     );
   return {
     id: 'fence-control-planes',
+    issuesCertificates: true,
     title: 'Stop the old control plane',
     plan: (spec, observed) => [
       ...restored.map(({ saved }) => fence(saved.name, saved)),

@@ -7,7 +7,7 @@ import { markMachines } from '../../change/phases/adopt-machines.ts';
 import { checkRestoredVolumes } from '../../change/phases/guard-volumes.ts';
 import { ADOPTION_PHASES } from '../../change/phases/index.ts';
 import { rejoinAdvice, replacedFilesDir } from '../../change/recovery/fence-kubeadm.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -25,7 +25,7 @@ import { verifyPhase } from './verify.ts';
 export async function planKubeadmRestore(
   ctx: Context,
   fleet: Fleet,
-  observed: Observed,
+  observed: Observation,
   backup: OpenBackup,
   etcdToken: string,
   bundle: BundleOpener | undefined,

@@ -2,7 +2,7 @@
 import { isIP, isIPv4 } from 'node:net';
 import { type SavedMachine, savedFile } from '../../backup-archive/machine-files.ts';
 import type { OpenArchive } from '../../backup-archive/open.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { machinesWithOwnFiles } from '../../node/components/machine-files.ts';
 import { hasCaHash, parseCertificate, tryParseCertificate } from '../../pki/inspect.ts';
@@ -29,7 +29,7 @@ export interface Targets {
 type Backup = Pick<OpenArchive, 'meta' | 'machines'>;
 
 /** Throws WRONG_CLUSTER, MACHINE_UNREACHABLE, and MACHINE_UNFIT if no control plane or no member would remain. */
-export function chooseTargets(spec: ClusterSpec, observed: Observed, backup: Backup): Targets {
+export function chooseTargets(spec: ClusterSpec, observed: Observation, backup: Backup): Targets {
   const maker = makerOf(backup);
   const ca = savedFile(maker, maker.layout.caFile)?.content.toString() ?? '';
   if (!hasCaHash(ca, identityOf(spec)?.ca ?? '')) {
@@ -70,7 +70,7 @@ function isValidFor(pem: string | undefined, host: string): boolean {
 }
 
 /** An unreachable machine may still serve, or return later with the old data. */
-function refuseUnreachable(spec: ClusterSpec, { machines }: Observed): void {
+function refuseUnreachable(spec: ClusterSpec, { machines }: Observation): void {
   const unreachable = machinesWithOwnFiles(spec).filter(({ name }) => machines[name]?.facts === undefined);
   if (unreachable.length === 0) return;
   const reasons = unreachable.map(({ name }) => `  ${name}: ${machines[name]?.error?.message ?? 'no answer'}`);
@@ -80,7 +80,7 @@ function refuseUnreachable(spec: ClusterSpec, { machines }: Observed): void {
   });
 }
 
-function whyLeftOut({ name, address }: MachineSpec, saved: SavedMachine | undefined, { machines }: Observed) {
+function whyLeftOut({ name, address }: MachineSpec, saved: SavedMachine | undefined, { machines }: Observation) {
   if (saved === undefined) return 'the backup has no files of it';
   const peers = (saved.layout.member?.peerUrls ?? []).map(hostOf).filter((host) => isIPv4(host));
   const own = [address, ...(machines[name]?.facts?.addresses ?? [])];

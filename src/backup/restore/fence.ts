@@ -3,7 +3,7 @@
 
 import type { ArchiveMeta } from '../../backup-archive/format.ts';
 import type { Phase, Step } from '../../change/step.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { runsEtcd } from '../../cluster/view.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { RESTORED_PATH } from '../../node/paths.ts';
@@ -62,6 +62,7 @@ export function highestRevision(text: string, archived = 0): number {
 export function fenceControlPlanes(source: RestoreSource): Phase {
   return {
     id: 'fence-control-planes',
+    issuesCertificates: true,
     title: 'Stop the old control plane',
     plan: (spec, observed) => {
       refuseUnreachable(spec, observed);
@@ -74,7 +75,7 @@ export function fenceControlPlanes(source: RestoreSource): Phase {
 }
 
 /** An unreachable machine may still serve, or return later with the old data. Throws MACHINE_UNREACHABLE. */
-function refuseUnreachable(spec: ClusterSpec, observed: Observed): void {
+function refuseUnreachable(spec: ClusterSpec, observed: Observation): void {
   const unreachable = machinesWithSharedPki(spec)
     .map(({ name }) => name)
     .filter((name) => observed.machines[name]?.state === 'unreachable');
@@ -87,7 +88,7 @@ function refuseUnreachable(spec: ClusterSpec, observed: Observed): void {
 
 const FENCE_SCRIPT = renderScript(fenceControlPlane, { ROTATION_DIR });
 
-function fenceSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec, source: RestoreSource): Step[] {
+function fenceSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec, source: RestoreSource): Step[] {
   const { name } = machine;
   const hasData = observed.machines[name]?.facts?.hasEtcdData === true;
   return [
@@ -123,7 +124,7 @@ const FORGET_SCRIPT = `systemctl stop kubelet
 rm -f ${KUBELET_CONF_PATH} ${BOOTSTRAP_KUBELET_CONF_PATH} ${certificatePath('ca')} /var/lib/kubelet/pki/kubelet-*
 test -d ${KUBERNETES_DIR}`;
 
-function workerSteps(observed: Observed, { name }: MachineSpec, { material }: RestoreSource): Step[] {
+function workerSteps(observed: Observation, { name }: MachineSpec, { material }: RestoreSource): Step[] {
   const facts = observed.machines[name]?.facts;
   if (facts === undefined) return [];
   const about = { lane: name, machine: name };

@@ -8,7 +8,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { isOurs, type Part } from '../../spec/owners.ts';
 import { balancerHosts } from '../../spec/previous-endpoints.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
-import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
+import { type ApiPhase, type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import {
   allControlPlanes,
   fixOf,
@@ -31,15 +31,9 @@ import { objectSteps } from './objects.ts';
 const ENDPOINT_DEADLINE_MS = 120_000;
 const MACHINES_AT_ONCE = 16;
 
-/** Without the API nothing shows which endpoint the cluster has, so these phases wait for it. */
-function phase(id: string, title: string, plan: Phase['plan']): Phase {
-  return {
-    id,
-    title,
-    needs: ['kube'],
-    needsRunningCluster: true,
-    plan: (spec, observed, results) => (observed.kube === undefined ? [] : plan(spec, observed, results)),
-  };
+/** Only the API shows which endpoint the cluster has. */
+function phase(id: string, title: string, plan: ApiPhase['plan']): ApiPhase {
+  return { id, title, needs: 'api', needsRunningCluster: true, plan };
 }
 
 /** Load balancer hosts that are in the cluster, or that will be after the joins. */
@@ -63,7 +57,7 @@ const balancerSteps = unlessRendered('host', (spec, observed) => [
   ...unusedBalancerSteps(spec, observed),
 ]);
 
-export const serveEndpoint: Phase = {
+export const serveEndpoint: ApiPhase = {
   ...phase('serve-endpoint', 'Serve the endpoint', (spec, observed) => [
     ...endingSteps(spec, observed),
     ...freeAddressSteps(spec, observed),
@@ -159,7 +153,7 @@ async function prove(ctx: Context, fleet: Fleet, observed: Observed): Promise<vo
 }
 
 /** After kubeadm's joins. A host that failed to join gets nothing. */
-export const finishEndpoint: Phase = {
+export const finishEndpoint: ApiPhase = {
   ...phase('finish-endpoint', 'Spread the load balancer and DNS', (spec, observed, results) => [
     // The plan is shown before the joins, and made again after them.
     ...hostBalancerSteps(spec, observed, hostsOf(spec, observed, results === undefined ? 'joining' : 'joined')),

@@ -1,16 +1,17 @@
 // Runs phase after phase. Each is planned again from fresh observations just before it runs.
-import { refuseSplit } from '../../cluster/etcd/split.ts';
 import { withPreviousNetwork } from '../../cluster/observe/former-network.ts';
-import { type ObservedPart, observe } from '../../cluster/observe/observe.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import { hasReadApi, isStarting, type Observation, whyUnread } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { errorData, failureOutcome, messageOf, QuorateError, toQuorateError } from '../../core/errors.ts';
+import { isPresent } from '../../core/reading.ts';
 import { sleep, throwIfAborted } from '../../core/wait.ts';
-import { isPhaseDue, type Phase, type Step } from '../step.ts';
+import { API_SERVER_MANIFEST } from '../../node/paths.ts';
+import { isPhaseDue, type Phase, type Step, whyUnplanned, withObserved } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { checkQuorumGate } from './gate.ts';
 import { refuseImpossibleChanges } from './guard.ts';
+import { Sight } from './sight.ts';
 
 export interface ApplyResult {
   /** How many steps ran. */
@@ -24,7 +25,25 @@ export interface ApplyResult {
   }[];
   /** What steps returned. */
   readonly results: readonly unknown[];
+  /** The steps that ran, by stepKey. */
+  readonly ran: ReadonlySet<string>;
+  /** Machines that did not answer when a phase was planned, with the reason. */
+  readonly missed: ReadonlyMap<string, string>;
+  /** The cluster can be read again, and `rest` has to be planned and run once more. */
+  readonly isUnfinished: boolean;
 }
+
+export interface ApplyOptions {
+  /** Phases that follow, and that can run twice. Those that need the API wait until others have brought it back. */
+  readonly rest?: readonly Phase[];
+  /** Phases that the confirmed plan lacks, because they could not be planned. They do not run. */
+  readonly unconfirmed?: readonly Phase[];
+  /** What the confirmed plan was made from. */
+  readonly earlier?: Observation;
+}
+
+export const stepKey = (phase: { readonly id: string }, step: { readonly id: string }): string =>
+  `${phase.id} ${step.id}`;
 
 /** Connections break while a machine boots or an API server restarts. */
 const CONNECT_RETRIES = 2;
@@ -36,36 +55,67 @@ const RETRY_PAUSE_MS = 1_000;
 export async function applyPhases(
   ctx: Context,
   tools: Toolbox,
-  initial: Observed,
-  phases: readonly Phase[],
+  initial: Observation,
+  first: readonly Phase[],
+  { rest = [], unconfirmed = [], earlier = initial }: ApplyOptions = {},
 ): Promise<ApplyResult> {
-  const { fleet } = tools;
+  const { spec } = tools.fleet;
+  const isNew = clusterView(spec, initial).life === 'new';
+  const phases = [...first, ...rest].filter((phase) => isPhaseDue(phase, spec, isNew));
+  const sight = new Sight(tools.fleet, initial, earlier, isNew);
+  const [ran, missed] = [new Set<string>(), new Map<string, string>()];
   const done: ApplyResult['phases'][number][] = [];
   const results: unknown[] = [];
-  let observed = initial;
-  /** The parts that `observed` contains; undefined once a phase has changed something. */
-  let parts: readonly ObservedPart[] | undefined = ['etcd', 'kube'];
-  const isNew = clusterView(fleet.spec, initial).life === 'new';
-  for (const phase of phases) {
-    if (!isPhaseDue(phase, fleet.spec, isNew)) continue;
+  const end = (isUnfinished: boolean) => ({ steps: sum(done), phases: done, results, ran, missed, isUnfinished });
+  let [hasPassedOver, hasStarted] = [false, false];
+  const guard = () => isPresent(sight.observed.kube) && refuseImpossibleChanges(spec, sight.observed, phases);
+  const plan = (phase: Phase) =>
+    withObserved(phase, sight.observed)?.plan(withPreviousNetwork(spec, sight.observed), results) ?? [];
+  for (const [index, phase] of phases.entries()) {
     throwIfAborted(ctx);
-    const needed = phase.needs ?? [];
-    // Observe missing parts first: an unobserved part would look as if it were down.
-    if (!needed.every((part) => parts?.includes(part)) || parts === undefined) {
-      observed = await observe(ctx, fleet, { parts: needed, machines: parts && observed.machines });
-      parts = needed;
-      refuseSplit(observed);
-      // The API may have been down when the plan was made.
-      if (observed.kube !== undefined) refuseImpossibleChanges(fleet.spec, observed, phases);
+    const before = sight.observed;
+    await sight.refresh(ctx, phase.needs === undefined ? 'machines' : 'all');
+    const mayRepair = () => sight.isDown && !first.includes(phase) && phases.slice(index).some((one) => one.startsApi);
+    const isHeld = unconfirmed.includes(phase) || whyUnplanned(phase, sight.observed) !== undefined;
+    if (isHeld && mayRepair()) {
+      hasPassedOver = true;
+      continue;
     }
-    const steps = phase.plan(withPreviousNetwork(fleet.spec, observed), observed, results);
+    if (phase.needs === 'what-answers' && hasStarted && isBooting(sight) && plan(phase).length > 0) {
+      hasStarted = false;
+      await sight.awaitStart(ctx);
+    }
+    if (unconfirmed.includes(phase) || (hasPassedOver && !mayRepair())) {
+      await sight.require(ctx, (observed) => whyUnread(observed, 'api'));
+      return end(true);
+    }
+    await sight.require(ctx, (observed) => whyUnplanned(phase, observed) ?? whyBlind(phase, sight));
+    // The API may have been down when the plan was made.
+    if (sight.observed !== before) guard();
+    for (const { name, error } of Object.values(sight.observed.machines)) if (error) missed.set(name, error.message);
+    const steps = plan(phase);
     if (steps.length === 0) continue;
     const start = Date.now();
     results.push(...(await runPhase(ctx, tools, phase, steps)));
     done.push({ id: phase.id, title: phase.title, steps: steps.length, durationMs: Date.now() - start });
-    parts = undefined;
+    for (const step of steps) ran.add(stepKey(phase, step));
+    hasStarted ||= phase.startsApi === true;
+    sight.changed();
   }
-  return { steps: done.reduce((sum, { steps }) => sum + steps, 0), phases: done, results };
+  return end(false);
+}
+
+const sum = (phases: ApplyResult['phases']): number => phases.reduce((all, { steps }) => all + steps, 0);
+
+function isBooting({ observed }: Sight): boolean {
+  const hasManifest = Object.values(observed.machines).some(({ facts }) => facts?.files[API_SERVER_MANIFEST]);
+  return !hasReadApi(observed) && hasManifest;
+}
+
+/** A repair goes on without what is down, but not without what only failed to answer. */
+function whyBlind({ needs }: Phase, { observed, isDown }: Sight): string | undefined {
+  if (needs !== 'what-answers' || isDown) return undefined;
+  return whyUnread(observed, isStarting(observed, 'etcd') ? 'cluster' : 'api');
 }
 
 async function runPhase(ctx: Context, tools: Toolbox, phase: Phase, steps: readonly Step[]): Promise<unknown[]> {

@@ -1,13 +1,15 @@
 // The quorum gate: every step that takes a control plane down for a moment has to pass it, one at a time.
+
 import { refuseSplit } from '../../cluster/etcd/split.ts';
 import { admissionWorkaround, podRefusal } from '../../cluster/kube/admission.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { CORDON_MARK } from '../../cluster/kube/cordon.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { afterAction, mayDisrupt, type QuorumDecision } from '../../cluster/quorum.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { ifPresent, isPresent } from '../../core/reading.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { sleep } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -45,7 +47,7 @@ export async function checkQuorumGate(
   ctx.emit('note', { text: `${disruption.machine}: ${decision.reason}` });
 }
 
-async function observeLeader(ctx: Context, tools: Pick<Toolbox, 'fleet' | 'observe'>): Promise<Observed> {
+async function observeLeader(ctx: Context, tools: Pick<Toolbox, 'fleet' | 'observe'>): Promise<Observation> {
   // Workers have no part in the quorum, and there may be hundreds.
   const servers = tools.fleet.machines.filter(({ role }) => role !== 'worker');
   for (let attempt = 1; ; attempt++) {
@@ -56,8 +58,8 @@ async function observeLeader(ctx: Context, tools: Pick<Toolbox, 'fleet' | 'obser
   }
 }
 
-function unreachableReason({ etcd }: Observed): string {
-  return etcd === undefined ? 'etcd does not answer' : 'etcd has no leader';
+function unreachableReason({ etcd }: Observation): string {
+  return isPresent(etcd) ? 'etcd has no leader' : 'etcd does not answer';
 }
 
 function refusal(title: string, { machine }: Disruption, decision: QuorumDecision): QuorateError {
@@ -67,7 +69,7 @@ function refusal(title: string, { machine }: Disruption, decision: QuorumDecisio
 }
 
 /** Keeps one API server ready for clients. A cluster with a single control plane is exempt. */
-function refuseLastApiServer(spec: ClusterSpec, observed: Observed, title: string, disruption: Disruption): void {
+function refuseLastApiServer(spec: ClusterSpec, observed: Observation, title: string, disruption: Disruption): void {
   const { machine, kind } = disruption;
   const ready = observed.apiServers.filter((server) => server.ready).map((server) => server.machine);
   if (kind !== 'restart' || ready.length !== 1 || ready[0] !== machine || controlPlanes(spec).length === 1) return;
@@ -75,7 +77,7 @@ function refuseLastApiServer(spec: ClusterSpec, observed: Observed, title: strin
 }
 
 /** Throws ETCD_QUORUM_AT_RISK for what the gate would refuse later. `steps`: those that run first. */
-export function refuseQuorumRisk(spec: ClusterSpec, observed: Observed, steps: readonly Step[]): void {
+export function refuseQuorumRisk(spec: ClusterSpec, observed: Observation, steps: readonly Step[]): void {
   let { votes } = clusterView(spec, observed);
   for (const { title, disruption } of steps) {
     if (disruption === undefined) continue;
@@ -89,9 +91,9 @@ export function refuseQuorumRisk(spec: ClusterSpec, observed: Observed, steps: r
  * Throws ETCD_QUORUM_AT_RISK if a restart is impossible only because a user has cordoned a control plane: that counts
  * as planned down, and no step of the plan uncordons it.
  */
-export function refuseCordoned(spec: ClusterSpec, observed: Observed, steps: readonly Step[]): void {
+export function refuseCordoned(spec: ClusterSpec, observed: Observation, steps: readonly Step[]): void {
   const voters = new Set(etcdMachines(spec).map(({ name }) => name));
-  const cordoned = (observed.kube?.nodes ?? []).flatMap(({ name, schedulable, cordonedFor }) =>
+  const cordoned = (ifPresent(observed.kube)?.nodes ?? []).flatMap(({ name, schedulable, cordonedFor }) =>
     voters.has(name) && !schedulable && cordonedFor !== CORDON_MARK ? [name] : [],
   );
   if (cordoned.length === 0) return;
@@ -117,10 +119,10 @@ export function refuseCordoned(spec: ClusterSpec, observed: Observed, steps: rea
 export async function requirePodAdmission(
   ctx: Context,
   fleet: Fleet,
-  { kube }: Observed,
+  { kube }: Observation,
   steps: readonly Step[],
 ): Promise<void> {
-  if (kube === undefined || !steps.some(({ replacesPods }) => replacesPods)) return;
+  if (!isPresent(kube) || !steps.some(({ replacesPods }) => replacesPods)) return;
   const refused = await podRefusal(await connectKube(ctx, fleet));
   if (refused === undefined) return;
   const { command, does } = admissionWorkaround(refused);
@@ -137,7 +139,7 @@ export async function requirePodAdmission(
 /** Why etcd could lose its quorum if these machines go down one after the other; undefined when it keeps it. */
 export function quorumRiskOfStopping(
   spec: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   machines: readonly string[],
 ): string | undefined {
   const voters = etcdMachines(spec).filter(({ name }) => machines.includes(name));

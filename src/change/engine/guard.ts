@@ -5,11 +5,12 @@ import { adviceFor } from '../../cluster/advice.ts';
 import { isMemberAt, peerAddress } from '../../cluster/etcd/members.ts';
 import { refuseSplit } from '../../cluster/etcd/split.ts';
 import { rejoinCommand } from '../../cluster/health/address.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import { hasReadApi, type Observation, type Observed } from '../../cluster/observe/observed.ts';
 import { clusterView, standInHost } from '../../cluster/view.ts';
 import type { ErrorCode } from '../../core/error-codes.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
+import { ifPresent } from '../../core/reading.ts';
 import { describeForeign } from '../../machines/foreign.ts';
 import { ETCD_DATA_DIR } from '../../node/paths.ts';
 import { splitFamilies } from '../../spec/cidr.ts';
@@ -28,16 +29,14 @@ import { versionChange } from './version-change.ts';
  * Throws IMMUTABLE_CHANGE with every immutable field, VERSION_SKEW, FOREIGN_MACHINE, ETCD_SPLIT, or a machine's login
  * error. `phases`: all phases of the change.
  */
-export function refuseImpossibleChanges(spec: ClusterSpec, observed: Observed, phases: readonly Phase[] = []): void {
+export function refuseImpossibleChanges(spec: ClusterSpec, observed: Observation, phases: readonly Phase[] = []): void {
   refuseFailedLogins(spec, observed);
   refuseSplit(observed);
   refuseUnmounted(spec, observed);
   const changes = [
-    ...builtChanges(spec, observed),
+    ...(hasReadApi(observed) ? builtChanges(spec, observed) : []),
     ...adoptedNameChange(spec, observed),
-    ...networkChanges(spec, observed),
-    ...fipsChange(spec, observed),
-    ...machineChanges(spec, observed, phases),
+    ...(hasReadApi(observed) ? recordedChanges(spec, observed, phases) : []),
     ...totalChange(spec, observed),
   ];
   if (changes.length > 0) {
@@ -49,15 +48,21 @@ export function refuseImpossibleChanges(spec: ClusterSpec, observed: Observed, p
     });
   }
   refuseForeignMachines(spec, observed);
+  // The engine checks again once it has read the API.
+  if (!hasReadApi(observed)) return;
   refuseEndpointChange(spec, observed);
   refuseSkew(spec, observed);
+}
+
+function recordedChanges(spec: ClusterSpec, observed: Observed, phases: readonly Phase[]): FieldChange[] {
+  return [...networkChanges(spec, observed), ...fipsChange(spec, observed), ...machineChanges(spec, observed, phases)];
 }
 
 /**
  * Throws FOREIGN_MACHINE if a machine is part of another cluster, with or without quorate's mark. `command`: the one
  * that takes --wipe-foreign.
  */
-export function refuseForeignMachines(spec: ClusterSpec, observed: Observed, command = 'up'): void {
+export function refuseForeignMachines(spec: ClusterSpec, observed: Observation, command = 'up'): void {
   const foreign = Object.values(observed.machines).flatMap(({ name, facts }) => {
     if (facts?.cluster !== undefined && facts.cluster !== spec.name)
       return [{ name, what: `${name} is part of ${facts.cluster}` }];
@@ -74,14 +79,14 @@ export function refuseForeignMachines(spec: ClusterSpec, observed: Observed, com
 }
 
 /** A plan must not mistake stand-ins for the lost members (ADR 0013). Throws QUORUM_RECOVERY_UNFINISHED. */
-export function refuseUnfinishedRecovery(observed: Observed): void {
+export function refuseUnfinishedRecovery(observed: Observation): void {
   const holder = standInHost(observed);
   if (holder === undefined) return;
   throw new QuorateError('QUORUM_RECOVERY_UNFINISHED', `${holder} still has stand-ins for lost etcd members`);
 }
 
 /** The unmounted disk may hold intact data, and mounting it would hide a new member's data. Throws MACHINE_UNFIT. */
-function refuseUnmounted(spec: ClusterSpec, { machines }: Observed): void {
+function refuseUnmounted(spec: ClusterSpec, { machines }: Observation): void {
   const names = etcdMachines(spec).flatMap(({ name }) => (machines[name]?.facts?.isEtcdDiskAway ? name : []));
   if (names.length === 0) return;
   throw new QuorateError('MACHINE_UNFIT', `the disk of ${ETCD_DATA_DIR} is not mounted on ${names.join(', ')}`, {
@@ -90,7 +95,7 @@ function refuseUnmounted(spec: ClusterSpec, { machines }: Observed): void {
 }
 
 /** Unreachable machines are skipped, but the user has to fix a failed login. */
-function refuseFailedLogins(spec: ClusterSpec, observed: Observed): void {
+function refuseFailedLogins(spec: ClusterSpec, observed: Observation): void {
   const refusals: readonly ErrorCode[] = [
     'SSH_AUTH_FAILED',
     'SSH_HOST_KEY_CHANGED',
@@ -191,14 +196,15 @@ function machineChanges(spec: ClusterSpec, observed: Observed, phases: readonly 
 
 /** Another machine may take the name of a node that `quorate reset` has removed. */
 function hasLeft({ kube, etcd }: Observed, { name, role, address }: MachineSpec): boolean {
-  if (kube === undefined || etcd === undefined || !isNode({ role })) return false;
-  const isMember = etcd.members.some((member) => member.name === name || isMemberAt(member, address));
+  if (kube === undefined || !isNode({ role })) return false;
+  // Nothing is refused for a member that may have left: the phases that join wait for etcd, and check again.
+  const isMember = ifPresent(etcd)?.members.some((member) => member.name === name || isMemberAt(member, address));
   return !isMember && findByName(kube.nodes, name) === undefined;
 }
 
 /** At least one etcd member must stay while the others are replaced. */
-function totalChange(spec: ClusterSpec, observed: Observed): FieldChange[] {
-  const members = observed.etcd?.members ?? [];
+function totalChange(spec: ClusterSpec, observed: Observation): FieldChange[] {
+  const members = ifPresent(observed.etcd)?.members ?? [];
   const machines = etcdMachines(spec);
   const stays = members.some((member) => machines.some(({ address }) => isMemberAt(member, address)));
   if (members.length === 0 || stays) return [];

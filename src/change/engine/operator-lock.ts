@@ -2,7 +2,7 @@
 // there is no API.
 import { randomUUID } from 'node:crypto';
 import { hostname, userInfo } from 'node:os';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { isProcessAlive, type ProcessIdentity, processIdentity } from '../../core/process.ts';
@@ -35,7 +35,7 @@ interface Holder {
 export async function withOperatorLock<T>(
   ctx: Context,
   fleet: Fleet,
-  observed: Observed,
+  observed: Observation,
   verb: string,
   work: (ctx: Context) => Promise<T>,
 ): Promise<T> {
@@ -68,7 +68,7 @@ export async function withOperatorLock<T>(
 }
 
 /** Only warns: a cluster that is down must stay repairable, even without a lock on most control planes. */
-function warnOfFew(ctx: Context, fleet: Fleet, observed: Observed, names: readonly string[]): void {
+function warnOfFew(ctx: Context, fleet: Fleet, observed: Observation, names: readonly string[]): void {
   const unreachable = fleet.controlPlanes.filter(({ name }) => observed.machines[name]?.state === 'unreachable');
   if (unreachable.length === 0 || names.length > fleet.controlPlanes.length / 2) return;
   const text = `${unreachable.map(({ name }) => name).join(', ')} unreachable and not locked: another operator could still change the cluster`;

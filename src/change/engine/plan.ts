@@ -2,7 +2,7 @@
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { withPreviousNetwork } from '../../cluster/observe/former-network.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { afterAction, describeQuorum, mayDisrupt } from '../../cluster/quorum.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { mapLimit } from '../../core/concurrency.ts';
@@ -11,7 +11,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { type ClusterSpec, etcdMachines, publicUrl } from '../../spec/types.ts';
 import { incompletePlan } from '../machine/warn-of.ts';
 import { PHASES } from '../phases/index.ts';
-import { isPhaseDue, type Phase, type Step } from '../step.ts';
+import { isPhaseDue, type Phase, type Step, whyUnplanned, withObserved } from '../step.ts';
 import type { Disruption } from '../toolbox.ts';
 import type { AffectedVolume } from '../volumes/affected.ts';
 import { refuseImpossibleChanges } from './guard.ts';
@@ -27,7 +27,7 @@ interface PlannedStep extends Step, Pick<PlanStep, 'reverts' | 'warnings' | 'int
 /** Pure. Throws the errors of refuseImpossibleChanges, and of phases that must not touch a machine. */
 export function makePlan(
   wanted: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   phases: readonly Phase[] = PHASES,
   earlier: readonly Phase[] = [],
 ): PlannedPhase[] {
@@ -36,8 +36,21 @@ export function makePlan(
   const isNew = clusterView(spec, observed).life === 'new';
   return phases
     .filter((phase) => !phase.isRepeat && isPhaseDue(phase, spec, isNew))
-    .map((phase) => ({ phase, steps: phase.plan(spec, observed) }))
+    .map((phase) => ({ phase, steps: withObserved(phase, observed)?.plan(spec) ?? [] }))
     .filter(({ steps }) => steps.length > 0);
+}
+
+/** The phases that makePlan has to omit, and why. */
+export function unplanned(
+  spec: ClusterSpec,
+  observed: Observation,
+  phases: readonly Phase[],
+): readonly { readonly phase: Phase; readonly why: string }[] {
+  const isNew = clusterView(spec, observed).life === 'new';
+  return phases.flatMap((phase) => {
+    const why = isPhaseDue(phase, spec, isNew) ? whyUnplanned(phase, observed) : undefined;
+    return why === undefined ? [] : { phase, why };
+  });
 }
 
 /** How many steps are explained in parallel. */
@@ -107,11 +120,13 @@ export interface PlanReport {
   readonly quorum: string;
   readonly changes: number;
   readonly phases: readonly { readonly id: string; readonly title: string; readonly steps: readonly PlanStep[] }[];
+  /** Why steps may be missing: `cannot read the API: no API server is ready`. */
+  readonly incomplete?: string;
   /** Unreachable machines. */
   readonly skipped: readonly { readonly name: string; readonly reason: string }[];
 }
 
-export function planReport(spec: ClusterSpec, observed: Observed, planned: readonly PlannedPhase[]): PlanReport {
+export function planReport(spec: ClusterSpec, observed: Observation, planned: readonly PlannedPhase[]): PlanReport {
   let { votes } = clusterView(spec, observed);
   // Each step is judged against the membership that the earlier steps leave.
   const countVotes = (disruption: Disruption): string => {
@@ -148,7 +163,7 @@ export function planReport(spec: ClusterSpec, observed: Observed, planned: reado
 }
 
 /** Omits machines that are leaving: they can be removed while unreachable. */
-export function skippedMachines(spec: ClusterSpec, observed: Observed): PlanReport['skipped'] {
+export function skippedMachines(spec: ClusterSpec, observed: Observation): PlanReport['skipped'] {
   return spec.machines.flatMap(({ name }) => {
     const { state, error } = observed.machines[name] ?? {};
     return state === 'unreachable' ? [{ name, reason: error?.message ?? 'does not answer' }] : [];

@@ -4,7 +4,7 @@ import type { KubeClient } from '../../cluster/kube/client.ts';
 import { awaitKube } from '../../cluster/kube/connect.ts';
 import { probeApiServer } from '../../cluster/kube/probe.ts';
 import { observe } from '../../cluster/observe/observe.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -21,9 +21,7 @@ import { apiServerPortOf, isOurs, requireLevel } from '../../spec/owners.ts';
 import { RunState } from '../applications/run-state.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { checkQuorumGate } from './gate.ts';
-
-/** etcd and three API servers need 14 s on two cores; a busy host needs many times that. */
-const API_DEADLINE_MS = 240_000;
+import { API_DEADLINE_MS } from './sight.ts';
 
 export interface ToolboxOptions {
   /** Tried before downloading. */
@@ -106,7 +104,7 @@ async function loadShared(ctx: Context, fleet: Fleet): Promise<SharedMaterial> {
 }
 
 /** Throws MACHINE_UNREACHABLE if a machine may have the keys, and PKI_LOST if there has been a cluster. */
-function refuseNewKeys(fleet: Fleet, observed: Observed): void {
+function refuseNewKeys(fleet: Fleet, observed: Observation): void {
   const unreachable = machinesWithSharedPki(fleet.spec).filter(
     ({ name }) => observed.machines[name]?.facts === undefined,
   );

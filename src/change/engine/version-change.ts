@@ -13,7 +13,7 @@ import {
   type VersionVerdict,
 } from '../../spec/versions.ts';
 
-/** The version that all machines have reached; undefined when the API cannot be read. */
+/** The version that all machines have reached; undefined in a cluster that has not formed. */
 export function reachedVersion(observed: Observed): string | undefined {
   const { record, clusterConfiguration } = observed.kube ?? {};
   if (record !== undefined) return record.kubernetesVersion;

@@ -1,6 +1,6 @@
 // The catalogue's components as groups of files on one machine: what phases compare, write and roll out.
 import { manuallyJoinedNodes } from '../../cluster/observe/joined-by-hand.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { withLeavingMachines } from '../../machines/fleet.ts';
 import { pathsOf, ROLLING_UPDATE_COMPONENTS } from '../../node/catalogue.ts';
@@ -16,13 +16,13 @@ import { originalPath } from './written.ts';
 
 /** What the groups of a machine are rendered from. */
 export interface FileGroupInput extends NodeInput {
-  readonly observed: Observed;
+  readonly observed: Observation;
 }
 
 /** Undefined for a machine that is stopped or does not answer. */
 export function fileGroupInput(
   spec: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   machine: MachineSpec,
 ): FileGroupInput | undefined {
   const facts = clusterView(spec, observed).machine(machine.name).planningFacts;

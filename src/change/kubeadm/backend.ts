@@ -1,5 +1,5 @@
 // The backend of an adopted cluster. Only `reset` and `machine replace` remove its machines, by name.
-import type { Observed } from '../../cluster/observe/observed.ts';
+import { hasReadApi, type Observation, type Observed, requireApi } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
@@ -19,10 +19,11 @@ import { pendingUpgrade } from './upgrade-machine.ts';
 
 export const kubeadmBackend: Backend = {
   isChanging: isUpgrading,
-  changeOf: pendingUpgrade,
+  // kubeadm itself needs the API.
+  changeOf: (spec, observed, machine) => (hasReadApi(observed) ? pendingUpgrade(spec, observed, machine) : undefined),
   beforeRetiring: (spec, observed, machine) => {
-    refuseRemoval(observed, machine);
-    return beforeRetiring(spec, observed, machine, SERIAL_LANE);
+    refuseRemoval(machine);
+    return beforeRetiring(spec, forRemoval(observed, machine.name), machine, SERIAL_LANE);
   },
   refuseLastKeys: (ctx, fleet, _spec, observed, { name }) => refuseLastKeys(ctx, fleet, observed, name),
   wipe: {
@@ -32,19 +33,18 @@ export const kubeadmBackend: Backend = {
   },
 };
 
-/** Throws ADOPTED_CLUSTER, API_UNREACHABLE. */
-function refuseRemoval({ kube }: Observed, machine: MachineSpec): void {
+/** Throws ADOPTED_CLUSTER. */
+function refuseRemoval(machine: MachineSpec): void {
   const { name } = machine;
   if (!isNode(machine))
     throw new QuorateError(
       'ADOPTED_CLUSTER',
       `${name} is no node: quorate leaves external etcd and load balancers to their owner`,
     );
-  if (kube === undefined)
-    throw new QuorateError('API_UNREACHABLE', `${name} cannot leave the cluster: no API server is ready`, {
-      hint: 'run: quorate recover',
-    });
 }
+
+const forRemoval = (observed: Observation, name: string): Observed =>
+  requireApi(observed, `${name} cannot leave the cluster`);
 
 /** The files without which the cluster cannot sign certificates or decrypt its Secrets. */
 function keysOf({ pkiDir, apiServer }: Layout): readonly string[] {
@@ -53,7 +53,8 @@ function keysOf({ pkiDir, apiServer }: Layout): readonly string[] {
 }
 
 /** Of the machine's keys, those that no other control plane has with the same content. */
-async function lastKeys(ctx: Context, fleet: Fleet, observed: Observed, name: string): Promise<readonly string[]> {
+async function lastKeys(ctx: Context, fleet: Fleet, seen: Observation, name: string): Promise<readonly string[]> {
+  const observed = forRemoval(seen, name);
   const layout = observed.machines[name]?.facts?.layout;
   if (layout === undefined) return [];
   const read = (machine: string) => readFiles(ctx, fleet.machine(machine), keysOf(layout));
@@ -63,7 +64,7 @@ async function lastKeys(ctx: Context, fleet: Fleet, observed: Observed, name: st
 }
 
 /** Throws PKI_LAST_COPY. An encryption file is never deleted unless another machine has it. */
-async function refuseLastKeys(ctx: Context, fleet: Fleet, observed: Observed, name: string): Promise<void> {
+async function refuseLastKeys(ctx: Context, fleet: Fleet, observed: Observation, name: string): Promise<void> {
   const paths = (await lastKeys(ctx, fleet, observed, name)).filter((path) => path.endsWith('.key'));
   if (paths.length === 0) return;
   throw new QuorateError('PKI_LAST_COPY', `no other reachable control plane has ${paths.join(', ')}`, {
@@ -76,7 +77,7 @@ async function reset(
   ctx: Context,
   fleet: Fleet,
   spec: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   { name, role }: MachineSpec,
 ): Promise<void> {
   const { facts } = clusterView(spec, observed).machine(name);

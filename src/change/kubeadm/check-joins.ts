@@ -1,10 +1,12 @@
 // Everything that can be known about new hosts before the first change.
+
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { hostPort } from '../../core/host-port.ts';
+import { isPresent } from '../../core/reading.ts';
 import { shellQuote } from '../../core/text.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { CgroupFacts } from '../../node/cgroup-facts.ts';
@@ -25,7 +27,7 @@ const MACHINES_AT_ONCE = 8;
 export function refuseTwoMembers(spec: ClusterSpec, observed: Observed, joining: readonly MachineSpec[]): void {
   const view = clusterView(spec, observed);
   const added = joining.filter((machine) => runsEtcd(spec, machine) && view.machine(machine.name).member === undefined);
-  if (observed.etcd === undefined) return;
+  if (!isPresent(observed.etcd)) return;
   if (!joining.some((machine) => runsEtcd(spec, machine)) || view.members.length + added.length !== 2) return;
   const absent = controlPlanes(spec).filter(
     (one) => !joining.includes(one) && view.machine(one.name).member === undefined,

@@ -26,7 +26,7 @@ const RETRY_PAUSE_MS = 3_000;
 const installOnNewHosts: Phase = {
   id: 'install-kubernetes',
   title: 'Install Kubernetes on new machines',
-  needs: ['etcd', 'kube'],
+  needs: 'cluster',
   precheck: checkJoins,
   plan: (spec, observed) => {
     refuseBrokenJoins(spec, observed);
@@ -59,7 +59,7 @@ async function install(ctx: Context, tools: Toolbox, observed: Observed, machine
 const joinControlPlanes: Phase = {
   id: 'kubeadm-join-control-planes',
   title: 'Join control planes with kubeadm',
-  needs: ['etcd', 'kube'],
+  needs: 'cluster',
   plan: (spec, observed) => {
     const machines = joiningMachines(spec, observed).filter(({ role }) => role === 'control-plane');
     if (machines.length === 0) return [];
@@ -91,7 +91,7 @@ const joinControlPlanes: Phase = {
 const joinWorkers: Phase = {
   id: 'kubeadm-join-workers',
   title: 'Join workers with kubeadm',
-  needs: ['etcd', 'kube'],
+  needs: 'cluster',
   plan: (spec: ClusterSpec, observed) =>
     joiningMachines(spec, observed)
       .filter(({ role }) => role === 'worker')

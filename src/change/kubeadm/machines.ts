@@ -1,8 +1,10 @@
 // What each machine of cluster.yaml is to a kubeadm cluster. Pure.
+
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
+import { isPresent } from '../../core/reading.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { hasJoined } from '../../node/joined.ts';
 import type { Layout } from '../../node/layout.ts';
@@ -41,7 +43,6 @@ export function apiVersionOf(layout: Layout): string | undefined {
 
 /** Machines that are empty or half joined. A plan also has those that an earlier phase resets: they have no facts. */
 export function joiningMachines(spec: ClusterSpec, observed: Observed): readonly MachineSpec[] {
-  if (observed.kube === undefined) return [];
   const view = clusterView(spec, observed);
   return spec.machines.filter(isNode).filter(({ name }) => {
     const { state, facts, node, member } = view.machine(name);
@@ -60,12 +61,11 @@ function brokenJoin(spec: ClusterSpec, observed: Observed, machine: MachineSpec)
   const isControlPlane = (facts.layout.apiServer ?? member) !== undefined || node.roles.includes('control-plane');
   if (isControlPlane !== (machine.role === 'control-plane'))
     return `is a ${isControlPlane ? 'control plane' : 'worker'}, and cluster.yaml has it as ${machine.role}`;
-  return runsEtcd(spec, machine) && observed.etcd && member === undefined ? 'has no etcd member' : undefined;
+  return runsEtcd(spec, machine) && isPresent(observed.etcd) && member === undefined ? 'has no etcd member' : undefined;
 }
 
 /** Nothing is wiped unless the user names the machine. Throws KUBEADM_UNFIT. */
 export function refuseBrokenJoins(spec: ClusterSpec, observed: Observed): void {
-  if (observed.kube === undefined) return;
   const broken = spec.machines.filter(isNode).flatMap((machine) => {
     const why = brokenJoin(spec, observed, machine);
     return why === undefined ? [] : [{ name: machine.name, why }];

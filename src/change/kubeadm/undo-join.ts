@@ -1,8 +1,10 @@
 // A failed join leaves no etcd member, no Node and no keys, and a host that can try again.
+
 import { describeQuorum } from '../../cluster/quorum.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
+import { isPresent } from '../../core/reading.ts';
 import { firstLine } from '../../core/text.ts';
 import { controlPlanes, type MachineSpec } from '../../spec/types.ts';
 import { takeOut } from '../lifecycle/out-of-service.ts';
@@ -19,7 +21,7 @@ export async function undoJoin(ctx: Context, tools: Toolbox, machine: MachineSpe
   const observed = await tools.observe(ctx);
   const { facts, member, node } = clusterView(tools.fleet.spec, observed).machine(name);
   if (facts !== undefined && !isJoining(facts)) return true;
-  if (observed.etcd === undefined && runsEtcd(tools.fleet.spec, machine))
+  if (!isPresent(observed.etcd) && runsEtcd(tools.fleet.spec, machine))
     throw new QuorateError('ETCD_UNAVAILABLE', `etcd does not respond, so ${name} keeps its member and data`);
   if (node?.ready)
     await takeOut(ctx, tools, { machine, what: 'undo the join', drain: { force: true }, isRepair: true });

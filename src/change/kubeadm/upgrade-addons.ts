@@ -1,6 +1,8 @@
 // After the last control plane: CoreDNS, kube-proxy, and the version in kubeadm's configuration.
+
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { jsonPatch } from '../../cluster/kube/resources.ts';
+import { requireApi } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
@@ -25,7 +27,7 @@ export async function upgradeAddons(ctx: Context, tools: Toolbox): Promise<void>
   const { fleet } = tools;
   const version = fleet.spec.kubernetesVersion;
   await requireUpgradedControlPlanes(ctx, tools, fleet.spec);
-  const observed = await tools.observe(ctx, ['kube']);
+  const observed = requireApi(await tools.observe(ctx, ['kube']), 'cannot upgrade the add-ons');
   const { name = '' } = controlPlanes(fleet.spec).find((machine) => isMember(observed, machine.name)) ?? {};
   const layout = observed.machines[name]?.facts?.layout;
   if (layout === undefined) throw new QuorateError('MACHINE_UNREACHABLE', 'no control plane is reachable');

@@ -1,6 +1,6 @@
 // Brings a kubeadm cluster to the version in cluster.yaml.
 import { parse } from 'yaml';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import { hasReadApi, type Observation, type Observed } from '../../cluster/observe/observed.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
@@ -9,7 +9,7 @@ import type { Layout } from '../../node/layout.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
 import { isOlder, withVPrefix } from '../../spec/versions.ts';
 import { inRollOrder, rollSteps } from '../lifecycle/roll.ts';
-import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
+import { type ApiPhase, type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import { upgradeBackupSteps } from '../steps/upgrade-backup.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { STAGED_KUBEADM } from './apt.ts';
@@ -111,18 +111,22 @@ async function stage(ctx: Context, tools: Toolbox, { name, layout }: Outdated): 
 const resumeWithoutApi: Phase = {
   id: 'resume-upgrade',
   title: 'Bring the API back',
-  needs: ['etcd', 'kube'],
-  plan: (spec, observed) =>
-    controlPlanes(spec).flatMap((machine) => {
+  needs: 'what-answers',
+  startsApi: true,
+  plan: (spec, observed) => {
+    if (hasReadApi(observed)) return [];
+    refuseBlindUpgrade(spec, observed);
+    return controlPlanes(spec).flatMap((machine) => {
       const facts = observed.machines[machine.name]?.facts;
-      return observed.kube === undefined && facts && isUpgrading(facts) ? rescueStep(machine, facts.layout) : [];
-    }),
+      return facts && isUpgrading(facts) ? rescueStep(machine, facts.layout) : [];
+    });
+  },
 };
 
-/** Without the API no machine seems outdated, and the upgrade would seem complete. Throws API_UNREACHABLE. */
-function refuseBlindUpgrade({ kubernetesVersion: to }: ClusterSpec, { kube, machines }: Observed): void {
+/** Only an interrupted upgrade can bring the API back, so waiting would not help. Throws API_UNREACHABLE. */
+function refuseBlindUpgrade({ kubernetesVersion: to }: ClusterSpec, { machines }: Observation): void {
   const all = Object.values(machines).flatMap(({ facts }) => facts ?? []);
-  if (kube !== undefined || all.some(isUpgrading)) return;
+  if (all.some(isUpgrading)) return;
   const versions = all.map(
     ({ layout }) => apiVersionOf(layout) ?? layout.programs.kubelet?.package?.version.split('-')[0],
   );
@@ -135,7 +139,7 @@ function refuseBlindUpgrade({ kubernetesVersion: to }: ClusterSpec, { kube, mach
 const stageUpgrade: Phase = {
   id: 'stage-upgrade',
   title: 'Fetch the new kubeadm and images',
-  needs: ['etcd', 'kube'],
+  needs: 'cluster',
   plan: (spec, observed) =>
     outdatedMachines(spec, observed, 'control-plane')
       .filter(({ name }) => !isUpgrading(observed.machines[name]?.facts))
@@ -149,15 +153,13 @@ const stageUpgrade: Phase = {
       })),
 };
 
-const upgradeControlPlanes: Phase = {
+const upgradeControlPlanes: ApiPhase = {
   id: 'kubeadm-upgrade-control-planes',
   title: 'Upgrade the control planes with kubeadm, one at a time',
-  needs: ['etcd', 'kube'],
+  needs: 'cluster',
   precheck: checkUpgrade,
   plan: (spec, observed) => {
     const to = spec.kubernetesVersion;
-    refuseBlindUpgrade(spec, observed);
-    if (observed.kube === undefined) return [];
     const machines = outdatedMachines(spec, observed, 'control-plane');
     const configured = (parse(observed.kube?.clusterConfiguration ?? '') as { kubernetesVersion?: string } | null)
       ?.kubernetesVersion;
@@ -188,14 +190,11 @@ const upgradeControlPlanes: Phase = {
 const upgradeWorkers: Phase = {
   id: 'kubeadm-upgrade-workers',
   title: 'Upgrade the workers with kubeadm',
-  needs: ['kube'],
+  needs: 'api',
   precheck: async (ctx, tools, observed) => {
     if (upgradeControlPlanes.plan(tools.fleet.spec, observed).length === 0) await checkUpgrade(ctx, tools, observed);
   },
-  plan: (spec, observed) => {
-    refuseBlindUpgrade(spec, observed);
-    return rollSteps(spec, observed, kubeadmBackend, 'worker');
-  },
+  plan: (spec, observed) => rollSteps(spec, observed, kubeadmBackend, 'worker'),
 };
 
 export const UPGRADE_PHASES: readonly Phase[] = [resumeWithoutApi, stageUpgrade, upgradeControlPlanes, upgradeWorkers];

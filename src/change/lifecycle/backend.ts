@@ -1,5 +1,5 @@
 // What differs between a cluster that quorate built and one of kubeadm. change/backends.ts chooses.
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { MachineFacts } from '../../node/facts.ts';
@@ -12,15 +12,15 @@ export interface Backend {
   /** True while the machine has the saved state of an unfinished change. */
   isChanging(facts: MachineFacts | undefined): boolean;
   /** What brings a running machine in line with cluster.yaml; undefined if nothing differs. Pure. */
-  changeOf(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Change | undefined;
+  changeOf(spec: ClusterSpec, observed: Observation, machine: MachineSpec): Change | undefined;
   /** The first steps of `reset` and `machine replace`. Pure. Throws if the machine cannot leave. */
-  beforeRetiring(spec: ClusterSpec, observed: Observed, machine: MachineSpec): readonly Step[];
+  beforeRetiring(spec: ClusterSpec, observed: Observation, machine: MachineSpec): readonly Step[];
   /** Throws PKI_LAST_COPY if no other reachable machine has the cluster's keys. */
   refuseLastKeys(
     ctx: Context,
     fleet: Fleet,
     spec: ClusterSpec,
-    observed: Observed,
+    observed: Observation,
     machine: MachineSpec,
   ): Promise<void>;
   readonly wipe: {
@@ -28,7 +28,7 @@ export interface Backend {
     /** The directories that it deletes. `/` if the disk goes with the machine. */
     deletes(fleet: Fleet, facts: MachineFacts | undefined): readonly string[];
     /** `observed` is from before the removal. */
-    run(ctx: Context, fleet: Fleet, spec: ClusterSpec, observed: Observed, machine: MachineSpec): Promise<void>;
+    run(ctx: Context, fleet: Fleet, spec: ClusterSpec, observed: Observation, machine: MachineSpec): Promise<void>;
   };
 }
 

@@ -1,5 +1,5 @@
 // Changes one running machine: takes it out, changes it or rolls it back, and brings it back.
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
@@ -13,7 +13,7 @@ import { abandon, bringBack, canDrain, isBroken, type Outage, takeOut } from './
 
 export function changeStep(
   spec: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   machine: MachineSpec,
   change: Change,
   lane: string,

@@ -1,5 +1,5 @@
 // The order in which control planes join. Each stage finds out what an interrupted run has done already.
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
@@ -28,7 +28,7 @@ export interface JoinStages {
 /** All etcd members join, one at a time, before any API server starts: there are two only for seconds. Pure. */
 export function joinSteps(
   spec: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   machines: readonly MachineSpec[],
   { prepare, member, start, finish }: JoinStages,
 ): readonly Step[] {

@@ -1,4 +1,5 @@
 // Takes a machine out of service, and brings it back. All of it is idempotent. ADR 0023.
+
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import { CORDON_MARK, cordonNode, uncordonNode } from '../../cluster/kube/cordon.ts';
 import type { DrainOptions, DrainReport } from '../../cluster/kube/drain.ts';
@@ -6,10 +7,11 @@ import { patchNode } from '../../cluster/kube/nodes.ts';
 import { drainActionFor } from '../../cluster/kube/pods.ts';
 import { COMPONENT_LEASES, named, readNodes } from '../../cluster/kube/read.ts';
 import type { ObservedNode } from '../../cluster/kube/types.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { findByName } from '../../core/per-object.ts';
+import { isPresent } from '../../core/reading.ts';
 import { sleep } from '../../core/wait.ts';
 import { withLeavingMachines } from '../../machines/fleet.ts';
 import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_REBOOT } from '../../node/node-labels.ts';
@@ -54,15 +56,15 @@ export interface Drain extends Pick<Partial<DrainOptions>, 'force' | 'only' | 'd
 }
 
 /** A single node has no place for its pods, and nothing is drained while the API is down. */
-export function canDrain({ kube }: Observed, { name }: Pick<MachineSpec, 'name'>): boolean {
-  return findByName(kube?.nodes, name) !== undefined && (kube?.nodes.length ?? 0) > 1;
+export function canDrain({ kube }: Observation, { name }: Pick<MachineSpec, 'name'>): boolean {
+  return isPresent(kube) && findByName(kube.nodes, name) !== undefined && kube.nodes.length > 1;
 }
 
 /** True if the API is down, or the machine's etcd member or API server. A node that is not Ready shows later. */
-export function isBroken(spec: ClusterSpec, observed: Observed, machine: MachineSpec): boolean {
+export function isBroken(spec: ClusterSpec, observed: Observation, machine: MachineSpec): boolean {
   const { member } = clusterView(spec, observed).machine(machine.name);
   const server = observed.apiServers.find((one) => one.machine === machine.name);
-  return observed.kube === undefined || member?.isUp === false || server?.ready === false;
+  return !isPresent(observed.kube) || member?.isUp === false || server?.ready === false;
 }
 
 /** Throws APPLICATIONS_NOT_READY, DRAIN_BLOCKED, and the errors of the quorum gate. */

@@ -1,8 +1,10 @@
 // How a machine leaves the cluster.
+
 import { deleteNode } from '../../cluster/kube/cordon.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
+import { isPresent } from '../../core/reading.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { type ClusterSpec, isNode, loadBalancers, type MachineSpec } from '../../spec/types.ts';
 import type { Awaited } from '../applications/record.ts';
@@ -27,7 +29,12 @@ export interface Retirement {
 }
 
 /** For an unreachable machine, only the steps that other machines can do. Pure. */
-export function retireSteps(spec: ClusterSpec, observed: Observed, backend: Backend, retirement: Retirement): Step[] {
+export function retireSteps(
+  spec: ClusterSpec,
+  observed: Observation,
+  backend: Backend,
+  retirement: Retirement,
+): Step[] {
   const { machine, why, isReplaced = false } = retirement;
   const { name } = machine;
   const view = clusterView(spec, observed);
@@ -39,7 +46,7 @@ export function retireSteps(spec: ClusterSpec, observed: Observed, backend: Back
       disruption: { machine: name, kind: 'remove' },
     });
   // If etcd is unreachable, the quorum gate refuses the removal, so no other step may run before it.
-  if (runsEtcd(spec, machine) && observed.etcd === undefined && view.life !== 'new') return leave(true);
+  if (runsEtcd(spec, machine) && !isPresent(observed.etcd) && view.life !== 'new') return leave(true);
   const deletes = (fleet: Fleet) => (state === 'absent' ? ['/'] : backend.wipe.deletes(fleet, facts));
   const explainData: Step['explain'] = (c, t) =>
     isNode(machine)
@@ -49,12 +56,8 @@ export function retireSteps(spec: ClusterSpec, observed: Observed, backend: Back
     // The user has removed the machine, so pods without a controller are deleted too.
     const outage = { machine, what: 'drain', drain: { force: true, isNeeded: true } } as const;
     await takeOut(ctx, tools, { ...outage, isRepair: isBroken(spec, observed, machine) });
-    await awaitApplications(
-      ctx,
-      tools,
-      name,
-      isReplaced ? awaitedAgain(deletes(tools.fleet).includes('/')) : undefined,
-    );
+    const again = isReplaced ? awaitedAgain(deletes(tools.fleet).includes('/')) : undefined;
+    await awaitApplications(ctx, tools, name, again);
   };
   const stop: Step['run'] = async (ctx, tools) => {
     await stopApi(ctx, tools, name, 'aside');
@@ -96,7 +99,7 @@ function awaitedAgain(losesDisk: boolean): (entry: Awaited) => Awaited {
 }
 
 /** True if its pods cannot terminate gracefully. A machine that quorate cannot reach may still reach the API. */
-export function isDead(spec: ClusterSpec, observed: Observed, machine: MachineSpec): boolean {
+export function isDead(spec: ClusterSpec, observed: Observation, machine: MachineSpec): boolean {
   const { state, node, facts, member } = clusterView(spec, observed).machine(machine.name);
   if (state === 'absent' || state === 'stopped') return true;
   if (node?.ready) return false;

@@ -1,7 +1,7 @@
 // The order in which running machines change, and what an interrupted run has left on the others.
 import { CORDON_MARK } from '../../cluster/kube/cordon.ts';
 import { named, readNodes } from '../../cluster/kube/read.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
@@ -27,7 +27,7 @@ import { hasStoppedManifests, restartApi } from './stop-api.ts';
 /** Machines of an interrupted run come first: they count as planned down. The etcd leader comes last. Pure. */
 export function inRollOrder(
   spec: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   backend: Pick<Backend, 'isChanging'>,
   role: MachineSpec['role'],
 ): readonly MachineSpec[] {
@@ -41,7 +41,7 @@ export function inRollOrder(
 /** Changes the machines of a role: workers in batches, others one at a time. Pure. */
 export function rollSteps(
   spec: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   backend: Pick<Backend, 'isChanging' | 'changeOf'>,
   role: MachineSpec['role'],
 ): readonly Step[] {
@@ -73,7 +73,7 @@ export async function requireUpgradedControlPlanes(ctx: Context, tools: Toolbox,
 }
 
 /** Brings back the machines that an interrupted run has left out of service, unless their change will. Pure. */
-export function leftoverSteps(spec: ClusterSpec, observed: Observed, backend: Backend): readonly Step[] {
+export function leftoverSteps(spec: ClusterSpec, observed: Observation, backend: Backend): readonly Step[] {
   const balancers = loadBalancers(spec).map(({ name }) => observed.machines[name]?.facts?.backends ?? {});
   return spec.machines.filter(isNode).flatMap((machine): Step[] => {
     const { name } = machine;

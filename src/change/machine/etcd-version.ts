@@ -1,5 +1,6 @@
 // etcd raises its cluster version seconds after the last member is upgraded, and then rejects members of an older minor
 // version. So the cluster is downgraded before an older member starts (etcd.io/docs/v3.7/downgrades).
+
 import {
   type EndpointStatus,
   endpointStatusArgv,
@@ -8,9 +9,10 @@ import {
   queryAnyMember,
   readEtcd,
 } from '../../cluster/etcd/etcdctl.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
+import { ifPresent } from '../../core/reading.ts';
 import { type ProbeResult, waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { parseVersion } from '../../spec/versions.ts';
@@ -22,8 +24,8 @@ const TIMEOUT = { timeoutMs: 20_000 };
 type Status = EndpointStatus['Status'];
 
 /** True if an etcd member runs a different minor version than the given version. */
-export function hasEtcdVersionSkew({ etcd }: Observed, version: string): boolean {
-  return (etcd?.members ?? []).some(
+export function hasEtcdVersionSkew({ etcd }: Observation, version: string): boolean {
+  return (ifPresent(etcd)?.members ?? []).some(
     ({ status }) => status !== undefined && minorOf(status.version) !== minorOf(version),
   );
 }

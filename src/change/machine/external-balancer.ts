@@ -1,6 +1,6 @@
 // quorate cannot tell an external load balancer anything. It learns from /readyz, and needs time for that.
 import type { ApiProbe } from '../../cluster/kube/probe.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
 import { sleep, waitFor } from '../../core/wait.ts';
@@ -31,7 +31,11 @@ export async function awaitBalancer(ctx: Context, fleet: Fleet, machines: readon
 }
 
 /** At most one step, to follow those that start these control planes: others may restart or leave next. */
-export function balancerWaitSteps(spec: ClusterSpec, { leaving }: Observed, started: readonly MachineSpec[]): Step[] {
+export function balancerWaitSteps(
+  spec: ClusterSpec,
+  { leaving }: Observation,
+  started: readonly MachineSpec[],
+): Step[] {
   const names = started.map(({ name }) => name);
   if (names.length === 0 || externalDetectionSeconds(withLeavingMachines(spec, leaving)) === undefined) return [];
   return [
@@ -78,7 +82,7 @@ export function isShuttingDown({ detail }: ApiProbe): boolean {
 export async function leaveBalancer(
   ctx: Context,
   fleet: Fleet,
-  { apiServers }: Pick<Observed, 'apiServers'>,
+  { apiServers }: Pick<Observation, 'apiServers'>,
   machines: readonly string[],
 ): Promise<void> {
   const ready = apiServers.filter((server) => server.ready).map(({ machine }) => machine);

@@ -6,6 +6,7 @@ import { parse } from 'yaml';
 import { memberDeadlineMs, readMemberStatus } from '../../cluster/etcd/membership.ts';
 import type { Context } from '../../core/context.ts';
 import { findByName } from '../../core/per-object.ts';
+import { ifPresent } from '../../core/reading.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { filesOf } from '../../node/component.ts';
@@ -109,7 +110,7 @@ async function replacedManifests(
 ): Promise<readonly RenderedFile[]> {
   const isManifest = ({ path }: RenderedFile) => dirname(path) === MANIFESTS_DIR;
   const to = input.spec.kubernetesVersion;
-  const from = findByName(input.observed.kube?.nodes, remote.name)?.version ?? to;
+  const from = findByName(ifPresent(input.observed.kube)?.nodes, remote.name)?.version ?? to;
   if (restartsKubelet && parseVersion(from)?.minor !== parseVersion(to)?.minor)
     return filesOf(staticPods, input).filter(isManifest);
   const manifests = changed.filter(isManifest);

@@ -1,5 +1,5 @@
 // The backend of a cluster that quorate built.
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { CATALOGUE } from '../../node/catalogue.ts';
@@ -26,7 +26,7 @@ export const ownBackend: Backend = {
 };
 
 /** Without the cluster's keys, encrypted Secrets are lost. Throws PKI_LAST_COPY. */
-export function refuseLosingLastCaCopy(spec: ClusterSpec, observed: Observed, machine: MachineSpec): void {
+export function refuseLosingLastCaCopy(spec: ClusterSpec, observed: Observation, machine: MachineSpec): void {
   const exists = observed.machines[machine.name]?.state !== 'absent';
   if (!exists || clusterView(spec, observed).life === 'new') return;
   const others = spec.machines.filter(({ name }) => name !== machine.name);

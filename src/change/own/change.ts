@@ -1,8 +1,11 @@
 // Changes a running machine of a cluster that quorate built, by writing its files.
+
 import { componentVersions } from '../../artifacts/catalog.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
+import { hasReadApi } from '../../cluster/observe/observed.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
+import { ifPresent } from '../../core/reading.ts';
 import { staticPodDigests } from '../../node/components/static-pods.ts';
 import { ADMISSION_CONFIG_PATH, API_SERVER_MANIFEST, ETCD_MANIFEST } from '../../node/paths.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
@@ -26,10 +29,11 @@ import { discardRollbackState, restoreRollbackState, saveRollbackState } from '.
 import { validateApiServerConfig } from './try-api-server.ts';
 
 /** Machines that are starting or joining get their files from other phases. Pure. */
-export function pendingChange(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Change | undefined {
+export function pendingChange(spec: ClusterSpec, observed: Observation, machine: MachineSpec): Change | undefined {
   const input = fileGroupInput(spec, observed, machine);
   const { stage } = clusterView(spec, observed).machine(machine.name);
-  const isRunning = machine.role === 'worker' ? hasJoined(observed, machine) : stage === 'running';
+  const isRunning =
+    machine.role === 'worker' ? hasReadApi(observed) && hasJoined(observed, machine) : stage === 'running';
   const change = input && isRunning ? machineChange(input) : undefined;
   return input && change && ownChange(input, change);
 }
@@ -81,7 +85,7 @@ function resetLines(name: string, reset: KubeletReset, isDrained: boolean): read
 }
 
 function titleOf({ spec, observed, machine }: FileGroupInput, change: MachineChange): string {
-  const from = observed.kube?.nodes.find(({ name }) => name === machine.name)?.version;
+  const from = ifPresent(observed.kube)?.nodes.find(({ name }) => name === machine.name)?.version;
   const isUpgrade = change.binaries.some(({ name }) => name === 'kubelet') && from !== undefined;
   if (isUpgrade && from !== spec.kubernetesVersion)
     return `change Kubernetes from ${from} to ${spec.kubernetesVersion}`;
@@ -130,10 +134,11 @@ function wantedState(spec: ClusterSpec, machine: MachineSpec, input: FileGroupIn
 }
 
 function formerState({ spec, observed, machine }: FileGroupInput): HealthyState {
-  const pods = Object.entries(observed.kube?.staticPods ?? {}).flatMap(([name, { digest }]): [string, string][] =>
-    name.endsWith(`-${machine.name}`) ? [[name.slice(0, -machine.name.length - 1), digest]] : [],
+  const pods = Object.entries(ifPresent(observed.kube)?.staticPods ?? {}).flatMap(
+    ([name, { digest }]): [string, string][] =>
+      name.endsWith(`-${machine.name}`) ? [[name.slice(0, -machine.name.length - 1), digest]] : [],
   );
-  const kubelet = observed.kube?.nodes.find(({ name }) => name === machine.name)?.version;
+  const kubelet = ifPresent(observed.kube)?.nodes.find(({ name }) => name === machine.name)?.version;
   const etcd = clusterView(spec, observed).machine(machine.name).member?.status?.version;
   return {
     machine: machine.name,

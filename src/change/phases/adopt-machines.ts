@@ -1,5 +1,7 @@
 // What quorate adds to a kubeadm cluster. Nothing here restarts a component or changes one of the owner's files.
-import type { Observed } from '../../cluster/observe/observed.ts';
+
+import type { Observation } from '../../cluster/observe/observed.ts';
+import { hasReadApi } from '../../cluster/observe/observed.ts';
 import { CATALOGUE } from '../../node/catalogue.ts';
 import { adoption } from '../../node/components/adoption.ts';
 import { hasJoined } from '../../node/joined.ts';
@@ -14,7 +16,7 @@ import { credentialSteps } from '../steps/bucket-credentials.ts';
 
 const TIMER_PARTS: readonly Part[] = ['backups', 'renewal', 'defragmentation'];
 
-function inputsOf(spec: ClusterSpec, observed: Observed): readonly FileGroupInput[] {
+function inputsOf(spec: ClusterSpec, observed: Observation): readonly FileGroupInput[] {
   return spec.machines.flatMap((machine) => fileGroupInput(spec, observed, machine) ?? []);
 }
 
@@ -57,8 +59,10 @@ export const startTimers: Phase = {
 export const requireManage: Phase = {
   id: 'require-manage',
   title: 'Check the level of the adopted cluster',
+  // It must refuse before machines are marked, also while the API is down.
+  needs: 'what-answers',
   plan: (spec, observed) => {
-    if (changesVersion(spec, observed)) {
+    if (hasReadApi(observed) && changesVersion(spec, observed)) {
       const what = `a change from Kubernetes ${observed.kube?.version}, which runs, to ${spec.kubernetesVersion} of cluster.yaml`;
       requireLevel(spec, 'manage', what);
     }

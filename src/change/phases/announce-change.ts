@@ -7,7 +7,7 @@ export const announceChange: Phase = {
   id: 'announce-change',
   title: 'Record the planned change',
   needsRunningCluster: true,
-  needs: ['kube'],
+  needs: 'api',
   plan: (spec, observed) => {
     const before = observed.kube?.record;
     if (before === undefined) return [];

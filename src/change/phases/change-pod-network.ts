@@ -15,7 +15,7 @@ import { removeFormerNetwork } from '../steps/former-network.ts';
 export const changePodNetwork: Phase = {
   id: 'change-pod-network',
   title: 'Change the pod network, one node at a time',
-  needs: ['kube'],
+  needs: 'api',
   needsRunningCluster: true,
   plan: (spec, observed) => {
     const { cni, former } = spec.networking;

@@ -13,7 +13,7 @@ export const denyByDefault: Phase = {
   id: 'deny-by-default',
   title: 'Deny connections that no policy allows',
   appliesTo: deniesByDefault,
-  needs: ['kube'],
+  needs: 'api',
   plan: (spec, observed) => {
     const steps = policySteps(spec, observed);
     if (observed.kube === undefined) return steps;

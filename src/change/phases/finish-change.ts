@@ -23,7 +23,7 @@ export const finishChange: Phase = {
   id: 'finish-change',
   title: 'Finish the change',
   needsRunningCluster: true,
-  needs: ['kube'],
+  needs: 'api',
   plan: (spec, observed) => {
     const before = observed.kube?.record;
     return [

@@ -21,7 +21,7 @@ import { needsRollingUpdate } from './roll-control-planes.ts';
 export const formCluster: Phase = {
   id: 'form-cluster',
   title: 'Form the cluster',
-  needs: ['kube'],
+  needs: 'api',
   precheck: refuseForeignAddons,
   plan: (spec, observed) => {
     const objects = objectSteps(spec, observed);
@@ -32,7 +32,7 @@ export const formCluster: Phase = {
         .flatMap((machine) => [...joinSteps(spec, observed, machine), ...labelAndTaintSteps(observed, machine)]),
       ...servingCertificateSteps(spec, observed),
       ...objects.afterCertificates,
-      ...(lacksRecord(spec, observed) ? recordSteps(spec, observed, undefined) : []),
+      ...(observed.kube?.record === undefined ? recordSteps(spec, observed, undefined) : []),
       ...etcdMachines(spec).flatMap((machine) => formedSteps(spec, observed, machine)),
       ...spec.machines.flatMap((machine) => {
         const input = fileGroupInput(spec, observed, machine);
@@ -44,11 +44,6 @@ export const formCluster: Phase = {
     ];
   },
 };
-
-/** While the API is down, only a cluster that never formed is known to have no record. */
-function lacksRecord(spec: ClusterSpec, observed: Observed): boolean {
-  return observed.kube === undefined ? !clusterView(spec, observed).hasFormed : observed.kube.record === undefined;
-}
 
 /**
  * Marks machines as formed, so that an empty etcd disk later counts as data loss. Runs after the cluster record is

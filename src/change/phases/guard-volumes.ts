@@ -1,6 +1,7 @@
 // Keeps pods from starting on an empty directory in place of their volume.
+import { readNodes } from '../../cluster/kube/read.ts';
 import { isOnNode, readVolumes } from '../../cluster/kube/volumes.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { findByName } from '../../core/per-object.ts';
@@ -18,7 +19,7 @@ const PARALLEL = 16;
 export const guardVolumes: Phase = {
   id: 'guard-volumes',
   title: 'Check the volumes of joining machines',
-  needs: ['etcd', 'kube'],
+  needs: 'cluster',
   needsRunningCluster: true,
   plan: (spec, observed) => {
     const joining = spec.machines.filter(isNode).filter(({ name }) => {
@@ -26,7 +27,7 @@ export const guardVolumes: Phase = {
       const isEmpty = facts === undefined ? state === 'absent' || state === 'running' : !facts.files[KUBELET_CONF_PATH];
       return isEmpty && facts?.layout.components.kubelet?.pid === undefined;
     });
-    if (observed.kube === undefined || joining.length === 0) return [];
+    if (joining.length === 0) return [];
     return [
       {
         id: 'volumes',
@@ -43,13 +44,14 @@ export const guardVolumes: Phase = {
 async function findLost(
   ctx: Context,
   tools: Pick<Toolbox, 'fleet' | 'kube'>,
-  { kube, machines }: Observed,
+  { machines }: Observation,
   nodes: readonly MachineSpec[],
   mode: 'check' | 'block',
 ): Promise<readonly AffectedVolume[]> {
-  const volumes = await readVolumes(await tools.kube(ctx));
+  const kube = await tools.kube(ctx);
+  const [volumes, known] = await Promise.all([readVolumes(kube), readNodes(kube)]);
   const lost = await mapLimit(nodes, PARALLEL, async ({ name }) => {
-    const own = volumes.filter((volume) => isOnNode(volume, name, findByName(kube?.nodes, name)));
+    const own = volumes.filter((volume) => isOnNode(volume, name, findByName(known, name)));
     const isNew = machines[name]?.state === 'absent';
     const missing = isNew ? own : await missingVolumes(ctx, tools.fleet.machine(name), own, mode);
     return missing.map((volume) => affected(volume, name, 'lost'));

@@ -73,9 +73,8 @@ export const PHASES: readonly Phase[] = [
 
   ...ours('pki', prepareMachines),
   ...ours('control-plane', startControlPlane, joinControlPlanes, rollControlPlanes, ...MOVE_TO_ENDPOINT),
-  // The API may have been down until here.
-  repeat(guardVolumes),
   ...ours('cluster-objects', formCluster),
+  // A machine that was out of service may have had no change to make.
   repeat(returnMachines),
   returnNodes,
   ...ours('kubelet', rollWorkers),

@@ -1,4 +1,5 @@
 // The phases for spec.addons. Only `up` has them: a chart that fails must not block a recovery or a rotation.
+
 import { pullArtifacts } from '../../artifacts/pull.ts';
 import { readContent } from '../../charts/content.ts';
 import { type Decision, decide, type Removal, removalsOf } from '../../charts/decide.ts';
@@ -7,18 +8,19 @@ import { obtainChart } from '../../charts/fetch.ts';
 import { helmFinder } from '../../charts/helm.ts';
 import { applyManifests, deleteObjects, refuseForeignObjects } from '../../charts/manifests.ts';
 import { applyChart, removeChart } from '../../charts/release.ts';
+import { type Rename, renamesOf, withRenames } from '../../charts/rename.ts';
 import { type AddonTools, addonTools, recordOf } from '../../charts/run.ts';
+import { tryEntry } from '../../charts/try-entry.ts';
 import { NO_CHARTS } from '../../cluster/charts/observe.ts';
 import { deleteRecord, readRecords, writeRecord } from '../../cluster/charts/record.ts';
 import { readNodes } from '../../cluster/kube/read.ts';
 import { nodesWithoutNetwork } from '../../cluster/kube/without-network.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
-import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
-import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
+import { hasCode, messageOf } from '../../core/errors.ts';
 import { count } from '../../core/terminal/format.ts';
 import { waitFor } from '../../core/wait.ts';
-import { type AddonEntry, describeSource, listsAddons, namespaceOf, timeoutOf } from '../../spec/charts.ts';
+import { type AddonEntry, describeSource, listsAddons, timeoutOf } from '../../spec/charts.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Phase, Step, StepDetail } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
@@ -28,33 +30,35 @@ const lane = 'listed-addons';
 const PLAN_TIMEOUT_MS = 30_000;
 
 interface Work {
+  readonly renames: readonly Rename[];
   readonly removals: readonly Removal[];
   readonly decisions: readonly Decision[];
 }
 
-/** Nothing while the add-ons of an existing cluster cannot be read. */
+/** Nothing while the add-ons cannot be read: that must not block the other phases. applyAddons waits for them. */
 function workOf(spec: ClusterSpec, observed: Observed): Work {
-  const installed = observed.charts ?? (clusterView(spec, observed).life === 'new' ? NO_CHARTS : undefined);
-  if (installed === undefined || installed.problem !== undefined) return { removals: [], decisions: [] };
+  const { charts = NO_CHARTS } = observed;
+  if (charts.problem !== undefined) return { renames: [], removals: [], decisions: [] };
   const entries = spec.addons ?? [];
+  const renames = renamesOf(entries, charts);
+  const installed = withRenames(charts, renames);
   return {
+    renames,
     removals: removalsOf(entries, installed),
     decisions: entries.map((entry) => decide(entry, observed.chartFiles, installed)),
   };
 }
-
-/** What the confirmed plan removes. */
-class ConfirmedRemovals extends Set<string> {}
 
 /** The first phase: a wrong file or version must fail before any machine changes. */
 export const prepareAddons: Phase = {
   id: 'prepare-addons',
   title: 'Prepare the add-ons',
   appliesTo: listsAddons,
-  needs: ['kube'],
+  needs: 'api',
   plan: (spec, observed) => {
     const { removals, decisions } = workOf(spec, observed);
-    const entries = decisions.filter(({ action }) => action === 'apply').map(({ entry }) => entry);
+    const changed = decisions.filter(({ action }) => action === 'apply');
+    const entries = changed.map(({ entry }) => entry);
     const names = [...removals.map(({ record }) => record), ...entries].map(({ name }) => name);
     if (names.length === 0) return [];
     const needsHelm = entries.some(({ chart }) => chart) || removals.some(({ latest }) => latest);
@@ -62,11 +66,14 @@ export const prepareAddons: Phase = {
       const tools = toolsOf(ctx, toolbox);
       for (const entry of entries) {
         const { objects } = await readContent(spec, entry);
-        if (observed.kube !== undefined && !entry.handOver) await refuseForeignObjects(tools, entry, objects);
+        const isChecked = observed.kube !== undefined && !entry.handOver && removals.length === 0;
+        if (isChecked) await refuseForeignObjects(tools, entry, objects);
       }
       if (needsHelm) await tools.helm();
       for (const entry of entries.filter(({ chart }) => chart)) await obtainChart(ctx, spec, entry, tools);
-      return new ConfirmedRemovals(removals.map(({ record }) => record.name));
+      // A failed entry is rolled back, but a removed one is gone.
+      const leaving = removals.flatMap(({ record, stays }) => (stays === undefined ? record : []));
+      for (const decision of removals.length === 0 ? [] : changed) await tryEntry(tools, decision, leaving);
     };
     const title = `${needsHelm ? 'get Helm and the charts, and ' : ''}check ${count(names.length, 'add-on')} (${names.join(', ')})`;
     return [{ id: 'prepare-addons', lane, title, why: 'before anything changes', run }];
@@ -78,25 +85,20 @@ export const applyAddons: Phase = {
   id: 'apply-addons',
   title: 'Apply the add-ons',
   appliesTo: listsAddons,
-  needs: ['kube'],
-  plan: (spec, observed, results) => {
-    if (results !== undefined) refuseUnread(observed);
-    const { removals, decisions } = workOf(spec, observed);
-    // If the API was down when the plan was made, nobody has seen these removals.
-    const isConfirmed = ({ record }: Removal) =>
-      results?.some((result) => result instanceof ConfirmedRemovals && result.has(record.name)) ?? true;
+  needs: 'api',
+  lacks: ({ charts }) => (charts?.problem === undefined ? undefined : `cannot read the add-ons: ${charts.problem}`),
+  plan: (spec, observed) => {
+    const { renames, removals, decisions } = workOf(spec, observed);
     return [
-      ...removals.filter(isConfirmed).map(removalStep),
-      ...decisions.flatMap((decision) => [...entrySteps(decision), ...networkSteps(spec, observed, decision)]),
+      ...renames.map(renameStep),
+      ...removals.map(removalStep),
+      ...decisions.flatMap((decision) => [
+        ...entrySteps(decision, observed.kube === undefined),
+        ...networkSteps(spec, observed, decision),
+      ]),
     ];
   },
 };
-
-function refuseUnread({ charts, kubeError }: Observed): void {
-  if (charts !== undefined && charts.problem === undefined) return;
-  const why = charts?.problem ?? kubeError?.message ?? 'no API server is ready';
-  throw new QuorateError('API_UNREACHABLE', `the add-ons cannot be read: ${why}`, { hint: 'run again: quorate up' });
-}
 
 function toolsOf(ctx: Context, { fleet: { spec }, kube, artifacts, bundle }: Toolbox): AddonTools {
   const helm = helmFinder(ctx, spec, (wanted) => artifacts(ctx, wanted));
@@ -104,7 +106,7 @@ function toolsOf(ctx: Context, { fleet: { spec }, kube, artifacts, bundle }: Too
 }
 
 /** A plan compiles nothing. What it cannot find out is a warning. */
-function explaining(lines: (tools: AddonTools) => Promise<readonly string[]>, warning?: string): Step['explain'] {
+function explaining(lines: (tools: AddonTools) => Promise<readonly StepDetail[]>, warning?: string): Step['explain'] {
   return async (ctx, { fleet: { spec }, kube }) => {
     const helm = helmFinder(ctx, spec, (wanted) =>
       pullArtifacts(ctx, wanted, { neverBuilds: true }).catch((error: unknown) => {
@@ -121,6 +123,24 @@ function explaining(lines: (tools: AddonTools) => Promise<readonly string[]>, wa
       if (hasCode(error, 'ABORTED')) throw error;
       return [...warnings, { warning: messageOf(error) }];
     }
+  };
+}
+
+/** The new record comes first: with both, the next run only forgets the old one. */
+function renameStep({ from, record }: Rename): Step {
+  const run: Step['run'] = async (ctx, toolbox) => {
+    const { api } = toolsOf(ctx, toolbox);
+    await writeRecord(api, record);
+    await deleteRecord(api, from);
+  };
+  const details = [`it keeps release ${record.release} in namespace ${record.namespace}, with all objects and data`];
+  return {
+    id: `${record.name}/rename`,
+    lane,
+    title: `rename add-on ${from} to ${record.name}`,
+    why: 'it has the same chart',
+    details,
+    run,
   };
 }
 
@@ -143,7 +163,7 @@ function removalStep({ record, stays, latest }: Removal): Step {
       why: stays,
       run,
     };
-  const warning = `add-on ${name} is removed; its namespaces, CustomResourceDefinitions and volumes are kept`;
+  const warning = `add-on ${name} is removed; its namespaces, CustomResourceDefinitions and volumes are kept, and Secrets with the volumes`;
   const explain = explaining((tools) => explainRemoval(tools, record, latest), warning);
   return { id: `${name}/remove`, lane, title: `remove add-on ${name}`, why: 'no longer in cluster.yaml', explain, run };
 }
@@ -153,7 +173,8 @@ async function freshRecord({ api }: AddonTools, { name }: AddonEntry) {
   return (await readRecords(api)).find((record) => record.name === name);
 }
 
-function entrySteps({ entry, record, history, action, why, warning }: Decision): Step[] {
+function entrySteps(decision: Decision, isNew: boolean): Step[] {
+  const { entry, record, history, action, why, warning } = decision;
   if (action === 'none' || action === 'skip') return [];
   const { name, chart } = entry;
   const handOver: Step = {
@@ -172,10 +193,10 @@ function entrySteps({ entry, record, history, action, why, warning }: Decision):
   const apply: Step = {
     id: `${name}/apply`,
     lane,
-    title: `${verb} add-on ${name} in namespace ${namespaceOf(entry)} (${describeSource(entry)})`,
+    title: `${verb} add-on ${name} in namespace ${recordOf(entry, record).namespace} (${describeSource(entry)})`,
     why,
     explain: explaining(
-      (tools) => (chart === undefined ? explainManifests(tools, entry, record) : explainChart(tools, entry, installed)),
+      (tools) => (chart === undefined ? explainManifests : explainChart)(tools, decision, isNew),
       warning,
     ),
     run: async (ctx, toolbox) => {

@@ -5,18 +5,18 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
 import { findHealthyVoter } from '../machine/healthy-member.ts';
-import { type Phase, SERIAL_LANE } from '../step.ts';
+import { type RepairPhase, SERIAL_LANE } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 
 /** Members agree on a new leader within an election timeout, a second or two; a busy host needs more. */
 const SETTLE_DEADLINE_MS = 30_000;
 
 /** Makes the member with this id the leader of etcd. */
-export function moveLeaderTo(id: string, why: string): Phase {
+export function moveLeaderTo(id: string, why: string): RepairPhase {
   return {
     id: 'move-leader',
     title: 'Transfer etcd leadership',
-    needs: ['etcd', 'kube'],
+    needs: 'what-answers',
     plan: (spec, observed) => {
       const { leader, members } = clusterView(spec, observed);
       const heir = members.find((member) => member.id === id);

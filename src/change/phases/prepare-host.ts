@@ -1,7 +1,7 @@
 import { architecturesOf } from '../../artifacts/architectures.ts';
 import { requiredArtifacts } from '../../artifacts/catalog.ts';
 import { forArchitectures } from '../../artifacts/platform.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Phase, Step } from '../step.ts';
 import { lacksSoftware } from '../steps/software.ts';
@@ -13,7 +13,7 @@ export const prepareHost: Phase = {
   plan: (spec, observed) => [...artifactSteps(spec, observed), ...hostSteps(spec, observed)],
 };
 
-function artifactSteps(spec: ClusterSpec, observed: Observed): Step[] {
+function artifactSteps(spec: ClusterSpec, observed: Observation): Step[] {
   const isNeeded = spec.machines.some(
     (machine) => observed.machines[machine.name]?.state === 'absent' || lacksSoftware(spec, observed, machine),
   );
@@ -32,7 +32,7 @@ function artifactSteps(spec: ClusterSpec, observed: Observed): Step[] {
   ];
 }
 
-function hostSteps(spec: ClusterSpec, observed: Observed): Step[] {
+function hostSteps(spec: ClusterSpec, observed: Observation): Step[] {
   if (observed.hostPrepared) return [];
   return [
     {

@@ -1,13 +1,16 @@
-import type { Phase } from '../step.ts';
+import type { RepairPhase } from '../step.ts';
 import { certificateSteps, refusePkiConflicts } from '../steps/certificates.ts';
 import { nodeTrustSteps } from '../steps/node-trust.ts';
 import { packageSteps } from '../steps/packages.ts';
 import { softwareSteps } from '../steps/software.ts';
 
 /** Installs software on every machine, and certificates on control planes. */
-export const prepareMachines: Phase = {
+export const prepareMachines: RepairPhase = {
   id: 'prepare-machines',
+  issuesCertificates: true,
   title: 'Prepare the machines',
+  // Firewalls admit the nodes that the API knows.
+  needs: 'what-answers',
   plan: (spec, observed) => {
     refusePkiConflicts(spec, observed);
     return spec.machines.flatMap((machine) => [

@@ -102,7 +102,7 @@ export function rebootPhases(
     {
       id: 'reboot-control-planes',
       title: 'Reboot the control plane, one machine at a time',
-      needs: ['etcd', 'kube'],
+      needs: 'cluster',
       plan: (spec, observed, results) => {
         const { leaderLast } = clusterView(spec, observed);
         const roles = ['loadbalancer', 'etcd', 'control-plane'] as const;

@@ -5,6 +5,6 @@ import { recordSteps } from '../steps/record.ts';
 export const recordCluster: Phase = {
   id: 'record-cluster',
   title: 'Record the cluster',
-  needs: ['kube'],
-  plan: (spec, observed) => (observed.kube === undefined ? [] : recordSteps(spec, observed, observed.kube.record)),
+  needs: 'api',
+  plan: (spec, observed) => recordSteps(spec, observed, observed.kube?.record),
 };

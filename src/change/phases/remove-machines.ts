@@ -14,7 +14,7 @@ import type { Phase } from '../step.ts';
 export const removeMachines: Phase = {
   id: 'remove-machines',
   title: 'Remove machines',
-  needs: ['etcd', 'kube'],
+  needs: 'cluster',
   needsRunningCluster: true,
   plan: (spec, observed) =>
     inOrder(spec, observed).flatMap((machine) =>

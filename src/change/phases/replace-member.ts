@@ -1,8 +1,9 @@
 import { disarmAlarms } from '../../cluster/etcd/maintenance.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
+import { isPresent } from '../../core/reading.ts';
 import { API_SERVER_MANIFEST, ETCD_MANIFEST, MANIFESTS_DIR } from '../../node/paths.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { leaveEtcd } from '../lifecycle/retire.ts';
@@ -18,7 +19,7 @@ export function replaceMember(name: string): Phase {
   return {
     id: 'replace-member',
     title: `Remove the etcd member on ${name}`,
-    needs: ['etcd', 'kube'],
+    needs: 'what-answers',
     plan: (spec, observed) => {
       const machine = spec.machines.find((candidate) => candidate.name === name);
       return machine ? steps(spec, observed, machine) : [];
@@ -26,7 +27,7 @@ export function replaceMember(name: string): Phase {
   };
 }
 
-function steps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
+function steps(spec: ClusterSpec, observed: Observation, machine: MachineSpec): Step[] {
   const { name } = machine;
   const { facts, member } = clusterView(spec, observed).machine(name);
   const about = { lane: SERIAL_LANE, machine: name, why: 'the etcd member is being replaced' } as const;
@@ -91,7 +92,7 @@ async function forgetAlarms(ctx: Context, tools: Toolbox): Promise<void> {
 }
 
 /** The cluster as it will be without the member and its API server. */
-export function withoutMember(spec: ClusterSpec, observed: Observed, name: string): Observed {
+export function withoutMember<O extends Observation>(spec: ClusterSpec, observed: O, name: string): O {
   const machine = spec.machines.find((candidate) => candidate.name === name);
   const seen = observed.machines[name];
   if (machine === undefined || seen?.facts === undefined) return observed;
@@ -111,7 +112,7 @@ export function withoutMember(spec: ClusterSpec, observed: Observed, name: strin
     apiServers: observed.apiServers.map((server) =>
       isStacked && server.machine === name ? { ...server, ready: false } : server,
     ),
-    ...(observed.etcd
+    ...(isPresent(observed.etcd)
       ? { etcd: { ...observed.etcd, members: observed.etcd.members.filter(({ id }) => id !== member?.id) } }
       : {}),
   };

@@ -1,7 +1,8 @@
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
+import { isPresent } from '../../core/reading.ts';
 import { requireLevel } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { backendOf } from '../backends.ts';
@@ -14,7 +15,8 @@ export function retireMachine(name: string, title: string, why: string, isReplac
     id: 'retire-machine',
     title,
     retires: name,
-    needs: ['etcd', 'kube'],
+    // Without the API, the machine would be wiped undrained, and its volumes would not be named.
+    needs: 'cluster',
     precheck: async (ctx, { fleet }, observed) => {
       const machine = findByName(fleet.spec.machines, name);
       if (machine) await backendOf(fleet.spec).refuseLastKeys(ctx, fleet, fleet.spec, observed, machine);
@@ -30,7 +32,7 @@ export function retireMachine(name: string, title: string, why: string, isReplac
 }
 
 /** Throws ADOPTED_CLUSTER, ETCD_UNAVAILABLE. */
-export function retirePhase(spec: ClusterSpec, observed: Observed, title: string, retirement: Retirement): Phase {
+export function retirePhase(spec: ClusterSpec, observed: Observation, title: string, retirement: Retirement): Phase {
   const { name } = retirement.machine;
   requireLevel(spec, 'manage', `removing ${name}`);
   refuseWithoutEtcd(observed, name);
@@ -38,7 +40,12 @@ export function retirePhase(spec: ClusterSpec, observed: Observed, title: string
 }
 
 /** The cluster as it will be without the machine. */
-export function withoutMachine(spec: ClusterSpec, observed: Observed, name: string, isMade: boolean): Observed {
+export function withoutMachine<O extends Observation>(
+  spec: ClusterSpec,
+  observed: O,
+  name: string,
+  isMade: boolean,
+): O {
   const { member } = clusterView(spec, observed).machine(name);
   const seen = observed.machines[name];
   const gone = isMade || seen === undefined ? { name, state: 'absent' as const } : { name, state: seen.state };
@@ -47,18 +54,18 @@ export function withoutMachine(spec: ClusterSpec, observed: Observed, name: stri
     machines: { ...observed.machines, [name]: gone },
     apiServers: observed.apiServers.map((server) => (server.machine === name ? { ...server, ready: false } : server)),
     vipHolders: observed.vipHolders.filter((holder) => holder !== name),
-    ...(observed.etcd
+    ...(isPresent(observed.etcd)
       ? { etcd: { ...observed.etcd, members: observed.etcd.members.filter(({ id }) => id !== member?.id) } }
       : {}),
-    ...(observed.kube
+    ...(isPresent(observed.kube)
       ? { kube: { ...observed.kube, nodes: observed.kube.nodes.filter((node) => node.name !== name) } }
       : {}),
   };
 }
 
 /** No machine can leave or join while etcd is unreachable. Throws ETCD_UNAVAILABLE. */
-export function refuseWithoutEtcd(observed: Observed, name: string): void {
-  if (observed.etcd !== undefined) return;
+export function refuseWithoutEtcd(observed: Observation, name: string): void {
+  if (isPresent(observed.etcd)) return;
   throw new QuorateError('ETCD_UNAVAILABLE', `${name} cannot leave the cluster: etcd does not answer`, {
     hint: 'start a majority of the etcd members first; quorate status shows which are down',
   });

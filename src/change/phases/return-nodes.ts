@@ -10,7 +10,7 @@ import type { Phase, Step } from '../step.ts';
 export const returnMachines: Phase = {
   id: 'return-machines',
   title: 'Return machines to service',
-  needs: ['etcd', 'kube'],
+  needs: 'what-answers',
   needsRunningCluster: true,
   plan: (spec, observed) => leftoverSteps(spec, observed, backendOf(spec)),
 };
@@ -19,7 +19,7 @@ export const returnMachines: Phase = {
 export const returnNodes: Phase = {
   id: 'return-nodes',
   title: 'Return nodes to service',
-  needs: ['kube'],
+  needs: 'api',
   needsRunningCluster: true,
   plan: (spec, { kube, machines }) =>
     spec.machines.flatMap(({ name }): Step[] => {
@@ -41,7 +41,7 @@ export const returnNodes: Phase = {
 export const awaitRecovery: Phase = {
   id: 'await-applications',
   title: 'Wait for applications',
-  needs: ['kube'],
+  needs: 'api',
   needsRunningCluster: true,
   plan: (_spec, { kube }) =>
     (kube?.awaited ?? []).map((name) => ({

@@ -1,4 +1,4 @@
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { FileGroupInput } from '../files/node-groups.ts';
@@ -15,8 +15,9 @@ import { upgradeBackupSteps } from '../steps/upgrade-backup.ts';
 export const rollControlPlanes: Phase = {
   id: 'roll-control-planes',
   title: 'Change the control plane, one machine at a time',
-  needs: ['etcd', 'kube'],
+  needs: 'what-answers',
   needsRunningCluster: true,
+  startsApi: true,
   plan: (spec, observed) => {
     const changes = (['etcd', 'control-plane'] as const).flatMap((role) => rollSteps(spec, observed, ownBackend, role));
     return [
@@ -32,14 +33,14 @@ export const rollControlPlanes: Phase = {
  * Running load balancers come before new ones. keepalived only talks to the peers in its file; an instance that hears
  * no peer takes the virtual IP from its holder. In a cluster that is down, another phase starts them.
  */
-function balancersInOrder(spec: ClusterSpec, observed: Observed): readonly MachineSpec[] {
+function balancersInOrder(spec: ClusterSpec, observed: Observation): readonly MachineSpec[] {
   const isClusterRunning = clusterView(spec, observed).life === 'running';
   const own = spec.machines.filter((machine) => isClusterRunning || isUp(spec, observed, machine));
   const balances = ({ name }: MachineSpec) => observed.machines[name]?.facts?.units['keepalived.service']?.active;
   return [...own.filter(balances), ...own.filter((machine) => !balances(machine))];
 }
 
-function isUp(spec: ClusterSpec, observed: Observed, machine: MachineSpec): boolean {
+function isUp(spec: ClusterSpec, observed: Observation, machine: MachineSpec): boolean {
   const { facts, stage } = clusterView(spec, observed).machine(machine.name);
   return facts !== undefined && (machine.role !== 'control-plane' || stage === 'running');
 }

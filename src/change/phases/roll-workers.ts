@@ -6,7 +6,7 @@ import type { Phase } from '../step.ts';
 export const rollWorkers: Phase = {
   id: 'roll-workers',
   title: 'Change the workers in batches',
-  needs: ['kube'],
+  needs: 'api',
   needsRunningCluster: true,
   plan: (spec, observed) => rollSteps(spec, observed, ownBackend, 'worker'),
 };

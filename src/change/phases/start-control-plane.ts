@@ -1,5 +1,5 @@
 import { refuseLostMembers } from '../../cluster/health/await-healthy.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { type ClusterSpec, controlPlanes, loadBalancers, type MachineSpec } from '../../spec/types.ts';
@@ -13,7 +13,8 @@ import { balancerSteps, isLoadBalancerReady } from '../steps/load-balancers.ts';
 export const startControlPlane: Phase = {
   id: 'start-control-plane',
   title: 'Start the control plane',
-  needs: ['etcd', 'kube'],
+  needs: 'what-answers',
+  startsApi: true,
   plan: (spec, observed) => {
     refuseUnknown(spec, observed);
     refuseLostMembers(spec, observed);
@@ -27,7 +28,7 @@ export const startControlPlane: Phase = {
 };
 
 /** A new cluster must not take over the endpoint and workers of an existing cluster that is merely unreachable. */
-function refuseUnknown(spec: ClusterSpec, observed: Observed): void {
+function refuseUnknown(spec: ClusterSpec, observed: Observation): void {
   const { life, unseen } = clusterView(spec, observed);
   if (life !== 'unknown') return;
   // An earlier phase has started the machines that were powered off.
@@ -44,7 +45,7 @@ function refuseUnknown(spec: ClusterSpec, observed: Observed): void {
 }
 
 /** Throws ETCD_MEMBER_LOST for a cluster that has lost all etcd data: starting it would make an empty one. */
-function refuseTotalLoss(spec: ClusterSpec, observed: Observed): void {
+function refuseTotalLoss(spec: ClusterSpec, observed: Observation): void {
   const { life, unseen, hasFormed } = clusterView(spec, observed);
   if (life !== 'down' || unseen.length > 0 || !hasFormed) return;
   if (Object.values(observed.machines).some(({ facts }) => facts?.hasEtcdData)) return;
@@ -53,7 +54,7 @@ function refuseTotalLoss(spec: ClusterSpec, observed: Observed): void {
   });
 }
 
-function memberSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
+function memberSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec): Step[] {
   const input = fileGroupInput(spec, observed, machine);
   if (input === undefined || clusterView(spec, observed).machine(machine.name).stage !== 'start') return [];
   return startSteps(input);
@@ -73,12 +74,12 @@ function balancersAlone(spec: ClusterSpec): readonly MachineSpec[] {
  * In a running cluster, rollControlPlanes starts new load balancers, because the existing ones must learn of them
  * first.
  */
-function newBalancerSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
+function newBalancerSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec): Step[] {
   if (clusterView(spec, observed).life === 'running') return [];
   return isLoadBalancerReady(spec, observed, machine) ? [] : balancerSteps(spec, observed, machine);
 }
 
-function planeSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
+function planeSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec): Step[] {
   const input = fileGroupInput(spec, observed, machine);
   if (input === undefined || clusterView(spec, observed).machine(machine.name).stage !== 'start') return [];
   return [

@@ -1,4 +1,4 @@
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { Phase, Step } from '../step.ts';
 
@@ -6,10 +6,11 @@ import type { Phase, Step } from '../step.ts';
 export const startMachines: Phase = {
   id: 'start-machines',
   title: 'Start the machines',
+  startsApi: true,
   plan: (spec, observed) => spec.machines.flatMap((machine) => startStep(spec, observed, machine)),
 };
 
-function startStep(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
+function startStep(spec: ClusterSpec, observed: Observation, machine: MachineSpec): Step[] {
   const state = observed.machines[machine.name]?.state;
   if (state !== 'absent' && state !== 'stopped') return [];
   return [

@@ -1,4 +1,4 @@
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { describeForeign } from '../../machines/foreign.ts';
 import { wipeMachine } from '../own/wipe-machine.ts';
 import type { Phase } from '../step.ts';
@@ -28,7 +28,7 @@ export const wipeForeign: Phase = {
 };
 
 /** The cluster as it will be after wipeForeign. */
-export function withoutForeign(observed: Observed): Observed {
+export function withoutForeign(observed: Observation): Observation {
   const machines = Object.entries(observed.machines).map(([name, machine]) => {
     if (machine.facts?.foreign === undefined) return [name, machine];
     const { foreign: _foreign, ...facts } = machine.facts;

@@ -4,7 +4,7 @@ import { readSurvivor } from '../../cluster/etcd/survivors.ts';
 import { deleteNode } from '../../cluster/kube/cordon.ts';
 import { forceDeletePodsOn } from '../../cluster/kube/reconcile.ts';
 import { observe } from '../../cluster/observe/observe.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView, standInHost } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
@@ -70,7 +70,12 @@ interface Members {
   readonly lost: readonly MachineSpec[];
 }
 
-async function sortMembers(ctx: Context, fleet: Fleet, observed: Observed, options: RecoverOptions): Promise<Members> {
+async function sortMembers(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observation,
+  options: RecoverOptions,
+): Promise<Members> {
   const machines = etcdMachines(fleet.spec);
   const find = (name: string) => {
     const machine = machines.find((candidate) => candidate.name === name);
@@ -141,6 +146,7 @@ function recoveryPhase({ survivor, survivors, lost }: Members, source?: StandInS
   const names = lost.map(({ name }) => name).join(', ') || 'none';
   return {
     id: 'recover-quorum',
+    issuesCertificates: true,
     title: 'Recover etcd quorum',
     plan: (spec, observed) => [
       ...lost.flatMap((machine) => fenceSteps(spec, observed, machine)),
@@ -167,7 +173,7 @@ function recoveryPhase({ survivor, survivors, lost }: Members, source?: StandInS
   };
 }
 
-function fenceSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): readonly Step[] {
+function fenceSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec): readonly Step[] {
   const { name } = machine;
   const fence = fenceFor(spec);
   if (!fence.appliesTo(clusterView(spec, observed).machine(name))) return [];
@@ -187,7 +193,7 @@ function fenceSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec)
 }
 
 /** As the cluster will be observed once the lost machines are wiped. */
-function withoutLost(observed: Observed, fleet: Fleet, { lost }: Members): Observed {
+function withoutLost(observed: Observation, fleet: Fleet, { lost }: Members): Observation {
   const machines = { ...observed.machines };
   for (const { name } of lost) {
     const state = machines[name]?.state ?? 'unreachable';

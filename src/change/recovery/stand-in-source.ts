@@ -1,6 +1,6 @@
 // What stand-ins (ADR 0013) are made from in a kubeadm cluster: the survivor's own binary, and the owner's etcd CA.
 import { isIPv4 } from 'node:net';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { distributionOf } from '../../machines/distribution.ts';
@@ -21,7 +21,7 @@ export interface StandInSource {
 export async function kubeadmStandInSource(
   ctx: Context,
   fleet: Fleet,
-  observed: Observed,
+  observed: Observation,
   survivor: MachineSpec,
 ): Promise<StandInSource> {
   const { name } = survivor;
@@ -61,7 +61,7 @@ export function whyNoStandIns({ address }: MachineSpec, { layout }: Pick<Machine
 }
 
 /** kubeadm names the key ca.key, kubespray ca-key.pem. With external etcd, often only one machine has it. */
-async function findCa(ctx: Context, fleet: Fleet, observed: Observed, survivor: string, caFile: string) {
+async function findCa(ctx: Context, fleet: Fleet, observed: Observation, survivor: string, caFile: string) {
   const read = async (name: string, path: string) =>
     Buffer.from((await fleet.machine(name).readFile(ctx, path)) ?? '').toString();
   const certificate = await read(survivor, caFile);

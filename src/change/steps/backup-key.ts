@@ -1,6 +1,6 @@
 // Who can decrypt backups: the recipients in cluster.yaml, else those on the control planes, else this host's key.
 import { ensureIdentity } from '../../backup-archive/keys.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { encryptedIdentityPath, recipientsFile } from '../../node/components/backup.ts';
@@ -11,7 +11,7 @@ import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 
-export function backupKeySteps(spec: ClusterSpec, observed: Observed): Step[] {
+export function backupKeySteps(spec: ClusterSpec, observed: Observation): Step[] {
   const isListed = spec.etcd.snapshots.recipients.length > 0;
   const paths = isListed ? [encryptedIdentityPath(spec)] : [RECIPIENTS_PATH, encryptedIdentityPath(spec)];
   const sources = paths.map((path) => ({ path, holder: newestHolder(spec, observed, path) }));
@@ -45,7 +45,7 @@ interface Source {
 }
 
 /** The newest file counts, because an earlier run may have written only some. */
-function newestHolder(spec: ClusterSpec, observed: Observed, path: string): string | undefined {
+function newestHolder(spec: ClusterSpec, observed: Observation, path: string): string | undefined {
   const written = controlPlanes(spec).flatMap(({ name }) => {
     const file = observed.machines[name]?.facts?.files[path];
     return file === undefined ? [] : [{ name, mtimeMs: file.mtimeMs }];

@@ -1,6 +1,6 @@
 // Copies the bucket's credentials, and a private CA certificate, to control planes.
 import { readCa, readCredentials } from '../../cluster/observe/bucket-credentials.ts';
-import type { Observed, OperatorFile } from '../../cluster/observe/observed.ts';
+import type { Observation, OperatorFile } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
@@ -23,7 +23,7 @@ interface Copied {
 }
 
 /** Without the operator's file, existing copies stay. Throws CREDENTIALS_UNREADABLE when a copy is missing too. */
-export function credentialSteps(spec: ClusterSpec, observed: Observed): Step[] {
+export function credentialSteps(spec: ClusterSpec, observed: Observation): Step[] {
   const { s3 } = spec.etcd.snapshots;
   if (s3 === undefined) return [];
   const copied = copiedFiles(s3, observed);
@@ -33,7 +33,7 @@ export function credentialSteps(spec: ClusterSpec, observed: Observed): Step[] {
   });
 }
 
-function copiedFiles(s3: S3Spec, { backupCredentials, backupCa }: Observed): readonly Copied[] {
+function copiedFiles(s3: S3Spec, { backupCredentials, backupCa }: Observation): readonly Copied[] {
   return [
     {
       id: 'bucket-credentials',

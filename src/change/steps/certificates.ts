@@ -1,4 +1,4 @@
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
@@ -16,7 +16,7 @@ import type { Toolbox } from '../toolbox.ts';
 import { awaitReloaded } from './reloaded.ts';
 import { currentRotation, isRotationFileNeeded, unfinishedRotationError } from './rotation-state.ts';
 
-export function certificateSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
+export function certificateSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec): Step[] {
   const facts = clusterView(spec, observed).machine(machine.name).planningFacts;
   if (!facts || sharedPathsOf(spec, machine).length === 0) return [];
   return [
@@ -27,7 +27,7 @@ export function certificateSteps(spec: ClusterSpec, observed: Observed, machine:
 }
 
 /** Machines that have all shared files. */
-function holders(spec: ClusterSpec, observed: Observed): { machine: MachineSpec; facts: MachineFacts }[] {
+function holders(spec: ClusterSpec, observed: Observation): { machine: MachineSpec; facts: MachineFacts }[] {
   return machinesWithSharedPki(spec).flatMap((machine) => {
     const facts = observed.machines[machine.name]?.facts;
     const isComplete = facts && sharedPathsOf(spec, machine).every((path) => facts.files[path] !== undefined);
@@ -39,7 +39,7 @@ function holders(spec: ClusterSpec, observed: Observed): { machine: MachineSpec;
  * Throws PKI_CONFLICT when machines hold different sets of keys, or ROTATION_UNFINISHED if an interrupted rotation is
  * the reason. A person has to decide which set is right.
  */
-export function refusePkiConflicts(spec: ClusterSpec, observed: Observed): void {
+export function refusePkiConflicts(spec: ClusterSpec, observed: Observation): void {
   const rotation = currentRotation(spec, observed);
   for (const path of SHARED_PATHS) {
     const copies = holders(spec, observed).flatMap(({ machine, facts }) => {
@@ -55,7 +55,7 @@ export function refusePkiConflicts(spec: ClusterSpec, observed: Observed): void 
 }
 
 /** A machine that joins during a rotation gets its files too. */
-function rotationSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec, facts: MachineFacts): Step[] {
+function rotationSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec, facts: MachineFacts): Step[] {
   const rotation = currentRotation(spec, observed);
   if (rotation === undefined || rotation.holder === machine.name) return [];
   const held = sharedPathsOf(spec, machine);
@@ -83,7 +83,7 @@ function rotationSteps(spec: ClusterSpec, observed: Observed, machine: MachineSp
 }
 
 /** SHA-256 of every shared file by path. Undefined unless the machines together hold all of them. */
-function establishedSet(spec: ClusterSpec, observed: Observed): ReadonlyMap<string, string> | undefined {
+function establishedSet(spec: ClusterSpec, observed: Observation): ReadonlyMap<string, string> | undefined {
   const set = new Map<string, string>();
   for (const { machine, facts } of holders(spec, observed)) {
     for (const path of sharedPathsOf(spec, machine)) set.set(path, facts.files[path]?.sha256 ?? '');
@@ -91,7 +91,7 @@ function establishedSet(spec: ClusterSpec, observed: Observed): ReadonlyMap<stri
   return SHARED_PATHS.every((path) => set.has(path)) ? set : undefined;
 }
 
-function sharedSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec, facts: MachineFacts): Step[] {
+function sharedSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec, facts: MachineFacts): Step[] {
   const set = establishedSet(spec, observed);
   const missing = sharedPathsOf(spec, machine).filter(
     (path) => set === undefined || facts.files[path]?.sha256 !== set.get(path),
@@ -115,7 +115,7 @@ function sharedSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec
 }
 
 /** Running control planes get certificates one after the other, so that a bad certificate affects only one. */
-function leafSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec, facts: MachineFacts): Step[] {
+function leafSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec, facts: MachineFacts): Step[] {
   const wanted = certificatesToIssue(spec, machine, facts.certificates, observed.takenAtMs, facts.embeddedCas);
   const lacksConf = machine.role === 'control-plane' && lacksKubeletConf(facts);
   if (wanted.length === 0 && !lacksConf) return [];

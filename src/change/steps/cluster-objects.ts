@@ -1,4 +1,5 @@
 // The steps that apply and delete the objects of the catalogue of add-ons.
+
 import { readFile } from 'node:fs/promises';
 import { addonDigest, addonKey, MANAGED_SELECTOR, objectOfKey, stampAddon } from '../../cluster/kube/addons.ts';
 import { applyAddonObject, isForeign, releaseIfEdited } from '../../cluster/kube/apply-addon.ts';
@@ -23,6 +24,7 @@ import { SERVING_LANE, type Step, type StepDetail } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { affected, volumeDetail } from '../volumes/affected.ts';
 import { machineOf } from '../volumes/removal.ts';
+import { explainLosses } from './addon-losses.ts';
 import { alertmanagerConfigSteps, expectedConfig } from './alertmanager-config.ts';
 import { ciliumRolloutSteps } from './cilium-rollout.ts';
 
@@ -83,6 +85,10 @@ function applySteps(observed: Observed, stages: Stages, { id, lane, after }: Add
       lane,
       title: `apply ${count(objects.length, 'object')} (${kindsOf(objects)})`,
       why: observed.kube === undefined ? 'the cluster is new' : 'missing or differ from what this release ships',
+      explain: explainLosses(
+        objects.filter((object) => addonKey(object) in digests),
+        'changed',
+      ),
       run: (ctx, tools) => applyAll(ctx, tools, stale, deadlineMs),
     },
   ];
@@ -151,7 +157,10 @@ export function retireObjectSteps(spec: ClusterSpec, observed: Observed): Step[]
       lane: 'cluster',
       title: `delete ${count(gone.size, 'object')} (${[...gone.keys()].map(shortKey).join(', ')})`,
       why: 'no longer needed by cluster.yaml',
-      explain: removed.length === 0 ? undefined : (ctx, tools) => explainRemoval(ctx, tools, removed),
+      explain: async (ctx, tools) => [
+        ...(await explainRemoval(ctx, tools, removed)),
+        ...((await explainLosses([...gone.values()], 'deleted')?.(ctx, tools)) ?? []),
+      ],
       run: (ctx, tools) => retire(ctx, tools, gone),
     },
   ];

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { type Component, runsThere } from '../../node/component.ts';
 import { haproxy } from '../../node/components/haproxy.ts';
@@ -23,7 +23,7 @@ const CA_CERT_PATH = certificatePath('ca');
 /** Sets up or removes a machine's load balancer. The cluster CA must exist, or be created by Toolbox.shared. */
 export function balancerSteps(
   spec: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   machine: MachineSpec,
   lane: string = machine.name,
 ): Step[] {
@@ -43,14 +43,14 @@ export function balancerSteps(
 }
 
 /** True if the machine is not a load balancer, or all of its load balancer units are active. */
-export function isLoadBalancerReady(spec: ClusterSpec, observed: Observed, machine: MachineSpec): boolean {
+export function isLoadBalancerReady(spec: ClusterSpec, observed: Observation, machine: MachineSpec): boolean {
   const units = observed.machines[machine.name]?.facts?.units ?? {};
   const wanted = BALANCERS.filter((one) => runsThere(one, spec, machine)).flatMap((component) => component.units);
   return wanted.every((unit = '') => units[unit]?.active);
 }
 
 /** HAProxy on a dedicated machine needs the CA certificate. Control planes have it, and NGINX does not inspect TLS. */
-function caSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec, facts: MachineFacts): Step[] {
+function caSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec, facts: MachineFacts): Step[] {
   if (!runsThere(haproxy, spec, machine) || machine.role === 'control-plane') return [];
   const seen = facts.files[CA_CERT_PATH]?.sha256;
   const holder = controlPlanes(spec)

@@ -1,7 +1,7 @@
 // Updates the kubelets of joined nodes when the cluster's CAs change. Kubelets renew their own certificates, but not
 // because their CA is about to be distrusted.
 
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { type ExpectedCertificate, kubeletCertificates } from '../../pki/expected.ts';
@@ -15,7 +15,7 @@ import type { Toolbox } from '../toolbox.ts';
 
 const CA_PATH = certificatePath('ca');
 
-export function nodeTrustSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
+export function nodeTrustSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec): Step[] {
   const facts = observed.machines[machine.name]?.facts;
   const caBundle = observedCaBundle(spec, observed);
   if (!isNode(machine) || facts === undefined || caBundle === undefined) return [];
@@ -44,7 +44,7 @@ export function nodeTrustSteps(spec: ClusterSpec, observed: Observed, machine: M
 }
 
 /** PEM, from the first control plane that answers. */
-export function observedCaBundle(spec: ClusterSpec, observed: Observed): string | undefined {
+export function observedCaBundle(spec: ClusterSpec, observed: Observation): string | undefined {
   const found = controlPlanes(spec).map(({ name }) => observed.machines[name]?.facts?.certificates[CA_PATH]);
   return found.find((pem) => pem !== undefined);
 }

@@ -1,4 +1,4 @@
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { installPackages, missingPackages } from '../../machines/packages.ts';
 import { proxyVariables } from '../../node/proxy.ts';
@@ -7,7 +7,7 @@ import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
 
 /** Installs missing Debian packages. The image of a new local machine contains them. */
-export function packageSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
+export function packageSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec): Step[] {
   const { facts } = clusterView(spec, observed).machine(machine.name);
   if (!facts) return [];
   const type = ownBalancerType(spec);

@@ -1,6 +1,6 @@
 // Deletes snapshots of etcd that are not encrypted, once an encrypted backup is newer.
 import { firstIntactArchive, listArchives } from '../../backup-archive/store.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -10,7 +10,7 @@ import type { Step } from '../step.ts';
 
 const PLAIN = new RegExp(`^(${PLAIN_SNAPSHOTS.replaceAll('.', '\\.').replaceAll('*', '[^/]*').replaceAll(' ', '|')})$`);
 
-export function plainSnapshotSteps(spec: ClusterSpec, observed: Observed): Step[] {
+export function plainSnapshotSteps(spec: ClusterSpec, observed: Observation): Step[] {
   const backups = Object.values(observed.machines).flatMap(({ facts }) => facts?.backup?.lastSuccess ?? []);
   const newestMs = Math.max(0, ...backups.map(Date.parse));
   return spec.machines.flatMap(({ name }): Step[] => {

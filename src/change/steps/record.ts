@@ -8,7 +8,6 @@ import { SERIAL_LANE, type Step } from '../step.ts';
 
 /** At most one step. */
 export function recordSteps(spec: ClusterSpec, observed: Observed, before: ClusterRecord | undefined): Step[] {
-  if (observed.kube === undefined && before !== undefined) return [];
   const wanted = recordAfterChange(spec, before, removableMachines(observed));
   const why = before === undefined ? 'not present yet' : 'the record is outdated';
   return before !== undefined && isSameRecord(wanted, before) ? [] : [recordStep(wanted, why)];

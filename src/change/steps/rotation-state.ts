@@ -1,6 +1,6 @@
 // How far a rotation is, according to the files on machines.
 
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import {
@@ -32,7 +32,7 @@ interface FoundRotation {
 }
 
 /** Throws ROTATION_UNFINISHED if two rotations are in progress. */
-export function currentRotation(spec: ClusterSpec, observed: Observed): FoundRotation | undefined {
+export function currentRotation(spec: ClusterSpec, observed: Observation): FoundRotation | undefined {
   const found = machinesWithSharedPki(spec).flatMap((machine) => {
     const files = observed.machines[machine.name]?.facts?.files ?? {};
     const state = stateOfDigest(files[ROTATION_STATE_PATH]?.sha256);

@@ -1,6 +1,6 @@
 import type { V1CertificateSigningRequest } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { lastLine } from '../../core/text.ts';
 import { waitFor } from '../../core/wait.ts';
@@ -15,7 +15,7 @@ import type { Toolbox } from '../toolbox.ts';
 import { registrationWait } from './register-node.ts';
 
 /** Gets kubelets their serving certificates at once; the control planes' timer would take a minute. */
-export function servingCertificateSteps(spec: ClusterSpec, observed: Observed): Step[] {
+export function servingCertificateSteps(spec: ClusterSpec, observed: Observation): Step[] {
   const waiting = spec.machines.filter(isNode).filter(({ name }) => {
     const seen = observed.machines[name];
     if (seen?.state === 'absent') return true;

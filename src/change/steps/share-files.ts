@@ -1,5 +1,5 @@
 // Has the machines of a kubeadm cluster store their files in etcd, where every backup finds them.
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { lastLine } from '../../core/text.ts';
@@ -37,20 +37,20 @@ export const shareMachineFiles: Phase = {
 };
 
 /** Brings the stored files up to date before a backup. Does nothing in a cluster that quorate built. */
-export async function refreshMachineFiles(ctx: Context, fleet: Fleet, observed: Observed): Promise<void> {
+export async function refreshMachineFiles(ctx: Context, fleet: Fleet, observed: Observation): Promise<void> {
   const machines = joined(machinesWithOwnFiles(fleet.spec), observed);
   await Promise.all(machines.map((machine) => share(ctx, fleet, observed, machine)));
 }
 
 /** Those that are reachable and have finished their join. */
-function joined(machines: readonly MachineSpec[], observed: Observed): readonly MachineSpec[] {
+function joined(machines: readonly MachineSpec[], observed: Observation): readonly MachineSpec[] {
   return machines.filter(({ name }) => {
     const facts = observed.machines[name]?.facts;
     return facts !== undefined && hasJoined(facts) && facts.files[JOINING_PATH] === undefined;
   });
 }
 
-async function share(ctx: Context, fleet: Fleet, observed: Observed, { name, role }: MachineSpec): Promise<void> {
+async function share(ctx: Context, fleet: Fleet, observed: Observation, { name, role }: MachineSpec): Promise<void> {
   const machine = fleet.machine(name);
   try {
     const [holder] = role === 'etcd' ? joined(controlPlanes(fleet.spec), observed) : [];

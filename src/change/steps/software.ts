@@ -1,7 +1,7 @@
 import { nodeExporter, requiredArtifacts, withFips } from '../../artifacts/catalog.ts';
 import { forArch } from '../../artifacts/platform.ts';
 import type { Artifact, BinaryArtifact } from '../../artifacts/types.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { containerd } from '../../node/components/containerd.ts';
@@ -20,7 +20,7 @@ import { registrySteps } from './registries.ts';
  * Installs binaries, images, the container runtime and network rules. On running machines, disruptive changes are left
  * to the roll phases.
  */
-export function softwareSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
+export function softwareSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec): Step[] {
   const input = fileGroupInput(spec, observed, machine);
   if (input === undefined) return [];
   const { facts } = input;
@@ -51,7 +51,7 @@ export function runsNodeOrMember(facts: MachineFacts): boolean {
   return states.some((state) => ['active', 'reloading', 'activating'].includes(state));
 }
 
-export function lacksSoftware(spec: ClusterSpec, observed: Observed, machine: MachineSpec): boolean {
+export function lacksSoftware(spec: ClusterSpec, observed: Observation, machine: MachineSpec): boolean {
   const facts = observed.machines[machine.name]?.facts;
   if (!facts) return false;
   const lacksExporter = missingExporter(spec, facts).length > 0;

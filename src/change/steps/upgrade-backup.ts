@@ -1,10 +1,12 @@
 // The backup before an upgrade: the way back once a rollback is no longer possible.
+
 import { withoutSuffix } from '../../backup-archive/format.ts';
 import { healthyMachines, runBackupUnit } from '../../backup-archive/run-unit.ts';
 import { listArchives } from '../../backup-archive/store.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
+import { ifPresent } from '../../core/reading.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { rollbackVersion } from '../engine/version-change.ts';
@@ -13,8 +15,8 @@ import { refreshMachineFiles } from './share-files.ts';
 
 const KUBELET = '/usr/local/bin/kubelet';
 
-export function upgradeBackupSteps(spec: ClusterSpec, observed: Observed): Step[] {
-  const record = observed.kube?.record;
+export function upgradeBackupSteps(spec: ClusterSpec, observed: Observation): Step[] {
+  const record = ifPresent(observed.kube)?.record;
   const to = spec.kubernetesVersion;
   if (record === undefined || record.kubernetesVersion === to) return [];
   const from = record.kubernetesVersion;

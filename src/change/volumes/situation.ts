@@ -2,7 +2,7 @@
 import type { Situation } from '../../cluster/health/situations.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { type ClaimedVolume, claimsOf, isOnNode, readVolumes } from '../../cluster/kube/volumes.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import { hasReadApi, type Observation, type Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { findByName } from '../../core/per-object.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
@@ -11,8 +11,8 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { missingVolumes } from './missing.ts';
 
 /** Throws API_UNREACHABLE, KUBE_FAILED, COMMAND_FAILED. */
-export async function lostVolumes(ctx: Context, fleet: Fleet, observed: Observed): Promise<readonly Situation[]> {
-  if (observed.kube === undefined) return [];
+export async function lostVolumes(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Situation[]> {
+  if (!hasReadApi(observed) || observed.kube === undefined) return [];
   const kube = await connectKube(ctx, fleet);
   const local = (await readVolumes(kube)).filter(({ pins, path }) => pins.length > 0 && path !== undefined);
   const pending = local.length === 0 ? [] : (await kube.list('Pod', { fieldSelector: 'status.phase=Pending' })).items;

@@ -1,5 +1,7 @@
+import { stateOf } from '../../core/check.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { count } from '../../core/terminal/format.ts';
+import { signOf } from '../../core/terminal/sign.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { type DoctorReport, doctor } from '../../doctor/doctor.ts';
 import { installCommand } from '../../doctor/host/index.ts';
@@ -26,18 +28,9 @@ export async function run(session: Session): Promise<Result> {
 }
 
 /** One line for each check with its evidence, then the fix. A single command installs all missing packages. */
-export function renderDoctor(
-  { checks, cluster, verdict, uninspected, adopted }: DoctorReport,
-  { style, glyphs }: Theme,
-): string {
-  const signs = {
-    ok: style.green(glyphs.ok),
-    warning: style.yellow(glyphs.warning),
-    failed: style.red(glyphs.failed),
-    skipped: style.dim(glyphs.skipped),
-  } as const;
-  const lines = checks.flatMap(({ state, title, evidence, fix, packages, unchecked }) => [
-    `${unchecked ? style.yellow(glyphs.unknown) : signs[state]} ${title}  ${style.dim(evidence)}`,
+export function renderDoctor({ checks, cluster, verdict, uninspected, adopted }: DoctorReport, theme: Theme): string {
+  const lines = checks.flatMap(({ title, evidence, fix, packages, ...result }) => [
+    `${signOf(stateOf(result), theme)} ${title}  ${theme.style.dim(evidence)}`,
     ...(fix === undefined || packages !== undefined ? [] : [`    fix: ${fix}`]),
   ]);
   const packages = checks.flatMap((check) => check.packages ?? []);

@@ -7,8 +7,10 @@ import { healthNotes } from '../../cluster/health/notes.ts';
 import { refuseForeignCluster } from '../../cluster/observe/foreign.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
+import { type CheckState, stateOf, worstOf } from '../../core/check.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
+import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { unscaled } from '../../core/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -26,7 +28,7 @@ interface HealthFlags {
 export const command: CommandDefinition = {
   kind: 'Health',
   description:
-    "Checks an ordered list of conditions, from machines, etcd and API servers to Services and DNS, and shows the evidence for each. Notes name unavailable APIServices, and what would break at a machine's next reboot. The exit code is 0 when all conditions hold, and 7 when one fails.",
+    "Checks an ordered list of conditions, from machines, etcd and API servers to Services and DNS, and shows the evidence for each. Notes name unavailable APIServices, and what would break at a machine's next reboot. The exit code is 0 when all conditions hold, 7 when one fails, and 12 when none fails but one could not be decided.",
   examples: [
     ['quorate health', 'check once'],
     ['quorate health --wait 5m', 'wait until all conditions hold, for up to five minutes'],
@@ -39,9 +41,10 @@ export const command: CommandDefinition = {
   ],
 };
 
-/** Every condition in order, as last seen. A skipped one is not a failure. */
+/** Every condition in order, as last seen. A skipped one does not apply, unless it is `unchecked`. */
 export interface HealthReport {
   readonly cluster: string;
+  /** No condition fails, and none is undecided. */
   readonly healthy: boolean;
   readonly conditions: readonly CheckedCondition[];
   /** Information that does not fail a condition. */
@@ -54,6 +57,8 @@ interface HealthOptions extends DriverOptions {
   readonly successes?: number;
 }
 
+const EXIT_CODES: Partial<Record<CheckState, number>> = { failed: FAMILIES.kube, unknown: FAMILIES.incomplete };
+
 /** An unhealthy cluster is a result, not an error. */
 export async function health(ctx: Context, spec: ClusterSpec, options: HealthOptions = {}): Promise<HealthReport> {
   const fleet = openFleet(ctx, spec, options);
@@ -61,8 +66,13 @@ export async function health(ctx: Context, spec: ClusterSpec, options: HealthOpt
   const { conditions, observed } =
     waitMs === undefined
       ? await checkOnce(ctx, fleet)
-      : await awaitHealthy(ctx, fleet, { deadlineMs: unscaled(waitMs), successes, observeCluster: inspect });
-  const healthy = conditions.every(({ state }) => state !== 'failed');
+      : await awaitHealthy(ctx, fleet, {
+          deadlineMs: unscaled(waitMs),
+          successes,
+          observeCluster: inspect,
+          needsAnswers: true,
+        });
+  const healthy = EXIT_CODES[worstOf(conditions.map(stateOf))] === undefined;
   return { cluster: spec.name, healthy, conditions, notes: healthNotes(spec, observed) };
 }
 
@@ -81,13 +91,17 @@ export async function run(session: Session, { options }: Invocation<HealthFlags>
     waitMs,
     successes: Math.max(1, Number(options.count) || 1),
   });
-  return { data: report, text: (theme) => render(report, theme), exitCode: report.healthy ? 0 : FAMILIES.kube };
+  const exitCode = EXIT_CODES[worstOf(report.conditions.map(stateOf))] ?? 0;
+  return { data: report, text: (theme) => render(report, theme), exitCode };
 }
 
 function render({ cluster, conditions, healthy, notes }: HealthReport, theme: Theme): string {
   const failures = conditions.filter(({ state }) => state === 'failed').length;
+  const open = count(conditions.filter(({ unchecked }) => unchecked).length, 'condition');
   const verdict = healthy
     ? theme.style.green(`cluster ${cluster} is healthy`)
-    : theme.style.red(`cluster ${cluster} is not healthy: ${failures} of ${conditions.length} conditions fail`);
+    : failures > 0
+      ? theme.style.red(`cluster ${cluster} is not healthy: ${failures} of ${conditions.length} conditions fail`)
+      : theme.style.yellow(`the health of cluster ${cluster} is unknown: ${open} could not be decided`);
   return [renderConditions(conditions, theme), ...noteLines(notes, theme), '', verdict].join('\n');
 }

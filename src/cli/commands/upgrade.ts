@@ -4,10 +4,11 @@ import { lookUpReleases, type UpstreamReleases } from '../../artifacts/releases/
 import type { ChangeOptions, ChangeReport } from '../../change/change-cluster.ts';
 import { reachedVersion, rollbackVersion } from '../../change/engine/version-change.ts';
 import { type DriverOptions, openCluster } from '../../change/open-cluster.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import { hasReadApi, type Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { ifPresent, isPresent } from '../../core/reading.ts';
 import { type Column, renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { rewriteKubernetesVersion } from '../../spec/edit.ts';
@@ -69,7 +70,7 @@ export async function upgrade(ctx: Context, spec: ClusterSpec, options: UpgradeO
 
 async function previousVersion(ctx: Context, spec: ClusterSpec, options: DriverOptions): Promise<string> {
   const { observed } = await openCluster(ctx, spec, options);
-  if (observed.kube === undefined)
+  if (!isPresent(observed.kube))
     throw new QuorateError('API_UNREACHABLE', 'no API server responds, so the previous version is unknown');
   const previous = rollbackVersion(observed.kube.record);
   if (previous !== undefined) return previous;
@@ -114,8 +115,8 @@ export async function upgradeReport(
   { releases = lookUpReleases, today = isoDate(), ...options }: ReportOptions = {},
 ): Promise<UpgradeReport> {
   const [{ observed }, upstream] = await Promise.all([openCluster(ctx, spec, options), releases(ctx)]);
-  const version = reachedVersion(observed);
-  const record = observed.kube?.record;
+  const version = hasReadApi(observed) ? reachedVersion(observed) : undefined;
+  const { record, nodes = [] } = ifPresent(observed.kube) ?? {};
   const previous = rollbackVersion(record);
   return {
     cluster: spec.name,
@@ -124,15 +125,15 @@ export async function upgradeReport(
     ...(record?.upgradingTo === undefined ? {} : { upgradingTo: record.upgradingTo }),
     ...(record?.rollingBackTo === undefined ? {} : { rollingBackTo: record.rollingBackTo }),
     previous,
-    nodes: (observed.kube?.nodes ?? []).map((node) => ({ name: node.name, version: node.version })),
+    nodes: nodes.map((node) => ({ name: node.name, version: node.version })),
     targets: await upgradeTargets(spec, version, upstream.versions, today, await knownArchitectures(spec)),
     releasesCheckedAt: upstream.checkedAt,
     releasesProblem: upstream.problem,
   };
 }
 
-function whyUnknown({ kube }: Observed): string {
-  return kube === undefined ? 'the API is unreachable' : 'the cluster has no record of its version';
+function whyUnknown({ kube }: Observation): string {
+  return isPresent(kube) ? 'the cluster has no record of its version' : 'the API is unreachable';
 }
 
 interface UpgradeFlags extends BundleFlags {

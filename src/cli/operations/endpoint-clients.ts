@@ -1,4 +1,5 @@
 // The clients of old addresses, in the cluster and on this host, for `endpoint clients` and the end of `up`.
+
 import type { ChangeReport } from '../../change/change-cluster.ts';
 import { oldAddresses } from '../../change/endpoint/addresses.ts';
 import { type EndpointClient, type EndpointClients, findClients } from '../../change/endpoint/clients.ts';
@@ -7,6 +8,7 @@ import { openCluster } from '../../change/open-cluster.ts';
 import { addressOfUrl } from '../../cluster/kube/api-users.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
+import { hasReadApi, whyUnread } from '../../cluster/observe/observed.ts';
 import { messageOf } from '../../core/errors.ts';
 import { shellJoin } from '../../core/text.ts';
 import { isOurs } from '../../spec/owners.ts';
@@ -22,14 +24,17 @@ export async function endpointClients(
   wanted: readonly string[] = [],
 ): Promise<EndpointClients> {
   const { ctx } = session;
-  const { fleet, observed } = await openCluster(ctx, spec);
+  const { fleet, observed: seen } = await openCluster(ctx, spec);
+  // The machines are searched all the same, and the report says that the API was not.
+  const observed = hasReadApi(seen) ? seen : { ...seen, kube: undefined };
   const old = spec.endpoint.isDirect ? [spec.endpoint.authority] : oldAddresses(spec, observed);
   let client: Promise<KubeClient> | undefined;
   const kube = () => {
     client ??= connectKube(ctx, fleet);
     return client;
   };
-  const found = await findClients(ctx, { fleet, kube }, observed, wanted.length > 0 ? wanted : old);
+  const search = await findClients(ctx, { fleet, kube }, observed, wanted.length > 0 ? wanted : old);
+  const found = { ...search, unchecked: search.unchecked.concat(whyUnread(seen, 'api') ?? []) };
   try {
     return { ...found, clients: [...found.clients, ...(await ownKubeconfigs(session, spec, found.addresses))] };
   } catch (error) {

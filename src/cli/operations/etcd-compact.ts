@@ -1,8 +1,10 @@
 // The steps that compact etcd.
+
 import { findHealthyVoter } from '../../change/machine/healthy-member.ts';
 import { SERIAL_LANE, type Step } from '../../change/step.ts';
 import { compactTo } from '../../cluster/etcd/maintenance.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
+import { ifPresent } from '../../core/reading.ts';
 
 export interface CompactionResult {
   readonly revision: number;
@@ -10,7 +12,7 @@ export interface CompactionResult {
   readonly isNew: boolean;
 }
 
-export function compactSteps(observed: Observed, keep: number): Step<CompactionResult>[] {
+export function compactSteps(observed: Observation, keep: number): Step<CompactionResult>[] {
   const revision = compactionTarget(observed, keep);
   if (revision === undefined) return [];
   return [
@@ -28,8 +30,8 @@ export function compactSteps(observed: Observed, keep: number): Step<CompactionR
 }
 
 /** The oldest revision to keep; undefined when there are fewer than `keep`. */
-export function compactionTarget(observed: Observed, keep: number): number | undefined {
-  const revisions = (observed.etcd?.members ?? []).map(({ status }) => status?.revision ?? 0);
+export function compactionTarget(observed: Observation, keep: number): number | undefined {
+  const revisions = (ifPresent(observed.etcd)?.members ?? []).map(({ status }) => status?.revision ?? 0);
   const target = Math.max(0, ...revisions) - keep;
   return target > 0 ? target : undefined;
 }

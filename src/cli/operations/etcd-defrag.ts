@@ -3,7 +3,7 @@ import { type DefragResult, defragMember } from '../../change/machine/defrag-mem
 import { requireMember } from '../../change/open-etcd.ts';
 import { SERIAL_LANE, type Step } from '../../change/step.ts';
 import { defragSkipReason } from '../../cluster/etcd/space.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView, type MemberView } from '../../cluster/view.ts';
 import { bytes } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
@@ -31,7 +31,7 @@ export function defragSteps(machines: readonly MachineSpec[], why: string): Step
 /** The machines whose members are defragmented, the leader last, and the members that are skipped. Pure. */
 export function chooseToDefrag(
   spec: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   words: readonly string[],
   force: boolean,
 ): { readonly machines: readonly MachineSpec[]; readonly skipped: readonly SkippedMember[] } {

@@ -1,7 +1,7 @@
 // Makes and shows the plan of `up`.
 
-import { planOf, runPrechecks } from '../../change/change-cluster.ts';
-import { explainPlan, type PlanReport, planReport } from '../../change/engine/plan.ts';
+import { describePlan, planOf, runPrechecks } from '../../change/change-cluster.ts';
+import type { PlanReport } from '../../change/engine/plan.ts';
 import { ensureReleaseKnown } from '../../change/known-release.ts';
 import { type FleetOptions, openCluster } from '../../change/open-cluster.ts';
 import { UP_PHASES } from '../../change/phases/index.ts';
@@ -27,10 +27,9 @@ export async function plan(ctx: Context, spec: ClusterSpec, options: FleetOption
   await ensureReleaseKnown(ctx, spec, options);
   const inspections = inspectionRequests(spec, { onlyNew: false, diskMs: QUICK_DISK_TEST_MS });
   const { fleet, observed } = await openCluster(ctx, spec, options, inspections);
-  if (observed.kubeError) ctx.emit('warning', { text: `the plan is incomplete: ${observed.kubeError.message}` });
   const planned = planOf(spec, observed, UP_PHASES);
   await runPrechecks(ctx, { fleet, observed }, UP_PHASES, planned, options);
-  const report = planReport(spec, observed, await explainPlan(ctx, fleet, planned));
+  const report = await describePlan(ctx, { fleet, observed }, UP_PHASES, planned);
   const notes = diagnosisFor(spec).planNotes(spec, observed);
   return { ...report, checks: machineProblems({ spec, observed }), notes };
 }
@@ -42,6 +41,7 @@ export async function showPlan(session: Session, spec: ClusterSpec, wipeForeign:
   return {
     data: report,
     text: (theme) => renderPlan(report, theme),
+    ...(report.incomplete === undefined ? {} : { exitCode: FAMILIES.incomplete }),
     ...(isRefused ? { exitCode: FAMILIES.precondition } : {}),
   };
 }

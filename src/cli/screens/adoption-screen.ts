@@ -51,11 +51,14 @@ function abilityLine({ what, command, stoppedBy }: Ability, all: readonly Abilit
   return style.dim(`  ${glyphs.skipped} ${title}  ${why}`);
 }
 
-function findingLines({ id, severity, text, next }: Finding, { style, glyphs }: Theme): readonly string[] {
+function findingLines({ id, severity, unchecked, text, next }: Finding, { style, glyphs }: Theme): readonly string[] {
   const glyph = { blocker: style.red(glyphs.failed), fault: style.yellow(glyphs.warning), note: glyphs.bullet }[
     severity
   ];
-  return [`  ${glyph} ${text} ${style.dim(`[${id}]`)}`, `      next: ${next}`];
+  return [
+    `  ${unchecked ? style.yellow(glyphs.unknown) : glyph} ${text} ${style.dim(`[${id}]`)}`,
+    `      next: ${next}`,
+  ];
 }
 
 export function renderAdopted(report: AdoptedReport, file: string, theme: Theme): string {

@@ -30,15 +30,17 @@ export function renderPlan(report: PlanReport & Checked, theme: Theme): string {
   return [...above, '', ...phases, '', `${count(report.changes, 'step')}${refusal}`].join('\n');
 }
 
-function withoutSteps({ skipped }: PlanReport, refusedUntil: string | undefined): string {
+function withoutSteps({ skipped, incomplete }: PlanReport, refusedUntil: string | undefined): string {
+  if (incomplete !== undefined) return 'no step can be planned from what was read; find the cause: quorate recover';
   if (refusedUntil !== undefined) return `no steps; quorate up refuses to run ${refusedUntil}`;
   return `nothing to change${skipped.length > 0 ? ' on the reachable machines' : ': the cluster matches cluster.yaml'}`;
 }
 
 /** Warnings before the confirmation: manual changes that are lost, and what the plan would break. */
-export function planWarnings({ phases }: Pick<PlanReport, 'phases'>): readonly string[] {
+export function planWarnings({ phases, incomplete }: Pick<PlanReport, 'phases' | 'incomplete'>): readonly string[] {
   const steps = phases.flatMap((phase) => phase.steps);
   return [
+    ...(incomplete === undefined ? [] : [`the plan is incomplete: ${incomplete}`]),
     ...volumeTexts(planVolumes({ phases })),
     ...revertedText(steps),
     ...interruptionWarning(steps.flatMap(({ interrupts = [] }) => interrupts)),

@@ -1,7 +1,8 @@
 import { count } from '../../core/terminal/format.ts';
 import { type AddonEntry, listsAddons } from '../../spec/charts.ts';
-import { type Condition, expectNoProblems, failed, skipped } from '../health/condition.ts';
+import { type Condition, expectNoProblems, failed, NOT_CHECKED, notApplicable, unknown } from '../health/condition.ts';
 import { type InstalledCharts, workloadsOf } from './observe.ts';
+import { releaseName } from './record.ts';
 import { historyOf } from './releases.ts';
 
 /** No run waits for it: a broken application must not block a recovery or a drill. */
@@ -11,8 +12,8 @@ export const listedAddonsRun: Condition = {
   isAboutPast: true,
   appliesTo: listsAddons,
   check: ({ addons = [] }, { charts }) => {
-    if (addons.length === 0) return skipped('cluster.yaml lists none');
-    if (charts === undefined) return skipped('not checked');
+    if (addons.length === 0) return notApplicable('cluster.yaml lists none');
+    if (charts === undefined) return unknown(NOT_CHECKED);
     if (charts.problem !== undefined) return failed(`cannot check: ${charts.problem}`);
     const problems = addons.flatMap((entry) => problemsOf(entry, charts).map((text) => `${entry.name}: ${text}`));
     const handedOver = addons.filter(({ name }) => charts.records.some((one) => one.name === name && one.handedOver));
@@ -26,7 +27,7 @@ function problemsOf({ name }: AddonEntry, { records, revisions, workloads }: Ins
   if (record === undefined) return ['not installed'];
   if (record.handedOver) return [];
   if (record.kind === 'chart') {
-    const [latest] = historyOf(revisions, name, record.namespace);
+    const [latest] = historyOf(revisions, releaseName(record), record.namespace);
     if (latest?.status !== 'deployed') return [`its release is ${latest?.status ?? 'missing'}`];
   }
   if (record.unfinished !== undefined) return ['its last change did not finish'];

@@ -8,7 +8,7 @@ import type { Api } from '../kube/resources.ts';
 import { readEntryFiles } from './files.ts';
 import type { LiveObject } from './live-objects.ts';
 import { listObjects } from './live-objects.ts';
-import { type AddonRecord, describeObject, ENTRY_LABEL, readRecords } from './record.ts';
+import { type AddonRecord, describeObject, ENTRY_LABEL, readRecords, releaseName } from './record.ts';
 import { listRevisions, type Revision } from './releases.ts';
 
 /** By entry: the digest of its files, or why they cannot be read. */
@@ -51,7 +51,7 @@ export async function observeCharts(ctx: Context, kube: KubeClient, spec: Cluste
     const records = await readRecords(api);
     const charts = [
       ...(spec.addons ?? []).filter(({ chart }) => chart !== undefined),
-      ...records.filter(({ kind }) => kind === 'chart'),
+      ...records.flatMap((record) => (record.kind === 'chart' ? { name: releaseName(record) } : [])),
     ];
     const [revisions, workloads] = await Promise.all([
       listRevisions(api, [...new Set(charts.map(({ name }) => name))]),

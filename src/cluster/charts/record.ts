@@ -28,6 +28,8 @@ const addonRecord = z.object({
   name: z.string(),
   kind: z.enum(['chart', 'manifests']),
   namespace: z.string(),
+  /** After the entry was renamed: the name of its release. Most charts name their claims after it. */
+  release: z.string().optional(),
   /** Entries are removed in the reverse order of this time. */
   installedAtMs: z.number(),
   timeout: z.string().optional(),
@@ -46,6 +48,8 @@ const addonRecord = z.object({
 
 export type ObjectRef = z.infer<typeof objectRef>;
 export type AddonRecord = z.infer<typeof addonRecord>;
+
+export const releaseName = ({ name, release }: Pick<AddonRecord, 'name' | 'release'>): string => release ?? name;
 
 const secretName = (name: string): string => `quorate-addons-${name}`;
 

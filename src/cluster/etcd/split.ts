@@ -1,12 +1,14 @@
 // Detects an etcd split brain. Cluster IDs cannot show it: a cluster that is bootstrapped again gets the same ID.
+
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { ifPresent, isPresent } from '../../core/reading.ts';
 import { sleep } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { RECORD_NAME } from '../../node/cluster-record.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { FORMED_PATH } from '../../node/paths.ts';
-import type { Observed } from '../observe/observed.ts';
+import type { Observation } from '../observe/observed.ts';
 import { etcdctl } from './etcdctl.ts';
 import { isMemberAt } from './members.ts';
 import { readSurvivor, type Survivor } from './survivors.ts';
@@ -122,11 +124,11 @@ export function findSplitSides(
 }
 
 /** The sides of a split. A single side means that an existing cluster's etcd has started over without its data. */
-export function splitSides({ etcd, kube, machines }: Partial<Observed>): readonly SplitSide[] | undefined {
-  if (etcd === undefined || etcd.split !== undefined) return etcd?.split;
+export function splitSides({ etcd, kube, machines }: Partial<Observation>): readonly SplitSide[] | undefined {
+  if (!isPresent(etcd) || etcd.split !== undefined) return ifPresent(etcd)?.split;
   const all = Object.values(machines ?? {});
   const hasFormed = all.some(({ facts }) => facts?.files[FORMED_PATH] !== undefined);
-  const isEmpty = kube !== undefined && kube.record === undefined && Object.keys(kube.addons).length === 0;
+  const isEmpty = isPresent(kube) && kube.record === undefined && Object.keys(kube.addons).length === 0;
   if (!hasFormed || !isEmpty) return undefined;
   const members = etcd.members.map(({ name, id }) => name || id).sort();
   const status = etcd.members.find((member) => member.status !== undefined)?.status;
@@ -156,7 +158,7 @@ export function splitTitle(sides: readonly SplitSide[]): string {
 }
 
 /** Throws ETCD_SPLIT, because any change would trust one side and could discard the other. */
-export function refuseSplit(observed: Partial<Observed>): void {
+export function refuseSplit(observed: Partial<Observation>): void {
   const sides = splitSides(observed);
   if (sides === undefined) return;
   const lines = sides.map((side) => `  ${describeSide(side)}`);

@@ -1,6 +1,7 @@
 // Whether the pods of quorate's add-ons run.
 
 import { findByName } from '../../core/per-object.ts';
+import { ifPresent, isPresent } from '../../core/reading.ts';
 import { MONITORING_NAMESPACE } from '../../node/monitoring/names.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import { lacksReadyReplicas, workloadKey } from '../kube/pod-trouble.ts';
@@ -14,8 +15,8 @@ import {
   type ConditionResult,
   expectNoProblems,
   failed,
+  notApplicable,
   ok,
-  skipped,
 } from './condition.ts';
 
 /** `lost`: number of unready nodes that were joined by hand. Their pods do not count. */
@@ -48,10 +49,11 @@ export const workloadsReady: Condition = {
   needsKubeOnly: true,
   title: 'the pods of all add-ons run',
   part: 'dns',
-  whyNotOurs: (_, { kube }) => (kube?.workloads.length === 0 ? 'the cluster has none that quorate knows' : undefined),
+  whyNotOurs: (_, { kube }) =>
+    ifPresent(kube)?.workloads.length === 0 ? 'the cluster has none that quorate knows' : undefined,
   check: (spec, observed) => {
-    const { kube, kubeError, inspection } = observed;
-    if (!kube) return apiUnavailable(kubeError);
+    const { kube, inspection } = observed;
+    if (!isPresent(kube)) return apiUnavailable(kube);
     return allReady(
       kube.workloads.filter((workload) => workload.namespace !== MONITORING_NAMESPACE && canRun(spec, kube, workload)),
       inspection,
@@ -64,10 +66,10 @@ export const monitoringRunning: Condition = {
   id: 'monitoring',
   needsKubeOnly: true,
   title: 'Prometheus and Alertmanager run',
-  check: (spec, { kube, kubeError, inspection }) => {
-    if (!spec.monitoring.enabled) return skipped('the cluster has no monitoring');
-    if (!kube) return apiUnavailable(kubeError);
-    if (nodesWithoutNetwork(spec, kube.nodes).length > 0) return skipped(NEEDS_NETWORK);
+  check: (spec, { kube, inspection }) => {
+    if (!spec.monitoring.enabled) return notApplicable('the cluster has no monitoring');
+    if (!isPresent(kube)) return apiUnavailable(kube);
+    if (nodesWithoutNetwork(spec, kube.nodes).length > 0) return notApplicable(NEEDS_NETWORK);
     return allReady(
       kube.workloads.filter(({ namespace }) => namespace === MONITORING_NAMESPACE),
       inspection,
@@ -82,11 +84,11 @@ export const dnsSpread: Condition = {
   part: 'dns',
   // Where kubeadm places the pods, a note says it.
   whyNotOurs: ({ state, detail }, { kube }) =>
-    kube && state === 'failed' ? `${detail}; quorate does not place these pods` : undefined,
-  check: (spec, { kube, kubeError }) => {
-    if (!kube) return apiUnavailable(kubeError);
-    if (spec.machines.filter(isNode).length < 2) return skipped('there is one node');
-    if (nodesWithoutNetwork(spec, kube.nodes).length > 0) return skipped(NEEDS_NETWORK);
+    isPresent(kube) && state === 'failed' ? `${detail}; quorate does not place these pods` : undefined,
+  check: (spec, { kube }) => {
+    if (!isPresent(kube)) return apiUnavailable(kube);
+    if (spec.machines.filter(isNode).length < 2) return notApplicable('there is one node');
+    if (nodesWithoutNetwork(spec, kube.nodes).length > 0) return notApplicable(NEEDS_NETWORK);
     const nodes = new Set(kube.dnsNodes);
     const text = `on ${[...nodes].join(', ') || 'no node'}`;
     return nodes.size >= 2 ? ok(text) : failed(text);

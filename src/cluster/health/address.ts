@@ -1,6 +1,7 @@
 // Advice for a machine whose address has changed, shared by doctor, plan, up and recover.
 
 import { findByName } from '../../core/per-object.ts';
+import { ifPresent } from '../../core/reading.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { cidrContains, parseCidr, parseIPv4 } from '../../spec/cidr.ts';
 import { differsIn } from '../../spec/local-differences.ts';
@@ -46,8 +47,8 @@ export const changedAddresses: SituationRule = (spec, { machines, kube }) =>
   spec.machines.flatMap((machine): Situation[] => {
     const { name, address } = machine;
     const about = { id: 'address-changed', machine: name } as const;
-    const former = findByName(kube?.record?.machines, name)?.address ?? address;
-    if (former !== address && findByName(kube?.nodes, name) !== undefined) {
+    const former = findByName(ifPresent(kube)?.record?.machines, name)?.address ?? address;
+    if (former !== address && findByName(ifPresent(kube)?.nodes, name) !== undefined) {
       const found = [`the cluster knows ${name} at ${former}, but cluster.yaml has ${address}`];
       return [{ ...about, title: `${name} has a new address`, found, ...rejoinCommand(spec, machine) }];
     }

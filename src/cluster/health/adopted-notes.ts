@@ -1,22 +1,23 @@
 // Weaknesses of an adopted cluster that are its owner's choice, and so fail no condition.
+import { ifPresent } from '../../core/reading.ts';
 import { type ClusterSpec, controlPlanes, isNode, machinesOf } from '../../spec/types.ts';
 import { peerAddress } from '../etcd/members.ts';
 import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
-import type { Observed } from '../observe/observed.ts';
+import type { Observation } from '../observe/observed.ts';
 import type { Note } from '../policies/notes.ts';
 import { clusterView } from '../view.ts';
 import { abbreviateNames } from './condition.ts';
 
 type Found = Omit<Note, 'more'>;
-type Check = (spec: ClusterSpec, observed: Observed) => readonly Found[];
+type Check = (spec: ClusterSpec, observed: Observation) => readonly Found[];
 
 const redundancy: Check = (spec, observed) => {
   const [first, second] = controlPlanes(spec);
   const voters = clusterView(spec, observed).votes.voters.length;
-  const others = observed.kube?.nodes.filter(
+  const others = ifPresent(observed.kube)?.nodes.filter(
     ({ name, roles }) => name !== first?.name && roles.includes('control-plane'),
   );
-  const isAlone = second === undefined && (others ?? []).length === 0;
+  const isAlone = second === undefined && others?.length === 0 && voters <= 1;
   const texts = [
     ...(isAlone ? [`${first?.name} is the only control plane: the API stops while it is down`] : []),
     ...(voters === 2 ? ['etcd has two members: the loss of either one stops the API. Three survive one failure'] : []),
@@ -36,11 +37,11 @@ const directKubelets: Check = (spec, { machines }) =>
   });
 
 const dnsOnOneNode: Check = (spec, { kube }) => {
-  const [node, other] = new Set(kube?.dnsNodes);
+  const [node, other] = new Set(ifPresent(kube)?.dnsNodes);
   if (node === undefined || other !== undefined || spec.machines.filter(isNode).length < 2) return [];
   const fix = 'quorate kubectl -n kube-system rollout restart deployment coredns';
   const text = `DNS stops while ${node} is down: all CoreDNS pods are there`;
-  return [{ id: 'not-highly-available', text, ...(kube?.dnsNodes.length === 1 ? {} : { fix }) }];
+  return [{ id: 'not-highly-available', text, ...(ifPresent(kube)?.dnsNodes.length === 1 ? {} : { fix }) }];
 };
 
 const omitted: Check = (spec, observed) => {
@@ -60,7 +61,7 @@ const strayManifests: Check = (_spec, { machines }) =>
     })),
   );
 
-export function adoptedNotes(spec: ClusterSpec, observed: Observed): readonly Note[] {
+export function adoptedNotes(spec: ClusterSpec, observed: Observation): readonly Note[] {
   return [redundancy, directKubelets, dnsOnOneNode, omitted, strayManifests]
     .flatMap((check) => check(spec, observed))
     .map((found) => ({ ...found, more: 'docs/runbooks/adopted-cluster.md' }));

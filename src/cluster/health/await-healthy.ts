@@ -3,6 +3,7 @@
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import type { Emit } from '../../core/events.ts';
+import { ifPresent } from '../../core/reading.ts';
 import { scaled, type Timeout, unscaled } from '../../core/time-factor.ts';
 import { throwIfAborted, waitFor } from '../../core/wait.ts';
 import { type Fleet, pauseFor, withLeavingMachines } from '../../machines/fleet.ts';
@@ -14,9 +15,10 @@ import { awaitKube } from '../kube/connect.ts';
 import { workloadProblems } from '../kube/pod-trouble.ts';
 import { readKubeState } from '../kube/read.ts';
 import { nodesWithoutNetwork } from '../kube/without-network.ts';
+import { clocksOf } from '../observe/clocks.ts';
 import { inspectCluster } from '../observe/inspect-cluster.ts';
 import { observe } from '../observe/observe.ts';
-import { EMPTY_OBSERVATION, type Observed } from '../observe/observed.ts';
+import { EMPTY_OBSERVATION, type Observation } from '../observe/observed.ts';
 import { clusterView } from '../view.ts';
 import { type CheckedCondition, describeConditions, evaluate } from './condition.ts';
 import { CURRENT_STATE_CONDITIONS, HEALTH_CONDITIONS } from './health.ts';
@@ -43,15 +45,17 @@ export interface HealthWaitOptions {
    * to install the pod network.
    */
   readonly mayMissMachines?: boolean;
+  /** true: a condition that could not be decided is waited for too. */
+  readonly needsAnswers?: boolean;
   /** A fresh observation to use for the first check. */
-  readonly seen?: Observed;
+  readonly seen?: Observation;
   /** Observes the whole cluster. */
-  readonly observeCluster?: (ctx: Context, fleet: Fleet) => Promise<Observed>;
+  readonly observeCluster?: (ctx: Context, fleet: Fleet) => Promise<Observation>;
 }
 
 /** The cluster as last seen. */
 export interface Health {
-  readonly observed: Observed;
+  readonly observed: Observation;
   readonly conditions: readonly CheckedCondition[];
   /** The failed conditions that are being waited for. */
   readonly failed: readonly CheckedCondition[];
@@ -72,6 +76,7 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
   let { seen } = options;
   let health: Health | undefined;
   let kube: KubeClient | undefined;
+  let offsetMs = 0;
 
   const askApi = async (): Promise<readonly CheckedCondition[]> => {
     const machines = (await fleet.provider?.status(ctx, withLeavingMachines(spec, fleet.leaving))) ?? [];
@@ -83,12 +88,8 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
       const state = await readKubeState(overFewConnections(kube), spec);
       const workloads = isLate() ? await workloadProblems(kube, state.workloads) : {};
       const conditions = HEALTH_CONDITIONS.filter(({ needsKubeOnly }) => needsKubeOnly);
-      const observed = {
-        ...EMPTY_OBSERVATION,
-        takenAtMs: Date.now(),
-        kube: { ...state, addons: {} },
-        inspection: { workloads },
-      };
+      const takenAtMs = Date.now() + offsetMs;
+      const observed = { ...EMPTY_OBSERVATION, takenAtMs, kube: { ...state, addons: {} }, inspection: { workloads } };
       return failing(evaluate(conditions, spec, observed), spec, observed, options);
     } catch {
       throwIfAborted(ctx);
@@ -99,6 +100,7 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
   const observeAll = async (): Promise<Health> => {
     const whole = seen ?? (await observeCluster(ctx, fleet));
     seen = undefined;
+    offsetMs = clocksOf(whole).offsetMs;
     const judged = await judge(ctx, fleet, whole, options, isLate());
     observedAtMs = Date.now();
     return judged;
@@ -128,15 +130,17 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
 async function judge(
   ctx: Context,
   fleet: Fleet,
-  whole: Observed,
+  whole: Observation,
   options: HealthWaitOptions,
   isLate: boolean,
 ): Promise<Health> {
   const isPartial = Object.values(whole.machines).some(({ facts }) => facts === undefined);
   const wanted = isPartial && options.mayMissMachines ? SERVES : PRESENT;
-  const healthOf = (observed: Observed): Health => {
+  const healthOf = (observed: Observation): Health => {
     const conditions = evaluate(HEALTH_CONDITIONS, fleet.spec, observed);
-    const failed = failing(conditions, fleet.spec, observed, options).filter(({ id }) => wanted.includes(id));
+    const open = options.needsAnswers ? conditions.filter(({ unchecked }) => unchecked) : [];
+    const found = failing(conditions, fleet.spec, observed, options);
+    const failed = (found.length > 0 ? found : open).filter(({ id }) => wanted.includes(id));
     return { observed, conditions, failed };
   };
   const health = healthOf(whole);
@@ -149,7 +153,7 @@ async function judge(
 function failing(
   conditions: readonly CheckedCondition[],
   spec: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   { mayMissMachines }: HealthWaitOptions,
 ): readonly CheckedCondition[] {
   return conditions.filter((one) => isFailed(one) && !(mayMissMachines && isForOwner(spec, one, observed)));
@@ -160,15 +164,15 @@ function truthful(ctx: Context, last: () => Health | undefined): Context {
   const emit: Emit = (code, data) => {
     const failed = last()?.conditions.filter(isFailed) ?? [];
     const isFalse = code === 'condition.changed' && 'state' in data && data.state === 'ok' && failed.length > 0;
-    ctx.emit(code, isFalse ? { ...data, state: 'failed', detail: describeConditions(failed) } : data);
+    ctx.emit(code, isFalse ? { ...data, state: 'skipped', detail: describeConditions(failed) } : data);
   };
   return { ...ctx, emit };
 }
 
 /** What the cluster's owner installs after `quorate up`: a pod network, or a DNS cache on each node. */
-function isForOwner(spec: ClusterSpec, { id }: CheckedCondition, observed: Observed): boolean {
+function isForOwner(spec: ClusterSpec, { id }: CheckedCondition, observed: Observation): boolean {
   if (id === servicesUsable.id) return lacksOnlyDnsCache(observed);
-  return id === 'nodes' && nodesWithoutNetwork(spec, observed.kube?.nodes).length > 0;
+  return id === 'nodes' && nodesWithoutNetwork(spec, ifPresent(observed.kube)?.nodes).length > 0;
 }
 
 const isFinal = (error: unknown): boolean => hasCode(error, 'ETCD_MEMBER_LOST');
@@ -178,7 +182,7 @@ const isFailed = ({ state }: CheckedCondition): boolean => state === 'failed';
  * A member must never rejoin empty under its old identity: Raft assumes that its votes and log entries are durable.
  * Throws ETCD_MEMBER_LOST.
  */
-export function refuseLostMembers(spec: ClusterSpec, observed: Observed): void {
+export function refuseLostMembers(spec: ClusterSpec, observed: Observation): void {
   for (const { name } of etcdMachines(spec)) {
     const { stage, member, facts } = clusterView(spec, observed).machine(name);
     if (stage !== 'lost' || member === undefined) continue;

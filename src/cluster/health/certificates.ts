@@ -9,7 +9,14 @@ import { certificatePath, KUBELET_CONF_PATH, SHARED_PATHS } from '../../pki/name
 import { type CertificateProblem, RENEW_BELOW_DAYS } from '../../pki/problems.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { KubeconfigFacts } from '../observe/served.ts';
-import { type CheckedCondition, type ConditionResult, expectNoProblems, failed, skipped } from './condition.ts';
+import {
+  type CheckedCondition,
+  type ConditionResult,
+  checked,
+  expectNoProblems,
+  failed,
+  unknown,
+} from './condition.ts';
 
 /** Certificate facts of one reachable machine. */
 export interface MachineCertificates {
@@ -50,7 +57,7 @@ export interface ClusterCertificates {
 
 /** Every condition, in the order in which they are shown. */
 export function checkCertificates(spec: ClusterSpec, survey: ClusterCertificates): CheckedCondition[] {
-  return QUESTIONS.map(([id, title, ask]) => ({ id, title, ...ask(survey, spec) }));
+  return QUESTIONS.map(([id, title, ask]) => checked({ id, title }, ask(survey, spec)));
 }
 
 type Question = readonly [
@@ -96,7 +103,7 @@ function problemsOf(
   isBad: (row: CertificateRow) => boolean = () => false,
 ): ConditionResult {
   const all = machines.flatMap(({ rows, missing }) => [...rows, ...missing]);
-  if (all.length === 0) return skipped('no machine answers');
+  if (all.length === 0) return unknown('no machine answers');
   const found = all.flatMap(({ machine, name, problems }) =>
     problems.filter(({ kind }) => kinds.includes(kind)).map(({ detail }) => `${name} of ${machine} ${is(detail)}`),
   );
@@ -114,7 +121,7 @@ function is(detail: string): string {
 
 function servedIsOnDisk({ machines }: ClusterCertificates): ConditionResult {
   const ports = machines.flatMap(({ machine, ports: own }) => own.map((port) => ({ ...port, machine: machine.name })));
-  if (ports.length === 0) return skipped('no machine answers');
+  if (ports.length === 0) return unknown('no machine answers');
   const problems = ports.flatMap(({ machine, name, target, path, state }) => {
     if (state === 'silent') return [`${name} of ${machine} does not answer at ${target}`];
     return state === 'other' ? [`${name} of ${machine} serves a certificate other than ${path}`] : [];
@@ -126,7 +133,7 @@ function programsAreFresh({ machines }: ClusterCertificates): ConditionResult {
   const all = machines.flatMap(({ machine, programs }) =>
     Object.entries(programs).map(([program, state]) => ({ machine: machine.name, program, state })),
   );
-  if (all.length === 0) return skipped('no component is running');
+  if (all.length === 0) return unknown('no component is running');
   const stale = all.filter(({ state }) => state === 'stale');
   return expectNoProblems(
     stale.map(({ machine, program }) => `${program} of ${machine} started before its kubeconfig was written`),
@@ -161,7 +168,7 @@ function kubeconfigsAreRight({ machines }: ClusterCertificates, spec: ClusterSpe
       trusted: certificates[discovered?.caFile ?? certificatePath('ca')],
     })),
   );
-  if (all.length === 0) return skipped('no kubeconfig can be read');
+  if (all.length === 0) return unknown('no kubeconfig can be read');
   const problems = all.flatMap(({ machine, path, server, wanted, caBundle, caFile, trusted }) => [
     ...(server === wanted ? [] : [`${path} of ${machine} points to ${server || 'no server'}, not ${wanted}`]),
     ...(caBundle === '' || trusted === undefined || caBundleDigest(caBundle) === caBundleDigest(trusted)

@@ -1,14 +1,15 @@
 // Named conditions, decided from an observation alone.
 
-import type { ErrorData } from '../../core/events.ts';
+import { type CheckState, type Published, published } from '../../core/check.ts';
+import type { Unread } from '../../core/reading.ts';
+import { firstLine } from '../../core/text.ts';
 import { appliesIn, type OfPart } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { InspectionPart } from '../observe/inspect-cluster.ts';
-import type { Observed } from '../observe/observed.ts';
+import type { Observation } from '../observe/observed.ts';
 
-/** skipped: it does not apply, or cannot be decided. */
 export interface ConditionResult {
-  readonly state: 'ok' | 'failed' | 'skipped';
+  readonly state: Exclude<CheckState, 'warning'>;
   /** What was seen, or what is wrong. */
   readonly detail: string;
 }
@@ -18,35 +19,47 @@ export interface Condition extends OfPart {
   readonly id: string;
   /** Reads after "waiting for": `etcd members agree on the leader`. */
   readonly title: string;
-  /** True if Observed.kube alone can show a failure, so waiting need not inspect the machines. */
+  /** True if Observation.kube alone can show a failure, so waiting need not inspect the machines. */
   readonly needsKubeOnly?: boolean;
   /** True if the condition is about a past event. No run can fix it, so no run waits for it. */
   readonly isAboutPast?: boolean;
   /** A cluster that it is false for does not list the condition. */
   readonly appliesTo?: (spec: ClusterSpec) => boolean;
-  check(spec: ClusterSpec, observed: Observed): ConditionResult;
-  /** Where quorate does not own `part`: why this result is skipped. Undefined: the result counts all the same. */
-  whyNotOurs?(result: ConditionResult, observed: Observed): string | undefined;
+  check(spec: ClusterSpec, observed: Observation): ConditionResult;
+  /** Where quorate does not own `part`: why the condition does not apply. Undefined: the result counts all the same. */
+  whyNotOurs?(result: ConditionResult, observed: Observation): string | undefined;
 }
 
-export interface CheckedCondition extends ConditionResult {
+export interface CheckedCondition extends Published<ConditionResult['state']> {
   readonly id: string;
   readonly title: string;
+  readonly detail: string;
+}
+
+export function checked(
+  { id, title }: Pick<Condition, 'id' | 'title'>,
+  { state, detail }: ConditionResult,
+): CheckedCondition {
+  return { id, title, ...published(state), detail };
 }
 
 export const ok = (detail: string): ConditionResult => ({ state: 'ok', detail });
 export const failed = (detail: string): ConditionResult => ({ state: 'failed', detail });
-export const skipped = (detail: string): ConditionResult => ({ state: 'skipped', detail });
+export const notApplicable = (detail: string): ConditionResult => ({ state: 'not-applicable', detail });
+export const unknown = (detail: string): ConditionResult => ({ state: 'unknown', detail });
+
+/** The detail of a condition that the command did not look at. */
+export const NOT_CHECKED = 'not checked';
 
 /** The first line of the reason why the API is unavailable. */
-export function apiUnavailable(error: ErrorData | undefined): ConditionResult {
-  return failed(error === undefined ? 'the API does not answer' : (error.message.split('\n')[0] ?? error.message));
+export function apiUnavailable(kube: Unread | undefined): ConditionResult {
+  return failed(kube === undefined ? 'the API does not answer' : firstLine(kube.unread.message));
 }
 
-/** Result for a missing part of the inspection: failed if the part was tried, otherwise skipped. */
-export function unchecked({ inspection }: Observed, part: InspectionPart): ConditionResult {
+/** Result for a missing part of the inspection: failed if the part was tried, otherwise unknown. */
+export function unchecked({ inspection }: Observation, part: InspectionPart): ConditionResult {
   const why = inspection?.errors?.[part];
-  return why === undefined ? skipped('not checked') : failed(`cannot check: ${why}`);
+  return why === undefined ? unknown(NOT_CHECKED) : failed(`cannot check: ${why}`);
 }
 
 export function expectNoProblems(problems: readonly string[], okDetail: string): ConditionResult {
@@ -61,20 +74,20 @@ export function abbreviateNames(names: readonly string[]): string {
   return `${names.slice(0, NAMED_MACHINES).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }
 
-/** Turns `ok` into `skipped` if some machines were not checked. */
-export function skipIfUnchecked(unchecked: readonly string[], result: ConditionResult): ConditionResult {
+/** Turns `ok` into `unknown` if some machines were not checked. */
+export function unknownIfUnchecked(unchecked: readonly string[], result: ConditionResult): ConditionResult {
   return result.state === 'failed' || unchecked.length === 0
     ? result
-    : skipped(`not checked on ${abbreviateNames(unchecked)}`);
+    : unknown(`not checked on ${abbreviateNames(unchecked)}`);
 }
 
-/** Turns a result into `skipped` if a required machine has no facts. The `machines` condition reports that machine. */
+/** Turns a result into `unknown` if a required machine has no facts. The `machines` condition reports that machine. */
 export function requireAllMachines(
   wanted: readonly MachineSpec[],
-  { machines }: Observed,
+  { machines }: Observation,
   result: ConditionResult,
 ): ConditionResult {
-  return skipIfUnchecked(
+  return unknownIfUnchecked(
     wanted.flatMap(({ name }) => (machines[name]?.facts === undefined ? [name] : [])),
     result,
   );
@@ -85,12 +98,16 @@ export function describeConditions(conditions: readonly CheckedCondition[]): str
   return conditions.map(({ title, detail }) => `${title}: ${detail}`).join('; ');
 }
 
-export function evaluate(conditions: readonly Condition[], spec: ClusterSpec, observed: Observed): CheckedCondition[] {
+export function evaluate(
+  conditions: readonly Condition[],
+  spec: ClusterSpec,
+  observed: Observation,
+): CheckedCondition[] {
   return conditions
     .filter(({ appliesTo }) => appliesTo?.(spec) ?? true)
     .map((condition) => {
       const result = condition.check(spec, observed);
       const why = appliesIn(spec)(condition) ? undefined : condition.whyNotOurs?.(result, observed);
-      return { id: condition.id, title: condition.title, ...(why === undefined ? result : skipped(why)) };
+      return checked(condition, why === undefined ? result : notApplicable(why));
     });
 }

@@ -1,3 +1,4 @@
+import { isPresent } from '../../core/reading.ts';
 import { STATIC_PODS } from '../../machines/log.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { controlPlanes } from '../../spec/types.ts';
@@ -7,8 +8,8 @@ export const controlPlanePods: Condition = {
   id: 'control-plane-pods',
   needsKubeOnly: true,
   title: 'every control plane pod is ready',
-  check: (spec, { kube, kubeError, machines }) => {
-    if (!kube) return apiUnavailable(kubeError);
+  check: (spec, { kube, machines }) => {
+    if (!isPresent(kube)) return apiUnavailable(kube);
     // External etcd does not run in pods.
     const components = STATIC_PODS.filter((component) => component !== 'etcd' || spec.etcd.topology === 'stacked');
     // The owner's etcd can be a service.

@@ -4,7 +4,7 @@ import type { MachineFacts } from '../../node/facts.ts';
 import { ETCD_MANIFEST } from '../../node/paths.ts';
 import { byBackend } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import type { Observed } from '../observe/observed.ts';
+import type { Observation } from '../observe/observed.ts';
 import { type Note, unsetPodRestrictions } from '../policies/notes.ts';
 import { adoptedNotes } from './adopted-notes.ts';
 import { foreignHosts, idleOwnersUnits, ownersDrift, withOwnersAdvice } from './owners-parts.ts';
@@ -15,9 +15,9 @@ interface Diagnosis {
   readonly ownersDrift: SituationRule;
   idleOwnersUnits(facts: MachineFacts): readonly string[];
   isMemberStopped(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): boolean;
-  advise(spec: ClusterSpec, observed: Observed, situation: Situation): Situation;
-  healthNotes(spec: ClusterSpec, observed: Observed): readonly Note[];
-  planNotes(spec: ClusterSpec, observed: Observed): readonly Note[];
+  advise(spec: ClusterSpec, observed: Observation, situation: Situation): Situation;
+  healthNotes(spec: ClusterSpec, observed: Observation): readonly Note[];
+  planNotes(spec: ClusterSpec, observed: Observation): readonly Note[];
 }
 
 export const diagnosisFor = byBackend<Diagnosis>({

@@ -1,6 +1,7 @@
 // Whether every file system that the cluster writes to has free space.
+import { ifPresent } from '../../core/reading.ts';
 import type { Disk, MachineFacts } from '../../node/facts.ts';
-import type { Observed } from '../observe/observed.ts';
+import type { Observation } from '../observe/observed.ts';
 import { type Condition, expectNoProblems, requireAllMachines } from './condition.ts';
 
 const MIB = 1024 ** 2;
@@ -46,7 +47,7 @@ interface FullDisk {
 }
 
 /** One entry per machine with full file systems. Cause and directory come from its first full file system. */
-export function fullDisks({ machines, kube }: Observed): readonly FullDisk[] {
+export function fullDisks({ machines, kube }: Observation): readonly FullDisk[] {
   const full = Object.values(machines).flatMap(({ name, facts }): FullDisk[] => {
     const all = facts ? fullFileSystems(facts) : [];
     const [first] = all;
@@ -54,7 +55,7 @@ export function fullDisks({ machines, kube }: Observed): readonly FullDisk[] {
     const directory = first.mountPoint === '/' ? '/var' : first.mountPoint;
     return [{ machine: name, cause: first.cause, found: all.map(({ what }) => `${name} ${what}`), directory }];
   });
-  const pressed = (kube?.nodes ?? [])
+  const pressed = (ifPresent(kube)?.nodes ?? [])
     .filter(({ name, pressures }) => pressures?.includes('DiskPressure') && !full.some((one) => one.machine === name))
     .map(({ name }): FullDisk => {
       const found = [`the kubelet of ${name} reports DiskPressure`];

@@ -1,6 +1,7 @@
 // The conditions of a healthy cluster, lowest layer first. The first failure usually causes the later ones.
 
 import { findByName } from '../../core/per-object.ts';
+import { ifPresent, isPresent } from '../../core/reading.ts';
 import { count } from '../../core/terminal/format.ts';
 import { driftOn, inactiveUnitsOn } from '../../node/catalogue.ts';
 import { daysLeftByPath, describeExpiry } from '../../pki/inspect.ts';
@@ -12,8 +13,9 @@ import { listedAddonsRun } from '../charts/condition.ts';
 import { COMPONENT_LEASES } from '../kube/read.ts';
 import { nodesWithoutNetwork } from '../kube/without-network.ts';
 import { clusterBackups } from '../observe/backup-attempts.ts';
+import { clocksOf, MAX_CLOCK_SKEW_MS } from '../observe/clocks.ts';
 import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
-import type { Observed } from '../observe/observed.ts';
+import type { Observation } from '../observe/observed.ts';
 import { clusterView } from '../view.ts';
 import { dnsSpread, monitoringRunning, workloadsReady } from './addons.ts';
 import {
@@ -22,14 +24,17 @@ import {
   type ConditionResult,
   expectNoProblems,
   failed,
+  NOT_CHECKED,
+  notApplicable,
   ok,
   requireAllMachines,
-  skipped,
+  unknown,
 } from './condition.ts';
 import { controlPlanePods } from './control-plane-pods.ts';
 import { diagnosisFor } from './diagnosis.ts';
 import { diskSpaceAvailable } from './disks.ts';
 import { noSplitBrain } from './history.ts';
+import { JOB_CONDITIONS } from './jobs.ts';
 import { objectsPresent, podsAdmitted } from './objects.ts';
 import { kubeletsReachable, podsReachable } from './paths.ts';
 import { servicesUsable } from './service-access.ts';
@@ -54,7 +59,7 @@ export const backupsRecent: Condition = {
     const ageMs = newest === undefined ? Number.POSITIVE_INFINITY : takenAtMs - Date.parse(newest.takenAt);
     const seen = (result: ConditionResult) => requireAllMachines(controlPlanes(spec), observed, result);
     if (newest !== undefined && ageMs <= limitMs) return seen(ok(`${newest.machine}, ${newest.takenAt}`));
-    if (sinceMs === undefined || takenAtMs - sinceMs <= limitMs) return seen(skipped('no backup was due yet'));
+    if (sinceMs === undefined || takenAtMs - sinceMs <= limitMs) return seen(notApplicable('no backup was due yet'));
     return failed(
       newest === undefined ? 'no backup has ever been made' : `the newest backup is from ${newest.takenAt}`,
     );
@@ -63,10 +68,6 @@ export const backupsRecent: Condition = {
 
 /** Leases are renewed every 2 s and expire after 15 s (Kubernetes' defaults). */
 const LEASE_DURATION_MS = 15_000;
-/**
- * Milliseconds. Tokens and leases carry times, so Kubernetes tolerates little skew. Half of etcd's warning threshold.
- */
-export const MAX_CLOCK_SKEW_MS = 500;
 
 const machinesAnswer: Condition = {
   id: 'machines',
@@ -86,13 +87,11 @@ const clocksAgree: Condition = {
   id: 'clocks',
   title: 'clocks agree',
   check: (spec, observed) => {
-    const skews = Object.values(observed.machines).flatMap(({ name, facts }) =>
-      facts ? [{ name, skew: facts.clockSkewMs }] : [],
-    );
+    const { skews } = clocksOf(observed);
     const off = skews
-      .filter(({ skew }) => Math.abs(skew) > MAX_CLOCK_SKEW_MS)
-      .map(({ name, skew }) => `${name} is ${skew} ms off`);
-    const widest = Math.max(0, ...skews.map(({ skew }) => Math.abs(skew)));
+      .filter(({ skewMs }) => Math.abs(skewMs) > MAX_CLOCK_SKEW_MS)
+      .map(({ name, skewMs }) => `${name} is ${skewMs} ms off`);
+    const widest = Math.max(0, ...skews.map(({ skewMs }) => Math.abs(skewMs)));
     return requireAllMachines(spec.machines, observed, expectNoProblems(off, `within ${widest} ms`));
   },
 };
@@ -111,7 +110,7 @@ const unitsRun: Condition = {
 };
 
 /** Units that should run on a reachable machine but are stopped or disabled: `kubelet is failed on w1`. */
-export function inactiveUnits(spec: ClusterSpec, { machines }: Observed): readonly string[] {
+export function inactiveUnits(spec: ClusterSpec, { machines }: Observation): readonly string[] {
   return spec.machines.flatMap((machine) => {
     const facts = machines[machine.name]?.facts;
     return facts
@@ -137,7 +136,7 @@ const rulesLoaded: Condition = {
 };
 
 /** `w1: nftables has no table inet quorate` */
-export function runtimeDrift(spec: ClusterSpec, { machines }: Observed): readonly string[] {
+export function runtimeDrift(spec: ClusterSpec, { machines }: Observation): readonly string[] {
   return spec.machines.flatMap((machine) => {
     const facts = machines[machine.name]?.facts;
     return facts ? driftOn(spec, machine, facts).map((what) => `${machine.name}: ${what}`) : [];
@@ -148,7 +147,7 @@ const etcdQuorum: Condition = {
   id: 'etcd-quorum',
   title: 'etcd has a quorum',
   check: (spec, observed) => {
-    if (!observed.etcd) return failed('no etcd member answers');
+    if (!isPresent(observed.etcd)) return failed('no etcd member answers');
     const { voters, up, needed, survives } = clusterView(spec, observed).quorum;
     const text = `${up} of ${voters} voters up, ${needed} needed`;
     return survives < 0 ? failed(text) : ok(text);
@@ -159,7 +158,7 @@ const etcdMembers: Condition = {
   id: 'etcd-members',
   title: 'every etcd member is a healthy voter',
   check: (spec, observed) => {
-    if (!observed.etcd) return failed('no etcd member answers');
+    if (!isPresent(observed.etcd)) return failed('no etcd member answers');
     const { members, alarms, machine } = clusterView(spec, observed);
     const problems = [
       ...etcdMachines(spec).flatMap(({ name }) => (machine(name).member ? [] : [`${name} is not an etcd member`])),
@@ -178,7 +177,7 @@ const etcdLeader: Condition = {
   id: 'etcd-leader',
   title: 'etcd members agree on the leader',
   check: (spec, observed) => {
-    if (!observed.etcd) return failed('no etcd member answers');
+    if (!isPresent(observed.etcd)) return failed('no etcd member answers');
     const { members, leader } = clusterView(spec, observed);
     if (leader === undefined) return failed('etcd has no leader');
     const others = members.filter(({ status, follows }) => status !== undefined && follows !== leader.id);
@@ -196,7 +195,7 @@ const apiServersReady: Condition = {
     const problems = apiServers
       .filter(({ ready }) => !ready)
       .map(({ machine, detail }) => `${machine}: ${detail ?? 'not ready'}`);
-    if (apiServers.length === 0) return skipped('not checked');
+    if (apiServers.length === 0) return unknown(NOT_CHECKED);
     return expectNoProblems(problems, `${apiServers.length} of ${apiServers.length}`);
   },
 };
@@ -206,7 +205,8 @@ const oneVipHolder: Condition = {
   title: 'exactly one machine holds the virtual IP',
   check: (spec, observed) => {
     const [{ endpoint, loadBalancer }, { vipHolders }] = [spec, observed];
-    if (endpoint.vip === undefined || loadBalancer.type === 'external') return skipped('quorate manages no virtual IP');
+    if (endpoint.vip === undefined || loadBalancer.type === 'external')
+      return notApplicable('quorate manages no virtual IP');
     if (vipHolders.length === 1)
       return requireAllMachines(loadBalancers(spec), observed, ok(`${vipHolders[0]} holds ${endpoint.vip}`));
     return failed(vipHolders.length === 0 ? `no machine holds ${endpoint.vip}` : `${vipHolders.join(' and ')} hold it`);
@@ -226,8 +226,8 @@ const backendsUp: Condition = {
   id: 'backends',
   title: 'every load balancer sees every API server',
   check: (spec, observed) => {
-    if (spec.loadBalancer.type === 'external') return skipped('the load balancer is external');
-    if (spec.loadBalancer.type === 'nginx') return skipped('NGINX has no active health checks');
+    if (spec.loadBalancer.type === 'external') return notApplicable('the load balancer is external');
+    if (spec.loadBalancer.type === 'nginx') return notApplicable('NGINX has no active health checks');
     const problems = loadBalancers(spec).flatMap(({ name }) => {
       const facts = observed.machines[name]?.facts;
       if (!facts) return [];
@@ -239,9 +239,9 @@ const backendsUp: Condition = {
 };
 
 /** Leases that the scheduler or the controller-manager does not renew, with the reason. */
-export function staleLeases({ kube, takenAtMs }: Observed): Readonly<Record<string, string>> {
+export function staleLeases({ kube, takenAtMs }: Observation): Readonly<Record<string, string>> {
   const free = COMPONENT_LEASES.flatMap((name): [string, string][] => {
-    const lease = kube?.leases[name];
+    const lease = ifPresent(kube)?.leases[name];
     if (!lease || lease.holder === '') return [[name, `no machine holds ${name}`]];
     const ageMs = takenAtMs - lease.renewedMs;
     return ageMs > LEASE_DURATION_MS ? [[name, `${name} was last renewed ${Math.round(ageMs / 1000)} s ago`]] : [];
@@ -250,9 +250,9 @@ export function staleLeases({ kube, takenAtMs }: Observed): Readonly<Record<stri
 }
 
 /** After its holder exits, a lease looks held until it expires, although there is no leader. */
-function abandonedLeases({ kube, machines }: Observed): Readonly<Record<string, string>> {
+function abandonedLeases({ kube, machines }: Observation): Readonly<Record<string, string>> {
   const abandoned = COMPONENT_LEASES.flatMap((name): [string, string][] => {
-    const lease = kube?.leases[name];
+    const lease = ifPresent(kube)?.leases[name];
     const facts = lease && machines[lease.holder]?.facts;
     if (!lease || !facts) return [];
     const isAlive = (facts.startedMs?.[name] ?? Number.POSITIVE_INFINITY) <= lease.renewedMs;
@@ -266,8 +266,8 @@ const leasesHeld: Condition = {
   needsKubeOnly: true,
   title: 'scheduler and controller-manager have a leader',
   check: (_spec, observed) => {
-    const { kube, kubeError } = observed;
-    if (!kube) return apiUnavailable(kubeError);
+    const { kube } = observed;
+    if (!isPresent(kube)) return apiUnavailable(kube);
     return expectNoProblems(
       Object.values({ ...abandonedLeases(observed), ...staleLeases(observed) }),
       COMPONENT_LEASES.map((name) => `${name}: ${kube.leases[name]?.holder}`).join(', '),
@@ -280,8 +280,8 @@ const nodesReady: Condition = {
   needsKubeOnly: true,
   title: 'every node is Ready',
   check: (spec, observed) => {
-    const { kube, kubeError } = observed;
-    if (!kube) return apiUnavailable(kubeError);
+    const { kube } = observed;
+    if (!isPresent(kube)) return apiUnavailable(kube);
     const wanted = spec.machines.filter(isNode);
     const waiting = nodesWithoutNetwork(spec, kube.nodes);
     const others = wanted.flatMap(({ name }) => {
@@ -318,7 +318,7 @@ const certificatesValid: Condition = {
     const all = Object.values(machines).flatMap(({ name, facts }) =>
       daysLeftByPath(facts?.certificates ?? {}, takenAtMs).map(({ path, days }) => ({ name, path, days })),
     );
-    if (all.length === 0) return skipped('no certificate can be read');
+    if (all.length === 0) return unknown('no certificate can be read');
     const soon = all.filter(({ days }) => days < RENEW_BELOW_DAYS).sort((a, b) => a.days - b.days);
     const least = Math.min(...all.map(({ days }) => days));
     const expired = soon.filter(({ days }) => days < 0).length;
@@ -362,6 +362,7 @@ export const HEALTH_CONDITIONS: readonly Condition[] = [
   monitoringRunning,
   dnsSpread,
   servicesUsable,
+  ...JOB_CONDITIONS,
   listedAddonsRun,
   certificatesValid,
   backupsRecent,

@@ -1,5 +1,6 @@
+import { isPresent } from '../../core/reading.ts';
 import { describeSide, splitSides, splitTitle } from '../etcd/split.ts';
-import { type Condition, failed, ok, skipped } from './condition.ts';
+import { type Condition, failed, ok, unknown } from './condition.ts';
 
 export const noSplitBrain: Condition = {
   id: 'etcd-history',
@@ -7,6 +8,6 @@ export const noSplitBrain: Condition = {
   check: (_spec, observed) => {
     const sides = splitSides(observed);
     if (sides !== undefined) return failed(`${splitTitle(sides)}: ${sides.map(describeSide).join(' | ')}`);
-    return observed.etcd === undefined ? skipped('no etcd member responds') : ok('no member disagrees');
+    return isPresent(observed.etcd) ? ok('no member disagrees') : unknown('no etcd member responds');
   },
 };

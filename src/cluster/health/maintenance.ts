@@ -1,19 +1,21 @@
 // Notes about machines that need a reboot, and about dead and fenced nodes.
+
 import { findByName } from '../../core/per-object.ts';
+import { ifPresent } from '../../core/reading.ts';
 import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_REBOOT } from '../../node/node-labels.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { fencedBootOf, isFenced } from '../kube/fence.ts';
 import type { ObservedNode } from '../kube/types.ts';
-import type { Observed, ObservedMachine } from '../observe/observed.ts';
+import type { Observation, ObservedMachine } from '../observe/observed.ts';
 import type { Note } from '../policies/notes.ts';
 import { abbreviateNames } from './condition.ts';
 
 const REBOOT_PAGE = 'docs/runbooks/reboot-required.md';
 const FENCE_PAGE = 'docs/guides/fence.md';
 
-export function maintenanceNotes(spec: ClusterSpec, observed: Observed): readonly Note[] {
+export function maintenanceNotes(spec: ClusterSpec, observed: Observation): readonly Note[] {
   const ofNodes = spec.machines.flatMap(({ name }) => {
-    const node = findByName(observed.kube?.nodes, name);
+    const node = findByName(ifPresent(observed.kube)?.nodes, name);
     const machine = observed.machines[name];
     return node === undefined || machine === undefined ? [] : [...fenceNotes(node, machine), ...unfinishedReboot(node)];
   });
@@ -21,7 +23,7 @@ export function maintenanceNotes(spec: ClusterSpec, observed: Observed): readonl
 }
 
 /** Machines with the same reason share one note. */
-function requiredReboots(spec: ClusterSpec, { machines }: Observed): readonly Note[] {
+function requiredReboots(spec: ClusterSpec, { machines }: Observation): readonly Note[] {
   const reasonOf = (name: string) => machines[name]?.boot?.rebootRequired;
   const names = spec.machines.map(({ name }) => name);
   return [...new Set(names.flatMap((name) => reasonOf(name) ?? []))].map((reason) => ({

@@ -1,27 +1,37 @@
 // What `health` and `status` mention although no condition fails.
+
 import { shellJoin } from '../../core/text.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { UnavailableApi } from '../kube/api-services.ts';
-import type { Observed } from '../observe/observed.ts';
+import { hostClockProblem } from '../observe/clocks.ts';
+import type { Observation } from '../observe/observed.ts';
 import { type Note, policyNotes } from '../policies/notes.ts';
 import { abbreviateNames } from './condition.ts';
 import { diagnosisFor } from './diagnosis.ts';
+import { jobNotes } from './jobs.ts';
 import { maintenanceNotes } from './maintenance.ts';
 import { type BootRisk, bootRisks } from './next-boot.ts';
 
-export function healthNotes(spec: ClusterSpec, observed: Observed): readonly Note[] {
+export function healthNotes(spec: ClusterSpec, observed: Observation): readonly Note[] {
   return [
     ...diagnosisFor(spec).healthNotes(spec, observed),
     ...maintenanceNotes(spec, observed),
+    ...clockNotes(observed),
+    ...jobNotes(observed),
     ...apiNotes(observed),
     ...bootNotes(spec, observed),
     ...policyNotes(observed),
   ];
 }
 
+function clockNotes(observed: Observation): readonly Note[] {
+  const text = hostClockProblem(observed);
+  return text === undefined ? [] : [{ id: 'host-clock', text, more: 'docs/runbooks/clock-skew.md' }];
+}
+
 const API = { id: 'api-unavailable', more: 'docs/runbooks/api-unavailable.md' } as const;
 
-export function apiNotes({ inspection }: Observed): readonly Note[] {
+export function apiNotes({ inspection }: Observation): readonly Note[] {
   const why = inspection?.errors?.unavailableApis;
   if (why !== undefined) return [{ ...API, text: `cannot check APIServices: ${why}` }];
   return (inspection?.unavailableApis ?? []).map((api) => ({
@@ -38,7 +48,7 @@ function apiFix({ name, reason, service, isOwn }: UnavailableApi): string {
 }
 
 /** Machines with the same risk share one note; its command names the first machine. */
-export function bootNotes(spec: ClusterSpec, { machines }: Observed): readonly Note[] {
+export function bootNotes(spec: ClusterSpec, { machines }: Observation): readonly Note[] {
   const found = new Map<string, { readonly risk: BootRisk; readonly names: string[] }>();
   for (const machine of spec.machines) {
     const { facts, boot } = machines[machine.name] ?? {};

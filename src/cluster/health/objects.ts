@@ -1,14 +1,15 @@
 // Whether the objects that quorate applied still exist, and whether the API admits new pods.
 
 import { memoizeByObject } from '../../core/per-object.ts';
+import { isPresent } from '../../core/reading.ts';
 import { addonsOf, monitoring } from '../../node/addons/catalogue.ts';
 import { addonObjects } from '../../node/addons/index.ts';
 import { alertmanagerSecret } from '../../node/monitoring/alertmanager.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { addonKey } from '../kube/addons.ts';
 import type { ObservedKube } from '../kube/types.ts';
-import type { Observed } from '../observe/observed.ts';
-import { type Condition, expectNoProblems, failed, ok, skipped, unchecked } from './condition.ts';
+import type { Observation } from '../observe/observed.ts';
+import { type Condition, expectNoProblems, failed, NOT_CHECKED, ok, unchecked, unknown } from './condition.ts';
 
 /** Keys of all objects that a cluster has. Their content does not matter here. */
 const wantedKeys = memoizeByObject((spec: ClusterSpec) =>
@@ -19,9 +20,9 @@ const wantedKeys = memoizeByObject((spec: ClusterSpec) =>
 );
 
 /** `DaemonSet kube-system/kube-proxy` for each object that was deleted; none while the cluster is being built. */
-export function missingObjects(spec: ClusterSpec, { kube }: Observed): readonly string[] {
+export function missingObjects(spec: ClusterSpec, { kube }: Observation): readonly string[] {
   // The record is written once everything has been applied.
-  return kube?.record === undefined ? [] : absentFrom(kube, spec);
+  return isPresent(kube) && kube.record !== undefined ? absentFrom(kube, spec) : [];
 }
 
 function absentFrom(kube: ObservedKube, spec: ClusterSpec): readonly string[] {
@@ -40,7 +41,7 @@ export const objectsPresent: Condition = {
   part: 'cluster-objects',
   whyNotOurs: () => "the cluster's objects are kubeadm's",
   check: (spec, { kube }) => {
-    if (kube === undefined) return skipped('not checked');
+    if (!isPresent(kube)) return unknown(NOT_CHECKED);
     const missing = absentFrom(kube, spec);
     return expectNoProblems(
       missing.length === 0 ? [] : [`missing: ${missing.join(', ')}`],

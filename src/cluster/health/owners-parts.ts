@@ -1,11 +1,13 @@
 // Diagnosis and advice for the parts of an adopted cluster that quorate does not own, and that `up` does not repair.
+
 import { findByName } from '../../core/per-object.ts';
+import { isPresent } from '../../core/reading.ts';
 import { describeForeign } from '../../machines/foreign.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { hasLevel, ownerOf } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode } from '../../spec/types.ts';
 import type { NextStep } from '../advice.ts';
-import type { Observed } from '../observe/observed.ts';
+import type { Observation } from '../observe/observed.ts';
 import type { Situation, SituationRule } from './situations.ts';
 
 /** The owner's units that should run on a machine, and do not or would not after a boot. In starting order. */
@@ -68,7 +70,7 @@ export const ownersDrift: SituationRule = (spec, { machines, kube }) =>
       return [{ ...about, title: `services of ${name} do not run`, found, ...startUnits(name, idle) }];
     }
     const isRunning = isNode(machine) && facts.layout.components.kubelet?.pid !== undefined;
-    if (!isRunning || kube === undefined || findByName(kube.nodes, name) !== undefined) return [];
+    if (!isRunning || !isPresent(kube) || findByName(kube.nodes, name) !== undefined) return [];
     return [
       {
         ...about,
@@ -81,12 +83,12 @@ export const ownersDrift: SituationRule = (spec, { machines, kube }) =>
   });
 
 /** Replaces advice that works only on a cluster that quorate built, or at a higher level of adoption. */
-export function withOwnersAdvice(spec: ClusterSpec, observed: Observed, situation: Situation): Situation {
+export function withOwnersAdvice(spec: ClusterSpec, observed: Observation, situation: Situation): Situation {
   const advised = { ...situation, ...insteadOfRendering(spec, observed, situation) };
   return { ...advised, ...withinLevel(spec, advised) };
 }
 
-function insteadOfRendering(spec: ClusterSpec, { machines }: Observed, situation: Situation): NextStep | undefined {
+function insteadOfRendering(spec: ClusterSpec, { machines }: Observation, situation: Situation): NextStep | undefined {
   const { id, command, machine } = situation;
   if (command === 'quorate certs rotate-ca') {
     const does = 'shows the CAs; replace them as in "Manual Rotation of CA Certificates" on kubernetes.io';

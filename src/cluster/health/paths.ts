@@ -1,10 +1,20 @@
 // Whether nodes reach each other. Skipped unless the cluster was inspected (inspectCluster).
+
 import { count } from '../../core/terminal/format.ts';
 import { podNetworkOf } from '../../node/cni.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import { withPreviousNetwork } from '../observe/former-network.ts';
 import { type ProbedConnection, readyNodes } from '../observe/network.ts';
-import { abbreviateNames, type Condition, expectNoProblems, skipIfUnchecked, skipped, unchecked } from './condition.ts';
+import type { Observation } from '../observe/observed.ts';
+import {
+  abbreviateNames,
+  type Condition,
+  expectNoProblems,
+  notApplicable,
+  unchecked,
+  unknownIfUnchecked,
+} from './condition.ts';
+import { hasJustStarted } from './starting.ts';
 
 /** A machine that is cut off, and the connections that failed because of it. */
 export interface IsolatedMachine {
@@ -66,6 +76,7 @@ export interface ConnectivityDiagnosis {
 /** Uses the first failure with a known cause. If there is none, a firewall is the likely cause. */
 export function diagnoseConnectivity(
   spec: ClusterSpec,
+  observed: Observation,
   { machine, other, unanswered }: IsolatedMachine,
 ): ConnectivityDiagnosis {
   const known = unanswered.find(({ cause }) => cause !== undefined && cause !== 'blocked');
@@ -73,6 +84,10 @@ export function diagnoseConnectivity(
   const { cni, cilium } = spec.networking;
   const { agent, tunnelPorts } = podNetworkOf(spec);
   const pods = `-n ${agent?.pods.namespace} -l ${agent?.pods.labelSelector} --field-selector spec.nodeName=${at}`;
+  // A node that boots has neither an agent nor routes yet.
+  const starting = [machine, at, other].find((name) => name !== undefined && hasJustStarted(observed, name));
+  if (starting !== undefined && (cause === 'agent' || cause === 'entry'))
+    return { why: `${starting} is starting`, does: 'waits for its pod network', command: 'quorate health --wait' };
   switch (cause) {
     case 'agent':
       return {
@@ -88,8 +103,8 @@ export function diagnoseConnectivity(
       };
     case 'size':
       return {
-        why: 'large packets are lost',
-        does: 'shows the MTU of the network interfaces; it is larger than the network allows',
+        why: `large packets are lost${describeMtus(observed)}`,
+        does: 'shows the network interfaces; all nodes need the same MTU, and one that the network carries',
         command: `quorate machine exec ${at} -- ip link show`,
       };
     case 'blocked':
@@ -107,6 +122,14 @@ export function diagnoseConnectivity(
   }
 }
 
+/** ` (MTU 1500 on cp1, w1; 1400 on w2)` */
+function describeMtus({ machines }: Observation): string {
+  const all = Object.values(machines).flatMap(({ name, facts }) => (facts?.mtu ? { name, mtu: facts.mtu } : []));
+  const namesAt = (mtu: number) => abbreviateNames(all.flatMap((one) => (one.mtu === mtu ? one.name : [])));
+  const groups = [...new Set(all.map(({ mtu }) => mtu))].map((mtu) => `${mtu} on ${namesAt(mtu)}`);
+  return groups.length === 0 ? '' : ` (MTU ${groups.join('; ')})`;
+}
+
 function notTried(paths: readonly ProbedConnection[]): readonly string[] {
   const left = paths.filter(({ answer }) => answer === 'unchecked');
   const ends = (end: 'from' | 'to') => abbreviateNames([...new Set(left.map((path) => path[end]))]);
@@ -116,7 +139,7 @@ function notTried(paths: readonly ProbedConnection[]): readonly string[] {
 function reached(
   kinds: readonly ProbedConnection['what'][],
   about: Pick<Condition, 'id' | 'title'>,
-  say: (found: IsolatedMachine, spec: ClusterSpec) => string,
+  say: (found: IsolatedMachine, spec: ClusterSpec, observed: Observation) => string,
   summarize: (paths: readonly ProbedConnection[]) => string,
 ): Condition {
   return {
@@ -126,14 +149,16 @@ function reached(
       if (inspection?.network === undefined) return unchecked(observed, 'network');
       const isMeant = ({ what }: ProbedConnection) => kinds.includes(what);
       const dialled = inspection.network.filter(isMeant);
-      if (dialled.length === 0) return skipped('there is no connection to check');
+      if (dialled.length === 0) return notApplicable('there is no connection to check');
       const problems = isolatedMachines(inspection.network).flatMap((found) => {
         const unanswered = found.unanswered.filter(isMeant);
-        return unanswered.length === 0 ? [] : [say({ ...found, unanswered }, withPreviousNetwork(spec, observed))];
+        return unanswered.length === 0
+          ? []
+          : [say({ ...found, unanswered }, withPreviousNetwork(spec, observed), observed)];
       });
       const ready = new Set(readyNodes(spec, observed));
       const others = spec.machines.flatMap((machine) => (isNode(machine) && !ready.has(machine) ? machine.name : []));
-      return skipIfUnchecked(others, expectNoProblems([...problems, ...notTried(dialled)], summarize(dialled)));
+      return unknownIfUnchecked(others, expectNoProblems([...problems, ...notTried(dialled)], summarize(dialled)));
     },
   };
 }
@@ -155,7 +180,7 @@ export const kubeletsReachable: Condition = reached(
 export const podsReachable: Condition = reached(
   ['pod', 'tunnel'],
   { id: 'pod-network', title: 'pods reach pods on other nodes' },
-  (found, spec) => {
+  (found, spec, observed) => {
     const { machine, other, unanswered } = found;
     const others = unreachablePeers(machine, unanswered).join(', ');
     if (unanswered.every(({ answer }) => answer === 'pods-only'))
@@ -166,7 +191,7 @@ export const podsReachable: Condition = reached(
         : `${machine} and ${other} do not reach each other's pods`;
     if (unanswered.every(({ isIPv6 }) => isIPv6)) return `${what} over IPv6`;
     if (unanswered.every(({ cause }) => cause === undefined)) return what;
-    const { why, command } = diagnoseConnectivity(spec, found);
+    const { why, command } = diagnoseConnectivity(spec, observed, found);
     return `${what}: ${why}; next: ${command}`;
   },
   countPairs,

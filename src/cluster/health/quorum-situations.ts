@@ -3,7 +3,7 @@ import { STAND_IN_DIR } from '../../node/paths.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import { adviceFor } from '../advice.ts';
 import { describeSide, isRebootstrapped, splitSides, splitTitle } from '../etcd/split.ts';
-import type { Observed } from '../observe/observed.ts';
+import type { Observation } from '../observe/observed.ts';
 import { quorum } from '../quorum.ts';
 import { clusterView, type MemberView, standInHost } from '../view.ts';
 import type { Situation, SituationRule } from './situations.ts';
@@ -74,7 +74,7 @@ export const lostQuorum: SituationRule = (spec, observed) => {
   ];
 };
 
-function runsEtcd({ machines }: Observed, name: string): boolean {
+function runsEtcd({ machines }: Observation, name: string): boolean {
   return machines[name]?.facts?.running.includes('etcd') === true;
 }
 
@@ -146,7 +146,7 @@ export function totalLoss(spec: ClusterSpec, found: readonly string[]): Situatio
   };
 }
 
-function stateOf(observed: Observed, { name }: MachineSpec, answering: readonly string[]): string {
+function stateOf(observed: Observation, { name }: MachineSpec, answering: readonly string[]): string {
   const seen = observed.machines[name];
   if (seen?.state === 'absent') return 'does not exist';
   if (seen?.state === 'stopped') return 'is switched off';

@@ -1,15 +1,26 @@
 // Whether workloads can use the cluster: Services and DNS, from every node.
+
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import { adviceFor } from '../advice.ts';
-import type { Observed } from '../observe/observed.ts';
+import type { Observation } from '../observe/observed.ts';
 import { isAttemptSuccessful, type NodeAccess, type ServiceAttempt } from '../observe/service-access.ts';
 import type { PolicyCoverage } from '../policies/reach.ts';
-import { abbreviateNames, type Condition, expectNoProblems, skipIfUnchecked, unchecked } from './condition.ts';
+import {
+  abbreviateNames,
+  type Condition,
+  failed,
+  notApplicable,
+  ok,
+  unchecked,
+  unknown,
+  unknownIfUnchecked,
+} from './condition.ts';
 
-/** undecided: the node has no source (pod or machine) from which a failure would be conclusive. */
+/** no-source: neither a pod nor the machine has a route to try. doubtful: it failed, and a policy may intend that. */
 type Verdict =
   | { readonly state: 'ok'; readonly origin: ServiceAttempt['origin'] }
-  | { readonly state: 'undecided' }
+  | { readonly state: 'no-source' }
+  | { readonly state: 'doubtful' }
   | { readonly state: 'failed'; readonly attempt?: ServiceAttempt; readonly isPodsOnly?: boolean };
 
 /** Pod results take priority: a machine that does not forward pod traffic can still reach Services itself. */
@@ -22,12 +33,12 @@ function judge({ attempts }: NodeAccess, policies: PolicyCoverage | undefined): 
   const worked = deciding.find(isAttemptSuccessful);
   if (worked !== undefined) return { state: 'ok', origin: worked.origin };
   const attempt = deciding.find(({ service }) => service === 'ok') ?? deciding[0];
-  if (attempt === undefined) return { state: 'undecided' };
-  if (policies?.mayGuardDns && attempt.service === 'ok' && attempt.dns === 'timeout') return { state: 'undecided' };
+  if (attempt === undefined) return { state: 'no-source' };
+  if (policies?.mayGuardDns && attempt.service === 'ok' && attempt.dns === 'timeout') return { state: 'doubtful' };
   return { state: 'failed', attempt, isPodsOnly: routed.some(isAttemptSuccessful) };
 }
 
-function verdictsOf({ inspection }: Observed): readonly (NodeAccess & { readonly verdict: Verdict })[] {
+function verdictsOf({ inspection }: Observation): readonly (NodeAccess & { readonly verdict: Verdict })[] {
   const { nodes = [], policies } = inspection?.services ?? {};
   return nodes.map((node) => ({ ...node, verdict: judge(node, policies) }));
 }
@@ -56,7 +67,7 @@ function explain(
 }
 
 /** One line per kind of failure: `w1, w2: cannot resolve …`. */
-export function serviceProblems(spec: ClusterSpec, observed: Observed): readonly string[] {
+export function serviceProblems(spec: ClusterSpec, observed: Observation): readonly string[] {
   const groups = new Map<string, { readonly nodes: string[]; readonly next?: (node: string) => string }>();
   for (const { node, error, verdict } of verdictsOf(observed)) {
     if (verdict.state !== 'failed') continue;
@@ -73,7 +84,7 @@ export function serviceProblems(spec: ClusterSpec, observed: Observed): readonly
 }
 
 /** True if all that fails is a node-local DNS cache, which the cluster's owner can install only after `quorate up`. */
-export function lacksOnlyDnsCache(observed: Observed): boolean {
+export function lacksOnlyDnsCache(observed: Observation): boolean {
   const failures = verdictsOf(observed).flatMap(({ verdict }) => (verdict.state === 'failed' ? [verdict.attempt] : []));
   const isCache = (address: string) => address.startsWith('169.254.');
   return failures.length > 0 && failures.every((one) => one?.service === 'ok' && one.servers.some(isCache));
@@ -85,12 +96,25 @@ export const servicesUsable: Condition = {
   check: (spec, observed) => {
     if (observed.inspection?.services === undefined) return unchecked(observed, 'services');
     const verdicts = verdictsOf(observed);
-    const decided = new Set(verdicts.flatMap(({ node, verdict }) => (verdict.state === 'undecided' ? [] : [node])));
+    const nodesIn = (state: Verdict['state']) =>
+      verdicts.flatMap((one) => (one.verdict.state === state ? one.node : []));
+    const problems = serviceProblems(spec, observed);
+    if (problems.length > 0) return failed(problems.join('; '));
+    const [doubtful, without, decided] = [nodesIn('doubtful'), nodesIn('no-source'), nodesIn('ok').length];
+    if (doubtful.length > 0)
+      return unknown(
+        `${abbreviateNames(doubtful)}: DNS times out, and a network policy may be the cause; next: quorate kubectl get networkpolicy -n kube-system`,
+      );
+    const asked = new Set(verdicts.map(({ node }) => node));
     const others = spec.machines.flatMap((machine) =>
-      isNode(machine) && !decided.has(machine.name) ? machine.name : [],
+      isNode(machine) && !asked.has(machine.name) ? machine.name : [],
     );
     const fromPods = verdicts.filter(({ verdict }) => verdict.state === 'ok' && verdict.origin === 'pod').length;
-    const okDetail = `${decided.size} of ${decided.size}, ${fromPods} from a pod's network`;
-    return skipIfUnchecked(others, expectNoProblems(serviceProblems(spec, observed), okDetail));
+    return unknownIfUnchecked(
+      others,
+      without.length > 0
+        ? notApplicable(`not checked on ${abbreviateNames(without)}: no pod runs there, and the machine has no route`)
+        : ok(`${decided} of ${decided}, ${fromPods} from a pod's network`),
+    );
   },
 };

@@ -1,16 +1,18 @@
 // What has happened to a cluster, and the one command that fixes it.
 
 import { findByName } from '../../core/per-object.ts';
-import { scaled } from '../../core/time-factor.ts';
+import { ifPresent } from '../../core/reading.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import { adviceFor } from '../advice.ts';
 import { clusterBackups } from '../observe/backup-attempts.ts';
-import type { Observed } from '../observe/observed.ts';
+import type { Observation } from '../observe/observed.ts';
 import { clusterView } from '../view.ts';
 import { changedAddresses } from './address.ts';
 import { diagnosisFor } from './diagnosis.ts';
+import { idleAddons } from './jobs.ts';
 import { lostQuorum, splitEtcd, unfinishedRecovery } from './quorum-situations.ts';
+import { hasJustStarted } from './starting.ts';
 import {
   brokenAddons,
   drift,
@@ -65,7 +67,7 @@ export type SituationId =
   | 'no-leader-elected'
   | 'volume-lost';
 
-export type SituationRule = (spec: ClusterSpec, observed: Observed) => readonly Situation[];
+export type SituationRule = (spec: ClusterSpec, observed: Observation) => readonly Situation[];
 
 /**
  * All current situations, the most serious first. `known`: causes that other checks have found. A known cause hides its
@@ -73,7 +75,7 @@ export type SituationRule = (spec: ClusterSpec, observed: Observed) => readonly 
  */
 export function situationsOf(
   spec: ClusterSpec,
-  observed: Observed,
+  observed: Observation,
   known: readonly Situation[] = [],
 ): readonly Situation[] {
   const found = findSituations(spec, observed, known).map((one) => diagnosisFor(spec).advise(spec, observed, one));
@@ -83,7 +85,7 @@ export function situationsOf(
   return found.filter((one, index) => !isRepeated(one, index));
 }
 
-function findSituations(spec: ClusterSpec, observed: Observed, known: readonly Situation[]): readonly Situation[] {
+function findSituations(spec: ClusterSpec, observed: Observation, known: readonly Situation[]): readonly Situation[] {
   const { life, leader } = clusterView(spec, observed);
   if (life === 'new') return [];
   const { foreignHosts, ownersDrift } = diagnosisFor(spec);
@@ -112,15 +114,13 @@ function findSituations(spec: ClusterSpec, observed: Observed, known: readonly S
     ownersDrift,
     drift,
     brokenAddons,
+    idleAddons,
     failedBackups,
   ];
   const isExplained = ({ machine }: Situation) =>
     machine !== undefined && causes.some((one) => one.machine === machine);
   return [...causes, ...apply(rules).filter((situation) => !isExplained(situation))];
 }
-
-/** After a boot, a member with data gets this long to start before it counts as lost. */
-const START_MS = 120_000;
 
 /** A member that is down while its machine is up, or whose data differs from the others. */
 const lostMembers: SituationRule = (spec, observed) =>
@@ -133,9 +133,8 @@ const lostMembers: SituationRule = (spec, observed) =>
     const isStopped = diagnosisFor(spec).isMemberStopped(spec, machine, facts);
     // `up` starts the member, with its existing data or for the first time.
     if (!isCorrupt && !isEmpty && (isStopped || !facts.hasEtcdData)) return [stoppedMember(machine.name)];
-    const sinceMs =
-      facts.units[machine.role === 'etcd' ? 'quorate-network.service' : 'kubelet.service']?.activeSinceMs ?? 0;
-    if (!isCorrupt && !isEmpty && observed.takenAtMs - sinceMs < scaled(START_MS)) return [];
+    const unit = machine.role === 'etcd' ? 'quorate-network.service' : undefined;
+    if (!isCorrupt && !isEmpty && hasJustStarted(observed, machine.name, unit)) return [];
     const why = isCorrupt
       ? 'has data that differs from the other members (alarm CORRUPT)'
       : isEmpty
@@ -217,7 +216,7 @@ const lostPlanes: SituationRule = (spec, observed) =>
   unique([...controlPlanes(spec), ...etcdMachines(spec)]).flatMap(({ name, role }) => {
     const state = observed.machines[name]?.state;
     if (state === 'running' || state === undefined) return [];
-    const isNodeKnown = findByName(observed.kube?.nodes, name) !== undefined;
+    const isNodeKnown = findByName(ifPresent(observed.kube)?.nodes, name) !== undefined;
     const found = [
       `${name} ${state === 'stopped' ? 'is switched off' : state === 'absent' ? 'does not exist' : 'does not answer'}`,
       ...(isNodeKnown ? [`its node is still in Kubernetes`] : []),

@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { findByName } from '../../core/per-object.ts';
+import { ifPresent, isPresent } from '../../core/reading.ts';
 import { shellQuote } from '../../core/text.ts';
 import { machineList } from '../../node/components/approval.ts';
 import { MACHINES_PATH } from '../../node/paths.ts';
@@ -18,7 +19,7 @@ import { nodesWithoutNetwork } from '../kube/without-network.ts';
 import { withPreviousNetwork } from '../observe/former-network.ts';
 import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
 import type { ProbedConnection } from '../observe/network.ts';
-import type { Observed } from '../observe/observed.ts';
+import type { Observation } from '../observe/observed.ts';
 import { fullDisks } from './disks.ts';
 import { inactiveUnits, runtimeDrift, staleLeases } from './health.ts';
 import { missingObjects } from './objects.ts';
@@ -95,7 +96,7 @@ export const forbiddenHealthProbes: SituationRule = (_spec, { apiServers }) => {
 
 /** A component that crashes, or whose RBAC permissions were removed. */
 export const inactiveComponents: SituationRule = (_spec, observed) => {
-  const [first] = observed.kube === undefined ? [] : Object.entries(staleLeases(observed));
+  const [first] = isPresent(observed.kube) ? Object.entries(staleLeases(observed)) : [];
   const server = observed.apiServers.find(({ ready }) => ready);
   if (first === undefined || server === undefined) return [];
   const [component, found] = first;
@@ -121,14 +122,15 @@ export const refusedPods: SituationRule = (_spec, { inspection }) => {
 export const isolatedNodes: SituationRule = (spec, observed) =>
   isolatedMachines(observed.inspection?.network ?? []).map((found) => {
     const { machine, other, unanswered } = found;
-    const { does, command } = diagnoseConnectivity(withPreviousNetwork(spec, observed), found);
+    const { why, does, command } = diagnoseConnectivity(withPreviousNetwork(spec, observed), observed, found);
+    const isKnown = unanswered.some(({ cause }) => cause !== undefined && cause !== 'blocked');
     return {
       id: 'node-cut-off',
       title:
         other === undefined
           ? `${machine} is cut off from other nodes`
           : `${machine} and ${other} are cut off from each other`,
-      found: unanswered.map(pathWords),
+      found: [...unanswered.map(pathWords), ...(isKnown ? [why] : [])],
       machine,
       does,
       command,
@@ -141,7 +143,7 @@ function pathWords({ from, to, what, answer }: ProbedConnection): string {
 }
 
 /** Nodes that joined by hand, which firewalls and the pod network do not know yet. */
-function newGuests(spec: ClusterSpec, observed: Observed): readonly string[] {
+function newGuests(spec: ClusterSpec, observed: Observation): readonly string[] {
   const guests = manuallyJoinedNodes(spec, observed);
   const wanted = createHash('sha256').update(machineList(spec, guests)).digest('hex');
   const lists = controlPlanes(spec).flatMap(({ name }) => observed.machines[name]?.facts?.files[MACHINES_PATH] ?? []);
@@ -155,7 +157,7 @@ const KEEP_OPEN = '; to keep workloads on control planes, write allowSchedulingO
 /** Drift that `quorate up` repairs. Not checked while the cluster is being built. */
 export const drift: SituationRule = (spec, observed) => {
   const { kube } = observed;
-  if (kube?.record === undefined) return [];
+  if (!isPresent(kube) || kube.record === undefined) return [];
   const nodes = spec.machines.filter((one) => isNode(one) && observed.machines[one.name]?.facts !== undefined);
   const gone = nodes.filter(({ name }) => findByName(kube.nodes, name) === undefined);
   const marks = nodes.flatMap((machine) => {
@@ -212,7 +214,7 @@ export const drift: SituationRule = (spec, observed) => {
 
 /** Applies with `cni: none` until the owner installs a pod network. */
 export const noPodNetwork: SituationRule = (spec, { kube }) => {
-  const nodes = nodesWithoutNetwork(spec, kube?.nodes);
+  const nodes = nodesWithoutNetwork(spec, ifPresent(kube)?.nodes);
   if (nodes[0] === undefined) return [];
   const about = { title: 'nodes have no pod network', found: [`${nodes.join(', ')}: no CNI configuration`] };
   return [{ id: 'no-pod-network', ...about, ...adviceFor(spec).noPodNetwork(spec, nodes[0]) }];
@@ -221,8 +223,8 @@ export const noPodNetwork: SituationRule = (spec, { kube }) => {
 /** Add-ons whose pods do not run although all their objects exist. */
 export const brokenAddons: SituationRule = (spec, observed) => {
   const { kube, inspection } = observed;
-  if (nodesWithoutNetwork(spec, kube?.nodes).length > 0) return [];
-  if (kube === undefined || missingObjects(spec, observed).length > 0) return [];
+  if (nodesWithoutNetwork(spec, ifPresent(kube)?.nodes).length > 0) return [];
+  if (!isPresent(kube) || missingObjects(spec, observed).length > 0) return [];
   const cordoned = kube.nodes.filter(({ schedulable }) => !schedulable).map(({ name }) => name);
   // A machine that is down is reported separately, so its missing DaemonSet pods do not count here.
   const down = spec.machines.filter(

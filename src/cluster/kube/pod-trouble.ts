@@ -137,7 +137,7 @@ async function lastWords(kube: KubeClient, { metadata }: V1Pod, container: V1Con
 }
 
 /** The newest warning about an object; undefined when there is none. Events are kept for an hour. */
-async function lastWarning(kube: KubeClient, namespace: string, name: string): Promise<string | undefined> {
+export async function lastWarning(kube: KubeClient, namespace: string, name: string): Promise<string | undefined> {
   const events = await kube.list('Event', { namespace, fieldSelector: `involvedObject.name=${name},type=Warning` });
   return [...events.items].sort((a, b) => timeOf(b) - timeOf(a))[0]?.message;
 }

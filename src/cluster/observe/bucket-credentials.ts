@@ -8,7 +8,7 @@ import { expandHome } from '../../core/paths.ts';
 import { readCertificates } from '../../core/pem.ts';
 import { readUserText } from '../../core/user-text.ts';
 import type { S3Spec } from '../../spec/types.ts';
-import type { Observed, OperatorFile } from './observed.ts';
+import type { Observation, OperatorFile } from './observed.ts';
 
 type Values = Readonly<Record<string, string>>;
 
@@ -120,7 +120,7 @@ export async function readCa({ caFile: path }: S3Spec): Promise<string | undefin
 /** Digests of both files, to compare with the copies on control planes. Files that cannot be read do not throw. */
 export async function observeBucketFiles(
   s3: S3Spec | undefined,
-): Promise<Pick<Observed, 'backupCredentials' | 'backupCa'>> {
+): Promise<Pick<Observation, 'backupCredentials' | 'backupCa'>> {
   if (s3 === undefined) return {};
   const credentials = await digestOf(() => readCredentials(s3));
   const caBundle = await digestOf(() => readCa(s3));

@@ -7,7 +7,7 @@ import { ADOPTED_PATH, CLUSTER_PATH } from '../../node/paths.ts';
 import { hasCaHash } from '../../pki/inspect.ts';
 import { identityOf } from '../../spec/owners.ts';
 import { type Adoption, type ClusterSpec, controlPlanes, etcdMachines } from '../../spec/types.ts';
-import type { Observed, ObservedMachine } from './observed.ts';
+import type { Observation, ObservedMachine } from './observed.ts';
 
 type Identity = Pick<Adoption, 'id' | 'ca'>;
 
@@ -69,7 +69,7 @@ function servesAny({ layout: { member }, addresses }: MachineFacts, urls: readon
 }
 
 /** Throws FOREIGN_MACHINE if the control planes run another cluster, about whose state nothing true can be said. */
-export function refuseForeignCluster(spec: ClusterSpec, { machines }: Pick<Observed, 'machines'>): void {
+export function refuseForeignCluster(spec: ClusterSpec, { machines }: Pick<Observation, 'machines'>): void {
   const names = new Set([...controlPlanes(spec), ...etcdMachines(spec)].map(({ name }) => name));
   const seen = [...names].map((name) => ({ name, facts: machines[name]?.facts }));
   const found = seen.flatMap(({ name, facts }) => (facts?.foreign ? [{ name, foreign: facts.foreign }] : []));

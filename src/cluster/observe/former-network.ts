@@ -1,16 +1,18 @@
 // Finds the previous pod network while the nodes migrate to the one in cluster.yaml.
+
 import { memoizeByObject } from '../../core/per-object.ts';
+import { isPresent } from '../../core/reading.ts';
 import { CNI_DAEMON_SETS } from '../../node/cni.ts';
 import { DEFAULTS } from '../../spec/defaults.ts';
 import { SECOND_VXLAN_PORT } from '../../spec/ports.ts';
 import type { CiliumSettings, ClusterSpec, ManagedPodNetwork } from '../../spec/types.ts';
 import { addonKey } from '../kube/addons.ts';
 import type { ObservedKube } from '../kube/types.ts';
-import type { Observed } from './observed.ts';
+import type { Observation } from './observed.ts';
 
 /** The spec with `networking.former` as the API shows it. Unchanged while the API is unreachable. */
-export function withPreviousNetwork(spec: ClusterSpec, { kube }: Pick<Observed, 'kube'>): ClusterSpec {
-  return kube === undefined ? spec : inCluster(kube)(spec);
+export function withPreviousNetwork(spec: ClusterSpec, { kube }: Pick<Observation, 'kube'>): ClusterSpec {
+  return isPresent(kube) ? inCluster(kube)(spec) : spec;
 }
 
 /** Cluster views are cached per spec object, so the same input must return the same object. */

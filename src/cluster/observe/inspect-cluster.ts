@@ -3,11 +3,13 @@
 
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
+import { isPresent } from '../../core/reading.ts';
 import { firstLine } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { etcdMachines } from '../../spec/types.ts';
 import { clusterBackend } from '../backend.ts';
 import { readSurvivors } from '../etcd/survivors.ts';
+import { checkJobs, type JobResults } from '../jobs/index.ts';
 import { dryRunPod, type PodRefusal } from '../kube/admission.ts';
 import { readUnavailableApis, type UnavailableApi } from '../kube/api-services.ts';
 import type { KubeClient } from '../kube/client.ts';
@@ -16,7 +18,7 @@ import { type WorkloadProblem, workloadProblems } from '../kube/pod-trouble.ts';
 import { readUnenforcedPolicies } from '../policies/unenforced.ts';
 import { inspectNetwork, type ProbedConnection } from './network.ts';
 import { observe } from './observe.ts';
-import type { Observed } from './observed.ts';
+import type { Observation } from './observed.ts';
 import { probeServicesFromNodes, type ServiceAccess } from './service-access.ts';
 
 /** A field is absent if its check could not run. */
@@ -31,6 +33,8 @@ export interface ClusterInspection {
   readonly unenforcedPolicies?: Readonly<Record<string, number>>;
   readonly services?: ServiceAccess;
   readonly unavailableApis?: readonly UnavailableApi[];
+  /** Whether the built-in add-ons do their jobs. */
+  readonly jobs?: JobResults;
   /** Why parts that were tried are absent. */
   readonly errors?: Readonly<Partial<Record<InspectionPart, string>>>;
 }
@@ -41,9 +45,9 @@ export type InspectionPart = Exclude<keyof ClusterInspection, 'errors'>;
  * Observes and inspects everything, for status commands. Without a quorum, `etcd` lists the members that still respond,
  * and has no leader. Throws only ABORTED.
  */
-export async function inspect(ctx: Context, fleet: Fleet): Promise<Observed> {
+export async function inspect(ctx: Context, fleet: Fleet): Promise<Observation> {
   const observed = await inspectCluster(ctx, fleet, await observe(ctx, fleet, { nextBoot: true }));
-  if (observed.etcd !== undefined) return observed;
+  if (isPresent(observed.etcd)) return observed;
   const carriers = etcdMachines(fleet.spec).filter(({ name }) => observed.machines[name]?.facts?.hasEtcdData);
   const etcd = await readSurvivors(
     ctx,
@@ -61,17 +65,18 @@ const PARTS: readonly InspectionPart[] = [
   'services',
   'unavailableApis',
   'unenforcedPolicies',
+  'jobs',
 ];
 
 /** Adds the requested inspection results, if the API is available. Throws only ABORTED. */
-export async function inspectCluster(
+export async function inspectCluster<O extends Observation>(
   ctx: Context,
   fleet: Fleet,
-  observed: Observed,
+  observed: O,
   parts: readonly InspectionPart[] = PARTS,
-): Promise<Observed> {
+): Promise<O> {
   const { kube: seen } = observed;
-  if (seen === undefined) return observed;
+  if (!isPresent(seen)) return observed;
   let connection: Promise<KubeClient> | undefined;
   const connect = () => {
     connection ??= connectKube(ctx, fleet);
@@ -84,6 +89,7 @@ export async function inspectCluster(
     services: () => probeServicesFromNodes(ctx, fleet, observed, connect),
     unavailableApis: async () => readUnavailableApis(await connect()),
     unenforcedPolicies: async () => readUnenforcedPolicies(await connect(), fleet.spec),
+    jobs: async () => checkJobs({ ctx, fleet, observed, seen, kube: await connect() }),
   };
   let inspection: ClusterInspection = observed.inspection ?? {};
   const add = async (part: InspectionPart) => {

@@ -1,13 +1,13 @@
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 import type { KubeState } from '../kube/types.ts';
-import type { Observed } from './observed.ts';
+import type { Observation } from './observed.ts';
 
 /** A lease names its holder's host, which in an adopted cluster can differ from the node name. */
 export function withMachineNames<K extends Pick<KubeState, 'leases'>>(
   spec: ClusterSpec,
   kube: K,
-  machines: Observed['machines'] = {},
+  machines: Observation['machines'] = {},
 ): K {
   const leases = Object.entries(kube.leases).map(([name, lease]) => [
     name,
@@ -17,7 +17,7 @@ export function withMachineNames<K extends Pick<KubeState, 'leases'>>(
 }
 
 /** The control plane with this host name; the name itself if there is none. */
-export function machineOfHost(spec: ClusterSpec, host: string, machines: Observed['machines'] = {}): string {
+export function machineOfHost(spec: ClusterSpec, host: string, machines: Observation['machines'] = {}): string {
   if (isOurs(spec, 'host')) return host;
   const names = controlPlanes(spec).map(({ name }) => name);
   return (

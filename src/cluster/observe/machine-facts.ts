@@ -120,6 +120,9 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
   const lines = (kind: string) => of(kind).flatMap(([line]) => (line ? [line] : []));
   const facts = Object.fromEntries(of('fact').map(([name = '', value = '']) => [name, value]));
   const number = (name: string) => Number(facts[name] ?? 0);
+  const network = parseNetworkFacts(of, address);
+  const mtu = Number(of('mtu').find(([device]) => device === network.interface)?.[1]);
+  const clockSkewMs = skewOf(number('now') / 1e6, number(facts.end === undefined ? 'now' : 'end') / 1e6, at);
   return {
     hostname: facts.hostname ?? '',
     os: { id: facts['os-id'] ?? '', versionId: facts['os-version'] ?? '', name: facts['os-name'] ?? '' },
@@ -133,8 +136,10 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     ...parseCgroupFacts(of('cgroup')),
     hasCapSysResource: ((BigInt(`0x${facts.capabilities || '0'}`) >> CAP_SYS_RESOURCE) & 1n) === 1n,
     nofileHard: facts.nofile === 'unlimited' ? 1_048_576 : number('nofile'),
-    ...parseNetworkFacts(of, address),
-    clockSkewMs: skewOf(number('now') / 1e6, number(facts.end === undefined ? 'now' : 'end') / 1e6, at),
+    ...network,
+    ...(mtu > 0 ? { mtu } : {}),
+    clockSkewMs,
+    ...(clockSkewMs === 0 ? {} : { clockSlackMs: at.toMs - at.fromMs }),
     ...etcdUserOf(of('etcd-user')[0]),
     files: parseFiles(of('stat'), of('sum')),
     units: parseUnits(of('unit').map(([line = '']) => line)),
@@ -150,6 +155,9 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
       ? {}
       : { foreign: of('foreign').map(([name = '', place = '']) => ({ name, place })) }),
     ...(of('adopted').length === 0 ? {} : { adopted: parseAdoptedMark(fromBase64(of('adopted')[0]?.[0] ?? '')) }),
+    ...(of('admitted').length === 0
+      ? {}
+      : { admitted: of('admitted').map(([name = '', address = '']) => ({ name, address })) }),
     layout: parseLayout(of('layout')),
     hasEtcdData: facts['etcd-data'] === 'yes',
     isEtcdDiskAway: facts['etcd-disk'] === 'away' || undefined,

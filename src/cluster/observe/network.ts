@@ -1,7 +1,9 @@
 // Whether nodes reach each other as pods and API servers do, with a few connections per node. A refused connection
 // proves that the host is reachable: only no response counts as a failure.
+
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
+import { ifPresent } from '../../core/reading.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { podNetworkOf } from '../../node/cni.ts';
 import { isDualStack } from '../../spec/dual-stack.ts';
@@ -9,7 +11,7 @@ import { type ClusterSpec, controlPlanes, isNode, type MachineSpec } from '../..
 import type { KubeClient } from '../kube/client.ts';
 import { isReady } from '../kube/pods.ts';
 import { type DialRequest, type DnsPod, dial } from './dial.ts';
-import type { Observed } from './observed.ts';
+import type { Observation } from './observed.ts';
 import { chooseProbePairs } from './pairs.ts';
 import { tunnelChecks } from './tunnels.ts';
 
@@ -47,7 +49,7 @@ const PODS_EACH = 2;
 export async function inspectNetwork(
   ctx: Context,
   fleet: Fleet,
-  observed: Observed,
+  observed: Observation,
   kube: KubeClient,
 ): Promise<readonly ProbedConnection[]> {
   const { spec } = fleet;
@@ -88,8 +90,8 @@ export async function inspectNetwork(
 }
 
 /** The nodes that are Ready and reachable. */
-export function readyNodes(spec: ClusterSpec, { kube, machines }: Observed): readonly MachineSpec[] {
-  const ready = new Set(kube?.nodes.flatMap(({ name, ready: is }) => (is ? [name] : [])));
+export function readyNodes(spec: ClusterSpec, { kube, machines }: Observation): readonly MachineSpec[] {
+  const ready = new Set(ifPresent(kube)?.nodes.flatMap(({ name, ready: is }) => (is ? [name] : [])));
   return spec.machines.filter((one) => isNode(one) && ready.has(one.name) && machines[one.name]?.facts !== undefined);
 }
 

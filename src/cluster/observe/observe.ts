@@ -8,8 +8,8 @@ import { isLocallyBuilt } from '../../artifacts/oci.ts';
 import { forArchitectures } from '../../artifacts/platform.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
-import { hasCode, toQuorateError } from '../../core/errors.ts';
-import type { ErrorData } from '../../core/events.ts';
+import { hasCode, QuorateError } from '../../core/errors.ts';
+import { isPresent, isUnread, type Unread, unread } from '../../core/reading.ts';
 import { sleep, throwIfAborted } from '../../core/wait.ts';
 import { type Fleet, withLeavingMachines } from '../../machines/fleet.ts';
 import { nodeBackend } from '../../node/backend.ts';
@@ -27,13 +27,15 @@ import { connectKube } from '../kube/connect.ts';
 import { type ApiProbe, probeApiServer } from '../kube/probe.ts';
 import { readKube } from '../kube/read.ts';
 import type { ObservedApiServer } from '../kube/types.ts';
+import { clusterView } from '../view.ts';
 import { readAlertmanagerFile } from './alertmanager-config.ts';
 import { observeBucketFiles } from './bucket-credentials.ts';
+import { clocksOf } from './clocks.ts';
 import { withOwnFacts } from './foreign.ts';
 import type { InspectionRequest } from './inspect-host.ts';
 import { withMachineNames } from './lease-holders.ts';
 import { inspectMachine } from './machine-facts.ts';
-import type { Observed, ObservedMachine } from './observed.ts';
+import type { Observation, ObservedMachine } from './observed.ts';
 
 /** An election takes a second or two. */
 const ETCD_ATTEMPTS = 3;
@@ -50,16 +52,18 @@ export type ObservedPart = 'etcd' | 'kube';
 export interface ObserveOptions {
   /** Default: all. Phases name only the parts they need, because observing is slow while a cluster starts. */
   readonly parts?: readonly ObservedPart[];
+  /** true: etcd is asked only once the cluster has formed. Until then it is slow, and holds nothing. */
+  readonly isForming?: boolean;
   /** What to find out on machines besides their facts, by name. */
   readonly inspections?: Readonly<Record<string, InspectionRequest>>;
   /** true: also read what machines will boot with. */
   readonly nextBoot?: boolean;
   /** The machines of an observation that has just been made, so that they are not inspected again. */
-  readonly machines?: Observed['machines'];
+  readonly machines?: Observation['machines'];
 }
 
 /** Throws only ABORTED. */
-export async function observe(ctx: Context, fleet: Fleet, options: ObserveOptions = {}): Promise<Observed> {
+export async function observe(ctx: Context, fleet: Fleet, options: ObserveOptions = {}): Promise<Observation> {
   const takenAtMs = Date.now();
   const { etcd: planned, monitoring, registries } = fleet.spec;
   const [machines, hostPrepared, bucketFiles, registryAccess, alertmanagerConfig] = await Promise.all([
@@ -70,7 +74,7 @@ export async function observe(ctx: Context, fleet: Fleet, options: ObserveOption
     observeAlertmanagerFile(monitoring.alertmanagerConfig),
   ]);
   const base = {
-    takenAtMs,
+    takenAtMs: takenAtMs + clocksOf({ machines }).offsetMs,
     machines,
     leaving: fleet.leaving,
     ...(fleet.wipeForeign.length === 0 ? {} : { wipeForeign: fleet.wipeForeign }),
@@ -82,28 +86,50 @@ export async function observe(ctx: Context, fleet: Fleet, options: ObserveOption
     ...(fleet.spec.addons && { chartFiles: await observeChartFiles(ctx, fleet.spec) }),
     vipHolders: vipHolders(fleet, machines),
   };
-  const { parts = ['etcd', 'kube'] } = options;
-  if (parts.length === 0) return { ...base, apiServers: [] };
-  const isAsked = parts.includes('kube') && isInstalled(fleet, machines);
-  const [etcd, kube] = await Promise.all([
-    parts.includes('etcd') ? observeEtcd(ctx, fleet, machines) : undefined,
-    isAsked ? observeApi(ctx, fleet, machines) : { apiServers: notAsked(fleet, machines) },
-  ]);
-  return {
-    ...base,
-    ...kube,
-    ...(etcd ? { etcd: clusterBackend(fleet.spec).placeMembers(fleet.spec, etcd, machines) } : {}),
-  };
+  return { ...base, ...(await observeParts(ctx, fleet, machines, options)) };
 }
 
-type ApiPart = Pick<Observed, 'apiServers' | 'endpoint' | 'kube' | 'kubeError'>;
+type ApiPart = Pick<Observation, 'apiServers' | 'endpoint' | 'kube' | 'charts'>;
+
+const NO_API_SERVER = unread(new QuorateError('API_UNREACHABLE', 'no API server is ready'));
+const NO_MEMBER = unread(new QuorateError('ETCD_UNAVAILABLE', 'no machine that answers has etcd data'));
+const NOT_ASKED = unread(new QuorateError('INTERNAL', 'it was not asked'));
+
+async function observeParts(
+  ctx: Context,
+  fleet: Fleet,
+  machines: Observation['machines'],
+  { parts = ['etcd', 'kube'], isForming }: ObserveOptions,
+): Promise<ApiPart & Pick<Observation, 'etcd'>> {
+  const { spec } = fleet;
+  const { hasFormed, unseen } = clusterView(spec, { machines });
+  const isEmpty = !hasFormed && unseen.length === 0;
+  const readApi = async (): Promise<ApiPart> =>
+    isInstalled(fleet, machines)
+      ? observeApi(ctx, fleet, machines)
+      : { apiServers: notAsked(fleet, machines), kube: NO_API_SERVER };
+  const [etcd, { kube, ...api }] = await Promise.all([
+    parts.includes('etcd') && !(isForming && isEmpty) ? observeEtcd(ctx, fleet, machines) : NOT_ASKED,
+    parts.includes('kube')
+      ? readApi()
+      : { apiServers: parts.length === 0 ? [] : notAsked(fleet, machines), kube: NOT_ASKED },
+  ]);
+  const placed = isPresent(etcd) ? clusterBackend(spec).placeMembers(spec, etcd, machines) : etcd;
+  // A cluster that is starting for the first time holds nothing, unless it serves already.
+  const isAbsent = (part: unknown) => isEmpty && isUnread(part) && !api.apiServers.some(({ ready }) => ready);
+  // The owner's external etcd need not be in cluster.yaml.
+  const hasNoEtcd = isAbsent(placed) || (isForming && isEmpty) || etcdMachines(spec).length === 0;
+  return { ...api, ...(isAbsent(kube) ? {} : { kube }), ...(hasNoEtcd && isUnread(placed) ? {} : { etcd: placed }) };
+}
 
 async function observeApi(ctx: Context, fleet: Fleet, machines: Record<string, ObservedMachine>): Promise<ApiPart> {
   const [apiServers, endpoint] = await Promise.all([
     observeApiServers(ctx, fleet, machines),
     observeEndpoint(ctx, fleet, machines),
   ]);
-  const kube = apiServers.some(({ ready }) => ready) ? await observeKube(ctx, fleet, machines) : {};
+  const kube = apiServers.some(({ ready }) => ready)
+    ? await observeKube(ctx, fleet, machines)
+    : { kube: NO_API_SERVER };
   return { apiServers, ...(endpoint ? { endpoint } : {}), ...kube };
 }
 
@@ -147,8 +173,8 @@ function whyNoServer(spec: ClusterSpec, machine: ObservedMachine | undefined): s
 
 async function observeArtifacts(
   fleet: Fleet,
-  machines: Observed['machines'],
-): Promise<Pick<Observed, 'missingArtifacts' | 'cachedEnvoy'>> {
+  machines: Observation['machines'],
+): Promise<Pick<Observation, 'missingArtifacts' | 'cachedEnvoy'>> {
   // An adopted cluster can run a version for which quorate has no artifacts.
   if (!isOurs(fleet.spec, 'kubelet')) return { missingArtifacts: [] };
   const listed = await listArtifacts(forArchitectures(requiredArtifacts(fleet.spec), architecturesOf(machines)));
@@ -162,7 +188,7 @@ async function observeArtifacts(
   };
 }
 
-async function observeRegistryAccess(ctx: Context, registries: RegistriesSpec): Promise<Observed['registryAccess']> {
+async function observeRegistryAccess(ctx: Context, registries: RegistriesSpec): Promise<Observation['registryAccess']> {
   try {
     return await readRegistryAccess(registries, ctx);
   } catch (error) {
@@ -171,7 +197,7 @@ async function observeRegistryAccess(ctx: Context, registries: RegistriesSpec): 
   }
 }
 
-async function observeAlertmanagerFile(path: string | undefined): Promise<Observed['alertmanagerConfig']> {
+async function observeAlertmanagerFile(path: string | undefined): Promise<Observation['alertmanagerConfig']> {
   const file = path === undefined ? undefined : await readAlertmanagerFile(path).catch(() => undefined);
   if (file === undefined) return undefined;
   const { sha256, problem } = file;
@@ -200,7 +226,7 @@ async function observeMachines(
         return { name, state, facts: { ...facts, memoryBytes }, ...inspection };
       } catch (error) {
         throwIfAborted(ctx);
-        return { name, state: 'unreachable', error: asData(error) };
+        return { name, state: 'unreachable', error: unread(error).unread };
       }
     },
   );
@@ -211,18 +237,20 @@ async function observeEtcd(
   ctx: Context,
   fleet: Fleet,
   machines: Record<string, ObservedMachine>,
-): Promise<ObservedEtcd | undefined> {
+): Promise<ObservedEtcd | Unread> {
   const holders = etcdMachines(withLeavingMachines(fleet.spec, fleet.leaving)).flatMap(({ name }) => {
     const facts = machines[name]?.facts;
     return facts?.hasEtcdData ? [{ machine: fleet.machine(name), facts }] : [];
   });
-  if (holders.length === 0) return undefined;
+  if (holders.length === 0) return NO_MEMBER;
   const carriers = holders.map(({ machine }) => machine);
   const isUp = holders.some(({ facts }) => facts.running.includes('etcd'));
   for (let attempt = 1; ; attempt++) {
-    const etcd = await unlessAborted(readEtcd(ctx, carriers).then((first) => detectSplitBrain(ctx, first, holders)));
+    const etcd = await readEtcd(ctx, carriers)
+      .then((first) => detectSplitBrain(ctx, first, holders))
+      .catch(unread);
     // etcd is running, so it may be electing a leader. Retry before anything decides that it is down.
-    if (etcd !== undefined || !isUp || attempt >= ETCD_ATTEMPTS) return etcd;
+    if (!isUnread(etcd) || !isUp || attempt >= ETCD_ATTEMPTS) return etcd;
     await sleep(ETCD_PAUSE_MS, ctx);
   }
 }
@@ -257,8 +285,8 @@ async function observeEndpoint(
 async function observeKube(
   ctx: Context,
   fleet: Fleet,
-  machines: Observed['machines'],
-): Promise<Pick<Observed, 'kube' | 'kubeError' | 'charts'>> {
+  machines: Observation['machines'],
+): Promise<Pick<Observation, 'kube' | 'charts'>> {
   for (let attempt = 1; ; attempt++) {
     try {
       const client = await connectKube(ctx, fleet);
@@ -268,20 +296,10 @@ async function observeKube(
       ]);
       return { kube: withMachineNames(fleet.spec, kube, machines), ...(charts && { charts }) };
     } catch (error) {
-      if (attempt >= KUBE_ATTEMPTS) return { kubeError: asData(error) };
-      asData(error);
+      const kube = unread(error);
+      if (attempt >= KUBE_ATTEMPTS) return { kube };
       await sleep(KUBE_PAUSE_MS, ctx);
     }
-  }
-}
-
-/** undefined on failure, so that the other parts are still seen. */
-async function unlessAborted<T>(work: Promise<T>): Promise<T | undefined> {
-  try {
-    return await work;
-  } catch (error) {
-    if (hasCode(error, 'ABORTED')) throw error;
-    return undefined;
   }
 }
 
@@ -289,10 +307,4 @@ function vipHolders(fleet: Fleet, machines: Record<string, ObservedMachine>): st
   const { vip } = fleet.spec.endpoint;
   if (vip === undefined) return [];
   return fleet.machines.flatMap(({ name }) => (machines[name]?.facts?.addresses.includes(vip) ? [name] : []));
-}
-
-function asData(thrown: unknown): ErrorData {
-  const error = toQuorateError(thrown);
-  if (hasCode(thrown, 'ABORTED')) throw error;
-  return { code: error.code, message: error.message, hint: error.hint, family: error.family };
 }

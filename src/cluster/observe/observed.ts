@@ -1,7 +1,10 @@
 // An observation of a cluster, as data. An unreachable machine is a value here, not an exception.
 
 import type { RegistryAccess } from '../../artifacts/download/registry-access.ts';
+import { QuorateError } from '../../core/errors.ts';
 import type { ErrorData } from '../../core/events.ts';
+import { isUnread, type Reading } from '../../core/reading.ts';
+import { firstLine } from '../../core/text.ts';
 import type { PowerState } from '../../machines/machine.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import type { MachineSpec } from '../../spec/types.ts';
@@ -36,9 +39,9 @@ interface FileProblem {
 /** A file on the operator's host: the SHA-256 of the content sent to machines, or why it cannot be read. */
 export type OperatorFile = { readonly sha256: string } | FileProblem;
 
-/** The whole cluster at one moment. An absent part was not observed, or did not respond. */
-export interface Observed {
-  /** Milliseconds since the Unix epoch. */
+/** The whole cluster at one moment. `etcd` and `kube` are absent in a cluster that has never formed. */
+export interface Observation {
+  /** Milliseconds since the Unix epoch, by the machines' clocks if this host's differs from them. */
   readonly takenAtMs: number;
   readonly machines: Readonly<Record<string, ObservedMachine>>;
   /** Machines that have been removed from cluster.yaml and are still in the cluster. */
@@ -59,24 +62,53 @@ export interface Observed {
   readonly missingArtifacts: readonly string[];
   /** Whether Cilium's image in the cache of this host has Envoy. Absent if the image is not there, or not needed. */
   readonly cachedEnvoy?: boolean;
-  readonly etcd?: ObservedEtcd;
+  readonly etcd?: Reading<ObservedEtcd>;
   /** Probed from this host; absent before the cluster has a CA. */
   readonly endpoint?: ApiProbe;
   readonly apiServers: readonly ObservedApiServer[];
-  readonly kube?: ObservedKube;
+  readonly kube?: Reading<ObservedKube>;
   /** spec.addons in the cluster. Present with `kube`, if cluster.yaml has the field. */
   readonly charts?: InstalledCharts;
   /** spec.addons on this host. */
   readonly chartFiles?: ChartFiles;
-  /** Why `kube` is absent although an API server is ready. */
-  readonly kubeError?: ErrorData;
   /** Machines that hold the virtual IP. More than one is a fault. */
   readonly vipHolders: readonly string[];
   readonly inspection?: ClusterInspection;
 }
 
+/** An observation in which the API was read, or is known to be absent. */
+export interface Observed extends Observation {
+  readonly kube?: ObservedKube;
+}
+
+export function hasReadApi(observed: Observation): observed is Observed {
+  return !isUnread(observed.kube);
+}
+
+/** `cannot read the API: no API server is ready`. `cluster`: etcd counts too. */
+export function whyUnread({ kube, etcd }: Observation, what: 'api' | 'cluster'): string | undefined {
+  if (isUnread(kube)) return `cannot read the API: ${firstLine(kube.unread.message)}`;
+  return what === 'cluster' && isUnread(etcd) ? `cannot read etcd: ${firstLine(etcd.unread.message)}` : undefined;
+}
+
+/** `what`: what cannot be done without the API. Throws API_UNREACHABLE. */
+export function requireApi(observed: Observation, what: string, hint = 'find the cause: quorate recover'): Observed {
+  if (hasReadApi(observed)) return observed;
+  throw new QuorateError('API_UNREACHABLE', `${what}: ${whyUnread(observed, 'api')}`, { hint });
+}
+
+/** True if the program runs on a machine, so that it may answer in a moment. */
+export function isStarting({ machines }: Observation, program: 'etcd' | 'kube-apiserver'): boolean {
+  return Object.values(machines).some(({ facts }) => facts?.running.includes(program));
+}
+
+/** An API server is ready, but reading failed. That passes, or is a fault of the way to it. */
+export function hasFailedRead({ kube, apiServers }: Observation): boolean {
+  return isUnread(kube) && apiServers.some(({ ready }) => ready);
+}
+
 /** The empty observation. */
-export const EMPTY_OBSERVATION: Observed = {
+export const EMPTY_OBSERVATION: Omit<Observed, 'etcd'> = {
   takenAtMs: 0,
   machines: {},
   leaving: [],

@@ -11,7 +11,7 @@ import useServicesScript from '../../node/scripts/use-services.sh';
 import type { KubeClient } from '../kube/client.ts';
 import { type PolicyCoverage, readPolicyCoverage } from '../policies/reach.ts';
 import { PROBE_CONCURRENCY, readyNodes } from './network.ts';
-import type { Observed } from './observed.ts';
+import type { Observation } from './observed.ts';
 
 export const SERVICES_SCRIPT: string = renderScript(useServicesScript, { USE_SERVICES: useServices });
 
@@ -43,7 +43,7 @@ export const isAttemptSuccessful = ({ service, dns }: ServiceAttempt): boolean =
 export async function probeServicesFromNodes(
   ctx: Context,
   fleet: Fleet,
-  observed: Observed,
+  observed: Observation,
   connect: () => Promise<KubeClient>,
 ): Promise<ServiceAccess> {
   const { spec } = fleet;

@@ -2,11 +2,13 @@
 import { count } from '../../core/terminal/format.ts';
 import { configuredPlugins } from '../../node/api-server-config.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import type { Observed } from '../observe/observed.ts';
+import type { Observation } from '../observe/observed.ts';
 
 export interface Note {
   /** For scripts. */
   readonly id:
+    | 'host-clock'
+    | 'application-unserved'
     | 'policies-not-enforced'
     | 'pods-not-limited'
     | 'backups-not-copied'
@@ -35,7 +37,7 @@ const SHOWN = 3;
 const NOT_ENFORCED = { id: 'policies-not-enforced', more: 'docs/guides/network-policies.md' } as const;
 
 /** Notes about a running cluster. */
-export function policyNotes({ inspection }: Observed): readonly Note[] {
+export function policyNotes({ inspection }: Observation): readonly Note[] {
   const unenforced = Object.entries(inspection?.unenforcedPolicies ?? {}).sort(([a], [b]) => a.localeCompare(b));
   if (unenforced.length === 0) return [];
   const total = unenforced.reduce((sum, [, number]) => sum + number, 0);

@@ -1,6 +1,6 @@
 // Keeps the model's verdict fresh, in the background.
 import { type AssessmentSummary, assessBeside, notAssessed } from '../../assess/summary.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 
@@ -12,12 +12,12 @@ const LIMITS = { objects: 100_000, extraMs: 60_000 };
 export interface AssessmentWatch {
   latest(): AssessmentSummary;
   /** Starts an assessment if this inspection has none yet, and the pause is over. */
-  ask(whole: Observed): void;
+  ask(whole: Observation): void;
 }
 
 export function watchAssessment(ctx: Context, fleet: Fleet, onChange: () => void): AssessmentWatch {
   let latest = notAssessed('the assessment is in progress');
-  let assessed: Observed | undefined;
+  let assessed: Observation | undefined;
   let nextMs = 0;
   return {
     latest: () => latest,

@@ -1,13 +1,13 @@
 // Composes the picture that the dashboard shows.
 
 import { situationsOf } from '../../cluster/health/situations.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { statusReport } from '../../cluster/status.ts';
 import { type ClusterSpec, loadBalancers } from '../../spec/types.ts';
 import type { Alert, ClusterState } from './picture.ts';
 
 /** `alerts`: absent when they are unknown. */
-export function buildClusterState(spec: ClusterSpec, observed: Observed, alerts?: readonly Alert[]): ClusterState {
+export function buildClusterState(spec: ClusterSpec, observed: Observation, alerts?: readonly Alert[]): ClusterState {
   return {
     takenAtMs: observed.takenAtMs,
     status: statusReport(spec, observed),

@@ -2,9 +2,12 @@
 
 import { isMemberAt } from '../../cluster/etcd/members.ts';
 import type { ObservedEtcd, ObservedMember } from '../../cluster/etcd/types.ts';
+import { clocksOf } from '../../cluster/observe/clocks.ts';
 import { withMachineNames } from '../../cluster/observe/lease-holders.ts';
-import type { Observed, ObservedMachine } from '../../cluster/observe/observed.ts';
+import type { Observation, ObservedMachine } from '../../cluster/observe/observed.ts';
 import { type ClusterView, clusterView } from '../../cluster/view.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { isPresent, unread } from '../../core/reading.ts';
 import type { PowerState } from '../../machines/machine.ts';
 import { type ClusterSpec, loadBalancers, type MachineSpec } from '../../spec/types.ts';
 import type { ApiSample } from './links/api.ts';
@@ -26,19 +29,18 @@ export interface LatestSamples {
   readonly leaderSeenMs: number;
 }
 
-export function mergeSamples(spec: ClusterSpec, whole: Observed, samples: LatestSamples): Observed {
-  const { kube: _before, ...rest } = whole;
+export function mergeSamples(spec: ClusterSpec, whole: Observation, samples: LatestSamples): Observation {
   const machines = mapValues(whole.machines, (machine) => machineNow(machine, samples));
-  const now = { ...rest, takenAtMs: samples.nowMs, machines };
+  const now = { ...whole, takenAtMs: samples.nowMs + clocksOf(whole).offsetMs, machines };
   const kube = kubeNow(whole, samples);
   const { endpoint } = samples.api;
   return {
     ...now,
-    ...(whole.etcd === undefined ? {} : { etcd: etcdNow(spec, whole.etcd, now, samples) }),
+    ...(isPresent(whole.etcd) ? { etcd: etcdNow(spec, whole.etcd, now, samples) } : {}),
     ...(endpoint === undefined ? {} : { endpoint }),
     apiServers: apiServersNow(spec, now, samples),
     vipHolders: vipHoldersNow(spec, now, samples),
-    ...(kube === undefined ? {} : { kube: withMachineNames(spec, kube, whole.machines) }),
+    kube: isPresent(kube) ? withMachineNames(spec, kube, whole.machines) : kube,
   };
 }
 
@@ -60,7 +62,7 @@ function machineNow(machine: ObservedMachine, samples: LatestSamples): ObservedM
 
 function vipHoldersNow(
   spec: ClusterSpec,
-  { machines, vipHolders }: Observed,
+  { machines, vipHolders }: Observation,
   samples: LatestSamples,
 ): readonly string[] {
   return loadBalancers(spec).flatMap(({ name }) => {
@@ -72,9 +74,9 @@ function vipHoldersNow(
 /** Load balancers check every API server each second, so their view is the newest. */
 function apiServersNow(
   spec: ClusterSpec,
-  { machines, apiServers }: Observed,
+  { machines, apiServers }: Observation,
   samples: LatestSamples,
-): Observed['apiServers'] {
+): Observation['apiServers'] {
   const balancers = loadBalancers(spec).map(({ name }) => sampleOf(samples, name)?.backends ?? {});
   return apiServers.map((server) => {
     const { machine } = server;
@@ -88,14 +90,16 @@ function apiServersNow(
   });
 }
 
-function kubeNow({ kube, takenAtMs }: Observed, { api, nowMs }: LatestSamples): Observed['kube'] {
-  if (kube === undefined || nowMs - Math.max(api.answeredAtMs, takenAtMs) > FORGET_KUBE_MS) return undefined;
+function kubeNow({ kube, takenAtMs }: Observation, { api, nowMs }: LatestSamples): Observation['kube'] {
+  if (!isPresent(kube)) return kube;
+  if (nowMs - Math.max(api.answeredAtMs, takenAtMs) > FORGET_KUBE_MS)
+    return unread(new QuorateError('API_UNREACHABLE', 'the API does not answer'));
   const looked = new Map(api.nodes?.map((node) => [node.name, node]));
   const nodes = kube.nodes.map((node) => ({ ...node, ...looked.get(node.name) }));
   return { ...kube, nodes, leases: { ...kube.leases, ...api.leases } };
 }
 
-function etcdNow(spec: ClusterSpec, etcd: ObservedEtcd, observed: Observed, samples: LatestSamples): ObservedEtcd {
+function etcdNow(spec: ClusterSpec, etcd: ObservedEtcd, observed: Observation, samples: LatestSamples): ObservedEtcd {
   const seen = etcd.members.map((member) => {
     const machine = machineOf(spec, member);
     const isThere = machine === undefined || observed.machines[machine.name]?.state === 'running';

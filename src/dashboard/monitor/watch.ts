@@ -4,8 +4,9 @@
 import { API_DOWN } from '../../assess/summary.ts';
 import { refuseForeignCluster } from '../../cluster/observe/foreign.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
+import { isPresent } from '../../core/reading.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { etcdMachines } from '../../spec/types.ts';
 import { type AssessmentWatch, watchAssessment } from './assessment.ts';
@@ -68,7 +69,7 @@ class Watcher {
   #api: ReturnType<typeof watchApi>;
   #alerts: ReturnType<typeof watchAlerts>;
   #assessment: AssessmentWatch;
-  #whole: Observed;
+  #whole: Observation;
   #wholeAtMs = Date.now();
   #isObserving = false;
   #leaderSeenMs = Date.now();
@@ -81,7 +82,7 @@ class Watcher {
   /** Something has changed since the last full inspection. */
   #isStale = false;
 
-  constructor(ctx: Context, fleet: Fleet, whole: Observed) {
+  constructor(ctx: Context, fleet: Fleet, whole: Observation) {
     this.#ctx = ctx;
     this.#fleet = fleet;
     this.#whole = whole;
@@ -127,8 +128,8 @@ class Watcher {
     return { ...samples, leaderSeenMs: this.#leaderSeenMs };
   }
 
-  #compose(observed: Observed): ClusterState {
-    const assessment = observed.kube === undefined ? API_DOWN : this.#assessment.latest();
+  #compose(observed: Observation): ClusterState {
+    const assessment = isPresent(observed.kube) ? this.#assessment.latest() : API_DOWN;
     return { ...buildClusterState(this.#fleet.spec, observed, this.#alerts.latest()), assessment };
   }
 
@@ -173,7 +174,7 @@ class Watcher {
       const seen = await inspect(this.#ctx, this.#fleet);
       // When no member answers, the earlier list still applies.
       const { etcd } = this.#whole;
-      this.#whole = { ...(etcd === undefined ? {} : { etcd }), ...seen };
+      this.#whole = isPresent(etcd) && !isPresent(seen.etcd) ? { ...seen, etcd } : seen;
       if (this.#api.latest().endpoint?.ready !== true) await this.#api.renew();
     } catch {
       // The next inspection tries again.

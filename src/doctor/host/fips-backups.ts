@@ -1,10 +1,10 @@
 import { opensslProblem } from '../../backup-archive/openssl.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { workDir } from '../../core/paths.ts';
 import { createScratchDir } from '../../core/scratch.ts';
 import { cipherNameOf } from '../../spec/backup-ciphers.ts';
 import { isNewMachine } from '../machines/types.ts';
-import { failed, type HostCheck, type HostFinding, ok, skipped } from './types.ts';
+import { failed, type HostCheck, ok, skipped } from './types.ts';
 
 export const fipsBackupsCheck: HostCheck = {
   id: 'fips-backups',
@@ -18,9 +18,9 @@ export const fipsBackupsCheck: HostCheck = {
 };
 
 /** That check refuses only a new cluster: any operator must be able to repair one that exists. */
-export function relaxedIfBuilt<T extends HostFinding & Pick<HostCheck, 'id'>>(
+export function relaxedIfBuilt<T extends { readonly id: string; readonly state: string }>(
   result: T,
-  { machines, wipeForeign }: Pick<Observed, 'machines' | 'wipeForeign'>,
+  { machines, wipeForeign }: Pick<Observation, 'machines' | 'wipeForeign'>,
 ): T {
   if (result.id !== fipsBackupsCheck.id || result.state !== 'failed') return result;
   const isBuilt = Object.values(machines).some(

@@ -1,5 +1,6 @@
 // Checks of this host.
 
+import { type CheckState, type Published, published } from '../../core/check.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { throwIfAborted } from '../../core/wait.ts';
@@ -26,7 +27,7 @@ import {
 import { type HostCheck, type HostCheckInput, type HostFinding, isLocal, skipped, unchecked } from './types.ts';
 
 export { type Host, thisHost } from './host.ts';
-export { type HostCheck, type HostCheckInput, type HostFinding, type HostState, installCommand } from './types.ts';
+export { type HostCheck, type HostCheckInput, type HostFinding, installCommand } from './types.ts';
 
 /** In the order in which `doctor` shows them. */
 export const HOST_CHECKS: readonly HostCheck[] = [
@@ -65,14 +66,15 @@ export const HOST_CHECKS: readonly HostCheck[] = [
   sourcesCheck,
 ];
 
-export interface HostResult extends HostFinding {
+export interface HostResult extends Omit<HostFinding, 'state'>, Published<CheckState> {
   readonly id: string;
   readonly title: string;
 }
 
 /** A check that throws is unchecked, with the reason. */
 export async function runHostCheck(ctx: Context, check: HostCheck, question: HostCheckInput): Promise<HostResult> {
-  return { id: check.id, title: check.title, ...(await answer(ctx, check, question)) };
+  const { state, ...finding } = await answer(ctx, check, question);
+  return { id: check.id, title: check.title, ...published(state), ...finding };
 }
 
 async function answer(ctx: Context, check: HostCheck, question: HostCheckInput): Promise<HostFinding> {

@@ -1,5 +1,6 @@
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { virtualRouterId } from '../../node/components/keepalived.ts';
 import { CLUSTER_PATH } from '../../node/paths.ts';
 import { cidrsOverlap, parseCidr } from '../../spec/cidr.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -206,15 +207,25 @@ export const vrrpCheck: HostCheck = {
     }
     const { exitCode, stdout } = await host.run(
       ctx,
-      ['timeout', '3', 'tcpdump', '-c', '3', '-ni', 'any', 'ip', 'proto', '112'],
+      ['timeout', '3', 'tcpdump', '-l', '-c', '50', '-ni', 'any', 'ip', 'proto', '112'],
       6000,
     );
     if (exitCode !== 0 && exitCode !== TIMED_OUT) return unchecked('tcpdump cannot capture packets; it needs root');
-    const groups = [...new Set([...stdout.matchAll(/vrid (\d+)/g)].map(([, id]) => id))];
-    if (groups.length === 0) return ok('no VRRP packet in three seconds');
-    return warning(
-      `VRRP router ids in use here: ${groups.join(', ')}`,
-      "compare them with the cluster's own: quorate status",
+    const packets = [...stdout.matchAll(/(\d+(?:\.\d+){3}) > .*vrid (\d+)/g)].map(([, from, id]) => ({
+      from,
+      id: Number(id),
+    }));
+    const others = packets.filter(({ from }) => !spec.machines.some(({ address }) => address === from));
+    const own = virtualRouterId(spec);
+    const clash = others.find(({ id }) => id === own);
+    if (clash !== undefined)
+      return warning(
+        `${clash.from} uses the cluster's VRRP router id ${own}`,
+        'give that group another id, or the cluster another controlPlaneEndpoint',
+      );
+    const ids = [...new Set(others.map(({ id }) => id))].join(', ');
+    return ok(
+      ids === '' ? 'no other VRRP packet in three seconds' : `other groups have ${ids}, the cluster has ${own}`,
     );
   },
 };

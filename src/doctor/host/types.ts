@@ -1,18 +1,15 @@
 import type { BundleOpener } from '../../artifacts/bundle/open.ts';
+import type { CheckState } from '../../core/check.ts';
 import type { Context } from '../../core/context.ts';
 import { hostInstall } from '../../core/package-hints.ts';
 import type { OfPart } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Host } from './host.ts';
 
-/** warning: `quorate up` works, with consequences. failed: it would fail. skipped: does not apply, or `unchecked`. */
-export type HostState = 'ok' | 'warning' | 'failed' | 'skipped';
-
 export interface HostFinding {
-  readonly state: HostState;
+  /** warning: `quorate up` works, with consequences. failed: it would fail. */
+  readonly state: CheckState;
   readonly evidence: string;
-  /** The check applies, but could not be run. */
-  readonly unchecked?: true;
   /** A command or a change to cluster.yaml. */
   readonly fix?: string;
   /** Missing Debian packages, which `fix` installs. */
@@ -65,11 +62,11 @@ export function installCommand(packages: readonly string[]): string {
 }
 
 export function skipped(evidence: string): HostFinding {
-  return { state: 'skipped', evidence };
+  return { state: 'not-applicable', evidence };
 }
 
 export function unchecked(evidence: string): HostFinding {
-  return { state: 'skipped', evidence, unchecked: true };
+  return { state: 'unknown', evidence };
 }
 
 export function isLocal(spec: ClusterSpec): boolean {

@@ -2,7 +2,8 @@
 
 import { ARCHITECTURES, goArch } from '../../artifacts/platform.ts';
 import { minFreeBytes } from '../../cluster/health/disks.ts';
-import { MAX_CLOCK_SKEW_MS } from '../../cluster/health/health.ts';
+import { clocksOf, HOST_CLOCK_FIX, hostClockProblem, MAX_CLOCK_SKEW_MS } from '../../cluster/observe/clocks.ts';
+import { findByName } from '../../core/per-object.ts';
 import { bytes, count } from '../../core/terminal/format.ts';
 import { describeUnsupported, distributionOf } from '../../machines/distribution.ts';
 import type { Disk } from '../../node/facts.ts';
@@ -111,15 +112,24 @@ export const machineDiskLatencyCheck = eachHost(
   },
 );
 
-export const machineClockCheck = eachHost('machine-clock', 'the clocks of all machines agree', ({ machine, facts }) => {
-  const skew = facts.clockSkewMs;
-  if (Math.abs(skew) <= MAX_CLOCK_SKEW_MS) return undefined;
-  return {
-    state: 'warning',
-    what: `has a clock that is ${Math.abs(skew / 1000).toFixed(1)} s ${skew < 0 ? 'behind' : 'ahead of'} this host's`,
-    fix: `on ${machine.name}: ${distributionOf(facts.os).installHint(['chrony'])} && chronyc makestep`,
-  };
-});
+export const machineClockCheck = eachHost(
+  'machine-clock',
+  'the clocks of all machines agree',
+  ({ machine, facts }, { observed }) => {
+    const { offsetMs, skews } = clocksOf(observed);
+    const skew = findByName(skews, machine.name)?.skewMs ?? 0;
+    if (Math.abs(skew) > MAX_CLOCK_SKEW_MS)
+      return {
+        state: 'warning',
+        what: `has a clock that is ${Math.abs(skew / 1000).toFixed(1)} s ${skew < 0 ? 'behind' : 'ahead of'} ${offsetMs === 0 ? "this host's" : "the other machines'"}`,
+        fix: `on ${machine.name}: ${distributionOf(facts.os).installHint(['chrony'])} && chronyc makestep`,
+      };
+    const own = hostClockProblem(observed);
+    return own === undefined
+      ? undefined
+      : { state: 'warning', what: `disagrees with this host: ${own}`, fix: HOST_CLOCK_FIX };
+  },
+);
 
 export const machineSystemCheck = eachHost(
   'machine-system',

@@ -1,4 +1,5 @@
 import { findByName } from '../../core/per-object.ts';
+import { ifPresent } from '../../core/reading.ts';
 import { differsIn } from '../../spec/local-differences.ts';
 import { isNode } from '../../spec/types.ts';
 import { cgroupProblem } from '../cgroups.ts';
@@ -31,6 +32,6 @@ function hasReadyPeer(question: MachineCheckInput, { facts }: ReachableMachine):
       !other.isNew &&
       other.facts.cgroup === facts.cgroup &&
       facts.missingCgroups?.controllers.every((name) => other.facts.missingCgroups?.controllers.includes(name)) &&
-      findByName(question.observed.kube?.nodes, other.machine.name)?.ready,
+      findByName(ifPresent(question.observed.kube)?.nodes, other.machine.name)?.ready,
   );
 }

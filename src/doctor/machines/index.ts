@@ -1,7 +1,7 @@
 // Checks of the cluster's machines.
 
+import { published } from '../../core/check.ts';
 import type { HostResult } from '../host/index.ts';
-import { unchecked } from '../host/types.ts';
 import {
   machineClockCheck,
   machineCpuCheck,
@@ -73,7 +73,7 @@ export function runMachineChecks(question: MachineCheckInput): readonly MachineR
     const evidence = [...new Set(missing.values())]
       .map((reason) => `${machines.filter((name) => missing.get(name) === reason).join(', ')}: ${reason}`)
       .join('; ');
-    return [...found, { id, title, ...unchecked(`not checked on ${evidence}`), machines }];
+    return [...found, { id, title, ...published('unknown'), evidence: `not checked on ${evidence}`, machines }];
   });
 }
 

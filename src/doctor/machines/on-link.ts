@@ -1,5 +1,7 @@
 // Addresses that are announced with ARP, which crosses no router: the virtual IP, and those of Services.
+
 import { addressOfUrl } from '../../cluster/kube/api-users.ts';
+import { ifPresent } from '../../core/reading.ts';
 import type { LinkNetwork, MachineFacts } from '../../node/facts.ts';
 import { KEEPALIVED_CONFIG_PATH } from '../../node/paths.ts';
 import { parseRange } from '../../spec/address-range.ts';
@@ -87,7 +89,8 @@ function isEstablished({ observed }: MachineCheckInput, seen: ReachableMachine, 
   if (serving.length === 0 && !hasClient) return false;
   if (serving.some((facts) => whyUnusable(facts, vip) !== undefined)) return true;
   if (!seen.isNew) return seen.facts.files[KEEPALIVED_CONFIG_PATH] !== undefined;
-  const isReinstalled = observed.kube?.nodes.some(({ address }) => address === seen.machine.address) === true;
+  const isReinstalled =
+    ifPresent(observed.kube)?.nodes.some(({ address }) => address === seen.machine.address) === true;
   return serving.length === 0 || isReinstalled;
 }
 

@@ -1,11 +1,11 @@
 import type { HostInspection } from '../../cluster/observe/inspect-host.ts';
-import type { Observed, ObservedMachine } from '../../cluster/observe/observed.ts';
+import type { Observation, ObservedMachine } from '../../cluster/observe/observed.ts';
 import { hasJoined } from '../../node/joined.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 
 export interface MachineCheckInput {
   readonly spec: ClusterSpec;
-  readonly observed: Pick<Observed, 'machines' | 'wipeForeign' | 'kube'>;
+  readonly observed: Pick<Observation, 'machines' | 'wipeForeign' | 'kube'>;
 }
 
 export interface MachineProblem {

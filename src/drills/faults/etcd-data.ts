@@ -1,11 +1,13 @@
 // Faults of etcd's data: the disk is full or slow, files are damaged or deleted. Afterwards the member is replaced, as
 // an operator would do.
+
 import { applyPhases } from '../../change/engine/apply.ts';
 import { joinControlPlanes } from '../../change/phases/join-control-planes.ts';
 import { replaceMember } from '../../change/phases/replace-member.ts';
 import type { Toolbox } from '../../change/toolbox.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import type { Context } from '../../core/context.ts';
+import { ifPresent } from '../../core/reading.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import dataDamageScript from '../scripts/data-damage.sh';
 import diskFullScript from '../scripts/disk-full.sh';
@@ -64,7 +66,7 @@ async function replaceLostMembers(ctx: Context, tools: Toolbox, { targets }: Act
   const { fleet } = tools;
   for (const { name } of targets) {
     const observed = await observe(ctx, fleet);
-    const member = observed.etcd?.members.find((candidate) => candidate.name === name);
+    const member = ifPresent(observed.etcd)?.members.find((candidate) => candidate.name === name);
     if (member?.status !== undefined && !member.isLearner) continue;
     await applyPhases(ctx, tools, observed, [
       ...(member === undefined ? [] : [replaceMember(name)]),

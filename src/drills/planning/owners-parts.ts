@@ -1,5 +1,5 @@
 // Why a scenario cannot run on an adopted cluster.
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { memoizeByObject } from '../../core/per-object.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -42,7 +42,7 @@ export function lackOfOwnership({ faults, needs }: Scenario, spec: ClusterSpec):
 export async function lackOnHosts(
   ctx: Context,
   fleet: Fleet,
-  { machines }: Observed,
+  { machines }: Observation,
   call: FaultCall,
   targets: readonly string[],
 ): Promise<string | undefined> {

@@ -1,6 +1,6 @@
 // Finds out why a scenario cannot run on this cluster, before any fault is injected.
 
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
 import { drillBackend } from '../backend.ts';
@@ -15,7 +15,7 @@ import { chooseAllTargets, createRandom, roleHolders } from './targets.ts';
 export async function skipReason(
   ctx: Context,
   tools: DrillTools,
-  observed: Observed,
+  observed: Observation,
   scenario: Scenario,
   named: readonly string[] = [],
 ): Promise<string | undefined> {
@@ -35,7 +35,7 @@ export async function skipReason(
 
 function missingTarget(
   { faults }: Scenario,
-  observed: Observed,
+  observed: Observation,
   { fleet: { spec } }: DrillTools,
   named: readonly string[],
 ): string | undefined {

@@ -1,9 +1,10 @@
 // Resolves a scenario's targets ("the leader", "a majority") to machines. Pure: random choices use the seed.
 
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import { failureTolerance, quorum } from '../../cluster/quorum.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { ifPresent } from '../../core/reading.ts';
 import {
   type ClusterSpec,
   controlPlanes,
@@ -25,10 +26,10 @@ export interface RoleHolders {
   readonly leases: Readonly<Record<string, string>>;
 }
 
-export function roleHolders(spec: ClusterSpec, observed: Observed): RoleHolders {
+export function roleHolders(spec: ClusterSpec, observed: Observation): RoleHolders {
   const { leader } = clusterView(spec, observed);
   const [vipHolder] = observed.vipHolders;
-  const leases = Object.entries(observed.kube?.leases ?? {}).map(([name, { holder }]) => [name, holder]);
+  const leases = Object.entries(ifPresent(observed.kube)?.leases ?? {}).map(([name, { holder }]) => [name, holder]);
   return {
     ...(leader === undefined ? {} : { etcdLeader: leader.name }),
     vipHolder,

@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { recordOwnCluster } from '../../assess/collect/own-cluster.ts';
 import { awaitHealthy } from '../../cluster/health/await-healthy.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { processIdentity } from '../../core/process.ts';
@@ -86,7 +86,7 @@ async function breakAndRecord(
   ctx: Context,
   tools: DrillTools,
   repetition: Repetition,
-  observed: Observed,
+  observed: Observation,
 ): Promise<void> {
   const { scenario, run } = repetition;
   let roles = roleHolders(tools.fleet.spec, observed);
@@ -112,7 +112,7 @@ async function predict(
   { fleet, kube }: DrillTools,
   { watches = [], historyPath }: Repetition,
   planned: readonly PlannedFault[],
-  observed: Observed,
+  observed: Observation,
 ): Promise<WatchedInfo[] | undefined> {
   if (watches.length === 0) return undefined;
   const hits = planned.map(({ call, entry }) => ({ call, targets: entry.targets }));
@@ -124,7 +124,7 @@ async function predict(
 }
 
 /** Throws DRILL_NOT_STEADY with the conditions that failed. */
-async function requireSteady(ctx: Context, { fleet }: DrillTools): Promise<Observed> {
+async function requireSteady(ctx: Context, { fleet }: DrillTools): Promise<Observation> {
   const wait = { condition: 'the cluster is healthy before the drill', deadlineMs: STEADY_DEADLINE_MS };
   const { observed, problem } = await awaitHealthy(ctx, fleet, wait);
   if (problem !== undefined) throw new QuorateError('DRILL_NOT_STEADY', problem.message, { cause: problem });

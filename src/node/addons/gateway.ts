@@ -20,6 +20,8 @@ export const GATEWAY_NAMESPACE = 'traefik';
 export const GATEWAY_NAME = 'traefik';
 export const GATEWAY_LABELS: Readonly<Record<string, string>> = { 'app.kubernetes.io/name': GATEWAY_NAME };
 
+export const GATEWAY_CONTROLLER = 'traefik.io/gateway-controller';
+
 const GROUP = 'gateway.networking.k8s.io';
 const API = `${GROUP}/v1`;
 /** A listener of a Gateway needs an entry point with its port. */
@@ -78,7 +80,7 @@ function classesAndGateway(): readonly KubeObject[] {
       apiVersion: API,
       kind: 'GatewayClass',
       metadata: { name: GATEWAY_NAME },
-      spec: { controllerName: 'traefik.io/gateway-controller' },
+      spec: { controllerName: GATEWAY_CONTROLLER },
     },
     seed({
       apiVersion: API,
@@ -135,7 +137,14 @@ function deployment(spec: ClusterSpec): KubeObject {
   };
 }
 
+/** Traefik ignores the case of flags. */
 function flags(spec: ClusterSpec): readonly string[] {
+  const extra = Object.entries(spec.traefik?.extraArgs ?? {}).map(([name, value]) => `--${name}=${value}`);
+  const nameOf = (flag: string) => flag.split('=')[0]?.toLowerCase();
+  return [...ownFlags(spec).filter((own) => !extra.some((one) => nameOf(one) === nameOf(own))), ...extra];
+}
+
+function ownFlags(spec: ClusterSpec): readonly string[] {
   const { accept, finish } = shutdownSeconds(spec);
   return [
     ...Object.entries(ENTRY_POINTS).flatMap(([name, port]) => [

@@ -7,8 +7,8 @@ import { type Addon, KINDS, seed, upstreamObjects } from './addon.ts';
 import { configMap } from './rbac.ts';
 import { addonTolerations, PROMPT_PROBES, restartOn } from './replicated.ts';
 
-const NAMESPACE = 'local-path-storage';
-const NAME = 'local-path-provisioner';
+export const LOCAL_PATH_NAMESPACE = 'local-path-storage';
+export const LOCAL_PATH_NAME = 'local-path-provisioner';
 const HELPER_FILE = 'helperPod.yaml';
 const STORAGE_CLASS = ['storage.k8s.io/v1', 'StorageClass'] as const;
 
@@ -25,10 +25,10 @@ export const localPath: Addon = {
   provisioner: 'rancher.io/local-path',
   kinds: [STORAGE_CLASS],
   mayBeForeign: true,
-  namespace: NAMESPACE,
+  namespace: LOCAL_PATH_NAMESPACE,
 };
 
-const named = (name: string) => ({ name, namespace: NAMESPACE });
+const named = (name: string) => ({ name, namespace: LOCAL_PATH_NAMESPACE });
 
 function objects(spec: ClusterSpec): readonly KubeObject[] {
   const upstream = upstreamObjects(spec, 'local-path-manifest');
@@ -44,18 +44,18 @@ function objects(spec: ClusterSpec): readonly KubeObject[] {
     defaultVolumeType: 'local',
   };
   return [
-    upstream(KINDS.namespace, { name: NAMESPACE, labels }),
-    upstream(KINDS.deployment, named(NAME), {
+    upstream(KINDS.namespace, { name: LOCAL_PATH_NAMESPACE, labels }),
+    upstream(KINDS.deployment, named(LOCAL_PATH_NAME), {
       spec: { template: { metadata: restartOn(helper), spec: provisionerPod(spec) } },
     }),
-    upstream(KINDS.serviceAccount, named(`${NAME}-service-account`)),
-    upstream(KINDS.role, named(`${NAME}-role`)),
-    upstream(KINDS.roleBinding, named(`${NAME}-bind`)),
-    upstream(KINDS.clusterRole, { name: `${NAME}-role` }),
-    upstream(KINDS.clusterRoleBinding, { name: `${NAME}-bind` }),
+    upstream(KINDS.serviceAccount, named(`${LOCAL_PATH_NAME}-service-account`)),
+    upstream(KINDS.role, named(`${LOCAL_PATH_NAME}-role`)),
+    upstream(KINDS.roleBinding, named(`${LOCAL_PATH_NAME}-bind`)),
+    upstream(KINDS.clusterRole, { name: `${LOCAL_PATH_NAME}-role` }),
+    upstream(KINDS.clusterRoleBinding, { name: `${LOCAL_PATH_NAME}-bind` }),
     // Users own the paths and scripts. The helper's image follows quorate, so it has a ConfigMap of its own.
     seed(upstream(KINDS.configMap, named('local-path-config'), { data: { [HELPER_FILE]: null } })),
-    configMap(NAMESPACE, 'local-path-helper', { [HELPER_FILE]: helper }),
+    configMap(LOCAL_PATH_NAMESPACE, 'local-path-helper', { [HELPER_FILE]: helper }),
     seed(upstream(STORAGE_CLASS, { name: 'local-path', annotations })),
   ];
 }
@@ -68,8 +68,13 @@ function provisionerPod(spec: ClusterSpec): object {
   return {
     containers: [
       {
-        name: NAME,
-        command: [NAME, 'start', '--config=/etc/config/config.json', `--helper-pod-file=/etc/config/${HELPER_FILE}`],
+        name: LOCAL_PATH_NAME,
+        command: [
+          LOCAL_PATH_NAME,
+          'start',
+          '--config=/etc/config/config.json',
+          `--helper-pod-file=/etc/config/${HELPER_FILE}`,
+        ],
         env: http2KeepaliveEnv(),
         startupProbe: { initialDelaySeconds: null, periodSeconds: 1, failureThreshold: 120 },
         ...PROMPT_PROBES,

@@ -11,7 +11,7 @@ import { addonTolerations, PROMPT_PROBES, restartOn } from './replicated.ts';
 
 export const METALLB_NAMESPACE = 'metallb-system';
 const API = 'metallb.io/v1beta1';
-const POOL = 'default';
+export const METALLB_POOL = 'default';
 const DEFINITIONS = [
   ...['bfdprofiles', 'bgpadvertisements', 'bgppeers', 'communities', 'configurationstates'],
   ...['ipaddresspools', 'l2advertisements', 'servicebgpstatuses', 'servicel2statuses'],
@@ -62,8 +62,13 @@ function objects(spec: ClusterSpec): readonly KubeObject[] {
     configMap(METALLB_NAMESPACE, 'metallb-memberlist-config', { 'config.json': memberlist }),
     // The controller would create it too, but only once the pod network runs, and speakers cannot start without it.
     seed({ apiVersion: 'v1', kind: 'Secret', metadata: named('memberlist') }, { randomKey: 'secretkey' }),
-    { apiVersion: API, kind: 'IPAddressPool', metadata: named(POOL), spec: { addresses, avoidBuggyIPs: true } },
-    seed({ apiVersion: API, kind: 'L2Advertisement', metadata: named(POOL), spec: { ipAddressPools: [POOL] } }),
+    { apiVersion: API, kind: 'IPAddressPool', metadata: named(METALLB_POOL), spec: { addresses, avoidBuggyIPs: true } },
+    seed({
+      apiVersion: API,
+      kind: 'L2Advertisement',
+      metadata: named(METALLB_POOL),
+      spec: { ipAddressPools: [METALLB_POOL] },
+    }),
   ];
 }
 

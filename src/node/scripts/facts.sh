@@ -39,6 +39,10 @@ while read -r key value _; do [ "$key" = MemTotal: ] && fact memory-kib "$value"
 while read -r key value _; do [ "$key" = CapBnd: ] && fact capabilities "$value" && break; done < /proc/1/status
 while read -r a b _ _ hard _; do [ "$a $b" = 'Max open' ] && fact nofile "$hard" && break; done < /proc/1/limits
 cgroup_facts
+for device in /sys/class/net/*; do
+  case ${device##*/} in lo | veth* | lxc* | cali* | '*') continue ;; esac
+  read -r value < "$device/mtu" && printf 'mtu\t%s\t%s\n' "${device##*/}" "$value"
+done 2>/dev/null
 [ -f "$CLUSTER_PATH" ] && first_line cluster "$CLUSTER_PATH"
 foreign
 encoded adopted "$ADOPTED_PATH"
@@ -220,6 +224,7 @@ encoded 'backup\tstate' "$BACKUP_STATE_DIR/state.json"
 encoded 'backup\trehearsal' "$BACKUP_STATE_DIR/rehearsal.json"
 encoded renewal "$RENEWAL_STATE_PATH"
 encoded binaries "$BINARIES_STAMP"
+[ -f "$MACHINES_PATH" ] && while read -r name address _; do printf 'admitted\t%s\t%s\n' "$name" "$address"; done < "$MACHINES_PATH"
 [ -z "${NEXT_BOOT-}" ] || sh -c "$NEXT_BOOT" 2>/dev/null
 if [ -n "${LOOK-}" ] && grep -qsi '^ENABLED=yes' /etc/ufw/ufw.conf; then
   iptables -w 5 -S 2>/dev/null | awk '{ print "ufw\t" $0 }'

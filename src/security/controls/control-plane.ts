@@ -93,7 +93,7 @@ const encryption = programControl(
         return toFinding(['secretbox', 'aescbc', 'kms'].includes(writer), `new Secrets use ${writer}`);
       if (flagValue(program, 'encryption-provider-config') === undefined)
         return toFinding(false, 'Secrets are not encrypted');
-      return { verdict: 'unseen', found: 'the configuration cannot be read' };
+      return { state: 'unknown', found: 'the configuration cannot be read' };
     },
   },
 );

@@ -39,7 +39,7 @@ function kubeletControl(head: ControlHeader, question: KubeletQuestion): Machine
     reads: 'config',
     check: (program, machine, spec) => {
       const file = program.files.config;
-      if (file === undefined) return { verdict: 'unseen', found: 'the kubelet has no configuration file' };
+      if (file === undefined) return { state: 'unknown', found: 'the kubelet has no configuration file' };
       const restart = `quorate machine exec ${machine.name} -- systemctl restart kubelet`;
       return pendingRestartFinding(program, 'config', restart) ?? question.check(program, machine, spec);
     },

@@ -118,6 +118,7 @@ const RENDERED: readonly RenderedSetting[] = [
   [['services', 'addresses'], 'install MetalLB from its chart'],
   [['storage', 'local'], 'install a provisioner from its chart', false],
   [['gateway'], 'install a gateway from its chart', false],
+  [['traefik'], 'install a gateway from its chart'],
   [['dns', 'forward'], 'set it in the ConfigMap kube-system/coredns'],
   [['containerd', 'runtimes'], 'configure the container runtime on the machines'],
   [['cloud'], 'cloud controllers stay yours'],

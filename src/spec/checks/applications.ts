@@ -14,6 +14,7 @@ const RANGE_FIX = 'write FIRST-LAST, a network or one address, for example: 10.8
 export function* checkApplications(view: SpecView): Iterable<Finding> {
   yield* checkRanges(view);
   yield* checkGateway(view);
+  yield* checkTraefik(view);
   yield* checkForwarding(view);
   yield* checkRuntimes(view);
 }
@@ -26,6 +27,7 @@ function takenAddresses({ spec, machines, vip, gateway }: SpecView): readonly Ta
   const taken = (what: string, text?: string | null): Taken => [`${what} ${text}`, parseRange(text ?? '')];
   return [
     taken('the endpoint', vip),
+    ...(spec.previousEndpoints ?? []).map((old) => taken('the previous endpoint', String(old).split(':')[0])),
     taken("this host's address", gateway),
     ...machines.map(({ title, address }) => taken(`${title}'s address`, address)),
     taken('the pod subnet', podSubnet),
@@ -79,11 +81,39 @@ function* checkGateway({ spec }: SpecView): Iterable<Finding> {
   if (spec.gateway !== true) return;
   const path = ['spec', 'gateway'];
   if (spec.fips === true) {
-    const message = 'the gateway has no FIPS build: Traefik cannot be compiled from its Go module';
+    const message = 'the gateway has no FIPS build';
     yield invalid(path, message, 'remove gateway, and install a gateway that meets your requirements');
   } else if ((spec.services?.addresses ?? []).length === 0 && spec.cloud === undefined) {
     const message = "without services.addresses, the gateway is reachable only at its Service's node ports";
     yield warning(path, message, 'add a free range, for example: services: { addresses: [10.87.0.200-10.87.0.249] }');
+  }
+}
+
+/** The Service, the probes and the Gateway depend on these flags. */
+const OWN_FLAGS =
+  /^(configfile|ping(\..*)?|entrypoints\.(web|websecure|traefik)\.address|providers\.kubernetes(gateway|ingress))$/;
+const RISKY_FLAGS: Readonly<Record<string, string>> = {
+  'api.insecure': "every pod could read Traefik's configuration without authentication",
+  'providers.kubernetesgateway.experimentalchannel':
+    'Traefik would wait for experimental definitions, and serve no route',
+  'providers.kubernetescrd': "quorate installs neither Traefik's own definitions nor the permissions for them",
+};
+
+function* checkTraefik({ spec }: SpecView): Iterable<Finding> {
+  for (const [name, value] of Object.entries(spec.traefik?.extraArgs ?? {})) {
+    const [path, flag] = [['spec', 'traefik', 'extraArgs', name], name.toLowerCase()];
+    const risk = String(value) === 'false' ? undefined : RISKY_FLAGS[flag];
+    if (!/^[a-z][\w.[\]-]*$/.test(flag))
+      yield invalid(
+        path,
+        `"${name}" is not the name of a flag`,
+        'write it without dashes, for example: accesslog: true',
+        { at: 'key' },
+      );
+    else if (OWN_FLAGS.test(flag)) yield invalid(path, `quorate sets ${flag}`, 'remove it', { at: 'key' });
+    else if (spec.gateway !== true)
+      yield warning(path, 'without a gateway, the flag has no effect', 'write: gateway: true');
+    else if (risk !== undefined) yield warning(path, risk, 'remove it');
   }
 }
 

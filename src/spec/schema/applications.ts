@@ -68,6 +68,16 @@ const containerd = z.strictObject({
   ),
 });
 
+const EXAMPLE_FLAGS = { 'entrypoints.websecure.transport.respondingtimeouts.readtimeout': '30m' };
+
+const traefik = z.strictObject({
+  extraArgs: fieldDocs(
+    z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).default({}),
+    "Flags of Traefik, without dashes. They replace quorate's flags of the same name. By default, Traefik ends an upload after 60 s.",
+    EXAMPLE_FLAGS,
+  ),
+});
+
 export const applications = {
   services: fieldDocs(services.optional(), 'Services of type LoadBalancer.', { addresses: [EXAMPLE_RANGE] }),
   storage: fieldDocs(storage.optional(), 'Persistent volumes.', { local: true }),
@@ -76,6 +86,7 @@ export const applications = {
     `true: two replicas of Traefik serve Gateway API and Ingress, behind a Service of type LoadBalancer. ${GUIDE}`,
     true,
   ),
+  traefik: fieldDocs(traefik.optional(), "The gateway's proxy.", { extraArgs: EXAMPLE_FLAGS }),
   dns: fieldDocs(dns.optional(), 'The cluster DNS.', { forward: { 'corp.example.com': ['192.0.2.53'] } }),
   containerd: fieldDocs(containerd.optional(), 'The container runtime.', { runtimes: EXAMPLE_RUNTIMES }),
 };

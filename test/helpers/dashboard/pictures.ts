@@ -1,17 +1,16 @@
 // Pictures of clusters in every state that the page has to show. They come out of observations through the same pure
 // functions as those of a real cluster, so that they cannot fall behind.
 
-import type { Observed } from '../../../src/cluster/observe/observed.ts';
 import { buildClusterState } from '../../../src/dashboard/monitor/compose.ts';
 import type { ClusterState } from '../../../src/dashboard/monitor/picture.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
-import { healthyCluster } from '../observed.ts';
+import { healthyCluster, type Seen } from '../observed.ts';
 import { makeSpec, type SpecOptions } from '../spec.ts';
 
 /** A cluster to take pictures of. */
 export interface Model {
   readonly spec: ClusterSpec;
-  readonly observed: Observed;
+  readonly observed: Seen;
 }
 
 const HOUR = 3_600_000;
@@ -31,7 +30,7 @@ export async function healthyModel(options: SpecOptions & { readonly zones?: boo
 }
 
 /** Every control plane knows of the newest backup, so that the word of any of them is enough. */
-function backedUp({ machines, ...observed }: Observed): Observed {
+function backedUp({ machines, ...observed }: Seen): Seen {
   const at = (ageMs: number) => new Date(observed.takenAtMs - ageMs).toISOString();
   const archive = 'demo-20261120T100000Z.tar.age';
   const backup = {
@@ -74,7 +73,7 @@ export function switchedOff({ spec, observed }: Model, ...names: readonly string
   };
 }
 
-function withoutBackends(machines: Observed['machines'], names: readonly string[]): Observed['machines'] {
+function withoutBackends(machines: Seen['machines'], names: readonly string[]): Seen['machines'] {
   return Object.fromEntries(
     Object.entries(machines).map(([name, machine]) => {
       if (machine.facts === undefined) return [name, machine];
@@ -87,7 +86,7 @@ function withoutBackends(machines: Observed['machines'], names: readonly string[
   );
 }
 
-function etcdWithout(etcd: NonNullable<Observed['etcd']>, names: readonly string[]): NonNullable<Observed['etcd']> {
+function etcdWithout(etcd: NonNullable<Seen['etcd']>, names: readonly string[]): NonNullable<Seen['etcd']> {
   const leaderId = etcd.members.find(({ name }) => !names.includes(name))?.id ?? '0';
   return {
     ...etcd,
@@ -100,10 +99,10 @@ function etcdWithout(etcd: NonNullable<Observed['etcd']>, names: readonly string
 }
 
 function kubeWithout(
-  kube: NonNullable<Observed['kube']>,
+  kube: NonNullable<Seen['kube']>,
   names: readonly string[],
   heir: string,
-): NonNullable<Observed['kube']> {
+): NonNullable<Seen['kube']> {
   return {
     ...kube,
     nodes: kube.nodes.map((node) => (names.includes(node.name) ? { ...node, ready: false } : node)),

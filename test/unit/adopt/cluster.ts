@@ -65,7 +65,7 @@ function configMaps({ kubeadm = '', published = '10.0.0.11:6443' }: World): Reco
   };
 }
 
-function machineAt(world: World, address: string): Machine {
+function machineAt(world: World, address: string, isLost: (read: string) => boolean): Machine {
   const own = Object.values(world.hosts).flatMap((facts) =>
     'layout' in facts && facts.layout.member ? [[facts.layout.member.name, facts.addresses[0]]] : [],
   );
@@ -78,17 +78,26 @@ function machineAt(world: World, address: string): Machine {
     Status: { header: { member_id: ID }, leader: '1', version: '3.7.4' },
   }));
   const exec = async (_ctx: unknown, argv: readonly string[], options?: { allowFailure?: boolean }) => {
+    const word = ['member', 'status', 'alarm'].find((one) => argv.includes(one)) ?? argv[0];
+    if (isLost(`${address} ${word}`)) throw new QuorateError('MACHINE_UNREACHABLE', 'the read was lost');
     const ofEtcd = argv.includes('member') ? { members } : argv.includes('status') ? statuses : {};
     const [exitCode, stdout] = world.commands?.[argv[0] ?? ''] ?? [0, JSON.stringify(ofEtcd)];
     if (exitCode !== 0 && !options?.allowFailure) throw new QuorateError('COMMAND_FAILED', stdout);
     return { exitCode, stdout, stderr: '' };
   };
-  return { name: address, address, exec } as unknown as Machine;
+  const readFile = () => Promise.reject(new QuorateError('API_UNREACHABLE', 'the read was lost'));
+  return { name: address, address, exec, readFile } as unknown as Machine;
 }
 
-export async function inspect(world: World, options: Partial<SurveyOptions> & FileChoices = {}) {
+/** `isLost`: asked before each read. */
+export async function inspect(
+  world: World,
+  options: Partial<SurveyOptions> & FileChoices = {},
+  isLost = (_read: string) => false,
+) {
   const lists = smallApi({ nodes: world.nodes, pods: world.pods ?? [], services: [] });
   const api = await startApi(ctx, (request) => {
+    if (isLost(request.path)) return { status: 500, body: { kind: 'Status', message: 'the read was lost' } };
     const [, namespace, name] = /namespaces\/([^/]+)\/configmaps\/(.+)/.exec(request.path) ?? [];
     const data = configMaps(world)[`${namespace}/${name}`];
     if (data !== undefined) return { body: { metadata: { namespace, name }, data } };
@@ -99,9 +108,10 @@ export async function inspect(world: World, options: Partial<SurveyOptions> & Fi
     const found = await survey(ctx, {
       hosts: [],
       kubeconfig: { connect: async () => api.kube },
-      drivers: () => ({ kind: 'ssh', machine: (_spec, { address }) => machineAt(world, address) }),
+      drivers: () => ({ kind: 'ssh', machine: (_spec, { address }) => machineAt(world, address, isLost) }),
       hostNameOf: async (_ctx, alias) => world.aliases?.[alias]?.hostname,
       readFacts: async (_ctx, { address }) => {
+        if (isLost(`${address} facts`)) throw new QuorateError('MACHINE_UNREACHABLE', 'the read was lost');
         const facts = world.hosts[address] ?? new QuorateError('MACHINE_UNREACHABLE', `${address} is unreachable`);
         return facts instanceof QuorateError ? Promise.reject(facts) : facts;
       },

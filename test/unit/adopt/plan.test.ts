@@ -6,12 +6,13 @@ import { openFleet } from '../../../src/change/open-cluster.ts';
 import { ADOPTION_PHASES, UP_PHASES } from '../../../src/change/phases/index.ts';
 import { down } from '../../../src/cli/operations/down.ts';
 import { withOwnFacts } from '../../../src/cluster/observe/foreign.ts';
-import { EMPTY_OBSERVATION, type Observed } from '../../../src/cluster/observe/observed.ts';
+import { EMPTY_OBSERVATION } from '../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import type { MachineFacts } from '../../../src/node/facts.ts';
 import { EMPTY_LAYOUT } from '../../../src/node/layout.ts';
 import { caHash } from '../../../src/pki/inspect.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
+import type { Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 import { kubeadmControlPlane, kubeadmWorker } from '../../support/layouts.ts';
 import { CA, host, ID, OTHER_CA } from './cluster.ts';
@@ -21,7 +22,7 @@ const BUILT = makeSpec({ prefix: '10.0.0', controlPlanes: 1, workers: 1 });
 const SPEC: ClusterSpec = { ...BUILT, adopted, kubernetesVersion: 'v1.29.4', loadBalancer: { type: 'external' } };
 const foreign = [{ name: 'Kubernetes', place: '/etc/kubernetes/kubelet.conf' }];
 
-function observed(spec: ClusterSpec, w1: Partial<MachineFacts> = {}): Observed {
+function observed(spec: ClusterSpec, w1: Partial<MachineFacts> = {}): Seen {
   const facts = {
     cp1: host('10.0.0.11', kubeadmControlPlane(), { foreign, hasEtcdData: true, packages: ['curl', 'openssl'] }),
     w1: host('10.0.0.21', kubeadmWorker(), { foreign, packages: ['socat'], ...w1 }),

@@ -245,3 +245,36 @@ describe('other kinds of cluster', () => {
     await expect(inspect({ ...ONE, ...world })).rejects.toMatchObject(declined);
   });
 });
+
+describe('a read that fails', () => {
+  it('leaves the same file, or is named', async () => {
+    const reads = new Set<string>();
+    const whole = await inspect(THREE, {}, (read) => !reads.add(read));
+    expect(reads.size).toBeGreaterThan(15);
+    for (const lost of reads) {
+      const outcome = await inspect(THREE, {}, (read) => read === lost).catch((error: Error) => error);
+      const said = outcome instanceof Error ? outcome.message : JSON.stringify(outcome.report.findings);
+      const isSame = !(outcome instanceof Error) && outcome.text === whole.text && outcome.ids.length === 0;
+      const isNamed = /the read was lost|"unchecked":true|does not respond/.test(said);
+      expect({ lost, said, isHonest: isSame || isNamed }).toMatchObject({ isHonest: true });
+      if (!(outcome instanceof Error))
+        expect([lost, outcome.ids]).not.toContainEqual(expect.arrayContaining(['no-endpoint']));
+    }
+  });
+
+  it('hides no control plane that etcd lists, and no endpoint', async () => {
+    const first = plane(1, { server: 'https://10.0.0.11:6443' });
+    const world = { ...THREE, hosts: { ...THREE.hosts, '10.0.0.11': first }, commands: { grep: [0, ID] } } as const;
+    const listed = (await inspect(ONE)).spec.machines.map((one) => ({
+      ...one,
+      ssh: { host: one.address, port: 22, user: 'ops' },
+    }));
+    const kubeconfig = {
+      host: '10.0.0.11',
+      connect: () => Promise.reject(new QuorateError('API_AUTH_FAILED', 'expired')),
+    };
+    const { spec, ids } = await inspect(world, { kubeconfig, listed });
+    expect(spec.machines.map(({ name, ssh }) => `${ssh?.user}@${name}`)).toEqual(['ops@cp1', 'ops@cp2', 'ops@cp3']);
+    expect([ids.includes('api-unreadable'), ids.includes('no-endpoint')]).toEqual([true, false]);
+  });
+});

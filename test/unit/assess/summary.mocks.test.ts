@@ -1,10 +1,11 @@
 // The verdict that `status` and the dashboard show next to the quorum.
+
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { assess } from '../../../src/assess/model/index.ts';
 import { API_DOWN, assessBeside, summarize, TOO_LARGE } from '../../../src/assess/summary.ts';
 import { renderStatus } from '../../../src/cli/screens/status.ts';
 import { connectKube } from '../../../src/cluster/kube/connect.ts';
-import { EMPTY_OBSERVATION, type Observed } from '../../../src/cluster/observe/observed.ts';
+import { EMPTY_OBSERVATION } from '../../../src/cluster/observe/observed.ts';
 import { statusReport } from '../../../src/cluster/status.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
 import { watchAssessment } from '../../../src/dashboard/monitor/assessment.ts';
@@ -14,7 +15,7 @@ import { threeZones } from '../../helpers/assess/recordings.ts';
 import { smallApi } from '../../helpers/assess/small-api.ts';
 import { recordingContext } from '../../helpers/context.ts';
 import { type FakeApi, startApi } from '../../helpers/kube-server.ts';
-import { healthyCluster } from '../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 
 vi.mock('../../../src/cluster/kube/connect.ts', () => ({ connectKube: vi.fn() }));
@@ -37,7 +38,7 @@ async function serve(lists?: Parameters<typeof smallApi>[0]): Promise<void> {
   vi.mocked(connectKube).mockResolvedValue(api.kube);
 }
 
-const beside = (observed: Observed = healthy, limits = LIMITS) =>
+const beside = (observed: Seen = healthy, limits = LIMITS) =>
   assessBeside(ctx, fleet, Promise.resolve(observed), limits);
 
 describe('the summary', () => {

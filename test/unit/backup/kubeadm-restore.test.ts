@@ -1,4 +1,5 @@
 // What the restore of a kubeadm cluster decides before it changes anything.
+
 import { beforeAll, describe, expect, it } from 'vitest';
 import { canRead } from '../../../src/backup/programs.ts';
 import { actionOf } from '../../../src/backup/restore-kubeadm/files.ts';
@@ -8,11 +9,10 @@ import { usesKms } from '../../../src/backup/saved-machines.ts';
 import type { ArchiveMeta } from '../../../src/backup-archive/format.ts';
 import { parseHostDescription, type SavedFile, type SavedMachine } from '../../../src/backup-archive/machine-files.ts';
 import { whyNoStandIns } from '../../../src/change/recovery/stand-in-source.ts';
-import type { Observed } from '../../../src/cluster/observe/observed.ts';
 import { createCa } from '../../../src/pki/certificate.ts';
 import { caHash } from '../../../src/pki/inspect.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
-import { absentCluster } from '../../helpers/observed.ts';
+import { absentCluster, type Seen } from '../../helpers/observed.ts';
 import { makeMachine } from '../../helpers/spec.ts';
 import { kubeadmControlPlane } from '../../support/layouts.ts';
 import { makeFacts } from '../node/helpers.ts';
@@ -47,7 +47,7 @@ function saved(index: number, keys = 'key1', more: Partial<SavedMachine> = {}): 
 
 const backupOf = (...machines: readonly SavedMachine[]) => ({ meta: { machine: 'cp1' } as ArchiveMeta, machines });
 
-function emptyHosts(cluster: ClusterSpec, off = ''): Observed {
+function emptyHosts(cluster: ClusterSpec, off = ''): Seen {
   const seen = cluster.machines.map(({ name, address }) => [
     name,
     name === off

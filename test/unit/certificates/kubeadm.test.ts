@@ -1,14 +1,14 @@
 // What `certs renew` and `certs check` make of a kubeadm cluster.
+
 import { beforeAll, describe, expect, it } from 'vitest';
 import { kubeadmRenewal } from '../../../src/certificates/renew-kubeadm.ts';
 import { rotate } from '../../../src/certificates/rotate.ts';
 import type { CertificateFilter } from '../../../src/certificates/survey.ts';
 import { discoveredPki } from '../../../src/certificates/survey-kubeadm.ts';
-import type { Observed } from '../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import type { MachineFacts } from '../../../src/node/facts.ts';
 import { createCa } from '../../../src/pki/certificate.ts';
-import { healthyCluster } from '../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 import { kubeadmControlPlane, kubeadmWorker } from '../../support/layouts.ts';
 import { adoptedSpec } from '../backup/kubeadm-host.ts';
@@ -16,13 +16,13 @@ import { machineOf } from '../node/helpers.ts';
 
 const DAY_MS = 86_400_000;
 const spec = adoptedSpec();
-let healthy: Observed;
+let healthy: Seen;
 beforeAll(async () => {
   healthy = await healthyCluster(makeSpec({ prefix: '10.0.0' }));
 });
 
 /** kubeadm's layout on the certificates of a healthy cluster, `days` later. */
-function cluster(days = 0, change: (facts: MachineFacts) => Partial<MachineFacts> = () => ({})): Observed {
+function cluster(days = 0, change: (facts: MachineFacts) => Partial<MachineFacts> = () => ({})): Seen {
   const machines = spec.machines.map(({ name, address, role }) => {
     const layout = role === 'worker' ? kubeadmWorker({ name }) : kubeadmControlPlane({ name, address });
     const facts = { ...(healthy.machines[name]?.facts ?? expect.fail('has facts')), layout };
@@ -31,7 +31,7 @@ function cluster(days = 0, change: (facts: MachineFacts) => Partial<MachineFacts
   return { ...healthy, takenAtMs: healthy.takenAtMs + days * DAY_MS, machines: Object.fromEntries(machines) };
 }
 
-function renewal(observed: Observed, choice: CertificateFilter = {}) {
+function renewal(observed: Seen, choice: CertificateFilter = {}) {
   const warnings: string[] = [];
   const ctx = {
     ...silentContext(),

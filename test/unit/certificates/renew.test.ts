@@ -1,22 +1,22 @@
 // What `certs renew` plans: which certificates, on which machines, in which order; also when nothing answers any more.
+
 import { beforeAll, describe, expect, it } from 'vitest';
 import { hasExpired, renewalPhase } from '../../../src/certificates/renew.ts';
 import { type CertificateFilter, validateCertificateFilter } from '../../../src/certificates/survey.ts';
 import { SERIAL_LANE } from '../../../src/change/step.ts';
-import type { Observed } from '../../../src/cluster/observe/observed.ts';
-import { healthyCluster } from '../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 
 const YEAR_MS = 365 * 86_400_000;
 const spec = makeSpec();
-let healthy: Observed;
+let healthy: Seen;
 beforeAll(async () => {
   healthy = await healthyCluster(spec);
 });
 
 const plan = (choice: CertificateFilter, observed = healthy) => renewalPhase(choice).plan(spec, observed);
 /** The same a year later, with nobody who answers. */
-const dead = (): Observed => {
+const dead = (): Seen => {
   const { kube: _kube, etcd: _etcd, ...rest } = healthy;
   return { ...rest, takenAtMs: healthy.takenAtMs + YEAR_MS + 86_400_000 };
 };

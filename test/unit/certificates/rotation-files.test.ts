@@ -1,9 +1,9 @@
 // What a stage of a rotation makes of the usual plan, and what other verbs say to one that was ended.
+
 import { beforeAll, describe, expect, it } from 'vitest';
 import { completeStage, predictObserved, writeStage } from '../../../src/certificates/rotation-files.ts';
 import { makePlan } from '../../../src/change/engine/plan.ts';
 import { currentRotation } from '../../../src/change/steps/rotation-state.ts';
-import type { Observed } from '../../../src/cluster/observe/observed.ts';
 import { ENCRYPTION_CONFIG_PATH } from '../../../src/pki/names.ts';
 import {
   type RotationMaterial,
@@ -13,11 +13,11 @@ import {
 } from '../../../src/pki/rotation.ts';
 import { generateSharedMaterial, sharedFiles } from '../../../src/pki/shared.ts';
 import { recordingContext } from '../../helpers/context.ts';
-import { healthyFleet } from '../../helpers/observed.ts';
+import { healthyFleet, type Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 
 const spec = makeSpec();
-let healthy: Observed;
+let healthy: Seen;
 let material: RotationMaterial;
 beforeAll(async () => {
   const fleet = await healthyFleet(spec, Date.now());
@@ -33,7 +33,7 @@ beforeAll(async () => {
 
 const state = (stage: RotationStage): RotationState => ({ kind: 'authorities', stage });
 const written = (stage: RotationStage, from = healthy) => predictObserved(spec, from, state(stage), material);
-const ids = (observed: Observed) =>
+const ids = (observed: Seen) =>
   makePlan(spec, observed).flatMap(({ phase, steps }) => steps.map(({ id }) => `${phase.id} ${id}`));
 
 describe('the stage trust', () => {
@@ -67,7 +67,7 @@ describe('the stage reissue', () => {
 describe('a rotation that was ended half-way', () => {
   it('is named by every other verb, with the command that goes on', () => {
     const whole = written('trust');
-    const half: Observed = { ...whole, machines: { ...whole.machines, cp3: healthy.machines.cp3 ?? expect.fail() } };
+    const half: Seen = { ...whole, machines: { ...whole.machines, cp3: healthy.machines.cp3 ?? expect.fail() } };
     expect(() => makePlan(spec, half)).toThrowError(
       expect.objectContaining({ code: 'ROTATION_UNFINISHED', hint: 'resume it: quorate certs rotate-ca' }),
     );
@@ -86,7 +86,7 @@ describe('a rotation that was ended half-way', () => {
         ([path]) => !path.startsWith('/etc/kubernetes/pki/') && path !== ENCRYPTION_CONFIG_PATH,
       ),
     );
-    const joining: Observed = {
+    const joining: Seen = {
       ...whole,
       machines: { ...whole.machines, cp3: { name: 'cp3', state: 'running', facts: { ...bare, files } } },
     };

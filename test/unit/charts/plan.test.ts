@@ -1,18 +1,22 @@
 import { describe, expect, it } from 'vitest';
 import { PHASES, UP_PHASES } from '../../../src/change/phases/index.ts';
 import { applyAddons } from '../../../src/change/phases/listed-addons.ts';
+import { whyUnplanned } from '../../../src/change/step.ts';
 import { disownClaims } from '../../../src/charts/keep.ts';
 import { resourcesOf } from '../../../src/charts/resources.ts';
 import { appliedVersion } from '../../../src/charts/run.ts';
 import { listedAddonsRun } from '../../../src/cluster/charts/condition.ts';
+import { NO_CHARTS } from '../../../src/cluster/charts/observe.ts';
 import type { AddonRecord } from '../../../src/cluster/charts/record.ts';
 import type { Revision } from '../../../src/cluster/charts/releases.ts';
 import { evaluate } from '../../../src/cluster/health/condition.ts';
 import { apiOf } from '../../../src/cluster/kube/client.ts';
-import { EMPTY_OBSERVATION, type Observed } from '../../../src/cluster/observe/observed.ts';
+import { EMPTY_OBSERVATION } from '../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { type AddonEntry, withoutValues } from '../../../src/spec/charts.ts';
 import { startApi } from '../../helpers/kube-server.ts';
+import type { Seen } from '../../helpers/observed.ts';
+import { API_DOWN } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 
 const SHOP: AddonEntry = {
@@ -44,7 +48,7 @@ interface State {
   readonly ready?: number | null;
 }
 
-function observed({ record, release, files = { digest: 'same' }, ready = 1 }: State): Observed {
+function observed({ record, release, files = { digest: 'same' }, ready = 1 }: State): Seen {
   const charts = {
     records: record === null ? [] : [{ ...RECORD, ...record }],
     revisions: release === null ? [] : [{ ...REVISION, ...release }],
@@ -55,8 +59,8 @@ function observed({ record, release, files = { digest: 'same' }, ready = 1 }: St
 
 const specWith = (entry: Partial<AddonEntry> | null) =>
   makeSpec({ overrides: { addons: entry ? [{ ...SHOP, ...entry }] : [] } });
-const plan = (entry: Partial<AddonEntry> | null, state: State, results?: unknown[]) =>
-  applyAddons.plan(specWith(entry), observed(state), results).map(({ id }) => id.replace('shop/', ''));
+const plan = (entry: Partial<AddonEntry> | null, state: State) =>
+  applyAddons.plan(specWith(entry), observed(state)).map(({ id }) => id.replace('shop/', ''));
 const MISSING = { files: { problem: 'cannot read values.yaml' } };
 const FOREIGN = { release: { isOurs: false } };
 const COPY = { values: undefined, ...withoutValues(SHOP) };
@@ -101,8 +105,31 @@ describe('the plan for an add-on', () => {
     expect(() => plan(entry, state)).toThrow(message);
   });
 
-  it('removes nothing that the confirmed plan lacked', () => {
-    expect(plan(null, {}, [])).toEqual([]);
+  const renamed = (entries: readonly AddonEntry[], ...records: AddonRecord[]) => {
+    const revisions = records.map(({ name, release = name }) => ({ ...REVISION, name: release }));
+    const charts = { records, revisions, workloads: { 'Deployment shop/web': { ready: 1, desired: 1 } } };
+    const chartFiles = new Map(entries.map(({ name }) => [name, { digest: 'same' }]));
+    const spec = makeSpec({ overrides: { addons: [...entries] } });
+    return applyAddons.plan(spec, { ...EMPTY_OBSERVATION, charts, chartFiles }).map(({ id }) => id);
+  };
+  const WEBSHOP = { ...SHOP, name: 'webshop' };
+
+  it('keeps the release of a renamed entry, also if the run is killed between the two records', () => {
+    expect(renamed([WEBSHOP], RECORD)).toEqual(['webshop/rename']);
+    expect(renamed([{ ...WEBSHOP, namespace: 'shop', version: '2.0.0' }], RECORD)).toEqual(['webshop/rename']);
+    expect(renamed([WEBSHOP], RECORD, { ...RECORD, name: 'webshop', release: 'shop' })).toEqual(['shop/forget']);
+    expect(renamed([{ ...WEBSHOP, namespace: 'other' }], RECORD)).toEqual(['shop/remove', 'webshop/apply']);
+    expect(renamed([{ ...WEBSHOP, chart: 'shop-two' }], RECORD)).toEqual(['shop/remove', 'webshop/apply']);
+  });
+
+  it('tells two renamed entries of one chart apart by their values, or refuses', () => {
+    const other = { ...SHOP, namespace: 'shop', name: 'other', values: { other: true } };
+    const record = { ...RECORD, name: 'other', applied: { ...appliedVersion(other, 'same'), revision: 1 } };
+    expect(renamed([WEBSHOP, { ...other, name: 'b' }], RECORD, record)).toEqual(['webshop/rename', 'b/rename']);
+    expect(() => renamed([{ ...WEBSHOP, values: {} }], RECORD, record)).toThrow('cannot tell which add-on was renamed');
+    expect(() => renamed([WEBSHOP, SHOP], { ...RECORD, name: 'webshop', release: 'shop' })).toThrow(
+      'belongs to add-on webshop',
+    );
   });
 
   it('does not exist for a file without the field', () => {
@@ -112,7 +139,9 @@ describe('the plan for an add-on', () => {
   });
 
   it('is not taken for empty when the cluster cannot be read', () => {
-    expect(() => applyAddons.plan(specWith({}), EMPTY_OBSERVATION, [])).toThrow('the add-ons cannot be read');
+    const charts = { ...NO_CHARTS, problem: 'forbidden' };
+    expect(whyUnplanned(applyAddons, { ...EMPTY_OBSERVATION, charts })).toBe('cannot read the add-ons: forbidden');
+    expect(whyUnplanned(applyAddons, { ...EMPTY_OBSERVATION, kube: API_DOWN })).toMatch(/^cannot read the API/);
   });
 
   it('comes last in up, also on an adopted cluster, and is no part of recoveries', () => {

@@ -1,4 +1,5 @@
 // What quorate says about a cluster that kubeadm built.
+
 import { beforeAll, describe, expect, it } from 'vitest';
 import { etcdReport } from '../../../src/cluster/etcd-status.ts';
 import { evaluate } from '../../../src/cluster/health/condition.ts';
@@ -8,7 +9,6 @@ import { situationsOf } from '../../../src/cluster/health/situations.ts';
 import { readOperatorKubeconfig } from '../../../src/cluster/kube/connect.ts';
 import { refuseForeignCluster, withOwnFacts } from '../../../src/cluster/observe/foreign.ts';
 import { leavingMachines } from '../../../src/cluster/observe/leaving.ts';
-import type { Observed } from '../../../src/cluster/observe/observed.ts';
 import { mayDisrupt } from '../../../src/cluster/quorum.ts';
 import { clusterView } from '../../../src/cluster/view.ts';
 import { silentContext } from '../../../src/core/context.ts';
@@ -22,7 +22,7 @@ import { generateSharedMaterial } from '../../../src/pki/shared.ts';
 import { CONTROLS } from '../../../src/security/controls/index.ts';
 import { fixFor } from '../../../src/security/owners-fixes.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
-import { healthyCluster } from '../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 import { kubeadmControlPlane, kubeadmEtcdHost, kubeadmWorker } from '../../support/layouts.ts';
 import { makeFacts } from '../node/helpers.ts';
@@ -32,9 +32,9 @@ const KUBEADM = [{ name: 'Kubernetes', place: '/etc/kubernetes/kubelet.conf' }];
 const built = makeSpec({ driver: 'ssh' });
 let [ca, otherCa] = ['', ''];
 let spec: ClusterSpec;
-let healthy: Observed;
+let healthy: Seen;
 
-function withFacts(observed: Observed, name: string, change: (facts: MachineFacts) => Partial<MachineFacts>): Observed {
+function withFacts(observed: Seen, name: string, change: (facts: MachineFacts) => Partial<MachineFacts>): Seen {
   const facts = observed.machines[name]?.facts as MachineFacts;
   const machine = { name, state: 'running', facts: { ...facts, ...change(facts) } } as const;
   return { ...observed, machines: { ...observed.machines, [name]: machine } };
@@ -51,7 +51,7 @@ beforeAll(async () => {
       role === 'worker' ? kubeadmWorker({ name, server: spec.endpoint.url }) : kubeadmControlPlane({ name, address });
     healthy = withFacts(healthy, name, () => ({ layout, cluster: undefined, tables: [] }));
   }
-  const { etcd, kube } = healthy as Required<Observed>;
+  const { etcd, kube } = healthy as Required<Seen>;
   // As kubespray names them.
   const members = etcd.members.map((member, index) => ({ ...member, name: `etcd${index + 1}` }));
   const nodes = kube.nodes.map((node) => ({ ...node, labels: {}, taints: [] }));
@@ -125,7 +125,7 @@ describe('a healthy adopted cluster', () => {
   });
 
   it('has a quorum gate that knows members by their machines', () => {
-    const { members, alarms } = healthy.etcd as NonNullable<Observed['etcd']>;
+    const { members, alarms } = healthy.etcd as NonNullable<Seen['etcd']>;
     const etcd = {
       alarms,
       members: members.map((one) => (one.name === 'etcd3' ? { ...one, status: undefined } : one)),
@@ -144,7 +144,7 @@ describe('a healthy adopted cluster', () => {
   });
 
   it('says what is not highly available', () => {
-    const { etcd, kube } = healthy as Required<Observed>;
+    const { etcd, kube } = healthy as Required<Seen>;
     const two = {
       ...healthy,
       etcd: { ...etcd, members: etcd.members.slice(0, 2) },
@@ -160,7 +160,7 @@ describe('a healthy adopted cluster', () => {
 });
 
 describe('advice', () => {
-  const commands = (observed: Observed, level: 'operate' | 'manage' = 'operate') =>
+  const commands = (observed: Seen, level: 'operate' | 'manage' = 'operate') =>
     situationsOf({ ...spec, adopted: spec.adopted && { ...spec.adopted, level } }, observed).map(
       ({ command }) => command,
     );

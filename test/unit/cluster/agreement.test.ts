@@ -1,4 +1,5 @@
 // Everything that tells people or steps about the quorum says the same, whatever state the members are in.
+
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { checkQuorumGate } from '../../../src/change/engine/gate.ts';
@@ -6,7 +7,6 @@ import type { ObservedMember } from '../../../src/cluster/etcd/types.ts';
 import { etcdReport } from '../../../src/cluster/etcd-status.ts';
 import { evaluate } from '../../../src/cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../src/cluster/health/health.ts';
-import type { Observed } from '../../../src/cluster/observe/observed.ts';
 import { mayDisrupt } from '../../../src/cluster/quorum.ts';
 import { statusReport } from '../../../src/cluster/status.ts';
 import { clusterView } from '../../../src/cluster/view.ts';
@@ -17,7 +17,7 @@ import { mergeSamples } from '../../../src/dashboard/monitor/merge.ts';
 import { createFleet } from '../../../src/machines/fleet.ts';
 import { etcdMachines } from '../../../src/spec/types.ts';
 import { createFakeDriver } from '../../helpers/fake-machines/driver.ts';
-import { healthyCluster } from '../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../helpers/observed.ts';
 import { skipPauses } from '../../helpers/pauses.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 
@@ -44,7 +44,7 @@ const leaderOf = (states: readonly Plane[]) => {
 };
 const answers = ({ state }: Plane) => state !== 'down' && state !== 'never started';
 
-function observe(states: readonly Plane[]): Observed {
+function observe(states: readonly Plane[]): Seen {
   const { etcd = expect.fail('answers'), kube = expect.fail('answers') } = healthy;
   const leader = leaderOf(states) ?? '0';
   const members = etcd.members.map(({ status, ...member }, index): ObservedMember => {

@@ -1,19 +1,19 @@
 // Where a machine stands, for every combination that an observation can show.
+
 import { beforeAll, describe, expect, it } from 'vitest';
 import { startControlPlane } from '../../../src/change/phases/start-control-plane.ts';
 import type { ObservedMember } from '../../../src/cluster/etcd/types.ts';
-import type { Observed } from '../../../src/cluster/observe/observed.ts';
 import { type ClusterLifecycle, clusterView, type Stage } from '../../../src/cluster/view.ts';
 import { FORMED_PATH } from '../../../src/node/paths.ts';
 import { controlPlanes } from '../../../src/spec/types.ts';
-import { absentCluster, healthyCluster } from '../../helpers/observed.ts';
+import { absentCluster, healthyCluster, type Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 import { ledBy, withFacts, withMembers } from '../change/phases/scenario.ts';
 
 const spec = makeSpec({ workers: 0 });
-const stageOf = (name: string, observed: Observed) => clusterView(spec, observed).machine(name).stage;
-const lifeOf = (observed: Observed) => clusterView(spec, observed).life;
-let healthy: Observed;
+const stageOf = (name: string, observed: Seen) => clusterView(spec, observed).machine(name).stage;
+const lifeOf = (observed: Seen) => clusterView(spec, observed).life;
+let healthy: Seen;
 beforeAll(async () => {
   healthy = await healthyCluster(spec);
 });
@@ -36,12 +36,12 @@ function seen(
   disk: Disk,
   member: Member,
   formed = life === 'running' || life === 'down',
-): Observed {
+): Seen {
   const members = (healthy.etcd?.members ?? []).flatMap((one) =>
     one.name === 'cp2' ? (MEMBERS[member](one) ?? []) : [one],
   );
   const { etcd: _etcd, ...rest } = healthy;
-  let observed: Observed = life === 'running' ? { ...rest, etcd: { alarms: [], members } } : rest;
+  let observed: Seen = life === 'running' ? { ...rest, etcd: { alarms: [], members } } : rest;
   for (const { name } of spec.machines) {
     const hasEtcdData = (life === 'running' || life === 'down') && (name !== 'cp2' || disk === 'data');
     const isUp = life === 'running' && (name !== 'cp2' || member === 'voter');
@@ -155,7 +155,7 @@ describe('members and machines', () => {
   });
 
   it('come with the leader last', () => {
-    const names = (observed: Observed) =>
+    const names = (observed: Seen) =>
       clusterView(spec, observed)
         .leaderLast(spec.machines)
         .map(({ name }) => name);

@@ -1,8 +1,7 @@
-import type { Observed } from '../../../src/cluster/observe/observed.ts';
 import type { MachineFacts } from '../../../src/node/facts.ts';
 import { EMPTY_LAYOUT } from '../../../src/node/layout.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
-import { healthyCluster } from '../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../helpers/observed.ts';
 
 export const NEW_HOST: Partial<MachineFacts> = {
   cluster: undefined,
@@ -15,7 +14,7 @@ export const NEW_HOST: Partial<MachineFacts> = {
 export async function clusterWith(
   spec: ClusterSpec,
   factsOf: (name: string) => Partial<MachineFacts> | undefined,
-): Promise<Observed> {
+): Promise<Seen> {
   const healthy = await healthyCluster(spec);
   const machines = Object.values(healthy.machines).map((one) => [
     one.name,

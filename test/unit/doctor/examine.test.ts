@@ -1,31 +1,31 @@
 // `recover`, `plan` and `up` agree: the cause comes before its symptoms, and no advice is refused.
+
 import { describe, expect, it } from 'vitest';
 import { planOf } from '../../../src/change/change-cluster.ts';
 import { PHASES, UP_PHASES } from '../../../src/change/phases/index.ts';
 import { retireMachine, withoutMachine } from '../../../src/change/phases/retire-machine.ts';
-import type { Observed } from '../../../src/cluster/observe/observed.ts';
 import { evaluateExamination } from '../../../src/doctor/examine.ts';
 import type { MachineFacts } from '../../../src/node/facts.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
-import { healthyCluster } from '../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 
 const spec = makeSpec({ driver: 'ssh' });
 const healthy = await healthyCluster(spec);
 const NEW_ADDRESS = '10.88.0.77';
 
-function withFacts(observed: Observed, name: string, change: Partial<MachineFacts>): Observed {
+function withFacts(observed: Seen, name: string, change: Partial<MachineFacts>): Seen {
   const seen = observed.machines[name] ?? expect.fail(name);
   const facts = { ...(seen.facts ?? expect.fail(name)), ...change };
   return { ...observed, machines: { ...observed.machines, [name]: { ...seen, facts } } };
 }
 
-function withMemberDown(name: string): Observed {
+function withMemberDown(name: string): Seen {
   const members = (healthy.etcd?.members ?? []).map((one) => (one.name === name ? { ...one, status: undefined } : one));
   return { ...healthy, etcd: { members, alarms: [] } };
 }
 
-const advice = (observed: Observed, of: ClusterSpec = spec) =>
+const advice = (observed: Seen, of: ClusterSpec = spec) =>
   evaluateExamination(of, observed, observed).situations.map(({ id, command }) => `${id}: ${command}`);
 
 it('a healthy cluster gets no advice', () => {
@@ -91,12 +91,12 @@ describe('a member with data that does not respond', () => {
 it('a refused SSH key comes before the advice to replace the machine', () => {
   const error = { code: 'SSH_AUTH_FAILED', message: 'cp2 refuses the key', hint: 'add it', family: 'connect' } as const;
   const observed = { ...healthy, machines: { ...healthy.machines, cp2: { name: 'cp2', state: 'unreachable', error } } };
-  expect(advice(observed as Observed)[0]).toBe('up-refused: quorate plan');
+  expect(advice(observed as Seen)[0]).toBe('up-refused: quorate plan');
 });
 
 it('a disk that is not mounted is mounted, not restored or replaced', () => {
   const away = { hasEtcdData: false, isEtcdDiskAway: true, running: [] };
-  const down: Observed = { ...healthy, etcd: undefined, kube: undefined };
+  const down: Seen = { ...healthy, etcd: undefined, kube: undefined };
   const all = ['cp1', 'cp2', 'cp3'].reduce((observed, name) => withFacts(observed, name, away), down);
   for (const observed of [all, withFacts(withMemberDown('cp2'), 'cp2', away)]) {
     expect(evaluateExamination(spec, observed, observed).situations).toMatchObject([

@@ -346,7 +346,7 @@ describe('doctor', () => {
   const one = (state: 'ok' | 'warning' | 'failed' | 'skipped'): HostCheck => ({
     id: state,
     title: state,
-    run: async () => ({ state, evidence: 'seen' }),
+    run: async () => ({ state: state === 'skipped' ? 'not-applicable' : state, evidence: 'seen' }),
   });
 
   it.each([

@@ -3,7 +3,6 @@ import { createServer } from 'node:net';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { type HostInspection, parseInspection } from '../../../src/cluster/observe/inspect-host.ts';
 import { inspectMachine } from '../../../src/cluster/observe/machine-facts.ts';
-import type { Observed } from '../../../src/cluster/observe/observed.ts';
 import { runCommand } from '../../../src/core/command.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import {
@@ -15,7 +14,7 @@ import {
 import type { Machine } from '../../../src/machines/machine.ts';
 import type { MachineFacts } from '../../../src/node/facts.ts';
 import { rootDisk } from '../../helpers/disks.ts';
-import { healthyCluster } from '../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 
 const GIB = 1024 ** 3;
@@ -40,7 +39,7 @@ const HEALTHY_INSPECTION: HostInspection = {
 
 const UP = { active: true, enabled: true, activeSinceMs: 0, state: 'active' };
 
-let healthy: Observed;
+let healthy: Seen;
 beforeAll(async () => {
   healthy = await healthyCluster(spec);
 });
@@ -69,7 +68,7 @@ function question({ facts = {}, inspections = {}, joined = [] }: Setup) {
       ];
     }),
   );
-  const observed: Observed = { ...healthy, machines };
+  const observed: Seen = { ...healthy, machines };
   return { spec, observed };
 }
 

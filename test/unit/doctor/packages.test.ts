@@ -1,9 +1,11 @@
 // Which Debian packages this host needs, as users are told, and as `make setup` installs them.
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { binaryRecipes } from '../../../src/artifacts/recipes.ts';
 import { renderDoctor } from '../../../src/cli/commands/doctor.ts';
+import { published } from '../../../src/core/check.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
 import { missingToolsFinding, ok } from '../../../src/doctor/host/types.ts';
 import { HOST_TOOLS } from '../../../src/machines/local/index.ts';
@@ -15,7 +17,7 @@ describe('quorate doctor', () => {
       missingToolsFinding('failed', 'no mmdebstrap, no ip', ['mmdebstrap', 'iproute2']),
       ok('fine'),
       missingToolsFinding('warning', 'no age', ['age', 'mmdebstrap']),
-    ].map((finding, index) => ({ id: `${index}`, title: `check ${index}`, ...finding }));
+    ].map((finding, index) => ({ id: `${index}`, title: `check ${index}`, ...finding, ...published(finding.state) }));
     const text = renderDoctor({ cluster: 'demo', verdict: 'failed', checks }, PLAIN_THEME);
     expect(text.match(/apt-get install.*/g)).toEqual(['apt-get install -y mmdebstrap iproute2 age']);
   });

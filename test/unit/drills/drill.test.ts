@@ -2,7 +2,6 @@ import { appendFileSync, mkdtempSync, readdirSync, readFileSync, rmSync } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Observed } from '../../../src/cluster/observe/observed.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { listScenarios, showScenario } from '../../../src/drills/catalogue.ts';
 import { forgetMachineFaults, healDrills, cleanUpDrills as removeWhatDrillsNeeded } from '../../../src/drills/heal.ts';
@@ -19,7 +18,7 @@ import type { Fleet } from '../../../src/machines/fleet.ts';
 import { recordingContext } from '../../helpers/context.ts';
 import { makeRun, makeScenario, sumUp } from '../../helpers/drill.ts';
 import { createFakeDriver } from '../../helpers/fake-machines/driver.ts';
-import { healthyCluster } from '../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 
 const spec = makeSpec({ workers: 1 });
@@ -31,8 +30,8 @@ const CATALOGUE = [
 ];
 
 let dir: string;
-let healthy: Observed;
-let sick: Observed;
+let healthy: Seen;
+let sick: Seen;
 beforeAll(async () => {
   // With a closer look, waits do not run commands on the fake machines.
   healthy = { ...(await healthyCluster(spec)), inspection: {} };
@@ -151,7 +150,7 @@ describe('a run of drills', () => {
       message: expect.stringContaining('no answer'),
     });
     const machines = Object.fromEntries(spec.machines.map(({ name }) => [name, { name, state: 'absent' as const }]));
-    const nothing: Observed = { ...sick, machines };
+    const nothing: Seen = { ...sick, machines };
     await expect(drill({ parts: { ...parts, observe: async () => nothing } })).rejects.toMatchObject({
       code: 'DRILL_NOT_STEADY',
       hint: 'run: quorate up',

@@ -1,24 +1,23 @@
 import { describe, expect, it } from 'vitest';
 import { openFleet } from '../../../src/change/open-cluster.ts';
 import { failed, ok } from '../../../src/cluster/health/condition.ts';
-import type { Observed } from '../../../src/cluster/observe/observed.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import type { Goal } from '../../../src/lab/exercise.ts';
 import { checkGoals, HEALTHY_CLUSTER_GOALS } from '../../../src/lab/goals.ts';
 import { recordingContext } from '../../helpers/context.ts';
 import { createFakeDriver } from '../../helpers/fake-machines/driver.ts';
-import { absentCluster, healthyCluster } from '../../helpers/observed.ts';
+import { absentCluster, healthyCluster, type Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 
 const spec = makeSpec({ workers: 0 });
 
-function inspectionOf(observed: Observed) {
+function inspectionOf(observed: Seen) {
   const ctx = recordingContext();
   const fleet = openFleet(ctx, spec, { drivers: () => createFakeDriver() });
   return { ctx, fleet, spec, notes: {}, observed };
 }
 
-const stateOf = async (goals: readonly Goal[], observed: Observed) =>
+const stateOf = async (goals: readonly Goal[], observed: Seen) =>
   (await checkGoals(goals, inspectionOf(observed))).map(({ id, state }) => `${id} ${state}`);
 
 describe('the goals of a whole cluster', () => {
@@ -35,7 +34,7 @@ describe('the goals of a whole cluster', () => {
     );
   });
 
-  it.each<Partial<Observed>>([
+  it.each<Partial<Seen>>([
     { etcd: undefined },
     { kube: undefined },
     { endpoint: undefined },

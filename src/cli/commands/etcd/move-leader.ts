@@ -2,7 +2,7 @@ import { Argument } from 'commander';
 import { type ChangeOptions, changeCluster } from '../../../change/change-cluster.ts';
 import { openEtcd, requireMember } from '../../../change/open-etcd.ts';
 import { moveLeaderTo } from '../../../change/phases/move-leader.ts';
-import type { Observed } from '../../../cluster/observe/observed.ts';
+import type { Observation } from '../../../cluster/observe/observed.ts';
 import { clusterView, type MemberView } from '../../../cluster/view.ts';
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
@@ -57,7 +57,7 @@ export function moveLeadership(
  * The member named, or the follower with the fewest errors and alarms and the longest log. Throws
  * ETCD_MEMBER_NOT_FOUND, and ETCD_UNAVAILABLE when no member can lead.
  */
-export function chooseLeader(spec: ClusterSpec, observed: Observed, word?: string): MemberView {
+export function chooseLeader(spec: ClusterSpec, observed: Observation, word?: string): MemberView {
   const { members, leader } = clusterView(spec, observed);
   if (word !== undefined) {
     const member = requireMember(spec, members, word);

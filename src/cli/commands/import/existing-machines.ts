@@ -1,9 +1,11 @@
 // Which machines a cluster has, whatever Terraform and cluster.yaml say.
+
 import { observeWithRetries, openFleet } from '../../../change/open-cluster.ts';
-import type { Observed } from '../../../cluster/observe/observed.ts';
+import type { Observation } from '../../../cluster/observe/observed.ts';
 import { clusterView } from '../../../cluster/view.ts';
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
+import { ifPresent, isPresent } from '../../../core/reading.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 
 export interface ExistingMachines {
@@ -23,7 +25,7 @@ export async function inspectExistingMachines(ctx: Context, spec: ClusterSpec): 
 }
 
 /** Throws ETCD_UNAVAILABLE, API_UNREACHABLE and MACHINE_UNREACHABLE, as an unreachable machine may be a member. */
-export function existingMachinesOf(spec: ClusterSpec, observed: Observed): ExistingMachines {
+export function existingMachinesOf(spec: ClusterSpec, observed: Observation): ExistingMachines {
   const { life, unseen } = clusterView(spec, observed);
   if (life === 'unknown') {
     const names = unseen.map(({ name }) => name).join(', ');
@@ -41,10 +43,12 @@ export function existingMachinesOf(spec: ClusterSpec, observed: Observed): Exist
     });
   }
   const { etcd, kube, machines } = observed;
-  if (life === 'running' && kube === undefined) {
+  if (life === 'running' && !isPresent(kube)) {
     throw new QuorateError('API_UNREACHABLE', `no API server of ${spec.name} responds, so its nodes are unknown`);
   }
-  const names = new Set([...(etcd?.members ?? []), ...(kube?.nodes ?? [])].map(({ name }) => name));
+  const names = new Set(
+    [...(ifPresent(etcd)?.members ?? []), ...(ifPresent(kube)?.nodes ?? [])].map(({ name }) => name),
+  );
   const isSetUp = (machine: string) => machines[machine]?.facts?.cluster === spec.name;
   for (const { name, role } of spec.machines) if (role === 'loadbalancer' && isSetUp(name)) names.add(name);
   return {

@@ -7,6 +7,7 @@ import { PATCHES_DIR } from '../../../change/kubeadm/host.ts';
 import { applyImport, type KubeadmImport, planImport } from '../../../change/kubeadm/import.ts';
 import { type OpenCluster, openCluster } from '../../../change/open-cluster.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
+import { requireApi } from '../../../cluster/observe/observed.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
@@ -47,8 +48,9 @@ export async function run(session: Session, { options }: Invocation<{ readonly d
   }
   if (!options.dryRun) requireLevel(spec, 'manage', 'quorate import kubeadm without --dry-run');
   const cluster = await openCluster(ctx, spec);
+  const observed = requireApi(cluster.observed, 'cannot compare with kubeadm');
   const kube = await connectKube(ctx, cluster.fleet);
-  const plan = await planImport(ctx, kube, await surveyCluster(ctx, cluster.fleet, cluster.observed, kube));
+  const plan = await planImport(ctx, kube, await surveyCluster(ctx, cluster.fleet, observed, kube));
   refuseObstacles(plan.obstacles, 'the comparison with kubeadm');
   const report = reportOf(spec.name, plan);
   if (options.dryRun || report.targets.length === 0) return result(report, (theme) => renderImport(report, theme));

@@ -13,7 +13,7 @@ import {
 } from '../../../change/phases/reboot-machines.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { observe } from '../../../cluster/observe/observe.ts';
-import type { Observed } from '../../../cluster/observe/observed.ts';
+import { hasReadApi, type Observation, type Observed } from '../../../cluster/observe/observed.ts';
 import { mapLimit } from '../../../core/concurrency.ts';
 import type { Context } from '../../../core/context.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
@@ -63,9 +63,9 @@ export function rebootMachines(
     const cluster = await openCluster(ctx, spec, options);
     const { fleet } = cluster;
     for (const name of request.names) machineNamed(fleet, name);
-    requireApi(cluster.observed);
+    const before = requireRunning(cluster.observed);
     const { machines } = await observe(ctx, fleet, { parts: [], nextBoot: true });
-    const observed = { ...cluster.observed, machines };
+    const observed = { ...before, machines };
     const progress = await REBOOTS.read(await connectKube(ctx, fleet));
     const choices = chooseReboots(fleet.spec, observed, progress, request);
     await refuseOwnHost(ctx, fleet, choices);
@@ -99,9 +99,9 @@ async function refuseOwnHost(ctx: Context, fleet: Fleet, choices: readonly Reboo
 }
 
 /** Also after a run that was interrupted while the only control plane was down. */
-function requireApi({ kube, machines }: Observed): void {
-  if (kube !== undefined) return;
-  const isOff = Object.values(machines).some(({ state }) => state === 'stopped');
+function requireRunning(observed: Observation): Observed {
+  if (hasReadApi(observed) && observed.kube !== undefined) return observed;
+  const isOff = Object.values(observed.machines).some(({ state }) => state === 'stopped');
   throw new QuorateError('API_UNREACHABLE', 'the API is unavailable, so no node can be drained; nothing was changed', {
     hint: `run: ${isOff ? 'quorate machine start; ' : ''}quorate health --wait; then the same command again`,
   });

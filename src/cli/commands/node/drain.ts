@@ -11,7 +11,7 @@ import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { cordonNode } from '../../../cluster/kube/cordon.ts';
 import { observe } from '../../../cluster/observe/observe.ts';
-import type { Observed } from '../../../cluster/observe/observed.ts';
+import type { Observation } from '../../../cluster/observe/observed.ts';
 import type { Context } from '../../../core/context.ts';
 import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
@@ -42,7 +42,7 @@ export interface DrainTools {
   readonly fleet: Fleet;
   readonly kube: KubeClient;
   /** Observes the whole cluster, for the quorum. */
-  observe(): Promise<Observed>;
+  observe(): Promise<Observation>;
 }
 
 export interface NodeDrainOptions {

@@ -22,11 +22,12 @@ import type { Fleet } from '../../../machines/fleet.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { CommandDefinition, Result, Session } from '../../command.ts';
 import { noteLines } from '../../render/notes.ts';
+import { renderConditions } from '../../screens/conditions.ts';
 
 export const command: CommandDefinition = {
   kind: 'Diagnosis',
   description:
-    'Observes machines, etcd members and data, and shows what has failed, the evidence, and the command that repairs it. Changes nothing. Exits with 6 if it knows the repair, and with 7 if the cluster is unhealthy for another reason.',
+    'Observes machines, etcd members and data, and shows what has failed, the evidence, and the command that repairs it. Changes nothing. Exits with 6 if it knows the repair, and with 7 if the cluster is unhealthy for another reason; with 12 if that could not be decided.',
   examples: [
     ['quorate recover', ''],
     ['quorate recover -o json', 'for a script that alerts someone'],
@@ -39,6 +40,8 @@ export interface Diagnosis extends MachineExamination {
   readonly cluster: string;
   /** Failed health conditions, whether a situation explains them or not. */
   readonly problems: readonly CheckedCondition[];
+  /** If none has failed: the conditions that could not be decided. */
+  readonly undecided?: readonly CheckedCondition[];
   /** As in `quorate health`. */
   readonly notes?: readonly Note[];
 }
@@ -50,7 +53,9 @@ export async function diagnose(ctx: Context, spec: ClusterSpec, options: DriverO
   refuseForeignCluster(spec, observed);
   if (clusterView(spec, observed).life === 'new')
     return { cluster: spec.name, situations: [await lostCluster(ctx, fleet)], checks: [], problems: [] };
-  const problems = evaluate(HEALTH_CONDITIONS, spec, observed).filter(({ state }) => state === 'failed');
+  const conditions = evaluate(HEALTH_CONDITIONS, spec, observed);
+  const problems = conditions.filter(({ state }) => state === 'failed');
+  const undecided = problems.length > 0 ? [] : conditions.filter(({ unchecked }) => unchecked);
   const examination = await examineMachines(ctx, fleet, observed);
   const volumes = await lostVolumes(ctx, fleet, observed).catch((error: unknown) => {
     throwIfAborted(ctx);
@@ -62,6 +67,7 @@ export async function diagnose(ctx: Context, spec: ClusterSpec, options: DriverO
     ...examination,
     situations: [...examination.situations, ...volumes],
     problems,
+    ...(undecided.length === 0 ? {} : { undecided }),
     notes: healthNotes(spec, observed),
   };
 }
@@ -96,8 +102,9 @@ function noCluster({ name }: ClusterSpec): Situation {
 
 export async function run(session: Session): Promise<Result> {
   const diagnosis = await diagnose(session.ctx, await session.spec());
-  const { situations, problems } = diagnosis;
-  const exitCode = situations.length > 0 ? FAMILIES.etcd : problems.length > 0 ? FAMILIES.kube : 0;
+  const { situations, problems, undecided } = diagnosis;
+  const otherwise = undecided === undefined ? 0 : FAMILIES.incomplete;
+  const exitCode = situations.length > 0 ? FAMILIES.etcd : problems.length > 0 ? FAMILIES.kube : otherwise;
   return { data: diagnosis, text: (theme) => renderDiagnosis(diagnosis, theme), exitCode };
 }
 
@@ -105,9 +112,11 @@ export function renderDiagnosis(diagnosis: Diagnosis, theme: Theme): string {
   return [renderVerdict(diagnosis, theme), ...noteLines(diagnosis.notes ?? [], theme)].join('\n');
 }
 
-function renderVerdict({ cluster, situations, checks, problems }: Diagnosis, theme: Theme): string {
+function renderVerdict({ cluster, situations, checks, problems, undecided }: Diagnosis, theme: Theme): string {
   const { style, glyphs } = theme;
   if (situations.length > 0) return situations.map((situation) => renderSituation(situation, theme)).join('\n\n');
+  if (undecided !== undefined)
+    return `${renderConditions(undecided, theme)}\nwhether cluster ${cluster} needs recovery is unknown`;
   if (problems.length === 0) return `${style.green(glyphs.ok)} cluster ${cluster} needs no recovery`;
   return [
     `${style.red(glyphs.failed)} cluster ${cluster} is unhealthy, and no repair is known for it: ${count(problems.length, 'problem')}`,

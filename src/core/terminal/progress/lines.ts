@@ -99,7 +99,9 @@ function conditionLine({ condition, state, detail, elapsedMs }: EventData['condi
   if (state === 'running')
     return detail === undefined ? undefined : `  waiting for: ${condition}${tail(detail?.split('\n', 1)[0])}`;
   if (state === 'failed') return `  gave up waiting for: ${condition}${tail(detail?.split('\n', 1)[0])}`;
-  return elapsedMs < SLOW_MS ? undefined : `  ${state}: ${condition}, ${formatDuration(elapsedMs)}`;
+  return elapsedMs < SLOW_MS || state === 'skipped'
+    ? undefined
+    : `  ${state}: ${condition}, ${formatDuration(elapsedMs)}`;
 }
 
 function tail(detail: string | undefined): string {

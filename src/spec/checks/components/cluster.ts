@@ -18,6 +18,7 @@ import { durationMs } from '../../upstream/kinds.ts';
 import { isScalar, ownValue } from '../../values.ts';
 import { listNames, type SpecView } from '../view.ts';
 import type { NodeSettings } from './node-settings.ts';
+import { checkSafeguards } from './safeguards.ts';
 
 export function* checkAgainstCluster(view: SpecView, nodes: readonly NodeSettings[]): Iterable<Finding> {
   for (const node of nodes) {
@@ -32,6 +33,7 @@ export function* checkAgainstCluster(view: SpecView, nodes: readonly NodeSetting
   yield* checkNodePorts(view);
   yield* checkFlags(view);
   yield* checkPodSecurity(view);
+  yield* checkSafeguards(view);
   yield* checkKubeProxy(view);
 }
 

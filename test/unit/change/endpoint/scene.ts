@@ -1,8 +1,10 @@
 // A kubeadm cluster at some point of a change of its endpoint.
+
 import type { ApiUser } from '../../../../src/cluster/kube/api-users.ts';
-import { EMPTY_OBSERVATION, type Observed } from '../../../../src/cluster/observe/observed.ts';
+import { EMPTY_OBSERVATION } from '../../../../src/cluster/observe/observed.ts';
 import { HOST_PACKAGES } from '../../../../src/machines/packages.ts';
 import { createCa, loadCa } from '../../../../src/pki/certificate.ts';
+import type { Seen } from '../../../helpers/observed.ts';
 import { kubeadmControlPlane, kubeadmWorker } from '../../../support/layouts.ts';
 import { makeFacts } from '../../node/helpers.ts';
 
@@ -52,7 +54,7 @@ export function apiUser(name: string, address: string, more: Partial<ApiUser> = 
   };
 }
 
-export async function observedAs(scene: Scene = {}): Promise<Observed> {
+export async function observedAs(scene: Scene = {}): Promise<Seen> {
   const { joined = ['cp1', 'w1'], clients = FIRST, sans = [], served = [], kubelets = {}, recorded } = scene;
   const issue = await loadCa(await createCa('kubernetes', Date.now()));
   const factsOf = async (name: string, address: string) => {

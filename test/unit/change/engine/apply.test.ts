@@ -1,12 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { applyPhases } from '../../../../src/change/engine/apply.ts';
-import type { Phase, Step } from '../../../../src/change/step.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
+import type { Phase, RepairPhase, Step } from '../../../../src/change/step.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import { EventBus, type QuorateEvent } from '../../../../src/core/events.ts';
-import { absentCluster } from '../../../helpers/observed.ts';
+import { absentCluster, type Seen } from '../../../helpers/observed.ts';
 import { skipPauses } from '../../../helpers/pauses.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { makeToolbox } from '../../../helpers/toolbox.ts';
@@ -20,7 +19,7 @@ const tools = makeToolbox(spec, () => observed);
 function step(lane: string, id: string, run: () => Promise<void> | void, extra: Partial<Step> = {}): Step {
   return { id: `${lane}/${id}`, lane, title: id, why: 'test', run: async () => run(), ...extra };
 }
-const phase = (id: string, plan: Phase['plan']): Phase => ({ id, title: id, plan });
+const phase = (id: string, plan: RepairPhase['plan']): RepairPhase => ({ id, title: id, plan });
 
 describe('applying phases', () => {
   it('runs lanes in parallel and the steps of a lane in order', async () => {
@@ -113,21 +112,17 @@ describe('applying phases', () => {
 
   it('looks again when a phase plans from what the last look left out', async () => {
     // The initial observation knows etcd; a look at the machines alone, after the first phase, does not.
-    const running: Observed = { ...observed, etcd: { members: [], alarms: [] } };
+    const running: Seen = { ...observed, etcd: { members: [], alarms: [] } };
     const observations: boolean[] = [];
-    const observingPhase = (id: string, needs: NonNullable<Phase['needs']>): Phase => ({
+    const observingPhase = (id: string): Phase => ({
       ...phase(id, (_spec, seen) => {
         observations.push(seen === running);
         return [];
       }),
-      needs,
+      needs: 'what-answers',
     });
     const first = phase('first', () => [step('a', 'x', () => {})]);
-    await applyPhases(silentContext(), tools, running, [
-      observingPhase('before', ['etcd']),
-      first,
-      observingPhase('after', ['etcd', 'kube']),
-    ]);
+    await applyPhases(silentContext(), tools, running, [observingPhase('before'), first, observingPhase('after')]);
     expect(observations).toEqual([true, false]);
   });
 

@@ -3,12 +3,11 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { applyPhases } from '../../../../src/change/engine/apply.ts';
 import { checkQuorumGate } from '../../../../src/change/engine/gate.ts';
 import type { Step } from '../../../../src/change/step.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { clusterView } from '../../../../src/cluster/view.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { withLeavingMachines } from '../../../../src/machines/fleet.ts';
 import { recordingContext } from '../../../helpers/context.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { skipPauses } from '../../../helpers/pauses.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { makeToolbox } from '../../../helpers/toolbox.ts';
@@ -16,13 +15,13 @@ import { makeToolbox } from '../../../helpers/toolbox.ts';
 skipPauses();
 
 const spec = makeSpec({ workers: 0 });
-let healthy: Observed;
+let healthy: Seen;
 beforeAll(async () => {
   healthy = await healthyCluster(spec);
 });
 
 /** The cluster with the etcd members of these machines silent. */
-function unreachable(...names: string[]): Observed {
+function unreachable(...names: string[]): Seen {
   const members = (healthy.etcd?.members ?? []).map((member) => {
     const { status, ...rest } = member;
     return names.includes(member.name) || !status ? rest : member;
@@ -43,7 +42,7 @@ function restart(machine: string, run: () => void | Promise<void>): Step {
   };
 }
 
-const apply = (steps: readonly Step[], seen: () => Observed) =>
+const apply = (steps: readonly Step[], seen: () => Seen) =>
   applyPhases(silentContext(), makeToolbox(spec, seen), healthy, [{ id: 'p', title: 'p', plan: () => steps }]);
 
 describe('the quorum gate', () => {

@@ -1,15 +1,15 @@
 // What a file may ask of a running cluster, and what it is told where it may not.
+
 import { beforeAll, describe, expect, it } from 'vitest';
 import { refuseImpossibleChanges } from '../../../../src/change/engine/guard.ts';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
 import { wipeForeign } from '../../../../src/change/phases/wipe-foreign.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import type { ClusterSpec, MachineSpec } from '../../../../src/spec/types.ts';
-import { absentCluster, healthyCluster } from '../../../helpers/observed.ts';
+import { absentCluster, healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 const spec = makeSpec();
-let healthy: Observed;
+let healthy: Seen;
 beforeAll(async () => {
   healthy = await healthyCluster(spec);
 });
@@ -153,7 +153,7 @@ describe('the pod network', () => {
 });
 
 describe('versions', () => {
-  const withKubelet = (version: string): Observed => {
+  const withKubelet = (version: string): Seen => {
     const kube = healthy.kube ?? expect.fail('answers');
     const nodes = kube.nodes.map((node) => (node.name === 'w1' ? { ...node, version } : node));
     return { ...healthy, kube: { ...kube, nodes } };
@@ -178,7 +178,7 @@ describe('versions', () => {
 
 describe('a machine that refuses us', () => {
   it('is a matter for its owner before anything is changed; one that does not answer is not', () => {
-    const closed = (code: 'SUDO_REFUSED' | 'MACHINE_UNREACHABLE'): Observed => ({
+    const closed = (code: 'SUDO_REFUSED' | 'MACHINE_UNREACHABLE'): Seen => ({
       ...healthy,
       machines: {
         ...healthy.machines,
@@ -197,7 +197,7 @@ describe('a machine of another cluster', () => {
       ...healthy.machines,
       w1: { name: 'w1', state: 'running', facts: { ...facts, cluster: 'prod' } },
     };
-    const observed = { ...healthy, machines } as Observed;
+    const observed = { ...healthy, machines } as Seen;
     expect(refusal({}, observed)).toMatchObject({
       code: 'FOREIGN_MACHINE',
       message: 'these machines do not belong to cluster demo: w1 is part of prod',
@@ -208,7 +208,7 @@ describe('a machine of another cluster', () => {
     const { facts } = healthy.machines.w1 ?? expect.fail('is there');
     const { cluster: _mark, ...unmarked } = facts ?? expect.fail('has facts');
     const foreign = [{ name: 'k3s', place: '/var/lib/rancher/k3s' }];
-    const observed: Observed = {
+    const observed: Seen = {
       ...healthy,
       machines: { ...healthy.machines, w1: { name: 'w1', state: 'running', facts: { ...unmarked, foreign } } },
     };

@@ -1,20 +1,20 @@
 // A plan as data: what each disruptive step is told by the gate's arithmetic, and who is left out.
+
 import { beforeAll, describe, expect, it } from 'vitest';
 import { makePlan, planReport, skippedMachines } from '../../../../src/change/engine/plan.ts';
 import type { Phase, Step } from '../../../../src/change/step.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { facing, planned, withDead } from '../phases/scenario.ts';
 
 const spec = makeSpec();
-let healthy: Observed;
+let healthy: Seen;
 beforeAll(async () => {
   healthy = await healthyCluster(spec);
 });
 
 /** The texts of a plan with these disruptions, in order. */
-function budget(observed: Observed, ...actions: readonly [kind: 'restart' | 'remove' | 'promote', machine: string][]) {
+function budget(observed: Seen, ...actions: readonly [kind: 'restart' | 'remove' | 'promote', machine: string][]) {
   const steps = actions.map(([kind, machine], index): Step => {
     const run = async () => {};
     return { id: `${index}`, lane: 'x', title: kind, why: 'test', disruption: { kind, machine }, run };

@@ -1,19 +1,19 @@
 // Which versions a cluster may go to, forward and back.
+
 import { beforeAll, describe, expect, it } from 'vitest';
 import { reachedVersion, rollbackVersion, versionChange } from '../../../../src/change/engine/version-change.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { recordAfterChange, recordBeforeChange } from '../../../../src/node/cluster-record.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 const base = makeSpec();
-let healthy: Observed;
+let healthy: Seen;
 beforeAll(async () => {
   healthy = await healthyCluster(base);
 });
 
 /** A cluster whose record says `reached` and whose control planes run these versions. */
-function running(reached: string, planes: readonly string[]): Observed {
+function running(reached: string, planes: readonly string[]): Seen {
   const kube = healthy.kube ?? expect.fail('answers');
   const record = { ...(kube.record ?? expect.fail('is there')), kubernetesVersion: reached };
   const nodes = kube.nodes.map((node, index) => ({ ...node, version: planes[index] ?? reached }));

@@ -7,9 +7,11 @@ import { joinConfiguration, missingImages } from '../../../../src/change/kubeadm
 import { UPGRADE_PHASES } from '../../../../src/change/kubeadm/upgrade.ts';
 import { retirePhase, withoutMachine } from '../../../../src/change/phases/retire-machine.ts';
 import type { Phase } from '../../../../src/change/step.ts';
-import { EMPTY_OBSERVATION, type Observed } from '../../../../src/cluster/observe/observed.ts';
+import { EMPTY_OBSERVATION, type Observation } from '../../../../src/cluster/observe/observed.ts';
+import { unread } from '../../../../src/core/reading.ts';
 import { JOINING_PATH, UPGRADING_PATH } from '../../../../src/node/paths.ts';
 import type { ClusterSpec, MachineSpec } from '../../../../src/spec/types.ts';
+import type { Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { flagsOf, kubeadmControlPlane, kubeadmWorker } from '../../../support/layouts.ts';
 import { makeFacts } from '../../node/helpers.ts';
@@ -37,7 +39,7 @@ function factsOf({ name, address, role }: MachineSpec, { disk, mark, version = O
   return makeFacts({ layout, files: mark === undefined ? {} : { [mark]: { sha256: '', mode: 0o600, mtimeMs: 0 } } });
 }
 
-function observe(hosts: Readonly<Record<string, Host>> = {}, record: object = {}, configured = OLD): Observed {
+function observe(hosts: Readonly<Record<string, Host>> = {}, record: object = {}, configured = OLD): Seen {
   const all = SPEC.machines.map((machine) => ({ ...machine, host: hosts[machine.name] ?? {} }));
   const machines = all.map((one) => [
     one.name,
@@ -74,10 +76,10 @@ function observe(hosts: Readonly<Record<string, Host>> = {}, record: object = {}
     machines: Object.fromEntries(machines),
     etcd: { members, alarms: [] },
     kube: { nodes, ...stored },
-  } as unknown as Observed;
+  } as unknown as Seen;
 }
 
-const stepsOf = (phases: readonly Phase[], observed: Observed, spec: ClusterSpec = SPEC) =>
+const stepsOf = (phases: readonly Phase[], observed: Observation, spec: ClusterSpec = SPEC) =>
   phases.flatMap((phase) => phase.plan(spec, observed));
 const ids = (...args: Parameters<typeof stepsOf>) =>
   stepsOf(...args)
@@ -181,7 +183,8 @@ describe('upgrades', () => {
   });
 
   it('do not seem complete while no API server is ready', () => {
-    const blind = (hosts = {}) => ids(UPGRADE_PHASES, { ...observe(hosts), kube: undefined }, upgraded);
+    const kube = unread('no API server is ready');
+    const blind = (hosts = {}) => ids(UPGRADE_PHASES, { ...observe(hosts), kube }, upgraded);
     expect(() => blind()).toThrow('no API server is ready');
     expect(blind({ cp1: { mark: UPGRADING_PATH } })).toBe('cp1/resume');
   });

@@ -1,4 +1,5 @@
 // Simulated hosts for both backends. Programs, etcd and kubeadm are a model; the sequences that drive them are real.
+
 import { createHash } from 'node:crypto';
 import { expect } from 'vitest';
 import { RunState } from '../../../../src/change/applications/run-state.ts';
@@ -7,7 +8,6 @@ import { STOPPED_MANIFESTS } from '../../../../src/change/lifecycle/stop-api.ts'
 import type { Toolbox } from '../../../../src/change/toolbox.ts';
 import type { ObservedEtcd } from '../../../../src/cluster/etcd/types.ts';
 import { toNode } from '../../../../src/cluster/kube/read.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import type { Context } from '../../../../src/core/context.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import { throwIfAborted } from '../../../../src/core/wait.ts';
@@ -17,6 +17,7 @@ import { EMPTY_LAYOUT } from '../../../../src/node/layout.ts';
 import * as paths from '../../../../src/node/paths.ts';
 import type { BackendId } from '../../../../src/spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../../../src/spec/types.ts';
+import type { Seen } from '../../../helpers/observed.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
 import { SimulatedApi } from '../../../helpers/simulated-api.ts';
 import { kubeadmControlPlane, kubeadmWorker } from '../../../support/layouts.ts';
@@ -57,10 +58,10 @@ export class World {
   badVersion: string | undefined;
   /** The only control plane behind the endpoint. Default: all. */
   onlyBackend: string | undefined;
-  readonly #start: Observed;
+  readonly #start: Seen;
 
   /** `start`: a healthy cluster at the old version. `empty`: machines that have not joined. */
-  constructor(backend: BackendId, spec: ClusterSpec, start: Observed, empty: readonly string[] = []) {
+  constructor(backend: BackendId, spec: ClusterSpec, start: Seen, empty: readonly string[] = []) {
     World.current = this;
     this.backend = backend;
     this.spec = spec;
@@ -118,7 +119,7 @@ export class World {
     };
   }
 
-  observe(): Observed {
+  observe(): Seen {
     const kube = this.#start.kube ?? expect.fail('an API');
     const serving = Object.keys(this.hosts).filter((name) => this.host(name).api === 'running');
     const awaited = this.api.maps['quorate-awaited']?.data;

@@ -1,5 +1,6 @@
 // What is derived from the catalogue of components, tried with the real scripts: a change that fails leaves a machine
 // as it was, and a reset leaves nothing.
+
 import fc from 'fast-check';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { applyFileGroupDiff } from '../../../../src/change/files/managed-files.ts';
@@ -8,14 +9,13 @@ import { writtenCopyPath } from '../../../../src/change/files/written.ts';
 import { machineChange } from '../../../../src/change/own/machine-change.ts';
 import { restoreRollbackState, saveRollbackState } from '../../../../src/change/own/rollback-state.ts';
 import { wipeMachine } from '../../../../src/change/own/wipe-machine.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import { allUnitsOf, CATALOGUE, pathsOf, ROLLING_UPDATE_COMPONENTS } from '../../../../src/node/catalogue.ts';
 import { BINARIES_STAMP } from '../../../../src/node/facts.ts';
 import type { ClusterSpec, MachineSpec } from '../../../../src/spec/types.ts';
 import { filesFrom } from '../../../helpers/files.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { RootedMachine } from '../../../helpers/rooted-machine.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { sourcesBelow } from '../../repo/sources.ts';
@@ -25,7 +25,7 @@ const spec = makeSpec({ etcdMachines: 3, workers: 1 });
 const stacked = makeSpec({ workers: 0 });
 const CLUSTERS = [spec, stacked];
 const MACHINES = CLUSTERS.flatMap((of) => of.machines.map((machine) => [of, machine] as const));
-const observations = new Map<ClusterSpec, Observed>();
+const observations = new Map<ClusterSpec, Seen>();
 beforeAll(async () => {
   for (const of of CLUSTERS) observations.set(of, await healthyCluster(of));
 });
@@ -91,7 +91,7 @@ describe('a change that is rolled back', () => {
         const observed = observations.get(of) ?? expect.fail();
         const facts = { ...observed.machines[machine.name]?.facts, files: host.files(), units: host.units() };
         const machines = { ...observed.machines, [machine.name]: { name: machine.name, state: 'running', facts } };
-        const input = fileGroupInput(of, { ...observed, machines } as Observed, machine) ?? expect.fail();
+        const input = fileGroupInput(of, { ...observed, machines } as Seen, machine) ?? expect.fail();
         const change = machineChange(input);
         fc.pre(change !== undefined);
         await saveRollbackState(ctx, host.machine, { machine: machine.name }, []);

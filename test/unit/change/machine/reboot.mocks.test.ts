@@ -1,12 +1,12 @@
 // `quorate machine reboot` from its choice of machines to its last step, on simulated hosts.
+
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { refuseQuorumRisk } from '../../../../src/change/engine/gate.ts';
 import { REBOOTS } from '../../../../src/change/machine/reboot-progress.ts';
 import { chooseReboots, type RebootRequest, rebootPhases } from '../../../../src/change/phases/reboot-machines.ts';
 import { parseNextBoot } from '../../../../src/cluster/observe/next-boot.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { recordingContext } from '../../../helpers/context.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { podOn, RebootingCluster } from '../../../helpers/rebooting-cluster.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { ledBy, withDead, withFacts } from '../phases/scenario.ts';
@@ -16,12 +16,12 @@ vi.mock('node:timers/promises', () => ({ setTimeout: async (ms: number) => vi.se
 vi.useFakeTimers({ toFake: ['Date'] });
 
 const spec = makeSpec();
-let healthy: Observed;
+let healthy: Seen;
 beforeAll(async () => {
   healthy = ledBy(await healthyCluster(spec), 'cp2');
 });
 
-function observe(cluster: RebootingCluster): Observed {
+function observe(cluster: RebootingCluster): Seen {
   return Object.entries(cluster.hosts).reduce((seen, [name, { boots, isUp, required }]) => {
     if (!isUp) return withDead(seen, name);
     const { machines, ...rest } = withFacts(seen, name, () => ({ bootId: `boot-${boots}` }));

@@ -1,12 +1,12 @@
 // A change that does not work out: the machine is put back, and the error begins with what was wrong.
+
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
 import type { MachineChange } from '../../../../src/change/own/machine-change.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import type { QuorateError } from '../../../../src/core/errors.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { type FakeApi, startApi } from '../../../helpers/kube-server.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { skipPauses } from '../../../helpers/pauses.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
 import { rollStep } from '../../../helpers/roll-step.ts';
@@ -16,7 +16,7 @@ skipPauses();
 
 const spec = makeSpec();
 const CHANGE: MachineChange = { binaries: [], parts: [], isResumed: false, details: [] };
-let healthy: Observed;
+let healthy: Seen;
 let api: FakeApi;
 beforeAll(async () => {
   healthy = await healthyCluster(spec);

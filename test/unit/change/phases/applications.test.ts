@@ -1,24 +1,24 @@
 // The add-ons for applications, switched on and off in a running cluster.
+
 import { beforeAll, expect, it } from 'vitest';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
 import { retireObjectSteps } from '../../../../src/change/steps/cluster-objects.ts';
 import { unpinSteps } from '../../../../src/change/steps/images.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
 import { APPLICATIONS } from '../../../helpers/applications.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeMachine, makeSpec } from '../../../helpers/spec.ts';
 import { makeFacts } from '../../node/helpers.ts';
 
 const plain = makeSpec();
 const on: ClusterSpec = { ...plain, ...APPLICATIONS };
-let without: Observed;
-let withAll: Observed;
+let without: Seen;
+let withAll: Seen;
 beforeAll(async () => {
   [without, withAll] = await Promise.all([healthyCluster(plain), healthyCluster(on)]);
 });
 
-const steps = (spec: ClusterSpec, observed: Observed) => makePlan(spec, observed).flatMap((phase) => phase.steps);
+const steps = (spec: ClusterSpec, observed: Seen) => makePlan(spec, observed).flatMap((phase) => phase.steps);
 const deleted = (spec: ClusterSpec) => retireObjectSteps(spec, withAll)[0]?.title ?? '';
 
 it('a cluster that has them needs no step', () => {

@@ -1,4 +1,5 @@
 // Who can open backups, and the bucket's credentials, as steps.
+
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,15 +8,14 @@ import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
 import { machineChange, requiresDrain, stopsControlPlane } from '../../../../src/change/own/machine-change.ts';
 import { backupKeySteps } from '../../../../src/change/steps/backup-key.ts';
 import { credentialSteps } from '../../../../src/change/steps/bucket-credentials.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import type { MachineFacts } from '../../../../src/node/facts.ts';
 import { LOCKED_IDENTITY_PATH, RECIPIENTS_PATH, S3_CREDENTIALS_PATH } from '../../../../src/node/paths.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
-import { absentCluster, healthyCluster } from '../../../helpers/observed.ts';
+import { absentCluster, healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 const spec = makeSpec();
-let healthy: Observed;
+let healthy: Seen;
 let dir: string;
 beforeAll(async () => {
   healthy = await healthyCluster(spec);
@@ -24,7 +24,7 @@ beforeAll(async () => {
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
 type Files = MachineFacts['files'];
-function withFiles(change: Readonly<Record<string, (files: Files) => Files>>): Observed {
+function withFiles(change: Readonly<Record<string, (files: Files) => Files>>): Seen {
   const machines = { ...healthy.machines };
   for (const [name, edit] of Object.entries(change)) {
     const seen = machines[name];
@@ -40,7 +40,7 @@ const put =
     ...files,
     [path]: { sha256, mode: 0o600, mtimeMs },
   });
-const titles = (observed: Observed, wanted: ClusterSpec = spec) =>
+const titles = (observed: Seen, wanted: ClusterSpec = spec) =>
   backupKeySteps(wanted, observed).map(({ title }) => title);
 
 describe('recipients', () => {

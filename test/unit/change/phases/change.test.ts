@@ -1,4 +1,5 @@
 // Changes to machines that serve: upgrades, certificates, labels; and what a killed run has left.
+
 import { createHash } from 'node:crypto';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { refuseCordoned } from '../../../../src/change/engine/gate.ts';
@@ -7,21 +8,20 @@ import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
 import { prepareMachines } from '../../../../src/change/phases/prepare-machines.ts';
 import { rollWorkers } from '../../../../src/change/phases/roll-workers.ts';
 import { CORDON_MARK } from '../../../../src/cluster/kube/cordon.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { recordAfterChange, recordBeforeChange } from '../../../../src/node/cluster-record.ts';
 import { backup } from '../../../../src/node/components/backup.ts';
 import { staticPods } from '../../../../src/node/components/static-pods.ts';
 import { LAST_GOOD_MARK } from '../../../../src/node/paths.ts';
 import type { ClusterSpec, MachineSpec } from '../../../../src/spec/types.ts';
 import { filesFrom } from '../../../helpers/files.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { facing, ledBy, outline, planned, screen, withFacts, withNode } from './scenario.ts';
 
 const spec = makeSpec();
 const before = makeSpec({ overrides: { kubernetesVersion: 'v1.36.1' } });
-let healthy: Observed;
-let old: Observed;
+let healthy: Seen;
+let old: Seen;
 beforeAll(async () => {
   healthy = await healthyCluster(spec);
   old = await healthyCluster(before);
@@ -33,13 +33,13 @@ const changing = (name: string, fields: Partial<MachineSpec>): ClusterSpec => ({
   ...spec,
   machines: spec.machines.map((machine) => (machine.name === name ? { ...machine, ...fields } : machine)),
 });
-const withRecord = (observed: Observed, of: ClusterSpec): Observed => ({
+const withRecord = (observed: Seen, of: ClusterSpec): Seen => ({
   ...observed,
   kube: { ...(observed.kube ?? expect.fail('answers')), record: recordAfterChange(of, undefined) },
 });
 
 describe('a change while a control plane is cordoned', () => {
-  const refusal = (observed: Observed) => {
+  const refusal = (observed: Seen) => {
     const steps = makePlan(spec, observed).flatMap((phase) => phase.steps);
     try {
       refuseCordoned(spec, observed, steps);
@@ -129,7 +129,7 @@ describe('an upgrade', () => {
     const facts = healthy.machines.w1?.facts ?? expect.fail('answers');
     const kube = healthy.kube ?? expect.fail('answers');
     const workers = many.machines.filter(({ role }) => role === 'worker');
-    const observed: Observed = {
+    const observed: Seen = {
       ...healthy,
       machines: Object.fromEntries(
         workers.map(({ name }) => [name, { name, state: 'running', facts: { ...facts, binaries: {} } }]),
@@ -292,7 +292,7 @@ describe('what a killed run has left', () => {
     const smaller = makeSpec({ workers: 1 });
     const { w2: _gone, ...machines } = healthy.machines;
     const kube = healthy.kube ?? expect.fail('answers');
-    const gone: Observed = {
+    const gone: Seen = {
       ...healthy,
       machines: { ...machines, w2: { name: 'w2', state: 'absent' } },
       kube: { ...kube, nodes: kube.nodes.filter(({ name }) => name !== 'w2') },

@@ -1,4 +1,5 @@
 // Changes of Cilium's settings in a running cluster.
+
 import { describe, expect, it } from 'vitest';
 import { networkChanges } from '../../../../src/change/engine/guard-network.ts';
 import { ciliumRolloutSteps } from '../../../../src/change/steps/cilium-rollout.ts';
@@ -6,13 +7,12 @@ import { evaluate } from '../../../../src/cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../../src/cluster/health/health.ts';
 import { situationsOf } from '../../../../src/cluster/health/situations.ts';
 import { parseFlow } from '../../../../src/cluster/hubble/flow.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { isPortUsed } from '../../../../src/doctor/machines/connections.ts';
 import { inspectionRequests } from '../../../../src/doctor/machines/index.ts';
 import { parseRecord, recordAfterChange, recordObject } from '../../../../src/node/cluster-record.ts';
 import type { CiliumSettings, ClusterSpec } from '../../../../src/spec/types.ts';
 import { recordingContext } from '../../../helpers/context.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { skipPauses } from '../../../helpers/pauses.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
 import { ciliumNetworking, makeSpec } from '../../../helpers/spec.ts';
@@ -26,11 +26,11 @@ const healthy = await healthyCluster(cluster());
 const tuned = cluster({ extraConfig: { debug: 'true' } });
 const ctx = recordingContext();
 const { tools } = recordingTools(tuned);
-const stepOf = (spec: ClusterSpec, observed: Observed = healthy) =>
+const stepOf = (spec: ClusterSpec, observed: Seen = healthy) =>
   ciliumRolloutSteps(spec, observed, 'lane')[0] ?? expect.fail('no step');
 
 /** Runs the step on five nodes. `updated`: the agents that have restarted after so many minutes. */
-function rollOut(updated: (minutes: number) => number, observed?: Observed): Promise<unknown> {
+function rollOut(updated: (minutes: number) => number, observed?: Seen): Promise<unknown> {
   const start = Date.now();
   const get = async (kind: string) => {
     if (kind === 'Deployment') return { spec: { replicas: 0 } };

@@ -1,5 +1,6 @@
 // What the verbs of etcd plan: who is taken, in which order, what the gate says, and what is refused before anything
 // runs.
+
 import { beforeAll, describe, expect, it } from 'vitest';
 import { makePlan, planReport } from '../../../../src/change/engine/plan.ts';
 import { quorumWithoutMember } from '../../../../src/change/machine/defrag-member.ts';
@@ -15,10 +16,9 @@ import { compactionTarget } from '../../../../src/cli/operations/etcd-compact.ts
 import { chooseToDefrag } from '../../../../src/cli/operations/etcd-defrag.ts';
 import type { ObservedMember } from '../../../../src/cluster/etcd/types.ts';
 import { etcdReport, memberList } from '../../../../src/cluster/etcd-status.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { clusterView } from '../../../../src/cluster/view.ts';
 import { API_SERVER_MANIFEST, ETCD_MANIFEST } from '../../../../src/node/paths.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { ledBy, outline, withDead, withFacts, withMembers } from './scenario.ts';
 
@@ -33,24 +33,24 @@ const LEARNER: ObservedMember = {
   isLearner: true,
   error: 'does not answer',
 };
-let healthy: Observed;
-let healthyExternal: Observed;
+let healthy: Seen;
+let healthyExternal: Seen;
 
 beforeAll(async () => {
   [healthy, healthyExternal] = await Promise.all([healthyCluster(spec), healthyCluster(external)]);
 });
 
-const ids = (phase: Phase, observed: Observed, of = spec) => phase.plan(of, observed).map(({ id }) => id);
-const unreachable = (name: string, observed: Observed) =>
+const ids = (phase: Phase, observed: Seen, of = spec) => phase.plan(of, observed).map(({ id }) => id);
+const unreachable = (name: string, observed: Seen) =>
   withMembers(observed, ({ status, ...member }) =>
     member.name === name || status === undefined ? member : { ...member, status },
   );
-const sized = (observed: Observed, change: (name: string) => { size: number; used: number }) =>
+const sized = (observed: Seen, change: (name: string) => { size: number; used: number }) =>
   withMembers(observed, (member) => {
     const { size, used } = change(member.name);
     return member.status ? { ...member, status: { ...member.status, dbSizeBytes: size, dbInUseBytes: used } } : member;
   });
-const alarmed = (observed: Observed, ...alarms: { memberId: string; alarm: string }[]): Observed => ({
+const alarmed = (observed: Seen, ...alarms: { memberId: string; alarm: string }[]): Seen => ({
   ...observed,
   etcd: { members: observed.etcd?.members ?? [], alarms },
 });
@@ -102,7 +102,7 @@ describe('defrag', () => {
 });
 
 describe('sparing a member for a moment', () => {
-  const decide = (observed: Observed) => quorumWithoutMember(spec, observed.etcd ?? expect.fail('answers'), 'cp2');
+  const decide = (observed: Seen) => quorumWithoutMember(spec, observed.etcd ?? expect.fail('answers'), 'cp2');
 
   it('takes two others that take part', () => {
     expect(decide(healthy)).toMatchObject({ allowed: true });
@@ -211,7 +211,7 @@ describe('move-leader', () => {
 });
 
 describe('member remove', () => {
-  const memberOf = (observed: Observed, word: string) => requireMember(spec, clusterView(spec, observed).members, word);
+  const memberOf = (observed: Seen, word: string) => requireMember(spec, clusterView(spec, observed).members, word);
 
   it('refuses a voter that cluster.yaml names, with the ways out', () => {
     expect(() => refuseMemberInUse(spec, memberOf(healthy, 'cp2'))).toThrowError(
@@ -264,7 +264,7 @@ describe('member replace', () => {
       running: ['etcd'],
     }));
     expect(ids(first, stopped)).toEqual(['cp2/leave-etcd', 'cp2/set-aside']);
-    const left: Observed = {
+    const left: Seen = {
       ...stopped,
       etcd: { alarms: [], members: stopped.etcd?.members.filter(({ name }) => name !== 'cp2') ?? [] },
     };

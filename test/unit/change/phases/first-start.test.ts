@@ -1,10 +1,10 @@
 // Which etcd members may found or join a cluster, and with which flags.
+
 import { describe, expect, it } from 'vitest';
 import { startControlPlane } from '../../../../src/change/phases/start-control-plane.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { FIRST_START_DONE_PATH } from '../../../../src/node/paths.ts';
-import { absentCluster, healthyCluster, withoutFormedMark } from '../../../helpers/observed.ts';
+import { absentCluster, healthyCluster, type Seen, withoutFormedMark } from '../../../helpers/observed.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
@@ -13,7 +13,7 @@ const healthy = await healthyCluster(spec);
 const ALL = 'cp1=https://10.88.0.11:2380,cp2=https://10.88.0.12:2380,cp3=https://10.88.0.13:2380';
 
 /** Nothing runs, and only these machines have data. */
-function stopped(holders: readonly string[], { hasFormed }: { readonly hasFormed: boolean }): Observed {
+function stopped(holders: readonly string[], { hasFormed }: { readonly hasFormed: boolean }): Seen {
   const machines = Object.values(hasFormed ? healthy.machines : withoutFormedMark(healthy)).map((seen) => [
     seen.name,
     { ...seen, facts: { ...seen.facts, running: [], hasEtcdData: holders.includes(seen.name) } },
@@ -22,7 +22,7 @@ function stopped(holders: readonly string[], { hasFormed }: { readonly hasFormed
 }
 
 /** The state and member list of each first start in the plan. `done`: what earlier first starts have left. */
-async function firstStarts(observed: Observed, done = ''): Promise<Record<string, string>> {
+async function firstStarts(observed: Seen, done = ''): Promise<Record<string, string>> {
   const { tools, log } = recordingTools(spec);
   const readFile = async (_ctx: unknown, path: string) => Buffer.from(path === FIRST_START_DONE_PATH ? done : '');
   const fleet = { ...tools.fleet, machine: (name: string) => ({ ...tools.fleet.machine(name), readFile }) };

@@ -1,9 +1,9 @@
 // Policies with HTTP rules are refused as long as an agent of Cilium may lack Envoy.
+
 import { describe, expect, it } from 'vitest';
 import { addonDigest, addonKey } from '../../../../src/cluster/kube/addons.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { refuseHttpRules } from '../../../../src/node/addons/cilium/refuse-http.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { ciliumNetworking, makeSpec } from '../../../helpers/spec.ts';
 import { facing, planned, withDead, withFacts } from './scenario.ts';
 
@@ -11,22 +11,22 @@ const spec = makeSpec({ controlPlanes: 3, workers: 2, overrides: { networking: c
 const healthy = await healthyCluster(spec);
 
 /** The cluster with the objects that refuse them. */
-function refusing(observed: Observed): Observed {
+function refusing(observed: Seen): Seen {
   const kube = observed.kube ?? expect.fail('answers');
   const own = Object.fromEntries(refuseHttpRules().map((object) => [addonKey(object), addonDigest(object)]));
   return { ...observed, kube: { ...kube, addons: { ...kube.addons, ...own } } };
 }
 
 /** Its agents on all nodes, except where `different` says otherwise. `undefined`: none runs. */
-function running(hasEnvoy: boolean, different: Readonly<Record<string, boolean | undefined>> = {}): Observed {
-  return spec.machines.reduce<Observed>((observed, { name }) => {
+function running(hasEnvoy: boolean, different: Readonly<Record<string, boolean | undefined>> = {}): Seen {
+  return spec.machines.reduce<Seen>((observed, { name }) => {
     const own = name in different ? different[name] : hasEnvoy;
     return own === undefined ? observed : withFacts(observed, name, () => ({ hasEnvoy: own }));
   }, healthy);
 }
 
 /** What a run does to a cluster without the ban, and to one that has it. */
-function changes(observed: Observed): readonly string[] {
+function changes(observed: Seen): readonly string[] {
   const isBan = ({ title }: { title: string }) => /ValidatingAdmissionPolicy/.test(title);
   return [observed, refusing(observed)].map((each) => {
     const [step, ...others] = planned(spec, each).filter(isBan);

@@ -1,9 +1,9 @@
 // Machines that balance: what is planned for them, and that a configuration is tested before it replaces one that
 // works.
+
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { Step } from '../../../../src/change/step.ts';
 import { balancerSteps } from '../../../../src/change/steps/load-balancers.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
 import { dropInPath } from '../../../../src/node/component.ts';
 import { haproxy } from '../../../../src/node/components/haproxy.ts';
@@ -15,13 +15,13 @@ import type { ClusterSpec, MachineSpec } from '../../../../src/spec/types.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
 import type { FakeRule } from '../../../helpers/fake-machines/fake-machine.ts';
-import { absentCluster, healthyCluster } from '../../../helpers/observed.ts';
+import { absentCluster, healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { makeToolbox } from '../../../helpers/toolbox.ts';
 
 const CA = certificatePath('ca');
 const spec = makeSpec({ loadBalancers: 2 });
-let healthy: Observed;
+let healthy: Seen;
 beforeAll(async () => {
   healthy = await healthyCluster(spec);
 });
@@ -30,7 +30,7 @@ function machine(name: string, of: ClusterSpec = spec): MachineSpec {
   return of.machines.find((candidate) => candidate.name === name) ?? expect.fail(`no machine ${name}`);
 }
 
-function withFacts(name: string, fields: Partial<MachineFacts>): Observed {
+function withFacts(name: string, fields: Partial<MachineFacts>): Seen {
   const seen = healthy.machines[name] ?? expect.fail('is there');
   const facts = { ...(seen.facts ?? expect.fail('answers')), ...fields };
   return { ...healthy, machines: { ...healthy.machines, [name]: { ...seen, facts } } };

@@ -1,24 +1,24 @@
 // Monitoring switched on and off in a cluster that runs: what is planned, and that nothing is left to do afterwards.
+
 import { beforeAll, describe, expect, it } from 'vitest';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
 import { addonKey } from '../../../../src/cluster/kube/addons.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { alertmanagerSecret } from '../../../../src/node/monitoring/alertmanager.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 const plain = makeSpec();
 const monitored: ClusterSpec = { ...plain, monitoring: { enabled: true } };
-let without: Observed;
-let with_: Observed;
+let without: Seen;
+let with_: Seen;
 beforeAll(async () => {
   [without, with_] = await Promise.all([healthyCluster(plain), healthyCluster(monitored)]);
 });
 
-const steps = (spec: ClusterSpec, observed: Observed) =>
+const steps = (spec: ClusterSpec, observed: Seen) =>
   makePlan(spec, observed).flatMap((phase) => phase.steps.map((step) => ({ ...step, phase: phase.phase.id })));
-const ids = (spec: ClusterSpec, observed: Observed) => steps(spec, observed).map(({ id }) => id);
+const ids = (spec: ClusterSpec, observed: Seen) => steps(spec, observed).map(({ id }) => id);
 
 describe('monitoring', () => {
   it('needs no step when it matches cluster.yaml, enabled or disabled', () => {

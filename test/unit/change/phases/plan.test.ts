@@ -2,24 +2,24 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { explainPlan, makePlan, planReport, skippedMachines } from '../../../../src/change/engine/plan.ts';
 import { writtenCopyPath } from '../../../../src/change/files/written.ts';
 import { renderPlan } from '../../../../src/cli/screens/plan-screen.ts';
-import type { Observed, ObservedMachine } from '../../../../src/cluster/observe/observed.ts';
+import type { ObservedMachine } from '../../../../src/cluster/observe/observed.ts';
 import { type Context, silentContext } from '../../../../src/core/context.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import type { MachineFacts } from '../../../../src/node/facts.ts';
 import { FORMED_PATH, PREPARE_ETCD_PATH } from '../../../../src/node/paths.ts';
 import { SHARED_PATHS } from '../../../../src/pki/names.ts';
-import { absentCluster, healthyCluster } from '../../../helpers/observed.ts';
+import { absentCluster, healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 const spec = makeSpec();
-let healthy: Observed;
+let healthy: Seen;
 beforeAll(async () => {
   healthy = await healthyCluster(spec);
 });
 
 /** The healthy cluster with one machine's facts changed. */
-function withFacts(name: string, change: (facts: MachineFacts) => Partial<MachineFacts>): Observed {
+function withFacts(name: string, change: (facts: MachineFacts) => Partial<MachineFacts>): Seen {
   const machine = healthy.machines[name];
   if (!machine?.facts) throw new Error(`no machine ${name}`);
   const facts = { ...machine.facts, ...change(machine.facts) };
@@ -38,7 +38,7 @@ function withoutStatus(name: string) {
   return { alarms: [], members };
 }
 
-const steps = (observed: Observed) => makePlan(spec, observed).flatMap((phase) => phase.steps);
+const steps = (observed: Seen) => makePlan(spec, observed).flatMap((phase) => phase.steps);
 
 describe('the plan', () => {
   it('is readable for a new cluster', async () => {
@@ -208,7 +208,7 @@ describe('the plan', () => {
   });
 
   it('leaves out a machine that does not answer, and says so', () => {
-    const observed: Observed = {
+    const observed: Seen = {
       ...healthy,
       machines: {
         ...healthy.machines,
@@ -224,7 +224,7 @@ describe('the plan', () => {
   });
 
   it('boots a machine that is powered off and plans nothing else for it', () => {
-    const observed: Observed = { ...healthy, machines: { ...healthy.machines, w2: { name: 'w2', state: 'stopped' } } };
+    const observed: Seen = { ...healthy, machines: { ...healthy.machines, w2: { name: 'w2', state: 'stopped' } } };
     expect(steps(observed)).toMatchObject([{ id: 'w2/start', why: 'is powered off' }]);
   });
 

@@ -1,16 +1,16 @@
 // The plan that takes a running cluster from flannel to Cilium, node by node, and back while it is under way.
+
 import { beforeAll, describe, expect, it } from 'vitest';
 import { refuseImpossibleChanges } from '../../../../src/change/engine/guard.ts';
 import { addonDigest, addonKey } from '../../../../src/cluster/kube/addons.ts';
 import { withPreviousNetwork } from '../../../../src/cluster/observe/former-network.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { CILIUM_NODE_LABEL } from '../../../../src/node/addons/cilium/beside-flannel.ts';
 import { ciliumConfig } from '../../../../src/node/addons/cilium/config.ts';
 import { addonObjects } from '../../../../src/node/addons/index.ts';
 import { firewallRules } from '../../../../src/node/components/network.ts';
 import { CILIUM_CONFLIST_PATH, HOLD_CONFLIST_PATH } from '../../../../src/node/paths.ts';
 import type { CiliumSettings, ClusterSpec } from '../../../../src/spec/types.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { ciliumNetworking, makeSpec } from '../../../helpers/spec.ts';
 import { outline, planned, withFacts, withNode } from './scenario.ts';
 
@@ -22,28 +22,28 @@ const withCilium = (settings: Partial<CiliumSettings> = {}): ClusterSpec => ({
 const cilium = withCilium();
 const FILE = { sha256: '', mode: 0o600, mtimeMs: 0 };
 
-let healthy: Observed;
+let healthy: Seen;
 beforeAll(async () => {
   healthy = await healthyCluster(flannel);
 });
 
 /** The cluster after these nodes have got Cilium. */
-function halfway(...names: readonly string[]): Observed {
+function halfway(...names: readonly string[]): Seen {
   const changing = withPreviousNetwork(cilium, healthy);
   const objects = addonObjects(changing, { caCertificate: '' });
   const kube = healthy.kube ?? expect.fail('answers');
   const addons = { ...kube.addons, ...Object.fromEntries(objects.map((one) => [addonKey(one), addonDigest(one)])) };
-  return names.reduce<Observed>(withAgent, { ...healthy, kube: { ...kube, addons } });
+  return names.reduce<Seen>(withAgent, { ...healthy, kube: { ...kube, addons } });
 }
 
-function withAgent(observed: Observed, name: string): Observed {
+function withAgent(observed: Seen, name: string): Seen {
   const labels = observed.kube?.nodes.find((node) => node.name === name)?.labels;
   return withFacts(withNode(observed, name, { labels: { ...labels, ...CILIUM_NODE_LABEL } }), name, ({ files }) => ({
     files: { ...files, [CILIUM_CONFLIST_PATH]: FILE },
   }));
 }
 
-const changes = (spec: ClusterSpec, observed: Observed) =>
+const changes = (spec: ClusterSpec, observed: Seen) =>
   outline(spec, observed).flatMap((line) => (line.startsWith('change-pod-network: ') ? [line.slice(20)] : []));
 
 describe('from flannel to Cilium', () => {
@@ -113,7 +113,7 @@ describe('back to flannel', () => {
 });
 
 describe('what is refused', () => {
-  const refusal = (spec: ClusterSpec, observed: Observed) => {
+  const refusal = (spec: ClusterSpec, observed: Seen) => {
     try {
       refuseImpossibleChanges(spec, observed);
       return '';

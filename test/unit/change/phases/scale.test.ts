@@ -1,19 +1,19 @@
 // Machines that come and go: what is planned, in which order, and what the gate will say to it.
+
 import { beforeAll, describe, expect, it } from 'vitest';
 import { refuseLosingLastCaCopy } from '../../../../src/change/own/backend.ts';
 import type { ObservedMember } from '../../../../src/cluster/etcd/types.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { recordAfterChange } from '../../../../src/node/cluster-record.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { facing, ledBy, outline, planned, screen, withDead, withFacts, withMembers, withNode } from './scenario.ts';
 
 const one = makeSpec({ controlPlanes: 1, workers: 0 });
 const three = makeSpec();
 const five = makeSpec({ controlPlanes: 5 });
-let healthyOne: Observed;
-let healthyThree: Observed;
-let healthyFive: Observed;
+let healthyOne: Seen;
+let healthyThree: Seen;
+let healthyFive: Seen;
 beforeAll(async () => {
   healthyOne = await healthyCluster(one);
   healthyThree = await healthyCluster(three);

@@ -1,20 +1,20 @@
 // Nodes that people have changed: a deleted one is registered again, and taints that were removed end no pod past its
 // budget.
+
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Step } from '../../../../src/change/step.ts';
 import { labelAndTaintSteps } from '../../../../src/change/steps/settle-node.ts';
 import type { Toolbox } from '../../../../src/change/toolbox.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { type ApiRequest, type FakeApi, startApi } from '../../../helpers/kube-server.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { mergePatch } from '../../../helpers/simulated-api.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { makeToolbox } from '../../../helpers/toolbox.ts';
 import { outline, planned, withNode } from './scenario.ts';
 
 const spec = makeSpec();
-let healthy: Observed;
+let healthy: Seen;
 let api: FakeApi | undefined;
 beforeAll(async () => {
   healthy = await healthyCluster(spec);
@@ -138,7 +138,7 @@ describe('a control plane that may run workloads', () => {
 });
 
 describe('a node that was deleted', () => {
-  const without = (name: string): Observed => {
+  const without = (name: string): Seen => {
     const kube = healthy.kube ?? expect.fail('answers');
     return { ...healthy, kube: { ...kube, nodes: kube.nodes.filter((node) => node.name !== name) } };
   };

@@ -1,13 +1,13 @@
 // What a change of spec.registries does on machines, some of whose files their owner has written.
+
 import { beforeAll, expect, it } from 'vitest';
 import type { RegistryAccess } from '../../../../src/artifacts/download/registry-access.ts';
 import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
 import { registrySteps } from '../../../../src/change/steps/registries.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { WRITTEN_DIR } from '../../../../src/node/paths.ts';
 import type { RegistriesSpec } from '../../../../src/spec/types.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { RootedMachine } from '../../../helpers/rooted-machine.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
@@ -15,16 +15,12 @@ const HOSTS = '/etc/containerd/certs.d';
 const CREDENTIALS = '/var/lib/kubelet/config.json';
 const access: RegistryAccess = { credentials: new Map([['r.example.com', 'YTpi']]), caBundles: new Map() };
 const mirrors = { 'docker.io': ['https://m.example.com'] };
-let healthy: Observed;
+let healthy: Seen;
 beforeAll(async () => {
   healthy = await healthyCluster(makeSpec());
 });
 
-function stepsFor(
-  host: RootedMachine,
-  registries?: RegistriesSpec,
-  registryAccess: Observed['registryAccess'] = access,
-) {
+function stepsFor(host: RootedMachine, registries?: RegistriesSpec, registryAccess: Seen['registryAccess'] = access) {
   const spec = makeSpec({ overrides: registries === undefined ? {} : { registries } });
   const { cp1 } = healthy.machines;
   const facts = { ...(cp1?.facts ?? expect.fail()), files: host.files() };

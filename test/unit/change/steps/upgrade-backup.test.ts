@@ -1,4 +1,5 @@
 // The backup before an upgrade, and what may be deleted because there is a backup.
+
 import { beforeAll, describe, expect, it } from 'vitest';
 import { withoutLastCopies } from '../../../../src/backup/backups.ts';
 import { LIST_SCRIPT, type StoredArchive } from '../../../../src/backup-archive/store.ts';
@@ -6,11 +7,10 @@ import type { Step } from '../../../../src/change/step.ts';
 import { plainSnapshotSteps } from '../../../../src/change/steps/plain-snapshots.ts';
 import { upgradeBackupSteps } from '../../../../src/change/steps/upgrade-backup.ts';
 import type { Toolbox } from '../../../../src/change/toolbox.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { type Context, silentContext } from '../../../../src/core/context.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import { contents, labelOf } from '../../../helpers/archive.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { skipPauses } from '../../../helpers/pauses.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
@@ -19,7 +19,7 @@ skipPauses();
 const spec = makeSpec({ workers: 0 });
 const OLD = 'v1.30.1';
 const day = (number: number) => `2026-11-${number}T00:00:00Z`;
-let healthy: Observed;
+let healthy: Seen;
 beforeAll(async () => {
   healthy = await healthyCluster(spec);
 });
@@ -60,13 +60,13 @@ function world(stored: StoredArchive[], fails: Record<string, 'early' | 'late'> 
   return { ctx, fleet, run, started, removed, said };
 }
 
-function withFacts(change: (name: string) => object, record: object = {}): Observed {
+function withFacts(change: (name: string) => object, record: object = {}): Seen {
   const machines = Object.entries(healthy.machines).map(([name, seen]) => [
     name,
     { ...seen, facts: { ...seen.facts, ...change(name) } },
   ]);
   const kube = { ...healthy.kube, record: { ...healthy.kube?.record, ...record } };
-  return { ...healthy, kube, machines: Object.fromEntries(machines) } as Observed;
+  return { ...healthy, kube, machines: Object.fromEntries(machines) } as Seen;
 }
 
 describe('the backup before an upgrade', () => {

@@ -5,18 +5,17 @@ import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vite
 import { drainNodes, renderDrain } from '../../../../src/cli/commands/node/drain.ts';
 import { listNodes, renderNodes } from '../../../../src/cli/commands/node/list.ts';
 import { setScheduling } from '../../../../src/cli/commands/node/scheduling.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { type FakeApi, startApi } from '../../../helpers/kube-server.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 const spec = makeSpec();
 const ctx = recordingContext();
-let healthy: Observed;
+let healthy: Seen;
 let api: FakeApi;
 let dir: string;
 
@@ -69,7 +68,7 @@ const tools = (observed = healthy) => ({ spec, fleet, kube: api.kube, observe: a
 const patches = () => api.requests.filter(({ method }) => method === 'PATCH').map(({ path }) => path);
 
 /** The cluster with one unreachable etcd member. */
-function unreachable(name: string): Observed {
+function unreachable(name: string): Seen {
   const members = (healthy.etcd?.members ?? []).map(({ status, ...member }) =>
     member.name === name || !status ? member : { ...member, status },
   );
@@ -115,7 +114,7 @@ describe('cordoning', () => {
 });
 
 describe('draining', () => {
-  const drain = async (names: string[], observed?: Observed) => {
+  const drain = async (names: string[], observed?: Seen) => {
     const asked: unknown[][] = [];
     const confirm = async (...question: unknown[]) => void asked.push(question);
     const report = await drainNodes(ctx, tools(observed), names, { confirm });

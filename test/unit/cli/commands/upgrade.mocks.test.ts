@@ -1,4 +1,5 @@
 // cluster.yaml keeps matching the running version. Also covers the output while the API is unreachable.
+
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,7 +7,6 @@ import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vite
 import type { Artifact } from '../../../../src/artifacts/types.ts';
 import type { ChangeOptions, ChangeReport } from '../../../../src/change/change-cluster.ts';
 import { renderVersions, upgrade, upgradeReport } from '../../../../src/cli/commands/upgrade.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
 import type { ClusterRecord } from '../../../../src/node/cluster-record.ts';
@@ -14,7 +14,7 @@ import { clusterFileText } from '../../../../src/spec/export.ts';
 import { demoSpec } from '../../../../src/spec/init.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../../../src/spec/releases.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 const seen = vi.hoisted(() => ({ observed: undefined as unknown, wanted: [] as string[], changes: 0, fails: false }));
@@ -36,7 +36,7 @@ vi.mock('../../../../src/cli/operations/up.ts', () => ({
 const ctx = silentContext();
 const DEMO = { ...demoSpec(), kubernetesVersion: 'v1.36.1' };
 const FILE = clusterFileText(DEMO).replace(/(kubernetesVersion: .*)/, '$1 # ours');
-let healthy: Observed;
+let healthy: Seen;
 let dir: string;
 let spec: ClusterSpec;
 
@@ -54,11 +54,11 @@ afterEach(() => rmSync(dir, { recursive: true }));
 
 const text = () => readFileSync(join(dir, 'cluster.yaml'), 'utf8');
 const confirm = async () => {};
-const recorded = (versions: Partial<ClusterRecord>): Observed => {
+const recorded = (versions: Partial<ClusterRecord>): Seen => {
   const kube = healthy.kube ?? expect.fail('answers');
   return { ...healthy, kube: { ...kube, record: { ...(kube.record ?? expect.fail('is there')), ...versions } } };
 };
-const mute = (): Observed => {
+const mute = (): Seen => {
   const { kube: _kube, ...rest } = healthy;
   return rest;
 };

@@ -1,20 +1,19 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { renderStatus } from '../../../../src/cli/screens/status.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { statusReport } from '../../../../src/cluster/status.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 const spec = makeSpec();
-let healthy: Observed;
+let healthy: Seen;
 beforeAll(async () => {
   healthy = await healthyCluster(spec);
 });
-const screen = (observed: Observed) => `${renderStatus(statusReport(spec, observed), PLAIN_THEME)}\n`;
+const screen = (observed: Seen) => `${renderStatus(statusReport(spec, observed), PLAIN_THEME)}\n`;
 
 /** The same cluster after control planes lost power. */
-function without(observed: Observed, ...names: string[]): Observed {
+function without(observed: Seen, ...names: string[]): Seen {
   const machines = Object.fromEntries(names.map((name) => [name, { name, state: 'stopped' as const }]));
   const members = observed.etcd?.members.map((member) => {
     const { status, ...rest } = member;

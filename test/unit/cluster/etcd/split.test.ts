@@ -1,13 +1,13 @@
 // When etcd counts as split, and what commands do then.
+
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
 import { chosenSide } from '../../../../src/change/recovery/recover-split.ts';
 import { findSplitSides, splitSides } from '../../../../src/cluster/etcd/split.ts';
 import type { SplitSide } from '../../../../src/cluster/etcd/types.ts';
 import { situationsOf } from '../../../../src/cluster/health/situations.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { controlPlanes } from '../../../../src/spec/types.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 const spec = makeSpec();
@@ -20,11 +20,11 @@ const REFOUNDED: SplitSide = { machines: ['cp1'], members: ['cp1'], leaderId: 'a
 const REAL: SplitSide = { machines: ['cp2', 'cp3'], members: ALL, leaderId: 'a1', revision: 9000, recorded };
 
 /** As cp1 tells it. */
-function splitInto(...split: readonly SplitSide[]): Observed {
+function splitInto(...split: readonly SplitSide[]): Seen {
   return { ...healthy, etcd: { members: healthy.etcd?.members.slice(0, 1) ?? [], alarms: [], split } };
 }
 
-const advice = (observed: Observed) => situationsOf(spec, observed).map(({ id, command }) => [id, command]);
+const advice = (observed: Seen) => situationsOf(spec, observed).map(({ id, command }) => [id, command]);
 
 describe('etcd counts as split', () => {
   it('if two sides have a leader', () => {

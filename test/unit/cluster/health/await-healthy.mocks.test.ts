@@ -1,7 +1,6 @@
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { awaitHealthy, type Health } from '../../../../src/cluster/health/await-healthy.ts';
 import { awaitKube, connectKube } from '../../../../src/cluster/kube/connect.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { sleep } from '../../../../src/core/wait.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
@@ -9,7 +8,7 @@ import { recordingContext } from '../../../helpers/context.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
 import { healthyApi } from '../../../helpers/healthy-api.ts';
 import { type FakeApi, startApi } from '../../../helpers/kube-server.ts';
-import { healthyFleet } from '../../../helpers/observed.ts';
+import { healthyFleet, type Seen } from '../../../helpers/observed.ts';
 import { skipPauses } from '../../../helpers/pauses.ts';
 import { ciliumNetworking, makeSpec } from '../../../helpers/spec.ts';
 
@@ -19,7 +18,7 @@ vi.mock('../../../../src/cluster/kube/connect.ts', () => ({ awaitKube: vi.fn(), 
 const spec = makeSpec();
 const ctx = silentContext();
 const fleet = createFleet(spec, () => createFakeDriver({ power: 'running' }));
-let healthy: Observed;
+let healthy: Seen;
 /** Whether the API says that the scheduler and the controller-manager have a leader. */
 let hasLeader: () => boolean;
 let api: FakeApi;
@@ -43,7 +42,7 @@ beforeEach(() => {
 });
 
 /** An observation in which this machine does not answer. */
-const without = (name: string): Observed => ({
+const without = (name: string): Seen => ({
   ...healthy,
   machines: { ...healthy.machines, [name]: { name, state: 'unreachable' } },
 });
@@ -60,7 +59,7 @@ it('looks at the machines only once the API names nothing that fails', async () 
 });
 
 it('does not say "ok: healthy" when it stops waiting for a machine that is off', async () => {
-  const ends = async (seen: Observed) => {
+  const ends = async (seen: Seen) => {
     const recording = recordingContext();
     const { problem } = await awaitHealthy(recording, fleet, {
       observeCluster: async () => seen,
@@ -71,7 +70,7 @@ it('does not say "ok: healthy" when it stops waiting for a machine that is off',
   };
   expect(await ends(healthy)).toMatchObject([{ state: 'ok' }]);
   expect(await ends(without('w1'))).toMatchObject([
-    { state: 'failed', detail: expect.stringContaining('w1 is unreachable') },
+    { state: 'skipped', detail: expect.stringContaining('w1 is unreachable') },
   ]);
 });
 

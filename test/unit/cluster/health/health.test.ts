@@ -1,17 +1,16 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { evaluate } from '../../../../src/cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../../src/cluster/health/health.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
-import { absentCluster, healthyCluster } from '../../../helpers/observed.ts';
+import { absentCluster, healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 const spec = makeSpec();
-let healthy: Observed;
+let healthy: Seen;
 beforeAll(async () => {
   healthy = await healthyCluster(spec);
 });
 
-const failing = (observed: Observed) =>
+const failing = (observed: Seen) =>
   evaluate(HEALTH_CONDITIONS, spec, observed).flatMap(({ id, state, detail }) =>
     state === 'failed' ? [[id, detail]] : [],
   );

@@ -1,22 +1,22 @@
 // Disks, nftables and the kernel: health sees their state, and recover names the command.
+
 import { beforeAll, describe, expect, it } from 'vitest';
 import { evaluate } from '../../../../src/cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../../src/cluster/health/health.ts';
 import { situationsOf } from '../../../../src/cluster/health/situations.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { rootDisk } from '../../../helpers/disks.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { planned, withFacts, withNode } from '../../change/phases/scenario.ts';
 
 const spec = makeSpec();
-let healthy: Observed;
+let healthy: Seen;
 beforeAll(async () => {
   healthy = await healthyCluster(spec);
 });
 
-const commands = (observed: Observed) => situationsOf(spec, observed).map(({ id, command }) => [id, command]);
-const failing = (observed: Observed) =>
+const commands = (observed: Seen) => situationsOf(spec, observed).map(({ id, command }) => [id, command]);
+const failing = (observed: Seen) =>
   evaluate(HEALTH_CONDITIONS, spec, observed).flatMap(({ id, state, detail }) =>
     state === 'failed' ? [`${id}: ${detail}`] : [],
   );

@@ -142,9 +142,9 @@ describe('the condition', () => {
   });
 
   it('is not decided without a route, or where a policy may keep machines from CoreDNS', () => {
-    expect(check([from('machine', { service: 'no-route' })])).toBe('skipped: not checked on w1');
+    expect(check([from('machine', { service: 'no-route' })])).toMatch(/^not-applicable: not checked on w1/);
     const attempts = [from('machine', { dns: 'timeout' })];
-    expect(check(attempts, { areEnforced: true, mayGuardDns: true })).toBe('skipped: not checked on w1');
+    expect(check(attempts, { areEnforced: true, mayGuardDns: true })).toMatch(/^unknown: w1: DNS times out/);
     expect(check(attempts, { areEnforced: true, mayGuardDns: false })).toMatch(/^failed/);
   });
 

@@ -1,12 +1,13 @@
 // What `quorate recover` says: one situation for each thing that can happen, with the command that is the way out.
+
 import { beforeAll, describe, expect, it } from 'vitest';
 import { situationsOf } from '../../../../src/cluster/health/situations.ts';
-import type { Observed, ObservedMachine } from '../../../../src/cluster/observe/observed.ts';
-import { absentCluster, healthyCluster } from '../../../helpers/observed.ts';
+import type { ObservedMachine } from '../../../../src/cluster/observe/observed.ts';
+import { absentCluster, healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 const spec = makeSpec();
-let healthy: Observed;
+let healthy: Seen;
 
 beforeAll(async () => {
   healthy = await healthyCluster(spec);
@@ -22,17 +23,17 @@ function bare(name: string, state: ObservedMachine['state']): ObservedMachine {
 }
 
 /** Without etcd's word, and with some machines changed. */
-function unresponsive(...changed: readonly ObservedMachine[]): Observed {
+function unresponsive(...changed: readonly ObservedMachine[]): Seen {
   const { etcd: _etcd, kube: _kube, ...rest } = healthy;
   return with_(rest, changed);
 }
 
-function with_(observed: Observed, changed: readonly ObservedMachine[]): Observed {
+function with_(observed: Seen, changed: readonly ObservedMachine[]): Seen {
   return { ...observed, machines: { ...observed.machines, ...Object.fromEntries(changed.map((m) => [m.name, m])) } };
 }
 
 /** The same when the members of these machines still answer, and none leads. */
-function withSurvivors(observed: Observed, ...names: readonly string[]): Observed {
+function withSurvivors(observed: Seen, ...names: readonly string[]): Seen {
   const members = (healthy.etcd?.members ?? []).map(({ status, ...member }) =>
     status && names.includes(member.name) ? { ...member, status: { ...status, leaderId: '0' } } : member,
   );
@@ -44,7 +45,7 @@ function emptied(name: string): ObservedMachine {
   return seen.facts === undefined ? seen : { ...seen, facts: { ...seen.facts, hasEtcdData: false, running: [] } };
 }
 
-const commands = (observed: Observed) => situationsOf(spec, observed).map(({ id, command }) => [id, command]);
+const commands = (observed: Seen) => situationsOf(spec, observed).map(({ id, command }) => [id, command]);
 
 describe('situations', () => {
   it('are none in a healthy cluster, and none before there is one', () => {

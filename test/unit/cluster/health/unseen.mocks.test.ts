@@ -1,4 +1,5 @@
 // What health says when it cannot see: never "ok".
+
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { evaluate } from '../../../../src/cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../../src/cluster/health/health.ts';
@@ -6,14 +7,14 @@ import { healthNotes } from '../../../../src/cluster/health/notes.ts';
 import { connectKube } from '../../../../src/cluster/kube/connect.ts';
 import { inspectCluster } from '../../../../src/cluster/observe/inspect-cluster.ts';
 import { observe } from '../../../../src/cluster/observe/observe.ts';
-import { EMPTY_OBSERVATION, type Observed } from '../../../../src/cluster/observe/observed.ts';
+import { EMPTY_OBSERVATION } from '../../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
 import { API_SERVER_MANIFEST } from '../../../../src/node/paths.ts';
 import { factsText } from '../../../helpers/facts-text.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
 import { type ApiAnswer, type ApiRequest, startApi } from '../../../helpers/kube-server.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 vi.mock('../../../../src/cluster/kube/connect.ts', () => ({ connectKube: vi.fn() }));
@@ -21,13 +22,13 @@ vi.mock('../../../../src/cluster/kube/connect.ts', () => ({ connectKube: vi.fn()
 const spec = makeSpec();
 const ctx = silentContext();
 const healthy = await healthyCluster(spec);
-const idsOf = (observed: Observed, wanted: string) =>
+const idsOf = (observed: Seen, wanted: string) =>
   evaluate(HEALTH_CONDITIONS, spec, observed).flatMap(({ id, state }) => (state === wanted ? [id] : []));
 const machinesThatPrint = (stdout: string) =>
   createFakeDriver({ power: 'running', rules: [{ when: ['sh'], answer: { stdout } }] });
 
 /** The machines print nothing. */
-async function inspectionWith(respond: (request: ApiRequest) => ApiAnswer): Promise<Observed> {
+async function inspectionWith(respond: (request: ApiRequest) => ApiAnswer): Promise<Seen> {
   const api = await startApi(ctx, respond);
   onTestFinished(() => api.close());
   vi.mocked(connectKube).mockResolvedValue(api.kube);

@@ -9,26 +9,25 @@ import { situationsOf } from '../../../../src/cluster/health/situations.ts';
 import { workloadKey } from '../../../../src/cluster/kube/pod-trouble.ts';
 import type { ClusterInspection } from '../../../../src/cluster/observe/inspect-cluster.ts';
 import type { ProbedConnection } from '../../../../src/cluster/observe/network.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
-import { healthyCluster, withoutFormedMark } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen, withoutFormedMark } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { planned, withFacts, withMembers, withNode } from '../../change/phases/scenario.ts';
 
 const spec = makeSpec();
 const DAY_MS = 86_400_000;
-let healthy: Observed;
+let healthy: Seen;
 beforeAll(async () => {
   healthy = await healthyCluster(spec);
 });
 
-const kubeOf = (observed: Observed) => observed.kube ?? expect.fail('answers');
-const commands = (observed: Observed) => situationsOf(spec, observed).map(({ id, command }) => [id, command]);
-const failing = (observed: Observed) =>
+const kubeOf = (observed: Seen) => observed.kube ?? expect.fail('answers');
+const commands = (observed: Seen) => situationsOf(spec, observed).map(({ id, command }) => [id, command]);
+const failing = (observed: Seen) =>
   evaluate(HEALTH_CONDITIONS, spec, observed).flatMap(({ id, state, detail }) =>
     state === 'failed' ? [`${id}: ${detail}`] : [],
   );
-const inspected = (inspection: ClusterInspection): Observed => ({ ...healthy, inspection: inspection });
+const inspected = (inspection: ClusterInspection): Seen => ({ ...healthy, inspection: inspection });
 
 describe('what `quorate up` restores', () => {
   it('a node that was deleted', () => {
@@ -128,7 +127,7 @@ describe('deleted RBAC permissions', () => {
 });
 
 describe('an add-on whose pods do not run', () => {
-  const broken = (trouble: { reason: string; edited: readonly string[] }): Observed => {
+  const broken = (trouble: { reason: string; edited: readonly string[] }): Seen => {
     const workloads = kubeOf(healthy).workloads.map((workload) => ({ ...workload, ready: 0 }));
     return {
       ...healthy,
@@ -237,7 +236,13 @@ describe('connections between nodes', () => {
     ],
     [{ cause: 'agent', at: 'w1' }, 'flannel does not run on w1', `quorate kubectl get pod ${flannelOnW1} -o wide`],
   ] as const)('name both of two nodes that only miss each other, and why: %o', (cause, why, command) => {
-    const observed = without(cause);
+    // Nodes that have just booted count as starting.
+    const { machines } = ['w1', 'w2'].reduce((seen, name) => {
+      const { units = {} } = seen.machines[name]?.facts ?? {};
+      const kubelet = { ...(units['kubelet.service'] ?? expect.fail('runs')), activeSinceMs: 1 };
+      return withFacts(seen, name, () => ({ units: { ...units, 'kubelet.service': kubelet } }));
+    }, healthy);
+    const observed = { ...without(cause), machines };
     expect(failing(observed)).toEqual([
       `pod-network: w1 and w2 do not reach each other's pods: ${why}; next: ${command}`,
     ]);
@@ -313,7 +318,7 @@ describe('a node that joined by hand', () => {
     version: 'v1.36.3',
     address: '10.88.0.31',
   };
-  const joined = (address: string): Observed => {
+  const joined = (address: string): Seen => {
     const kube = kubeOf(healthy);
     return { ...healthy, kube: { ...kube, nodes: [...kube.nodes, { ...guest, address, labels: {}, taints: [] }] } };
   };

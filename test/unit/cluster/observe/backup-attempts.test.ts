@@ -3,18 +3,17 @@ import { renderStatus } from '../../../../src/cli/screens/status.ts';
 import { backupsRecent } from '../../../../src/cluster/health/health.ts';
 import { situationsOf } from '../../../../src/cluster/health/situations.ts';
 import { clusterBackups } from '../../../../src/cluster/observe/backup-attempts.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { statusReport } from '../../../../src/cluster/status.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
 import { BACKUP_SERVICE } from '../../../../src/node/backup-units.ts';
 import type { BackupState, MachineFacts, RehearsalState } from '../../../../src/node/facts.ts';
 import { RECIPIENTS_PATH } from '../../../../src/node/paths.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 const spec = makeSpec();
 const HOUR = 3_600_000;
-let healthy: Observed;
+let healthy: Seen;
 beforeAll(async () => {
   healthy = await healthyCluster(spec);
 });
@@ -37,7 +36,7 @@ interface Told {
 }
 
 /** The healthy cluster with what these control planes say. */
-function told(words: Readonly<Record<string, Told>>): Observed {
+function told(words: Readonly<Record<string, Told>>): Seen {
   const machines = { ...healthy.machines };
   for (const [name, { backup, rehearsal, unit = 'inactive', age }] of Object.entries(words)) {
     const facts = healthy.machines[name]?.facts as MachineFacts;
@@ -64,7 +63,7 @@ function told(words: Readonly<Record<string, Told>>): Observed {
 
 describe('backups of a cluster', () => {
   it.each<[string, () => Record<string, Told>, string, RegExp]>([
-    ['no backup was due yet', () => ({}), 'skipped', /no backup was due yet/],
+    ['no backup was due yet', () => ({}), 'not-applicable', /no backup was due yet/],
     [
       'no backup has ever been made in thirteen hours',
       () => ({ cp1: { age: 13.1 } }),
@@ -74,7 +73,7 @@ describe('backups of a cluster', () => {
     [
       'twelve hours are two slots, and an hour is granted',
       () => ({ cp1: { age: 12.9 } }),
-      'skipped',
+      'not-applicable',
       /no backup was due/,
     ],
     [

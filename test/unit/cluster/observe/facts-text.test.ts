@@ -22,6 +22,7 @@ describe('the text of facts, for benches and tests', () => {
         ...facts,
         networks,
         clockSkewMs: 70,
+        clockSlackMs: 0,
       });
     },
   );

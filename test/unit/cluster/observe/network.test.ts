@@ -1,15 +1,16 @@
 // What nodes say of each other: the real script against ports of this host, and large clusters of fake machines.
+
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { DIAL_SCRIPT } from '../../../../src/cluster/observe/dial.ts';
 import { inspectNetwork } from '../../../../src/cluster/observe/network.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
 import { type FakeApi, startApi } from '../../../helpers/kube-server.ts';
+import type { Seen } from '../../../helpers/observed.ts';
 import { RootedMachine } from '../../../helpers/rooted-machine.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
@@ -101,7 +102,7 @@ describe('the network inspection of a Cilium cluster', () => {
     });
     const nodes = spec.machines.map(({ name }) => ({ name, ready: true }));
     const machines = Object.fromEntries(spec.machines.map(({ name }) => [name, { name, state: 'running', facts: {} }]));
-    const observed = { kube: { nodes }, machines } as unknown as Observed;
+    const observed = { kube: { nodes }, machines } as unknown as Seen;
     const paths = await inspectNetwork(
       ctx,
       createFleet(spec, () => driver),

@@ -1,14 +1,13 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import { buildClusterState, stateFingerprint } from '../../../../src/dashboard/monitor/compose.ts';
 import type { MachineSample, MemberSample } from '../../../../src/dashboard/monitor/links/sample.ts';
 import { type LatestSamples, mergeSamples } from '../../../../src/dashboard/monitor/merge.ts';
 import type { ClusterState } from '../../../../src/dashboard/monitor/picture.ts';
-import { healthyCluster } from '../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 const spec = makeSpec();
-let whole: Observed;
+let whole: Seen;
 beforeAll(async () => {
   whole = await healthyCluster(spec);
 });

@@ -1,19 +1,20 @@
 // Which machines are asked whether a drill can be had on them.
+
 import { describe, expect, it, vi } from 'vitest';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
 import type { Context } from '../../../../src/core/context.ts';
 import { faultNamed } from '../../../../src/drills/faults/index.ts';
 import { skipReason } from '../../../../src/drills/planning/skip-reasons.ts';
 import type { Target } from '../../../../src/drills/scenarios/scenario.ts';
 import type { DrillTools } from '../../../../src/drills/tools.ts';
 import { makeScenario } from '../../../helpers/drill.ts';
+import type { Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 vi.mock('../../../../src/drills/faults/index.ts', () => ({ faultNamed: vi.fn() }));
 
 const spec = makeSpec();
 const tools = { fleet: { spec, machines: spec.machines } } as unknown as DrillTools;
-const observed = (...vipHolders: string[]) => ({ vipHolders }) as unknown as Observed;
+const observed = (...vipHolders: string[]) => ({ vipHolders }) as unknown as Seen;
 const ctx = {} as Context;
 
 /** The reason, of faults that no machine but `good` can have. */

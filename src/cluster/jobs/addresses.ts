@@ -1,0 +1,144 @@
+// MetalLB gives each Service of type LoadBalancer an address, and one node announces it.
+import { count } from '../../core/terminal/format.ts';
+import { METALLB_NAMESPACE, metallb } from '../../node/addons/metallb.ts';
+import { abbreviateNames } from '../health/condition.ts';
+import type { V1Service } from '../kube/api-types.ts';
+import type { KubeClient } from '../kube/client.ts';
+import { lastWarning } from '../kube/pod-trouble.ts';
+import {
+  changedAt,
+  isOverdue,
+  type Job,
+  type JobInput,
+  type JobProblem,
+  listCustom,
+  logsOf,
+  type Named,
+  nameOf,
+} from './job.ts';
+
+const EXCLUDED = 'node.kubernetes.io/exclude-from-external-load-balancers';
+const KUBECTL = `quorate kubectl -n ${METALLB_NAMESPACE}`;
+
+/** The fields of go.universe.tf/metallb/api/v1beta1 that are read here. */
+interface Custom extends Named {
+  readonly spec?: { readonly addresses?: readonly string[] };
+  readonly status?: Readonly<
+    Partial<Record<'result' | 'errorSummary' | 'node' | 'serviceName' | 'serviceNamespace', string>>
+  >;
+}
+
+export const listMetallb = (input: Pick<JobInput, 'ctx' | 'kube'>, plural: string): Promise<Custom[]> =>
+  listCustom(input, `metallb.io/v1beta1/namespaces/${METALLB_NAMESPACE}/${plural}`);
+
+export const addressOf = ({ status }: V1Service): string | undefined => status?.loadBalancer?.ingress?.[0]?.ip;
+
+/** A Service with a class belongs to another controller. */
+export async function readBalancedServices(kube: KubeClient): Promise<readonly V1Service[]> {
+  const { items } = await kube.list('Service', { fieldSelector: 'spec.type=LoadBalancer' });
+  return items.filter(({ metadata, spec }) => !spec?.loadBalancerClass && !metadata?.deletionTimestamp);
+}
+
+export const announceAddresses: Job = {
+  id: 'service-addresses',
+  title: 'the addresses of Services are assigned and announced',
+  addon: metallb.id,
+  name: 'MetalLB',
+  pods: { namespace: METALLB_NAMESPACE, names: ['controller', 'speaker'] },
+  check: async (input) => {
+    const { kube, observed, seen } = input;
+    const [services, states, ...statuses] = await Promise.all([
+      readBalancedServices(kube),
+      listMetallb(input, 'configurationstates'),
+      listMetallb(input, 'servicel2statuses'),
+      listMetallb(input, 'servicebgpstatuses'),
+    ]);
+    const isLive = (node = '') => seen.nodes.some(({ name, ready }) => name === node && ready);
+    // The states of speakers outlive their nodes.
+    const invalid = states.find(
+      ({ metadata, status }) =>
+        status?.result === 'Invalid' &&
+        (metadata?.name === 'controller' || isLive(metadata?.name?.replace(/^speaker-/, ''))),
+    );
+    if (invalid !== undefined) return { summary: '', problems: [invalidConfiguration(invalid)] };
+    const announced = statuses
+      .flat()
+      .flatMap(({ status }) => (isLive(status?.node) ? `${status?.serviceNamespace}/${status?.serviceName}` : []));
+    const due = services.filter((one) => !announced.includes(nameOf(one)) && isOverdue(observed, changedAt(one)));
+    const { notes, problems } = await unassigned(
+      input,
+      due.filter((one) => !addressOf(one)),
+    );
+    const silent = await unannounced(input, due.filter(addressOf));
+    const summary = `${new Set(announced).size} of ${count(services.length, 'Service')}`;
+    return { summary, problems: [...problems, ...silent], notes };
+  },
+};
+
+function invalidConfiguration({ status }: Custom): JobProblem {
+  return {
+    found: `MetalLB rejects its configuration, so a speaker that restarts announces nothing: ${status?.errorSummary}`,
+    command: `${KUBECTL} get ipaddresspools,l2advertisements`,
+    does: 'lists the pools and advertisements; correct or delete the one that the message names',
+    isCertain: true,
+  };
+}
+
+/** The controller reports a full pool, or an address that it cannot give. Without a word from it, it is stuck. */
+async function unassigned({ kube, observed }: JobInput, services: readonly V1Service[]) {
+  const [notes, stuck]: [Pick<JobProblem, 'found' | 'command'>[], string[]] = [[], []];
+  for (const service of services) {
+    const { namespace = '', name = '', annotations = {} } = service.metadata ?? {};
+    const why = await lastWarning(kube, namespace, name);
+    // Events expire after an hour.
+    const hasWish = service.spec?.loadBalancerIP || Object.keys(annotations).some((key) => key.startsWith('metallb.'));
+    const isOld = observed.takenAtMs - changedAt(service).getTime() > 3_000_000;
+    if (why === undefined && !hasWish && !isOld) stuck.push(nameOf(service));
+    else {
+      const found = `Service ${nameOf(service)} has no address${why === undefined ? '' : `: ${why}`}`;
+      notes.push({ found, command: `quorate kubectl -n ${namespace} describe service ${name}` });
+    }
+  }
+  const found = `MetalLB's controller has not answered for ${abbreviateNames(stuck)}`;
+  return {
+    notes,
+    problems: stuck.length === 0 ? [] : [{ found, ...logsOf(METALLB_NAMESPACE, 'deployment/controller') }],
+  };
+}
+
+/** No speaker announces a Service without ready endpoints, which is the application's own fault. */
+async function unannounced(input: JobInput, services: readonly V1Service[]): Promise<readonly JobProblem[]> {
+  const silent: string[] = [];
+  for (const service of services) {
+    const { namespace, name } = service.metadata ?? {};
+    const slices = await input.kube.list('EndpointSlice', {
+      namespace,
+      labelSelector: `kubernetes.io/service-name=${name}`,
+    });
+    const isServing = slices.items.some(
+      (slice) =>
+        slice.endpoints?.some(({ conditions }) => conditions?.ready !== false) &&
+        isOverdue(input.observed, changedAt(slice)),
+    );
+    if (isServing) silent.push(`${nameOf(service)} (${addressOf(service)})`);
+  }
+  if (silent.length === 0) return [];
+  const { why, ...next } = await whyUnannounced(input);
+  return [{ found: `no node announces ${abbreviateNames(silent)}${why === undefined ? '' : `: ${why}`}`, ...next }];
+}
+
+async function whyUnannounced(input: JobInput): Promise<Omit<JobProblem, 'found'> & { readonly why?: string }> {
+  if ((await listMetallb(input, 'l2advertisements')).length === 0)
+    return { why: 'there is no L2Advertisement', command: 'quorate up', does: 'creates it again' };
+  const workers = input.seen.nodes.filter(({ ready, roles }) => ready && !roles.includes('control-plane'));
+  if (workers.length > 0 && workers.every(({ labels }) => EXCLUDED in labels))
+    return {
+      why: `every worker has the label ${EXCLUDED}`,
+      command: `quorate kubectl label node ${workers.map(({ name }) => name).join(' ')} ${EXCLUDED}-`,
+      does: 'removes the label',
+    };
+  return {
+    command: `${KUBECTL} get l2advertisements -o yaml`,
+    does: 'shows which pools and nodes are advertised; with externalTrafficPolicy: Local, only nodes with its pods count',
+  };
+}

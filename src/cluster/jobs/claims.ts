@@ -1,0 +1,67 @@
+// local-path-provisioner makes a volume once the scheduler has chosen a node for the claim's first pod.
+import { count } from '../../core/terminal/format.ts';
+import { LOCAL_PATH_NAME, LOCAL_PATH_NAMESPACE, localPath } from '../../node/addons/local-path.ts';
+import { abbreviateNames } from '../health/condition.ts';
+import type { V1PersistentVolumeClaim } from '../kube/api-types.ts';
+import { lastWarning } from '../kube/pod-trouble.ts';
+import { isOverdue, type Job, type JobProblem, logsOf, nameOf } from './job.ts';
+
+/** What provisioner.go refuses. */
+function unsupported({ spec }: V1PersistentVolumeClaim): string | undefined {
+  if (spec?.selector !== undefined) return 'a selector';
+  if (spec?.volumeMode === 'Block') return 'volumeMode Block';
+  return spec?.accessModes?.find((mode) => !mode.startsWith('ReadWriteOnce'));
+}
+
+export const provisionClaims: Job = {
+  id: 'volumes',
+  title: 'claims get local volumes',
+  addon: localPath.id,
+  name: LOCAL_PATH_NAME,
+  pods: { namespace: LOCAL_PATH_NAMESPACE, names: [LOCAL_PATH_NAME] },
+  check: async ({ kube, observed }) => {
+    const { items } = await kube.list('PersistentVolumeClaim');
+    const own = items.filter(
+      ({ metadata }) => metadata?.annotations?.['volume.kubernetes.io/storage-provisioner'] === localPath.provisioner,
+    );
+    // After each failure the scheduler chooses again, so only the claim's own age says how long it has waited.
+    const waiting = own.filter(
+      ({ metadata, spec }) =>
+        !spec?.volumeName && !metadata?.deletionTimestamp && isOverdue(observed, metadata?.creationTimestamp),
+    );
+    const notes = waiting.filter(unsupported).map((claim) => ({
+      found: `claim ${nameOf(claim)} asks for ${unsupported(claim)}, which local volumes cannot give`,
+      command: `quorate kubectl -n ${claim.metadata?.namespace} describe pvc ${claim.metadata?.name}`,
+    }));
+    const byReason = new Map<string, string[]>();
+    for (const claim of waiting.filter((one) => !unsupported(one))) {
+      const { namespace = '', name = '', annotations = {}, managedFields = [] } = claim.metadata ?? {};
+      const warning = await lastWarning(kube, namespace, name);
+      const asked = managedFields.find(({ manager }) => manager === 'kube-controller-manager')?.time;
+      const isIgnored = 'volume.kubernetes.io/selected-node' in annotations && isOverdue(observed, asked);
+      if (warning === undefined && !isIgnored) continue;
+      const why =
+        warning?.replace(/^.*pvc-[\w-]+: /, '').replace(/pvc-[0-9a-f-]{36}/g, 'pvc-…') ??
+        'the provisioner does not answer';
+      byReason.set(why, [...(byReason.get(why) ?? []), nameOf(claim)]);
+    }
+    const problems = [...byReason].map(
+      ([why, claims]): JobProblem => ({ found: `no volume for ${abbreviateNames(claims)}: ${why}`, ...next(why) }),
+    );
+    return { summary: `${count(own.filter(({ spec }) => spec?.volumeName).length, 'claim')} bound`, problems, notes };
+  },
+};
+
+function next(why: string): Omit<JobProblem, 'found'> {
+  if (why.includes('violates PodSecurity'))
+    return {
+      command: `quorate kubectl label --overwrite namespace ${LOCAL_PATH_NAMESPACE} pod-security.kubernetes.io/enforce=privileged`,
+      does: 'admits the helper pods, which mount a directory of their node',
+    };
+  if (/config|path available/.test(why))
+    return {
+      command: `quorate kubectl -n ${LOCAL_PATH_NAMESPACE} get configmap local-path-config -o yaml`,
+      does: 'shows nodePathMap, which needs a path for that node',
+    };
+  return logsOf(LOCAL_PATH_NAMESPACE, `deployment/${LOCAL_PATH_NAME}`);
+}

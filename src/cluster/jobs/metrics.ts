@@ -1,0 +1,107 @@
+// metrics-server has the usage of every node, and Prometheus scrapes its targets and reaches Alertmanager.
+import { hasCode, messageOf } from '../../core/errors.ts';
+import { hostPort } from '../../core/host-port.ts';
+import { count } from '../../core/terminal/format.ts';
+import { firstLine, parseJson } from '../../core/text.ts';
+import { JOBS, MONITORING_NAMESPACE, monitoringServiceIps, PROMETHEUS_PORT } from '../../node/monitoring/names.ts';
+import { abbreviateNames } from '../health/condition.ts';
+import { hasJustStarted } from '../health/starting.ts';
+import { httpStatus } from '../kube/client.ts';
+import { readyNodes } from '../observe/network.ts';
+import { askFromMachine } from './ask.ts';
+import { type Job, type JobInput, type JobProblem, listCustom, logsOf, type Named } from './job.ts';
+
+export const collectUsage: Job = {
+  id: 'metrics',
+  title: 'metrics-server has the usage of every node',
+  addon: 'metrics',
+  name: 'metrics-server',
+  pods: { namespace: 'kube-system', names: ['metrics-server'] },
+  check: async (input) => {
+    const { fleet, observed } = input;
+    const nodes = readyNodes(fleet.spec, observed).filter(({ name }) => !hasJustStarted(observed, name));
+    try {
+      const measured = (await listCustom<Named>(input, 'metrics.k8s.io/v1beta1/nodes')).map(
+        ({ metadata }) => metadata?.name,
+      );
+      const missing = nodes.map(({ name }) => name).filter((name) => !measured.includes(name));
+      const found = `metrics-server cannot scrape the kubelet of ${abbreviateNames(missing)}`;
+      const problems = missing.length === 0 ? [] : [{ found, ...logsOf('kube-system', 'deployment/metrics-server') }];
+      return { summary: count(measured.length, 'node'), problems };
+    } catch (error) {
+      if (!hasCode(error, 'KUBE_FAILED', 'API_UNREACHABLE') || ![404, 503].includes(httpStatus(error) ?? 0))
+        throw error;
+      const found = `the metrics API does not answer, so kubectl top and autoscalers fail: ${firstLine(messageOf(error))}`;
+      const command = 'quorate kubectl describe apiservice v1beta1.metrics.k8s.io';
+      return {
+        summary: '',
+        problems: [{ found, command, does: 'shows why the API server does not reach metrics-server' }],
+      };
+    }
+  },
+};
+
+interface Target {
+  readonly labels: { readonly job: string; readonly instance: string };
+  readonly health: string;
+  readonly lastError: string;
+}
+
+const MONITORING = `quorate kubectl -n ${MONITORING_NAMESPACE}`;
+
+export const scrapeTargets: Job = {
+  id: 'scrapes',
+  title: 'Prometheus scrapes the cluster and reaches Alertmanager',
+  addon: 'monitoring',
+  name: 'Prometheus',
+  pods: { namespace: MONITORING_NAMESPACE, names: ['prometheus', 'alertmanager'] },
+  check: async (input) => {
+    type Answers = { readonly activeTargets?: readonly Target[]; readonly activeAlertmanagers?: readonly unknown[] };
+    const answers = await Promise.all(
+      ['targets?state=active', 'alertmanagers'].map((path) => ask<Answers>(input, path)),
+    );
+    const {
+      activeTargets = [],
+      activeAlertmanagers = [],
+      error,
+    } = Object.assign({}, ...answers) as Answers & { error?: string };
+    const services = {
+      command: `${MONITORING} get service,endpointslices,networkpolicies`,
+      does: 'shows whether the Services have endpoints, and what may block them',
+    };
+    if (error !== undefined)
+      return { summary: '', problems: [{ found: `Prometheus does not answer: ${error}`, ...services }] };
+    const lonely =
+      activeAlertmanagers.length > 0
+        ? []
+        : [{ found: 'Prometheus finds no Alertmanager, so no alert is sent', ...services }];
+    const up = activeTargets.filter(({ health }) => health === 'up');
+    return {
+      summary: `${up.length} of ${count(activeTargets.length, 'target')}`,
+      problems: [...blindJobs(activeTargets), ...lonely],
+    };
+  },
+};
+
+async function ask<T>(input: JobInput, path: string): Promise<T | { readonly error: string }> {
+  const address = hostPort(monitoringServiceIps(input.fleet.spec).prometheus, PROMETHEUS_PORT);
+  const { body, error = 'its response is not JSON' } = await askFromMachine(input, [
+    `http://${address}/api/v1/${path}`,
+  ]);
+  return (parseJson(body) as { data?: T } | undefined)?.data ?? { error };
+}
+
+/** One target that is down is that machine's fault, and has an alert. */
+function blindJobs(targets: readonly Target[]): readonly JobProblem[] {
+  const blind = [JOBS.etcd, JOBS.apiServer, JOBS.kubelet, JOBS.node, JOBS.alertmanager].flatMap((job) => {
+    const own = targets.filter(({ labels }) => labels.job === job);
+    return own.length > 0 && own.every(({ health }) => health === 'down') ? { job, why: own[0]?.lastError } : [];
+  });
+  const [first] = blind;
+  if (first === undefined) return [];
+  const found = `Prometheus scrapes no target of ${blind.map(({ job }) => job).join(', ')}: ${first.why}`;
+  const command = /40[13]/.test(first.why ?? '')
+    ? 'quorate kubectl get clusterrolebindings -l app.kubernetes.io/managed-by=quorate -o wide'
+    : `${MONITORING} get networkpolicies`;
+  return [{ found, command, does: 'shows what lets Prometheus read its targets' }];
+}
