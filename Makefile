@@ -103,7 +103,7 @@ bench-network: setup ## flannel and Cilium: throughput, latency, memory, time to
 bench-growth: node_modules/.ready ## speed and memory of quorate with 10, 100 and 500 machines
 	@node scripts/run-ts.mjs scripts/bench-growth.ts $(ARGS)
 
-bench-assess: node_modules/.ready ## CPU time and memory of the model of quorate assess with 500 and 5000 nodes
+bench-assess: node_modules/.ready ## CPU time and memory of quorate assess with 500 and 5000 nodes
 	@node scripts/run-ts.mjs scripts/bench-assess.ts $(ARGS)
 
 docs: node_modules/.ready ## generate docs/reference and the JSON Schema

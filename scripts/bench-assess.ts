@@ -1,9 +1,13 @@
-// CPU time and memory of the model for all single failures: node scripts/run-ts.mjs scripts/bench-assess.ts [NODES...]
+// CPU time and memory of the model, and of the whole command: node scripts/run-ts.mjs scripts/bench-assess.ts [NODES...]
 // Each size runs in a process of its own. The exit code is 1 if a target is missed.
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { assess } from '../src/assess/model/index.ts';
 import { largeCluster, PODS_PER_NODE } from '../test/helpers/assess/large-cluster.ts';
 import { cpuTimeOf } from '../test/helpers/cpu-time.ts';
+import { writeKubectlOutput } from './bench-assess-file.ts';
 
 const TARGET = { nodes: 500, seconds: 10, megabytes: 500, factorForTenfold: 15 };
 const LOADS = [0.5, 0.85];
@@ -46,9 +50,33 @@ function compare(sizes: readonly number[], load: number): void {
   }
 }
 
+/** `quorate assess --from` on what kubectl would print. */
+function wholeCommand(): void {
+  const directory = mkdtempSync(join(tmpdir(), 'quorate-bench-'));
+  const path = join(directory, 'cluster.json');
+  writeKubectlOutput(largeCluster(TARGET.nodes), path);
+  const atExit = "data:text/javascript,process.on('exit',()=>console.error(JSON.stringify(process.resourceUsage())))";
+  const env = { ...process.env, NODE_OPTIONS: `--import=${atExit}` };
+  // The first run may compile the sources.
+  spawnSync('./quorate', ['assess', '--help']);
+  const { stderr, status } = spawnSync('./quorate', ['assess', '--from', path], { env, encoding: 'utf8' });
+  const { userCPUTime, systemCPUTime, maxRSS }: NodeJS.ResourceUsage = JSON.parse(
+    stderr.trim().split('\n').at(-1) ?? '',
+  );
+  const [seconds, megabytes] = [(userCPUTime + systemCPUTime) / 1e6, maxRSS / 1024];
+  const isMissed = seconds > TARGET.seconds || megabytes > TARGET.megabytes || status !== 7;
+  const size = `the command on ${(statSync(path).size / 2 ** 20).toFixed(0)} MB of JSON for ${TARGET.nodes} nodes`;
+  console.log(`${size}: ${seconds.toFixed(1)} CPU seconds, ${megabytes.toFixed(0)} MB${isMissed ? ': MISSED' : ''}`);
+  if (isMissed) process.exitCode = 1;
+  rmSync(directory, { recursive: true });
+}
+
 const args = process.argv.slice(2);
 if (args[0] === '--measure') console.log(JSON.stringify(measure(Number(args[1]), Number(args[2]))));
 else if (args.some((arg) => !(Number(arg) >= 10))) {
   console.error('usage: bench-assess.ts [NODES...], each 10 or more');
   process.exitCode = 2;
-} else for (const load of LOADS) compare(args.length > 0 ? args.map(Number) : [TARGET.nodes, 10 * TARGET.nodes], load);
+} else {
+  for (const load of LOADS) compare(args.length > 0 ? args.map(Number) : [TARGET.nodes, 10 * TARGET.nodes], load);
+  wholeCommand();
+}

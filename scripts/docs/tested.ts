@@ -105,7 +105,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     never: "upstream's real servers, and so their binaries, images and signatures",
   },
   '`assess`': {
-    local: 'clusters/prediction',
+    local: 'clusters/prediction clusters/prediction-quorum',
     never: 'running clusters of kubespray, K3s, RKE2, k0s, Talos and EKS; model-written recordings stand in',
   },
   labs: { local: 'clusters/labs', ...ELSEWHERE },

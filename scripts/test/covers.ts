@@ -13,7 +13,7 @@ const OVER_SSH = 'clusters/ssh clusters/portable clusters/offline contract/ssh m
 export const COVERS: Readonly<Record<string, string>> = {
   'src/adopt': 'adopt',
   'src/artifacts': 'main contract arm64 clusters/online clusters/offline',
-  'src/assess': 'assess look/assess clusters/prediction',
+  'src/assess': 'assess look/assess clusters/prediction clusters/prediction-quorum',
   'src/backup': BACKUPS,
   'src/backup/restore-kubeadm': 'adopt/restore adopt/restore-layouts',
   'src/backup-archive': BACKUPS,

@@ -1,6 +1,6 @@
 // What drains do to Services and workloads, for plans and `quorate node drain`.
+
 import type { KubeClient } from '../cluster/kube/client.ts';
-import { quorum } from '../cluster/quorum.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf } from '../core/errors.ts';
 import { scaledTimeout } from '../core/scaled-timeout.ts';
@@ -10,8 +10,10 @@ import { firstLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import { recordCluster } from './collect/record.ts';
 import type { Impact } from './findings.ts';
-import { type Cluster, indexCluster, type Pod, type Workload } from './model/cluster.ts';
+import { buildModel } from './model/build.ts';
+import { type Cluster, servingPods } from './model/cluster.ts';
 import { scenarioOf, simulate } from './model/failures.ts';
+import { memberSetOf, neededBy } from './model/patterns.ts';
 import { poolOf } from './model/pools.ts';
 import { isOutage, listOf, objectName, outcomeOf, reasonOf } from './report/words.ts';
 
@@ -19,7 +21,7 @@ import { isOutage, listOf, objectName, outcomeOf, reasonOf } from './report/word
 export interface DrainForecast {
   /** The Services that lose all their endpoints, as `namespace/name`. */
   readonly interrupts: readonly { readonly service: string; readonly text: string }[];
-  /** Workloads without a Service that stop, and StatefulSets that lose their majority. */
+  /** Workloads without a Service that stop, and sets that lose their majority. */
   readonly outages: readonly string[];
   /** PodDisruptionBudgets that never let the drain end. */
   readonly blockers: readonly string[];
@@ -30,7 +32,7 @@ export interface DrainForecast {
 const DEADLINE_MS = 30_000;
 const NAMED = 8;
 /** Nothing waits for Jobs, and plans already name pods without a controller. */
-const NOT_WORKLOADS = /^(Service|Job|CronJob|Pod|Cluster)$/;
+const NOT_WORKLOADS = /^(Service|Job|CronJob|Pod)$/;
 
 /** A plan has one client, so all its drains share one recording. */
 const clusters = new WeakMap<KubeClient, Promise<Cluster>>();
@@ -43,7 +45,7 @@ async function readCluster(ctx: Context, kube: KubeClient): Promise<Cluster> {
     const listed = recording.objects[kind];
     if (!listed?.seen) throw new Error(`could not list ${kind}: ${listed?.detail}`);
   }
-  return indexCluster(recording);
+  return buildModel(recording);
 }
 
 export interface DrainConditions {
@@ -67,7 +69,10 @@ export async function forecastDrain(
     // A machine without a Node has no pods to evict.
     if (!cluster.nodes.has(node)) return forecastOf([], []);
     const scenario = scenarioOf(cluster, simulate(cluster, { kind: 'drain', loss: { nodes: [node] } }, {}));
-    const impacts = scenario.impacts.filter((impact) => !(isPaced && isAvoidedByPacing(cluster, impact)));
+    // lostMajorities knows of the pacing, and of the other nodes.
+    const impacts = scenario.impacts.filter(
+      (impact) => impact.cause !== 'quorum' && !(isPaced && isAvoidedByPacing(cluster, impact)),
+    );
     return escapeControlCharacters(forecastOf(impacts, lostMajorities(cluster, node, others, isPaced)));
   } catch (error) {
     throwIfAborted(ctx);
@@ -79,33 +84,33 @@ export async function forecastDrain(
 /** The replacements can run elsewhere, and the subject has a workload with several ready pods. */
 function isAvoidedByPacing({ subjects }: Cluster, { cause, subject }: Impact): boolean {
   const groups = cause === 'all-replicas' ? subjects.find(({ name }) => name === subject)?.groups : undefined;
-  return groups?.some(({ workload }) => readyPods(workload).length > 1 && workload.accepted === undefined) ?? false;
+  return (
+    groups?.some(({ workload }) => servingPods(workload.groups).length > 1 && workload.accepted === undefined) ?? false
+  );
 }
 
-function readyPods({ groups }: Workload): readonly Pod[] {
-  return groups.flatMap(({ pods }) => pods.filter(({ serving }) => serving));
-}
-
-/** StatefulSets that have a majority, and lose it: pods are not ready, or cannot run anywhere else meanwhile. */
+/** Sets that have a majority, and lose it: pods are not ready, or cannot run anywhere else meanwhile. */
 function lostMajorities(cluster: Cluster, node: string, others: readonly string[], isPaced: boolean): string[] {
   const gone = [node, ...others];
-  const here = new Set(
-    (cluster.nodes.get(node)?.pods ?? []).flatMap(({ serving, group }) => (serving ? group.workload : [])),
+  const here = (cluster.nodes.get(node)?.pods ?? []).flatMap(
+    ({ serving, group }) => (serving && memberSetOf(group)) || [],
   );
-  return [...here].flatMap((workload) => {
-    const size = workload.recorded?.replicas ?? 0;
-    if (workload.controller !== 'stateful' || workload.accepted !== undefined || size < 3) return [];
-    const ready = readyPods(workload);
+  return [...new Set(here)].flatMap((set) => {
+    const [{ size, groups, name }, needed] = [set, neededBy(set)];
+    if (needed < 2 || size < 3 || groups[0]?.workload.accepted !== undefined) return [];
+    const ready = servingPods(groups);
     const leaving = ready.filter((pod) => gone.includes(pod.node?.name ?? ''));
-    const pinned = leaving.filter(({ group }) => poolOf(group).nodes.every(({ name }) => gone.includes(name)));
+    const pinned = leaving.filter(({ group }) => poolOf(group).nodes.every((one) => gone.includes(one.name)));
     const left = ready.length - (isPaced ? Math.max(1, pinned.length) : leaving.length);
-    const text = `${objectName(workload.name)} loses its majority: ${left} of ${size} pods stay ready`;
-    return ready.length >= quorum(size) && left < quorum(size) ? text : [];
+    const text = `${objectName(name)} loses its majority: ${left} of ${size} pods stay ready`;
+    return ready.length >= needed && left < needed ? text : [];
   });
 }
 
 function forecastOf(impacts: readonly Impact[], majorities: readonly string[]): DrainForecast {
-  const workloads = impacts.filter((impact) => !NOT_WORKLOADS.test(impact.subject.kind) && isOutage(impact));
+  const workloads = impacts.filter(
+    (impact) => impact.subject.namespace && !NOT_WORKLOADS.test(impact.subject.kind) && isOutage(impact),
+  );
   const services = impacts.filter((impact) => impact.subject.kind === 'Service' && isOutage(impact));
   // Plans already name pods without a controller.
   const blocked = impacts.filter(({ blocksDrain, cause }) => blocksDrain && cause !== 'bare-pod');

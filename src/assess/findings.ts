@@ -35,7 +35,7 @@ export interface Impact {
   outcome: Outcome;
   /** For `unknown`: it does stop, and only its return is unknown. This counts as an outage. */
   stops?: boolean;
-  /** For `returns`: how long it is down. */
+  /** For `returns`: how long it is down. Left out if it waits for a new node. */
   seconds?: Duration;
   /** A stable code for the cause, such as `single-replica`, `local-volume` or `insufficient-resources`. */
   cause: string;
@@ -43,9 +43,13 @@ export interface Impact {
   why: string;
   /** The drain never ends. */
   blocksDrain?: boolean;
-  /** The Ingresses and routes in front of it. */
+  /** What showed how its pods make it available, such as `its port 2380`. */
+  sign?: string;
+  /** The Ingresses and routes that need it, also through other Services. */
   routes?: (ObjectName & { hosts?: string[] })[];
-  /** The annotation's value. An accepted impact is listed, and not counted. */
+  /** The Services and workloads that name it, or keep a volume on it. */
+  neededBy?: ObjectName[];
+  /** The annotation's value, or why no client notices. An accepted impact is listed, and not counted. */
   accepted?: string;
   /** IDs in `fixes`. All are needed. */
   fixes: string[];
@@ -69,12 +73,70 @@ export interface Fix {
   title: string;
   /** For `kubectl patch KIND NAME -n NAMESPACE --type TYPE -p BODY`. */
   patch?: { target: ObjectName; type: 'merge' | 'strategic' | 'json'; body: unknown };
+  /** A patch that is not safe to apply as it is. `note` says why. */
+  draft?: Fix['patch'];
+  /** What to consider first, or where to make the change. Sentences. */
+  note?: string;
   /** An argument list, where there is a command and no patch. */
   command?: string[];
   /** Set if the model applied the fix and simulated the failures again, and the outage was gone. */
   simulated?: boolean;
-  /** The number of single failures with an outage or a blocked drain that it helps against. */
+  /** The number of failures with an outage that it helps against, and of drains that stop something or never end. */
   failures: number;
+  drains: number;
+}
+
+/** How the pods of an application make it available. `unknown`: they may need a majority. */
+export type Pattern =
+  | 'majority'
+  | 'primary-standby'
+  | 'replicated'
+  | 'independent'
+  | 'singleton'
+  | 'per-node'
+  | 'controller'
+  | 'monitoring'
+  | 'unknown';
+
+export interface Recognised {
+  subject: ObjectName;
+  pattern: Pattern;
+  sign: string;
+}
+
+/** What an application needs, and the single failure that harms it most. */
+export interface Link extends Pick<Impact, 'subject' | 'role' | 'outcome' | 'stops' | 'seconds' | 'sign' | 'fixes'> {
+  failure: Failure;
+  /** The failure takes `lost` of its `pods` ready pods. */
+  lost: number;
+  pods: number;
+  cause?: string;
+  why?: string;
+}
+
+export interface Application {
+  name: string;
+  /** Users reach the first three. The others are listed only if a failure harms them. */
+  kind: 'host' | 'route' | 'service' | 'cluster' | 'internal' | 'controller' | 'monitoring';
+  /** Of the worst single failure. */
+  outcome: Outcome;
+  /** Why it does not serve now. */
+  down?: string;
+  /** What it needs and was not found. */
+  unknown?: string;
+  accepted?: string;
+  weakest?: Link;
+  /** The losses that stop it, or may. */
+  failures: (Failure & { outcome: Outcome })[];
+}
+
+/** A node pool, or all spot nodes. Its loss is reported, and not counted. */
+export interface PoolLoss {
+  /** Left out for the spot nodes. */
+  pool?: string;
+  nodes: number;
+  /** The applications that stop. */
+  stops: string[];
 }
 
 /** A weakness that needs no failure, such as a certificate that expires. */
@@ -145,6 +207,10 @@ export interface Findings {
   controlPlane: ControlPlane;
   nodes: NodeSummary[];
   /** Worst first. */
+  applications: Application[];
+  patterns: Recognised[];
+  pools: PoolLoss[];
+  /** Worst first. */
   scenarios: Scenario[];
   risks: Risk[];
   /** The most helpful first: show the first three. */
@@ -154,7 +220,7 @@ export interface Findings {
 }
 
 export interface Options {
-  /** Reports only these namespaces, and what the whole cluster needs. All pods still count for scheduling. */
+  /** Reports only these namespaces, and what they or the whole cluster need. All pods still count for scheduling. */
   namespaces?: string[];
 }
 
@@ -162,6 +228,9 @@ export interface Options {
 export interface Loss {
   nodes?: string[];
   zones?: string[];
+  pools?: string[];
+  /** All spot nodes. */
+  spot?: boolean;
 }
 
 /** What a loss does to one Service. */

@@ -2,9 +2,14 @@
 // Nested fields keep the names of the Kubernetes API. A field that has its default value may be left out.
 
 export const RECORDING_VERSION = 1;
+/** Counts additions to the format. Without it, a recording does not say who owns an object or what holds state. */
+export const RECORDING_REVISION = 2;
 
 /** On a workload, pod, Service or Namespace: marks its outages as accepted. The value is the reason. */
 export const ACCEPT_ANNOTATION = 'quorate/accept-outage';
+
+/** On a workload or pod: how its pods make it available, where no sign shows it or a sign misleads. */
+export const AVAILABILITY_ANNOTATION = 'quorate/availability';
 
 export type Labels = Record<string, string>;
 
@@ -56,6 +61,19 @@ export interface Named {
   name: string;
   /** The value of ACCEPT_ANNOTATION. */
   accepted?: string;
+  /** The value of AVAILABILITY_ANNOTATION. */
+  availability?: string;
+}
+
+/** What rewrites an object: a tool such as `Helm`, or `operator` with its object as the name. */
+export interface Manager {
+  tool: string;
+  name?: string;
+}
+
+export interface Port {
+  port: number;
+  name?: string;
 }
 
 export interface RecordedNode {
@@ -138,6 +156,17 @@ export interface RecordedPod extends Named {
   apiHost?: string;
   /** Only for etcd, kube-apiserver, kube-controller-manager and kube-scheduler. See `flagValue`. */
   flags?: Record<string, string>;
+  /** It runs to completion. */
+  transient?: boolean;
+  ports?: Port[];
+  /** Writable volumes without a claim that may hold data. */
+  storage?: ('hostPath' | 'emptyDir' | 'inline')[];
+  /** The servers of its inline NFS and iSCSI volumes. */
+  servers?: string[];
+  /** The Services that its environment and arguments name, as `namespace/name`. */
+  calls?: string[];
+  /** A flag or a variable switches leader election on. */
+  electsLeader?: boolean;
 }
 
 /** A Deployment, StatefulSet, DaemonSet, or a ReplicaSet that has replicas. */
@@ -148,6 +177,12 @@ export interface RecordedWorkload extends Named {
   /** `spec.nodeName` of its pod template. */
   nodeName?: string;
   podManagementPolicy?: string;
+  /** `status.readyReplicas`. Left out without a status. */
+  ready?: number;
+  /** Left out for RollingUpdate. */
+  strategy?: string;
+  paused?: boolean;
+  manager?: Manager;
 }
 
 export interface RecordedService extends Named {
@@ -160,6 +195,8 @@ export interface RecordedService extends Named {
   publishNotReadyAddresses?: boolean;
   internalTrafficPolicy?: string;
   externalTrafficPolicy?: string;
+  clusterIP?: string;
+  ports?: Port[];
 }
 
 /** Needed only for `default/kubernetes`. */
@@ -175,6 +212,8 @@ export interface RecordedRoute extends Named {
   hosts?: string[];
   /** Services, as `namespace/name`. */
   backends: string[];
+  /** For an Ingress with several hosts: the backends of each. */
+  backendsByHost?: Record<string, string[]>;
   /** For an Ingress: the addresses and host names in its status. */
   addresses?: string[];
   /** For an Ingress: its class. */
@@ -192,6 +231,8 @@ export interface RecordedVolume {
   /** The key of its source in the spec: `local`, `hostPath`, `csi`, `nfs`… */
   source: string;
   driver?: string;
+  /** The host that serves it over NFS, SMB or iSCSI. */
+  server?: string;
   accessModes: string[];
   /** Only zone and region labels. */
   labels?: Labels;
@@ -203,6 +244,7 @@ export interface RecordedBudget extends Named {
   minAvailable?: number | string;
   maxUnavailable?: number | string;
   unhealthyPodEvictionPolicy?: string;
+  manager?: Manager;
 }
 
 /** One webhook of a configuration. */
@@ -217,6 +259,15 @@ export interface RecordedWebhook {
   namespaceSelector?: LabelSelector;
   objectSelector?: LabelSelector;
   hasMatchConditions?: boolean;
+  timeoutSeconds?: number;
+  manager?: Manager;
+}
+
+export interface RecordedAutoscaler extends Named {
+  target: { kind: string; name: string };
+  minReplicas: number;
+  maxReplicas: number;
+  manager?: Manager;
 }
 
 export interface RecordedCronJob extends Named {
@@ -254,6 +305,10 @@ export interface Kinds {
   budgets: RecordedBudget;
   webhooks: RecordedWebhook;
   configMaps: RecordedConfigMap;
+  autoscalers: RecordedAutoscaler;
+  /** Only ResourceQuotas that limit pods or their resources. */
+  quotas: Named;
+  gateways: Named & { className: string; addresses?: string[] };
 }
 
 export type Kind = keyof Kinds;
@@ -284,6 +339,7 @@ export interface Evidence {
 
 export interface Recording {
   version: typeof RECORDING_VERSION;
+  revision?: number;
   /** The model's clock, in ISO 8601. */
   recordedAt: string;
   /** The kubeconfig's context, or the name in cluster.yaml. */
@@ -295,6 +351,8 @@ export interface Recording {
   /** A kind that is missing counts as not recorded. */
   objects: { [K in Kind]?: Listed<Kinds[K]> };
   evidence?: Evidence;
+  /** Files of a dump that hold objects and could not be read, each with the reason. */
+  damaged?: string[];
 }
 
 /** Stands for the value of a flag that is not recorded. */

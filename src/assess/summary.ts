@@ -12,11 +12,14 @@ import { throwIfAborted } from '../core/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import { evidenceOf, recordOwnCluster } from './collect/own-cluster.ts';
 import type { Findings, Tally } from './findings.ts';
-import { indexCluster } from './model/cluster.ts';
-import { everyFailure, type Simulated, scenarioOf, simulate, tally } from './model/failures.ts';
+import { applicationsOf } from './model/applications.ts';
+import { buildModel } from './model/build.ts';
+import { downNow } from './model/down.ts';
+import { everyFailure, type Simulated, simulate, tally } from './model/failures.ts';
 import { unknownsOf } from './model/limits.ts';
 import type { Recording } from './recording.ts';
-import { headline, isOutage, listOf, shortSubject } from './report/words.ts';
+import { nameOf } from './report/application-words.ts';
+import { downNow as downWords, headline, isReached, listOf, stops } from './report/words.ts';
 
 /** About the loss of each node and each zone. Drains, risks and fixes are left to `quorate assess`. */
 export interface AssessmentSummary {
@@ -37,7 +40,7 @@ const NAMED = 4;
 
 /** Lets the event loop run between failures. Throws ABORTED. */
 export async function summarize(ctx: Pick<Context, 'signal'>, recording: Recording): Promise<AssessmentSummary> {
-  const cluster = indexCluster(recording);
+  const cluster = buildModel(recording);
   const results: Simulated[] = [];
   for (const failure of everyFailure(cluster).filter(({ kind }) => kind === 'node' || kind === 'zone')) {
     await nextTurn();
@@ -47,11 +50,20 @@ export async function summarize(ctx: Pick<Context, 'signal'>, recording: Recordi
   const losses = tally(results);
   const unseen = unknownsOf(cluster).find(({ kind }) => kind !== undefined);
   if (losses.outages === 0 && unseen !== undefined) return notAssessed(unseen.message);
-  const verdict = losses.outages > 0 ? 'at-risk' : losses.unknown > 0 || losses.total === 0 ? 'unknown' : 'survives';
-  const outages = results.flatMap((result) => scenarioOf(cluster, result).impacts.filter(isOutage));
-  const worstFirst = [...outages.filter(({ outcome }) => outcome === 'stays-down'), ...outages];
-  const names = listOf([...new Set(worstFirst.map(shortSubject))], 'and', NAMED);
-  const text = `${headline({ losses, verdict, scenarios: [] })}${names && `: ${names}`}`;
+  // `status` has its own lines for machines.
+  const down = downWords(downNow(cluster).filter(({ code }) => code === 'already-down'));
+  const isOpen = losses.unknown > 0 || losses.total === 0;
+  const verdict = losses.outages + down.length > 0 ? 'at-risk' : isOpen ? 'unknown' : 'survives';
+  const stopping = applicationsOf(cluster, results, {}).filter(stops);
+  const names = listOf(
+    [...stopping.filter(isReached), ...stopping.filter((one) => !isReached(one))].map(nameOf),
+    'and',
+    NAMED,
+  );
+  const text =
+    down.length > 0
+      ? `Down now: ${listOf(down, 'and', 2)}`
+      : `${headline({ losses, verdict, scenarios: [] })}${names && `: ${names}`}`;
   return { verdict, text: escapeControlCharacters(text), losses, recordedAt: recording.recordedAt };
 }
 

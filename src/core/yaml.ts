@@ -1,6 +1,6 @@
 // Writes YAML that readers of 1.1 and 1.2 understand alike. In YAML 1.1, which Kubernetes uses, a plain `on` is a
 // boolean.
-import { Document, type Node, Scalar, visit } from 'yaml';
+import { Document, isCollection, type Node, Scalar, visit } from 'yaml';
 
 const WORDS = /^(?:y|n|yes|no|on|off|true|false|null|~|=|<<|[-+]?\.inf|\.nan|)$/i;
 /** Numbers of bases 2, 8, 10, 16 and 60, and dates. */
@@ -18,10 +18,25 @@ export function needsQuotes(text: string): boolean {
   return WORDS.test(text) || NUMBERS.some((pattern) => pattern.test(digits));
 }
 
-/** Long lines stay whole. `sortKeys` gives equal values the same text; `flow` writes one line. */
-export function writeYaml(value: unknown, { sortKeys = false, flow = false } = {}): string {
+interface Layout {
+  /** Gives equal values the same text. */
+  readonly sortKeys?: boolean;
+  /** Writes one line. */
+  readonly flow?: boolean;
+  /** Writes the values of these keys on one line. */
+  readonly flowFrom?: RegExp;
+}
+
+/** Long lines stay whole. */
+export function writeYaml(value: unknown, { sortKeys = false, flow = false, flowFrom }: Layout = {}): string {
   const document = new Document(value, { sortMapEntries: sortKeys, aliasDuplicateObjects: false });
   quoteAmbiguousStrings(document.contents);
+  if (flowFrom !== undefined)
+    visit(document, {
+      Pair: (_, pair) => {
+        if (isCollection(pair.value) && flowFrom.test(String(pair.key))) pair.value.flow = true;
+      },
+    });
   return document.toString({ lineWidth: 0, collectionStyle: flow ? 'flow' : 'any' });
 }
 

@@ -210,7 +210,7 @@ describe('credentials', () => {
     const exec = { apiVersion: 'client.authentication.k8s.io/v1', command: './plugin', args: ['token-of-'], env };
     const path = await server.kubeconfig('config', { exec: { ...exec, provideClusterInfo: true } });
     const { stdout, stderr } = await server.assess(['--kubeconfig', path, '--debug']);
-    expect(stdout, stderr).toMatch(/^x 6 of 9 single failures take something down/);
+    expect(stdout, stderr).toMatch(/^x shop.example.com stops if one node or zone fails/);
     expect(stdout).toContain(`kubectl --kubeconfig ${path} --context prod patch deployment cart`);
     expect(stderr).toContain('Log in at the browser');
     expect(stdout + stderr).not.toContain('token-of-');

@@ -1,5 +1,5 @@
-// A real etcd and API server, and on request a scheduler, in a network namespace that has only loopback.
-// There is no kubelet and no controller manager: tests write Nodes and pods themselves.
+// A real etcd and API server, and on request scheduler and controllers, in a network namespace that has only loopback.
+// There is no kubelet: tests write Nodes and the status of pods themselves.
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import https from 'node:https';
 import { tmpdir } from 'node:os';
@@ -29,6 +29,8 @@ export interface ControlPlane {
   /** As the admin. PATCH is a merge patch. Throws for a status other than 2xx. */
   request<T = unknown>(method: string, path: string, body?: unknown): Promise<T>;
   startScheduler(): Promise<BackgroundProcess>;
+  /** All but the one that watches the heartbeats of nodes. */
+  startControllers(): Promise<BackgroundProcess>;
   stop(): Promise<void>;
 }
 
@@ -46,7 +48,8 @@ net.createServer((outside) => {
 
 async function binaries(): Promise<Record<string, string>> {
   const wanted = rehearsalPrograms(DEFAULT_KUBERNETES_VERSION).flatMap((one) => {
-    if (one.name === 'kube-apiserver') return [one, { ...one, name: 'kube-scheduler' }];
+    if (one.name === 'kube-apiserver')
+      return [one, { ...one, name: 'kube-scheduler' }, { ...one, name: 'kube-controller-manager' }];
     return one.name === 'etcd' ? [one] : [];
   });
   const cached = await pullArtifacts(recordingContext(), wanted);
@@ -80,6 +83,8 @@ async function writeCredentials(directory: string): Promise<Pick<ControlPlane, '
   for (const [name, content] of Object.entries(files)) await writeFile(join(directory, name), content, { mode: 0o600 });
   return { ca: ca.certificate, admin, kubeconfig: join(directory, 'admin.conf') };
 }
+
+const CLIENT_FLAGS = ['--leader-elect=false', '--secure-port=0', '--kube-api-qps=1000', '--kube-api-burst=1000'];
 
 function apiServerFlags(directory: string): string[] {
   return [
@@ -173,15 +178,11 @@ export async function startControlPlane({ flags }: ControlPlaneOptions = {}): Pr
     ]);
     const request = requester(socket, agent);
     await ready('the API server is ready', () => request('GET', '/readyz'));
-    const scheduler = [
-      `--kubeconfig=${kubeconfig}`,
-      '--leader-elect=false',
-      '--secure-port=0',
-      '--kube-api-qps=1000',
-      '--kube-api-burst=1000',
-    ];
+    const scheduler = [`--kubeconfig=${kubeconfig}`, ...CLIENT_FLAGS];
     const startScheduler = () => start('kube-scheduler', [...under, paths['kube-scheduler'] ?? '', ...scheduler]);
-    return { directory, ...credentials, under, request, startScheduler, stop };
+    const controllers = [paths['kube-controller-manager'] ?? '', ...scheduler, '--controllers=*,-nodelifecycle'];
+    const startControllers = () => start('kube-controller-manager', [...under, ...controllers]);
+    return { directory, ...credentials, under, request, startScheduler, startControllers, stop };
   } catch (error) {
     await stop();
     throw error;

@@ -2,12 +2,12 @@
 // SEED and CASES choose other cases.
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { recordObjects } from '../../src/assess/collect/sources.ts';
 import type { Kind, RecordedPod } from '../../src/assess/recording.ts';
 import type { KubernetesObject, V1Node, V1Pod } from '../../src/cluster/kube/api-types.ts';
 import { mapLimit } from '../../src/core/concurrency.ts';
 import { type Case, randomCase, type Verdict, verdicts } from '../helpers/assess/random-cases.ts';
 import { HOSTNAME } from '../helpers/assess/recordings.ts';
+import { recordObjects } from '../helpers/assess/shop.ts';
 import { DEADLINE_MS, until } from '../support/wait.ts';
 import { type ControlPlane, startControlPlane } from './control-plane.ts';
 

@@ -2,6 +2,7 @@
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import { renderAssessmentHtml } from '../../src/assess/report/page.tsx';
+import { twoHundredWorkloads } from '../helpers/assess/large-cluster.ts';
 import { hostileRecording, shopAssessment } from '../helpers/assess/shop.ts';
 import { useBrowser } from './browser.ts';
 
@@ -29,11 +30,36 @@ describe('the page of an assessment', () => {
     expect(requests).toEqual([]);
   });
 
+  it('shows 200 workloads against the failures, and filters them under its own policy', async () => {
+    const report = shopAssessment(twoHundredWorkloads());
+    const page = await (await open('healthy', { viewport: { width: 1280, height: 900 } })).page.context().newPage();
+    await page.setContent(renderAssessmentHtml(report));
+    const names = page.locator('.matrix tbody tr:visible th');
+    expect(await names.count()).toBe(report.applications.length);
+    expect((await names.allTextContents()).slice(0, 15).filter((name) => !name.includes('.example.com'))).toEqual([]);
+    await page.getByLabel('Filter').fill('SITE-15 host');
+    expect(await names.allTextContents()).toEqual(['site-15.example.com host name']);
+    const { failures = [] } = report.applications.find(({ name }) => name === 'site-15.example.com') ?? {};
+    expect(await page.locator('.matrix tr:visible td.cell.sign').count()).toBe(failures.length);
+    await page.getByLabel('Filter').fill('');
+    await page.getByLabel('only what stops').check();
+    expect(await page.locator('.matrix tr:visible .outcome.ok').count()).toBe(0);
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(1280);
+  });
+
   it('keeps markup and control characters in names as text, also on a phone', async () => {
     const { page, requests } = await show(renderAssessmentHtml(shopAssessment(hostileRecording())), 375);
-    expect(await page.locator('img, script, [onerror]').count()).toBe(0);
-    expect(await page.title()).toMatch(/^6 of 9 single failures take something down: prod<img src=x /);
-    for (const place of ['.cluster b', '.zone > .tile b', '.nodes .tile b', '.tile li', '.command', '.failure td']) {
+    expect(await page.locator('img, script:not(body > script:last-child), [onerror]').count()).toBe(0);
+    expect(await page.title()).toMatch(/^shop\.example\.com<img src=x .*: prod<img src=x /);
+    for (const place of [
+      '.cluster b',
+      '.zone > .tile b',
+      '.nodes .tile b',
+      '.tile li',
+      '.command',
+      '.failure td',
+      '.matrix tbody th',
+    ]) {
       const texts = (await page.locator(place).allTextContents()).join('');
       expect(texts, place).toContain('<img src=x onerror=');
       expect(texts, place).toContain('\\u{1b}[2J');

@@ -38,7 +38,7 @@ describe('screenshots', () => {
     it('assessment', async () => {
       const page = await (await open('healthy', options)).page.context().newPage();
       await page.setContent(renderAssessmentHtml(shopAssessment()));
-      await page.getByText('single failures take something down').waitFor();
+      await page.getByText('stops if one node or zone fails').waitFor();
       await save(page, 'assessment');
     });
 

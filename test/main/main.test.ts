@@ -67,6 +67,10 @@ describe('a cluster of three control planes and two workers', () => {
     expect(await json<Status>('status')).toMatchObject({ quorum: { voters: 3, up: 3 } });
   });
 
+  it('has nothing that one failure takes down', async () => {
+    expect((await mustRun(['assess', '-f', CLUSTER_FILE])).stdout).toContain('single failures takes anything down.');
+  });
+
   it('is not changed by a second up', async () => {
     expect(await json('up', '--yes')).toMatchObject({ kind: 'Up', cluster: CLUSTER, changes: 0, phases: [] });
   });

@@ -3,7 +3,8 @@
 import { parse } from 'yaml';
 import type * as k8s from '../../cluster/kube/api-types.ts';
 import { flagValue, type Kinds, type RecordedWebhook } from '../recording.ts';
-import { controllerOf, hostOf, namedBy, resourcesOf, some } from './values.ts';
+import { managerOf } from './manager.ts';
+import { controllerOf, hostOf, namedBy, resourcesOf, serverOf, some } from './values.ts';
 
 export function recordNode({ metadata, spec, status }: k8s.V1Node): Kinds['nodes'][] {
   const node = {
@@ -25,15 +26,51 @@ export function recordNamespace({ metadata }: k8s.V1Namespace): Kinds['namespace
   return [{ ...namedBy(metadata), labels: metadata?.labels ?? {} }];
 }
 
-export function recordWorkload({ metadata, spec }: k8s.V1StatefulSet): Kinds['deployments'][] {
-  const { replicas, selector, podManagementPolicy, template } = spec ?? {};
-  const nodeName = template?.spec?.nodeName;
-  return [{ ...namedBy(metadata), replicas, owner: controllerOf(metadata), selector, nodeName, podManagementPolicy }];
+type Workload = k8s.V1StatefulSet & { readonly spec?: { strategy?: { type?: string }; paused?: boolean } };
+
+export function recordWorkload({ metadata, spec, status }: Workload, kind: string): Kinds['deployments'][] {
+  const { replicas, selector, podManagementPolicy, template, strategy, paused } = spec ?? {};
+  const rollout = {
+    ready: status && (status.readyReplicas ?? 0),
+    strategy: strategy?.type === 'Recreate' ? strategy.type : undefined,
+    paused: paused || undefined,
+    manager: kind === 'ReplicaSet' ? undefined : managerOf(metadata),
+  };
+  const [nodeName, owner] = [template?.spec?.nodeName, controllerOf(metadata)];
+  return [{ ...namedBy(metadata), replicas, owner, selector, nodeName, podManagementPolicy, ...rollout }];
+}
+
+interface Autoscaler extends k8s.KubernetesObject {
+  readonly spec: { scaleTargetRef: { kind: string; name: string }; minReplicas?: number; maxReplicas: number };
+}
+
+export function recordAutoscaler({ metadata, spec }: Autoscaler): Kinds['autoscalers'][] {
+  const { scaleTargetRef: target, minReplicas = 1, maxReplicas } = spec;
+  return [{ ...namedBy(metadata), target, minReplicas, maxReplicas, manager: managerOf(metadata) }];
+}
+
+export function recordQuota({
+  metadata,
+  spec,
+}: k8s.KubernetesObject & { spec?: { hard?: object } }): Kinds['quotas'][] {
+  return Object.keys(spec?.hard ?? {}).some((name) => /pods|cpu|memory|gpu|ephemeral/.test(name))
+    ? [namedBy(metadata)]
+    : [];
+}
+
+interface Gateway extends k8s.KubernetesObject {
+  readonly spec: { gatewayClassName: string };
+  readonly status?: { addresses?: { value: string }[] };
+}
+
+export function recordGateway({ metadata, spec, status }: Gateway): Kinds['gateways'][] {
+  const addresses = some(status?.addresses?.map(({ value }) => value));
+  return [{ ...namedBy(metadata), className: spec.gatewayClassName, addresses }];
 }
 
 /** A Deployment keeps ten old ReplicaSets without pods. */
-export function recordReplicaSet(set: k8s.V1StatefulSet): Kinds['replicaSets'][] {
-  return set.spec?.replicas === 0 && !set.status?.replicas ? [] : recordWorkload(set);
+export function recordReplicaSet(set: Workload, kind: string): Kinds['replicaSets'][] {
+  return set.spec?.replicas === 0 && !set.status?.replicas ? [] : recordWorkload(set, kind);
 }
 
 export function recordCronJob({ metadata, spec, status }: k8s.V1CronJob): Kinds['cronJobs'][] {
@@ -53,7 +90,9 @@ export function recordService(service: k8s.V1Service): Kinds['services'][] {
   const type = spec.type === 'ClusterIP' ? undefined : spec.type;
   const external = some([...(spec.externalIPs ?? []), ...balancerAddresses(service)]);
   const traffic = { publishNotReadyAddresses, internalTrafficPolicy, externalTrafficPolicy };
-  return [{ ...namedBy(metadata), type, labels: metadata?.labels, selector, external, ...traffic }];
+  const clusterIP = spec.clusterIP === 'None' ? undefined : spec.clusterIP || undefined;
+  const ports = some(spec.ports?.map(({ port, name }) => ({ port, name })));
+  return [{ ...namedBy(metadata), type, labels: metadata?.labels, selector, external, ...traffic, clusterIP, ports }];
 }
 
 /** Only the API servers' addresses. Other slices repeat what the pods say. */
@@ -69,15 +108,18 @@ export function recordEndpointSlice({ metadata, endpoints }: k8s.V1EndpointSlice
 export function recordIngress(ingress: k8s.V1Ingress): Kinds['ingresses'][] {
   const { metadata, spec: { rules = [], defaultBackend, ingressClassName } = {} } = ingress;
   const named = namedBy(metadata);
-  const backends = [defaultBackend, ...rules.flatMap(({ http }) => (http?.paths ?? []).map(({ backend }) => backend))];
-  const services = backends.flatMap((backend) =>
-    backend?.service ? `${named.namespace}/${backend.service.name}` : [],
-  );
+  const backendsOf = (some: typeof rules): string[] => {
+    const backends = [defaultBackend, ...some.flatMap(({ http }) => (http?.paths ?? []).map(({ backend }) => backend))];
+    return [...new Set(backends.flatMap((one) => (one?.service ? `${named.namespace}/${one.service.name}` : [])))];
+  };
   const hosts = some([...new Set(rules.flatMap(({ host }) => host ?? []))]);
-  const addresses = some(balancerAddresses(ingress));
-  return [
-    { ...named, kind: 'Ingress', hosts, backends: [...new Set(services)], addresses, className: ingressClassName },
-  ];
+  const each = (hosts ?? []).map((host) => [host, backendsOf(rules.filter((rule) => rule.host === host))]);
+  const backends = {
+    backends: backendsOf(rules),
+    backendsByHost: each.length > 1 ? Object.fromEntries(each) : undefined,
+  };
+  const className = ingressClassName ?? metadata?.annotations?.['kubernetes.io/ingress.class'];
+  return [{ ...named, kind: 'Ingress', hosts, ...backends, addresses: some(balancerAddresses(ingress)), className }];
 }
 
 interface Reference {
@@ -117,6 +159,7 @@ export function recordVolume({ metadata, spec = {} }: k8s.V1PersistentVolume): K
     name: namedBy(metadata).name,
     source,
     driver: spec.csi?.driver,
+    server: serverOf(spec),
     accessModes: spec.accessModes ?? [],
     labels: places.length === 0 ? undefined : Object.fromEntries(places),
     nodeAffinity: spec.nodeAffinity?.required?.nodeSelectorTerms,
@@ -130,7 +173,16 @@ export function recordCsiDriver({ metadata, spec }: k8s.V1CSIDriver): Kinds['csi
 
 export function recordBudget({ metadata, spec = {} }: k8s.V1PodDisruptionBudget): Kinds['budgets'][] {
   const { selector, minAvailable, maxUnavailable, unhealthyPodEvictionPolicy } = spec;
-  return [{ ...namedBy(metadata), selector, minAvailable, maxUnavailable, unhealthyPodEvictionPolicy }];
+  return [
+    {
+      ...namedBy(metadata),
+      selector,
+      minAvailable,
+      maxUnavailable,
+      unhealthyPodEvictionPolicy,
+      manager: managerOf(metadata),
+    },
+  ];
 }
 
 /** URLs and match conditions are left out: both can hold tokens. */
@@ -145,6 +197,8 @@ export function recordWebhooks(object: k8s.V1ValidatingWebhookConfiguration, kin
     namespaceSelector: webhook.namespaceSelector,
     objectSelector: webhook.objectSelector,
     hasMatchConditions: webhook.matchConditions?.length ? true : undefined,
+    timeoutSeconds: webhook.timeoutSeconds,
+    manager: managerOf(object.metadata),
   }));
 }
 

@@ -1,7 +1,9 @@
 // What a recording keeps of a pod.
+
 import type { V1Container, V1Pod, V1PodSpec } from '../../cluster/kube/api-types.ts';
+import { MIRROR_ANNOTATION } from '../../cluster/kube/pods.ts';
 import { flagValue, type RecordedPod, type Resources } from '../recording.ts';
-import { controllerOf, hostOf, namedBy, resourcesOf, some } from './values.ts';
+import { controllerOf, hostOf, namedBy, resourcesOf, serverOf, some } from './values.ts';
 
 const COMPONENTS = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler'];
 const INLINE_DISKS = ['awsElasticBlockStore', 'azureDisk', 'cinder', 'fc', 'gcePersistentDisk', 'iscsi', 'rbd'];
@@ -14,24 +16,29 @@ export function recordPod(pod: V1Pod): RecordedPod[] {
   if (!Array.isArray(spec?.containers)) throw new Error('spec.containers is missing');
   const running = [...spec.containers, ...(spec.initContainers ?? []).filter(isSidecar)];
   const delays = running.flatMap((each) => [each.readinessProbe, each.startupProbe]);
-  return [
-    {
-      ...namedBy(metadata),
-      labels: metadata?.labels ?? {},
-      node: spec.nodeName || undefined,
-      ready: readySince(pod) !== undefined,
-      terminating: metadata?.deletionTimestamp ? true : undefined,
-      owner: controllerOf(metadata),
-      requests: requestsOf(pod, spec),
-      images: spec.containers.flatMap(({ image }) => image ?? []),
-      hostPorts: some(running.flatMap(hostPortsOf)),
-      ...placementOf(spec),
-      startSeconds: startSecondsOf(pod),
-      probeDelaySeconds: Math.max(0, ...delays.map((probe) => probe?.initialDelaySeconds ?? 0)) || undefined,
-      apiHost: apiHostOf(spec.containers),
-      flags: componentFlags(pod),
-    },
-  ];
+  // Before Kubernetes 1.17, a mirror pod has no owner.
+  const isMirror = metadata?.annotations?.[MIRROR_ANNOTATION] !== undefined;
+  const own = {
+    labels: metadata?.labels ?? {},
+    node: spec.nodeName || undefined,
+    ready: readySince(pod) !== undefined,
+    terminating: metadata?.deletionTimestamp ? true : undefined,
+    owner: isMirror && spec.nodeName ? { kind: 'Node', name: spec.nodeName } : controllerOf(metadata),
+    requests: requestsOf(pod, spec),
+    images: spec.containers.flatMap(({ image }) => image ?? []),
+    hostPorts: some(running.flatMap(hostPortsOf)),
+    startSeconds: startSecondsOf(pod),
+    probeDelaySeconds: Math.max(0, ...delays.map((probe) => probe?.initialDelaySeconds ?? 0)) || undefined,
+    apiHost: apiHostOf(spec.containers),
+    flags: componentFlags(pod),
+    transient: (spec.restartPolicy ?? 'Always') !== 'Always' || undefined,
+    ports: some(running.flatMap(({ ports = [] }) => ports.map(({ containerPort: port, name }) => ({ port, name })))),
+    storage: some([...new Set(storageOf(spec, running))]),
+    servers: some((spec.volumes ?? []).flatMap((volume) => serverOf(volume) ?? [])),
+    electsLeader: running.some(electsLeader) || undefined,
+  };
+  // Fields after a spread would take V8's slow path, for every pod.
+  return [Object.assign(own, namedBy(metadata), placementOf(spec))];
 }
 
 function placementOf(spec: V1PodSpec): Partial<RecordedPod> {
@@ -58,6 +65,34 @@ function placementOf(spec: V1PodSpec): Partial<RecordedPod> {
     claims: some(volumes.flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? [])),
     uses: some((Object.keys(uses) as (keyof typeof uses)[]).filter((name) => uses[name])),
   };
+}
+
+/** Paths of the system, which hold no data of an application. */
+const SYSTEM_PATH =
+  /^\/($|(dev|proc|sys|run|etc|boot|tmp|usr|lib|var\/(run|log|lib\/(kubelet|docker|containerd)))(\/|$))/;
+/** Words in the name or mount path of an emptyDir that nobody misses. */
+const SCRATCH = /(^|[^a-z])(te?mp(dir)?|cache|run|logs?|socke?t?s?|shm|certs?|tls|conf(ig)?|istio|linkerd)([^a-z]|$)/i;
+
+function storageOf({ volumes = [] }: V1PodSpec, running: readonly V1Container[]): NonNullable<RecordedPod['storage']> {
+  const mounts = running.flatMap(({ volumeMounts = [] }) => volumeMounts);
+  return volumes.flatMap((volume): NonNullable<RecordedPod['storage']> => {
+    const own = mounts.filter(({ name }) => name === volume.name);
+    if (own.length > 0 && own.every(({ readOnly }) => readOnly)) return [];
+    if (volume.hostPath) return SYSTEM_PATH.test(volume.hostPath.path) ? [] : ['hostPath'];
+    if (volume.emptyDir) {
+      const isScratch =
+        SCRATCH.test(volume.name) || (own.length > 0 && own.every((one) => SCRATCH.test(one.mountPath)));
+      return isScratch ? [] : ['emptyDir'];
+    }
+    const isDisk = ['nfs', 'cephfs', 'azureFile', 'ephemeral', ...INLINE_DISKS].some((source) => source in volume);
+    return isDisk ? ['inline'] : [];
+  });
+}
+
+function electsLeader({ command = [], args = [], env = [] }: V1Container): boolean {
+  const settings = [...command, ...args, ...env.map(({ name, value = '' }) => `${name}=${value}`)];
+  const found = settings.filter((one) => /^[\w-]*(leader[-_]?elect|election-id)/i.test(one));
+  return found.length > 0 && !found.some((one) => /=false$/i.test(one) !== /disable/i.test(one));
 }
 
 function isSidecar({ restartPolicy }: V1Container): boolean {

@@ -1,4 +1,5 @@
 // Records a running cluster. Each page is reduced as it arrives, so whole objects never pile up in memory.
+
 import type { KubernetesObject } from '../../cluster/kube/api-types.ts';
 import { apiOf, httpStatus, type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
 import { paginate } from '../../cluster/kube/pages.ts';
@@ -9,7 +10,15 @@ import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
 import { throwIfAborted } from '../../core/wait.ts';
-import { type Kind, type Kinds, type Listed, RECORDING_VERSION, type Recording } from '../recording.ts';
+import {
+  type Kind,
+  type Kinds,
+  type Listed,
+  RECORDING_REVISION,
+  RECORDING_VERSION,
+  type Recording,
+} from '../recording.ts';
+import { linkCalls } from './calls.ts';
 import { recordObject, resourceName, SOURCES, type Source } from './sources.ts';
 import { hostOf } from './values.ts';
 
@@ -61,9 +70,11 @@ export async function recordCluster(
   const lists = await mapLimit(SOURCES, LISTS_AT_ONCE, (source) => read({ ctx, api, namespaces, count }, source));
   const objects: Partial<Record<Kind, Items>> = {};
   for (const [index, { into }] of SOURCES.entries()) objects[into] = merged(objects[into], lists[index] as Items);
+  linkCalls(objects as Recording['objects']);
   const name = `the API server at ${new URL(kube.server).host}`;
   return {
     version: RECORDING_VERSION,
+    revision: RECORDING_REVISION,
     recordedAt,
     serverVersion: body?.gitVersion,
     apiHost: hostOf(kube.server),

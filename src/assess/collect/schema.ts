@@ -29,7 +29,9 @@ const spread = fields(
   { ...selecting, minDomains: number, nodeAffinityPolicy: text, nodeTaintsPolicy: text },
 );
 const owner = z.object({ kind: text, name: text });
-const named = { namespace: text, name: text, accepted: text.optional() };
+const named = { namespace: text, name: text, accepted: text.optional(), availability: text.optional() };
+const manager = fields({ tool: text }, { name: text });
+const ports = z.array(fields({ port: number }, { name: text }));
 const amount = z.union([number, text]);
 
 const pod = fields(
@@ -59,12 +61,28 @@ const pod = fields(
     probeDelaySeconds: number,
     apiHost: text,
     flags: labels,
+    transient: flag,
+    ports,
+    storage: z.array(z.enum(['hostPath', 'emptyDir', 'inline'])),
+    servers: texts,
+    calls: texts,
+    electsLeader: flag,
   },
 );
-const workload = fields(named, { replicas: number, owner, selector, nodeName: text, podManagementPolicy: text });
+const workload = fields(named, {
+  replicas: number,
+  owner,
+  selector,
+  nodeName: text,
+  podManagementPolicy: text,
+  ready: number,
+  strategy: text,
+  paused: flag,
+  manager,
+});
 const route = fields(
   { ...named, kind: text, backends: texts },
-  { hosts: texts, addresses: texts, className: text, gateways: texts },
+  { hosts: texts, backendsByHost: z.record(text, texts), addresses: texts, className: text, gateways: texts },
 );
 
 export const ITEMS: { readonly [K in Kind]: z.ZodType<Kinds[K]> } = {
@@ -93,6 +111,8 @@ export const ITEMS: { readonly [K in Kind]: z.ZodType<Kinds[K]> } = {
     publishNotReadyAddresses: flag,
     internalTrafficPolicy: text,
     externalTrafficPolicy: text,
+    clusterIP: text,
+    ports,
   }),
   endpointSlices: z.object({
     namespace: text,
@@ -102,9 +122,18 @@ export const ITEMS: { readonly [K in Kind]: z.ZodType<Kinds[K]> } = {
   ingresses: route,
   routes: route,
   claims: fields(named, { volume: text }),
-  volumes: fields({ name: text, source: text, accessModes: texts }, { driver: text, labels, nodeAffinity: nodeTerms }),
+  volumes: fields(
+    { name: text, source: text, accessModes: texts },
+    { driver: text, server: text, labels, nodeAffinity: nodeTerms },
+  ),
   csiDrivers: z.object({ name: text, attachRequired: flag }),
-  budgets: fields(named, { selector, minAvailable: amount, maxUnavailable: amount, unhealthyPodEvictionPolicy: text }),
+  budgets: fields(named, {
+    selector,
+    minAvailable: amount,
+    maxUnavailable: amount,
+    unhealthyPodEvictionPolicy: text,
+    manager,
+  }),
   webhooks: fields(
     {
       kind: z.enum(['MutatingWebhookConfiguration', 'ValidatingWebhookConfiguration']),
@@ -113,9 +142,19 @@ export const ITEMS: { readonly [K in Kind]: z.ZodType<Kinds[K]> } = {
       failurePolicy: text,
       rules: z.array(fields({}, { operations: texts, apiGroups: texts, resources: texts, scope: text })),
     },
-    { service: text, namespaceSelector: selector, objectSelector: selector, hasMatchConditions: flag },
+    {
+      service: text,
+      namespaceSelector: selector,
+      objectSelector: selector,
+      hasMatchConditions: flag,
+      timeoutSeconds: number,
+      manager,
+    },
   ),
   configMaps: fields(named, { apiHost: text, etcdHosts: texts, extraArgs: z.record(text, labels) }),
+  autoscalers: fields({ ...named, target: owner, minReplicas: number, maxReplicas: number }, { manager }),
+  quotas: z.object(named),
+  gateways: fields({ ...named, className: text }, { addresses: texts }),
 };
 
 function listed(item: z.ZodType): z.ZodType {
@@ -141,7 +180,7 @@ const objects = fields({}, Object.fromEntries(Object.entries(ITEMS).map(([kind, 
 
 export const RECORDING: z.ZodType<Recording> = fields(
   { version: z.literal(RECORDING_VERSION), recordedAt: time, objects },
-  { name: text, serverVersion: text, apiHost: text, evidence },
+  { revision: number, name: text, serverVersion: text, apiHost: text, evidence, damaged: texts },
 );
 
 /** Throws an Error that names the first wrong field. */

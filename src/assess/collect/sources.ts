@@ -1,7 +1,9 @@
 // Everything that `quorate assess` reads from the API. Requests, the ClusterRole and --from all follow this table.
-import type { KubernetesObject } from '../../cluster/kube/api-types.ts';
+
+import type { KubernetesObject, V1Pod } from '../../cluster/kube/api-types.ts';
 import { messageOf } from '../../core/errors.ts';
 import type { Kind, Kinds, Recording } from '../recording.ts';
+import { linkCalls, noteCandidates } from './calls.ts';
 import * as objects from './objects.ts';
 import { recordPod } from './pod.ts';
 import { checked, ITEMS } from './schema.ts';
@@ -56,6 +58,8 @@ export const SOURCES: readonly Source[] = [
   }),
   source('ingresses', 'Ingress', 'ingresses.networking.k8s.io', objects.recordIngress),
   source('budgets', 'PodDisruptionBudget', 'poddisruptionbudgets.policy', objects.recordBudget),
+  source('autoscalers', 'HorizontalPodAutoscaler', 'horizontalpodautoscalers.autoscaling', objects.recordAutoscaler),
+  source('quotas', 'ResourceQuota', 'resourcequotas', objects.recordQuota),
   source('csiDrivers', 'CSIDriver', 'csidrivers.storage.k8s.io', objects.recordCsiDriver, CLUSTER_WIDE),
   ...['MutatingWebhookConfiguration', 'ValidatingWebhookConfiguration'].map((kind) =>
     source(
@@ -72,6 +76,10 @@ export const SOURCES: readonly Source[] = [
       isOptional: true,
     }),
   ),
+  source('gateways', 'Gateway', 'gateways.gateway.networking.k8s.io', objects.recordGateway, {
+    versions: ['v1', 'v1beta1'],
+    isOptional: true,
+  }),
   source('configMaps', 'ConfigMap', 'configmaps', objects.recordConfigMap, { only: objects.CONFIG_MAPS }),
 ];
 
@@ -89,7 +97,11 @@ export function sourceOf({ apiVersion, kind }: KubernetesObject): Source | undef
 /** What the recording keeps of an object. Throws an Error that names the object and its wrong field. */
 export function recordObject({ into, kind, record }: Source, object: KubernetesObject): Kinds[Kind][] {
   try {
-    return record(object as never, kind).map((item) => withoutUndefined(checked<Kinds[Kind]>(ITEMS[into], item)));
+    const items = record(object as never, kind).map((item) =>
+      checked<Kinds[Kind]>(ITEMS[into], withoutUndefined(item)),
+    );
+    if (into === 'pods') for (const item of items) noteCandidates(item, object as V1Pod);
+    return items;
   } catch (error) {
     const name = [object.metadata?.namespace, object.metadata?.name].filter(Boolean).join('/');
     const why = error instanceof TypeError ? 'a field is missing or has the wrong type' : messageOf(error);
@@ -98,21 +110,34 @@ export function recordObject({ into, kind, record }: Source, object: KubernetesO
 }
 
 function withoutUndefined<T extends object>(item: T): T {
-  return Object.fromEntries(Object.entries(item).filter(([, value]) => value !== undefined)) as T;
+  const defined: Partial<T> = {};
+  for (const field in item) if (item[field] !== undefined) defined[field] = item[field];
+  return defined as T;
 }
 
-/** Records objects that have `kind`. The kinds of `seen` count as recorded even if there is no such object. */
-export function recordObjects(all: Iterable<KubernetesObject>, seen: readonly Kind[] = []): Recording['objects'] {
-  const lists = new Map<Kind, Map<string, Kinds[Kind][]>>(seen.map((kind) => [kind, new Map()]));
-  for (const object of all) {
-    const from = sourceOf(object);
-    if (from === undefined) continue;
-    const list = lists.get(from.into) ?? new Map();
-    // An object can be in several files.
-    list.set(`${from.kind}/${object.metadata?.namespace}/${object.metadata?.name}`, recordObject(from, object));
-    lists.set(from.into, list);
+/** Reduces objects that have `kind` as they arrive. An object can be in several files. */
+export class Recorder {
+  readonly #lists = new Map<Kind, Map<string, Kinds[Kind][]>>();
+
+  /** The kind counts as recorded even if it has no object. */
+  see(kind: Kind): Map<string, Kinds[Kind][]> {
+    const list = this.#lists.get(kind) ?? new Map();
+    this.#lists.set(kind, list);
+    return list;
   }
-  return Object.fromEntries([...lists].map(([kind, list]) => [kind, { seen: true, items: [...list.values()].flat() }]));
+
+  add(object: KubernetesObject, from: Source | undefined = sourceOf(object)): void {
+    if (from === undefined) return;
+    const items = recordObject(from, object);
+    this.see(from.into).set(`${from.kind}/${object.metadata?.namespace}/${object.metadata?.name}`, items);
+  }
+
+  objects(): Recording['objects'] {
+    const entries = [...this.#lists].map(([kind, list]) => [kind, { seen: true, items: [...list.values()].flat() }]);
+    const all: Recording['objects'] = Object.fromEntries(entries);
+    linkCalls(all);
+    return all;
+  }
 }
 
 /** Grants exactly the reads of the table. */

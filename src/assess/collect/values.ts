@@ -1,14 +1,15 @@
 // Values that several kinds of objects have.
 import type { V1ObjectMeta } from '../../cluster/kube/api-types.ts';
 import { bareHost } from '../../core/host-port.ts';
-import { ACCEPT_ANNOTATION, type Named, type Resources } from '../recording.ts';
+import { ACCEPT_ANNOTATION, AVAILABILITY_ANNOTATION, type Named, type Resources } from '../recording.ts';
 
 export function namedBy(metadata: V1ObjectMeta | undefined): Named {
   const reason = metadata?.annotations?.[ACCEPT_ANNOTATION]?.trim();
   const isAccepted = reason !== undefined && !/^(false|no)$/i.test(reason);
   // The schema refuses an object without a name.
   const { namespace, name } = (metadata ?? {}) as Named;
-  return { namespace, name, accepted: isAccepted ? reason || 'no reason given' : undefined };
+  const availability = metadata?.annotations?.[AVAILABILITY_ANNOTATION]?.trim().toLowerCase();
+  return { namespace, name, accepted: isAccepted ? reason || 'no reason given' : undefined, availability };
 }
 
 export function controllerOf(metadata: V1ObjectMeta | undefined): { kind: string; name: string } | undefined {
@@ -44,4 +45,17 @@ export function hostOf(value: unknown): string | undefined {
   const url = text.includes('://') ? text : `https://${hostPort}`;
   const host = URL.canParse(url) ? bareHost(new URL(url)) : '';
   return /^[\w.:-]+$/.test(host) ? host : undefined;
+}
+
+interface VolumeSource {
+  readonly nfs?: { server: string };
+  readonly iscsi?: { targetPortal: string; portals?: string[] };
+  readonly csi?: { volumeAttributes?: Record<string, string> };
+}
+
+/** The one host that a volume needs. With several portals, iSCSI fails over. */
+export function serverOf({ nfs, iscsi, csi }: VolumeSource): string | undefined {
+  const share = /^\/\/([^/]+)/.exec(csi?.volumeAttributes?.source ?? '')?.[1];
+  const portal = iscsi?.portals?.length ? undefined : iscsi?.targetPortal;
+  return hostOf(nfs?.server ?? portal ?? csi?.volumeAttributes?.server ?? share);
 }

@@ -1,8 +1,7 @@
 // What PodDisruptionBudgets allow, as the disruption controller and the eviction API decide it.
 import type { RecordedBudget } from '../recording.ts';
-import { type Cluster, type Group, itemsOf, memo, type Pod, selectGroups } from './cluster.ts';
+import { type Cluster, type Group, itemsOf, memo, type Pod, replicasOf, selectGroups } from './cluster.ts';
 import { append, sum } from './maps.ts';
-import { replicasOf } from './remedies.ts';
 import { requirementsOf } from './selectors.ts';
 
 export interface Budget {
@@ -10,6 +9,7 @@ export interface Budget {
   readonly expected: number;
   readonly healthy: number;
   readonly desired: number;
+  readonly groups: readonly Group[];
 }
 
 function scaled(value: number | string, of: number): number {
@@ -21,14 +21,14 @@ function budgetOf(recorded: RecordedBudget, groups: readonly Group[]): Budget {
   const healthy = sum(groups.map(({ pods }) => pods.filter(({ serving }) => serving).length));
   const workloads = [...new Set(groups.map(({ workload }) => workload))];
   const expected = sum(workloads.filter(({ controller }) => controller !== 'none').map(replicasOf));
-  if (typeof minAvailable === 'number') return { recorded, expected, healthy, desired: minAvailable };
+  if (typeof minAvailable === 'number') return { recorded, groups, expected, healthy, desired: minAvailable };
   // maxUnavailable and percentages need each controller's scale subresource. Without it, no eviction is allowed.
   const isUnscalable = workloads.some(({ controller }) => controller === 'daemon' || controller === 'job');
   const limit = maxUnavailable ?? minAvailable;
-  if (limit === undefined || isUnscalable) return { recorded, expected, healthy, desired: Infinity };
+  if (limit === undefined || isUnscalable) return { recorded, groups, expected, healthy, desired: Infinity };
   const desired =
     maxUnavailable === undefined ? scaled(limit, expected) : Math.max(0, expected - scaled(limit, expected));
-  return { recorded, expected, healthy, desired };
+  return { recorded, groups, expected, healthy, desired };
 }
 
 const budgetsByGroup = memo((cluster: Cluster) => {

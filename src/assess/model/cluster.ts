@@ -1,5 +1,5 @@
 // The recording with its references resolved, so that simulating a failure visits only the affected pods.
-import type { ObjectName } from '../findings.ts';
+import type { ObjectName, Pattern } from '../findings.ts';
 import type {
   Kind,
   Kinds,
@@ -13,7 +13,7 @@ import type {
   Taint,
 } from '../recording.ts';
 import { append, cached, compareText, sum } from './maps.ts';
-import { CORDONED, LabelIndex, labelOf, NAMESPACE_NAME, OLD_ZONE, requirementsOf, ZONE } from './selectors.ts';
+import { CORDONED, LabelIndex, labelOf, NAMESPACE_NAME, OLD_ZONE, ZONE } from './selectors.ts';
 
 export interface Node {
   readonly name: string;
@@ -63,6 +63,29 @@ export interface Subject {
   readonly groups: readonly Group[];
   readonly serving: number;
   readonly accepted: string | undefined;
+  /** Its groups are the members of this set. */
+  readonly set?: MemberSet;
+  /** Its clients need the set's primary. */
+  readonly needsPrimary?: boolean;
+  /** A Service for single members, standbys, metrics or the pods of one node. Another subject speaks for it. */
+  readonly isDetail?: boolean;
+}
+
+/** Pods with an identity, which are available only together. */
+export interface MemberSet {
+  readonly name: ObjectName;
+  readonly pattern: Pattern;
+  readonly sign: string;
+  readonly groups: readonly Group[];
+  /** The members that it should have. */
+  readonly size: number;
+  readonly primary: readonly Group[];
+  /** The pods that promote a standby. */
+  readonly operator: readonly Group[];
+  /** An operator adapts the PodDisruptionBudgets when a node is cordoned. */
+  readonly managesBudgets: boolean;
+  /** The CSI drivers whose volumes it serves. */
+  readonly drivers?: RegExp;
 }
 
 export interface Cluster {
@@ -106,6 +129,7 @@ export function memo<K extends { readonly memos: unknown[] }, V extends NonNulla
   };
 }
 
+/** Without subjects, which `buildModel` adds. */
 export function indexCluster(recording: Recording): Cluster {
   const cluster: Cluster = {
     recording,
@@ -119,7 +143,6 @@ export function indexCluster(recording: Recording): Cluster {
   };
   addNodes(cluster);
   addPods(cluster);
-  addSubjects(cluster);
   return cluster;
 }
 
@@ -131,7 +154,11 @@ function addNodes({ recording, nodes, zones }: Cluster): void {
     : [...named()].map((name) => ({ name, labels: {}, ready: true, allocatable: {}, addresses: [] }));
   for (const one of recorded.sort((a, b) => compareText(a.name, b.name))) {
     const { name, labels, ready, taints = [], unschedulable } = one;
-    const zone = labelOf(labels, ZONE) || labelOf(labels, OLD_ZONE) || undefined;
+    const label = labelOf(labels, ZONE) || labelOf(labels, OLD_ZONE) || undefined;
+    // Outside availability zones, Azure puts the number of a fault domain there.
+    const isAzure =
+      one.provider === 'azure' || Object.keys(labels).some((key) => key.startsWith('kubernetes.azure.com/'));
+    const zone = isAzure && /^\d$/.test(label ?? '') ? undefined : label;
     const all = unschedulable ? [...taints, CORDONED] : taints;
     const node = { name, labels, zone, ready, taints: all, recorded: one, pods: [], free: new Map() };
     nodes.set(name, node);
@@ -191,7 +218,8 @@ function addPods(cluster: Cluster): void {
     const name = workloadName(cluster, recorded);
     const id = `${name.kind}/${keyOf(name)}`;
     const { workload, groups } = cached(workloads, id, () => {
-      const controller = recorded.owner === undefined ? 'none' : (CONTROLLERS.get(recorded.owner.kind) ?? 'other');
+      const custom = recorded.transient ? 'job' : 'other';
+      const controller = recorded.owner === undefined ? 'none' : (CONTROLLERS.get(recorded.owner.kind) ?? custom);
       const own = recordedWorkloads(cluster).get(id);
       const accepted = own?.accepted ?? recorded.accepted ?? cluster.namespaces.get(recorded.namespace)?.accepted;
       return { workload: { name, controller, recorded: own, accepted, groups: [] }, groups: new Map() };
@@ -217,28 +245,17 @@ function addPods(cluster: Cluster): void {
   }
 }
 
-function addSubjects(cluster: Cluster): void {
-  const addSubject = (name: ObjectName, groups: readonly Group[], service?: RecordedService): Subject => {
-    const serving = sum(groups.map(({ pods }) => pods.filter((pod) => pod.serving).length));
-    const isAccepted = groups.every(({ workload }) => workload.accepted !== undefined);
-    const accepted = service?.accepted ?? (isAccepted ? groups[0]?.workload.accepted : undefined);
-    const subject = { name, groups, serving, accepted, ...(service && { service }) };
-    for (const group of groups) group.subjects.push(subject);
-    cluster.subjects.push(subject);
-    return subject;
-  };
-  for (const service of itemsOf(cluster.recording, 'services')) {
-    const { namespace, name, selector, type } = service;
-    const requirements = type === 'ExternalName' ? [] : requirementsOf({ matchLabels: selector ?? {} });
-    const groups = requirements.length === 0 ? [] : selectGroups(cluster, namespace, requirements);
-    cluster.services.set(keyOf(service), addSubject({ kind: 'Service', namespace, name }, groups, service));
-  }
-  for (const workload of new Set(cluster.groups.map((group) => group.workload))) {
-    const isSelected = workload.groups.some(({ subjects }) => subjects.length > 0);
-    if (!isSelected && !staysOnNode(workload) && workload.controller !== 'job')
-      addSubject(workload.name, workload.groups);
-  }
+export function replicasOf({ recorded, groups }: Workload): number {
+  return recorded?.replicas ?? sum(groups.map(({ pods }) => pods.filter((pod) => !pod.recorded.terminating).length));
 }
+
+export function servingPods(groups: readonly Group[]): Pod[] {
+  return groups.flatMap(({ pods }) => pods.filter(({ serving }) => serving));
+}
+
+export const workloadsOf = memo(({ groups }: Cluster): Workload[] => [
+  ...new Set(groups.map(({ workload }) => workload)),
+]);
 
 export function staysOnNode({ controller }: Workload): boolean {
   return controller === 'daemon' || controller === 'static';

@@ -1,12 +1,14 @@
 // A drain, as `kubectl drain --ignore-daemonsets --delete-emptydir-data` does it.
+
 import { type Budget, budgetsOf, refuses } from './budgets.ts';
 import { type Cluster, type Group, isSeen, keyOf, type Node, type Pod, type Subject, staysOnNode } from './cluster.ts';
 import { type Effect, type Forecast, unknown } from './effects.ts';
 import { Forecasts } from './forecasts.ts';
 import { type Result, unseenPods } from './loss.ts';
 import { append, sum } from './maps.ts';
-import { advice, allowOneEviction, nameOf, replicate } from './remedies.ts';
-import { preemptionEffects, subjectEffects } from './subjects.ts';
+import { isPerNode, isReleasedByOperator } from './patterns.ts';
+import { advice, allowOneEviction, nameOf, repair, replicate } from './remedies.ts';
+import { clusterEffects, judged, subjectEffects } from './subjects.ts';
 
 function blocks({ workload }: Group, forecast: Omit<Forecast, 'outcome'>, accepted = workload.accepted): Effect {
   return {
@@ -28,7 +30,7 @@ function refusal(pod: Pod): Effect | undefined {
       why: 'no controller replaces it, so only a forced drain evicts it',
       remedies: replicate(group),
     });
-  const budgets = budgetsOf(group);
+  const budgets = isReleasedByOperator(group) ? [] : budgetsOf(group);
   const [budget] = budgets;
   if (budgets.length > 1) {
     const why = `the eviction API refuses a pod with several PodDisruptionBudgets: ${budgets.map(({ recorded }) => recorded.name).join(', ')}`;
@@ -39,15 +41,16 @@ function refusal(pod: Pod): Effect | undefined {
     });
   }
   if (budget === undefined || !refuses(budget, pod)) return undefined;
-  const { recorded, healthy, desired, expected } = budget;
+  const { recorded, healthy, desired, expected, groups } = budget;
+  const unready = groups.find(({ pods }) => pods.some(({ serving, recorded: one }) => !serving && !one.terminating));
   const figures =
     desired === Infinity ? '' : `: it needs ${desired} ready, and there ${healthy === 1 ? 'is' : 'are'} ${healthy}`;
   const secondReplica = expected < 2 ? replicate(group).filter(({ edit }) => edit) : [];
   const remedies =
-    healthy < expected && desired < expected
-      ? [advice('unready', workload, `Repair the pods of ${nameOf(workload)} that are not ready`)]
+    unready && desired < expected
+      ? [repair(unready.workload)]
       : [
-          ...(recorded.minAvailable === 1 && secondReplica.length > 0 ? [] : [allowOneEviction(recorded)]),
+          ...(recorded.minAvailable === 1 && secondReplica.length > 0 ? [] : [allowOneEviction(recorded, group)]),
           ...secondReplica,
         ];
   const why = `PodDisruptionBudget ${recorded.name} allows no eviction${figures}`;
@@ -85,24 +88,26 @@ function stall({ recorded, healthy, desired }: Budget, pods: readonly Pod[], for
 export function simulateDrain(cluster: Cluster, node: Node): Result {
   const refusals = new Map<string, Effect>();
   const stopped = node.pods.filter((pod) => {
-    if (staysOnNode(pod.group.workload) || pod.recorded.terminating) return false;
+    if (staysOnNode(pod.group.workload) || isPerNode(pod.group) || pod.recorded.terminating) return false;
     const effect = refusal(pod);
     if (effect !== undefined) refusals.set(`${effect.subject.kind}/${keyOf(effect.subject)}`, effect);
     return effect === undefined;
   });
   const budgeted = new Map<Budget, Pod[]>();
   for (const pod of stopped)
-    for (const budget of pod.serving ? budgetsOf(pod.group) : []) append(budgeted, budget, pod);
-  // A subject keeps a pod if it has more pods on the node than their budget allows to be evicted at once.
-  const isLimitedByBudget = (subject: Subject) =>
-    [...budgeted].some(
-      ([{ healthy, desired }, pods]) =>
-        pods.filter(({ group }) => group.subjects.includes(subject)).length > healthy - desired &&
-        healthy <= subject.serving,
+    for (const budget of pod.serving && !isReleasedByOperator(pod.group) ? budgetsOf(pod.group) : [])
+      append(budgeted, budget, pod);
+  // A subject keeps the pods on the node that their budget does not allow to be evicted at once.
+  const keptByBudget = (subject: Subject) =>
+    sum(
+      [...budgeted].map(([{ healthy, desired }, pods]) => {
+        const own = healthy > subject.serving ? [] : pods.filter(({ group }) => group.subjects.includes(subject));
+        return Math.max(0, own.length - (healthy - desired));
+      }),
     );
   const forecasts = new Forecasts(
     { cluster, kind: 'drain', nodes: new Set([node]), evicted: new Set(stopped) },
-    { stopped, isLimitedByBudget },
+    { stopped, keptByBudget },
   );
   const unseen = stopped.some(({ recorded }) => !isSeen(cluster.recording, 'budgets', recorded.namespace))
     ? [
@@ -115,8 +120,8 @@ export function simulateDrain(cluster: Cluster, node: Node): Result {
   const effects = [
     ...refusals.values(),
     ...[...budgeted].flatMap(([budget, pods]) => stall(budget, pods, forecasts) ?? []),
-    ...subjectEffects(cluster, forecasts).values(),
-    ...preemptionEffects(forecasts),
+    ...judged(subjectEffects(cluster, forecasts)),
+    ...clusterEffects(forecasts),
     ...unseen,
     ...unseenPods(cluster),
   ];

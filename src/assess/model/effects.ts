@@ -10,7 +10,7 @@ export type Edit =
   | { readonly budget: RecordedBudget; readonly to: RecordedBudget }
   | { readonly webhook: RecordedWebhook; readonly to: RecordedWebhook };
 
-export interface Remedy extends Omit<Fix, 'failures' | 'simulated'> {
+export interface Remedy extends Omit<Fix, 'failures' | 'drains' | 'simulated'> {
   readonly edit?: Edit;
 }
 
@@ -25,8 +25,16 @@ export interface RiskDraft extends Omit<Risk, 'fixes'> {
 /** Whether and when the lost pods of one group return. */
 export type Forecast = Pick<Effect, 'outcome' | 'seconds' | 'cause' | 'why' | 'remedies'>;
 
+/** What a failure does to a subject. */
+export type Verdict = Forecast & Pick<Impact, 'stops'>;
+
 export function severity(outcome: Outcome): number {
   return OUTCOMES.indexOf(outcome);
+}
+
+/** Orders forecasts by when the pods return. */
+export function lateness({ outcome, seconds }: Pick<Forecast, 'outcome' | 'seconds'>): number {
+  return seconds?.max ?? { 'keeps-serving': 0, returns: 1e8, unknown: 1e9, 'stays-down': 2e9 }[outcome];
 }
 
 export function worst(outcomes: readonly Outcome[]): Outcome {

@@ -1,7 +1,9 @@
 // The failures to simulate, and their results as scenarios.
+
 import { QuorateError } from '../../core/errors.ts';
 import { didYouMean } from '../../spec/suggest.ts';
 import type { Failure, Impact, Loss, ObjectName, Options, Scenario, Tally } from '../findings.ts';
+import { nodePools, spotNodes } from './cloud.ts';
 import { type Cluster, isSeen, keyOf } from './cluster.ts';
 import { simulateColdStart } from './cold-start.ts';
 import type { Lost } from './control-plane.ts';
@@ -9,6 +11,7 @@ import { simulateDrain } from './drain.ts';
 import { type Effect, isOutage, severity, worst } from './effects.ts';
 import { type Result, simulateLoss } from './loss.ts';
 import { cached, compareText } from './maps.ts';
+import { neededByNamespaces } from './needs.ts';
 
 export interface Simulation {
   readonly kind: Failure['kind'];
@@ -27,12 +30,24 @@ export function lookUp<T>(known: ReadonlyMap<string, T>, what: string, name: str
   });
 }
 
-export function lostIn({ nodes: allNodes, zones: allZones }: Cluster, { nodes = [], zones = [] }: Loss): Lost {
-  const named = nodes.map((name) => lookUp(allNodes, 'node', name, 'kubectl get nodes'));
+export function lostIn(cluster: Cluster, { nodes = [], zones = [], pools = [], spot }: Loss): Lost {
+  const named = nodes.map((name) => lookUp(cluster.nodes, 'node', name, 'kubectl get nodes'));
   const zoned = zones.flatMap((name) =>
-    lookUp(allZones, 'zone', name, 'kubectl get nodes -L topology.kubernetes.io/zone'),
+    lookUp(cluster.zones, 'zone', name, 'kubectl get nodes -L topology.kubernetes.io/zone'),
   );
-  return { nodes: new Set([...named, ...zoned]), zones };
+  const pooled = pools.flatMap((name) =>
+    lookUp(nodePools(cluster), 'node pool', name, 'kubectl get nodes --show-labels'),
+  );
+  if (spot && spotNodes(cluster).length === 0)
+    throw new QuorateError('USAGE', 'the cluster has no node with a label of spot nodes', {
+      hint: 'kubectl get nodes --show-labels',
+    });
+  return { nodes: new Set([...named, ...zoned, ...pooled, ...(spot ? spotNodes(cluster) : [])]), zones };
+}
+
+/** The zone that has every node. Its loss is no finding about any application. */
+export function onlyZone({ nodes, zones }: Cluster): string | undefined {
+  return [...zones].find(([, members]) => members.length === nodes.size)?.[0];
 }
 
 /** A misspelt namespace would look as if nothing in it could fail. */
@@ -43,18 +58,22 @@ export function requireNamespaces(cluster: Cluster, { namespaces = [] }: Options
   for (const name of namespaces) lookUp(known, 'namespace', name, 'kubectl get namespaces');
 }
 
-export function everyFailure({ nodes, zones }: Cluster): Simulation[] {
+export function everyFailure(cluster: Cluster): Simulation[] {
+  const { nodes } = cluster;
+  const zones = onlyZone(cluster) === undefined ? [...cluster.zones.keys()].sort() : [];
   const ready = [...nodes.values()].filter((node) => node.ready).map(({ name }) => ({ nodes: [name] }));
   return [
     ...ready.map((loss) => ({ kind: 'node' as const, loss })),
-    ...[...zones.keys()].sort().map((name) => ({ kind: 'zone' as const, loss: { zones: [name] } })),
+    ...zones.map((name) => ({ kind: 'zone' as const, loss: { zones: [name] } })),
     ...ready.map((loss) => ({ kind: 'drain' as const, loss })),
     { kind: 'cold-start', loss: {} },
   ];
 }
 
-export function isShown({ namespaces }: Options, { namespace }: ObjectName): boolean {
-  return !namespaces?.length || namespace === undefined || namespaces.includes(namespace);
+export function isShown(cluster: Cluster, options: Options, name: ObjectName): boolean {
+  const { namespaces } = options;
+  if (!namespaces?.length || name.namespace === undefined || namespaces.includes(name.namespace)) return true;
+  return neededByNamespaces(cluster, options).has(name);
 }
 
 function inOrder(a: Effect, b: Effect): number {
@@ -76,7 +95,7 @@ export function simulate(cluster: Cluster, simulation: Simulation, options: Opti
   const { api, effects } = simulation.kind === 'cold-start' ? simulateColdStart(cluster) : run();
   // A webhook in another namespace appears as the cause for the pods that it rejects.
   const shown = effects.filter(
-    ({ subject, role }) => (role !== undefined && role !== 'webhook') || isShown(options, subject),
+    ({ subject, role }) => (role !== undefined && role !== 'webhook') || isShown(cluster, options, subject),
   );
   return { ...simulation, api, effects: shown.sort(inOrder) };
 }
@@ -110,11 +129,11 @@ const KIND_ORDER: readonly Failure['kind'][] = ['combination', 'node', 'zone', '
 export function grouped(scenarios: readonly Scenario[]): Scenario[] {
   const groups = new Map<string, Scenario>();
   for (const { names, ...scenario } of scenarios) {
-    // Routes are left out of the key: the subject determines them.
+    // The subject determines its routes and dependents.
     const key = JSON.stringify([
       scenario.kind,
       scenario.api,
-      scenario.impacts.map(({ routes: _, ...impact }) => impact),
+      scenario.impacts.map(({ routes: _, neededBy: _by, ...impact }) => impact),
     ]);
     const group = cached(groups, key, () => ({ ...scenario, names: [] }));
     for (const name of names) group.names.push(name);

@@ -1,12 +1,12 @@
 // Ranks the fixes, and checks the best patches by simulating the failures again on a patched copy of the recording.
 import type { Fix, Options } from '../findings.ts';
 import type { Kind, Kinds, RecordedPod, Recording } from '../recording.ts';
-import { type Cluster, type Group, indexCluster, itemsOf, keyOf, type Node, type Workload } from './cluster.ts';
+import { buildModel } from './build.ts';
+import { type Cluster, type Group, itemsOf, keyOf, type Node, replicasOf, type Workload } from './cluster.ts';
 import { type Edit, type Effect, isOutage, type Remedy, type RiskDraft } from './effects.ts';
 import { counted, type Simulated, type Simulation, simulate } from './failures.ts';
 import { add, cached, compareText } from './maps.ts';
 import { domainOf, fits, freeResources, NO_PREEMPTION, plainShape, poolOf } from './pools.ts';
-import { replicasOf } from './remedies.ts';
 import { Rules } from './rules.ts';
 
 /** Checking needs a second index of the cluster, so only the best fixes are checked, all at once. */
@@ -27,9 +27,11 @@ function weightOf(effect: Effect): number {
       ? 10
       : effect.role === 'dns'
         ? 5
-        : effect.role || effect.routes
-          ? 2
-          : 1;
+        : effect.routes
+          ? 4 + Math.log2(effect.routes.length)
+          : effect.role
+            ? 2
+            : 1;
   return (effect.outcome === 'stays-down' ? 3 : 1) * breadth;
 }
 
@@ -50,11 +52,16 @@ function rank(results: readonly Simulated[], risks: readonly RiskDraft[]): Ranke
   return [...all.values()].sort((a, b) => b.score - a.score || compareText(a.remedy.id, b.remedy.id));
 }
 
-/** Nodes for the workload's pods after a rollout that spreads them. Undefined if they do not fit. */
-function spreadOut(workload: Workload, key: string, taken: Map<Node, Map<string, number>>): Node[] | undefined {
+/** Nodes for the new pods of a rollout. Undefined if they do not fit beside the old pods, which go in any order. */
+function rollOut(
+  workload: Workload,
+  spreadOver: string | undefined,
+  taken: Map<Node, Map<string, number>>,
+): Node[] | undefined {
   const group = workload.groups[0] as Group;
   const { cluster } = group;
   const shape = plainShape(group);
+  const key = spreadOver ?? group.spec.spread?.find((one) => one.whenUnsatisfiable === 'DoNotSchedule')?.topologyKey;
   const old = workload.groups.flatMap(({ pods }) => pods);
   const homes = new Set(old.flatMap(({ node }) => node ?? []));
   const rules = new Rules({ cluster, kind: 'drain', nodes: homes, evicted: new Set(old) })
@@ -64,7 +71,6 @@ function spreadOut(workload: Workload, key: string, taken: Map<Node, Map<string,
   const take = (node: Node, sign: number) => {
     for (const [resource, amount] of shape.requests) add(free(node), resource, -sign * amount);
   };
-  for (const { node } of old) if (node) take(node, -1);
   const chosen: Node[] = [];
   const isFeasible = (node: Node) =>
     fits(free(node), shape) &&
@@ -73,8 +79,8 @@ function spreadOut(workload: Workload, key: string, taken: Map<Node, Map<string,
       const repelsItself = rule.kind !== 'affinity' && rule.groups.has(group);
       return rule.allows(domain) && !(repelsItself && chosen.some((other) => domainOf(other, rule.key) === domain));
     });
-  const wanted = Math.max(2, replicasOf(workload));
-  const domains = [...poolOf(group).split(key).values()];
+  const wanted = Math.max(spreadOver === undefined ? 1 : 2, replicasOf(workload));
+  const domains = key === undefined ? [poolOf(group)] : [...poolOf(group).split(key).values()];
   // Each round adds one pod to each domain. With maxSkew 1, a full domain prevents the next round.
   for (let isComplete = true; isComplete && chosen.length < wanted; ) {
     for (const { nodes } of domains) {
@@ -84,16 +90,22 @@ function spreadOut(workload: Workload, key: string, taken: Map<Node, Map<string,
       else take(chosen[chosen.push(node) - 1] as Node, 1);
     }
   }
+  for (const node of chosen.length === wanted ? old.flatMap((pod) => pod.node ?? []) : chosen) take(node, -1);
   return chosen.length === wanted ? chosen : undefined;
 }
 
-function edited(
-  cluster: Cluster,
-  edits: readonly Edit[],
-): { recording: Recording; moved: Map<Edit, Node[] | undefined> } {
-  const replaced = new Map<unknown, readonly unknown[]>();
-  const moved = new Map<Edit, Node[] | undefined>();
+/** By edit: the nodes of the new pods, if they fit after the edits before it. */
+type Rollouts = ReadonlyMap<Edit | undefined, Node[] | undefined>;
+
+function rolloutsOf(remedies: readonly Remedy[]): Rollouts {
   const taken = new Map<Node, Map<string, number>>();
+  // Drafts are not applied, so they take no room.
+  const edits = remedies.flatMap(({ edit, patch }) => (patch && edit && 'workload' in edit ? edit : []));
+  return new Map(edits.map((edit) => [edit, rollOut(edit.workload, edit.spreadOver, taken)]));
+}
+
+function edited(cluster: Cluster, edits: readonly Edit[], moved: Rollouts): Recording {
+  const replaced = new Map<unknown, readonly unknown[]>();
   for (const edit of edits) {
     if (!('workload' in edit)) {
       replaced.set('budget' in edit ? edit.budget : edit.webhook, [edit.to]);
@@ -101,9 +113,7 @@ function edited(
     }
     const { workload, spreadOver } = edit;
     const pods = workload.groups.flatMap((group) => group.pods.map(({ recorded }) => recorded));
-    const nodes = spreadOver === undefined ? [] : spreadOut(workload, spreadOver, taken);
-    moved.set(edit, nodes);
-    if (nodes === undefined) continue;
+    const nodes = moved.get(edit) ?? [];
     for (const pod of pods)
       replaced.set(
         pod,
@@ -125,32 +135,30 @@ function edited(
     if (objects[kind]?.seen) Object.assign(objects, { [kind]: { ...objects[kind], items } });
   };
   for (const kind of ['pods', 'deployments', 'budgets', 'webhooks'] as const) update(kind);
-  return { recording: { ...recording, objects }, moved };
+  return { ...recording, objects };
 }
 
-type Check = 'passed' | 'failed' | 'unschedulable';
-
 /** A fix passes if it removes its impacts, both in the original failures and when the pods' new nodes fail. */
-function checkFixes(cluster: Cluster, best: readonly Ranked[], options: Options): Map<Ranked, Check> {
-  const candidates = best.filter(({ remedy, against }) => remedy.edit && against.size > 0).slice(0, CHECKED_FIXES);
-  if (candidates.length === 0) return new Map();
-  const { recording, moved } = edited(
+function passing(cluster: Cluster, best: readonly Ranked[], moved: Rollouts, options: Options): Ranked[] {
+  const candidates = best.filter(({ against }) => against.size > 0).slice(0, CHECKED_FIXES);
+  if (candidates.length === 0) return [];
+  const recording = edited(
     cluster,
     candidates.map(({ remedy }) => remedy.edit as Edit),
+    moved,
   );
-  const fixed = indexCluster(recording);
+  const fixed = buildModel(recording);
   const results = new Map<string, Simulated>();
   const again = ({ kind, loss }: Simulation) =>
     cached(results, JSON.stringify([kind, loss]), () => simulate(fixed, { kind, loss }, options));
-  const check = ({ remedy, against }: Ranked): Check => {
+  const passes = ({ remedy, against }: Ranked): boolean => {
     const edit = remedy.edit as Edit;
-    if (moved.has(edit) && moved.get(edit) === undefined) return 'unschedulable';
-    const homes = (moved.get(edit) ?? [])
+    const mustServe = 'workload' in edit && edit.spreadOver !== undefined;
+    const homes = ((mustServe && moved.get(edit)) || [])
       .slice(0, CHECKED_FAILURES)
       .flatMap(({ name }) => (['node', 'drain'] as const).map((kind) => ({ kind, loss: { nodes: [name] } })));
     const id = ({ subject }: Effect) => `${subject.kind}/${keyOf(subject)}`;
     const subjects = new Set([...against.values()].flat().map(id));
-    const mustServe = 'workload' in edit && edit.spreadOver !== undefined;
     const isBad = (effect: Effect) =>
       effect.remedies.some((one) => one.id === remedy.id) ||
       (subjects.has(id(effect)) &&
@@ -158,9 +166,9 @@ function checkFixes(cluster: Cluster, best: readonly Ranked[], options: Options)
           ? isOutage(effect)
           : effect.outcome === 'stays-down' || effect.outcome === 'unknown' || effect.blocksDrain));
     const repeated = [...[...against.keys()].slice(0, CHECKED_FAILURES), ...homes];
-    return repeated.some((simulation) => counted(again(simulation)).some(isBad)) ? 'failed' : 'passed';
+    return !repeated.some((simulation) => counted(again(simulation)).some(isBad));
   };
-  return new Map(candidates.map((one) => [one, check(one)]));
+  return candidates.filter(passes);
 }
 
 export function fixesFor(
@@ -170,19 +178,27 @@ export function fixesFor(
   options: Options,
 ): Fix[] {
   const ranked = rank(results, risks);
-  const checks = checkFixes(cluster, ranked, options);
+  const moved = rolloutsOf(ranked.map(({ remedy }) => remedy));
+  const stalls = ({ edit }: Remedy) => moved.has(edit) && moved.get(edit) === undefined;
+  const passed = passing(
+    cluster,
+    ranked.filter(({ remedy }) => remedy.patch && !stalls(remedy)),
+    moved,
+    options,
+  );
   return ranked.map((one) => {
     const { edit: _, patch, ...fix } = one.remedy;
-    // A patch that would leave pods pending is not offered.
-    const offered = checks.get(one) === 'unschedulable' ? undefined : patch;
-    const failures = [...one.against.values()].filter((effects) =>
+    const note = 'The new pods may not fit beside the old ones, and the rollout would stall: add capacity first.';
+    const helped = [...one.against].filter(([, effects]) =>
       effects.some((effect) => isOutage(effect) || effect.blocksDrain),
-    ).length;
+    );
+    const drains = helped.filter(([{ kind }]) => kind === 'drain').length;
     return {
       ...fix,
-      ...(offered && { patch: offered }),
-      ...(checks.get(one) === 'passed' && { simulated: true }),
-      failures,
+      ...(stalls(one.remedy) ? { draft: patch, note } : patch && { patch }),
+      ...(passed.includes(one) && { simulated: true }),
+      failures: helped.length - drains,
+      drains,
     };
   });
 }

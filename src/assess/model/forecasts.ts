@@ -1,16 +1,26 @@
 // Whether and when the pods of lost or drained nodes return.
+
 import type { Duration } from '../findings.ts';
-import { type Group, isSeen, type Node, type Pod, type Subject, staysOnNode } from './cluster.ts';
+import { withNewNodes } from './cloud.ts';
+import { type Group, isSeen, type Node, type Pod, type Subject, servingPods, staysOnNode } from './cluster.ts';
 import type { Disruption } from './disruption.ts';
-import { type Forecast, type Remedy, staysDown, unknown } from './effects.ts';
+import { type Forecast, lateness, type Remedy, staysDown, unknown } from './effects.ts';
 import { add, append, cached } from './maps.ts';
 import { type FailedFilter, type Placement, type Placements, place, type Uncertainty } from './placement.ts';
 import { type Pool, poolOf } from './pools.ts';
-import { ADD_CAPACITY, advice, honorTaints, leaveLostNodes, nameOf } from './remedies.ts';
+import { ADD_CAPACITY, ADD_NODES, advice, honorTaints, leaveLostNodes, nameOf } from './remedies.ts';
 import { selectsUnseenNamespaces } from './rules.ts';
 import { detection, exactly, plus, REATTACH, startOf, TERMINATION, tolerationSeconds } from './timing.ts';
 import { volumesOf } from './volumes.ts';
-import { exemption, intercepts, type PodWebhook, unavailableWebhooks, webhooksByService } from './webhooks.ts';
+import {
+  exemption,
+  intercepts,
+  leaseWebhooks,
+  type PodWebhook,
+  unavailableWebhooks,
+  webhooksByService,
+  withoutLeases,
+} from './webhooks.ts';
 
 export interface Conditions {
   /** The pods that stop. */
@@ -18,8 +28,8 @@ export interface Conditions {
   /** For a loss: see `taintDelays`. */
   readonly delays?: ReadonlyMap<Node, number>;
   readonly noReplacement?: Forecast | undefined;
-  /** For a drain: a PodDisruptionBudget keeps some of the subject's pods until others have returned. */
-  readonly isLimitedByBudget?: (subject: Subject) => boolean;
+  /** For a drain: how many of the subject's pods its PodDisruptionBudgets keep until others have returned. */
+  readonly keptByBudget?: (subject: Subject) => number;
 }
 
 const OUT_OF_SERVICE = 'until the Node is deleted or tainted out-of-service';
@@ -37,7 +47,7 @@ function unschedulable(group: Group, filter: FailedFilter, { kind }: Disruption)
       return staysDown(
         'taints',
         'every other node is cordoned, not ready or has a taint that it does not tolerate',
-        ADD_CAPACITY,
+        ADD_NODES,
       );
     case 'node-affinity':
       return staysDown(
@@ -88,6 +98,8 @@ function whyNotSimulated(group: Group): Forecast | undefined {
 function whyUncertain(group: Group): Forecast | undefined {
   const { uncertainty } = volumesOf(group);
   if (uncertainty !== undefined) return unknown('volume', uncertainty);
+  if (group.spec.storage?.includes('hostPath'))
+    return unknown('host-path', 'its data is in a hostPath and stays behind, so it starts empty on another node');
   if (!isSeen(group.cluster.recording, 'pods'))
     return unknown(
       'not-seen',
@@ -113,7 +125,11 @@ export class Forecasts {
   /** The number of endpoints that each subject loses. */
   readonly losses = new Map<Subject, number>();
   readonly placements: Placements;
-  private readonly disruption: Disruption;
+  /** Set if a webhook that is down stops the control plane. */
+  readonly withoutLeases: Forecast | undefined;
+  /** Set if lost pods are not replaced, or may not be. */
+  readonly noReplacement: Forecast | undefined;
+  readonly disruption: Disruption;
   private readonly conditions: Conditions;
   private readonly unreplaced = new Map<Group, Forecast>();
   private readonly ignoringWebhooks = new Map<Group, Forecast>();
@@ -128,6 +144,12 @@ export class Forecasts {
       append(this.stopped, pod.group, pod);
       if (pod.serving) for (const subject of pod.group.subjects) add(this.losses, subject);
     }
+    const isLoss = disruption.kind === 'loss';
+    const hook = leaseWebhooks(disruption.cluster).find(
+      ({ backend, webhook }) => backend && this.stops(backend) && (isLoss || webhook.failurePolicy !== 'Ignore'),
+    );
+    this.withoutLeases = hook && withoutLeases(disruption.cluster, hook, isLoss);
+    this.noReplacement = conditions.noReplacement ?? this.withoutLeases;
     const replaced = new Map<Group, number>();
     for (const [group, pods] of this.stopped) {
       const forecast = this.whyUnreplaced(group, pods);
@@ -138,7 +160,17 @@ export class Forecasts {
   }
 
   stops(subject: Subject): boolean {
-    return this.losses.get(subject) === subject.serving && !this.conditions.isLimitedByBudget?.(subject);
+    return this.losses.has(subject) && this.left(subject) === 0;
+  }
+
+  /** The fewest ready pods that the subject has at any moment. */
+  left(subject: Subject): number {
+    return subject.serving - (this.losses.get(subject) ?? 0) + (this.conditions.keptByBudget?.(subject) ?? 0);
+  }
+
+  /** Whether a ready pod of these groups is not stopped. */
+  spares(groups: readonly Group[]): boolean {
+    return servingPods(groups).some((pod) => !this.stopped.get(pod.group)?.includes(pod));
   }
 
   /** The group's forecast, including webhooks that reject its replacements. */
@@ -148,12 +180,14 @@ export class Forecasts {
   }
 
   /** The forecast for the first of a subject's pods to return. */
-  best(subject: Subject, forecastOf = (group: Group) => this.of(group)): { group: Group; forecast: Forecast } {
-    const rank = ({ outcome, seconds }: Forecast) => seconds?.max ?? (outcome === 'unknown' ? 1e9 : 2e9);
+  best(
+    subject: Pick<Subject, 'groups'>,
+    forecastOf = (group: Group) => this.of(group),
+  ): { group: Group; forecast: Forecast } {
     return subject.groups
       .filter((group) => this.stopped.get(group)?.some(({ serving }) => serving))
       .map((group) => ({ group, forecast: forecastOf(group) }))
-      .reduce((a, b) => (rank(b.forecast) < rank(a.forecast) ? b : a));
+      .reduce((a, b) => (lateness(b.forecast) < lateness(a.forecast) ? b : a));
   }
 
   private whyUnreplaced(group: Group, pods: readonly Pod[]): Forecast | undefined {
@@ -181,9 +215,9 @@ export class Forecasts {
       );
       if (!isReachable) return unschedulable(group, 'volume', this.disruption);
     }
+    if (this.noReplacement?.outcome === 'stays-down') return this.noReplacement;
     if (workload.controller === 'stateful')
       return staysDown('statefulset', `a StatefulSet does not replace a pod on a lost node ${OUT_OF_SERVICE}`);
-    if (this.conditions.noReplacement?.outcome === 'stays-down') return this.conditions.noReplacement;
     if (pods.some((pod) => evicted.has(pod))) return undefined;
     if (tolerationSeconds(group) === Infinity)
       return staysDown(
@@ -195,6 +229,15 @@ export class Forecasts {
   }
 
   private withoutWebhooks(group: Group): Forecast {
+    const forecast = this.withPresentNodes(group);
+    if (forecast.outcome === 'returns') return forecast;
+    const survives = (groups: readonly Group[]) =>
+      this.spares(groups) ||
+      groups.some((one) => this.stopped.has(one) && this.withPresentNodes(one).outcome === 'returns');
+    return withNewNodes(forecast, { group, home: this.stopped.get(group)?.[0]?.node }, this.disruption, survives);
+  }
+
+  private withPresentNodes(group: Group): Forecast {
     return cached(this.ignoringWebhooks, group, () => {
       const placement = this.placements.byGroup.get(group);
       const forecast =
@@ -218,7 +261,7 @@ export class Forecasts {
       return staysDown('volume-attached', `its volume stays attached to the lost node ${OUT_OF_SERVICE}`);
     return placement.placed === 'maybe'
       ? UNCERTAIN[placement.uncertainty]
-      : (whyUncertain(group) ?? this.conditions.noReplacement);
+      : (whyUncertain(group) ?? this.noReplacement);
   }
 
   private duration(group: Group): Duration {

@@ -1,8 +1,12 @@
 // The model: pure functions from a recorded cluster to what its failures do. See docs/concepts/assessment.md.
+
 import type { Findings, Loss, Options, Prediction, Scenario } from '../findings.ts';
 import type { Recording } from '../recording.ts';
+import { applicationsOf, patternsOf, poolLosses } from './applications.ts';
+import { buildModel } from './build.ts';
 import { ENDPOINT } from './clients.ts';
-import { type Cluster, indexCluster, isSeen } from './cluster.ts';
+import { type Cluster, isSeen } from './cluster.ts';
+import { whyDown } from './down.ts';
 import {
   everyFailure,
   grouped,
@@ -27,12 +31,15 @@ function findingsOf(cluster: Cluster, simulations: readonly Simulation[], option
   requireNamespaces(cluster, options);
   const results = simulations.map((simulation) => simulate(cluster, simulation, options));
   const risks = risksOf(cluster).filter(
-    ({ subject, severity }) => !subject || severity === 'critical' || isShown(options, subject),
+    ({ subject, severity, code }) =>
+      !subject || (severity === 'critical' && code !== 'already-down') || isShown(cluster, options, subject),
   );
-  const unknowns = unknownsOf(cluster);
+  const unknowns = unknownsOf(cluster, (object) => isShown(cluster, options, object));
   const ofKind = (...kinds: Simulation['kind'][]) => tally(results.filter(({ kind }) => kinds.includes(kind)));
   const all = tally(results);
-  const isAtRisk = all.outages + all.blocked > 0 || risks.some(({ severity }) => severity === 'critical');
+  const isAtRisk =
+    all.outages + all.blocked > 0 ||
+    risks.some(({ severity, accepted }) => severity === 'critical' && accepted === undefined);
   const { distribution, location, instances, nodes } = layoutOf(cluster);
   const names = (list: readonly { name: string }[]) => list.map((one) => one.name);
   return {
@@ -55,28 +62,31 @@ function findingsOf(cluster: Cluster, simulations: readonly Simulation[], option
       controlPlane: nodes.has(node),
       pods: node.pods.length,
     })),
+    applications: applicationsOf(cluster, results, options),
+    patterns: patternsOf(cluster, options),
+    pools: simulations[0]?.kind === 'combination' ? [] : poolLosses(cluster, options),
     scenarios: grouped(results.map((result) => scenarioOf(cluster, result))),
     risks: risks.map(({ remedies, ...risk }) => ({ ...risk, fixes: remedies.map(({ id }) => id) })),
     fixes: fixesFor(cluster, results, risks, options),
     unknowns,
-    notModelled: notModelledOf(cluster, (object) => isShown(options, object)),
+    notModelled: notModelledOf(cluster, (object) => isShown(cluster, options, object)),
   };
 }
 
 /** The loss of each node and each zone, the drain of each node, and a cold start. */
 export function assess(recording: Recording, options: Options = {}): Findings {
-  const cluster = indexCluster(recording);
+  const cluster = buildModel(recording);
   return findingsOf(cluster, everyFailure(cluster), options);
 }
 
 /** The findings have one scenario. Throws USAGE for an unknown node or zone. */
 export function assessLoss(recording: Recording, loss: Loss, options: Options = {}): Findings {
-  return findingsOf(indexCluster(recording), [{ kind: 'combination', loss }], options);
+  return findingsOf(buildModel(recording), [{ kind: 'combination', loss }], options);
 }
 
 /** One scenario for each node, in their order. Each node is drained alone. Throws USAGE for an unknown node. */
 export function assessDrains(recording: Recording, nodes: readonly string[], options: Options = {}): Scenario[] {
-  const cluster = indexCluster(recording);
+  const cluster = buildModel(recording);
   return nodes.map((name) =>
     scenarioOf(cluster, simulate(cluster, { kind: 'drain', loss: { nodes: [name] } }, options)),
   );
@@ -84,7 +94,7 @@ export function assessDrains(recording: Recording, nodes: readonly string[], opt
 
 /** For a power cut that lasts. `service` is `namespace/name`. Throws USAGE for an unknown node, zone or Service. */
 export function predictService(recording: Recording, loss: Loss, service: string): Prediction {
-  const cluster = indexCluster(recording);
+  const cluster = buildModel(recording);
   const lost = lostIn(cluster, loss);
   const [namespace] = service.split('/');
   if (!isSeen(recording, 'services', namespace) || !isSeen(recording, 'pods', namespace))
@@ -92,7 +102,8 @@ export function predictService(recording: Recording, loss: Loss, service: string
   const subject = lookUp(cluster.services, 'Service', service, 'kubectl get services --all-namespaces');
   if (Object.keys(subject.service?.selector ?? {}).length === 0)
     return { outcome: 'unknown', cause: 'not-modelled', why: 'it has no selector' };
-  if (subject.serving === 0) return { outcome: 'stays-down', cause: 'already-down', why: 'it has no ready pod' };
+  const down = subject.serving === 0 ? 'has no ready pod' : whyDown(subject);
+  if (down !== undefined) return { outcome: 'stays-down', cause: 'already-down', why: `it ${down}` };
   const { bySubject, effects, forecasts, staleEndpoints } = simulateLoss(cluster, lost);
   if (!staleEndpoints && !forecasts.stops(subject) && effects.some((effect) => effect.subject === ENDPOINT))
     return {

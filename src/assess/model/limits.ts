@@ -1,14 +1,19 @@
 // What the model could not see, and what it does not simulate.
+
 import type { NotModelled, ObjectName, Unknown } from '../findings.ts';
 import type { Kind } from '../recording.ts';
 import { balancesLocally, clientsOf } from './clients.ts';
 import { type Cluster, type Group, isSeen, keyOf, type Subject } from './cluster.ts';
+import { entriesOf } from './entries.ts';
 import { layoutOf } from './layout.ts';
 import { backupEvidence } from './risks.ts';
 import { podWebhooks } from './webhooks.ts';
 
+/** Without the first two, a fix has no command. Without Gateways, a route's controller may not be found. */
+type Needed = Exclude<Kind, 'autoscalers' | 'quotas' | 'gateways'>;
+
 /** For each kind: its name, and what is not known without it. */
-const NEEDED: Readonly<Record<Kind, readonly [string, string]>> = {
+const NEEDED: Readonly<Record<Needed, readonly [string, string]>> = {
   nodes: ['Nodes', 'zones, and where pods can be placed'],
   pods: ['Pods', 'what runs where, and the free resources of nodes'],
   namespaces: ['Namespaces', 'which namespaces webhooks and pod affinity select'],
@@ -30,7 +35,7 @@ const NEEDED: Readonly<Record<Kind, readonly [string, string]>> = {
 };
 
 function unseenKinds({ recording }: Cluster): Unknown[] {
-  return (Object.keys(NEEDED) as Kind[]).flatMap((kind): Unknown[] => {
+  return (Object.keys(NEEDED) as Needed[]).flatMap((kind): Unknown[] => {
     if (isSeen(recording, kind)) return [];
     const listed = recording.objects[kind];
     const [name, consequence] = NEEDED[kind];
@@ -121,24 +126,42 @@ function unseenEndpoint(cluster: Cluster): Unknown[] {
   return messages.map((message) => ({ code: 'endpoint', message }));
 }
 
-export function unknownsOf(cluster: Cluster): Unknown[] {
-  return [...unseenKinds(cluster), ...unseenEndpoint(cluster), ...unseenControlPlane(cluster)];
+function unseenFronts(cluster: Cluster, isShown: (name: ObjectName) => boolean): Unknown[] {
+  const routes = entriesOf(cluster).flatMap(({ unserved }) => (unserved && isShown(unserved) ? unserved : []));
+  const names = [...new Set(routes.map((route) => `${route.kind} ${keyOf(route)}`))];
+  const which = `${names[0]}${names.length > 1 ? ` and ${names.length - 1} more` : ''}`;
+  const message = `The controller of ${which} was not found. Not known: whether it survives a failure`;
+  return names.length === 0 ? [] : [{ code: 'ingress', message }];
+}
+
+export function unknownsOf(cluster: Cluster, isShown = (_: ObjectName) => true): Unknown[] {
+  const damaged = (cluster.recording.damaged ?? []).map((file) => ({
+    code: 'damaged',
+    message: `Cannot read ${file}`,
+  }));
+  return [
+    ...damaged,
+    ...unseenKinds(cluster),
+    ...unseenFronts(cluster, isShown),
+    ...unseenEndpoint(cluster),
+    ...unseenControlPlane(cluster),
+  ];
 }
 
 const ALWAYS: readonly (readonly [string, string])[] = [
   [
     'applications',
-    'What applications need of each other, their own quorums and failovers, and the load on the remaining pods',
+    'What applications name only in ConfigMaps, Secrets or code, how long a failover takes, and the load on the remaining pods',
   ],
   ['partial-failures', 'Network partitions, slow machines, and load balancers, storage and DNS outside the cluster'],
   ['images', 'Image pulls: times assume that a replacement gets its image at once'],
   [
     'admission',
-    'ResourceQuotas, admission policies, webhooks for other objects than pods, limits of attached volumes, and scheduler profiles',
+    'ResourceQuotas, admission policies, webhooks for other objects than pods and Leases, limits of attached volumes, and scheduler profiles',
   ],
   [
     'node-replacement',
-    'Autoscalers, and controllers that delete a lost Node or its pods: a lost node stays off and registered',
+    'How long a new node takes, and the limits of autoscalers. A lost node outside a pool stays off and registered',
   ],
 ];
 const MAX_EXAMPLES = 10;
@@ -172,7 +195,7 @@ export function notModelledOf(cluster: Cluster, isShown: (name: ObjectName) => b
     ],
     [
       'traffic-policy',
-      'The traffic policy Local: a Service counts as serving while any pod is ready',
+      "The traffic policy Local: a load balancer's health checks take time to leave a drained node",
       services((one) => [one.internalTrafficPolicy, one.externalTrafficPolicy].includes('Local')),
     ],
     [

@@ -1,10 +1,13 @@
 // The loss of nodes: they stop at once and stay off, and their Node objects remain.
+
 import type { Outcome } from '../findings.ts';
 import { type Cluster, isSeen, memo, type Subject } from './cluster.ts';
 import { controlPlaneAfter, type Lost } from './control-plane.ts';
 import { type Effect, staysDown, unknown } from './effects.ts';
 import { Forecasts } from './forecasts.ts';
-import { preemptionEffects, subjectEffects } from './subjects.ts';
+import { isPerNode } from './patterns.ts';
+import { ADD_NODES } from './remedies.ts';
+import { clusterEffects, judged, subjectEffects } from './subjects.ts';
 import { taintDelays, tolerationSeconds } from './timing.ts';
 
 export interface Result {
@@ -29,7 +32,9 @@ export function simulateLoss(cluster: Cluster, lost: Lost): LossResult {
   const { api, effects, noReplacement, staleEndpoints = false } = controlPlaneAfter(cluster, lost);
   const delays = taintDelays(cluster, lost.nodes);
   const running = [...lost.nodes].filter(({ ready }) => ready);
-  const stopped = running.flatMap(({ pods }) => pods.filter(({ recorded }) => !recorded.terminating));
+  const stopped = running.flatMap(({ pods }) =>
+    pods.filter(({ recorded, group }) => !recorded.terminating && !isPerNode(group)),
+  );
   const evicted = new Set(
     stopped.filter(({ group, node }) => tolerationSeconds(group) + ((node && delays.get(node)) ?? 0) < Infinity),
   );
@@ -40,10 +45,7 @@ export function simulateLoss(cluster: Cluster, lost: Lost): LossResult {
   const bySubject = subjectEffects(cluster, forecasts, staleEndpoints);
   const result = { api, forecasts, bySubject, staleEndpoints };
   if (running.length > 0 && running.length === readyNodes(cluster) && isSeen(cluster.recording, 'nodes')) {
-    const remedy =
-      running.length === 1
-        ? { id: 'add-nodes', title: 'Add nodes' }
-        : { id: 'add-zones', title: 'Add nodes in other zones' };
+    const remedy = running.length === 1 ? ADD_NODES : { id: 'add-zones', title: 'Add nodes in other zones' };
     const forecast = staysDown(
       'all-nodes',
       running.length === 1 ? 'the only ready node is there' : 'all ready nodes are there',
@@ -53,6 +55,6 @@ export function simulateLoss(cluster: Cluster, lost: Lost): LossResult {
   }
   return {
     ...result,
-    effects: [...effects, ...bySubject.values(), ...preemptionEffects(forecasts), ...unseenPods(cluster)],
+    effects: [...effects, ...judged(bySubject), ...clusterEffects(forecasts), ...unseenPods(cluster)],
   };
 }

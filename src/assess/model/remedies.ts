@@ -1,9 +1,31 @@
 // The smallest fixes for workloads, as patches where there is one.
-import type { LabelSelector, RecordedBudget, RecordedWebhook, SpreadConstraint } from '../recording.ts';
-import { type Group, keyOf, memo, type Workload } from './cluster.ts';
-import type { Remedy } from './effects.ts';
-import { sum } from './maps.ts';
-import { poolOf } from './pools.ts';
+
+import type { LabelSelector, Manager, RecordedBudget, RecordedWebhook, SpreadConstraint } from '../recording.ts';
+import {
+  autoscalerOf,
+  managerOf,
+  replicaCautions,
+  rolloutCautions,
+  singletonSign,
+  stateSign,
+  unrecorded,
+  whereToChange,
+} from './caution.ts';
+import {
+  type Cluster,
+  type Group,
+  isSeen,
+  keyOf,
+  type MemberSet,
+  memo,
+  replicasOf,
+  type Subject,
+  servingPods,
+  type Workload,
+} from './cluster.ts';
+import type { Edit, Remedy } from './effects.ts';
+import { memberSetOf } from './patterns.ts';
+import { domainOf, poolOf } from './pools.ts';
 import { HOSTNAME, labelOf, NAMESPACE_NAME, UNREACHABLE, ZONE } from './selectors.ts';
 import { volumesOf } from './volumes.ts';
 
@@ -12,6 +34,7 @@ const PER_POD_LABEL =
   /^(pod-template-hash|controller-revision-hash|statefulset\.kubernetes\.io\/pod-name|apps\.kubernetes\.io\/pod-index)$/;
 const DEFAULT_TOLERATION_SECONDS = 300;
 
+export const ADD_NODES: Remedy = { id: 'add-nodes', title: 'Add nodes' };
 export const ADD_CAPACITY: Remedy = { id: 'add-capacity', title: 'Add a node, or lower the requests of pods' };
 
 export function nameOf({ name }: Workload): string {
@@ -22,8 +45,18 @@ export function advice(kind: string, { name }: Workload, title: string): Remedy 
   return { id: `${kind}/${name.kind}/${keyOf(name)}`, title };
 }
 
-export function replicasOf({ recorded, groups }: Workload): number {
-  return recorded?.replicas ?? sum(groups.map(({ pods }) => pods.filter((pod) => !pod.recorded.terminating).length));
+/** With a caution, the patch is only a draft. */
+function offer(remedy: Remedy, patch: NonNullable<Remedy['patch']>, edit: Edit, cautions: readonly string[]): Remedy {
+  return cautions.length === 0
+    ? { ...remedy, patch, edit }
+    : { ...remedy, draft: patch, edit, note: cautions.join(' ') };
+}
+
+/** Advice without a patch still says where the change belongs. */
+function noted(remedy: Remedy, group: Group, ...notes: readonly string[]): Remedy {
+  const manager = managerOf(group);
+  const note = [...notes, ...(manager ? [whereToChange(manager)] : [])].join(' ');
+  return note === '' ? remedy : { ...remedy, note };
 }
 
 function canPatch({ name }: Workload): boolean {
@@ -43,25 +76,101 @@ function widestKey(group: Group): string | undefined {
   });
 }
 
-const spreadRemedies = memo((group: Group): Remedy[] => {
+export function repair(workload: Workload): Remedy {
+  return advice('unready', workload, `Repair the pods of ${nameOf(workload)} that are not ready`);
+}
+
+/** No patch: a member's data may be tied to its node, and all members must not restart at once. */
+export function spreadMembers({ name, groups, size, pattern }: MemberSet): Remedy[] {
+  const [group] = groups as [Group];
+  const pods = servingPods(groups);
+  const who = `${name.kind} ${keyOf(name)}`;
+  if (pods.length < size) return [repair(group.workload)];
+  const remedy = (title: string, ...notes: string[]) => [
+    noted({ id: `members/${name.kind}/${keyOf(name)}`, title }, group, ...notes),
+  ];
+  if (pattern === 'majority' && size === 2) return remedy(`Run three members of ${who}`);
+  const how = 'Move one member at a time, and wait until it has caught up.';
+  if (new Set(pods.map(({ node }) => node)).size < pods.length)
+    return remedy(`Run the members of ${who} on different nodes`, 'Add pod anti-affinity.', how);
+  const zones = new Set(pods.map(({ node }) => node?.zone)).size;
+  const wanted = pattern === 'majority' || pattern === 'unknown' ? 3 : 2;
+  const isSpread = zones >= wanted && zones === pods.length;
+  return isSpread || group.cluster.zones.size < 2
+    ? []
+    : remedy(`Spread the members of ${who} evenly over ${wanted} zones`, how);
+}
+
+export function declare({ name }: MemberSet, annotation: string): Remedy {
+  const note = `Annotate it with ${annotation}: majority, primary-standby or independent.`;
+  return {
+    id: `declare/${name.kind}/${keyOf(name)}`,
+    title: `Say how many pods ${name.kind} ${keyOf(name)} needs`,
+    note,
+  };
+}
+
+/** What to do instead of a second replica. */
+function instead(group: Group): Remedy | undefined {
   const { workload, spec } = group;
   const name = nameOf(workload);
-  if (workload.controller === 'none') return [advice('controller', workload, `Run ${name} as a Deployment`)];
-  const key = widestKey(group);
-  const isSingle = replicasOf(workload) < 2;
-  if (volumesOf(group).singleWriter || workload.controller !== 'replicas' || workload.recorded?.nodeName) {
-    const title = `Run replicas of ${name} on different nodes${spec.claims?.length ? ', each with its own copy of the data' : ''}`;
-    return [advice('replicate', workload, title)];
+  const [state, singleton] = [stateSign(group), singletonSign(group)];
+  if (state !== undefined) {
+    const title = spec.claims?.length
+      ? `Run replicas of ${name} on different nodes, each with its own copy of the data`
+      : `Replicate the data of ${name}, or keep it outside the pod`;
+    const note = `It ${state}. More replicas alone may split its data: use the application's own replication.`;
+    return noted(advice('replicate', workload, title), group, note);
   }
-  if (key === undefined)
-    return [advice('nodes', workload, `Add a second node that ${name} can run on, and a replica there`)];
-  const where = key === ZONE ? 'zones' : 'nodes';
-  const remedy = advice(
-    'spread',
-    workload,
-    isSingle ? `Run 2 replicas of ${name}, spread over ${where}` : `Spread ${name} over ${where}`,
+  const note = `It ${singleton}. Use leader election, or lower tolerationSeconds, or accept the outage.`;
+  return (
+    (singleton && noted(advice('singleton', workload, `Check whether ${name} can run twice`), group, note)) || undefined
   );
-  if (!canPatch(workload)) return [remedy];
+}
+
+const spreadRemedies = memo((group: Group): Remedy[] => {
+  const { workload, spec, cluster } = group;
+  const name = nameOf(workload);
+  if (workload.controller === 'none') {
+    const state = stateSign(group);
+    return [
+      noted(advice('controller', workload, `Run ${name} with a controller`), group, ...(state ? [`It ${state}.`] : [])),
+    ];
+  }
+  const set = memberSetOf(group);
+  if (set !== undefined) return spreadMembers(set);
+  const isSingle = replicasOf(workload) < 2;
+  const homes = servingPods(workload.groups).map(({ node }) => node);
+  if (!isSingle && homes.length < 2) return [repair(workload)];
+  const other = isSingle ? instead(group) : undefined;
+  if (other !== undefined) return [other];
+  if (!isSeen(cluster.recording, 'nodes') || workload.recorded?.nodeName) return [];
+  if (volumesOf(group).singleWriter)
+    return [
+      noted(advice('replicate', workload, `Give the pods of ${name} a volume that several nodes can use`), group),
+    ];
+  const key = widestKey(group);
+  if (key === undefined)
+    return [
+      cluster.nodes.size < 2 ? ADD_NODES : advice('nodes', workload, `Add a second node that ${name} can run on`),
+    ];
+  if (new Set(homes.map((node) => node && domainOf(node, key))).size > 1) return [];
+  const where = key === ZONE ? 'zones' : 'nodes';
+  const title = isSingle ? `Run 2 replicas of ${name}, spread over ${where}` : `Spread ${name} over ${where}`;
+  const remedy = advice('spread', workload, title);
+  const hasRule = spec.spread?.some(
+    (one) => one.topologyKey === key && one.whenUnsatisfiable === 'DoNotSchedule' && one.maxSkew === 1,
+  );
+  if (!isSingle && hasRule)
+    return [
+      advice('rebalance', workload, `Delete one pod of ${name}: its pods are closer than its topology spread asks`),
+    ];
+  return [canPatch(workload) ? spreadPatch(remedy, group, key) : noted(remedy, group)];
+});
+
+function spreadPatch(remedy: Remedy, group: Group, key: string): Remedy {
+  const { workload, spec } = group;
+  const isSingle = replicasOf(workload) < 2;
   const constraint: SpreadConstraint = {
     maxSkew: 1,
     topologyKey: key,
@@ -72,26 +181,31 @@ const spreadRemedies = memo((group: Group): Remedy[] => {
     // Without this, the old pods of a rollout count, and the new pods can end up on one node.
     ...(labelOf(spec.labels, TEMPLATE_HASH) !== undefined && { matchLabelKeys: [TEMPLATE_HASH] }),
   };
-  const body = {
-    spec: { ...(isSingle && { replicas: 2 }), template: { spec: { topologySpreadConstraints: [constraint] } } },
-  };
+  const replicas = isSingle && autoscalerOf(group) === undefined && { replicas: 2 };
+  const body = { spec: { ...replicas, template: { spec: { topologySpreadConstraints: [constraint] } } } };
   const spread = [...(spec.spread ?? []).filter(({ topologyKey }) => topologyKey !== key), constraint];
-  return [
-    {
-      ...remedy,
-      patch: { target: workload.name, type: 'strategic', body },
-      edit: { workload, pod: { spread }, spreadOver: key },
-    },
-  ];
-});
+  const own = rolloutCautions(group);
+  const more = isSingle && (own.length === 0 || autoscalerOf(group)) ? replicaCautions(group) : [];
+  const edit = { workload, pod: { spread }, spreadOver: key };
+  return offer(remedy, { target: workload.name, type: 'strategic', body }, edit, [...more, ...own]);
+}
 
-/** The fix for a workload that loses all its pods at once. */
-export function replicate({ workload }: Group): Remedy[] {
+/** The fix for a workload that loses all its pods at once, or all those of the subject. */
+export function replicate({ workload }: Group, subject?: Subject): Remedy[] {
+  const isPart = subject?.service && servingPods(workload.groups).some(({ group }) => !subject.groups.includes(group));
+  if (isPart)
+    return [
+      {
+        id: `selector/${keyOf(subject.name)}`,
+        title: `Let Service ${keyOf(subject.name)} select pods on other nodes too`,
+      },
+    ];
   // During a rollout the groups differ, and the workload still gets one fix.
   return spreadRemedies(workload.groups[0] as Group);
 }
 
-export function leaveLostNodes({ workload, spec }: Group): Remedy {
+export function leaveLostNodes(group: Group): Remedy {
+  const { workload, spec } = group;
   const remedy = advice('toleration', workload, `Let ${nameOf(workload)} leave a lost node: set tolerationSeconds`);
   if (!canPatch(workload)) return remedy;
   // The first toleration that matches counts.
@@ -107,55 +221,57 @@ export function leaveLostNodes({ workload, spec }: Group): Remedy {
     return { ...remedy, title: `Let ${nameOf(workload)} tolerate only the taints that it needs` };
   const tolerations = [bounded, ...others];
   const body = { spec: { template: { spec: { tolerations } } } };
-  return { ...remedy, patch: { target: workload.name, type: 'merge', body }, edit: { workload, pod: { tolerations } } };
+  const sign = stateSign(group) ?? singletonSign(group);
+  const cautions = sign
+    ? [`It ${sign}. A second copy would start while the first may still run.`]
+    : rolloutCautions(group);
+  return offer(remedy, { target: workload.name, type: 'merge', body }, { workload, pod: { tolerations } }, cautions);
 }
 
-export function honorTaints({ workload, spec }: Group): Remedy {
+export function honorTaints(group: Group): Remedy {
+  const { workload, spec } = group;
   const hard = (spec.spread ?? []).filter(({ whenUnsatisfiable }) => whenUnsatisfiable === 'DoNotSchedule');
   const ignoring = hard.filter(({ nodeTaintsPolicy }) => nodeTaintsPolicy !== 'Honor');
   if (ignoring.length === 0 || !canPatch(workload) || hard.some(({ minDomains = 1 }) => minDomains > 1))
     return advice('spread-policy', workload, `Relax the topology spread of ${nameOf(workload)}: use ScheduleAnyway`);
   const topologySpreadConstraints = ignoring.map(({ topologyKey }) => ({ topologyKey, nodeTaintsPolicy: 'Honor' }));
-  return {
-    ...advice(
-      'spread-policy',
-      workload,
-      `Let the topology spread of ${nameOf(workload)} ignore lost and cordoned nodes`,
-    ),
-    patch: {
-      target: workload.name,
-      type: 'strategic',
-      body: { spec: { template: { spec: { topologySpreadConstraints } } } },
-    },
-    edit: { workload, pod: { spread: hard.map((one) => ({ ...one, nodeTaintsPolicy: 'Honor' })) } },
-  };
+  return offer(
+    advice('spread-policy', workload, `Let the topology spread of ${nameOf(workload)} ignore lost and cordoned nodes`),
+    { target: workload.name, type: 'strategic', body: { spec: { template: { spec: { topologySpreadConstraints } } } } },
+    { workload, pod: { spread: hard.map((one) => ({ ...one, nodeTaintsPolicy: 'Honor' })) } },
+    rolloutCautions(group),
+  );
 }
 
-export function allowOneEviction(budget: RecordedBudget): Remedy {
+function objectCautions(cluster: Cluster, { manager }: { manager?: Manager }): string[] {
+  return [(manager ? whereToChange(manager) : unrecorded(cluster)) ?? []].flat();
+}
+
+export function allowOneEviction(budget: RecordedBudget, group: Group): Remedy {
   const { minAvailable: _, ...rest } = budget;
   const target = { kind: 'PodDisruptionBudget', namespace: budget.namespace, name: budget.name };
-  return {
-    id: `budget/${keyOf(budget)}`,
-    title: `Let PodDisruptionBudget ${keyOf(budget)} allow one eviction`,
-    patch: { target, type: 'merge', body: { spec: { minAvailable: null, maxUnavailable: 1 } } },
-    edit: { budget, to: { ...rest, maxUnavailable: 1 } },
-  };
+  const sign = stateSign(group) ?? singletonSign(group);
+  const guards = sign ? [`It ${sign}, so the budget may be meant to stop drains.`] : [];
+  return offer(
+    { id: `budget/${keyOf(budget)}`, title: `Let PodDisruptionBudget ${keyOf(budget)} allow one eviction` },
+    { target, type: 'merge', body: { spec: { minAvailable: null, maxUnavailable: 1 } } },
+    { budget, to: { ...rest, maxUnavailable: 1 } },
+    [...guards, ...objectCautions(group.cluster, budget)],
+  );
 }
 
-export function exemptNamespaces(webhook: RecordedWebhook, values: readonly string[]): Remedy {
+export function exemptNamespaces(cluster: Cluster, webhook: RecordedWebhook, values: readonly string[]): Remedy {
   const { kind, configuration, name, namespaceSelector: old = {} } = webhook;
   const matchExpressions = [
     ...(old.matchExpressions ?? []),
     { key: NAMESPACE_NAME, operator: 'NotIn', values: [...values] },
   ];
-  return {
-    id: `webhook/${kind}/${configuration}/${name}`,
-    title: `Exempt ${values.join(' and ')} from webhook ${name}`,
-    patch: {
-      target: { kind, name: configuration },
-      type: 'strategic',
-      body: { webhooks: [{ name, namespaceSelector: { matchExpressions } }] },
-    },
-    edit: { webhook, to: { ...webhook, namespaceSelector: { ...old, matchExpressions } } },
-  };
+  const body = { webhooks: [{ name, namespaceSelector: { matchExpressions } }] };
+  const mutates = kind === 'MutatingWebhookConfiguration' ? ['Check that pods there work without its changes.'] : [];
+  return offer(
+    { id: `webhook/${kind}/${configuration}/${name}`, title: `Exempt ${values.join(' and ')} from webhook ${name}` },
+    { target: { kind, name: configuration }, type: 'strategic', body },
+    { webhook, to: { ...webhook, namespaceSelector: { ...old, matchExpressions } } },
+    [...objectCautions(cluster, webhook), ...mutates],
+  );
 }

@@ -1,11 +1,16 @@
 // Risks that no simulated failure shows, such as expiring certificates and differing flags.
+
 import { count } from '../../core/terminal/format.ts';
-import { HIDDEN_VALUE, type RecordedCronJob } from '../recording.ts';
+import { AVAILABILITY_ANNOTATION, HIDDEN_VALUE, type RecordedCronJob } from '../recording.ts';
 import { clientsOf, targetOf } from './clients.ts';
-import { type Cluster, isSeen, itemsOf, keyOf } from './cluster.ts';
+import { type Cluster, isSeen, itemsOf, keyOf, workloadsOf } from './cluster.ts';
 import { ODD_MEMBERS, REPAIR_CONTROL_PLANE, repoint } from './control-plane.ts';
+import { downNow } from './down.ts';
 import type { Remedy, RiskDraft } from './effects.ts';
+import { onlyZone } from './failures.ts';
 import { COMPONENTS, type Component, configMap, type Instance, KUBEADM_CONFIG, layoutOf } from './layout.ts';
+import { annotationOf, DECLARABLE } from './patterns.ts';
+import { nameOf } from './remedies.ts';
 import { unavailableWebhooks } from './webhooks.ts';
 
 const DAY_MS = 86_400_000;
@@ -208,28 +213,34 @@ function webhookRisks(cluster: Cluster): RiskDraft[] {
   }));
 }
 
-/** Nodes and Services that are already down, and therefore appear in no scenario. */
-function outageRisks({ nodes, subjects }: Cluster): RiskDraft[] {
-  const down = subjects.filter(
-    ({ serving, groups }) => serving === 0 && groups.some(({ workload }) => workload.controller !== 'job'),
-  );
-  return [
-    ...[...nodes.values()]
-      .filter(({ ready }) => !ready)
-      .map(({ name }) => ({
-        ...warning('node-not-ready', `node ${name} is not ready`),
-        subject: { kind: 'Node', name },
-      })),
-    ...down.map(({ name, accepted }) => ({
-      ...warning('already-down', `${name.kind} ${keyOf(name)} has no ready pod`),
-      subject: name,
-      ...(accepted !== undefined && { accepted }),
-    })),
-  ];
+function zoneRisks(cluster: Cluster): RiskDraft[] {
+  const zone = cluster.nodes.size > 1 ? onlyZone(cluster) : undefined;
+  return zone === undefined
+    ? []
+    : [warning('single-zone', `all nodes are in zone ${zone}, so its loss stops everything`)];
+}
+
+function annotationRisks(cluster: Cluster): RiskDraft[] {
+  return workloadsOf(cluster).flatMap((workload) => {
+    const value = annotationOf(workload);
+    if (value === undefined || DECLARABLE.some((one) => one === value)) return [];
+    const message = `${nameOf(workload)} has ${AVAILABILITY_ANNOTATION}: ${value}, which is none of ${DECLARABLE.join(', ')}`;
+    return { ...warning('annotation', message), subject: workload.name };
+  });
 }
 
 export function risksOf(cluster: Cluster): RiskDraft[] {
-  const checks = [etcdRisks, addressRisks, certificateRisks, flagRisks, backupRisks, webhookRisks, outageRisks];
+  const checks = [
+    downNow,
+    etcdRisks,
+    addressRisks,
+    certificateRisks,
+    flagRisks,
+    backupRisks,
+    webhookRisks,
+    zoneRisks,
+    annotationRisks,
+  ];
   const all = checks.flatMap((check) => check(cluster));
   return [
     ...all.filter(({ severity }) => severity === 'critical'),

@@ -1,70 +1,64 @@
 // Turns the forecasts for pods into impacts on Services and workloads.
+
 import type { Impact } from '../findings.ts';
-import { isDns } from './clients.ts';
-import { type Cluster, itemsOf, keyOf, memo, type Subject, staysOnNode } from './cluster.ts';
-import { type Effect, type Forecast, severity, unknown } from './effects.ts';
+import { isEmptied } from './caution.ts';
+import { type Cluster, keyOf, memo, type Subject, staysOnNode } from './cluster.ts';
+import { cutOff } from './cut-off.ts';
+import { type Effect, type Forecast, severity, unknown, type Verdict } from './effects.ts';
+import type { RouteName } from './entries.ts';
 import type { Forecasts } from './forecasts.ts';
-import { append } from './maps.ts';
+import { append, cached } from './maps.ts';
+import { setVerdict } from './members.ts';
+import { chainsOf, dependentsOf, isResolver, pauseOf } from './needs.ts';
 import { ADD_CAPACITY, nameOf, replicate } from './remedies.ts';
-import { labelOf } from './selectors.ts';
 import { webhooksByService } from './webhooks.ts';
 
-type Route = NonNullable<Impact['routes']>[number];
+const descriptions = memo((_: Cluster) => new Map<Subject, Description>());
 
-/** A route needs its backends, and the Service of its ingress controller or Gateway. */
-const routesByService = memo(({ recording, services }: Cluster) => {
-  const fronts = new Map<string, string[]>();
-  for (const [key, { service }] of services) {
-    const { labels, external = [], namespace, type } = service ?? {};
-    const gateway = labelOf(labels, 'gateway.networking.k8s.io/gateway-name');
-    if (gateway !== undefined) append(fronts, `gateway ${namespace}/${gateway}`, key);
-    for (const address of new Set(external)) append(fronts, `address ${address}`, key);
-    const application = labelOf(labels, 'app.kubernetes.io/name')?.replace(/^rke2-|-?ingress-?/g, '');
-    if (type === 'LoadBalancer' || type === 'NodePort') append(fronts, `class ${application}`, key);
+type Description = Pick<Impact, 'subject' | 'role' | 'routes' | 'neededBy' | 'accepted'>;
+
+function routesTo(cluster: Cluster, subject: Subject): RouteName[] {
+  const routes = new Map<string, RouteName>();
+  for (const route of chainsOf(cluster)
+    .entries.get(subject)
+    ?.flatMap((entry) => entry.routes) ?? []) {
+    const hosts = [...(routes.get(`${route.kind} ${keyOf(route)}`)?.hosts ?? []), ...(route.hosts ?? [])];
+    routes.set(`${route.kind} ${keyOf(route)}`, { ...route, ...(hosts.length > 0 && { hosts }) });
   }
-  const only = (id: string) => (fronts.get(id)?.length === 1 ? (fronts.get(id) ?? []) : []);
-  const byService = new Map<string, Route[]>();
-  for (const route of [...itemsOf(recording, 'ingresses'), ...itemsOf(recording, 'routes')]) {
-    const { kind, namespace, name, hosts, backends, addresses = [], gateways = [], className } = route;
-    const known = [...addresses.map((one) => `address ${one}`), ...gateways.map((one) => `gateway ${one}`)].flatMap(
-      only,
-    );
-    const front = known.length === 0 && className ? only(`class ${className}`) : known;
-    for (const key of new Set([...backends, ...front]))
-      append(byService, key, { kind, namespace, name, ...(hosts && { hosts }) });
-  }
-  return byService;
-});
+  return [...routes.values()];
+}
 
 /** The part of an impact that does not depend on the failure. */
-export function describe(cluster: Cluster, subject: Subject): Pick<Impact, 'subject' | 'role' | 'routes' | 'accepted'> {
-  const { name, groups, service, accepted } = subject;
-  const isResolver =
-    groups[0] !== undefined &&
-    isDns(groups[0]) &&
-    (service === undefined || /^(kube-dns|coredns|rke2-coredns-rke2-coredns)$/.test(name.name));
-  const role = isResolver ? 'dns' : webhooksByService(cluster).has(subject) ? 'webhook' : undefined;
-  const routes = service && routesByService(cluster).get(keyOf(name));
-  return {
-    subject: name,
-    ...(role && { role }),
-    ...(routes && { routes }),
-    ...(accepted !== undefined && { accepted }),
-  };
+export function describe(cluster: Cluster, subject: Subject): Description {
+  return cached(descriptions(cluster), subject, () => {
+    const role = isResolver(subject) ? 'dns' : webhooksByService(cluster).has(subject) ? 'webhook' : undefined;
+    const routes = role === 'dns' ? [] : routesTo(cluster, subject);
+    const neededBy = dependentsOf(cluster, subject).map(({ name }) => name);
+    const pause = pauseOf(cluster, subject);
+    const accepted = subject.accepted ?? (pause && `no client notices its pause: ${pause.sign}`);
+    return {
+      subject: subject.name,
+      ...(role && { role }),
+      ...(routes.length > 0 && { routes }),
+      ...(neededBy.length > 0 && { neededBy }),
+      ...(accepted !== undefined && { accepted }),
+    };
+  });
 }
 
 /** With these causes, another replica could not be scheduled either. */
 const NEEDS_OWN_FIX = new Set(['insufficient-resources', 'taints', 'node-affinity', 'node-name']);
 
-function outage(subject: Subject, forecasts: Forecasts): Forecast & Pick<Impact, 'stops'> {
+function outage(subject: Subject, forecasts: Forecasts): Verdict {
   const { group, forecast } = forecasts.best(subject);
-  const spread = staysOnNode(group.workload) ? [] : replicate(group);
+  const spread = staysOnNode(group.workload) ? [] : replicate(group, subject);
   if (forecast.outcome !== 'returns') {
     const isOwn =
       forecast.remedies.length > 0 && (forecast.remedies.some(({ edit }) => edit) || NEEDS_OWN_FIX.has(forecast.cause));
     const remedies = isOwn ? forecast.remedies : [...forecast.remedies, ...spread];
     return { ...forecast, ...(forecast.outcome === 'unknown' && { stops: true }), remedies };
   }
+  if (forecast.cause === 'node-replacement') return { ...forecast, remedies: spread };
   const { serving } = subject;
   if (serving > 1) {
     const note = forecasts.placements.byGroup.get(group)?.placed === 'some' ? `, and ${PARTIAL.why}` : '';
@@ -75,13 +69,13 @@ function outage(subject: Subject, forecasts: Forecasts): Forecast & Pick<Impact,
   return {
     ...forecast,
     cause: 'single-replica',
-    why: `its only ${hasMore ? 'ready ' : ''}pod is there`,
+    why: `its only ${hasMore ? 'ready ' : ''}pod is there${isEmptied(group) ? ', and its data in an emptyDir is lost' : ''}`,
     remedies: spread,
   };
 }
 
 /** Why some of the lost pods of a subject that keeps serving do not return. */
-function shortfall(hit: readonly Forecast[], lost: number, { serving }: Subject): Forecast | undefined {
+function shortfall(hit: readonly Forecast[], lost: number, { serving, set }: Subject): Forecast | undefined {
   const forecast = hit.reduce<Forecast | undefined>(
     (a, b) => (b.outcome !== 'returns' && (a === undefined || severity(b.outcome) > severity(a.outcome)) ? b : a),
     undefined,
@@ -92,7 +86,8 @@ function shortfall(hit: readonly Forecast[], lost: number, { serving }: Subject)
     left > 0 ? `${left} of ${serving} pods ${left === 1 ? 'remains' : 'remain'}` : 'its budget keeps some pods';
   const verb = forecast.outcome === 'unknown' ? 'may' : lost === 1 ? 'does' : 'do';
   const why = `${remain}, and ${lost === 1 ? 'the other' : 'the others'} ${verb} not return: ${forecast.why}`;
-  return { outcome: 'keeps-serving', cause: forecast.cause, why, remedies: forecast.remedies };
+  // A member is tied to its place by design.
+  return { outcome: 'keeps-serving', cause: forecast.cause, why, remedies: set ? [] : forecast.remedies };
 }
 
 /** Leaves out the subjects that keep serving and get all their pods back. */
@@ -107,14 +102,24 @@ export function subjectEffects(cluster: Cluster, forecasts: Forecasts, staleEndp
   const effects = new Map<Subject, Effect>();
   for (const [subject, lost] of forecasts.losses) {
     const isStale = staleEndpoints && subject.service !== undefined && hit.has(subject);
-    const forecast = forecasts.stops(subject)
-      ? outage(subject, forecasts)
-      : isStale
-        ? stale(lost, subject)
-        : shortfall(hit.get(subject) ?? [], lost, subject);
-    if (forecast !== undefined) effects.set(subject, { ...describe(cluster, subject), ...forecast });
+    const rest = () => (isStale ? stale(lost, subject) : shortfall(hit.get(subject) ?? [], lost, subject));
+    const verdict = setVerdict(subject, forecasts) ?? (forecasts.stops(subject) ? outage(subject, forecasts) : rest());
+    if (verdict !== undefined) effects.set(subject, effectOn(cluster, subject, verdict));
   }
+  for (const [subject, verdict] of cutOff(forecasts))
+    if (effects.get(subject)?.outcome !== 'stays-down') effects.set(subject, effectOn(cluster, subject, verdict));
   return effects;
+}
+
+function effectOn(cluster: Cluster, subject: Subject, verdict: Verdict): Effect {
+  const sign = subject.set && { sign: subject.set.sign };
+  const isHarmless = subject.isDetail || pauseOf(cluster, subject) !== undefined;
+  return { ...describe(cluster, subject), ...verdict, ...sign, ...(isHarmless && { remedies: [] }) };
+}
+
+/** The effects that are reported. */
+export function judged(effects: ReadonlyMap<Subject, Effect>): Effect[] {
+  return [...effects].flatMap(([{ isDetail }, effect]) => (isDetail ? [] : effect));
 }
 
 const PARTIAL = unknown('placement-order', 'only some of them may be scheduled again', ADD_CAPACITY);
@@ -124,8 +129,11 @@ function stale(lost: number, { serving }: Subject): Forecast {
   return { outcome: 'keeps-serving', cause: 'stale-endpoints', why, remedies: [] };
 }
 
-export function preemptionEffects({ placements: { preemptor } }: Forecasts): Effect[] {
+/** What may happen to the pods of other nodes. */
+export function clusterEffects({ placements: { preemptor }, withoutLeases }: Forecasts): Effect[] {
+  const subject = { kind: 'Cluster', name: 'Pods' };
+  if (withoutLeases !== undefined) return [{ subject, role: 'api', ...withoutLeases }];
   if (preemptor === undefined) return [];
   const why = `${nameOf(preemptor.workload)} may preempt pods of a lower priority on other nodes`;
-  return [{ subject: { kind: 'Cluster', name: 'Pods' }, ...unknown('preemption', why, ADD_CAPACITY) }];
+  return [{ subject, ...unknown('preemption', why, ADD_CAPACITY) }];
 }

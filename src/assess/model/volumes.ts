@@ -13,6 +13,9 @@ export interface Volumes {
   readonly singleWriter: boolean;
   /** The affinity is to a zone or region, and not to a node. */
   readonly zonal: boolean;
+  /** The hosts that serve its claims, and their CSI drivers. */
+  readonly servers: readonly string[];
+  readonly drivers: readonly string[];
   /** Why the model cannot say whether the volumes are usable on another node. */
   readonly uncertainty?: string;
 }
@@ -51,12 +54,13 @@ function labelTerms({ labels = {} }: RecordedVolume): NodeSelectorTerm[][] {
   });
 }
 
-const NONE: Volumes = { affinity: [], exclusive: false, singleWriter: false, zonal: false };
+const NONE: Volumes = { affinity: [], exclusive: false, singleWriter: false, zonal: false, servers: [], drivers: [] };
 
 export const volumesOf = memo(({ cluster, spec }: Group): Volumes => {
   if (!spec.claims?.length) return NONE;
   const { byClaim, users, unattached } = storageOf(cluster);
   const found = { affinity: [] as NodeSelectorTerm[][], exclusive: false, singleWriter: false };
+  const [servers, drivers]: [string[], string[]] = [[], []];
   let uncertainty: string | undefined;
   for (const name of spec.claims) {
     const volume = byClaim.get(`${spec.namespace}/${name}`);
@@ -65,7 +69,9 @@ export const volumesOf = memo(({ cluster, spec }: Group): Volumes => {
       uncertainty = `the volume of its claim ${name} was not seen`;
       continue;
     }
-    const { source, driver, accessModes, nodeAffinity } = volume;
+    const { source, driver, server, accessModes, nodeAffinity } = volume;
+    if (server !== undefined) servers.push(server);
+    if (driver !== undefined) drivers.push(driver);
     found.affinity.push(...(nodeAffinity ? [nodeAffinity] : []), ...labelTerms(volume));
     const isShared = accessModes.some((mode) => mode.endsWith('Many'));
     const isAttached = !isShared && (source === 'csi' ? !unattached.has(driver ?? '') : ATTACHED.has(source));
@@ -84,5 +90,5 @@ export const volumesOf = memo(({ cluster, spec }: Group): Volumes => {
   const zonal = found.affinity
     .flat()
     .some((term) => term.matchExpressions?.some(({ key }) => /(zone|region)$/.test(key)));
-  return { ...found, zonal, ...(uncertainty !== undefined && { uncertainty }) };
+  return { ...found, zonal, servers, drivers, ...(uncertainty !== undefined && { uncertainty }) };
 });

@@ -1,4 +1,4 @@
-// Admission webhooks that reject new pods while their own pods are down.
+// Admission webhooks that reject new pods or Leases while their own pods are down.
 import type { RecordedWebhook } from '../recording.ts';
 import { isDns, isKubeProxy, isPodNetwork } from './clients.ts';
 import {
@@ -10,7 +10,7 @@ import {
   namespaceLabels,
   type Subject,
 } from './cluster.ts';
-import type { Remedy } from './effects.ts';
+import { type Forecast, type Remedy, staysDown, unknown } from './effects.ts';
 import { append } from './maps.ts';
 import { exemptNamespaces } from './remedies.ts';
 import { meets, requirementsOf } from './selectors.ts';
@@ -21,18 +21,53 @@ export interface PodWebhook {
   readonly backend: Subject | undefined;
 }
 
-function interceptsPodCreation({ failurePolicy, rules }: RecordedWebhook): boolean {
+function matches({ rules }: RecordedWebhook, operation: string, group: string, resource: string): boolean {
   const has = (list: readonly string[] = [], ...wanted: string[]) => ['*', ...wanted].some((one) => list.includes(one));
-  return (
-    failurePolicy !== 'Ignore' &&
-    rules.some(
-      ({ operations, apiGroups, resources, scope }) =>
-        has(operations, 'CREATE') &&
-        has(apiGroups, '') &&
-        has(resources, 'pods', 'pods/*', '*/*') &&
-        scope !== 'Cluster',
-    )
+  return rules.some(
+    ({ operations, apiGroups, resources, scope }) =>
+      has(operations, operation) &&
+      has(apiGroups, group) &&
+      has(resources, resource, `${resource}/*`, '*/*') &&
+      scope !== 'Cluster',
   );
+}
+
+const interceptsPodCreation = (webhook: RecordedWebhook): boolean =>
+  webhook.failurePolicy !== 'Ignore' && matches(webhook, 'CREATE', '', 'pods');
+
+/** The controller manager and the scheduler give up a renewal of their Lease after this time. */
+const LEASE_REQUEST_SECONDS = 5;
+const LEASE_NAMESPACES = ['kube-node-lease', 'kube-system'];
+
+function leaseNamespaces(cluster: Cluster, { namespaceSelector = {} }: RecordedWebhook): string[] {
+  const known = requirementsOf(namespaceSelector).filter(
+    (one) => canSelectNamespaces(cluster, [one]) || one.operator === 'In' || one.operator === 'Exists',
+  );
+  return LEASE_NAMESPACES.filter((name) => meets(namespaceLabels(cluster, name), known));
+}
+
+/** Webhooks that reject or delay the renewal of Leases while they are down. */
+export const leaseWebhooks = memo((cluster: Cluster): PodWebhook[] =>
+  itemsOf(cluster.recording, 'webhooks')
+    .filter(
+      (webhook) =>
+        (webhook.failurePolicy !== 'Ignore' || (webhook.timeoutSeconds ?? 0) >= LEASE_REQUEST_SECONDS) &&
+        matches(webhook, 'UPDATE', 'coordination.k8s.io', 'leases') &&
+        meets({}, requirementsOf(webhook.objectSelector ?? {})) &&
+        leaseNamespaces(cluster, webhook).length > 0,
+    )
+    .map((webhook) => ({ webhook, backend: cluster.services.get(webhook.service ?? '') })),
+);
+
+/** Why no pod is replaced while the webhook is down. After a drain, its replacement may be ready in time. */
+export function withoutLeases(cluster: Cluster, hook: PodWebhook, isLoss: boolean): Forecast {
+  const { name, failurePolicy, hasMatchConditions } = hook.webhook;
+  const what = 'the Leases of the control plane, which then replaces no pod';
+  if (failurePolicy === 'Ignore')
+    return unknown('webhook-leases', `webhook ${name} may delay ${what}`, ...exemption(cluster, hook));
+  return isLoss && !hasMatchConditions
+    ? staysDown('webhook-leases', `webhook ${name} rejects ${what}`, ...exemption(cluster, hook))
+    : unknown('webhook-leases', `webhook ${name} may reject ${what}`, ...exemption(cluster, hook));
 }
 
 export const podWebhooks = memo(({ recording, services }: Cluster): PodWebhook[] =>
@@ -76,11 +111,13 @@ export const networkAndDnsPods = memo(({ groups }: Cluster): Group[] =>
   groups.filter((group) => isDns(group) || isPodNetwork(group.workload) || isKubeProxy(group.workload)),
 );
 
-/** The fix that exempts the namespaces of the webhook's own pods, the pod network, kube-proxy and DNS. */
+/** The fix that exempts the namespaces of the webhook's own pods, the pod network, DNS and Leases. */
 export function exemption(cluster: Cluster, hook: PodWebhook): Remedy[] {
-  const caught = [...(hook.backend?.groups ?? []), ...networkAndDnsPods(cluster)].filter(
-    (group) => intercepts(hook, group) !== 'no',
-  );
-  const namespaces = [...new Set(caught.map(({ spec }) => spec.namespace))].sort();
-  return namespaces.length === 0 ? [] : [exemptNamespaces(hook.webhook, namespaces)];
+  const groups = interceptsPodCreation(hook.webhook)
+    ? [...(hook.backend?.groups ?? []), ...networkAndDnsPods(cluster)]
+    : [];
+  const caught = groups.filter((group) => intercepts(hook, group) !== 'no').map(({ spec }) => spec.namespace);
+  const hasLeases = leaseWebhooks(cluster).some(({ webhook }) => webhook === hook.webhook);
+  const namespaces = [...new Set([...caught, ...(hasLeases ? leaseNamespaces(cluster, hook.webhook) : [])])].sort();
+  return namespaces.length === 0 ? [] : [exemptNamespaces(cluster, hook.webhook, namespaces)];
 }

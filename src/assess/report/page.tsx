@@ -1,10 +1,15 @@
-// An assessment as one HTML file. It has no script and loads nothing.
+// An assessment as one HTML file. It loads nothing.
+
+import { createHash } from 'node:crypto';
 import type { ComponentChildren, JSX } from 'preact';
 import { renderToString } from 'preact-render-to-string';
 import BASE from '../../core/page/base.css';
 import COLOURS from '../../core/page/colours.css';
 import { memoizeByObject } from '../../core/per-object.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
+import { foldedLines } from './application-words.ts';
+import { commandOf, helpOf, yamlOf } from './fix-words.ts';
+import { FILTER_SCRIPT, Matrix } from './matrix.tsx';
 import STYLES from './page.css';
 import { Picture, scenarioId } from './picture.tsx';
 import * as words from './words.ts';
@@ -13,22 +18,25 @@ import * as words from './words.ts';
 export const PAGE_MARK = '<meta name="generator" content="quorate assess">';
 const FIRST_FIXES = 3;
 const OPEN_SCENARIOS = 6;
+const OPEN_IMPACTS = 12;
 
 export function renderAssessmentHtml(assessment: words.Assessment): string {
   const report = escapeControlCharacters(assessment);
+  const script = createHash('sha256').update(FILTER_SCRIPT).digest('base64');
   return `<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
 ${PAGE_MARK}
-<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-${script}'">
 <meta name="viewport" content="width=device-width, initial-scale=1">
-${renderToString(<title>{`${words.headline(report)}: ${report.name ?? 'cluster'}, quorate assess`}</title>)}
+${renderToString(<title>{`${words.answerOf(report)}: ${report.name ?? 'cluster'}, quorate assess`}</title>)}
 <style>
 ${COLOURS}${BASE}${STYLES}</style>
 </head>
 <body>
 ${renderToString(<Page report={report} />)}
+<script>${FILTER_SCRIPT}</script>
 </body>
 </html>
 `;
@@ -55,18 +63,23 @@ function Page({ report }: Props): JSX.Element {
       </header>
       <main>
         <div class={`hero ${tone}`}>
-          <h1>{words.headline(report)}</h1>
+          <h1>{words.answerOf(report)}</h1>
           <ul class="detail">
-            {words.summary(report).map((sentence) => (
-              <li key={sentence}>{sentence}</li>
-            ))}
+            {[...words.downNow(report.risks).slice(1, 6), ...foldedLines(report).map(([, text]) => text)].map(
+              (sentence) => (
+                <li key={sentence}>{sentence}</li>
+              ),
+            )}
           </ul>
         </div>
-        <Section heading="What stops if a node or a zone fails" shown={report.nodes.length}>
-          <Picture report={report} scenarios={scenarios} />
+        <Section heading="Applications against failures" shown={report.applications.length}>
+          <Matrix report={report} scenarios={scenarios} />
         </Section>
         <Section heading="Fix first" shown={fixes.length}>
           <ol class="list">{fixes.slice(0, FIRST_FIXES)}</ol>
+        </Section>
+        <Section heading="What stops if a node or a zone fails" shown={report.nodes.length}>
+          <Picture report={report} scenarios={scenarios} />
         </Section>
         <Section heading="Failures" shown={scenarios.length}>
           {scenarios.map((scenario, index) => (
@@ -78,6 +91,7 @@ function Page({ report }: Props): JSX.Element {
         <Section heading="More fixes" shown={fixes.length - FIRST_FIXES}>
           <ol class="list">{fixes.slice(FIRST_FIXES)}</ol>
         </Section>
+        <List heading="Recognised" items={report.patterns.map((each) => ['', words.patternWords(each)])} />
         <List heading="Not modelled" items={report.notModelled.map((each) => ['', words.notModelledWords(each)])} />
       </main>
     </div>
@@ -118,14 +132,16 @@ function List({ heading, items }: { heading: string; items: readonly [tone: stri
 function FixItem({ report, index }: Props & { readonly index: number }): JSX.Element | null {
   const fix = report.fixes[index];
   if (fix === undefined) return null;
-  const command = words.commandOf(fix, report.kubectl);
+  const command = commandOf(fix, report.kubectl);
   return (
     <li id={`fix-${index + 1}`}>
       <b>
         {index + 1}. {fix.title}
       </b>{' '}
-      <span class="note">{words.helpOf(fix)}</span>
+      <span class="note">{helpOf(fix)}</span>
+      {fix.note !== undefined && <p>{fix.note}</p>}
       {command !== undefined && <code class="command">{command}</code>}
+      {fix.draft !== undefined && <code class="draft">{yamlOf(fix.draft)}</code>}
     </li>
   );
 }
@@ -145,7 +161,7 @@ function Failure({
     );
   const numbers = fixNumbers(report);
   return (
-    <details class="failure" open={index < OPEN_SCENARIOS}>
+    <details class="failure" open={index < OPEN_SCENARIOS && impacts.length <= OPEN_IMPACTS}>
       <summary>
         <b class={`sign ${tone}`}>{words.title(scenario)}</b>{' '}
         <span class="note">{words.listOf(impacts.map(words.subjectOf), 'and', 3)}</span>

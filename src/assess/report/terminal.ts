@@ -1,164 +1,224 @@
-// An assessment on a terminal: the answer, the best fixes, then the failures from worst to harmless.
-
+// An assessment on a terminal: what is down, what users reach, and what to do first. `--all` adds every failure.
+import { memoizeByObject } from '../../core/per-object.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
+import { count } from '../../core/terminal/format.ts';
 import { signOf } from '../../core/terminal/sign.ts';
-import { textWidth } from '../../core/terminal/style.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
-import type { Impact, Scenario } from '../findings.ts';
+import type { Application } from '../findings.ts';
+import { foldedLines, rowOf } from './application-words.ts';
+import { commandOf, type FixGroup, fixGroups, helpOf, sameFor, yamlOf } from './fix-words.ts';
+import { hanging, paint, signed, table } from './layout.ts';
 import * as words from './words.ts';
 
-/** How much is shown without --all. */
-const SHORT = { fixes: 3, nodes: 5, zones: 3, drains: 3, impacts: 6, names: 4, lines: 8 };
-const ALL = Object.fromEntries(Object.keys(SHORT).map((name) => [name, Number.POSITIVE_INFINITY])) as typeof SHORT;
-/** A longer name pushes only its own row to the right. */
-const MAX_NAME_COLUMN = 40;
-const MIN_TEXT_COLUMN = 30;
+interface Limits {
+  readonly reached: number;
+  readonly inside: number;
+  readonly fixes: number;
+  /** Of those fixes, how many show their command. */
+  readonly commands: number;
+  readonly lines: number;
+}
+
+const SCREEN_LINES = 40;
+const LEAST: Limits = { reached: 2, inside: 1, fixes: 1, commands: 0, lines: 1 };
+/** What the free lines are used for, in this order. */
+const GROWTH: readonly (readonly [keyof Limits, upTo: number])[] = [
+  ['reached', 4],
+  ['fixes', 2],
+  ['reached', 6],
+  ['fixes', 3],
+  ['inside', 3],
+  ['lines', 2],
+  ['commands', 1],
+  ['reached', 20],
+  ['inside', 10],
+  ['lines', 6],
+];
+const ALL: Limits = { reached: Infinity, inside: Infinity, fixes: Infinity, commands: Infinity, lines: Infinity };
 
 interface Screen {
   readonly report: words.Assessment;
   readonly theme: Theme;
-  readonly limits: typeof SHORT;
+  readonly limits: Limits;
 }
 
 export function renderAssessment(assessment: words.Assessment, theme: Theme, showsAll = false): string {
-  const screen = { report: escapeControlCharacters(assessment), theme, limits: showsAll ? ALL : SHORT };
-  const scenarios = words.joined(screen.report.scenarios);
-  const ofKind = (wanted: Scenario['kind']): words.Shown[] => scenarios.filter(({ kind }) => kind === wanted);
-  const losses = scenarios.filter(words.isLoss);
-  const blocks = [
-    answer(screen),
-    fixes(screen),
-    ...failures(
-      screen,
-      losses.filter(({ names }) => names.length > 0),
-      screen.limits.nodes,
-    ),
-    ...failures(
-      screen,
-      losses.filter(({ names }) => names.length === 0),
-      screen.limits.zones,
-    ),
-    ...failures(screen, ofKind('drain'), screen.limits.drains),
-    ...failures(screen, ofKind('cold-start'), 1),
-    risks(screen),
-    unknowns(screen),
-    notModelled(screen),
-    // On a terminal, the first line has scrolled away by now.
-    Number.isFinite(theme.width) ? verdict(screen) : [],
-  ];
-  return blocks.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n');
-}
-
-function paint(tone: words.Tone, text: string, { style }: Theme): string {
-  return { failed: style.red, warning: style.yellow, unknown: style.yellow, ok: style.green }[tone](text);
-}
-
-/** Wraps `text` between words and indents it to the end of `lead`; in a narrow terminal it starts below `lead`. */
-function hanging(lead: string, text: string, theme: Theme, style = (line: string): string => line): string[] {
-  const indent = textWidth(lead);
-  if (indent > 8 && theme.width - indent < MIN_TEXT_COLUMN)
-    return [lead.trimEnd(), ...hanging('      ', text, theme, style)];
-  const lines: string[] = [];
-  for (const word of text.split(' ')) {
-    const longer = `${lines.at(-1)} ${word}`;
-    if (lines.length > 0 && indent + textWidth(longer) < theme.width) lines[lines.length - 1] = longer;
-    else lines.push(word);
+  const report = escapeControlCharacters(assessment);
+  const join = (blocks: readonly string[][]) =>
+    blocks.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n');
+  if (showsAll) {
+    const screen = { report, theme, limits: ALL };
+    // On a terminal, the first line has scrolled away by then.
+    return join([
+      ...overview(screen),
+      ...failures(screen),
+      ...details(screen),
+      Number.isFinite(theme.width) ? verdict(screen) : [],
+    ]);
   }
-  return lines.map((line, index) => (index === 0 ? lead : ' '.repeat(indent)) + style(line));
+  let limits = LEAST;
+  for (const [what, upTo] of GROWTH) {
+    for (let more = limits[what] + 1; more <= upTo; more++) {
+      const wider = { ...limits, [what]: more };
+      if (join(overview({ report, theme, limits: wider })).split('\n').length > SCREEN_LINES) break;
+      limits = wider;
+    }
+  }
+  return join(overview({ report, theme, limits }));
 }
 
-function more(hidden: number, { style }: Theme, indent = '  '): string[] {
-  return hidden > 0 ? [style.dim(`${indent}and ${hidden} more; --all shows everything`)] : [];
+const [groupsOf, foldedOf] = [memoizeByObject(fixGroups), memoizeByObject(foldedLines)];
+
+function overview(screen: Screen): string[][] {
+  const { report, theme, limits } = screen;
+  const reached = report.applications.filter(words.isReached);
+  const inside = report.applications.filter(({ kind }) => kind === 'cluster' || kind === 'internal');
+  const folded = foldedOf(report)
+    .slice(0, 3 + limits.lines)
+    .flatMap(([tone, text]) => signed(tone, text, theme));
+  const down = words.downNow(report.risks);
+  const hint =
+    limits === ALL
+      ? []
+      : hanging('', '--all shows every failure and fix; --html FILE writes a page.', theme, theme.style.dim);
+  return [
+    answer(screen),
+    section(screen, 'New since the baseline', sinceBaseline(screen), limits.reached),
+    section(screen, 'Down now', down.length < 2 ? [] : down.map((one) => signed('failed', one, theme)), limits.reached),
+    headed(theme, 'What users reach', applications(screen, reached, limits.reached)),
+    headed(theme, 'Inside the cluster', [...applications(screen, inside, limits.inside), ...folded]),
+    fixes(screen),
+    [...remarks(screen), ...hint],
+  ];
+}
+
+function headed({ style }: Theme, heading: string, lines: readonly string[]): string[] {
+  return lines.length === 0 ? [] : [style.bold(heading), ...lines];
+}
+
+function section({ theme }: Screen, heading: string, items: readonly string[][], limit: number): string[] {
+  const hidden = items.length > limit ? `, the first ${limit} of ${items.length}` : '';
+  return headed(theme, heading + hidden, items.slice(0, limit).flat());
 }
 
 function verdict({ report, theme }: Screen): string[] {
-  const tone = report.verdict === 'at-risk' ? 'failed' : report.verdict === 'unknown' ? 'unknown' : 'ok';
-  const style = (line: string): string => theme.style.bold(paint(tone, line, theme));
-  return hanging(`${signOf(tone, theme)} `, `${words.headline(report)}.`, theme, style);
+  const { baseline } = report;
+  const state = words.stateOf(report);
+  const tone = state === 'at-risk' ? 'failed' : state === 'unknown' ? 'unknown' : 'ok';
+  const news =
+    baseline &&
+    (baseline.added.length === 0 ? 'No outage is' : count(baseline.added.length, 'finding is', 'findings are'));
+  const text = baseline
+    ? `${news} new since the baseline: ${baseline.known} known, ${baseline.gone} gone`
+    : words.answerOf(report);
+  return hanging(`${signOf(tone, theme)} `, `${text}.`, theme, (line) => theme.style.bold(paint(tone, line, theme)));
 }
 
 function answer(screen: Screen): string[] {
   const { report, theme } = screen;
   const about = [report.name ?? [], ...words.about(report)].flat().join(` ${theme.glyphs.bullet} `);
+  return [...verdict(screen), ...hanging('  ', about, theme, theme.style.dim)];
+}
+
+function sinceBaseline({ report: { baseline }, theme }: Screen): string[][] {
   return [
-    ...verdict(screen),
-    ...words.summary(report).flatMap((sentence) => hanging('  ', sentence, theme)),
-    ...hanging('  ', about, theme, theme.style.dim),
+    ...(baseline?.added ?? []).map((one) => signed('failed', one, theme)),
+    ...(baseline?.addedUnknowns ?? []).map((one) => signed('unknown', one, theme)),
   ];
 }
 
-function fixes({ report, theme, limits }: Screen): string[] {
-  if (report.fixes.length === 0) return [];
-  const { style } = theme;
-  const lines = report.fixes.slice(0, limits.fixes).flatMap((fix, index) => {
-    const [help, command] = [words.helpOf(fix), words.commandOf(fix, report.kubectl)];
-    const title = hanging(`  ${index + 1}. `, `${fix.title}${help === '' ? '' : ` (${help})`}`, theme);
-    // A command stays on one line, to be copied.
-    return [...title, ...(command === undefined ? [] : [`     ${style.cyan(command)}`])];
-  });
-  const hidden = report.fixes.length - limits.fixes;
-  return [style.bold('Fix first'), ...lines, ...more(hidden, theme)];
+function applications({ theme }: Screen, all: readonly Application[], limit: number): string[] {
+  const shown = all.length <= limit + 1 ? all : all.slice(0, limit);
+  const rest = all.slice(shown.length);
+  const stopping = rest.filter((one) => words.stops(one) || one.down).length;
+  const which =
+    stopping === rest.length ? 'which all stop' : `of which ${stopping || 'none'} stop${stopping > 1 ? '' : 's'}`;
+  const more = `    and ${rest.length} more, ${which}`;
+  return [...table(shown.map(rowOf), theme), ...(rest.length === 0 ? [] : [theme.style.dim(more)])];
 }
 
-function failures(screen: Screen, scenarios: readonly words.Shown[], limit: number): string[][] {
-  const { theme, limits } = screen;
-  const harmful = scenarios.filter((each) => !words.isHarmless(each));
-  const hidden = harmful.slice(limit).reduce((sum, { names, zones = [] }) => sum + names.length + zones.length, 0);
-  const rest = [
-    ...more(hidden, theme, ''),
-    ...scenarios
-      .filter(words.isHarmless)
-      .flatMap((each) => hanging(`${signOf('ok', theme)} `, words.harmless(each, limits.names), theme)),
-  ];
-  return [...harmful.slice(0, limit).map((each) => scenario(screen, each)), rest];
+function fixes(screen: Screen): string[] {
+  const { report, theme, limits } = screen;
+  const groups = limits === ALL ? report.fixes.map((first) => ({ first, others: [] })) : groupsOf(report);
+  const withCommand = groups.filter(({ first }) => first.patch).slice(0, limits.commands);
+  const items = groups
+    .slice(0, limits.fixes)
+    .map((group, index) => fix(screen, group, index, withCommand.includes(group)));
+  const hidden = groups.length > limits.fixes ? `, ${limits.fixes} of ${groups.length}` : '';
+  return headed(theme, `Fix first${hidden}`, items.flat());
 }
 
-function scenario({ theme, limits }: Screen, each: Scenario): string[] {
-  const shown = each.impacts.slice(0, limits.impacts);
-  const column = (of: (impact: Impact) => string): ((impact: Impact) => string) => {
-    const width = Math.min(MAX_NAME_COLUMN, Math.max(...shown.map((impact) => textWidth(of(impact)))));
-    return (impact) => of(impact) + ' '.repeat(Math.max(0, width - textWidth(of(impact))));
-  };
-  const [subject, outcome] = [column(words.subjectOf), column(words.outcomeOf)];
-  const rows = shown.flatMap((impact) => {
-    const tone = words.toneOf(impact);
-    const lead = `  ${signOf(tone, theme)} ${subject(impact)}  ${paint(tone, outcome(impact), theme)}  `;
-    return hanging(lead, words.reasonOf(impact), theme);
-  });
+function fix({ report, theme, limits }: Screen, group: FixGroup, index: number, showsPatch: boolean): string[] {
+  const { first } = group;
+  const help = helpOf(first);
+  const command = first.patch && !showsPatch ? undefined : commandOf(first, report.kubectl);
+  const note = [first.note, first.patch && !showsPatch && '--all has the command.', sameFor(group)]
+    .filter(Boolean)
+    .join(' ');
+  // A command is not wrapped, to be copied.
+  const code = command ?? (limits === ALL && first.draft ? yamlOf(first.draft) : undefined);
   return [
-    ...hanging('', words.title(each, limits.names), theme, theme.style.bold),
-    ...rows,
-    ...more(each.impacts.length - shown.length, theme, '    '),
+    ...hanging(`  ${index + 1}. `, `${first.title}${help === '' ? '' : ` (${help})`}`, theme),
+    ...(note === '' ? [] : hanging('     ', note, theme)),
+    ...(code?.split('\n') ?? []).map((line) => `     ${(command ? theme.style.cyan : theme.style.dim)(line)}`),
   ];
 }
 
-function section({ theme, limits }: Screen, heading: string, items: readonly string[][]): string[] {
-  if (items.length === 0) return [];
-  return [
-    theme.style.bold(heading),
-    ...items.slice(0, limits.lines).flat(),
-    ...more(items.length - limits.lines, theme),
-  ];
-}
-
-function risks(screen: Screen): string[] {
-  const items = screen.report.risks.map((risk) =>
-    hanging(`  ${signOf(words.riskTone(risk), screen.theme)} `, words.riskWords(risk), screen.theme),
+function remarks(screen: Screen): string[] {
+  const { report, theme, limits } = screen;
+  const risks = report.risks.filter((risk) => words.downNow([risk]).length === 0);
+  const unseen = report.unknowns.filter(({ kind }) => kind !== undefined);
+  const folded = limits === ALL || unseen.length < 3 ? [] : unseen;
+  const kinds = words.listOf(
+    folded.map(({ message }) => message.replace(/ were .*/, '')),
+    'and',
+    5,
   );
-  return section(screen, 'Risks', items);
-}
-
-function unknowns(screen: Screen): string[] {
-  const { report, theme } = screen;
-  const items = report.unknowns.map((each) =>
-    hanging(`  ${signOf('unknown', theme)} `, words.unknownWords(each), theme),
+  const texts = report.unknowns.filter((each) => !folded.includes(each)).map(words.unknownWords);
+  const unknowns = [...(kinds ? [`Not seen, or only in part: ${kinds}`] : []), ...texts].map((text) =>
+    signed('unknown', text, theme),
   );
-  const hints = words.unknownHints(report).flatMap((hint) => hanging('  ', hint, theme));
-  return [...section(screen, 'Unknown', items), ...hints];
+  return [
+    ...section(
+      screen,
+      'Risks',
+      risks.map((risk) => signed(words.riskTone(risk), words.riskWords(risk), theme)),
+      limits.lines,
+    ),
+    ...section(screen, 'Unknown', unknowns, limits.lines),
+    ...words.unknownHints(report).flatMap((hint) => hanging('  ', hint, theme)),
+  ];
 }
 
-function notModelled(screen: Screen): string[] {
-  const { report, theme } = screen;
-  const items = report.notModelled.map((each) => hanging('  - ', words.notModelledWords(each), theme, theme.style.dim));
-  return section(screen, 'Not modelled', items);
+function failures({ report, theme }: Screen): string[][] {
+  const all = words.joined(report.scenarios);
+  const ordered = [...all.filter(words.isLoss), ...all.filter((each) => !words.isLoss(each))];
+  const harmful = ordered
+    .filter((each) => !words.isHarmless(each))
+    .map((each) => {
+      const rows = each.impacts.map((impact) => ({
+        tone: words.toneOf(impact),
+        name: words.subjectOf(impact),
+        outcome: words.outcomeOf(impact),
+        reason: words.reasonOf(impact),
+      }));
+      return [...hanging('', words.title(each), theme, theme.style.bold), ...table(rows, theme)];
+    });
+  const harmless = ordered
+    .filter(words.isHarmless)
+    .flatMap((each) => hanging(`${signOf('ok', theme)} `, words.harmless(each), theme));
+  return [hanging('', `${words.headline(report)}.`, theme), ...harmful, harmless];
+}
+
+function details({ report, theme }: Screen): string[][] {
+  const list = (heading: string, items: readonly string[]) =>
+    headed(
+      theme,
+      heading,
+      items.flatMap((text) => hanging('  - ', text, theme, theme.style.dim)),
+    );
+  return [
+    list('Recognised', report.patterns.map(words.patternWords)),
+    list('Not modelled', report.notModelled.map(words.notModelledWords)),
+  ];
 }

@@ -1,15 +1,16 @@
 // The sentences that the terminal and the HTML page share.
+
 import type { CheckState } from '../../core/check.ts';
 import { count } from '../../core/terminal/format.ts';
-import { shellJoin } from '../../core/text.ts';
+import type { Comparison } from '../baseline.ts';
 import type {
+  Application,
   Duration,
   Findings,
-  Fix,
   Impact,
   NotModelled,
   ObjectName,
-  Outcome,
+  Recognised,
   Risk,
   Scenario,
   Unknown,
@@ -22,6 +23,7 @@ export interface Assessment extends Findings {
   readonly namespaces?: readonly string[];
   /** The command that reaches this cluster, so that a copied fix does not change another one. */
   readonly kubectl: readonly string[];
+  readonly baseline?: Comparison;
 }
 
 /** `a, b or c`; with a limit: `a, b or 7 more`. */
@@ -30,7 +32,37 @@ export function listOf(names: readonly string[], word: string, limit: number = N
   return shown.length < 2 ? shown.join('') : `${shown.slice(0, -1).join(', ')} ${word} ${shown.at(-1)}`;
 }
 
-/** The answer to the question, without a full stop. */
+export function isReached({ kind }: Application): boolean {
+  return kind === 'host' || kind === 'route' || kind === 'service';
+}
+
+export function stops({ weakest, accepted }: Application): boolean {
+  return accepted === undefined && weakest !== undefined && isOutage(weakest);
+}
+
+export function downNow(risks: readonly Pick<Risk, 'code' | 'accepted' | 'message'>[]): string[] {
+  return risks.flatMap(({ code, accepted, message }) =>
+    /^(already-down|node-not-ready)$/.test(code) && !accepted ? message : [],
+  );
+}
+
+/** The first line: what is down, else what users would notice, else the count of failures. */
+export function answerOf(report: Findings): string {
+  const [first, ...more] = downNow(report.risks);
+  if (first !== undefined) return `Down now: ${first}${more.length > 0 ? `, and ${more.length} more` : ''}`;
+  const reached = report.applications.filter(isReached);
+  const stopped = reached.filter(stops);
+  if (stopped.length === 0 || report.scenarios.some(({ kind }) => kind === 'combination')) {
+    const isOnlyOther = report.verdict === 'at-risk' && report.losses.outages === 0;
+    return `${headline(report)}${isOnlyOther ? ', but there are other findings' : ''}`;
+  }
+  const who =
+    stopped.length === 1 ? stopped[0]?.name : `${stopped.length} of ${reached.length} host names and exposed Services`;
+  const where = report.nodes.some(({ zone }) => zone) ? 'node or zone' : 'node';
+  return `${who} ${stopped.length === 1 ? 'stops' : 'stop'} if one ${where} fails`;
+}
+
+/** The count of failures, without a full stop. */
 export function headline({
   losses: { total, outages, unknown },
   scenarios,
@@ -49,30 +81,6 @@ export function headline({
   if (outages > 0) return `${outages} of ${all} ${outages === 1 ? 'takes' : 'take'} something down`;
   if (unknown > 0) return `${unknown} of ${all} ${unknown === 1 ? 'has' : 'have'} an unknown outcome`;
   return `None of ${all} takes anything down${caveat}`;
-}
-
-/** What the headline leaves out, as sentences. */
-export function summary({ drains, scenarios, risks, unknowns }: Findings): string[] {
-  const outages = scenarios.flatMap((each) => (isLoss(each) ? each.impacts.filter(isOutage) : []));
-  const named = new Set<string>();
-  // Each is named once, with its worst outcome.
-  const stopped = (label: string, wanted: Outcome): string | false => {
-    const names = new Set(outages.flatMap((each) => (each.outcome === wanted ? shortSubject(each) : [])));
-    const fresh = [...names].filter((name) => !named.has(name) && named.add(name));
-    return fresh.length > 0 && `${label}: ${listOf(fresh, 'and', 4)}.`;
-  };
-  const critical = risks.filter(({ severity, accepted }) => severity === 'critical' && accepted === undefined).length;
-  const harmful = drains.outages + drains.blocked;
-  const coldStart = scenarios.find(({ kind }) => kind === 'cold-start');
-  return [
-    stopped('Stays down', 'stays-down'),
-    stopped('Stops and may not return', 'unknown'),
-    stopped('Stops and returns', 'returns'),
-    harmful > 0 && `${harmful} of ${count(drains.total, 'drain')} would stop something or never end.`,
-    coldStart?.outcome === 'stays-down' && 'Not everything returns after a cold start.',
-    critical > 0 && `${count(critical, 'risk is', 'risks are')} critical.`,
-    unknowns.length > 0 && `${count(unknowns.length, 'thing')} could not be checked.`,
-  ].filter((sentence) => sentence !== false);
 }
 
 export function isLoss({ kind }: Scenario): boolean {
@@ -116,7 +124,7 @@ export function about({ serverVersion, controlPlane, nodes, namespaces }: Assess
   ];
 }
 
-export function isOutage({ outcome, accepted, stops }: Impact): boolean {
+export function isOutage({ outcome, accepted, stops }: Pick<Impact, 'outcome' | 'accepted' | 'stops'>): boolean {
   return accepted === undefined && (outcome === 'returns' || outcome === 'stays-down' || stops === true);
 }
 
@@ -156,13 +164,13 @@ const CLUSTER_PARTS: Readonly<Record<string, string>> = {
   Pods: 'Pods',
 };
 
-export function subjectOf({ subject, role }: Impact): string {
-  if (subject.kind === 'Cluster') return CLUSTER_PARTS[subject.name] ?? subject.name;
+export function subjectOf({ subject, role }: Pick<Impact, 'subject' | 'role'>): string {
+  if (subject.kind === 'Cluster' && subject.namespace === undefined) return CLUSTER_PARTS[subject.name] ?? subject.name;
   if (role === 'dns' || role === 'pod-network') return role === 'dns' ? 'Cluster DNS' : 'Pod network';
   return objectName(subject);
 }
 
-export function shortSubject(impact: Impact): string {
+export function shortSubject(impact: Pick<Impact, 'subject' | 'role'>): string {
   return subjectOf(impact).replace(/^Service /, '');
 }
 
@@ -172,11 +180,16 @@ function durationOf({ min, max }: Duration): string {
   return from === to ? `about ${to} ${unit}` : from === 0 ? `up to ${to} ${unit}` : `${from} to ${to} ${unit}`;
 }
 
-export function outcomeOf({ outcome, seconds, blocksDrain, stops }: Impact): string {
+export function outcomeOf({
+  outcome,
+  seconds,
+  blocksDrain,
+  stops,
+}: Pick<Impact, 'outcome' | 'seconds' | 'blocksDrain' | 'stops'>): string {
   if (outcome === 'keeps-serving') return blocksDrain ? 'blocks the drain' : 'keeps serving';
   const words = {
     unknown: stops ? 'down, may not return' : 'unknown',
-    returns: `down ${seconds ? durationOf(seconds) : 'for a while'}`,
+    returns: `down ${seconds ? durationOf(seconds) : 'until a node joins'}`,
     'stays-down': 'stays down',
   };
   return `${words[outcome]}${blocksDrain ? ', blocks the drain' : ''}`;
@@ -190,7 +203,9 @@ export function routesOf({ routes = [] }: Impact): string[] {
 export function reasonOf(impact: Impact): string {
   const routes = routesOf(impact);
   const behind = routes.length === 0 ? '' : `; it serves ${listOf(routes, 'and', 3)}`;
-  return `${impact.why}${behind}${impact.accepted === undefined ? '' : ` (accepted: ${impact.accepted})`}`;
+  const users = impact.neededBy?.map((subject) => shortSubject({ subject }));
+  const needed = users && isOutage(impact) ? `; it is needed by ${listOf(users, 'and', 3)}` : '';
+  return `${impact.why}${needed}${behind}${impact.accepted === undefined ? '' : ` (accepted: ${impact.accepted})`}`;
 }
 
 export type Tone = Exclude<CheckState, 'not-applicable'>;
@@ -201,34 +216,6 @@ export function toneOf({ outcome, accepted, blocksDrain }: Pick<Impact, 'outcome
   return ({ 'stays-down': 'failed', returns: 'warning', unknown: 'unknown', 'keeps-serving': serving } as const)[
     outcome
   ];
-}
-
-export function helpOf({ failures, simulated }: Fix): string {
-  return failures === 0 ? '' : `helps in ${count(failures, 'failure')}${simulated ? ', simulated' : ''}`;
-}
-
-/** A line for a shell, if the fix has one. */
-export function commandOf({ patch, command }: Fix, kubectl: readonly string[]): string | undefined {
-  if (patch === undefined) {
-    const [program, ...args] = command ?? [];
-    if (program === undefined) return undefined;
-    // `quorate -f FILE kubectl` also says how other commands of quorate name the cluster.
-    const own = program === 'quorate' && kubectl[0] === program ? kubectl.slice(0, -1) : [program];
-    return shellJoin([...(program === 'kubectl' ? kubectl : own), ...args]);
-  }
-  const { kind, namespace, name } = patch.target;
-  const where = namespace === undefined ? [] : ['-n', namespace];
-  return shellJoin([
-    ...kubectl,
-    'patch',
-    kind.toLowerCase(),
-    name,
-    ...where,
-    '--type',
-    patch.type,
-    '-p',
-    JSON.stringify(patch.body),
-  ]);
 }
 
 export function riskTone({ severity, accepted }: Risk): Tone {
@@ -257,4 +244,14 @@ export function unknownHints({ unknowns, kubectl }: Assessment): string[] {
       : []),
     ...(isHidden ? ['To read the certificates, etcd members and kubelet settings on the nodes, add --ssh USER.'] : []),
   ];
+}
+
+export function patternWords({ subject, pattern, sign }: Recognised): string {
+  return `${objectName(subject)}: ${pattern}, because ${sign.replace(/^the annotation/, 'of the annotation')}`;
+}
+
+/** The verdict that sets the exit code. With a baseline, only what is new counts. */
+export function stateOf({ verdict, baseline }: Assessment): Findings['verdict'] {
+  if (baseline === undefined) return verdict;
+  return baseline.added.length > 0 ? 'at-risk' : baseline.addedUnknowns.length > 0 ? 'unknown' : 'survives';
 }

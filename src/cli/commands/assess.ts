@@ -1,16 +1,21 @@
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
-import { RECORDING_KIND } from '../../assess/collect/files.ts';
+import { BASELINE, type Baseline, compare } from '../../assess/baseline.ts';
+import { RECORDING_KIND } from '../../assess/collect/dump.ts';
+import { checked, RECORDING } from '../../assess/collect/schema.ts';
 import { clusterRole } from '../../assess/collect/sources.ts';
 import type { Findings, Loss } from '../../assess/findings.ts';
 import { assess, assessLoss } from '../../assess/model/index.ts';
+import type { Recording } from '../../assess/recording.ts';
 import { PAGE_MARK, renderAssessmentHtml } from '../../assess/report/page.tsx';
 import { renderAssessment } from '../../assess/report/terminal.ts';
-import type { Assessment } from '../../assess/report/words.ts';
+import { type Assessment, stateOf } from '../../assess/report/words.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
+import { parseJson, shellQuote } from '../../core/text.ts';
+import { decodeText } from '../../core/user-text.ts';
 import { requireWritable } from '../../core/writable.ts';
 import { writeYaml } from '../../core/yaml.ts';
 import { API_VERSION, type CommandDefinition, type Invocation, type Result, type Session } from '../command.ts';
@@ -19,6 +24,7 @@ import { record, type SourceFlags } from '../operations/record.ts';
 interface AssessFlags extends SourceFlags {
   readonly lose?: Loss;
   readonly all?: true;
+  readonly baseline?: string;
   readonly html?: string;
   readonly save?: string;
   readonly printRole?: true;
@@ -27,14 +33,15 @@ interface AssessFlags extends SourceFlags {
 export const command: CommandDefinition = {
   kind: 'Assessment',
   description:
-    'Simulates the loss of each node and each zone, the drain of each node, and a cold start. Shows what stops, for how long, why, and the fixes that help most. Works on any Kubernetes cluster and needs only a kubeconfig. It only reads, and never reads Secrets. Without a flag it uses ./cluster.yaml if there is one, else your current context. The exit code is 0 if nothing stops, 7 if something does, and 12 if nothing was found but something could not be checked.',
+    'Simulates the loss of each node and each zone, the drain of each node, and a cold start. Shows the host names and Services that stop, for how long, why, and the fixes that help most. Works on any Kubernetes cluster and needs only a kubeconfig. It only reads, and never reads Secrets. Without a flag it uses ./cluster.yaml if there is one, else your current context. The exit code is 0 if nothing stops, 7 if something does, and 12 if nothing was found but something could not be checked.',
   examples: [
     ['quorate assess', 'the current context of your kubeconfig'],
     ['quorate assess --context prod -n shop', 'one namespace of another cluster'],
     ['quorate assess --lose node=w1,zone=eu-1b', 'what if these fail together?'],
     ['quorate assess --html report.html', 'also write a page to share'],
     ['quorate assess --save prod.json', 'also record the cluster, for --from'],
-    ['quorate assess --from prod.json', 'a recording, or the output of kubectl get'],
+    ['quorate assess --from prod.json', 'a recording, the output of kubectl, or a support bundle'],
+    ['quorate assess --baseline known.json', 'for CI: fail only on outages that are new'],
     ['quorate assess --print-role', 'the ClusterRole that it needs'],
   ],
   takes: ['cluster', 'timeout'],
@@ -42,15 +49,18 @@ export const command: CommandDefinition = {
     new Option('--kubeconfig <file>', 'the kubeconfig (default: $KUBECONFIG, else ~/.kube/config)'),
     new Option('--context <context>', 'a context of the kubeconfig (default: the current one)'),
     new Option('--ssh <user>', "also read etcd's members, certificates and kubelet settings on the nodes, with sudo"),
-    new Option('--from <files...>', 'read a recording or the output of kubectl get; - is standard input').conflicts([
-      'kubeconfig',
-      'context',
-      'ssh',
-    ]),
-    new Option('-n, --namespace <namespaces>', 'report only these namespaces, and what the cluster needs').argParser(
-      (text, former: readonly string[] = []) => [...former, ...wordsOf(text)],
+    new Option(
+      '--from <files...>',
+      'read a recording, the output of kubectl, or a dump as a directory or tar archive; - is standard input',
+    ).conflicts(['kubeconfig', 'context', 'ssh']),
+    new Option(
+      '-n, --namespace <namespaces>',
+      'report only these namespaces, and what they and the cluster need',
+    ).argParser((text, former: readonly string[] = []) => [...former, ...wordsOf(text)]),
+    new Option('--lose <losses>', 'simulate only this combination: spot,node=NAME,zone=ZONE,pool=POOL').argParser(
+      parseLoss,
     ),
-    new Option('--lose <losses>', 'simulate only this combination: node=NAME,zone=ZONE').argParser(parseLoss),
+    new Option('--baseline <file>', 'fail only on what an earlier output of -o json, or a file of --save, lacks'),
     new Option('--all', 'show every failure and fix, not only the worst'),
     new Option('--html <file>', 'also write the report to a self-contained HTML file'),
     new Option('--save <file>', 'also write the recorded cluster, without Secrets or environment values'),
@@ -66,13 +76,20 @@ function wordsOf(text: string): string[] {
 
 /** In `node=a,b`, b is a node too. */
 function parseLoss(text: string, former: Loss | undefined): Loss {
-  const loss = { nodes: [...(former?.nodes ?? [])], zones: [...(former?.zones ?? [])] };
+  const loss = {
+    ...former,
+    nodes: [...(former?.nodes ?? [])],
+    zones: [...(former?.zones ?? [])],
+    pools: [...(former?.pools ?? [])],
+  };
   let kind: string | undefined;
   for (const word of wordsOf(text)) {
-    const [, given = kind, name] = /^(?:(node|zone)s?\s*[=/]\s*)?([^=]+)$/.exec(word) ?? [];
-    if (given === undefined || name === undefined) throw new InvalidArgumentError('Write node=NAME or zone=ZONE.');
+    const [, given = kind, name] = /^(?:(node|zone|pool)s?\s*[=/]\s*)?([^=]+)$/.exec(word) ?? [];
+    if (given === undefined && word === 'spot') loss.spot = true;
+    else if (given === undefined || name === undefined)
+      throw new InvalidArgumentError('Write node=NAME or zone=ZONE, pool=POOL, or spot.');
+    else loss[`${given as 'node' | 'zone' | 'pool'}s`].push(name);
     kind = given;
-    loss[kind === 'node' ? 'nodes' : 'zones'].push(name);
   }
   return loss;
 }
@@ -92,6 +109,9 @@ export async function run(session: Session, { options: flags }: Invocation<Asses
   if (save !== undefined) await requireOwnFile('--save', save, `"kind":"${RECORDING_KIND}"`);
   if (html !== undefined) await requireOwnFile('--html', html, PAGE_MARK);
   try {
+    const options = { namespaces: namespaces && [...namespaces] };
+    const judge = (one: Recording) => (lose ? assessLoss(one, lose, options) : assess(one, options));
+    const before = flags.baseline === undefined ? undefined : await readBaseline(flags.baseline, judge);
     const { recording, kubectl } = await record(withSafeEvents(session), flags);
     if (save !== undefined)
       await write(
@@ -99,11 +119,11 @@ export async function run(session: Session, { options: flags }: Invocation<Asses
         save,
         `${JSON.stringify({ apiVersion: API_VERSION, kind: RECORDING_KIND, ...recording })}\n`,
       );
-    const options = { namespaces: namespaces && [...namespaces] };
-    const findings = lose ? assessLoss(recording, lose, options) : assess(recording, options);
-    const report: Assessment = { ...findings, serverVersion: recording.serverVersion, namespaces, kubectl };
+    const findings = judge(recording);
+    const baseline = before && compare(findings, before);
+    const report: Assessment = { ...findings, serverVersion: recording.serverVersion, namespaces, kubectl, baseline };
     if (html !== undefined) await write(session, html, renderAssessmentHtml(report));
-    const exitCode = EXIT_CODES[report.verdict];
+    const exitCode = EXIT_CODES[stateOf(report)];
     return { data: report, text: (theme) => renderAssessment(report, theme, flags.all), exitCode };
   } catch (error) {
     if (!(error instanceof QuorateError)) throw error;
@@ -111,6 +131,21 @@ export async function run(session: Session, { options: flags }: Invocation<Asses
     const safe = (text: string): string => escapeControlCharacters(text.split('\n')).join('\n');
     throw Object.assign(error, { message: safe(error.message), hint: safe(error.hint) });
   }
+}
+
+/** Throws RECORDING_UNREADABLE. */
+async function readBaseline(path: string, judge: (recording: Recording) => Baseline): Promise<Baseline> {
+  let recording: Recording;
+  try {
+    const saved = parseJson(decodeText(await readFile(path)).text);
+    if (typeof saved !== 'object' || saved === null) throw new Error('it is not JSON');
+    if (!('objects' in saved)) return checked(BASELINE, saved);
+    recording = checked(RECORDING, saved);
+  } catch (cause) {
+    const hint = `write a baseline: quorate assess -o json > ${shellQuote(path)}`;
+    throw new QuorateError('RECORDING_UNREADABLE', `cannot read the baseline ${path}: ${messageOf(cause)}`, { hint });
+  }
+  return judge(recording);
 }
 
 function withSafeEvents(session: Session): Session {

@@ -75,3 +75,36 @@ export function largeCluster(nodes: number, load = 0.5): Recording {
   }
   return builder.recording;
 }
+
+/** Twelve workers, 15 host names, and the usual mix of single pods, databases, controllers and monitoring. */
+export function twoHundredWorkloads(): Recording {
+  const random = new Random(2);
+  const builder = new Builder();
+  for (const [index, zone] of ZONES.entries()) builder.controlPlane(`cp${index}`, zone);
+  const workers = Array.from({ length: 12 }, (_, index) => `worker-${index}`);
+  for (const [index, name] of workers.entries()) builder.node(name, ZONES[index % 3]);
+  const homes = (replicas: number) => Array.from({ length: replicas }, () => random.pick(workers));
+  builder.app('traefik', workers.slice(0, 3), { namespace: 'edge', images: ['traefik:3'] });
+  const kinds: readonly (readonly [string, AppOptions])[] = [
+    ['db', { kind: 'StatefulSet', images: ['postgres:17'] }],
+    ['sync-controller', { service: false }],
+    ['exporter', { images: ['example/queue-exporter'] }],
+  ];
+  for (let index = 1; index < 200; index++) {
+    const namespace = `team-${index % 15}`;
+    const [kind, options] = (index > 30 && kinds[index % 7]) || ['web', {}];
+    const calls = index <= 15 && index % 2 ? [`${namespace}/web-${index + 15}`] : undefined;
+    builder.app(
+      kind === 'web' ? `web-${index}` : `app${index}-${kind}`,
+      homes(kind === 'web' ? random.pick([1, 2, 3, 5]) : 1),
+      {
+        namespace,
+        calls,
+        ...options,
+      },
+    );
+    const route = { kind: 'Ingress', namespace, name: 'site', backends: [`${namespace}/web-${index}`] };
+    if (index <= 15) builder.add('ingresses', { ...route, hosts: [`site-${index}.example.com`] });
+  }
+  return builder.recording;
+}

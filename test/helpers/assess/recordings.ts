@@ -17,7 +17,9 @@ export const DEFAULT_TOLERATIONS = ['not-ready', 'unreachable'].map((name) => ({
 }));
 
 const KINDS = `nodes pods namespaces deployments replicaSets statefulSets daemonSets cronJobs services endpointSlices
-  ingresses routes claims volumes csiDrivers budgets webhooks configMaps`.split(/\s+/) as Kind[];
+  ingresses routes claims volumes csiDrivers budgets webhooks configMaps autoscalers quotas gateways`.split(
+  /\s+/,
+) as Kind[];
 
 export interface AppOptions extends Partial<RecordedPod> {
   readonly kind?: string;
@@ -29,6 +31,7 @@ export interface AppOptions extends Partial<RecordedPod> {
 export class Builder {
   readonly recording: Recording = {
     version: 1,
+    revision: 2,
     recordedAt: NOW,
     serverVersion: 'v1.37.3',
     objects: Object.fromEntries(KINDS.map((kind) => [kind, { seen: true, items: [] }])),
@@ -46,7 +49,7 @@ export class Builder {
   }
 
   forbid(...kinds: Kind[]): this {
-    for (const kind of kinds) this.recording.objects[kind] = { seen: false, why: 'forbidden', detail: `list ${kind}` };
+    for (const kind of kinds) Object.assign(this.recording.objects, { [kind]: { seen: false, why: 'forbidden', detail: `list ${kind}` } });
     return this;
   }
 

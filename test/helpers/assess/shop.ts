@@ -1,8 +1,8 @@
 // A small cluster as API objects: three control planes, three workers in three zones, and a shop with known weaknesses.
 
-import { recordObjects, SOURCES } from '../../../src/assess/collect/sources.ts';
+import { Recorder, SOURCES } from '../../../src/assess/collect/sources.ts';
 import { assess } from '../../../src/assess/model/index.ts';
-import type { Recording } from '../../../src/assess/recording.ts';
+import { type Kind, RECORDING_REVISION, type Recording } from '../../../src/assess/recording.ts';
 import type { Assessment } from '../../../src/assess/report/words.ts';
 import type { KubernetesObject } from '../../../src/cluster/kube/api-types.ts';
 
@@ -14,7 +14,13 @@ const STARTED = '2026-03-01T10:00:00Z';
 const ZONES = ['eu-1a', 'eu-1b', 'eu-1c'];
 const annotations = { 'kubectl.kubernetes.io/last-applied-configuration': `{"password":"${SECRET}"}` };
 
-function object(apiVersion: string, kind: string, key: string, rest: object = {}, metadata: object = {}): ApiObject {
+export function object(
+  apiVersion: string,
+  kind: string,
+  key: string,
+  rest: object = {},
+  metadata: object = {},
+): ApiObject {
   const [name, namespace] = key.split('/').reverse();
   return { apiVersion, kind, metadata: { name, ...(namespace && { namespace }), annotations, ...metadata }, ...rest };
 }
@@ -76,7 +82,13 @@ function staticPods(name: string): ApiObject[] {
 }
 
 /** A workload with one pod on each of `nodes`, and its Service. */
-function application(kind: string, key: string, nodes: readonly string[], spec: object = {}): ApiObject[] {
+export function application(
+  kind: string,
+  key: string,
+  nodes: readonly string[],
+  spec: object = {},
+  service: object = {},
+): ApiObject[] {
   const name = key.split('/')[1] ?? '';
   const labels = name === 'coredns' ? { 'k8s-app': 'kube-dns' } : { app: name };
   const template = { metadata: { labels }, spec: { containers: [container], ...spec } };
@@ -89,7 +101,7 @@ function application(kind: string, key: string, nodes: readonly string[], spec: 
     object('apps/v1', kind, key, workload),
     ...(isSet ? [] : [object('apps/v1', 'ReplicaSet', `${key}-5d9c7`, workload, ownedBy(kind, name))]),
     ...nodes.map((at, index) => pod(`${key}${isSet ? '' : '-5d9c7'}-${index}`, at, metadata, spec)),
-    object('v1', 'Service', key, { spec: { selector: labels, ports: [{ port: 80 }] } }),
+    object('v1', 'Service', key, { spec: { selector: labels, ports: [{ port: 80 }], ...service } }),
   ];
 }
 
@@ -142,14 +154,16 @@ export function shop(): ApiObject[] {
   const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data-db-0' } }];
   return [
     object('v1', 'Namespace', 'shop'),
+    object('v1', 'Namespace', 'ingress-nginx'),
     ...names.map(node),
     ...names.slice(0, 3).flatMap(staticPods),
     ...application('Deployment', 'kube-system/coredns', ['w3', 'w3']),
     ...application('Deployment', 'shop/web', ['w1', 'w2', 'w3']),
     ...application('Deployment', 'shop/cart', ['w2']),
+    ...application('Deployment', 'ingress-nginx/controller', ['w1', 'w2', 'w3'], {}, { type: 'LoadBalancer' }),
     ...application('StatefulSet', 'shop/db', ['w1'], { volumes }),
     object('networking.k8s.io/v1', 'Ingress', 'shop/cart', {
-      spec: { rules: [{ host: 'shop.example.com', http: { paths } }] },
+      spec: { ingressClassName: 'nginx', rules: [{ host: 'shop.example.com', http: { paths } }] },
     }),
     object('policy/v1', 'PodDisruptionBudget', 'shop/db', { spec: budget }),
     ...storage(),
@@ -162,13 +176,28 @@ export function asList(items: readonly object[]): object {
   return { apiVersion: 'v1', items, kind: 'List', metadata: { resourceVersion: '' } };
 }
 
+/** The kinds of `seen` count as recorded even if there is no such object. */
+export function recordObjects(all: Iterable<KubernetesObject>, seen: readonly Kind[] = []): Recording['objects'] {
+  const recorder = new Recorder();
+  for (const kind of seen) recorder.see(kind);
+  for (const object of all) recorder.add(object);
+  return recorder.objects();
+}
+
 /** With every kind seen. */
 export function shopRecording(objects: readonly ApiObject[] = shop()): Recording {
   const seen = recordObjects(
     objects,
     SOURCES.map(({ into }) => into),
   );
-  return { version: 1, recordedAt: '2026-03-02T08:00:00Z', name: 'prod', serverVersion: 'v1.37.3', objects: seen };
+  return {
+    version: 1,
+    revision: RECORDING_REVISION,
+    recordedAt: '2026-03-02T08:00:00Z',
+    name: 'prod',
+    serverVersion: 'v1.37.3',
+    objects: seen,
+  };
 }
 
 export function shopAssessment(recording: Recording = shopRecording()): Assessment {

@@ -4,13 +4,15 @@ import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { execa } from 'execa';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
 import type { Recording } from '../../../src/assess/recording.ts';
+import { commandOf } from '../../../src/assess/report/fix-words.ts';
 import { renderAssessment } from '../../../src/assess/report/terminal.ts';
-import { commandOf } from '../../../src/assess/report/words.ts';
 import { userClient } from '../../../src/cli/kubeconfig/user-client.ts';
 import { chooseContext, readKubeconfigs } from '../../../src/cli/kubeconfig/user-context.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
-import { Builder } from '../../helpers/assess/recordings.ts';
+import { twoHundredWorkloads } from '../../helpers/assess/large-cluster.ts';
+import { Builder, threeZones } from '../../helpers/assess/recordings.ts';
 import { HOSTILE, hostileRecording, SECRET, shopAssessment, shopRecording } from '../../helpers/assess/shop.ts';
 import { recordingContext } from '../../helpers/context.ts';
 import { page } from '../../helpers/pages.ts';
@@ -37,16 +39,24 @@ describe('the screen', () => {
     expect(exitCode).toBe(7);
   });
 
-  it('shows three fixes and says that there are more, or all of them', async () => {
-    expect((await assess(shopRecording())).stdout).toMatch(
-      /\n {2}3\. .*\n(.*\n)? {2}and \d+ more; --all shows everything/,
+  it.each([80, 120])('fits 40 lines of %i columns with 200 workloads, and leads with host names', (width) => {
+    const lines = renderAssessment(shopAssessment(twoHundredWorkloads()), { ...PLAIN_THEME, width }).split('\n');
+    expect(lines.length).toBeLessThanOrEqual(40);
+    expect(lines.join('\n')).toMatch(
+      /^✗ \d+ of 15 host names[\s\S]*What users reach\n.*\.example\.com[\s\S]*controllers would pause[\s\S]*Fix first[\s\S]*Likewise for/,
     );
-    expect((await assess(shopRecording(), ['--all'])).stdout).toMatch(/\n {2}4\. (?![\s\S]*--all)/);
+  });
+
+  it('shows every failure and fix with --all', async () => {
+    expect((await assess(shopRecording())).stdout).not.toContain('If w1');
+    expect((await assess(shopRecording(), ['--all'])).stdout).toMatch(/\n {2}4\. (?![\s\S]*--all)[\s\S]*If w1/);
   });
 
   it.each([50, 80])('fits %i columns, except for commands to copy', (width) => {
     const lines = renderAssessment(shopAssessment(), { ...PLAIN_THEME, width }, true).split('\n');
-    expect(lines.filter((line) => line.length > width && !line.includes('kubectl --context prod'))).toEqual([]);
+    expect(
+      lines.filter((line) => line.length > width && !/kubectl --context prod|^ {7,}(- )?\w+: /.test(line)),
+    ).toEqual([]);
   });
 
   it('keeps control characters in names as text, also in errors', async () => {
@@ -61,9 +71,9 @@ describe('the screen', () => {
 
   it('quotes names in a fix for the shell', async () => {
     const patch = { target: { kind: 'Deployment', name: HOSTILE }, type: 'merge', body: { a: HOSTILE } } as const;
-    const line = commandOf({ id: '', title: '', failures: 1, patch }, ['printf', '%s\\0']) ?? '';
+    const line = commandOf({ patch }, ['printf', '%s\\0']) ?? '';
     const words = (await execa('sh', ['-c', line])).stdout.split('\0');
-    expect([words[2], JSON.parse(words[6] ?? '')]).toEqual([HOSTILE, patch.body]);
+    expect([words[2], parse(words[6] ?? '')]).toEqual([HOSTILE, patch.body]);
   });
 });
 
@@ -88,6 +98,35 @@ describe('the exit code', () => {
     expect((await assess(managed().app('one', ['w1']).recording)).exitCode).toBe(7);
     const { exitCode, stdout } = await assess(managed().app('one', ['w1'], { accepted: 'a preview' }).recording);
     expect([exitCode, stdout]).toEqual([0, expect.stringContaining('(accepted: a preview)')]);
+  });
+});
+
+describe('--baseline', () => {
+  const cluster = (...nodes: string[]) => threeZones().app('old', nodes.slice(0, 1)).app('web', nodes.slice(1));
+  const known = cluster('w1', 'w2', 'w3').recording;
+
+  it.each([['-o', 'json'], ['--save']])('from %s fails only on what is new or down', async (...args) => {
+    const path = join(directory, `baseline${args[0]}`);
+    const { stdout } = await assess(known, args.length === 1 ? [...args, path] : args);
+    if (args.length === 2) await writeFile(path, stdout);
+    const against = (now: Builder) => assess(now.recording, ['--baseline', path]);
+    expect(await against(cluster('w3', 'w1', 'w2'))).toMatchObject({
+      exitCode: 0,
+      stdout: expect.stringMatching(/^✓ No outage is new/),
+    });
+    expect(await against(cluster('w1', 'w2', 'w2'))).toMatchObject({
+      exitCode: 7,
+      stdout: expect.stringContaining('shop/web stops if a node fails'),
+    });
+    expect((await against(cluster('w1', 'w2', 'w3').forbid('budgets'))).exitCode).toBe(12);
+    const down = cluster('w1', 'w2', 'w3').app('new', ['w1'], { ready: false });
+    await writeFile(path, (await assess(down.recording, ['-o', 'json'])).stdout);
+    expect((await against(down)).exitCode).toBe(7);
+  });
+
+  it('names the command that writes a missing file', async () => {
+    const { exitCode, stderr } = await assess(known, ['--baseline', join(directory, 'none')]);
+    expect([exitCode, stderr]).toEqual([2, expect.stringContaining('quorate assess -o json >')]);
   });
 });
 

@@ -1,9 +1,8 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { readRecording } from '../../../src/assess/collect/files.ts';
-import { recordObjects } from '../../../src/assess/collect/sources.ts';
 import { writeYaml } from '../../../src/core/yaml.ts';
-import { asList, pod, SECRET, shop, shopRecording } from '../../helpers/assess/shop.ts';
+import { asList, pod, recordObjects, SECRET, shop, shopRecording } from '../../helpers/assess/shop.ts';
 import { recordingContext } from '../../helpers/context.ts';
 
 const read = (saved: string | Buffer, ctx = recordingContext()) =>
@@ -48,7 +47,7 @@ describe("kubectl's output", () => {
 
   it('of one namespace is not taken for the whole cluster', async () => {
     const ctx = recordingContext();
-    const { objects } = await read(json(ALL.filter(({ metadata }) => metadata?.namespace !== 'kube-system')), ctx);
+    const { objects } = await read(json(ALL.filter(({ metadata }) => (metadata?.namespace ?? 'shop') === 'shop')), ctx);
     expect([objects.pods, objects.budgets]).toMatchObject([{ namespaces: ['shop'] }, { namespaces: ['shop'] }]);
     expect(objects.nodes).not.toHaveProperty('namespaces');
     expect(ctx.events).toMatchObject([

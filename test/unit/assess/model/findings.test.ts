@@ -36,7 +36,9 @@ describe('the findings', () => {
 
   it('say in one line that the only zone takes everything', () => {
     const cluster = new Builder().controlPlane('cp1', 'a').node('w1', 'a').app('web', ['w1']);
-    expect(lines(scenarioFor(assess(cluster.recording), 'zone', 'a'))).toEqual(['Nodes stays-down all-nodes']);
+    expect(lines(scenarioFor(assessLoss(cluster.recording, { zones: ['a'] }), 'combination'))).toEqual([
+      'Nodes stays-down all-nodes',
+    ]);
   });
 
   it('name the routes of a Service, and all routes of an ingress controller', () => {
@@ -95,7 +97,8 @@ describe('fixes', () => {
     const [first, ...others] = assess(shop().recording).fixes;
     expect(first).toMatchObject({
       title: 'Spread Deployment kube-system/kube-dns over zones',
-      failures: 3,
+      failures: 2,
+      drains: 1,
       simulated: true,
     });
     expect(others.map(({ title }) => title).slice(0, 2)).toEqual([
@@ -151,7 +154,7 @@ describe('fixes', () => {
 });
 
 describe('what was not seen', () => {
-  it.each(ALL_KINDS)('is never fine: %s', (kind) => {
+  it.each(ALL_KINDS.filter((kind) => !/autoscalers|quotas|gateways/.test(kind)))('is never fine: %s', (kind) => {
     const { verdict, unknowns } = assess(eks().forbid(kind).recording);
     expect(verdict).toBe('unknown');
     expect(unknowns[0]).toMatchObject({ kind, permission: `list ${kind}` });

@@ -1,0 +1,216 @@
+// Turns the results of failures around: for each application, the link and the failure that harm it most.
+import type { Application, Failure, Link, ObjectName, Options, Outcome, PoolLoss, Recognised } from '../findings.ts';
+import { nodePools, spotNodes } from './cloud.ts';
+import { type Cluster, keyOf, type Node, type Subject, servingPods, workloadsOf } from './cluster.ts';
+import { whyDown, whyUnbacked } from './down.ts';
+import { type Effect, isOutage, lateness, severity, worst } from './effects.ts';
+import { type Entry, entriesOf } from './entries.ts';
+import { isShown, lostIn, type Simulated, simulate } from './failures.ts';
+import { add, append, cached, compareText } from './maps.ts';
+import { chainsOf, pauseOf } from './needs.ts';
+import { isPerNode, memberSets, ownSign } from './patterns.ts';
+
+interface Harm {
+  readonly failure: Failure;
+  readonly effect: Effect;
+  readonly nodes: ReadonlySet<Node>;
+}
+
+const idOf = (name: ObjectName): string => `${name.kind} ${keyOf(name)}`;
+const ALL_NODES = idOf({ kind: 'Cluster', name: 'Nodes' });
+
+/** An outage that is certain comes before one that may happen, and a node before its zone. */
+function gravity(link: Link): number[] {
+  const level = link.stops ? severity('returns') : severity(link.outcome);
+  return [
+    level,
+    Number(level > 0 && link.failure.kind !== 'zone'),
+    link.lost / (link.pods || 1),
+    level && lateness(link),
+  ];
+}
+
+function compare(a: readonly number[], b: readonly number[]): number {
+  return a.map((value, index) => (b[index] ?? 0) - value).find((one) => one !== 0) ?? 0;
+}
+
+function weakest(links: readonly (Link | undefined)[]): Link | undefined {
+  return links.reduce((a, b) => (a === undefined || (b && compare(gravity(a), gravity(b)) > 0) ? b : a), undefined);
+}
+
+class Harms {
+  readonly bySubject = new Map<string, Harm[]>();
+  private readonly links = new Map<Subject, Link | undefined>();
+  private readonly cluster: Cluster;
+  private readonly failures = new Map<string, Failure>();
+
+  constructor(cluster: Cluster, results: readonly Simulated[]) {
+    this.cluster = cluster;
+    for (const { kind, loss, effects } of results) {
+      if (kind === 'drain' || kind === 'cold-start') continue;
+      const { nodes } = lostIn(cluster, loss);
+      const failure = {
+        kind,
+        name: kind === 'combination' ? 'the chosen nodes' : ((loss.nodes ?? loss.zones)?.[0] ?? ''),
+      };
+      for (const { name } of nodes) this.failures.set(`${kind} ${name}`, failure);
+      for (const effect of effects)
+        if (effect.outcome !== 'keeps-serving')
+          append(this.bySubject, idOf(effect.subject), { failure, effect, nodes });
+    }
+  }
+
+  worstOf(id: string, subject?: Subject): Link | undefined {
+    const pods = servingPods(subject?.groups ?? []);
+    const links = this.bySubject.get(id)?.map(({ failure, effect, nodes }): Link => {
+      const { routes: _, neededBy: _by, accepted: _reason, blocksDrain: _blocks, remedies, ...rest } = effect;
+      const lost = pods.filter(({ node }) => node && nodes.has(node)).length;
+      return { ...rest, failure, lost, pods: pods.length, fixes: remedies.map((one) => one.id) };
+    });
+    return weakest(links ?? []);
+  }
+
+  /** Without harm, it is the failure that takes most of its pods. */
+  linkOf(subject: Subject): Link | undefined {
+    return cached(this.links, subject, () => {
+      const harmed = this.worstOf(idOf(subject.name), subject);
+      if (harmed !== undefined) return harmed;
+      const shares = new Map<Failure, number>();
+      for (const kind of ['node', 'zone', 'combination'])
+        for (const { node } of servingPods(subject.groups))
+          for (const failure of [this.failures.get(`${kind} ${node?.name}`) ?? []].flat()) add(shares, failure);
+      const [failure, lost = 0] = [...shares].sort((a, b) => b[1] - a[1])[0] ?? [];
+      const sign = subject.set && { sign: subject.set.sign };
+      return (
+        failure && {
+          subject: subject.name,
+          outcome: 'keeps-serving',
+          ...sign,
+          failure,
+          lost,
+          pods: subject.serving,
+          fixes: [],
+        }
+      );
+    });
+  }
+
+  failuresOf(ids: readonly string[]): Application['failures'] {
+    const outcomes = new Map<Failure, Outcome>();
+    for (const { failure, effect } of ids.flatMap((id) => this.bySubject.get(id) ?? []))
+      outcomes.set(failure, worst([outcomes.get(failure) ?? 'keeps-serving', effect.outcome]));
+    return [...outcomes].map(([failure, outcome]) => ({ ...failure, outcome }));
+  }
+
+  ofEntry(entry: Entry): Application {
+    const all = [...(chainsOf(this.cluster).links.get(entry) ?? [])];
+    const links = all.filter(({ accepted }) => accepted === undefined);
+    const link = weakest([...links.map((subject) => this.linkOf(subject)), this.worstOf(ALL_NODES)]);
+    const broken = links.find(whyDown);
+    const down = whyUnbacked(this.cluster, entry) ?? (broken && `${idOf(broken.name)} ${whyDown(broken)}`);
+    const isUnjudged = [...entry.backends].every(({ groups }) => groups.length === 0) && down === undefined;
+    const unknown = entry.unserved
+      ? `the controller of ${idOf(entry.unserved)} was not found`
+      : isUnjudged && 'no pod is behind it';
+    const backends = [...entry.backends];
+    const accepted = backends.every((one) => one.accepted !== undefined) ? backends[0]?.accepted : undefined;
+    return {
+      name: entry.name,
+      kind: entry.kind,
+      outcome: worst([link?.outcome ?? 'keeps-serving', unknown ? 'unknown' : 'keeps-serving']),
+      ...(down && { down }),
+      ...(unknown && { unknown }),
+      ...(accepted !== undefined && { accepted }),
+      ...(link && { weakest: link }),
+      failures: this.failuresOf([...links.map(({ name }) => idOf(name)), ALL_NODES]),
+    };
+  }
+}
+
+/** What no entry speaks for. Several Services of one workload are one application. */
+function others(cluster: Cluster, harms: Harms): Application[] {
+  const subjects = new Map(cluster.subjects.map((subject) => [idOf(subject.name), subject]));
+  const entries = entriesOf(cluster);
+  const keyFor = (subject: Subject) => subject.set ?? subject.groups[0]?.workload;
+  const reached = new Set(
+    entries.flatMap(({ backends }) => [...backends].filter((one) => one.accepted === undefined)).map(keyFor),
+  );
+  const found = new Map<unknown, Application>();
+  for (const [id, [first]] of [...harms.bySubject].sort(([a], [b]) => a.length - b.length || compareText(a, b))) {
+    const subject = subjects.get(id);
+    const link = harms.worstOf(id, subject);
+    if (!first || !link || (subject && !link.role && reached.has(keyFor(subject)))) continue;
+    const pause = subject && subject.accepted === undefined ? pauseOf(cluster, subject)?.pattern : undefined;
+    const isPart = (link.role !== undefined && link.role !== 'webhook') || link.subject.namespace === undefined;
+    const kind = pause === 'controller' || pause === 'monitoring' ? pause : isPart ? 'cluster' : 'internal';
+    const { accepted } = first.effect;
+    const key = (subject && keyFor(subject)) ?? id;
+    const former = found.get(key);
+    if (
+      former &&
+      (accepted !== undefined || (former.accepted === undefined && weakest([former.weakest, link]) !== link))
+    )
+      continue;
+    const name = keyOf(link.subject);
+    found.set(key, {
+      name,
+      kind,
+      outcome: link.outcome,
+      ...(accepted !== undefined && { accepted }),
+      weakest: link,
+      failures: harms.failuresOf([id]),
+    });
+  }
+  return [...found.values()];
+}
+
+function isChosen({ namespaces = [] }: Options, { routes, backends }: Entry): boolean {
+  const names = [...routes, ...[...backends].map(({ name }) => name)];
+  return namespaces.length === 0 || names.some(({ namespace = '' }) => namespaces.includes(namespace));
+}
+
+export function applicationsOf(cluster: Cluster, results: readonly Simulated[], options: Options): Application[] {
+  const harms = new Harms(cluster, results);
+  const entries = entriesOf(cluster).filter((entry) => isChosen(options, entry));
+  const rank = ({ down, accepted, outcome, weakest: link, kind }: Application) => {
+    const [level = 0, ...rest] = link ? gravity(link) : [];
+    return [
+      Number(accepted === undefined),
+      Number(!!down),
+      Number(kind === 'cluster'),
+      Math.max(level, severity(outcome)),
+      ...rest,
+    ];
+  };
+  return [...entries.map((entry) => harms.ofEntry(entry)), ...others(cluster, harms)]
+    .map((application) => ({ application, rank: rank(application) }))
+    .sort((a, b) => compare(a.rank, b.rank) || compareText(a.application.name, b.application.name))
+    .map(({ application }) => application);
+}
+
+export function poolLosses(cluster: Cluster, options: Options): PoolLoss[] {
+  const losses = [
+    { nodes: spotNodes(cluster).length, loss: { spot: true } },
+    ...[...nodePools(cluster)].map(([pool, { length }]) => ({ pool, nodes: length, loss: { pools: [pool] } })),
+  ];
+  // One node is a single failure, and the loss of all nodes says nothing, unless they are spot nodes.
+  return losses
+    .filter(({ nodes, loss }) => nodes > 1 && (nodes < cluster.nodes.size || 'spot' in loss))
+    .map(({ loss, ...about }) => {
+      const all = applicationsOf(cluster, [simulate(cluster, { kind: 'combination', loss }, options)], options);
+      const stops = all.filter(({ accepted, weakest: link }) => accepted === undefined && link && isOutage(link));
+      return { ...about, stops: stops.map(({ name }) => name) };
+    });
+}
+
+/** Everything that is not judged as interchangeable pods, with the sign that decided. */
+export function patternsOf(cluster: Cluster, options: Options): Recognised[] {
+  const sets = memberSets(cluster).map(({ name, pattern, sign }) => ({ subject: name, pattern, sign }));
+  const rest = workloadsOf(cluster).flatMap(({ name, groups: [group] }) => {
+    const pauses =
+      group?.subjects.filter(({ isDetail }) => !isDetail).map((subject) => pauseOf(cluster, subject)) ?? [];
+    const sign = group && isPerNode(group) ? ownSign(group.workload) : pauses.every(Boolean) && pauses[0];
+    return sign ? { subject: name, ...sign } : [];
+  });
+  return [...sets, ...rest].filter(({ subject }) => isShown(cluster, options, subject));
+}

@@ -1,0 +1,89 @@
+// What is down already, and therefore appears in no scenario.
+import type { ObjectName } from '../findings.ts';
+import { type Cluster, isSeen, itemsOf, keyOf, memo, type Subject, servingPods, workloadsOf } from './cluster.ts';
+import type { RiskDraft } from './effects.ts';
+import { type Entry, entriesOf } from './entries.ts';
+import { neededBy } from './patterns.ts';
+
+/** Completes "It …". */
+export function whyDown({ set, serving, groups, needsPrimary, isDetail }: Subject): string | undefined {
+  const shouldRun = groups.some(
+    ({ workload, pods }) => workload.controller !== 'job' && pods.some(({ recorded }) => !recorded.terminating),
+  );
+  if (isDetail || !shouldRun) return undefined;
+  if (serving === 0) return 'has no ready pod';
+  if (set?.pattern === 'majority' && serving < neededBy(set))
+    return `has no majority: ${serving} of ${set.size} members are ready`;
+  return set && needsPrimary && servingPods(set.primary).length === 0 ? 'has no ready primary' : undefined;
+}
+
+/** Backends such as ALB's actions are no Services, so one that exists is enough. A selector without pods is none. */
+export function whyUnbacked(cluster: Cluster, { kind, backends, missing }: Entry): string | undefined {
+  const isEmpty = ({ groups, service }: Subject) =>
+    groups.length === 0 &&
+    service?.selector !== undefined &&
+    service.type !== 'ExternalName' &&
+    isSeen(cluster.recording, 'pods', service.namespace) &&
+    !scaledToZero(cluster).has(service.namespace);
+  if (kind === 'service' || backends.size + missing.size === 0 || ![...backends].every(isEmpty)) return undefined;
+  const [empty] = backends;
+  return empty
+    ? `has no pod behind Service ${keyOf(empty.name)}`
+    : `leads to Service ${[...missing][0]}, which does not exist`;
+}
+
+/** Namespaces with a workload that is switched off on purpose. */
+const scaledToZero = memo(({ recording }: Cluster) => {
+  const all = [...itemsOf(recording, 'deployments'), ...itemsOf(recording, 'statefulSets')];
+  return new Set(all.filter(({ replicas }) => replicas === 0).map(({ namespace }) => namespace));
+});
+
+function down(subject: ObjectName, message: string, accepted?: string): RiskDraft {
+  return {
+    code: 'already-down',
+    severity: 'critical',
+    subject,
+    message,
+    remedies: [],
+    ...(accepted !== undefined && { accepted }),
+  };
+}
+
+/** Workloads whose controller could not create a pod. */
+function withoutPods(cluster: Cluster): RiskDraft[] {
+  const { recording, namespaces } = cluster;
+  const running = new Set(workloadsOf(cluster).map(({ name }) => `${name.kind} ${keyOf(name)}`));
+  return (
+    [
+      ['Deployment', 'deployments'],
+      ['StatefulSet', 'statefulSets'],
+    ] as const
+  ).flatMap(([kind, list]) =>
+    itemsOf(recording, list).flatMap(({ namespace, name, replicas, ready, accepted }) => {
+      const id = `${kind} ${namespace}/${name}`;
+      if (!replicas || ready !== 0 || running.has(id)) return [];
+      return down({ kind, namespace, name }, `${id} has no ready pod`, accepted ?? namespaces.get(namespace)?.accepted);
+    }),
+  );
+}
+
+export function downNow(cluster: Cluster): RiskDraft[] {
+  const nodes = [...cluster.nodes.values()].filter(({ ready }) => !ready);
+  return [
+    ...entriesOf(cluster).flatMap((entry) => {
+      const [why, [route]] = [whyUnbacked(cluster, entry), entry.routes];
+      if (why === undefined || route === undefined) return [];
+      const { hosts: _, ...subject } = route;
+      return down(subject, `${entry.name} ${why}`, cluster.namespaces.get(route.namespace ?? '')?.accepted);
+    }),
+    ...cluster.subjects.flatMap((subject) => {
+      const [why, { name, accepted }] = [whyDown(subject), subject];
+      return why === undefined ? [] : down(name, `${name.kind} ${keyOf(name)} ${why}`, accepted);
+    }),
+    ...withoutPods(cluster),
+    ...nodes.map(({ name }) => ({
+      ...down({ kind: 'Node', name }, `node ${name} is not ready`),
+      code: 'node-not-ready',
+    })),
+  ];
+}

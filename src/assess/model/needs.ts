@@ -1,0 +1,143 @@
+// What each subject needs, as far as the objects name it, and whose pause no client notices.
+
+import { serviceKeys } from '../collect/calls.ts';
+import type { Options } from '../findings.ts';
+import { isExposed, judgedFor, subjectOfSet } from './build.ts';
+import { isDns } from './clients.ts';
+import { type Cluster, type Group, itemsOf, keyOf, memo, type Node, type Subject } from './cluster.ts';
+import { type Entry, entriesOf } from './entries.ts';
+import { addressesOf, nodeAt } from './layout.ts';
+import { append, cached } from './maps.ts';
+import { mainImage, memberSets, ownSign, type Sign } from './patterns.ts';
+import { labelOf } from './selectors.ts';
+import { volumesOf } from './volumes.ts';
+import { leaseWebhooks, webhooksByService } from './webhooks.ts';
+
+export function isResolver({ groups: [group], service, name }: Subject): boolean {
+  return (
+    group !== undefined &&
+    isDns(group) &&
+    (!service || /^(kube-dns|coredns|rke2-coredns-rke2-coredns)$/.test(name.name))
+  );
+}
+
+const resolvers = memo(({ subjects }: Cluster) => subjects.filter(isResolver));
+const byClusterIp = memo(
+  ({ services }: Cluster) => new Map([...services.values()].map((one) => [one.service?.clusterIP, one])),
+);
+
+/** The nodes and Services that serve the group's volumes. */
+export const serversOf = memo((group: Group): { nodes: Node[]; subjects: Subject[] } => {
+  const { cluster, spec } = group;
+  const { servers, drivers } = volumesOf(group);
+  const hosts = [...servers, ...(spec.servers ?? [])];
+  const serviceAt = (host: string) =>
+    byClusterIp(cluster).get(host) ??
+    serviceKeys(host, spec.namespace).flatMap((key) => cluster.services.get(key) ?? []);
+  const sets =
+    drivers.length === 0 ? [] : memberSets(cluster).filter((set) => drivers.some((one) => set.drivers?.test(one)));
+  return {
+    nodes: hosts.flatMap(
+      (host) => nodeAt(cluster, host) ?? nodeAt(cluster, addressesOf(cluster, host)[0] ?? host) ?? [],
+    ),
+    subjects: [...hosts.flatMap(serviceAt), ...sets.flatMap((set) => subjectOfSet(set) ?? [])],
+  };
+});
+
+const isMonitoring = ({ groups: [group] }: Subject): boolean =>
+  !!group && ownSign(group.workload)?.pattern === 'monitoring';
+
+const graphOf = memo((cluster: Cluster) => {
+  const [needs, neededBy] = [new Map<Subject, Subject[]>(), new Map<Subject, Subject[]>()];
+  for (const subject of cluster.subjects) {
+    if (subject.isDetail) continue;
+    const called = subject.groups
+      .flatMap(({ spec }) => spec.calls ?? [])
+      .flatMap((key) => cluster.services.get(key) ?? []);
+    const isOwn = (other: Subject) => other.groups[0]?.workload === subject.groups[0]?.workload;
+    const others = [...called, ...subject.groups.flatMap((group) => serversOf(group).subjects)]
+      .flatMap((other) => judgedFor(other) ?? [])
+      // Applications run without their monitoring.
+      .filter((other) => other.groups.length > 0 && !isOwn(other) && (isMonitoring(subject) || !isMonitoring(other)));
+    needs.set(subject, [...new Set([...others, ...(called.length > 0 ? resolvers(cluster) : [])])]);
+    for (const other of new Set(others)) append(neededBy, other, subject);
+  }
+  return { needs, neededBy };
+});
+
+/** The subjects, and all that they need. */
+export function withNeeds(cluster: Cluster, subjects: Iterable<Subject>): Set<Subject> {
+  const all = new Set(subjects);
+  for (const subject of all) for (const other of graphOf(cluster).needs.get(subject) ?? []) all.add(other);
+  return all;
+}
+
+export function dependentsOf(cluster: Cluster, subject: Subject): readonly Subject[] {
+  return graphOf(cluster).neededBy.get(subject) ?? [];
+}
+
+/** Each entry with all that it needs, and the reverse. */
+export const chainsOf = memo((cluster: Cluster) => {
+  const links = new Map<Entry, Set<Subject>>();
+  const entries = new Map<Subject, Entry[]>();
+  for (const entry of entriesOf(cluster)) {
+    links.set(entry, withNeeds(cluster, [...entry.backends, ...entry.fronts]));
+    for (const subject of links.get(entry) ?? []) append(entries, subject, entry);
+  }
+  return { links, entries };
+});
+
+const webhookServices = memo(
+  ({ recording }: Cluster) => new Set(itemsOf(recording, 'webhooks').map(({ service }) => service)),
+);
+const CONTROLLER_NAME = /(^|[-/])(operator|controllers?|provisioner|controller-manager)$/;
+
+/** Only the API server calls it, or nobody. */
+function hasNoClients({ service }: Subject, cluster: Cluster): boolean {
+  if (service === undefined) return true;
+  const isForHooks = service.ports?.every(({ name = '' }) => /webhook|metric|health/.test(name));
+  return !isExposed(service) && (webhookServices(cluster).has(keyOf(service)) || isForHooks === true);
+}
+
+/** The general signs of a controller. */
+export function controllerSign({ spec, workload }: Group): string | undefined {
+  if (spec.electsLeader) return 'it elects a leader';
+  const names = [workload.name.name, mainImage(spec), labelOf(spec.labels, 'app.kubernetes.io/component') ?? ''];
+  return names.some((name) => CONTROLLER_NAME.test(name)) ? 'it is named as a controller' : undefined;
+}
+
+/** Set if no client notices a pause of the subject. */
+export function pauseOf(cluster: Cluster, subject: Subject): Sign | undefined {
+  const [group] = subject.groups;
+  if (group === undefined) return undefined;
+  const own = ownSign(group.workload);
+  const isNeeded = chainsOf(cluster).entries.has(subject) || webhooksByService(cluster).has(subject);
+  if (isNeeded || isResolver(subject) || leaseWebhooks(cluster).some(({ backend }) => backend === subject))
+    return undefined;
+  if (own?.pattern === 'controller') return own;
+  // With several replicas, its owner wants it to survive.
+  if (own !== undefined) return own.pattern === 'monitoring' && subject.serving < 2 ? own : undefined;
+  const isCalled = dependentsOf(cluster, subject).length > 0;
+  if (isCalled || subject.set || group.spec.claims || !hasNoClients(subject, cluster)) return undefined;
+  if (subject.service && webhookServices(cluster).has(keyOf(subject.service)))
+    return subject.serving < 2 ? { pattern: 'controller', sign: 'its webhook does not reject pods' } : undefined;
+  const sign = group.spec.hostPorts?.some(({ port }) => port === 80 || port === 443)
+    ? undefined
+    : controllerSign(group);
+  return sign === undefined ? undefined : { pattern: 'controller', sign: `${sign}, and no Service has clients for it` };
+}
+
+const selections = memo((_: Cluster) => new Map<string, ReadonlySet<unknown>>());
+
+/** The names of the subjects that the chosen namespaces need. */
+export function neededByNamespaces(cluster: Cluster, { namespaces = [] }: Options): ReadonlySet<unknown> {
+  return cached(selections(cluster), namespaces.join(), () => {
+    const isChosen = ({ namespace = '' }: { namespace?: string }) => namespaces.includes(namespace);
+    const entries = entriesOf(cluster).filter(({ routes }) => routes.some(isChosen));
+    const chosen = [
+      ...cluster.subjects.filter(({ name }) => isChosen(name)),
+      ...entries.flatMap((one) => [...one.backends, ...one.fronts]),
+    ];
+    return new Set([...withNeeds(cluster, chosen)].map(({ name }) => name));
+  });
+}

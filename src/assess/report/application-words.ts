@@ -1,0 +1,78 @@
+// An application as a row, and the lines into which the rest folds.
+import { count } from '../../core/terminal/format.ts';
+import type { Application, Findings, Link } from '../findings.ts';
+import { isOutage, listOf, objectName, outcomeOf, shortSubject, type Tone, toneOf } from './words.ts';
+
+export interface Row {
+  readonly tone: Tone;
+  readonly name: string;
+  readonly outcome: string;
+  readonly reason: string;
+}
+
+/** The share of pods says as much as these causes. */
+const PLAIN_CAUSE = /^(its only (ready )?pod is|(both|all \d+) pods are) there(, and )?/;
+/** Above this share, the remaining pods get more than three times their load. */
+const LARGE_SHARE = 2 / 3;
+
+export function nameOf({ name, kind, weakest }: Application): string {
+  return kind === 'cluster' && weakest ? shortSubject(weakest) : name;
+}
+
+function linkWords(link: Link, name: string): string {
+  const { failure, lost, pods, why = '' } = link;
+  const place = `${failure.kind === 'zone' ? 'zone ' : ''}${failure.name}`;
+  const other = shortSubject(link).endsWith(name) || link.cause === 'all-nodes' ? '' : shortSubject(link);
+  const share = pods === 1 ? 'the only pod' : `${lost} of ${pods} pods`;
+  const takes =
+    lost === 0 ? `${other && `${other} `}needs ${place}` : `${place} takes ${share}${other && ` of ${other}`}`;
+  const reason = why.replace(PLAIN_CAUSE, '');
+  return reason === '' ? takes : `${takes}: ${reason}`;
+}
+
+export function rowOf(application: Application): Row {
+  const { down, unknown, accepted, weakest, outcome } = application;
+  const name = nameOf(application);
+  const excuse = accepted === undefined ? '' : ` (accepted: ${accepted})`;
+  if (down !== undefined) return { tone: excuse ? 'ok' : 'failed', name, outcome: 'down now', reason: down + excuse };
+  if (weakest === undefined || (unknown !== undefined && !isOutage(weakest)))
+    return { tone: toneOf(application), name, outcome: outcomeOf({ outcome }), reason: (unknown ?? '') + excuse };
+  const isStrained = outcome === 'keeps-serving' && !excuse && weakest.lost > LARGE_SHARE * weakest.pods;
+  const tone = isStrained || (weakest.stops && !excuse) ? 'warning' : toneOf(application);
+  return { tone, name, outcome: outcomeOf(weakest), reason: linkWords(weakest, name) + excuse };
+}
+
+function pauses({ applications }: Findings, kind: 'controller' | 'monitoring'): [Tone, string][] {
+  const all = applications.filter((one) => one.kind === kind);
+  const noun = kind === 'controller' ? 'controller' : 'monitoring workload';
+  const names = listOf(all.map(nameOf), 'and', 2);
+  return all.length === 0 ? [] : [['ok', `${count(all.length, noun)} would pause, which no client notices: ${names}`]];
+}
+
+function drainWords({ drains, scenarios }: Findings): [Tone, string][] {
+  const impacts = scenarios.flatMap(({ kind, impacts: all }) => (kind === 'drain' ? all : []));
+  const blockers = new Set(impacts.flatMap((one) => (one.blocksDrain && !one.accepted ? objectName(one.subject) : [])));
+  const harmful = drains.outages + drains.blocked;
+  const by = blockers.size === 0 ? '' : ` or never end: blocked by ${listOf([...blockers], 'and', 2)}`;
+  return harmful === 0 ? [] : [['warning', `${harmful} of ${count(drains.total, 'drain')} would stop something${by}`]];
+}
+
+/** One line each for controllers, monitoring, drains, the cold start and pools. */
+export function foldedLines(report: Findings): [Tone, string][] {
+  const coldStart = report.scenarios.find(({ kind }) => kind === 'cold-start')?.impacts.find(isOutage);
+  const pools = report.pools.flatMap(({ pool, nodes, stops }): [Tone, string][] => {
+    const what = pool === undefined ? `all ${nodes} spot nodes` : `the ${nodes} nodes of pool ${pool}`;
+    return stops.length === 0
+      ? []
+      : [['warning', `Losing ${what} would stop ${listOf(stops, 'and', 2)} (not counted)`]];
+  });
+  return [
+    ...drainWords(report),
+    ...(coldStart
+      ? [['failed', `After a cold start, ${shortSubject(coldStart)} stays down: ${coldStart.why}`] as [Tone, string]]
+      : []),
+    ...pauses(report, 'controller'),
+    ...pauses(report, 'monitoring'),
+    ...pools,
+  ];
+}
