@@ -1,4 +1,4 @@
-// CPU time and memory of the model, and of the whole command: node scripts/run-ts.mjs scripts/bench-assess.ts [NODES...]
+// CPU time and memory of the model and of the command: node scripts/run-ts.mjs scripts/bench-assess.ts [NODES...]
 // Each size runs in a process of its own. The exit code is 1 if a target is missed.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, statSync } from 'node:fs';

@@ -1,11 +1,14 @@
 // Prediction against reality for an application that needs a majority: a three-member etcd on two workers.
+
 import { resolve } from 'node:path';
 import { execa } from 'execa';
 import { beforeAll, expect, it } from 'vitest';
 import type { V1Pod } from '../../src/cluster/kube/api-types.ts';
 import type { DrillReport } from '../../src/drills/judging/report-model.ts';
+import { DEFAULT_KUBERNETES_VERSION } from '../../src/spec/releases.ts';
 import { LAUNCHER, quorate } from '../support/cli.ts';
 import { expectHealthy } from '../support/health.ts';
+import { loadEtcdImage } from '../support/ledger.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 import { until } from '../support/wait.ts';
 
@@ -78,6 +81,7 @@ function objects(image: string): object[] {
 beforeAll(() => buildForSuite('prediction', FILE));
 beforeAll(async () => {
   const image = await kubectl('-n kube-system get pod etcd-cp1 -o jsonpath={.spec.containers[0].image}');
+  await loadEtcdImage(FILE, DEFAULT_KUBERNETES_VERSION, ['w1', 'w2']);
   await kubectl('apply -f -', JSON.stringify({ apiVersion: 'v1', kind: 'List', items: objects(image) }));
 });
 

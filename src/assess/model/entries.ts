@@ -78,14 +78,18 @@ export const entriesOf = memo((cluster: Cluster): Entry[] => {
   const { recording, services } = cluster;
   const entries = new Map<string, Entry>();
   const entry = (name: string, kind: Entry['kind']) =>
-    cached(entries, `${kind} ${name}`, (): Entry => ({
-      name,
-      kind,
-      routes: [],
-      backends: new Set(),
-      fronts: new Set(),
-      missing: new Set(),
-    }));
+    cached(
+      entries,
+      `${kind} ${name}`,
+      (): Entry => ({
+        name,
+        kind,
+        routes: [],
+        backends: new Set(),
+        fronts: new Set(),
+        missing: new Set(),
+      }),
+    );
   for (const route of [...itemsOf(recording, 'ingresses'), ...itemsOf(recording, 'routes')]) {
     const { kind, namespace, name, hosts, backends, backendsByHost = {} } = route;
     // A route whose parent is a Service belongs to a mesh.

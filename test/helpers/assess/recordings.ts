@@ -49,7 +49,8 @@ export class Builder {
   }
 
   forbid(...kinds: Kind[]): this {
-    for (const kind of kinds) Object.assign(this.recording.objects, { [kind]: { seen: false, why: 'forbidden', detail: `list ${kind}` } });
+    for (const kind of kinds)
+      Object.assign(this.recording.objects, { [kind]: { seen: false, why: 'forbidden', detail: `list ${kind}` } });
     return this;
   }
 

@@ -38,6 +38,7 @@ const RULES: readonly {
       'src/change/recovery/stand-ins.ts',
       // These count the pods of a StatefulSet.
       'src/assess/drains.ts',
+      'src/assess/model/patterns.ts',
       'src/change/applications/replicas.ts',
     ],
     instead: 'clusterView(spec, observed).quorum',

@@ -99,15 +99,15 @@ describe('fixes', () => {
       title: 'Spread Deployment kube-system/kube-dns over zones',
       failures: 2,
       drains: 1,
-      simulated: true,
+      note: expect.stringContaining('kubeadm upgrade resets it'),
     });
-    expect(others.map(({ title }) => title).slice(0, 2)).toEqual([
-      'Run 2 replicas of Deployment blog/blog, spread over zones',
-      'Run 2 replicas of Deployment shop/web, spread over zones',
+    expect(others.map(({ title, simulated }) => [title, simulated]).slice(0, 2)).toEqual([
+      ['Run 2 replicas of Deployment blog/blog, spread over zones', true],
+      ['Run 2 replicas of Deployment shop/web, spread over zones', true],
     ]);
   });
 
-  it('have no patch if the second replica does not fit', () => {
+  it('have no patch if the new pods do not fit beside the old ones', () => {
     const cluster = threeZones()
       .app('web', ['w1'], { requests: { cpu: 2000 } })
       .app('api', ['w1'], { requests: { cpu: 2000 } });
@@ -115,9 +115,9 @@ describe('fixes', () => {
       .app('big', ['w2'], { requests: { cpu: 4000 }, kind: 'DaemonSet' })
       .app('half', ['w3'], { requests: { cpu: 2000 }, kind: 'DaemonSet' });
     const spreads = assess(cluster.recording).fixes.filter(({ id }) => id.startsWith('spread/'));
-    expect(spreads.map(({ simulated, patch }) => [simulated, patch?.type])).toEqual([
-      [true, 'strategic'],
-      [undefined, undefined],
+    expect(spreads.map(({ patch, note }) => [patch, note])).toEqual([
+      [undefined, expect.stringContaining('add capacity')],
+      [undefined, expect.stringContaining('add capacity')],
     ]);
   });
 
@@ -248,7 +248,9 @@ describe('the loss of a large zone, where pods share proofs', () => {
 
   it('recognises most returns of a half-full cluster', () => {
     const { impacts } = scenarioFor(assessLoss(largeCluster(90), { zones: ['a'] }), 'combination');
-    const count = (wanted: string) => impacts.filter((impact) => impact.outcome === wanted).length;
+    // Whether a StatefulSet needs a majority is not a question of room.
+    const count = (wanted: string) =>
+      impacts.filter(({ outcome, cause }) => outcome === wanted && cause !== 'maybe-quorum').length;
     expect(count('returns')).toBeGreaterThan(5 * count('unknown'));
   });
 });

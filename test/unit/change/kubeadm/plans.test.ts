@@ -80,7 +80,7 @@ function observe(hosts: Readonly<Record<string, Host>> = {}, record: object = {}
 }
 
 const stepsOf = (phases: readonly Phase[], observed: Observation, spec: ClusterSpec = SPEC) =>
-  phases.flatMap((phase) => phase.plan(spec, observed));
+  phases.flatMap((phase) => phase.plan(spec, observed as Seen));
 const ids = (...args: Parameters<typeof stepsOf>) =>
   stepsOf(...args)
     .map(({ id }) => id)
