@@ -109,7 +109,7 @@ it("blames this host's clock, and issues no certificate by it", async () => {
   const report = await read<HealthReport>('health', env);
   expect(failuresOf(report)).toEqual([]);
   expect(report.notes).toContainEqual(
-    expect.objectContaining({ text: expect.stringMatching(/clock is 2 h.* ahead of all machines/) }),
+    expect.objectContaining({ text: expect.stringMatching(/clock is 120 min ahead of all machines/) }),
   );
   const { exitCode, stderr } = await quorate(['certs', 'renew', '--all', '--yes', '-f', CLUSTER_FILE], { env });
   expect([exitCode, stderr]).toEqual([3, expect.stringContaining('so it cannot issue certificates')]);

@@ -24,6 +24,8 @@ export function healthyApi(
   return ({ path, query }) => {
     if (path === '/readyz') return { body: 'ok' };
     if (path === '/version') return { body: { major: '1', minor: '36', gitVersion: kube.version } };
+    if (path === '/apis/metrics.k8s.io/v1beta1/nodes')
+      return { body: { items: kube.nodes.map(({ name }) => ({ metadata: { name } })) } };
     const wanted = LEASE.exec(path)?.[1];
     const found = wanted === undefined ? undefined : kube.leases[wanted];
     if (wanted !== undefined) return found === undefined ? undefined : { body: leaseObject(wanted, found) };

@@ -32,7 +32,7 @@ export function clocksOf({ machines }: Machines): Clocks {
   return agreeing.length > read.length / 2 ? { offsetMs: median.skewMs, skews } : own;
 }
 
-/** `this host's clock is 2 h ahead of all machines`; undefined if it agrees with them. */
+/** `this host's clock is 20 min ahead of all machines`; undefined if it agrees with them. */
 export function hostClockProblem(observed: Machines): string | undefined {
   const { offsetMs, skews } = clocksOf(observed);
   if (offsetMs === 0) return undefined;
