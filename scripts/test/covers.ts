@@ -2,7 +2,8 @@
 import type { Test } from './suites.ts';
 
 const ROLLS = 'main clusters/settings upgrades change/endpoint change/rotate reports/kubelet-settings';
-const JOINS = 'change/scale change/etcd clusters/settings clusters/external clusters/terraform reports/address';
+const JOINS =
+  'change/scale change/etcd clusters/settings clusters/external clusters/terraform clusters/promote reports/address';
 const RESTORES = 'main clusters/total-loss clusters/ssh clusters/fips clusters/large-database clusters/gigabyte';
 const BACKUPS = `${RESTORES} loss/backups loss/snapshots adopt/restore adopt/restore-layouts`;
 const DRILLS = 'drills alerts monitoring/alerts clusters/reboot clusters/prediction';
@@ -22,7 +23,8 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/change/applications': 'clusters/reboot look/drain upgrades/minor adopt/life',
   'src/change/by-hand': 'usage/changed-by-hand reports/kubelet-settings',
   'src/change/endpoint': 'change/endpoint clusters/ssh adopt/life adopt/half-converted',
-  'src/change/kubeadm': 'adopt/life adopt/joins adopt/upgrade adopt/restore adopt/half-converted',
+  'src/change/kubeadm':
+    'adopt/life adopt/joins adopt/upgrade adopt/restore adopt/half-converted adopt/old adopt/oldest',
   'src/change/lifecycle': `${ROLLS} ${JOINS} clusters/reboot look/drain change/pod-network adopt/life adopt/joins adopt/upgrade`,
   'src/change/machine': `${ROLLS} ${JOINS} clusters/reboot clusters/ssh look/drain change/pod-network`,
   'src/change/own': `${ROLLS} ${JOINS} clusters/ssh reports/kept-volume`,

@@ -61,6 +61,7 @@ export const PARTS: Readonly<Record<string, readonly string[]>> = {
   ssh: ['clusters/ssh'],
   adoption: ['adopt/life', 'adopt/restore'],
   kubeadm: ['adopt/joins', 'adopt/upgrade'],
+  old: ['adopt/old'],
 };
 
 export interface Test {

@@ -54,7 +54,7 @@ function* endpointFindings(survey: Survey): Iterable<Finding> {
     yield fault(
       'no-endpoint',
       text,
-      'set controlPlaneEndpoint in cluster.yaml (docs/guides/one-to-three.md), then: quorate up',
+      `set controlPlaneEndpoint${endpoint ? ' to a free address, and loadBalancer.type to haproxy,' : ''} in cluster.yaml (docs/guides/one-to-three.md), then: quorate up`,
     );
   }
   if (hasEndpoint) yield* staleFindings(survey, endpoint.host, isLocal);

@@ -67,7 +67,10 @@ const inline = (value: unknown): string => writeYaml(value, { flow: true }).trim
 
 /** Throws ADOPTION_DECLINED. */
 export function adoptedFileText(survey: Survey, choices: FileChoices = {}): string {
-  const { name = nameOf(survey), level = toolOf(survey) === undefined ? 'manage' : 'operate' } = choices;
+  const {
+    name = nameOf(survey),
+    level = (toolOf(survey) ?? survey.machines.find(({ etcd }) => etcd)) ? 'operate' : 'manage',
+  } = choices;
   const port = apiPort(survey);
   const isExternal = survey.machines.some(({ role }) => role === 'etcd');
   const takesWorkloads = planesOf(survey).every(({ node }) => node?.takesWorkloads);
@@ -123,7 +126,8 @@ function endpointLines(survey: Survey, level: AdoptionLevel): readonly string[] 
   }
   return [
     `  controlPlaneEndpoint: ${authority}`,
-    '  # quorate does not run what serves this address. For another one, see docs/guides/change-the-endpoint.md.',
+    '  # quorate does not run what serves this address. For a virtual IP that it runs, write a free address above, and',
+    '  # type: haproxy. See docs/guides/change-the-endpoint.md.',
     '  loadBalancer: { type: external }',
   ];
 }
@@ -150,8 +154,8 @@ function sshFields({ host, user, port, keyPath }: SurveyedMachine['ssh']) {
   return { host, user, port: port === DEFAULTS.sshPort ? undefined : port, keyPath };
 }
 
-function machineLines({ name, role, node, address, ssh, facts }: SurveyedMachine): readonly string[] {
-  const entry = { name, role, zone: node?.zone, address, ssh: sshFields(ssh) };
+function machineLines({ name, role, etcd, node, address, ssh, facts }: SurveyedMachine): readonly string[] {
+  const entry = { name, role, etcd, zone: node?.zone, address, ssh: sshFields(ssh) };
   return [...(facts ? [] : ['    # Not reached: this is what the cluster says about it.']), `    - ${inline(entry)}`];
 }
 
@@ -165,10 +169,15 @@ function newMachineLines(survey: Survey): readonly string[] {
   const entryOf = (name: string) => ({
     name,
     role: 'control-plane',
+    // The default is the SSH host, which is in another network here.
+    address: first.address === first.ssh.host ? undefined : 'ADDRESS-IN-THE-CLUSTER',
     ssh: { ...sshFields(first.ssh), host: 'ADDRESS' },
   });
   return [
     '    # For three control planes, add these. They need an endpoint (above): docs/guides/one-to-three.md.',
     ...names.slice(0, 3 - planes.length).map((name) => `    # - ${inline(entryOf(name))}`),
+    ...(taken.length < 3
+      ? []
+      : ['    # Or give workers the role control-plane, and set allowSchedulingOnControlPlanes: true.']),
   ];
 }

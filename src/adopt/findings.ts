@@ -1,7 +1,10 @@
 // What is in the way in a surveyed cluster, each with the next command. Pure.
+
 import { hostsIn, isLoopback } from '../assess/model/layout.ts';
 import { peerAddress } from '../cluster/etcd/members.ts';
+import type { ObservedMember } from '../cluster/etcd/types.ts';
 import { abbreviateNames } from '../cluster/health/condition.ts';
+import { deadVoters } from '../cluster/health/dead-voters.ts';
 import { withOwnFacts } from '../cluster/observe/foreign.ts';
 import { count } from '../core/terminal/format.ts';
 import { firstLine, shellJoin } from '../core/text.ts';
@@ -11,7 +14,7 @@ import { flagOf } from '../node/layout.ts';
 import { daysLeftByPath, describeExpiry } from '../pki/inspect.ts';
 import { RENEW_BELOW_DAYS } from '../pki/problems.ts';
 import { hasLevel } from '../spec/owners.ts';
-import { endOfLifeDate, isoDate, whyUnsupported } from '../spec/releases.ts';
+import { ADOPTED_VERSIONS, endOfLifeDate, isoDate, whyUnsupported } from '../spec/releases.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { addressFindings } from './address-findings.ts';
 import { planesOf, toolOf } from './cluster-file.ts';
@@ -92,12 +95,12 @@ function* apiFindings({ api, apiProblem, kubeconfigProblem }: Survey): Iterable<
 function* versionFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
   const { version, api, takenAtMs } = survey;
   const ended = endOfLifeDate(version, isoDate(new Date(takenAtMs)));
-  if (whyUnsupported(version) !== undefined) {
+  if (whyUnsupported(version, true) !== undefined) {
     const text = `quorate has no binaries for Kubernetes ${version}: rehearsals and drills do not work, and backups are untested`;
     yield fault(
       'version-unsupported',
       text,
-      'upgrade with kubeadm, one minor version at a time; quorate version lists the supported ones',
+      `upgrade with kubeadm, one minor version at a time, until it runs ${ADOPTED_VERSIONS.at(-1)} or later`,
     );
   } else if (ended !== undefined)
     yield fault('version-ended', `Kubernetes ${version} has had no security fixes since ${ended}`, 'quorate upgrade');
@@ -105,6 +108,11 @@ function* versionFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> 
   if (behind.length > 0) {
     const list = abbreviateNames(behind.map((node) => `${node.name} (${node.version})`));
     yield note('version-skew', `kubelets with another version than the API's ${version}: ${list}`, 'quorate plan');
+  }
+  const withRpm = survey.machines.filter(({ facts }) => facts?.layout.programs.kubelet?.package?.manager === 'rpm');
+  if (withRpm.length > 0) {
+    const text = `quorate does not upgrade RPM packages: ${abbreviateNames(withRpm.map(({ name }) => name))}`;
+    yield note('rpm-packages', text, 'upgrade with kubeadm and dnf, then: quorate adopt --force');
   }
   const tool = toolOf(survey);
   if (tool === undefined) return;
@@ -169,7 +177,7 @@ function* memberFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
   const grow =
     toolOf(survey) && !hasLevel(spec, 'manage')
       ? `add control planes with ${toolOf(survey)}`
-      : 'add two control planes to cluster.yaml, as its comments show, then: quorate up';
+      : 'write two more control planes into cluster.yaml, as its comments show, then: quorate up';
   if (planesOf(survey).length === 1 && survey.api !== undefined)
     yield fault(
       'one-control-plane',
@@ -184,22 +192,44 @@ function* memberFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
     );
     return;
   }
-  const voters = members.filter(({ isLearner }) => !isLearner).length;
+  const hostOf = (member: ObservedMember) =>
+    machines.find(
+      (one) =>
+        one.address === peerAddress(member) || (member.name !== '' && one.facts?.layout.member?.name === member.name),
+    );
+  const voting = members.filter(({ isLearner }) => !isLearner);
+  const dead = deadVoters(
+    voting.map((one) => ({
+      name: one.name || one.id,
+      address: peerAddress(one),
+      isUp: one.error === undefined,
+      hasMachine: hostOf(one) !== undefined,
+    })),
+  );
+  for (const { title, command } of dead) yield fault('member-without-node', title, command);
+  const voters = voting.length - dead.length;
   if (voters % 2 === 0) {
     const effect =
-      voters === 2 ? 'the loss of either stops the API' : `they survive no more failures than ${voters - 1}`;
+      voters === 2
+        ? 'the loss of either stops the API'
+        : `they survive ${count(voters / 2 - 1, 'failure')}, as ${voters - 1} would`;
     yield fault(
       'even-members',
-      `etcd has ${voters} voting members: ${effect}`,
+      `etcd ${dead.length > 0 ? 'then ' : ''}has ${voters} voting members: ${effect}`,
       `for ${voters + 1}, add a machine to cluster.yaml, then: quorate up`,
     );
   }
+  yield* oddMembers(survey, members, hostOf);
+}
+
+function* oddMembers(
+  survey: Survey,
+  members: readonly ObservedMember[],
+  hostOf: (member: ObservedMember) => unknown,
+): Iterable<Finding> {
   for (const member of members) {
-    const [address, name] = [peerAddress(member), member.name || member.id];
+    const [address, name, host] = [peerAddress(member), member.name || member.id, hostOf(member)];
     const remove = `quorate etcd member remove ${name}`;
-    const host = machines.find(
-      (one) => one.address === address || (member.name !== '' && one.facts?.layout.member?.name === member.name),
-    );
     if (hostsIn(member.peerURLs.join(',')).every(isLoopback))
       yield fault(
         'member-loopback',
@@ -212,6 +242,7 @@ function* memberFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
         `etcd member ${name} (${address}) is a learner: its join did not finish`,
         host ? 'quorate up' : remove,
       );
+    else if (host === undefined && member.error !== undefined) continue;
     else if (host === undefined && survey.api !== undefined)
       yield fault(
         'member-without-node',

@@ -47,8 +47,12 @@ const ABILITIES: readonly (readonly [string, string, readonly string[]])[] = [
   ['renew certificates', 'quorate certs check', ['ca-key-missing']],
   ['maintain etcd', 'quorate etcd status', ['etcd-unreadable']],
   ['run failure drills', 'quorate drill list', ['api-unreadable', 'version-unsupported']],
-  ['upgrade through kubeadm', 'quorate upgrade', ['level', 'version-unsupported', ...KUBEADM_FAULTS]],
-  ['add and replace machines', 'quorate plan', ['level', 'ca-key-missing', ...KUBEADM_FAULTS]],
+  ['upgrade through kubeadm', 'quorate upgrade', ['level', 'version-unsupported', 'rpm-packages', ...KUBEADM_FAULTS]],
+  [
+    'add and replace machines',
+    'quorate plan',
+    ['level', 'ca-key-missing', 'version-unsupported', 'member-loopback', ...KUBEADM_FAULTS],
+  ],
   [
     'add or change the endpoint',
     'quorate plan',

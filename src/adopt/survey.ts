@@ -16,7 +16,14 @@ import { caHashesOf } from '../node/joined.ts';
 import { parseIPv4 } from '../spec/cidr.ts';
 import { isSubdomain } from '../spec/syntax.ts';
 import { type ApiView, declined, readApi } from './api.ts';
-import { type AccessOptions, findHost, type HostChoice, type ReachedHost, reachHost } from './hosts.ts';
+import {
+  type AccessOptions,
+  findHost,
+  type HostChoice,
+  type ReachedHost,
+  reachHost,
+  type WantedHost,
+} from './hosts.ts';
 import type { ControlPlaneHost, Survey, SurveyedMachine } from './surveyed.ts';
 import { readApiThrough, readIdFromDisk, readMembersByHttp, resolveNames } from './through-host.ts';
 
@@ -39,7 +46,7 @@ export async function survey(ctx: Context, options: SurveyOptions): Promise<Surv
   const plane = firstControlPlane(nodes.filter(({ role }) => role === 'control-plane'));
   const resolved = await resolveNames(ctx, plane, namesOfApi(api, nodes));
   const machines = [
-    ...(await mapLimit(nodes, HOSTS_AT_ONCE, (node) => withCaKey(ctx, node))),
+    ...(await mapLimit(nodes, HOSTS_AT_ONCE, (node) => withCaKey(ctx, withEtcd(node, nodes, resolved)))),
     ...(await reachEtcdHosts(ctx, options, nodes, seeds, resolved)),
   ];
   refuseUnusedChoices(options.hosts, machines);
@@ -112,8 +119,9 @@ function firstControlPlane(hosts: readonly ReachedHost[], kubeconfigProblem?: st
   const plane = planes.find(({ facts }) => facts.layout.components['kube-apiserver']?.pid !== undefined) ?? planes[0];
   if (plane !== undefined) return plane;
   const before = kubeconfigProblem === undefined ? '' : `the kubeconfig does not work (${kubeconfigProblem}), and `;
-  const hint = 'name a control plane: quorate adopt --host USER@HOST';
-  const error = hosts.find((host) => host.error !== undefined)?.error;
+  const failed = hosts.find((host) => host.error !== undefined);
+  const { error } = failed ?? {};
+  const hint = `name a control plane: quorate adopt --host ${failed && 'name' in failed ? `${failed.name}=` : ''}USER@HOST`;
   if (error !== undefined && reached.length === 0) {
     const code = error.code as QuorateError['code'];
     throw new QuorateError(code, `${before}${error.message}`, { hint: `${error.hint}; or ${hint}` });
@@ -219,7 +227,24 @@ function namesOfApi(api: ApiView | undefined, machines: readonly SurveyedMachine
   );
 }
 
-/** The hosts in --etcd-servers that are not control planes. Throws ADOPTION_DECLINED for a mixed topology. */
+function etcdServers(nodes: readonly SurveyedMachine[], resolved: Survey['resolved']): readonly WantedHost[] {
+  const servers = hostsIn(nodes.flatMap(({ facts }) => facts?.layout.apiServer?.etcdServers ?? []).join(','));
+  return [...new Set(servers)].map((host) => ({ name: host, addresses: resolved[host] ?? [host] }));
+}
+
+/** kubespray's inventory builder put the third member on a worker. */
+function withEtcd(
+  node: SurveyedMachine,
+  nodes: readonly SurveyedMachine[],
+  resolved: Survey['resolved'],
+): SurveyedMachine {
+  const isOwn = (address: string) =>
+    node.address === address || (!isLoopback(address) && node.facts?.addresses.includes(address));
+  const isServer = etcdServers(nodes, resolved).some(({ addresses }) => addresses.some(isOwn));
+  return node.role === 'worker' && isServer ? { ...node, etcd: true } : node;
+}
+
+/** The hosts in --etcd-servers that are not nodes. Throws ADOPTION_DECLINED for a mixed topology. */
 async function reachEtcdHosts(
   ctx: Context,
   options: SurveyOptions,
@@ -227,18 +252,16 @@ async function reachEtcdHosts(
   seeds: readonly ReachedHost[],
   resolved: Survey['resolved'],
 ): Promise<readonly SurveyedMachine[]> {
-  const servers = hostsIn(nodes.flatMap(({ facts }) => facts?.layout.apiServer?.etcdServers ?? []).join(','));
-  const hosts = [...new Set(servers)].map((host) => ({ name: host, addresses: resolved[host] ?? [host] }));
+  const hosts = etcdServers(nodes, resolved);
   const nodeAt = ([address = '']: readonly string[]) =>
     nodes.find((node) => node.address === address || node.facts?.addresses.includes(address));
-  const outside = hosts.filter(
-    ({ addresses }) => !isLoopback(addresses[0] ?? '') && nodeAt(addresses)?.role !== 'control-plane',
-  );
+  const outside = hosts.filter(({ addresses }) => !isLoopback(addresses[0] ?? '') && nodeAt(addresses) === undefined);
   const [first] = outside;
+  const holders = hosts.flatMap(({ addresses }) => nodeAt(addresses) ?? []);
+  const worker = holders.find(({ role }) => role === 'worker');
+  if (worker !== undefined && !nodes.every((node) => node.role === 'worker' || holders.includes(node)))
+    throw declined(`etcd runs on the worker ${worker.name}, and not on every control plane`);
   if (first === undefined) return [];
-  const worker = outside.map(({ addresses }) => nodeAt(addresses)).find(Boolean);
-  if (worker !== undefined)
-    throw declined(`etcd runs on the worker ${worker.name}, and cluster.yaml gives each machine one role`);
   if (outside.length < hosts.length)
     throw declined(
       `etcd runs both on control planes and on ${first.name}, and cluster.yaml has either stacked or external etcd`,

@@ -9,6 +9,8 @@ export type ControlPlaneHost = ReachedHost & Required<Pick<ReachedHost, 'facts' 
 export interface SurveyedMachine extends ReachedHost {
   readonly name: string;
   readonly role: Role;
+  /** A worker with an etcd member. */
+  readonly etcd?: true;
   readonly address: string;
   readonly node?: ApiNode;
   /** Only for control planes that were reached. */

@@ -1,6 +1,6 @@
 // The version of every component of a Kubernetes release.
 import { QuorateError } from '../core/errors.ts';
-import { KUBERNETES_VERSIONS, testedRelease, whyUnsupported } from '../spec/releases.ts';
+import { isOnlyAdopted, KUBERNETES_VERSIONS, testedRelease, whyUnsupported } from '../spec/releases.ts';
 import { isOlder } from '../spec/versions.ts';
 import { cachedKubeadmVersions, type KubeadmVersions } from './releases/store.ts';
 
@@ -42,6 +42,8 @@ interface Release {
 const IN_1_36 = { etcd: 'v3.6.16', coredns: 'v1.14.2' } as const;
 const EARLIER = { ...IN_1_36, etcd: 'v3.6.14', containerd: 'v2.4.1' } as const;
 const BEFORE_1_36 = { ...EARLIER, coredns: 'v1.13.1' } as const;
+/** quorate installs nothing else in these clusters. kubeadm's own images have their etcd. */
+const BEFORE_1_34 = { ...IN_1_36, etcd: 'v3.5.37' } as const;
 
 /**
  * Never change an entry, and add only the newest patch release of a minor version: an unlisted release inherits the
@@ -93,13 +95,17 @@ export function componentVersions(kubernetesVersion: string): ComponentVersions 
   const listed = releaseOf(kubernetesVersion);
   if (listed !== undefined) return { kubernetes: kubernetesVersion, ...COMPONENTS, ...listed.parts };
   requireSupported(kubernetesVersion);
+  if (isOnlyAdopted(kubernetesVersion)) return { kubernetes: kubernetesVersion, ...COMPONENTS, ...BEFORE_1_34 };
   const before = { ...COMPONENTS, ...releaseOf(releaseBefore(kubernetesVersion))?.parts };
   return { kubernetes: kubernetesVersion, ...before, ...newerParts(before, cachedKubeadmVersions(kubernetesVersion)) };
 }
 
 /** True if the component versions of a release are known for certain. */
 export function isKnownRelease(kubernetesVersion: string): boolean {
-  return releaseOf(kubernetesVersion) !== undefined || cachedKubeadmVersions(kubernetesVersion) !== undefined;
+  return (
+    isOnlyAdopted(kubernetesVersion) ||
+    (releaseOf(kubernetesVersion) ?? cachedKubeadmVersions(kubernetesVersion)) !== undefined
+  );
 }
 
 /** The h1: hash of k8s.io/kubernetes; undefined for a release that is not listed. */
@@ -109,7 +115,7 @@ export function kubernetesModuleSum(kubernetesVersion: string): string | undefin
 
 /** Throws SPEC_UNSUPPORTED for a version that no cluster can run. */
 export function requireSupported(kubernetesVersion: string): void {
-  const reason = whyUnsupported(kubernetesVersion);
+  const reason = whyUnsupported(kubernetesVersion, true) && whyUnsupported(kubernetesVersion);
   if (reason === undefined) return;
   throw new QuorateError('SPEC_UNSUPPORTED', `Kubernetes ${kubernetesVersion} ${reason}`, {
     hint: `choose ${testedRelease(kubernetesVersion)}, or see: quorate upgrade`,

@@ -1,7 +1,7 @@
 // Where each binary comes from: its official release, and the project to build it from.
 
 import { QuorateError } from '../core/errors.ts';
-import { whyUnsupported } from '../spec/releases.ts';
+import { ADOPTED_VERSIONS, whyUnsupported } from '../spec/releases.ts';
 import { type ImageRecipe, imageRecipe, projects } from './build/index.ts';
 import {
   AGNHOST_VERSION,
@@ -246,12 +246,13 @@ export function unknownArtifactError({ name, version }: Artifact): QuorateError 
  */
 function recipeNamed(artifact: Artifact, binary: string): BinaryRecipe {
   // Kubernetes' own programs and images have its version.
-  const own = whyUnsupported(artifact.version) === undefined ? [artifact.version] : [];
-  const release = [...own, ...supportedKubernetesVersions(), ...discoveredReleases()].find((version) =>
-    [...allArtifacts(version), ...rehearsalPrograms(version)].some(
-      ({ kind, name, version: known }) =>
-        kind === artifact.kind && name === artifact.name && known === artifact.version,
-    ),
+  const own = whyUnsupported(artifact.version, true) === undefined ? [artifact.version] : [];
+  const release = [...own, ...supportedKubernetesVersions(), ...discoveredReleases(), ...ADOPTED_VERSIONS].find(
+    (version) =>
+      [...allArtifacts(version), ...rehearsalPrograms(version)].some(
+        ({ kind, name, version: known }) =>
+          kind === artifact.kind && name === artifact.name && known === artifact.version,
+      ),
   );
   const recipes = release === undefined ? [] : binaryRecipes(release, archOf(artifact), osOf(artifact));
   const named = recipes.find(({ name }) => name === binary);

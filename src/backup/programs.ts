@@ -11,7 +11,7 @@ import { type ArchiveLabel, type ArchiveMeta, minorVersionNumber } from '../back
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf } from '../core/errors.ts';
 import { machinesWithOwnFiles } from '../node/components/machine-files.ts';
-import { nearestRelease } from '../spec/releases.ts';
+import { ADOPTED_VERSIONS, nearestRelease } from '../spec/releases.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 /** Paths of the binaries that a rehearsal runs. */
@@ -88,8 +88,9 @@ export async function programsToRehearse(
 async function nearestEtcd(version: string): Promise<readonly BinaryArtifact[]> {
   const distance = (release: string) =>
     Math.abs(minorVersionNumber(componentVersions(release).etcd) - minorVersionNumber(version));
-  const least = Math.min(...supportedKubernetesVersions().map(distance));
-  const choices = supportedKubernetesVersions()
+  const releases = [...supportedKubernetesVersions(), ...ADOPTED_VERSIONS];
+  const least = Math.min(...releases.map(distance));
+  const choices = releases
     .filter((release) => distance(release) === least)
     .map((release) => rehearsalPrograms(release).filter(({ name }) => name.startsWith('etcd')));
   for (const programs of choices) {

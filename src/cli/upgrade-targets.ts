@@ -3,7 +3,7 @@ import { type ArtifactRequirements, requiredArtifacts, supportedKubernetesVersio
 import { listArtifacts } from '../artifacts/list.ts';
 import { forArchitectures, goArch } from '../artifacts/platform.ts';
 import { discoveredReleases } from '../artifacts/releases/store.ts';
-import { DEFAULT_KUBERNETES_VERSION, endOfLifeDate, minorOf, minorRelease } from '../spec/releases.ts';
+import { DEFAULT_KUBERNETES_VERSION, endOfLifeDate, isOnlyAdopted, minorOf, minorRelease } from '../spec/releases.ts';
 import { compareVersions, controlPlaneUpgrade, newestFirst, parseVersion, type Version } from '../spec/versions.ts';
 
 export interface UpgradeTarget {
@@ -28,17 +28,22 @@ export async function upgradeTargets(
   releases: readonly string[],
   today: string,
   architectures: readonly string[] = [goArch()],
+  /** The cluster can pass several minor versions in one command. */
+  climbs = false,
 ): Promise<readonly UpgradeTarget[]> {
   const shown = newestFirst([
     ...new Set([...newestOfMinors(releases), ...supportedKubernetesVersions(), ...discoveredReleases()]),
   ]);
   const current = parseVersion(from ?? '');
-  const recommended = current && recommendedFrom(current, shown, today);
+  const isOld = climbs && isOnlyAdopted(from ?? '');
+  const oldest = shown.findLast((one) => endOfLifeDate(one, today) === undefined);
+  const supported = shown.find((one) => minorRelease(one) === minorRelease(oldest ?? ''));
+  const recommended = isOld ? supported : current && recommendedFrom(current, shown, today);
   return await Promise.all(
     shown.map(
       async (version): Promise<UpgradeTarget> => ({
         version,
-        ...verdictOn(current, version),
+        ...verdictOn(current, version, climbs),
         availability: (await isCached({ ...needs, kubernetesVersion: version }, architectures)) ? 'cached' : 'released',
         endOfLife: minorRelease(version)?.endOfLife ?? '',
         ...(version === recommended ? { recommended: true } : {}),
@@ -56,9 +61,11 @@ function newestOfMinors(releases: readonly string[]): readonly string[] {
   return [...newest.values()];
 }
 
-function verdictOn(from: Version | undefined, version: string): Pick<UpgradeTarget, 'ok' | 'reason'> {
+function verdictOn(from: Version | undefined, version: string, climbs: boolean): Pick<UpgradeTarget, 'ok' | 'reason'> {
   const to = parseVersion(version);
   if (from === undefined || to === undefined) return { ok: false, reason: 'the current version is unknown' };
+  if (climbs && to.minor - from.minor > 1)
+    return { ok: true, reason: `${to.minor - from.minor} upgrades, one for each minor version` };
   const { ok, reason } = controlPlaneUpgrade(from, to);
   return { ok, reason };
 }

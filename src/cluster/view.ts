@@ -135,9 +135,9 @@ function makeView(spec: ClusterSpec, observed: Partial<Observation>): ClusterVie
   };
 }
 
-/** Whether etcd members run on machines of this role. */
-export function runsEtcd({ etcd }: ClusterSpec, { role }: Pick<MachineSpec, 'role'>): boolean {
-  return role === (etcd.topology === 'external' ? 'etcd' : 'control-plane');
+/** Whether the machine has an etcd member. */
+export function runsEtcd({ etcd }: ClusterSpec, machine: Pick<MachineSpec, 'role' | 'etcd'>): boolean {
+  return machine.etcd === true || machine.role === (etcd.topology === 'external' ? 'etcd' : 'control-plane');
 }
 
 type Seen = Omit<MachineView, 'stage' | 'mayFail'>;

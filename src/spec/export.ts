@@ -83,7 +83,7 @@ function machineOf(machine: MachineSpec) {
   const { name, role, zone, address, address6, providerID, labels, taints, kubelet, local, ssh, fake } = machine;
   const sorted = Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1));
   return {
-    ...{ name, role, zone, address, address6, providerID },
+    ...{ name, role, etcd: machine.etcd, zone, address, address6, providerID },
     labels: sorted.length === 0 ? undefined : Object.fromEntries(sorted),
     taints: taints.length === 0 ? undefined : taints.map(({ key, value, effect }) => ({ key, value, effect })),
     kubelet,

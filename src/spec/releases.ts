@@ -7,6 +7,9 @@ import { isOlder, parseVersion, type Version } from './versions.ts';
  */
 export const KUBERNETES_VERSIONS = ['v1.37.3', 'v1.36.3', 'v1.36.1', 'v1.35.4', 'v1.34.4'] as const;
 
+/** The last release of each older minor version. Only adopted clusters run these minor versions. */
+export const ADOPTED_VERSIONS: readonly string[] = ['v1.33.13', 'v1.32.13', 'v1.31.14', 'v1.30.14'];
+
 export const DEFAULT_KUBERNETES_VERSION: string = KUBERNETES_VERSIONS[0];
 
 export interface MinorRelease {
@@ -24,6 +27,13 @@ export const MINOR_RELEASES: readonly MinorRelease[] = [
   { minor: 'v1.34', endOfLife: '2026-10-27' },
 ];
 
+const ADOPTED_MINORS: readonly MinorRelease[] = [
+  { minor: 'v1.33', endOfLife: '2026-06-28' },
+  { minor: 'v1.32', endOfLife: '2026-02-28' },
+  { minor: 'v1.31', endOfLife: '2025-11-11' },
+  { minor: 'v1.30', endOfLife: '2025-07-15' },
+];
+
 /** v1.36 of v1.36.3. */
 export function minorOf({ major, minor }: Pick<Version, 'major' | 'minor'>): string {
   return `v${major}.${minor}`;
@@ -32,17 +42,23 @@ export function minorOf({ major, minor }: Pick<Version, 'major' | 'minor'>): str
 /** Undefined for a minor version that quorate does not know. */
 export function minorRelease(version: string): MinorRelease | undefined {
   const parsed = parseVersion(version);
-  return parsed && MINOR_RELEASES.find(({ minor }) => minor === minorOf(parsed));
+  return parsed && [...MINOR_RELEASES, ...ADOPTED_MINORS].find(({ minor }) => minor === minorOf(parsed));
+}
+
+export function isOnlyAdopted(version: string): boolean {
+  return ADOPTED_MINORS.some((one) => one === minorRelease(version));
 }
 
 /** Why clusters cannot run a version, for the end of a sentence; undefined when they can. */
-export function whyUnsupported(version: string): string | undefined {
+export function whyUnsupported(version: string, isAdopted = false): string | undefined {
   if (!/^v?\d+\.\d+\.\d+$/.test(version)) {
     return parseVersion(version)?.prerelease === undefined
       ? 'is not a Kubernetes release, such as v1.37.3'
       : 'is a pre-release, and clusters run releases only';
   }
-  if (minorRelease(version) !== undefined) return undefined;
+  if (minorRelease(version) !== undefined && (isAdopted || !isOnlyAdopted(version))) return undefined;
+  if (isAdopted)
+    return `is not supported: quorate manages ${ADOPTED_MINORS.at(-1)?.minor} to ${MINOR_RELEASES[0]?.minor}`;
   const known = MINOR_RELEASES.map(({ minor }) => minor).join(', ');
   return `is not supported: this version of quorate installs patch releases of ${known}`;
 }
@@ -55,8 +71,8 @@ export function testedRelease(version: string): string {
 
 /** The version itself, or for an unsupported one the oldest or newest tested release. */
 export function nearestRelease(version: string): string {
-  if (whyUnsupported(version) === undefined) return version;
-  const oldest = KUBERNETES_VERSIONS.at(-1) ?? DEFAULT_KUBERNETES_VERSION;
+  if (whyUnsupported(version, true) === undefined) return version;
+  const oldest = ADOPTED_VERSIONS.at(-1) ?? DEFAULT_KUBERNETES_VERSION;
   return isOlder(version, oldest) ? oldest : DEFAULT_KUBERNETES_VERSION;
 }
 

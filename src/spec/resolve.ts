@@ -154,6 +154,7 @@ function resolveMachine(machine: MachineFile, address: string): MachineSpec {
     ...{
       name,
       role,
+      etcd: machine.etcd || undefined,
       zone,
       address,
       providerID,

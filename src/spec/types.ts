@@ -25,6 +25,8 @@ export interface MachineSpec {
   /** The node name. In a cluster that quorate built, also the host name and etcd member name. */
   readonly name: string;
   readonly role: Role;
+  /** A worker that has an etcd member too. */
+  readonly etcd?: true;
   readonly zone?: string;
   /** The IPv4 address for other machines. */
   readonly address: string;
@@ -263,7 +265,12 @@ export function controlPlanes(spec: ClusterSpec): readonly MachineSpec[] {
 
 /** Machines with an etcd member. */
 export function etcdMachines(spec: ClusterSpec): readonly MachineSpec[] {
-  return spec.etcd.topology === 'external' ? machinesOf(spec, 'etcd') : controlPlanes(spec);
+  return spec.etcd.topology === 'external' ? machinesOf(spec, 'etcd') : withEtcdWorkers(spec, controlPlanes(spec));
+}
+
+export function withEtcdWorkers(spec: ClusterSpec, others: readonly MachineSpec[]): readonly MachineSpec[] {
+  const workers = spec.adopted === undefined ? [] : spec.machines.filter(({ etcd }) => etcd);
+  return workers.length === 0 ? others : [...others, ...workers];
 }
 
 /** Machines that run a load balancer and can hold the virtual IP: control planes, unless others have that role. */

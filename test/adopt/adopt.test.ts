@@ -87,12 +87,7 @@ describe('a single machine with etcd in /data/etcd', () => {
 
   it('is adopted when all of its certificates have expired', async () => {
     const id = await c.kubectl('get namespace kube-system -o jsonpath={.metadata.uid}');
-    const request = 'openssl x509 -in $1.crt -key $1.key -x509toreq -copy_extensions copy -ext subjectAltName';
-    const sign = 'openssl x509 -req -CA $2.crt -CAkey $2.key -copy_extensions copy -days 0 -out new';
-    const expire = `expire() { ${request} | ${sign}; mv new $1.crt; }`;
-    const leaves =
-      'expire apiserver ca; for name in server peer healthcheck-client; do expire etcd/$name etcd/ca; done';
-    await c.hosts.run('cp1', `cd /etc/kubernetes/pki; ${expire}; ${leaves}`);
+    await c.hosts.asOwner('cp1', ['expire']);
     await until('the API is refused', () =>
       c.kubectl('get nodes').then(
         () => undefined,

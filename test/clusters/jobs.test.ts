@@ -133,7 +133,7 @@ it('notices the first way to break each', async () => {
   const found = await noticed();
   for (const cause of [
     /kubelet of w2/,
-    /no target of .*kubelet.*403/,
+    /no target of .*403/,
     /overlaps/,
     /violates PodSecurity/,
     /no valid listener/,

@@ -1,6 +1,6 @@
 // Hosts that are reached over SSH: local machines with nothing but an operating system and sshd.
+
 import { rmSync } from 'node:fs';
-import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, expect } from 'vitest';
 import type { ExecOptions } from '../../src/core/command.ts';
 import { silentContext } from '../../src/core/context.ts';
@@ -8,6 +8,7 @@ import { createLocalDriver } from '../../src/machines/local/index.ts';
 import type { MachineProvider } from '../../src/machines/machine.ts';
 import { installSudo, makeLab, startServer } from '../contract/ssh-subject.ts';
 import { makeSpec, type SpecOptions } from '../helpers/spec.ts';
+import { asFirmware } from './firmware.ts';
 import { LIMITS_ON_SHARED_DISK } from './limits.ts';
 import { makeLikeUbuntu } from './ubuntu-server.ts';
 
@@ -91,11 +92,4 @@ export function useSshHosts(name: string, prefix: string, { likeUbuntu, ...count
         },
       }),
   };
-}
-
-/** Switches hosts on again when they go off, as their firmware would, until `done` is settled. */
-export async function asFirmware(done: Promise<unknown>, switchOn: () => readonly Promise<unknown>[]): Promise<void> {
-  const settled = Promise.allSettled([done]).then(() => true);
-  // One may go off in the middle of being looked at.
-  while (!(await Promise.race([settled, setTimeout(1000, false)]))) await Promise.allSettled(switchOn());
 }

@@ -98,6 +98,10 @@ export function mentions(values: readonly string[], address: string): boolean {
   return values.some((value) => pattern.test(value)) || (values.includes(host) && values.includes(String(port)));
 }
 
+/** As a flag, and in both formats of kubeadm-config. Another issuer would invalidate every token. */
+const ISSUER = /(service-account-issuer|api-audiences)(=|: |\s+value: )\S+/g;
+const KEEP_ISSUER = 'it is the issuer of tokens, which stay valid; only OIDC discovery needs the address';
+
 type Connect = () => Promise<KubeClient>;
 
 async function listPods(connect: Connect): Promise<V1Pod[]> {
@@ -119,8 +123,10 @@ async function configMapClients(
   for await (const { items } of pages) {
     for (const { metadata, data = {} } of items) {
       const name = `ConfigMap ${metadata?.namespace}/${metadata?.name}`;
-      const used = addresses.filter((address) => mentions(Object.values(data), address));
-      found.push(...used.map((address) => ({ address, name, kind: 'configmap' as const, fix: changeTo(spec) })));
+      const values = Object.values(data);
+      const others = values.map((value) => value.replace(ISSUER, ''));
+      for (const address of addresses.filter((one) => mentions(values, one)))
+        found.push({ address, name, kind: 'configmap', fix: mentions(others, address) ? changeTo(spec) : KEEP_ISSUER });
     }
   }
   return found;
@@ -152,9 +158,7 @@ function podClients(spec: ClusterSpec, pod: V1Pod, addresses: readonly string[])
       const isIssuer = values.some(
         (value) => value.startsWith('--service-account-issuer=') && mentions([value], address),
       );
-      const fix = isIssuer
-        ? 'it is the issuer of tokens, which stay valid; only OIDC discovery needs the address'
-        : changeTo(spec);
+      const fix = isIssuer ? KEEP_ISSUER : changeTo(spec);
       return { address, name: podTitle(pod), kind: 'pod', fix };
     });
 }

@@ -1,4 +1,5 @@
 // kubeadm starts all DNS pods on the first node, where they stay until something deletes one.
+
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { evictPod, isReady } from '../../cluster/kube/pods.ts';
@@ -6,9 +7,10 @@ import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { waitFor } from '../../core/wait.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
+import { isWorkerToPromote } from '../kubeadm/machines.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { isJoined, type SeenMachine, seenMachines } from './addresses.ts';
+import { isCurrent, isJoined, recordedEndpoint, type SeenMachine, seenMachines } from './addresses.ts';
 import { clearPending, markPending } from './marks.ts';
 
 const MARK = 'spread-dns';
@@ -23,9 +25,16 @@ function marked(spec: ClusterSpec, observed: Observed): readonly SeenMachine[] {
   return seenMachines(observed, controlPlanes(spec)).filter(({ facts }) => facts.endpoint?.pending[MARK] !== undefined);
 }
 
-/** Where DNS runs is the owner's business, unless control planes are being added. */
+/** Where DNS runs is the owner's business, unless control planes are being added or the endpoint changes. */
 function isDue(spec: ClusterSpec, observed: Observed): boolean {
-  return isOnOneNode(observed.kube?.dnsNodes ?? []) && !controlPlanes(spec).every((one) => isJoined(observed, one));
+  const isGrowing = controlPlanes(spec).some(
+    (one) => !isJoined(observed, one) || isWorkerToPromote(spec, observed, one),
+  );
+  const isMoving = !spec.endpoint.isDirect && !isCurrent(spec, recordedEndpoint(observed)) && spec.machines.length > 1;
+  return (
+    isOnOneNode(observed.kube?.dnsNodes ?? []) &&
+    (isGrowing || (isMoving && observed.kube?.clusterConfiguration !== undefined))
+  );
 }
 
 /** Before the joins, so that a run that is killed after them still spreads DNS. */

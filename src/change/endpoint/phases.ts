@@ -1,4 +1,5 @@
 // Gives a cluster its endpoint, or another one: serve it, prove it, then move the clients. Old addresses keep working.
+
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
@@ -8,6 +9,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { isOurs, type Part } from '../../spec/owners.ts';
 import { balancerHosts } from '../../spec/previous-endpoints.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
+import { reach } from '../kubeadm/check-peers.ts';
 import { type ApiPhase, type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import {
   allControlPlanes,
@@ -124,10 +126,21 @@ function proofStep(spec: ClusterSpec, observed: Observed): Step {
     lane: SERIAL_LANE,
     title: `check that every node reaches the API at ${spec.endpoint.authority}`,
     why: 'before any client moves',
-    explain: async () =>
-      left.map((user) => ({ warning: `${nameOf(user)} keeps ${user.address}: ${fixOf(spec, user)}` })),
+    explain: async (ctx, { fleet }) => [
+      ...(await unservedWarnings(ctx, fleet, observed)),
+      ...left.map((user) => ({ warning: `${nameOf(user)} keeps ${user.address}: ${fixOf(spec, user)}` })),
+    ],
     run: (ctx, { fleet }) => prove(ctx, fleet, observed),
   };
+}
+
+async function unservedWarnings(ctx: Context, fleet: Fleet, observed: Observed): Promise<{ warning: string }[]> {
+  const { endpoint, loadBalancer, machines } = fleet.spec;
+  const [first] = loadBalancer.type === 'external' ? seenMachines(observed, machines) : [];
+  if (first === undefined || (await reach(ctx, fleet.machine(first.machine.name), [endpoint.authority])).size === 0)
+    return [];
+  const fix = 'start your load balancer, or let quorate run one with loadBalancer: { type: haproxy }';
+  return [{ warning: `nothing serves ${endpoint.authority}, so the run will stop here: ${fix}` }];
 }
 
 async function prove(ctx: Context, fleet: Fleet, observed: Observed): Promise<void> {

@@ -49,7 +49,7 @@ export async function checkQuorumGate(
 
 async function observeLeader(ctx: Context, tools: Pick<Toolbox, 'fleet' | 'observe'>): Promise<Observation> {
   // Workers have no part in the quorum, and there may be hundreds.
-  const servers = tools.fleet.machines.filter(({ role }) => role !== 'worker');
+  const servers = tools.fleet.machines.filter(({ role, etcd }) => role !== 'worker' || etcd);
   for (let attempt = 1; ; attempt++) {
     const observed = await tools.observe(ctx, ['etcd', 'kube'], servers);
     const { leader } = clusterView(tools.fleet.spec, observed);

@@ -19,6 +19,7 @@ import { appliesIn, isOurs, type OfPart } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { compareVersions, kubeletSkew, parseVersion } from '../../spec/versions.ts';
 import { refuseEndpointChange } from '../endpoint/guard.ts';
+import { refuseTaintedPromotions } from '../lifecycle/join.ts';
 import type { Phase } from '../step.ts';
 import type { FieldChange } from './field-change.ts';
 import { adoptedNameChange, changesVersion } from './guard-adopted.ts';
@@ -168,7 +169,7 @@ function fipsChange(spec: ClusterSpec, { kube }: Observed): FieldChange[] {
   return [{ field: 'spec.fips', was: `${was}`, is: `${is}`, why }];
 }
 
-/** A machine cannot change its address, role or driver under the same name. */
+/** A machine cannot change its address, role or driver under the same name, except from worker to control plane. */
 function machineChanges(spec: ClusterSpec, observed: Observed, phases: readonly Phase[]): FieldChange[] {
   const record = observed.kube?.record;
   if (record === undefined) return [];
@@ -176,10 +177,13 @@ function machineChanges(spec: ClusterSpec, observed: Observed, phases: readonly 
   const machines = record.machines.flatMap((old): FieldChange[] => {
     const now = findByName(spec.machines, old.name);
     if (now === undefined || hasLeft(observed, old)) return [];
+    const isPromoted = old.role === 'worker' && now.role === 'control-plane';
+    if (isPromoted && !phases.some(({ retires }) => retires === old.name)) refuseTaintedPromotions([now]);
     const isRetired = phases.some(({ retires }) => retires === old.name);
     return (['address', 'address6', 'role', 'driver'] as const).flatMap((field) => {
       const [was, is] = [old[field], now[field]];
-      if (!was || !is || was === is || (field.startsWith('address') && isRetired)) return [];
+      if (!was || !is || was === is || (field.startsWith('address') ? isRetired : field === 'role' && isPromoted))
+        return [];
       const reason = field === 'address' ? 'certificates, firewalls and etcd members contain it' : why;
       return [{ field: `${field} of ${old.name}`, was, is, why: reason }];
     });

@@ -99,6 +99,17 @@ export async function whyNotInstallable(
   }
 }
 
+/** The releases of a package that these sources would offer, such as v1.33.4. Changes nothing. */
+export async function releasesIn(
+  ctx: Context,
+  host: Machine,
+  name: string,
+  sources: readonly TextFile[],
+): Promise<string[]> {
+  const listed = await runApt(ctx, host, ['versions', name], sources);
+  return [...listed.matchAll(/\| *(\d+\.\d+\.\d+)-/g)].map(([, version]) => `v${version}`);
+}
+
 export async function stageKubeadm(
   ctx: Context,
   host: Machine,

@@ -10,16 +10,18 @@ import { isPresent } from '../../core/reading.ts';
 import { shellQuote } from '../../core/text.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { CgroupFacts } from '../../node/cgroup-facts.ts';
+import type { MachineFacts } from '../../node/facts.ts';
 import { apiPortOf, flagOf } from '../../node/layout.ts';
 import { ETCD_CLIENT_PORT, ETCD_PEER_PORT, KUBELET_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
-import { isOlder } from '../../spec/versions.ts';
+import { isOlder, parseVersion } from '../../spec/versions.ts';
 import type { Toolbox } from '../toolbox.ts';
+import { firewallObstacles, networkObstacles, runtimeObstacles } from './check-peers.ts';
 import { compareWithKubeadm, type Obstacle, refuseObstacles, refuseUnequal } from './compare.ts';
 import { type KubeadmConfig, readKubeadmConfig } from './config.ts';
 import { hostsLine, planFiles } from './join-files.ts';
-import { isJoining, joiningMachines, type Model, modelFor } from './machines.ts';
-import { planSoftware } from './node-software.ts';
+import { isJoining, isMember, joiningMachines, type Model, modelFor } from './machines.ts';
+import { planSoftware, programVersion } from './node-software.ts';
 
 const MACHINES_AT_ONCE = 8;
 
@@ -54,8 +56,11 @@ export async function checkJoins(ctx: Context, tools: Toolbox, observed: Observe
     const facts = observed.machines[machine.name]?.facts;
     if (facts === undefined || isJoining(facts)) return [];
     const [host, source] = [fleet.machine(machine.name), fleet.machine(model.machine.name)];
+    const misplaced = networkObstacles(fleet.spec, observed, machine);
+    if (misplaced.length > 0) return misplaced;
+    const isNode = isMember(observed, machine.name);
     const checks = await Promise.allSettled([
-      planSoftware(ctx, fleet, machine.name, facts, model),
+      isNode ? requireVersion(ctx, host, facts, config) : planSoftware(ctx, fleet, machine.name, facts, model),
       planFiles(ctx, fleet, machine, model),
       hostsLine(ctx, host, source, fleet.spec.endpoint.host),
     ]);
@@ -66,11 +71,34 @@ export async function checkJoins(ctx: Context, tools: Toolbox, observed: Observe
     });
     return [
       ...refused,
-      ...cgroupObstacles(machine.name, facts, model.facts, config),
-      ...(await hostObstacles(ctx, host, machine, model, config)),
+      ...(isNode ? [] : cgroupObstacles(machine.name, facts, model.facts, config)),
+      ...(isNode ? [] : await runtimeObstacles(ctx, host, model.facts, config)),
+      ...(await hostObstacles(ctx, host, machine, model, config, isNode)),
+      ...(await firewallObstacles(ctx, fleet, observed, machine, model)),
     ];
   });
   refuseObstacles(obstacles.flat(), what);
+}
+
+/** A worker's own kubeadm writes its control plane. Throws KUBEADM_UNFIT. */
+async function requireVersion(
+  ctx: Context,
+  host: Machine,
+  { layout }: MachineFacts,
+  { cluster }: KubeadmConfig,
+): Promise<void> {
+  const minorOf = (version = '') => parseVersion(version)?.minor;
+  for (const name of ['kubeadm', 'kubelet'] as const) {
+    const has = await programVersion(ctx, host, layout.programs[name]?.path);
+    if (minorOf(has) === minorOf(cluster.kubernetesVersion)) continue;
+    throw new QuorateError(
+      'KUBEADM_UNFIT',
+      `${host.name} cannot become a control plane: its ${name} is ${has ?? 'missing'}`,
+      {
+        hint: `bring it to ${cluster.kubernetesVersion} first: undo the edit of its role, then run: quorate up`,
+      },
+    );
+  }
 }
 
 /** The kubelet gets the settings of `model`, a node that works. */
@@ -97,6 +125,7 @@ async function hostObstacles(
   { name, role, address }: MachineSpec,
   { facts: { layout } }: Model,
   { kubelet }: KubeadmConfig,
+  isNode: boolean,
 ): Promise<readonly Obstacle[]> {
   const member = role === 'control-plane' ? layout.member : undefined;
   const { stdout } = await host.exec(ctx, ['sh', '-c', HOST_SCRIPT, 'check', member?.dataDir ?? '']);
@@ -106,12 +135,12 @@ async function hostObstacles(
     found.push({ text: `${name} cannot join: ${text}`, hint: `on ${name}: ${command}` });
   const allowsSwap =
     kubelet.failSwapOn === false || layout.components.kubelet?.flags.get('fail-swap-on')?.at(-1) === 'false';
-  if (lines.includes('swap') && !allowsSwap)
+  if (lines.includes('swap') && !allowsSwap && !isNode)
     add('the kubelet does not start with swap', 'swapoff -a, and remove swap from /etc/fstab');
   const data = `${member?.dataDir}/member`;
   if (lines.includes('data')) add(`${data} has the data of an etcd member`, `mv ${shellQuote(data)} /root/`);
   const ports = [
-    KUBELET_PORT,
+    ...(isNode ? [] : [KUBELET_PORT]),
     ...(role === 'control-plane' ? [apiPortOf(layout)] : []),
     ...(member ? [ETCD_CLIENT_PORT, ETCD_PEER_PORT] : []),
   ];

@@ -56,13 +56,32 @@ export async function readKubeadmConfig(kube: KubeClient): Promise<KubeadmConfig
     const text = await readConfigMapKey(kube, name, key);
     if (text === undefined) throw refuse(`is missing, or has no ${key}`);
     const content = parseObject(text, (why) => refuse(`cannot be read: ${why}`));
-    // kubeadm has stored v1beta4 at every init and upgrade since v1.31.
-    if (/^kubeadm.*beta[123]$/.test(String(content.apiVersion)))
+    if (/^kubeadm.*beta[12]$/.test(String(content.apiVersion)))
       throw refuse(`has the old format ${content.apiVersion}`);
-    return content;
+    return isBeta3(content) ? withArgs(content, asList) : content;
   };
   const [cluster, kubelet] = await Promise.all([read('cluster', 'kubeadm'), read('kubelet', 'kubelet')]);
   return { cluster: cluster as ClusterConfiguration, kubelet };
+}
+
+/** The format of kubeadm v1.30. quorate works with the lists of v1beta4, and converts at both ends. */
+export function isBeta3({ apiVersion }: Json): boolean {
+  return apiVersion === 'kubeadm.k8s.io/v1beta3';
+}
+
+const asList = (args: object): unknown => Object.entries(args).map(([name, value]) => ({ name, value: String(value) }));
+const asMap = (args: object): unknown => Object.fromEntries((args as Arg[]).map(({ name, value }) => [name, value]));
+
+function withArgs(content: Json, convert: (args: object) => unknown): Json {
+  const converted = (key: string, value: unknown): unknown => {
+    if (/^(kubeletE|e)xtraArgs$/.test(key) && typeof value === 'object' && value !== null) return convert(value);
+    return isObject(value) ? withArgs(value, convert) : value;
+  };
+  return Object.fromEntries(Object.entries(content).map(([key, value]) => [key, converted(key, value)]));
+}
+
+export function inItsFormat(content: Json): Json {
+  return isBeta3(content) ? withArgs({ ...content, timeouts: undefined }, asMap) : content;
 }
 
 /** Reads YAML as Kubernetes does: 0644 is octal, `yes` is true, and the last of two equal keys counts. */
@@ -83,10 +102,10 @@ export function isObject(value: unknown): value is Json {
 
 export async function writeConfigPart(kube: KubeClient, part: keyof KubeadmConfig, content: Json): Promise<void> {
   const { name, key } = CONFIG_MAPS[part];
-  const body = { data: { [key]: writeYaml(content, { sortKeys: true }) } };
+  const body = { data: { [key]: writeYaml(inItsFormat(content), { sortKeys: true }) } };
   await kube.patch(`update ${name}`, 'ConfigMap', { namespace: NAMESPACE, name }, mergePatch(body));
 }
 
 export function documents(...contents: readonly Json[]): string {
-  return contents.map((content) => writeYaml(content)).join('---\n');
+  return contents.map((content) => writeYaml(inItsFormat(content))).join('---\n');
 }

@@ -69,11 +69,11 @@ export async function runWithFiles(
   });
 }
 
-/** Leaves out kubeadm's progress lines, which begin with the name of a phase. */
+/** Leaves out kubeadm's progress lines, which begin with the name of a phase, and its warnings. */
 function errorLines(output: string): string {
   const lines = output
     .split('\n')
-    .filter((line) => !/^(\[[a-z/-]+\]|To see the stack trace|\s*\[WARNING|\s*$)/.test(line));
+    .filter((line) => !/^(\[[a-z/-]+\]|To see the stack trace|\s*\[WARNING|[WI]\d{4} \d|\s*$)/.test(line));
   return lines.slice(-8).join('\n').trim() || output.trim();
 }
 

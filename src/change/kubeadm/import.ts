@@ -6,7 +6,7 @@ import { writeYaml } from '../../core/yaml.ts';
 import { KUBERNETES_DIR } from '../../pki/names.ts';
 import { changesOf, comparisonOf, differencesOf } from './compare.ts';
 import type { Comparison, Difference, Survey } from './comparison.ts';
-import { CONFIG_MAPS, type KubeadmConfig, writeConfigPart } from './config.ts';
+import { CONFIG_MAPS, inItsFormat, type KubeadmConfig, writeConfigPart } from './config.ts';
 import { type TextFile, textFile, writeFiles } from './host.ts';
 import type { NodeState } from './render.ts';
 import { correctSettings, isImportedPatch, patchesFor, withCommonChanges } from './settings.ts';
@@ -67,7 +67,7 @@ export async function applyImport(ctx: Context, kube: KubeClient, plan: KubeadmI
   const { survey, parts } = plan;
   const stamp = new Date().toISOString().replace(/[-:]|\.\d+/g, '');
   const saved = parts.map((part) =>
-    textFile(`${SAVED_DIR}/${CONFIG_MAPS[part].name}-${stamp}.yaml`, writeYaml(survey.config[part])),
+    textFile(`${SAVED_DIR}/${CONFIG_MAPS[part].name}-${stamp}.yaml`, writeYaml(inItsFormat(survey.config[part]))),
   );
   const keeper = survey.nodes.find(({ isControlPlane }) => isControlPlane)?.host;
   if (keeper !== undefined) await writeFiles(ctx, keeper, saved);

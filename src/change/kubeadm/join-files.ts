@@ -1,4 +1,5 @@
 // The files that a new node needs from an existing one. `kubeadm join` copies only the CAs.
+
 import { posix } from 'node:path';
 import { parse } from 'yaml';
 import type { Context } from '../../core/context.ts';
@@ -15,6 +16,7 @@ import { STATIC_PODS } from './differences.ts';
 import { KUBELET_DIR, PATCHES_DIR, readFiles, type TextFile, writeFiles } from './host.ts';
 import type { Model } from './machines.ts';
 import { forHost } from './node-software.ts';
+import { WAS_NODE } from './promotion.ts';
 
 const SHARED_KEYS = ['ca.crt', 'ca.key', 'sa.key', 'sa.pub', 'front-proxy-ca.crt', 'front-proxy-ca.key'];
 const ETCD_CA = ['etcd/ca.crt', 'etcd/ca.key'];
@@ -96,11 +98,11 @@ export async function planFiles(ctx: Context, fleet: Fleet, machine: MachineSpec
  * Lists what the host has, so that a failed join removes only what came with it. A kubelet that starts without the
  * manifests' directory finds new files only every 20 s.
  */
-const MARK_SCRIPT = `set -eu; mkdir -p ${MANIFESTS_DIR} "\${1%/*}"
-find ${KUBERNETES_DIR}/ ! -type d -printf 'had %p\\n' > "$1.new"; sync -d "$1.new"; mv "$1.new" "$1"`;
+const MARK_SCRIPT = `set -eu; mkdir -p ${MANIFESTS_DIR} "\${1%/*}" "$2"
+{ find ${KUBERNETES_DIR}/ "$2/" ! -type d -printf 'had %p\\n'; echo "$3"; } > "$1.new"; sync -d "$1.new"; mv "$1.new" "$1"`;
 
-export async function markJoining(ctx: Context, host: Machine): Promise<void> {
-  await host.exec(ctx, ['sh', '-c', MARK_SCRIPT, 'mark', JOINING_PATH]);
+export async function markJoining(ctx: Context, host: Machine, { pkiDir }: Layout, isNode = false): Promise<void> {
+  await host.exec(ctx, ['sh', '-c', MARK_SCRIPT, 'mark', JOINING_PATH, pkiDir, isNode ? WAS_NODE : '']);
 }
 
 export async function copyFiles(
@@ -128,7 +130,17 @@ export async function hostsLine(
   source: Machine,
   name: string,
 ): Promise<string | undefined> {
-  if ((await resolveOn(ctx, host, name)).length > 0) return undefined;
+  const [own, wanted] = await Promise.all([resolveOn(ctx, host, name), resolveOn(ctx, source, name)]);
+  const isOther = !wanted.some((address) => own.includes(address) || address.startsWith('127.'));
+  if (own.length > 0 && wanted.length > 0 && isOther)
+    throw new QuorateError(
+      'KUBEADM_UNFIT',
+      `${host.name} cannot join: it resolves ${name} to ${own[0]}, and ${source.name} to ${wanted[0]}`,
+      {
+        hint: `correct DNS, or the line of ${name} in /etc/hosts on ${host.name}`,
+      },
+    );
+  if (own.length > 0) return undefined;
   const [hosts] = await readFiles(ctx, source, ['/etc/hosts']);
   const entries = (hosts?.content ?? '').split('\n').map((line) => line.replace(/#.*/, '').trim().split(/\s+/));
   const [address] = entries.find((words) => words.slice(1).includes(name)) ?? [];

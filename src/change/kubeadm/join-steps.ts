@@ -1,6 +1,8 @@
 // The stages of one machine's join. Each finds out what an interrupted run has done already.
+
 import { readEtcd } from '../../cluster/etcd/etcdctl.ts';
 import { isMemberAt } from '../../cluster/etcd/members.ts';
+import { unlessMissing } from '../../cluster/kube/client.ts';
 import { readNodes } from '../../cluster/kube/read.ts';
 import { lacksNetwork } from '../../cluster/kube/without-network.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
@@ -9,34 +11,39 @@ import { QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import { JOINING_PATH } from '../../node/paths.ts';
 import { isOurs } from '../../spec/owners.ts';
+import { controlPlanes } from '../../spec/types.ts';
 import { waitUntilHealthy } from '../machine/await-node.ts';
 import { awaitHealthyEtcd } from '../machine/healthy-member.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { awaitKubeadm, KUBELET_DIR } from './host.ts';
 import { copyFiles, hostsLine, markJoining, planFiles } from './join-files.ts';
 import { isJoining } from './machines.ts';
-import { copyBalancerPods, verifyBackend } from './owners-balancer.ts';
-import { type Join, missingImages, runJoin, warnOfChecks } from './run-join.ts';
+import { verifyBackend } from './owners-balancer.ts';
+import { copyOwnersPods } from './owners-pods.ts';
+import { openForWorkloads } from './promotion.ts';
+import { type Join, type JoinPhase, missingImages, runJoin, warnOfChecks } from './run-join.ts';
 import { undoJoin } from './undo-join.ts';
 
 /** Adds nothing to the cluster. A control plane ends with a kubelet that can run etcd. */
 export async function prepareHost(ctx: Context, tools: Toolbox, join: Join): Promise<void> {
   const { fleet } = tools;
-  const { machine, model } = join;
+  const { machine, model, isPromotion } = join;
   const host = fleet.machine(machine.name);
   await awaitKubeadm(ctx, host);
   const { facts, member, node } = clusterView(fleet.spec, await tools.observe(ctx)).machine(machine.name);
   // A voter counts toward the quorum, so its join can only go on.
-  if (node !== undefined || (member !== undefined && !member.isLearner)) return;
-  if (isJoining(facts)) await undoJoin(ctx, tools, machine, model);
+  if ((node !== undefined && !isPromotion) || (member !== undefined && !member.isLearner)) return;
+  if (isJoining(facts) && !isPromotion) await undoJoin(ctx, tools, machine, model);
   const line = await hostsLine(ctx, host, fleet.machine(model.machine.name), fleet.spec.endpoint.host);
   if (line !== undefined) await host.exec(ctx, ['sh', '-c', 'printf "\\n%s\\n" "$0" >> /etc/hosts', line]);
   const files = await planFiles(ctx, fleet, machine, model);
   for (const path of files.kept)
     ctx.emit('warning', { text: `${host.name} keeps its ${path}, which differs from that of ${model.machine.name}` });
-  await markJoining(ctx, host);
+  // A second mark would take the keys of an interrupted run for the host's own.
+  if (!isPromotion || !isJoining(facts)) await markJoining(ctx, host, model.facts.layout, isPromotion);
   await copyFiles(ctx, host, files);
-  const forPlane = ['control-plane-prepare/certs', 'control-plane-prepare/kubeconfig', 'kubelet-start'] as const;
+  const forPlane: JoinPhase[] = ['control-plane-prepare/certs', 'control-plane-prepare/kubeconfig'];
+  if (!isPromotion) forPlane.push('kubelet-start');
   const output = await runJoin(ctx, tools, join, ['preflight', ...(machine.role === 'control-plane' ? forPlane : [])]);
   warnOfChecks(ctx, host.name, output);
   const missing = missingImages(output);
@@ -71,11 +78,9 @@ export async function startNode(ctx: Context, tools: Toolbox, join: Join): Promi
   const certificate = `${model.facts.layout.node?.rootDir ?? KUBELET_DIR}/pki/kubelet-client-current.pem`;
   const hasCertificate = (await host.exec(ctx, ['test', '-s', certificate], { allowFailure: true })).exitCode === 0;
   // A control plane's kubelet starts again, because its first token has been revoked.
-  await runJoin(ctx, tools, join, [
-    ...(hasCertificate ? [] : ['kubelet-start' as const]),
-    'kubelet-wait-bootstrap',
-    'control-plane-join',
-  ]);
+  const kubelet: JoinPhase[] = [...(hasCertificate ? [] : ['kubelet-start' as const]), 'kubelet-wait-bootstrap'];
+  await runJoin(ctx, tools, join, [...(join.isPromotion ? [] : kubelet), 'control-plane-join']);
+  if (machine.takesWorkloads) await openForWorkloads(ctx, tools, name);
   const pods = [
     'kube-apiserver',
     'kube-controller-manager',
@@ -93,10 +98,11 @@ export async function startNode(ctx: Context, tools: Toolbox, join: Join): Promi
 /** From here on the machine is an ordinary node, and no failure undoes its join. */
 export async function finishJoins(ctx: Context, tools: Toolbox, joins: readonly Join[]): Promise<void> {
   const { fleet } = tools;
-  const balanced = isOurs(fleet.spec, 'balancer')
-    ? []
-    : joins.filter(({ machine }) => machine.role === 'control-plane');
-  for (const { machine, model } of balanced) await copyBalancerPods(ctx, fleet, machine, model);
+  const planes = joins.filter(({ machine }) => machine.role === 'control-plane');
+  const balanced = isOurs(fleet.spec, 'balancer') ? [] : planes;
+  for (const join of planes) await copyOwnersPods(ctx, fleet, join);
+  if (joins.some(({ isPromotion }) => isPromotion))
+    for (const { name } of controlPlanes(fleet.spec)) await unlessMissing(openForWorkloads(ctx, tools, name));
   await Promise.all(joins.map(({ machine }) => fleet.machine(machine.name).exec(ctx, ['rm', '-f', JOINING_PATH])));
   await Promise.all(balanced.map(({ machine, model }) => verifyBackend(ctx, fleet, machine, model)));
   const nodes = await readNodes(await tools.kube(ctx));

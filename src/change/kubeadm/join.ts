@@ -1,4 +1,5 @@
 // Joins the new machines of cluster.yaml with kubeadm.
+
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
@@ -12,9 +13,11 @@ import type { Toolbox } from '../toolbox.ts';
 import { checkJoins, refuseTwoMembers } from './check-joins.ts';
 import { readKubeadmConfig } from './config.ts';
 import { finishJoins, joinEtcd, prepareHost, startNode } from './join-steps.ts';
-import { isJoining, joiningMachines, modelFor, refuseBrokenJoins } from './machines.ts';
+import { isJoining, isMember, isWorkerToPromote, joiningMachines, modelFor, refuseBrokenJoins } from './machines.ts';
 import { installSoftware, planSoftware, programVersion } from './node-software.ts';
 import { backendAdvice } from './owners-balancer.ts';
+import { describeOwnersPods, ownersPods } from './owners-pods.ts';
+import { wasNode } from './promotion.ts';
 import { isUntainted, type Join } from './run-join.ts';
 import { failJoin } from './undo-join.ts';
 
@@ -41,7 +44,9 @@ const installOnNewHosts: Phase = {
       id: `${machine.name}/software`,
       lane: machine.name,
       machine: machine.name,
-      title: 'install kubeadm, the kubelet and the runtime as the other nodes have them',
+      title: isWorkerToPromote(spec, observed, machine)
+        ? 'keep its software, its pods and its volumes'
+        : 'install kubeadm, the kubelet and the runtime as the other nodes have them',
       why: whyOf(observed, machine),
       run: (ctx, tools) => install(ctx, tools, observed, machine),
     }));
@@ -51,7 +56,7 @@ const installOnNewHosts: Phase = {
 async function install(ctx: Context, tools: Toolbox, observed: Observed, machine: MachineSpec): Promise<void> {
   const { fleet } = tools;
   const facts = observed.machines[machine.name]?.facts;
-  if (facts === undefined || isJoining(facts)) return;
+  if (facts === undefined || isJoining(facts) || isMember(observed, machine.name)) return;
   const { model } = await joinOf(ctx, tools, observed, machine);
   await installSoftware(ctx, fleet, machine.name, model, await planSoftware(ctx, fleet, machine.name, facts, model));
 }
@@ -82,7 +87,7 @@ const joinControlPlanes: Phase = {
       start: stage('start', startNode),
       finish: {
         ...finishStep(observed, machines, SERIAL_LANE),
-        explain: async () => (advice ? [{ warning: advice }] : []),
+        explain: async () => [...(advice ? [{ warning: advice }] : []), ...describeOwnersPods(spec, observed)],
       },
     });
   },
@@ -111,6 +116,7 @@ const joinWorkers: Phase = {
 export const JOIN_PHASES: readonly Phase[] = [installOnNewHosts, joinControlPlanes, joinWorkers];
 
 function whyOf(observed: Observed, { name }: MachineSpec): string {
+  if (isMember(observed, name)) return 'a worker so far';
   return isJoining(observed.machines[name]?.facts) ? 'its join was interrupted' : 'not a node yet';
 }
 
@@ -151,7 +157,7 @@ async function runOrUndo(
       // The next run resumes an interrupted join.
       if (ctx.signal.aborted) throw error;
       if (toQuorateError(error).family !== 'connect' || attempt >= CONNECT_ATTEMPTS)
-        throw await failJoin(ctx, tools, machine, join.model, error);
+        throw await failJoin(ctx, tools, join, error);
       ctx.emit('note', { text: `retrying: ${messageOf(error)}` });
       await sleep(RETRY_PAUSE_MS, ctx);
     }
@@ -161,10 +167,15 @@ async function runOrUndo(
 async function joinOf(ctx: Context, tools: Toolbox, observed: Observed, machine: MachineSpec): Promise<Join> {
   const { cluster } = await readKubeadmConfig(await tools.kube(ctx));
   const model = modelFor(tools.fleet.spec, observed, machine, cluster.kubernetesVersion);
+  const facts = observed.machines[machine.name]?.facts;
   return {
     machine,
     model,
-    kubeadm: observed.machines[machine.name]?.facts?.layout.programs.kubeadm?.path ?? 'kubeadm',
+    version: cluster.kubernetesVersion,
+    isPromotion: isMember(observed, machine.name) || (await wasNode(ctx, tools.fleet.machine(machine.name), facts)),
+    device: facts?.interface,
+    pods: ownersPods(tools.fleet.spec, observed).all,
+    kubeadm: facts?.layout.programs.kubeadm?.path ?? 'kubeadm',
     apiVersion: cluster.apiVersion,
     isUntainted: isUntainted(observed.kube?.nodes ?? [], model.machine.name),
   };

@@ -10,6 +10,7 @@ import { hasJoined } from '../../node/joined.ts';
 import type { Layout } from '../../node/layout.ts';
 import { JOINING_PATH, UPGRADING_PATH } from '../../node/paths.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
+import { refuseTaintedPromotions } from '../lifecycle/join.ts';
 import { splitImage } from './differences.ts';
 
 export function isJoining(facts: MachineFacts | undefined): boolean {
@@ -41,12 +42,21 @@ export function apiVersionOf(layout: Layout): string | undefined {
   return splitImage(layout.components['kube-apiserver']?.image).tag || undefined;
 }
 
-/** Machines that are empty or half joined. A plan also has those that an earlier phase resets: they have no facts. */
+/** A working node that cluster.yaml has as a control plane. */
+export function isWorkerToPromote(spec: ClusterSpec, observed: Observed, { name, role }: MachineSpec): boolean {
+  const { facts, node, member } = clusterView(spec, observed).machine(name);
+  const isPlain =
+    facts?.layout.apiServer === undefined && !facts?.hasEtcdData && !node?.roles.includes('control-plane');
+  return role === 'control-plane' && isMember(observed, name) && isPlain && member === undefined;
+}
+
+/** Machines that are empty, half joined, or workers to promote. A plan also has those that an earlier phase resets. */
 export function joiningMachines(spec: ClusterSpec, observed: Observed): readonly MachineSpec[] {
   const view = clusterView(spec, observed);
-  return spec.machines.filter(isNode).filter(({ name }) => {
-    const { state, facts, node, member } = view.machine(name);
+  return spec.machines.filter(isNode).filter((machine) => {
+    const { state, facts, node, member } = view.machine(machine.name);
     if (state !== 'running' || facts?.foreign !== undefined) return false;
+    if (isWorkerToPromote(spec, observed, machine)) return true;
     return isJoining(facts) || (!(facts && hasJoinedBefore(facts)) && node === undefined && member === undefined);
   });
 }
@@ -55,6 +65,7 @@ export function joiningMachines(spec: ClusterSpec, observed: Observed): readonly
 function brokenJoin(spec: ClusterSpec, observed: Observed, machine: MachineSpec): string | undefined {
   const { facts, node, member } = clusterView(spec, observed).machine(machine.name);
   if (facts === undefined || facts.foreign !== undefined || isJoining(facts)) return undefined;
+  if (isWorkerToPromote(spec, observed, machine)) return undefined;
   if (!hasJoinedBefore(facts))
     return (node ?? member) && `is empty, but the cluster still has its ${member ? 'etcd member' : 'Node'}`;
   if (node === undefined) return member ? 'has an etcd member, but no Node' : 'has joined before, but has no Node';
@@ -66,6 +77,7 @@ function brokenJoin(spec: ClusterSpec, observed: Observed, machine: MachineSpec)
 
 /** Nothing is wiped unless the user names the machine. Throws KUBEADM_UNFIT. */
 export function refuseBrokenJoins(spec: ClusterSpec, observed: Observed): void {
+  refuseTaintedPromotions(spec.machines.filter((machine) => isWorkerToPromote(spec, observed, machine)));
   const broken = spec.machines.filter(isNode).flatMap((machine) => {
     const why = brokenJoin(spec, observed, machine);
     return why === undefined ? [] : [{ name: machine.name, why }];

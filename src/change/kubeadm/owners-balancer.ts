@@ -6,12 +6,8 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { apiPortOf } from '../../node/layout.ts';
 import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { readFiles, type TextFile } from './host.ts';
-import { copyFiles, hostPathsOf } from './join-files.ts';
 import type { Model } from './machines.ts';
-import { forHost } from './node-software.ts';
 
-const BALANCER_POD = /kube-vip|haproxy|keepalived|nginx/;
 /** Health checks need a few seconds to find a new backend. */
 const ATTEMPTS = 40;
 
@@ -20,45 +16,6 @@ export function backendAdvice(spec: ClusterSpec, machines: readonly MachineSpec[
   if (isOurs(spec, 'balancer') || machines.length === 0) return undefined;
   const backends = machines.map(({ address }) => hostPort(address, port)).join(' and ');
   return `the load balancer at ${spec.endpoint.authority} needs ${backends} as ${machines.length === 1 ? 'a backend' : 'backends'}, with a health check of /readyz`;
-}
-
-/** A file of the model's balancer, for a machine that must not take the virtual IP at once. Pure. */
-export function asStandby(file: TextFile): TextFile {
-  // Only the first control plane has super-admin.conf.
-  const content = file.content
-    .replace(/\bstate MASTER\b/, 'state BACKUP')
-    .replaceAll('/super-admin.conf', '/admin.conf');
-  return { ...file, content };
-}
-
-/** Copies the static pods of the model's load balancer, with the files that they mount. */
-export async function copyBalancerPods(ctx: Context, fleet: Fleet, machine: MachineSpec, model: Model): Promise<void> {
-  const [host, source] = [fleet.machine(machine.name), fleet.machine(model.machine.name)];
-  const paths = Object.entries(model.facts.layout.staticPods).flatMap(([name, path]) =>
-    BALANCER_POD.test(name) ? path : [],
-  );
-  for (const manifest of await readFiles(ctx, source, paths)) {
-    const mounts = hostPathsOf([manifest]).flatMap(({ path }) =>
-      /^\/(usr\/local\/)?etc\/(?!ssl|pki|localtime|kubernetes\/?$|kubernetes\/(pki|(super-)?admin))./.test(path)
-        ? path
-        : [],
-    );
-    const settings = await readFiles(ctx, source, mounts);
-    if (settings.some(({ content }) => /^\s*unicast_peer/m.test(content))) {
-      const text = `${host.name} did not get ${manifest.path}: keepalived lists its peers, so add ${host.address} on every machine`;
-      ctx.emit('warning', { text });
-      continue;
-    }
-    // A list of backends has the model's address too, which must stay.
-    const wanted = [...settings, forHost(manifest, source, host)].map(asStandby);
-    const present = await readFiles(
-      ctx,
-      host,
-      wanted.map(({ path }) => path),
-    );
-    const files = wanted.filter((file) => !present.some(({ path }) => path === file.path));
-    await copyFiles(ctx, host, { files, directories: [] });
-  }
 }
 
 /** Each API server has a certificate of its own, which shows who answers behind the endpoint. */

@@ -1,4 +1,5 @@
 // Runs phases of `kubeadm join`. The token is in a file in memory, and is revoked when kubeadm ends.
+
 import { createToken, listTokens, revokeToken } from '../../cluster/kube/tokens.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
@@ -8,13 +9,15 @@ import { formatBootstrapToken } from '../../node/bootstrap-token.ts';
 import { apiPortOf, type Layout } from '../../node/layout.ts';
 import { renderKubeconfig } from '../../pki/kubeconfig.ts';
 import type { MachineSpec } from '../../spec/types.ts';
+import { isOlder } from '../../spec/versions.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { type Arg, documents, type Json } from './config.ts';
 import { KUBELET_CONFIG_PATH, PATCHES_DIR, readFiles, replaceAddress, runKubeadm, textFile } from './host.ts';
 import type { Model } from './machines.ts';
+import { CONTROL_PLANE } from './promotion.ts';
 import { socketOf } from './render.ts';
 
-/** In kubeadm's order, from v1.34 to v1.37. They run through --skip-phases, because v1.34 hides some. */
+/** In kubeadm's order. They run through --skip-phases, because some are hidden. */
 const PHASES = [
   'preflight',
   'control-plane-prepare/download-certs',
@@ -30,6 +33,16 @@ const PHASES = [
 ] as const;
 export type JoinPhase = (typeof PHASES)[number];
 
+/** Before v1.35, a feature gate decides whether `etcd-join` or a part of `control-plane-join` adds the member. Pure. */
+export function skippedPhases(wanted: readonly JoinPhase[], version: string): readonly string[] {
+  const skipped = PHASES.filter((phase) => !wanted.includes(phase));
+  if (!isOlder(version, 'v1.35.0')) return skipped;
+  const parts = wanted.includes('etcd-join')
+    ? [...skipped.filter((phase) => phase !== 'control-plane-join'), 'control-plane-join/mark-control-plane']
+    : [...skipped, 'control-plane-join/etcd'];
+  return parts.filter((phase) => !isOlder(version, 'v1.31.0') || !/^(etcd-join|kubelet-wait-bootstrap)$/.test(phase));
+}
+
 /**
  * Warnings instead of errors, because the existing nodes may fail them too. quorate itself checks swap, the images
  * that it needs, and etcd's directory, in which kubeadm would refuse lost+found.
@@ -40,7 +53,6 @@ export const TOLERATED_CHECKS = ['SystemVerification', 'NumCPU', 'Mem', 'Swap', 
 const OWN_KUBELET_FLAGS =
   /^((bootstrap-)?kubeconfig|hostname-override|node-(ip|labels)|provider-id|register-with-taints|container-runtime-endpoint|pod-infra-container-image|tls-(cert|private-key)-file)$/;
 
-const CONTROL_PLANE_TAINT = 'node-role.kubernetes.io/control-plane';
 const TOKEN_TTL_MS = 30 * 60_000;
 /** A learner first receives the whole database. */
 const ETCD_DEADLINE_S = 300;
@@ -54,8 +66,15 @@ export interface Join {
   readonly kubeadm: string;
   /** The version of the host's kubelet. */
   readonly kubelet?: string;
-  /** Of kubeadm-config. */
+  /** Of kubeadm-config: its format, and its version of Kubernetes. */
   readonly apiVersion: string;
+  readonly version: string;
+  /** A worker that becomes a control plane. Its kubelet and its pods keep running. */
+  readonly isPromotion?: boolean;
+  /** The host's interface with the machine's address. */
+  readonly device?: string;
+  /** The owner's static pods that a control plane gets. */
+  readonly pods?: readonly string[];
   /** The model runs ordinary pods although it is a control plane. */
   readonly isUntainted: boolean;
 }
@@ -64,7 +83,7 @@ export function isUntainted(
   nodes: readonly { name: string; taints: readonly { key: string }[] }[],
   name: string,
 ): boolean {
-  return findByName(nodes, name)?.taints.every(({ key }) => key !== CONTROL_PLANE_TAINT) === true;
+  return findByName(nodes, name)?.taints.every(({ key }) => key !== CONTROL_PLANE) === true;
 }
 
 function kubeletArgs({ machine, model }: Join): readonly Arg[] {
@@ -99,8 +118,9 @@ export function joinConfiguration(join: Join, hasPatches: boolean): Json {
       criSocket: socketOf(layout),
       imagePullPolicy: 'IfNotPresent',
       kubeletExtraArgs: kubeletArgs(join),
-      ignorePreflightErrors: [...TOLERATED_CHECKS, ...etcdDirectoryCheck(layout)],
-      taints: isControlPlane && join.isUntainted ? [] : undefined,
+      // The checks expect an empty host. A node passes those that matter.
+      ignorePreflightErrors: join.isPromotion ? ['all'] : [...TOLERATED_CHECKS, ...etcdDirectoryCheck(layout)],
+      taints: isControlPlane && (join.isUntainted || machine.takesWorkloads) ? [] : undefined,
     },
     controlPlane: isControlPlane
       ? { localAPIEndpoint: { advertiseAddress: machine.address, bindPort: apiPortOf(layout) } }
@@ -135,7 +155,7 @@ export async function runJoin(ctx: Context, tools: Toolbox, join: Join, phases: 
       textFile('join.yaml', documents(joinConfiguration(join, hasPatches))),
       textFile('discovery.conf', discovery),
     ];
-    const skipped = PHASES.filter((phase) => !phases.includes(phase)).join(',');
+    const skipped = skippedPhases(phases, join.version).join(',');
     return await runKubeadm(ctx, host, [join.kubeadm, 'join', '--config=join.yaml', `--skip-phases=${skipped}`], files);
   } finally {
     if (!ctx.signal.aborted) await revokeTokens(ctx, tools, description);

@@ -6,6 +6,7 @@ import type { Difference, NodeChanges, Survey } from './comparison.ts';
 import {
   type ClusterConfiguration,
   type ComponentSettings,
+  isBeta3,
   isObject,
   type Json,
   type KubeadmConfig,
@@ -26,6 +27,9 @@ import { type NodeState, versionOf } from './render.ts';
 const SUFFIX = '_quorate';
 const PATCH_HEADER = '# Written by quorate import kubeadm. Pass this directory to kubeadm with --patches.\n';
 
+/** With these, a new member would take the name of the first, or found a cluster of its own. */
+const MEMBER_FLAGS = /^(name|initial-cluster(-state)?|force-new-cluster)$/;
+
 export function isImportedPatch({ path }: TextFile): boolean {
   return path.includes(`${SUFFIX}+`);
 }
@@ -42,7 +46,9 @@ function settingsOf(cluster: ClusterConfiguration, target: Target): ComponentSet
 }
 
 function isOwnValue(flag: string, values: readonly string[], { host }: NodeState): boolean {
-  return OWN_FLAGS.test(flag) && values.some((value) => hasAddress(value, host.address));
+  return (
+    OWN_FLAGS.test(flag) && values.some((value) => hasAddress(value, host.address) || value.includes(`//${host.name}:`))
+  );
 }
 
 /** Corrects what kubeadm-config says about the whole cluster. */
@@ -62,7 +68,8 @@ export function correctSettings(survey: Survey): { config: KubeadmConfig; differ
     ['proxy', 'kube-proxy', survey.hasProxy] as const,
   ];
   for (const [key, name, isInstalled] of addons) {
-    if (isInstalled || cluster[key]?.disabled) continue;
+    // v1beta3 has no such field. Its kubeadm leaves out an add-on whose ConfigMap is missing.
+    if (isInstalled || cluster[key]?.disabled || isBeta3(cluster)) continue;
     differs("kubeadm's add-on", 'not installed', 'its own', name);
     cluster[key] = { ...cluster[key], disabled: true };
   }
@@ -70,8 +77,10 @@ export function correctSettings(survey: Survey): { config: KubeadmConfig; differ
     const settings = settingsOf(cluster, target);
     for (const arg of settings?.extraArgs ?? []) {
       const owner = planes.find((node) => isOwnValue(arg.name, [arg.value], node));
-      if (settings === undefined || owner === undefined) continue;
-      differs(`--${arg.name}`, `the address of ${owner.host.name}`, `${arg.value} on every control plane`, target);
+      const isOfMember = target === 'etcd' && MEMBER_FLAGS.test(arg.name);
+      if (settings === undefined || (owner === undefined && !isOfMember)) continue;
+      const whose = owner && !isOfMember ? `the address of ${owner.host.name}` : 'a setting of one member';
+      differs(`--${arg.name}`, whose, `${arg.value} on every control plane`, target);
       settings.extraArgs = settings.extraArgs?.filter((one) => one !== arg);
     }
   }
@@ -98,7 +107,8 @@ export function withCommonChanges(
     const settings = settingsOf(cluster, change.target);
     if (settings === undefined || hasSecret(change)) continue;
     if ('flag' in change) setFlag(settings, change);
-    else addItem(settings, change, common);
+    // v1beta3 has no extraEnvs.
+    else if (!isBeta3(cluster) || change.path.at(-2) !== 'env') addItem(settings, change, common);
   }
   for (const change of hasAllNodes ? commonChanges(found) : []) {
     if (change.target === 'kubeletconfiguration' && 'path' in change) setField(kubelet, change.path, change.running);

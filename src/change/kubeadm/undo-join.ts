@@ -13,22 +13,35 @@ import { stopApi } from '../lifecycle/stop-api.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { lastWords } from './logs.ts';
 import { isJoining, type Model } from './machines.ts';
+import { demote, wasNode } from './promotion.ts';
 import { resetNode } from './reset-node.ts';
+import type { Join } from './run-join.ts';
 
 /** Only for a machine that quorate has begun to join. Returns false if it did not respond, and so keeps its files. */
-export async function undoJoin(ctx: Context, tools: Toolbox, machine: MachineSpec, model: Model): Promise<boolean> {
+export async function undoJoin(
+  ctx: Context,
+  tools: Toolbox,
+  machine: MachineSpec,
+  model: Model,
+  isWorkerSoFar = false,
+): Promise<boolean> {
   const { name } = machine;
   const observed = await tools.observe(ctx);
   const { facts, member, node } = clusterView(tools.fleet.spec, observed).machine(name);
   if (facts !== undefined && !isJoining(facts)) return true;
   if (!isPresent(observed.etcd) && runsEtcd(tools.fleet.spec, machine))
     throw new QuorateError('ETCD_UNAVAILABLE', `etcd does not respond, so ${name} keeps its member and data`);
-  if (node?.ready)
+  const isPromotion = await wasNode(ctx, tools.fleet.machine(name), facts);
+  // A worker keeps its Node and its pods, also if it does not respond.
+  const staysNode = isPromotion || isWorkerSoFar;
+  if (node?.ready && !staysNode)
     await takeOut(ctx, tools, { machine, what: 'undo the join', drain: { force: true }, isRepair: true });
   if (member !== undefined) await tools.checkQuorumGate(ctx, 'undo the join', { machine: name, kind: 'remove' });
   // A kubelet that has never reached the API stops no pods.
   if (node !== undefined && facts?.layout.apiServer !== undefined) await stopApi(ctx, tools, name, 'delete');
   if (member !== undefined) await leaveEtcd(ctx, tools, machine);
+  if (isPromotion) await demote(ctx, tools, name, model.facts.layout);
+  if (staysNode) return isPromotion;
   const kubeadm = facts?.layout.programs.kubeadm?.path ?? '';
   const layout = { ...model.facts.layout, ...(machine.role === 'control-plane' ? {} : { member: undefined }) };
   await removeNode(ctx, tools, name, facts !== undefined);
@@ -43,8 +56,7 @@ export async function undoJoin(ctx: Context, tools: Toolbox, machine: MachineSpe
 export async function failJoin(
   ctx: Context,
   tools: Toolbox,
-  failed: MachineSpec,
-  model: Model,
+  { machine: failed, model, isPromotion }: Join,
   cause: unknown,
 ): Promise<QuorateError> {
   const { spec } = tools.fleet;
@@ -61,12 +73,12 @@ export async function failJoin(
   for (const machine of [failed, ...others]) {
     const { name } = machine;
     try {
-      const isClean = await undoJoin(ctx, tools, machine, model);
+      const isClean = await undoJoin(ctx, tools, machine, model, machine === failed && isPromotion);
       const why = machine === failed ? '' : ' too';
       lines.push(
         isClean
           ? `the join of ${name} was undone${why}`
-          : `${name} has left the cluster, but does not respond and still has its keys`,
+          : `${name} has left ${isPromotion ? 'etcd' : 'the cluster'}, but does not respond and still has its keys`,
       );
     } catch (error) {
       if (ctx.signal.aborted) throw error;

@@ -15,6 +15,7 @@ import { splitImage } from './differences.ts';
 import { runKubeadm } from './host.ts';
 import { isMember } from './machines.ts';
 import { imageOf, readNode, render, replaceCoreDns } from './render.ts';
+import { hasApplyPhases } from './upgrade-without-phases.ts';
 
 const ROLLOUT_DEADLINE_MS = 300_000;
 const OTHER_PHASES = 'preflight,control-plane,kubeconfig,kubelet-config,bootstrap-token,addon,post-upgrade';
@@ -27,6 +28,7 @@ export async function upgradeAddons(ctx: Context, tools: Toolbox): Promise<void>
   const { fleet } = tools;
   const version = fleet.spec.kubernetesVersion;
   await requireUpgradedControlPlanes(ctx, tools, fleet.spec);
+  if (!hasApplyPhases(version)) return;
   const observed = requireApi(await tools.observe(ctx, ['kube']), 'cannot upgrade the add-ons');
   const { name = '' } = controlPlanes(fleet.spec).find((machine) => isMember(observed, machine.name)) ?? {};
   const layout = observed.machines[name]?.facts?.layout;

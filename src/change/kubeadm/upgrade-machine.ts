@@ -1,4 +1,5 @@
 // Upgrades one node with kubeadm, or rolls it back.
+
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
@@ -27,6 +28,7 @@ import {
   restoreFormerState,
   saveFormerState,
 } from './upgrade-state.ts';
+import { configMapsAtRisk, hasApplyPhases, restoreConfigMaps } from './upgrade-without-phases.ts';
 
 /** quorate upgrades CoreDNS without touching the Corefile, and kubeadm's test Job needs a node that is not cordoned. */
 const IGNORED_CHECKS = [...TOLERATED_CHECKS, 'CreateJob', 'CoreDNSUnsupportedPlugins', 'CoreDNSMigration'];
@@ -68,7 +70,15 @@ export function pendingUpgrade(spec: ClusterSpec, observed: Observed, machine: M
     begin: async (ctx, tools) => {
       const host = tools.fleet.machine(name);
       const saved = await readFormerState(ctx, host);
-      const former = saved ?? (await saveFormerState(ctx, host, layout, versions, to));
+      const former =
+        saved ??
+        (await saveFormerState(
+          ctx,
+          host,
+          layout,
+          { ...versions, configMaps: await configMapsAtRisk(ctx, tools, machine) },
+          to,
+        ));
       const undo = undoOf(ctx, tools, { machine, layout }, former);
       return {
         ...undo,
@@ -109,6 +119,11 @@ async function upgrade(ctx: Context, tools: Toolbox, { machine, layout }: Host, 
   const host = tools.fleet.machine(machine.name);
   const hasPatches = (await readFiles(ctx, host, [PATCHES_DIR])).length > 0;
   await runKubeadm(ctx, host, [STAGED_KUBEADM, ...upgradeArguments(machine, version, hasPatches)]);
+  await restoreConfigMaps(
+    ctx,
+    tools,
+    former.configMaps?.filter(({ name }) => name === 'coredns'),
+  );
   await installVersion(ctx, host, layout, version, former.held);
   await host.exec(ctx, ['sh', '-c', 'systemctl daemon-reload && systemctl restart kubelet.service']);
   await waitUntilHealthy(ctx, tools, healthyAt({ machine, layout }, version));
@@ -119,7 +134,8 @@ async function upgrade(ctx: Context, tools: Toolbox, { machine, layout }: Host, 
  * needs only its own files. Pure.
  */
 export function upgradeArguments({ role }: MachineSpec, version: string, hasPatches: boolean): readonly string[] {
-  const verb = role === 'control-plane' ? ['apply', version, '--yes', '--skip-phases=upload-config,addon'] : ['node'];
+  const skipped = hasApplyPhases(version) ? ['--skip-phases=upload-config,addon'] : [];
+  const verb = role === 'control-plane' ? ['apply', version, '--yes', ...skipped] : ['node'];
   const patches = hasPatches ? [`--patches=${PATCHES_DIR}`] : [];
   return ['upgrade', ...verb, `--ignore-preflight-errors=${IGNORED_CHECKS.join(',')}`, ...patches];
 }
@@ -137,6 +153,7 @@ function undoOf(ctx: Context, tools: Toolbox, target: Host, former: FormerState)
       }
       await restoreFormerState(ctx, host, former);
       await waitUntilHealthy(ctx, tools, healthyAt(target, former.kubelet));
+      await restoreConfigMaps(ctx, tools, former.configMaps);
     },
     finish: () => discardFormerState(ctx, host),
   };

@@ -41,7 +41,12 @@ export async function outdatedSources(
   return sources.filter((file) => withMinor(file, version).content !== file.content);
 }
 
-async function newSources(ctx: Context, host: Machine, layout: Layout, version: string): Promise<readonly TextFile[]> {
+export async function newSources(
+  ctx: Context,
+  host: Machine,
+  layout: Layout,
+  version: string,
+): Promise<readonly TextFile[]> {
   return (await outdatedSources(ctx, host, layout, version)).map((file) => withMinor(file, version));
 }
 

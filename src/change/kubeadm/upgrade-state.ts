@@ -28,6 +28,8 @@ export interface FormerState {
   readonly packages: readonly string[];
   readonly held: readonly string[];
   readonly sources: readonly TextFile[];
+  /** In kube-system, if kubeadm changes them together with this machine. */
+  readonly configMaps?: readonly { readonly name: string; readonly data: Readonly<Record<string, string>> }[];
 }
 
 export async function readFormerState(ctx: Context, host: Machine): Promise<FormerState | undefined> {
@@ -40,7 +42,7 @@ export async function saveFormerState(
   ctx: Context,
   host: Machine,
   layout: Layout,
-  versions: Pick<FormerState, 'kubelet' | 'apiServer' | 'etcd'>,
+  versions: Pick<FormerState, 'kubelet' | 'apiServer' | 'etcd' | 'configMaps'>,
   version: string,
 ): Promise<FormerState> {
   const programs = programsOf(layout);

@@ -1,4 +1,5 @@
 // Brings a kubeadm cluster to the version in cluster.yaml.
+
 import { parse } from 'yaml';
 import { hasReadApi, type Observation, type Observed } from '../../cluster/observe/observed.ts';
 import { mapLimit } from '../../core/concurrency.ts';
@@ -22,6 +23,7 @@ import { apiVersionOf, isChangingVersion, isUpgrading } from './machines.ts';
 import { imageOf, initConfig, readNode, render } from './render.ts';
 import { missingImages, warnOfChecks } from './run-join.ts';
 import { upgradeAddons } from './upgrade-addons.ts';
+import { explainOwnersParts, versionObstacles } from './upgrade-checks.ts';
 import { pendingUpgrade, rescueStep } from './upgrade-machine.ts';
 import { softwareObstacles, stageSoftware } from './upgrade-software.ts';
 
@@ -82,7 +84,8 @@ async function checkUpgrade(ctx: Context, tools: Toolbox, observed: Observed): P
       ? []
       : softwareObstacles(ctx, fleet.machine(name), layout, spec.kubernetesVersion),
   );
-  refuseObstacles(obstacles.flat(), what);
+  const config = await readKubeadmConfig(await tools.kube(ctx));
+  refuseObstacles([...versionObstacles(spec, observed, config), ...obstacles.flat()], what);
 }
 
 /** The new kubeadm tries the configuration and pulls the images before any control plane changes. */
@@ -143,7 +146,11 @@ const stageUpgrade: Phase = {
   plan: (spec, observed) =>
     outdatedMachines(spec, observed, 'control-plane')
       .filter(({ name }) => !isUpgrading(observed.machines[name]?.facts))
-      .map((machine) => ({
+      .map((machine, index) => ({
+        explain:
+          index > 0
+            ? undefined
+            : async (ctx, tools) => explainOwnersParts(await tools.kube(ctx), spec.kubernetesVersion),
         id: `${machine.name}/stage`,
         lane: machine.name,
         machine: machine.name,

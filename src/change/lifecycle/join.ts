@@ -1,7 +1,9 @@
 // The order in which control planes join. Each stage finds out what an interrupted run has done already.
+
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
+import { QuorateError } from '../../core/errors.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { balancerWaitSteps } from '../machine/external-balancer.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
@@ -49,4 +51,16 @@ export function joinSteps(
     ...(finish === undefined ? [] : [finish]),
     ...balancerWaitSteps(spec, observed, planes),
   ];
+}
+
+/** The taint of a control plane would keep the machine's own pods from their volumes. Throws IMMUTABLE_CHANGE. */
+export function refuseTaintedPromotions(promoted: readonly MachineSpec[]): void {
+  const names = promoted.flatMap(({ name, takesWorkloads }) => (takesWorkloads ? [] : name));
+  if (names.length === 0) return;
+  const why = "a control plane's taint would keep the worker's pods away from it, and from their volumes";
+  const changes = names.map((name) => ({ field: `role of ${name}`, was: 'worker', is: 'control-plane', why }));
+  throw new QuorateError('IMMUTABLE_CHANGE', `role of ${names.join(', ')}: worker to control-plane: ${why}`, {
+    hint: 'write in cluster.yaml, below spec: allowSchedulingOnControlPlanes: true',
+    data: { changes },
+  });
 }

@@ -70,7 +70,7 @@ async function isServing(ctx: Context, tools: Toolbox, address: string): Promise
 /** A load balancer may know no other backend. Throws ENDPOINT_IN_USE after it has started the API server again. */
 export async function requireEndpointWithout(ctx: Context, tools: Toolbox, name: string): Promise<void> {
   const { authority } = tools.fleet.spec.endpoint;
-  const servers = tools.fleet.machines.filter(({ role }) => role !== 'worker');
+  const servers = tools.fleet.machines.filter(({ role, etcd }) => role !== 'worker' || etcd);
   const condition = `the endpoint ${authority} works without ${name}`;
   try {
     await waitFor(ctx, { condition, deadlineMs: ENDPOINT_DEADLINE_MS, intervalMs: 1_000 }, async () => {

@@ -65,8 +65,9 @@ async function handOver(
 /** Stopping the leader causes an election and a second without writes. A leadership transfer does not. */
 export async function handOverLeadership(ctx: Context, remote: Machine): Promise<void> {
   try {
-    const own = await readMemberStatus(ctx, remote);
-    if (!own.leads) return;
+    // A learner, and a host without a member, cannot lead.
+    const own = await readMemberStatus(ctx, remote).catch(() => undefined);
+    if (!own?.leads) return;
     const { members } = await readEtcd(ctx, [remote]);
     const heir = members.find(({ id, isLearner, status }) => id !== own.id && !isLearner && status !== undefined);
     if (heir !== undefined) await moveLeader(ctx, remote, heir.id);

@@ -1,4 +1,5 @@
 // The packages and binaries that quorate's timers and commands need on a host of an adopted cluster.
+
 import { rehearsalPrograms } from '../../artifacts/catalog.ts';
 import { forArch } from '../../artifacts/platform.ts';
 import type { Context } from '../../core/context.ts';
@@ -7,7 +8,7 @@ import { dnfInstall } from '../../core/package-hints.ts';
 import { packageManagerOf } from '../../machines/distribution.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { installPackages } from '../../machines/packages.ts';
-import { type NodeInput, PLACEMENTS } from '../../node/component.ts';
+import { type NodeInput, PLACEMENTS, type Placement } from '../../node/component.ts';
 import { ADDED_PACKAGES_PATH, TOOLS_STAMP_PATH } from '../../node/components/adoption.ts';
 import { textFile } from '../../node/file.ts';
 import { TOOLS_DIR } from '../../node/paths.ts';
@@ -21,9 +22,11 @@ import type { Toolbox } from '../toolbox.ts';
 const ETCD_TOOLS = ['etcdctl', 'etcdutl'];
 const COPY_SCRIPT = renderScript(copyTools);
 
+const hasTimers: Placement['has'] = (...place) => PLACEMENTS.caHosts.has(...place) || PLACEMENTS.members.has(...place);
+
 /** Each package has a command of the same name. socat carries API requests and the probes of drills over SSH. */
 function neededPackages({ spec, machine }: NodeInput): readonly string[] {
-  const ofTimers = PLACEMENTS.caHosts.has(spec, machine) ? ['age', 'curl', 'jq', 'openssl'] : [];
+  const ofTimers = hasTimers(spec, machine) ? ['age', 'curl', 'jq', 'openssl'] : [];
   const hasBucket = machine.role === 'control-plane' && spec.etcd.snapshots.s3 !== undefined;
   return [...ofTimers, ...(hasBucket ? ['rclone'] : []), 'socat'];
 }
@@ -73,7 +76,7 @@ async function addPackages(ctx: Context, tools: Toolbox, input: NodeInput, missi
 export function etcdToolSteps(input: NodeInput): readonly Step[] {
   const { spec, machine, facts } = input;
   const stamp = textFile(TOOLS_STAMP_PATH, `${facts.layout.components.etcd?.image ?? spec.kubernetesVersion}\n`);
-  if (!PLACEMENTS.caHosts.has(spec, machine) || !isFileOutdated(facts, stamp)) return [];
+  if (!hasTimers(spec, machine) || !isFileOutdated(facts, stamp)) return [];
   return [
     {
       id: `${machine.name}/tools`,

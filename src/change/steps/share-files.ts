@@ -53,7 +53,7 @@ function joined(machines: readonly MachineSpec[], observed: Observation): readon
 async function share(ctx: Context, fleet: Fleet, observed: Observation, { name, role }: MachineSpec): Promise<void> {
   const machine = fleet.machine(name);
   try {
-    const [holder] = role === 'etcd' ? joined(controlPlanes(fleet.spec), observed) : [];
+    const [holder] = role === 'control-plane' ? [] : joined(controlPlanes(fleet.spec), observed);
     const recipients = holder && (await fleet.machine(holder.name).readFile(ctx, RECIPIENTS_PATH));
     if (recipients !== undefined) await machine.writeFiles(ctx, [textFile(RECIPIENTS_PATH, recipients)]);
     await machine.exec(ctx, [SHARE_FILES_PATH, 'put'], { timeoutMs: TIMEOUT_MS });

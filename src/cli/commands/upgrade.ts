@@ -3,6 +3,7 @@ import { knownArchitectures } from '../../artifacts/architectures.ts';
 import { lookUpReleases, type UpstreamReleases } from '../../artifacts/releases/upstream.ts';
 import type { ChangeOptions, ChangeReport } from '../../change/change-cluster.ts';
 import { reachedVersion, rollbackVersion } from '../../change/engine/version-change.ts';
+import { climbTo } from '../../change/kubeadm/climb.ts';
 import { type DriverOptions, openCluster } from '../../change/open-cluster.ts';
 import { hasReadApi, type Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
@@ -13,7 +14,7 @@ import { type Column, renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { rewriteKubernetesVersion } from '../../spec/edit.ts';
 import { specWithVersion } from '../../spec/load.ts';
-import { requireLevel } from '../../spec/owners.ts';
+import { isOurs, requireLevel } from '../../spec/owners.ts';
 import { endOfLifeDate, isoDate, testedRelease, whyUnsupported } from '../../spec/releases.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { withVPrefix } from '../../spec/versions.ts';
@@ -26,7 +27,7 @@ import { type UpgradeTarget, upgradeTargets } from '../upgrade-targets.ts';
 export const command: CommandDefinition = {
   kind: 'Upgrade',
   description:
-    'Without options it shows the running versions and the releases available upstream. With --to it saves an encrypted backup, then upgrades the control planes one at a time, then the workers. Each machine must be healthy before the next one follows; if it does not recover, it is rolled back and the upgrade stops. The new version is written into the cluster file. --rollback returns to the previous version, as long as nothing irreversible has happened.',
+    'Without options it shows the running versions and the releases available upstream. With --to it saves an encrypted backup, then upgrades the control planes one at a time, then the workers. Each machine must be healthy before the next one follows; if it does not recover, it is rolled back and the upgrade stops. An adopted cluster climbs through the minor versions in between. The new version is written into the cluster file. --rollback returns to the previous version, as long as nothing irreversible has happened.',
   examples: [
     ['quorate upgrade', 'show versions'],
     ['quorate upgrade --to v1.37.3', ''],
@@ -51,6 +52,26 @@ export interface UpgradeOptions extends ChangeOptions {
  */
 export async function upgrade(ctx: Context, spec: ClusterSpec, options: UpgradeOptions): Promise<ChangeReport> {
   requireLevel(spec, 'manage', 'quorate upgrade');
+  const { to } = options;
+  const climbs = to !== 'previous' && !isOurs(spec, 'control-plane');
+  const stops = climbs ? await climbTo(ctx, await openCluster(ctx, spec, options), to) : [];
+  if (stops.length > 0)
+    ctx.emit('note', {
+      text: `one minor version at a time, each with a plan and a backup: ${[...stops, to].join(', ')}`,
+    });
+  const reports: ChangeReport[] = [];
+  for (const stop of stops) reports.push(await changeVersion(ctx, spec, { ...options, to: stop }));
+  const last = await changeVersion(ctx, spec, options);
+  const total = (field: 'changes' | 'durationMs') => reports.reduce((sum, one) => sum + one[field], last[field]);
+  return {
+    ...last,
+    changes: total('changes'),
+    durationMs: total('durationMs'),
+    phases: [...reports, last].flatMap(({ phases }) => phases),
+  };
+}
+
+async function changeVersion(ctx: Context, spec: ClusterSpec, options: UpgradeOptions): Promise<ChangeReport> {
   const isRollback = options.to === 'previous';
   const version = isRollback ? await previousVersion(ctx, spec, options) : options.to;
   const writeVersion = async () => {
@@ -126,7 +147,14 @@ export async function upgradeReport(
     ...(record?.rollingBackTo === undefined ? {} : { rollingBackTo: record.rollingBackTo }),
     previous,
     nodes: nodes.map((node) => ({ name: node.name, version: node.version })),
-    targets: await upgradeTargets(spec, version, upstream.versions, today, await knownArchitectures(spec)),
+    targets: await upgradeTargets(
+      spec,
+      version,
+      upstream.versions,
+      today,
+      await knownArchitectures(spec),
+      !isOurs(spec, 'control-plane'),
+    ),
     releasesCheckedAt: upstream.checkedAt,
     releasesProblem: upstream.problem,
   };
@@ -149,7 +177,7 @@ export async function run(session: Session, { options }: Invocation<UpgradeFlags
     const text = (theme: Theme) => renderVersions(report, theme);
     return { data: report, text, ...(report.problem === undefined ? {} : { exitCode: FAMILIES.connect }) };
   }
-  const reason = to === undefined ? undefined : whyUnsupported(to);
+  const reason = to === undefined ? undefined : whyUnsupported(to, !isOurs(spec, 'control-plane'));
   if (reason !== undefined) {
     throw new QuorateError('USAGE', `Kubernetes ${to} ${reason}`, {
       hint: `list the available versions: quorate upgrade, or try ${testedRelease(to ?? '')}`,

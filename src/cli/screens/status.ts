@@ -1,4 +1,5 @@
 // Draws the status of a cluster.
+
 import type { AssessmentSummary } from '../../assess/summary.ts';
 import type { UncopiedKey } from '../../backup-archive/keys.ts';
 import type { Situation } from '../../cluster/health/situations.ts';
@@ -9,6 +10,7 @@ import { age, bytes, count } from '../../core/terminal/format.ts';
 import { type Column, renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { formatDuration } from '../../core/wait.ts';
+import { describeExpiry } from '../../pki/inspect.ts';
 import { RENEW_BELOW_DAYS } from '../../pki/problems.ts';
 import { noteLines } from '../render/notes.ts';
 import { renderConditions } from './conditions.ts';
@@ -172,7 +174,7 @@ function certificateLines({ certificates, failedRenewals }: StatusReport, { styl
   );
   const [first] = [...certificates].sort((a, b) => a.daysLeft - b.daysLeft);
   if (!first) return ['no certificate can be read', ...failures];
-  const text = `the first expires in ${count(first.daysLeft, 'day')}: ${first.path} on ${first.machine}`;
+  const text = `the first ${first.daysLeft < 0 ? describeExpiry(first.daysLeft) : `expires in ${count(first.daysLeft, 'day')}`}: ${first.path} on ${first.machine}`;
   return [first.daysLeft < RENEW_BELOW_DAYS ? style.yellow(text) : text, ...failures];
 }
 

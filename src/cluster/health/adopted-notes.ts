@@ -7,6 +7,7 @@ import type { Observation } from '../observe/observed.ts';
 import type { Note } from '../policies/notes.ts';
 import { clusterView } from '../view.ts';
 import { abbreviateNames } from './condition.ts';
+import { observedDeadVoters } from './dead-voters.ts';
 
 type Found = Omit<Note, 'more'>;
 type Check = (spec: ClusterSpec, observed: Observation) => readonly Found[];
@@ -45,12 +46,20 @@ const dnsOnOneNode: Check = (spec, { kube }) => {
 };
 
 const omitted: Check = (spec, observed) => {
-  const members = clusterView(spec, observed).members.filter(({ machine }) => machine === undefined);
+  const dead = observedDeadVoters(spec, observed).map(({ title, command }) => ({
+    id: 'not-in-file' as const,
+    text: title,
+    fix: command,
+  }));
+  const members = clusterView(spec, observed).members.filter(
+    ({ machine, isUp, isLearner }) => machine === undefined && (isUp || isLearner),
+  );
   const nodes = manuallyJoinedNodes(spec, observed).map(({ name }) => name);
-  return [
+  const others = [
     ...members.map((member) => `etcd member ${member.name} (${peerAddress(member)})`),
     ...(nodes.length === 0 ? [] : [`${nodes.length === 1 ? 'node' : 'nodes'} ${abbreviateNames(nodes)}`]),
-  ].map((what) => ({ id: 'not-in-file', text: `not in cluster.yaml, and left alone: ${what}` }));
+  ].map((what) => ({ id: 'not-in-file' as const, text: `not in cluster.yaml, and left alone: ${what}` }));
+  return [...dead, ...others];
 };
 
 const strayManifests: Check = (_spec, { machines }) =>

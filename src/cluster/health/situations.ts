@@ -9,6 +9,7 @@ import { clusterBackups } from '../observe/backup-attempts.ts';
 import type { Observation } from '../observe/observed.ts';
 import { clusterView } from '../view.ts';
 import { changedAddresses } from './address.ts';
+import { observedDeadVoters } from './dead-voters.ts';
 import { diagnosisFor } from './diagnosis.ts';
 import { idleAddons } from './jobs.ts';
 import { lostQuorum, splitEtcd, unfinishedRecovery } from './quorum-situations.ts';
@@ -100,6 +101,7 @@ function findSituations(spec: ClusterSpec, observed: Observation, known: readonl
     return causes.length > 0 && lost.every(({ id }) => id === 'etcd-silent') ? causes : [...lost, ...causes];
   }
   const rules = [
+    observedDeadVoters,
     lostMembers,
     removedMembers,
     stuckLearners,

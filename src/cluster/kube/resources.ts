@@ -76,9 +76,10 @@ export async function listAt<T>(
   request?: ApiRequest,
   what = `list ${path.split('/').at(-1)}`,
 ): Promise<List<T>> {
-  const { items, metadata } = await api<Partial<List<T>>>(what, path, request);
-  if (items === undefined) throw new QuorateError('KUBE_FAILED', `${what}: the response is not a list`);
-  // An empty list of metadata has null for its items.
+  const { kind, items, metadata } = await api<Partial<List<T>> & { kind?: string }>(what, path, request);
+  if (items === undefined && !kind?.endsWith('List'))
+    throw new QuorateError('KUBE_FAILED', `${what}: the response is not a list`);
+  // An empty list of metadata has null for its items, and one of v1.30's admission policies has none.
   return { items: items ?? [], metadata };
 }
 

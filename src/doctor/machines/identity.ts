@@ -2,6 +2,8 @@
 
 import { adviceFor } from '../../cluster/advice.ts';
 import { addressFix, otherAddresses } from '../../cluster/health/address.ts';
+import { findByName } from '../../core/per-object.ts';
+import { ifPresent } from '../../core/reading.ts';
 import { describeForeign } from '../../machines/foreign.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import type { MachineSpec } from '../../spec/types.ts';
@@ -51,14 +53,18 @@ export const addressCheck: MachineCheck = {
     reachableMachines(question).flatMap(({ machine, facts, isNew }) => {
       const others = otherAddresses(question.spec, facts);
       if (others === undefined) return address6Problems(machine, facts);
+      // The default address of a local machine changes with its role.
+      const known = findByName(ifPresent(question.observed.kube)?.nodes, machine.name)?.address;
+      const isEdited = known !== undefined && others.includes(known);
       return [
         {
           machine: machine.name,
           state: 'failed',
           what: `has no interface with ${machine.address}; it has ${others.join(', ') || 'none but the virtual IP'}`,
-          fix: isNew
-            ? `set the address that the other machines use to reach it: { name: ${machine.name}, address: ${others[0] ?? 'ADDRESS'}, … }`
-            : addressFix(question.spec, machine, others),
+          fix:
+            isNew || isEdited
+              ? `set the address that the other machines use to reach it: { name: ${machine.name}, address: ${(isEdited ? known : others[0]) ?? 'ADDRESS'}, … }`
+              : addressFix(question.spec, machine, others),
         },
       ];
     }),

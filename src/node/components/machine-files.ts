@@ -1,5 +1,5 @@
 // Control planes cannot read each other's files, so those of a kubeadm cluster keep theirs in etcd (ADR 0012).
-import { type ClusterSpec, type MachineSpec, machinesOf } from '../../spec/types.ts';
+import { type ClusterSpec, type MachineSpec, machinesOf, withEtcdWorkers } from '../../spec/types.ts';
 import { nodeBackend } from '../backend.ts';
 import { type Component, type NodeInput, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
@@ -21,7 +21,10 @@ const INTERVAL_MINUTES = 15;
 
 /** The machines whose files a backup holds. None where quorate can render the files again. */
 export function machinesWithOwnFiles(spec: ClusterSpec): readonly MachineSpec[] {
-  return nodeBackend(spec).rolesWithOwnFiles.flatMap((role) => machinesOf(spec, role));
+  return withEtcdWorkers(
+    spec,
+    nodeBackend(spec).rolesWithOwnFiles.flatMap((role) => machinesOf(spec, role)),
+  );
 }
 
 /** The keys in etcd. */
@@ -36,7 +39,7 @@ export const machineFiles: Component = {
   about: `Every ${INTERVAL_MINUTES} minutes, stores the machine's files in etcd, encrypted with the backup key, so that every backup has them.`,
   runsOn: {
     name: 'control planes and machines of role etcd, in adopted clusters',
-    has: (spec, { role }) => nodeBackend(spec).rolesWithOwnFiles.includes(role),
+    has: (spec, { role, etcd }) => etcd === true || nodeBackend(spec).rolesWithOwnFiles.includes(role),
   },
   files: [
     scriptFile(SHARE_FILES_PATH, shareScript),

@@ -15,7 +15,8 @@ for address; do
 done
 # These fail without the tools, so that an empty list is never a guess.
 ss -Htn state established "( $filter )" >/dev/null
-owners=$(lsns -t net -n -o PID)
+# lsns fails if a process ends while it reads.
+owners=$(for _ in 1 2 3 4 5 6 7 8; do lsns -t net -n -o PID && exit; done; echo 'lsns failed' >&2; exit 1)
 for owner in $owners; do
   # Finding the processes is slow, so only where there are connections.
   [ -n "$(nsenter -t "$owner" -n ss -Htn state established "( $filter )" 2>/dev/null)" ] || continue

@@ -12,6 +12,7 @@ import { checkPreviousEndpoints } from './previous-endpoints.ts';
 import {
   checkControlPlaneCount,
   checkEtcdMachines,
+  checkEtcdWorkers,
   checkLoadBalancers,
   checkZones,
   isExternalLoadBalancer,
@@ -30,6 +31,7 @@ const CHECKS: readonly Check[] = [
   checkSnapshots,
   checkRecipients,
   checkCounts,
+  checkEtcdWorkers,
   checkZones,
   checkLoadBalancers,
   checkDrivers,
@@ -61,6 +63,7 @@ function* checkCounts(view: SpecView): Iterable<Finding> {
     return;
   }
   const isComplete = has('etcd') === (view.spec.etcd?.topology === 'external');
+  if (view.machines.some(({ draft }) => draft.etcd === true)) return;
   for (const finding of [...checkControlPlaneCount(view), ...checkEtcdMachines(view)]) {
     yield isComplete ? warning(finding.path, finding.message, finding.fix, { at: finding.at }) : finding;
   }

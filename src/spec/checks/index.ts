@@ -14,7 +14,14 @@ import { checkNetworks, checkPodSubnet, checkServiceSubnet } from './networks.ts
 import { checkPodNetwork } from './pod-network.ts';
 import { checkPreviousEndpoints } from './previous-endpoints.ts';
 import { checkProxy, checkRegistries } from './registries.ts';
-import { checkControlPlaneCount, checkEtcdMachines, checkLoadBalancers, checkWorkers, checkZones } from './roles.ts';
+import {
+  checkControlPlaneCount,
+  checkEtcdMachines,
+  checkEtcdWorkers,
+  checkLoadBalancers,
+  checkWorkers,
+  checkZones,
+} from './roles.ts';
 import { checkKubernetesVersion, checkRecipients, checkSnapshots } from './support.ts';
 import { type Check, viewOf } from './view.ts';
 import { checkWaitRules } from './wait-rules.ts';
@@ -23,6 +30,7 @@ const CHECKS: readonly Check[] = [
   checkNames,
   checkDnsNames,
   checkKubernetesVersion,
+  checkEtcdWorkers,
   checkEndpoint,
   checkPreviousEndpoints,
   checkNetworks,

@@ -176,3 +176,15 @@ export function isExternalLoadBalancer({ spec }: SpecView): boolean {
   const hasNoEndpoint = spec.adopted !== undefined && spec.controlPlaneEndpoint === undefined;
   return spec.loadBalancer?.type === 'external' || hasNoEndpoint;
 }
+
+/** kubeadm could neither join nor upgrade such a member. */
+export function* checkEtcdWorkers({ spec, machines }: SpecView): Iterable<Finding> {
+  const isOperated = spec.adopted?.level === 'operate' && spec.etcd?.topology !== 'external';
+  for (const { draft, path, role, title } of machines) {
+    if (draft.etcd !== true || (role === 'worker' && isOperated)) continue;
+    const message = `${title} has etcd: true, which is only for a worker of an adopted cluster with level: operate and stacked etcd`;
+    yield invalid([...path, 'etcd'], message, 'remove it, or write: level: operate (below spec.adopted)', {
+      at: 'key',
+    });
+  }
+}

@@ -10,7 +10,7 @@ export function* checkKubernetesVersion({ spec, today }: SpecView): Iterable<Fin
   if (typeof spec.kubernetesVersion !== 'string') return;
   const path: SpecPath = ['spec', 'kubernetesVersion'];
   const version = withVPrefix(spec.kubernetesVersion);
-  const reason = whyUnsupported(version);
+  const reason = whyUnsupported(version, spec.adopted !== undefined);
   if (reason !== undefined) {
     yield unsupported(path, `Kubernetes ${version} ${reason}`, `write: kubernetesVersion: ${testedRelease(version)}`);
     return;

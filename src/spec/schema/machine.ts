@@ -64,6 +64,11 @@ export const machine = z.strictObject({
       'etcd: runs a member of external etcd.',
     'control-plane',
   ),
+  etcd: fieldDocs(
+    z.boolean().optional(),
+    'Only for a worker of an adopted cluster at level operate: it runs an etcd member beside those of the control planes.',
+    true,
+  ),
   zone: fieldDocs(
     labelValue('zone').min(1).optional(),
     'Failure zone. Becomes the node label topology.kubernetes.io/zone.',

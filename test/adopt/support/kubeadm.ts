@@ -1,6 +1,8 @@
 // Builds clusters on the hosts with the real kubeadm.
+
 import { randomBytes } from 'node:crypto';
 import { stringify } from 'yaml';
+import { isOlder } from '../../../src/spec/versions.ts';
 import { until } from '../../support/wait.ts';
 import { type Hosts, SUBNETS } from './hosts.ts';
 
@@ -44,11 +46,12 @@ export async function installPackages(hosts: Hosts, version: string, ...names: r
 /** On cp1. `cluster`: more fields of ClusterConfiguration. */
 export async function init(hosts: Hosts, version: string, cluster = {}, options: NodeOptions = {}): Promise<void> {
   const common = { kubernetesVersion: version, networking: SUBNETS };
+  const isOldest = isOlder(version, 'v1.31.0');
   await withConfig(hosts, 'cp1', 'init', [
     { kind: 'InitConfiguration', ...nodeFields('cp1', options) },
     { kind: 'ClusterConfiguration', ...common, ...cluster },
-    KUBELET,
-    KUBE_PROXY,
+    { ...KUBELET, failCgroupV1: isOldest ? undefined : false },
+    { ...KUBE_PROXY, featureGates: isOldest ? { NFTablesProxyMode: true } : undefined },
   ]);
 }
 
@@ -60,7 +63,14 @@ export async function join(hosts: Hosts, host: string, options: NodeOptions = {}
   const certificateKey = randomBytes(32).toString('hex');
   const controlPlane = host.startsWith('cp') ? { certificateKey } : undefined;
   if (controlPlane !== undefined) {
-    await hosts.run('cp1', 'kubeadm init phase upload-certs --upload-certs --certificate-key "$(cat)"', certificateKey);
+    // Only the configuration names the files of external etcd.
+    const withKey =
+      'sed "s/^kind: InitConfiguration/&\\ncertificateKey: $(cat)/" /root/kubeadm.yaml > /run/upload.yaml';
+    await hosts.run(
+      'cp1',
+      `${withKey}; kubeadm init phase upload-certs --upload-certs --config /run/upload.yaml`,
+      certificateKey,
+    );
   }
   const configuration = { kind: 'JoinConfiguration', discovery, controlPlane, ...nodeFields(host, options) };
   await withConfig(hosts, host, 'join', [configuration]);
@@ -68,7 +78,9 @@ export async function join(hosts: Hosts, host: string, options: NodeOptions = {}
 
 /** Runs `kubeadm VERB` with a configuration file, which stays in /root as it would with an owner. */
 export async function withConfig(hosts: Hosts, host: string, verb: string, documents: readonly object[]) {
-  const text = documents.map((document) => stringify({ apiVersion: KUBEADM_API, ...document })).join('---\n');
+  const isOldest = isOlder((await hosts.run(host, 'kubeadm version -o short')).trim(), 'v1.31.0');
+  const apiVersion = isOldest ? 'kubeadm.k8s.io/v1beta3' : KUBEADM_API;
+  const text = documents.map((document) => stringify({ apiVersion, ...document })).join('---\n');
   await hosts.run(host, `cat > /root/kubeadm.yaml; kubeadm ${verb} --config /root/kubeadm.yaml`, text);
 }
 

@@ -3,16 +3,18 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect } from 'vitest';
 import { type Document, parseDocument } from 'yaml';
-import { type CliResult, mustRun, quorate } from '../../support/cli.ts';
+import { type CliResult, quorate } from '../../support/cli.ts';
 import { Hosts } from './hosts.ts';
 import { kubectlOn } from './kubeadm.ts';
 import { makeShape } from './shapes.ts';
-import { isCached, VERSIONS } from './software.ts';
+import { pullSoftware, VERSIONS } from './software.ts';
 import { startWriter, type Writer } from './writer.ts';
 
 export interface ShapeOptions {
   /** Default: the newest. */
   readonly version?: string;
+  /** What the hosts can upgrade to. Default: the newest. */
+  readonly later?: readonly string[];
 }
 
 /** Places that change while a cluster runs. */
@@ -37,9 +39,9 @@ const LIST_FILES = `{ find / -xdev ${PRUNE} -type f -printf '%p %m %u %g %s\\n' 
  * switched off, and the next run starts from the saved disks of the shape.
  */
 export function useShape(letter: string, name: string, prefix: string, options: ShapeOptions = {}) {
-  const { version = VERSIONS[0] } = options;
+  const { version = VERSIONS[0], later = [VERSIONS[0]] } = options;
   const keep = process.env.QUORATE_TEST_KEEP === '1';
-  const hosts = new Hosts(name, prefix, [...new Set([VERSIONS[0], version])]);
+  const hosts = new Hosts(name, prefix, [...new Set([...later, version])]);
   const at = (file: string) => join(hosts.directory, file);
   const [file, kubeconfig] = [at('cluster.yaml'), at('kubeconfig')];
   const env = { QUORATE_SSH_CONFIG: at('config'), QUORATE_STATE_DIR: at('state'), KUBECONFIG: at('user-kubeconfig') };
@@ -51,9 +53,7 @@ export function useShape(letter: string, name: string, prefix: string, options: 
   };
 
   beforeAll(async () => {
-    for (const one of hosts.versions) {
-      if (!(await isCached(one))) await mustRun(['artifacts', 'pull', '--kubernetes-version', one]);
-    }
+    for (const one of hosts.versions) await pullSoftware(one);
     await makeShape(hosts, letter, version, keep);
   });
   afterAll(() => (keep ? hosts.kill() : hosts.remove()));

@@ -24,6 +24,10 @@ runtime() {
     [ "$ours" = "$kubeadms" ] || ctr -n k8s.io images tag --force "$ours" "$kubeadms"
   done < /srv/images/tags
   rm -r /srv/images
+  # conda-forge's programs need the loader, which packed images lack.
+  for program in /var/lib/containerd/*/snapshots/*/fs/usr/local/bin/kube-*; do
+    cp -Ln --parents /lib*/ld-linux-*.so.? "${program%/usr/local/bin/*}" || true
+  done
 }
 
 # network PREFIX LAST_BYTE LAST_BYTES…: a pod network of plain routes, which also survives a reboot.
@@ -80,6 +84,18 @@ half_endpoint() {
   kubeadm init phase upload-config kubeadm --config /root/cluster.yaml
 }
 
+# expire: the certificates of the API server and of etcd end at once.
+expire() {
+  local name ca
+  cd $K8S/pki
+  for name in apiserver etcd/server etcd/peer etcd/healthcheck-client; do
+    ca=$(dirname $name)/ca
+    openssl x509 -in $name.crt -key $name.key -x509toreq -copy_extensions copy -ext subjectAltName,keyUsage,extendedKeyUsage |
+      openssl x509 -req -CA "$ca.crt" -CAkey "$ca.key" -copy_extensions copy -days 0 -out new
+    mv new $name.crt
+  done
+}
+
 # encrypt: reads a key, and edits the manifest. kubeadm's configuration learns nothing of it.
 encrypt() {
   mkdir -p -m 700 $K8S/enc
@@ -104,19 +120,25 @@ lone_kubelet() {
   systemctl restart kubelet
 }
 
-# host_etcd ADDRESS: a service that is configured by its environment, with the paths that kubespray uses.
-host_etcd() {
+# etcd_keys ADDRESS…: one set of keys for all members, with the paths that kubespray uses.
+etcd_keys() {
   mkdir -p /etc/ssl/etcd/ssl
   cd /etc/ssl/etcd/ssl
   openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=etcd-ca -days 3650 -keyout ca-key.pem -out ca.pem
   for name in member admin node; do
     openssl req -x509 -newkey rsa:2048 -nodes -subj "/CN=etcd-$name-cp1" -days 3650 -CA ca.pem -CAkey ca-key.pem \
-      -addext "subjectAltName=IP:$1,IP:127.0.0.1" -addext basicConstraints=CA:FALSE -keyout "$name-cp1-key.pem" -out "$name-cp1.pem"
+      -addext "subjectAltName=$(printf 'IP:%s,' "$@")IP:127.0.0.1" -addext basicConstraints=CA:FALSE \
+      -keyout "$name-cp1-key.pem" -out "$name-cp1.pem"
   done
+}
+
+# host_etcd ADDRESS NAME INITIAL_CLUSTER: a service that is configured by its environment.
+host_etcd() {
+  cd /etc/ssl/etcd/ssl
   {
-    printf 'ETCD_%s\n' NAME=etcd1 DATA_DIR=/var/lib/etcd "ADVERTISE_CLIENT_URLS=https://$1:2379" \
+    printf 'ETCD_%s\n' "NAME=$2" DATA_DIR=/var/lib/etcd "ADVERTISE_CLIENT_URLS=https://$1:2379" \
       "LISTEN_CLIENT_URLS=https://$1:2379,https://127.0.0.1:2379" "LISTEN_PEER_URLS=https://$1:2380" \
-      "INITIAL_ADVERTISE_PEER_URLS=https://$1:2380" "INITIAL_CLUSTER=etcd1=https://$1:2380"
+      "INITIAL_ADVERTISE_PEER_URLS=https://$1:2380" "INITIAL_CLUSTER=$3"
     for side in ETCD ETCD_PEER; do
       printf "${side}_%s\n" "TRUSTED_CA_FILE=$PWD/ca.pem" "CERT_FILE=$PWD/member-cp1.pem" "KEY_FILE=$PWD/member-cp1-key.pem" \
         CLIENT_CERT_AUTH=true

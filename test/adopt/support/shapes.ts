@@ -38,6 +38,12 @@ async function oneControlPlane(hosts: Hosts, version: string): Promise<void> {
   await join(hosts, 'w1');
 }
 
+async function twoWorkers(hosts: Hosts, version: string): Promise<void> {
+  await withPackages(hosts, version, 'cp1', 'w1', 'w2');
+  await init(hosts, version);
+  await Promise.all(['w1', 'w2'].map((host) => join(hosts, host)));
+}
+
 async function threeControlPlanes(hosts: Hosts, version: string): Promise<void> {
   await withPackages(hosts, version, 'cp1', 'cp2', 'cp3', 'w1');
   for (const host of ['cp1', 'cp2', 'cp3']) await addBalancer(hosts, host);
@@ -108,20 +114,41 @@ async function externalEtcd(hosts: Hosts, version: string): Promise<void> {
   await init(hosts, version, { etcd: { external: { endpoints: members.map((host) => url(host, 2379)), ...files } } });
 }
 
+/** Returns kubeadm's settings for them. */
+async function etcdAsServices(hosts: Hosts, version: string, ...members: readonly string[]): Promise<object> {
+  const ssl = '/etc/ssl/etcd/ssl';
+  const addresses = members.map((host) => hosts.address(host));
+  const all = addresses.map((address, index) => `etcd${index + 1}=https://${address}:2380`).join();
+  await hosts.asOwner('cp1', ['etcd_keys', ...addresses]);
+  const keys = await hosts.run('cp1', 'tar -C /etc/ssl -c etcd | base64');
+  const start = async (host: string, index: number) => {
+    await hosts.run(host, 'base64 -d | tar -C /etc/ssl -x', keys);
+    await hosts.upload(host, await programPath('etcd', version), '/usr/local/bin/etcd');
+    await hosts.asOwner(host, ['host_etcd', hosts.address(host), `etcd${index + 1}`, all]);
+  };
+  await Promise.all(members.map(start));
+  const files = { caFile: `${ssl}/ca.pem`, certFile: `${ssl}/node-cp1.pem`, keyFile: `${ssl}/node-cp1-key.pem` };
+  return { external: { endpoints: addresses.map((address) => `https://${address}:2379`), ...files } };
+}
+
+async function etcdOnWorker(hosts: Hosts, version: string): Promise<void> {
+  await withPackages(hosts, version, 'cp1', 'cp2', 'w1');
+  const etcd = await etcdAsServices(hosts, version, 'cp1', 'cp2', 'w1');
+  await init(hosts, version, { controlPlaneEndpoint: `${hosts.address('cp1')}:6443`, etcd });
+  for (const host of ['cp2', 'w1']) await join(hosts, host);
+}
+
 async function likeKubespray(hosts: Hosts, version: string): Promise<void> {
   const address = hosts.address('cp1');
-  const ssl = '/etc/ssl/etcd/ssl';
   await withPackages(hosts, version, 'cp1', 'w1');
-  await hosts.upload('cp1', await programPath('etcd', version), '/usr/local/bin/etcd');
-  await hosts.asOwner('cp1', ['host_etcd', address]);
+  const etcd = await etcdAsServices(hosts, version, 'cp1');
   for (const host of ['cp1', 'w1']) await hosts.run(host, 'cd /etc/kubernetes; mkdir ssl; ln -s "$PWD/ssl" pki');
-  const files = { caFile: `${ssl}/ca.pem`, certFile: `${ssl}/node-cp1.pem`, keyFile: `${ssl}/node-cp1-key.pem` };
   await init(hosts, version, {
     clusterName: 'cluster.local',
     certificatesDir: '/etc/kubernetes/ssl',
     controlPlaneEndpoint: `${address}:6443`,
     apiServer: { certSANs: ['localhost', '127.0.0.1'] },
-    etcd: { external: { endpoints: [`https://${address}:2379`], ...files } },
+    etcd,
   });
   await join(hosts, 'w1');
   await hosts.asOwner('w1', ['local_nginx', address]);
@@ -163,6 +190,8 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
   I: { about: 'no ca.key, and a copy of a manifest beside it', from: 'A', build: withoutCaKey },
   J: { about: "Cilium's objects with the address of cp1, no kube-proxy", from: 'A', build: likeCilium },
   K: { about: 'annotations of Cluster API', from: 'A', build: likeClusterApi },
+  L: { about: 'cp1, w1 and w2, no endpoint', build: twoWorkers },
+  M: { about: 'cp1, cp2 and w1, each with etcd as a service', build: etcdOnWorker },
 };
 
 /**

@@ -1,9 +1,17 @@
 // The packages and images of the hosts. The packages have upstream's paths, and the cache's programs.
-import { linkSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+
+import { existsSync, linkSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { execa } from 'execa';
+import { ensureGo } from '../../../src/artifacts/build/go-toolchain.ts';
+import { binaryKey, storeInCache } from '../../../src/artifacts/cache.ts';
 import { requiredArtifacts } from '../../../src/artifacts/catalog.ts';
 import { type ListedArtifact, listArtifacts } from '../../../src/artifacts/list.ts';
+import { pullArtifacts } from '../../../src/artifacts/pull.ts';
+import type { Artifact } from '../../../src/artifacts/types.ts';
+import { silentContext } from '../../../src/core/context.ts';
+import { cacheDir } from '../../../src/core/paths.ts';
+import { isOnlyAdopted } from '../../../src/spec/releases.ts';
 
 /** The newest first. */
 export const VERSIONS = ['v1.37.3', 'v1.36.3'] as const;
@@ -31,12 +39,62 @@ const TEXTS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   kubeadm: { [`${UNITS}/kubelet.service.d/10-kubeadm.conf`]: KUBEADM_DROP_IN },
 };
 
+/** Releases that conda-forge has, for clusters from before v1.34. */
+export const OLD_VERSIONS = { 30: 'v1.30.3', 31: 'v1.31.4', 32: 'v1.32.3', 33: 'v1.33.4', 34: 'v1.34.3' } as const;
+
+const PROGRAMS = [
+  'kubelet',
+  'kubeadm',
+  'kubectl',
+  'kube-apiserver',
+  'kube-controller-manager',
+  'kube-scheduler',
+  'kube-proxy',
+];
+
+const isOld = (version: string) => Object.values<string>(OLD_VERSIONS).includes(version);
+
+/** An old release borrows what is not Kubernetes from a cached one, except etcd 3.5. */
+function wantedOf(version: string): readonly Artifact[] {
+  const of = (kubernetesVersion: string) => requiredArtifacts({ kubernetesVersion, networking: { cni: 'none' } });
+  if (!isOld(version)) return of(version);
+  const isOwn = ({ name }: Artifact) => PROGRAMS.includes(name) || (name.startsWith('etcd') && isOnlyAdopted(version));
+  return [...of(version).filter(isOwn), ...of(VERSIONS[1]).filter((one) => !isOwn(one))];
+}
+
 function artifactsOf(version: string): Promise<readonly ListedArtifact[]> {
-  return listArtifacts(requiredArtifacts({ kubernetesVersion: version, networking: { cni: 'none' } }));
+  return listArtifacts(wantedOf(version));
 }
 
 export async function isCached(version: string): Promise<boolean> {
   return (await artifactsOf(version)).every(({ state }) => state === 'cached');
+}
+
+export async function pullSoftware(version: string): Promise<void> {
+  if (await isCached(version)) return;
+  if (isOld(version) && (await execa('micromamba', ['--version'], { reject: false })).exitCode === 0)
+    await takeFromConda(version);
+  await pullArtifacts(silentContext(), wantedOf(version));
+}
+
+/** Without upstream's downloads, quorate would compile each release for a quarter of an hour. */
+async function takeFromConda(version: string): Promise<void> {
+  const prefix = join(cacheDir(), `conda-${version}`);
+  const packages = ['server', 'node', 'client'].map((part) => `kubernetes-${part}=${version.slice(1)}`);
+  await execa('micromamba', [
+    'create',
+    '-y',
+    '--no-deps',
+    '--always-copy',
+    '-p',
+    prefix,
+    '-c',
+    'conda-forge',
+    ...packages,
+  ]);
+  for (const name of PROGRAMS)
+    await storeInCache(binaryKey({ name, version }), join(prefix, 'bin', name), { source: 'build', tookMs: 0 });
+  rmSync(prefix, { recursive: true });
 }
 
 export async function programPath(name: string, version: string): Promise<string> {
@@ -50,7 +108,8 @@ export async function writePackages(directory: string, versions: readonly string
   mkdirSync(directory, { recursive: true });
   for (const version of versions) {
     for (const name of ['kubelet', 'kubeadm', 'kubectl']) {
-      await pack(directory, name, version, { [`usr/bin/${name}`]: await programPath(name, version) });
+      const helpers = name === 'kubeadm' && version === OLD_VERSIONS[30] && { 'usr/bin/crictl': await crictl() };
+      await pack(directory, name, version, { [`usr/bin/${name}`]: await programPath(name, version), ...helpers });
     }
   }
   const plugins = ['ptp', 'host-local', 'loopback'].map(async (name) => [
@@ -62,6 +121,17 @@ export async function writePackages(directory: string, versions: readonly string
   const entry = 'dpkg-deb -f "$f"; echo "Filename: ./$f"; stat -c "Size: %s" "$f"; sha256sum < "$f"';
   const index = `for f in *.deb; do ${entry} | sed 's/^/SHA256: /; s/ *-$/\\n/'; done > Packages`;
   await execa('sh', ['-c', index], { cwd: directory });
+}
+
+/** kubeadm v1.30 reaches the runtime through it. */
+async function crictl(): Promise<string> {
+  const cwd = join(cacheDir(), 'test-adopt', 'crictl');
+  if (existsSync(join(cwd, 'crictl'))) return join(cwd, 'crictl');
+  mkdirSync(cwd, { recursive: true });
+  writeFileSync(join(cwd, 'go.mod'), 'module crictl\nrequire sigs.k8s.io/cri-tools v1.34.0\n');
+  const build = ['build', '-mod=mod', '-o', 'crictl', 'sigs.k8s.io/cri-tools/cmd/crictl'];
+  await execa(await ensureGo(silentContext()), build, { cwd, env: { CGO_ENABLED: '0' } });
+  return join(cwd, 'crictl');
 }
 
 async function pack(directory: string, name: string, version: string, programs: Record<string, string>): Promise<void> {

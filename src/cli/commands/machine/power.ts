@@ -45,7 +45,7 @@ export function powerMachines(
   // Like a real power failure, this may happen at any time, even during an `up`.
   const settings: ChangeSettings = { verb: `machine ${verb}`, isMinor: verb === 'kill' };
   return changeCluster(ctx, spec, settings, async () => {
-    if (verb !== 'start' && machines.some(({ role }) => role !== 'worker')) {
+    if (verb !== 'start' && machines.some(({ role, etcd }) => role !== 'worker' || etcd)) {
       ctx.emit('note', { text: 'checking whether etcd keeps its quorum' });
       const observed = await observe(ctx, fleet);
       const risk = quorumRiskOfStopping(spec, observed, taken);

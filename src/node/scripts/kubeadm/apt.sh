@@ -2,6 +2,7 @@
 # Arguments: a mode, then packages as NAME=VERSION. With a trailing ~, another version will do if that one is gone.
 #   check:    changes nothing. Files below ./root count as if they were installed.
 #   kubeadm:  like check, then unpacks the kubeadm of the first package as $STAGED_KUBEADM.
+#   versions: like check, but lists the versions of the first package that the sources have.
 #   install:  installs them, and holds the packages in $HOLD.
 set -eu
 . lib/delete.sh
@@ -45,6 +46,9 @@ case $mode in
     [ -z "${HOLD-}" ] || apt-mark hold $HOLD
     exit $code ;;
   check) install --simulate "$@" > /dev/null ;;
+  versions)
+    # shellcheck disable=SC2086 # a list
+    apt-cache $options madison "$1" ;;
   kubeadm)
     cd "$work"
     apt download "$1"

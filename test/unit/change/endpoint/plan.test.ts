@@ -119,6 +119,8 @@ describe('the refusal', () => {
       'proof',
       'ConfigMap/kube-system/kube-proxy',
       'kubeadm-config',
+      'mark-dns',
+      'spread-dns',
     ]);
   });
 

@@ -152,7 +152,7 @@ describe('joins', () => {
     const model = { machine, facts: { ...facts, layout: { ...facts.layout, components: { kubelet: { flags } } } } };
     const args = Object.entries({ address: '10.0.0.12', 'max-pods': '200', 'node-ip': '10.0.0.12' });
     expect(
-      joinConfiguration({ machine: CP2, model, kubeadm: '', apiVersion: '', isUntainted: false }, false),
+      joinConfiguration({ machine: CP2, model, kubeadm: '', version: OLD, apiVersion: '', isUntainted: false }, false),
     ).toMatchObject({
       controlPlane: { localAPIEndpoint: { advertiseAddress: '10.0.0.12', bindPort: 6443 } },
       nodeRegistration: { name: 'cp2', kubeletExtraArgs: args.map(([name, value]) => ({ name, value })) },

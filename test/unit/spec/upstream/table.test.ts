@@ -42,7 +42,7 @@ function minorWith(name: string, version: string): number | undefined {
 describe('what Kubernetes accepts', () => {
   it.skipIf(PROGRAMS.length === 0).each(PROGRAMS)('$name $version', ({ name, version, path }) => {
     const minor = minorWith(name, version);
-    if (minor === undefined || minor > NEWEST_MINOR) return;
+    if (minor === undefined || !UPSTREAM.minors.includes(minor)) return;
     const help = execFileSync(path, ['--help'], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] });
     const flags = [...help.matchAll(/^ +(?:-\w, )?--([a-z0-9-]+)(?: '[^']*'| ([a-zA-Z0-9]+) )?/gm)]
       .map(([, flag = '', type = '']) => ({ flag, type }))

@@ -1,0 +1,37 @@
+// Voters whose machine is gone. `adopt`, `status` and `recover` give the same account of them.
+import { count } from '../../core/terminal/format.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import { peerAddress } from '../etcd/members.ts';
+import type { Observation } from '../observe/observed.ts';
+import { quorum } from '../quorum.ts';
+import { clusterView } from '../view.ts';
+import type { Situation } from './situations.ts';
+
+export interface Voter {
+  readonly name: string;
+  readonly address: string;
+  readonly isUp: boolean;
+  readonly hasMachine: boolean;
+}
+
+/** Removal comes before any new member, which would raise the quorum further. Pure. */
+export function deadVoters(voters: readonly Voter[]): Situation[] {
+  const spare = Math.max(0, voters.filter(({ isUp }) => isUp).length - quorum(voters.length));
+  const survives = spare === 0 ? 'no further failure' : count(spare, 'more failure');
+  return voters
+    .filter(({ isUp, hasMachine }) => !isUp && !hasMachine)
+    .map(({ name, address }) => ({
+      id: 'etcd-member-lost',
+      title: `etcd member ${name} (${address}) is gone and still counts as a voter, so etcd survives ${survives}`,
+      found: ['it does not respond, and is no machine of the cluster'],
+      does: 'removes the member, which lowers the quorum',
+      command: `quorate etcd member remove ${name}`,
+    }));
+}
+
+export function observedDeadVoters(spec: ClusterSpec, observed: Observation): Situation[] {
+  const voters = clusterView(spec, observed).members.filter(({ isLearner }) => !isLearner);
+  return deadVoters(
+    voters.map((one) => ({ ...one, address: peerAddress(one), hasMachine: one.machine !== undefined })),
+  );
+}

@@ -1,0 +1,128 @@
+// The story of docs/guides/one-to-three.md: an expired v1.32 cluster on three hosts becomes highly available on them.
+import { readFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { imageReference } from '../../src/artifacts/catalog.ts';
+import { interrupt } from '../support/interrupt.ts';
+import { until } from '../support/wait.ts';
+import { save } from './support/backups.ts';
+import { dnsNodes, planned } from './support/clients.ts';
+import { useShape } from './support/owned-cluster.ts';
+import { OLD_VERSIONS, VERSIONS } from './support/software.ts';
+import type { Writer } from './support/writer.ts';
+
+const PREFIX = '10.167.0';
+const ENDPOINT = `${PREFIX}.10:8443`;
+const { 32: FIRST, 33: BETWEEN, 34: LAST } = OLD_VERSIONS;
+
+/** A pod whose volume is a directory of w1. */
+function notes(): string {
+  const labels = { app: 'notes' };
+  const storage = { accessModes: ['ReadWriteOnce'], storageClassName: 'own' };
+  const onW1 = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: ['w1'] }] };
+  const volume = { local: { path: '/srv/notes' }, nodeAffinity: { required: { nodeSelectorTerms: [onW1] } } };
+  const pod = {
+    containers: [
+      {
+        name: 'notes',
+        image: imageReference('pause', VERSIONS[1]),
+        volumeMounts: [{ name: 'data', mountPath: '/data' }],
+      },
+    ],
+  };
+  const set = {
+    serviceName: 'notes',
+    selector: { matchLabels: labels },
+    template: { metadata: { labels }, spec: pod },
+    volumeClaimTemplates: [
+      { metadata: { name: 'data' }, spec: { ...storage, resources: { requests: { storage: '1Mi' } } } },
+    ],
+  };
+  const metadata = { name: 'notes' };
+  const items = [
+    {
+      apiVersion: 'v1',
+      kind: 'PersistentVolume',
+      metadata,
+      spec: { ...storage, ...volume, capacity: { storage: '1Mi' } },
+    },
+    { apiVersion: 'apps/v1', kind: 'StatefulSet', metadata, spec: set },
+  ];
+  return JSON.stringify({ apiVersion: 'v1', kind: 'List', items });
+}
+
+describe('L: one control plane and two workers, at v1.32', () => {
+  const cluster = useShape('L', 'old', PREFIX, { version: FIRST, later: [BETWEEN, LAST] });
+  const { hosts, kubectl } = cluster;
+  const asPod = (command: string) =>
+    hosts.run('w1', `for p in $(pgrep -x pause); do if cd /proc/$p/root/data 2> /dev/null; then ${command}; fi; done`);
+  const podId = () => kubectl('get pod notes-0 -o jsonpath={.metadata.uid}');
+  let writer: Writer | undefined;
+
+  it('is adopted and revived when its certificates have expired', async () => {
+    await hosts.run('w1', 'mkdir -p /srv/notes');
+    await kubectl('apply -f -', 'cp1', notes());
+    await kubectl('rollout status statefulset/notes --timeout=600s');
+    await asPod('echo kept > note');
+    await hosts.asOwner('cp1', ['expire']);
+    await until('the API is refused', () =>
+      kubectl('get nodes').then(
+        () => undefined,
+        () => true,
+      ),
+    );
+    expect((await cluster.adopt('--yes')).exitCode).toBe(0);
+    await cluster.run('certs', 'renew', '--yes');
+    expect((await cluster.adopt('--yes', '--force')).exitCode).toBe(0);
+    expect(readFileSync(cluster.file, 'utf8')).toMatch(/name: w1[\s\S]*name: w2/);
+  });
+
+  it('has a backup that etcd 3.5 and its own API server open', async () => {
+    expect(await cluster.run('etcd', 'snapshot', 'rehearse', await save(cluster))).toContain(FIRST);
+  });
+
+  it('climbs to v1.34, also if the operator is killed on the way', async () => {
+    writer = cluster.write();
+    const args = ['upgrade', '--to', LAST, '--yes'];
+    const place = { phase: 'kubeadm-upgrade-workers', steps: 1 };
+    const { signal, output } = await interrupt([...args, '-f', cluster.file], place, 'SIGKILL', cluster.env);
+    expect(signal, output.slice(-4000)).toBe('SIGKILL');
+    await cluster.run(...args);
+    writer.mark('two upgrades of the only control plane');
+    expect(await kubectl("get nodes -o jsonpath='{..kubeletVersion}'")).toBe([LAST, LAST, LAST].join(' '));
+    expect(await hosts.run('cp1', '/proc/$(pgrep -x etcd)/exe --version')).toContain('etcd Version: 3.6');
+    expect(await asPod('cat note')).toBe('kept\n');
+  });
+
+  it('makes its workers control planes, whose pods keep running', async () => {
+    const before = await podId();
+    cluster.edit((document) => {
+      document.setIn(['spec', 'controlPlaneEndpoint'], ENDPOINT);
+      for (const index of [1, 2]) document.setIn(['spec', 'machines', index, 'role'], 'control-plane');
+    });
+    expect((await cluster.attempt('up', '--yes')).stderr).toContain('allowSchedulingOnControlPlanes: true');
+    cluster.edit((document) => document.setIn(['spec', 'allowSchedulingOnControlPlanes'], true));
+    await cluster.run('up', '--yes');
+    writer?.mark('the promotions');
+    writer?.use(ENDPOINT);
+    expect(await kubectl('get nodes -l node-role.kubernetes.io/control-plane -o name')).toBe(
+      'node/cp1\nnode/w1\nnode/w2\n',
+    );
+    expect(await kubectl("get nodes -o jsonpath='{..taints}'")).toBe('');
+    expect([await podId(), await asPod('cat note')]).toEqual([before, 'kept\n']);
+    expect((await dnsNodes(cluster)).size).toBe(2);
+    expect(await planned(cluster)).toBe(0);
+  });
+
+  it('serves the API and DNS when the first machine loses power', async () => {
+    await hosts.kill('cp1');
+    const atEndpoint = (args: string) =>
+      hosts.run('w1', `kubectl --kubeconfig /etc/kubernetes/admin.conf --server https://${ENDPOINT} ${args}`);
+    await until('the API takes a write', () => atEndpoint('label namespace default cp1=off --overwrite'));
+    const query = String.raw`\0\1\1\0\0\1\0\0\0\0\0\0\12kubernetes\7default\3svc\7cluster\5local\0\0\1\0\1`;
+    const lookUp = `printf '${query}' | socat -t2 - UDP:10.96.0.10:53 | tail -c4 | od -An -tu1 | xargs`;
+    await until('DNS answers', async () => (await hosts.run('w2', lookUp)) === '10 96 0 1\n' || undefined);
+    writer?.mark('the power cut');
+    expect((await writer?.stop())?.lost).toEqual([]);
+    expect(await asPod('cat note')).toBe('kept\n');
+  });
+});
