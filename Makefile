@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 # Suites that create their own clusters.
 SUITES = adopt aws assess contract systems install manual clusters look usage reports policies change loss drills monitoring upgrades histories alerts
-.PHONY: help setup setup-tests setup-install setup-aws up down status check test test-slow test-full test-status test-all list-tests test-vm test-arm64 test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess drills docs lock newer release record-release site pictures screenshots fmt clean
+.PHONY: help setup setup-tests setup-install setup-aws up down status check test test-slow test-full test-status test-all list-tests test-vm test-arm64 test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess bench-backup drills docs lock newer release record-release site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
 # Chooses among the tests of a target: docs/development/testing.md.
 export ONLY
@@ -105,6 +105,9 @@ bench-growth: node_modules/.ready ## speed and memory of quorate with 10, 100 an
 
 bench-assess: node_modules/.ready ## CPU time and memory of quorate assess with 500 and 5000 nodes
 	@node scripts/run-ts.mjs scripts/bench-assess.ts $(ARGS)
+
+bench-backup: node_modules/.ready ## time and memory of the commands that read a backup; ARGS is a cluster file
+	@node scripts/run-ts.mjs scripts/bench-backup.ts $(ARGS)
 
 docs: node_modules/.ready ## generate docs/reference and the JSON Schema
 	@node scripts/generate-schema.mjs

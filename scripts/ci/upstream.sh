@@ -22,9 +22,9 @@ case $step in
     # Nothing listens there, so every download fails.
     export HTTPS_PROXY=http://127.0.0.1:1
     "$@" kubectl create configmap upstream --from-literal=word=kept
-    "$@" etcd snapshot save
+    "$@" backup save
     "$@" kubectl delete configmap upstream
-    "$@" etcd snapshot rehearse
+    "$@" backup rehearse
     "$@" restore latest --confirm "$cluster"
     "$@" health --wait
     [ "$("$@" kubectl get configmap upstream -o 'jsonpath={.data.word}')" = kept ]

@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
 import type { Command } from 'commander';
-import type { CommandRuntime } from '../../src/cli/command.ts';
+import { ALIAS_OF, type CommandRuntime } from '../../src/cli/command.ts';
 import type { Io } from '../../src/cli/io.ts';
 import { buildProgram } from '../../src/cli/program.ts';
 import { fence, page } from './markdown.ts';
@@ -21,7 +21,9 @@ export async function renderCliPage(): Promise<string> {
   const sections = (command: Command, path: string): string[] => [
     `## ${path}`,
     fence(helpOf(command), 'text'),
-    ...command.commands.flatMap((child) => sections(child, `${path} ${child.name()}`)),
+    ...command.commands
+      .filter((child) => !child.summary().startsWith(ALIAS_OF))
+      .flatMap((child) => sections(child, `${path} ${child.name()}`)),
   ];
   const shown = program
     .createHelp()

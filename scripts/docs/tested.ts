@@ -79,6 +79,11 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     never: "the manual's systemd units for rehearsals",
   },
   '`restore`': { local: 'main/main clusters/total-loss', ssh: SSH, adopted: 'adopt/restore adopt/oldest' },
+  '`backup restore`, `upgrade --rehearse`': {
+    local: 'clusters/objects',
+    adopted: 'adopt/upgrade',
+    never: 'CSI volumes, operators, `--on`, Velero',
+  },
   'a lost quorum': { local: 'loss/quorum', adopted: 'adopt/restore' },
   'a split etcd': { local: 'reports/split-brain' },
   drills: {

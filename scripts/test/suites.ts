@@ -62,6 +62,7 @@ export const PARTS: Readonly<Record<string, readonly string[]>> = {
   adoption: ['adopt/life', 'adopt/restore'],
   kubeadm: ['adopt/joins', 'adopt/upgrade'],
   old: ['adopt/old'],
+  objects: ['clusters/objects'],
 };
 
 export interface Test {

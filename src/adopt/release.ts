@@ -3,6 +3,7 @@
 import { AWAITED } from '../change/applications/record.ts';
 import { changeCluster } from '../change/change-cluster.ts';
 import { refuseOtherCluster } from '../change/engine/guard-adopted.ts';
+import { RUNS_NAME } from '../change/engine/history.ts';
 import { createToolbox } from '../change/engine/toolbox.ts';
 import { REBOOTS } from '../change/machine/reboot-progress.ts';
 import { releaseMachine, stopTimers } from '../change/machine/release-machine.ts';
@@ -52,7 +53,7 @@ export function release(ctx: Context, spec: ClusterSpec, options: ReleaseOptions
       hint,
     });
   }
-  return changeCluster(ctx, spec, { drivers: options.drivers, verb: 'release' }, async ({ alone }) => {
+  return changeCluster(ctx, spec, { drivers: options.drivers, verb: 'release', isLast: true }, async ({ alone }) => {
     const cluster = await openWithRecorded(ctx, spec, options);
     const seen = Object.values(cluster.observed.machines);
     const marked = seen.flatMap(({ name, facts }) => (facts?.adopted?.id === identity.id ? [name] : []));
@@ -136,9 +137,8 @@ async function removeStored(ctx: Context, { fleet, observed }: OpenCluster): Pro
     },
     [`the ConfigMap kube-system/${RECORD_NAME}`]: async () => {
       const kube = await connectKube(ctx, fleet);
-      await unlessMissing(
-        kube.delete(`delete ${RECORD_NAME}`, 'ConfigMap', { namespace: 'kube-system', name: RECORD_NAME }),
-      );
+      for (const name of [RUNS_NAME, RECORD_NAME])
+        await unlessMissing(kube.delete(`delete ${name}`, 'ConfigMap', { namespace: 'kube-system', name }));
     },
   };
   const skipped: { name: string; reason: string }[] = [];

@@ -42,8 +42,8 @@ const KUBEADM_FAULTS = [
 /** What, its command, and the findings that stop it. */
 const ABILITIES: readonly (readonly [string, string, readonly string[]])[] = [
   ['show status and health', 'quorate status', []],
-  ['back up on schedule, and restore', 'quorate etcd snapshot save', ['etcd-unreadable']],
-  ['rehearse a restore', 'quorate etcd snapshot rehearse', ['version-unsupported']],
+  ['back up on schedule, and restore', 'quorate backup save', ['etcd-unreadable']],
+  ['rehearse a restore', 'quorate backup rehearse', ['version-unsupported']],
   ['renew certificates', 'quorate certs check', ['ca-key-missing']],
   ['maintain etcd', 'quorate etcd status', ['etcd-unreadable']],
   ['run failure drills', 'quorate drill list', ['api-unreadable', 'version-unsupported']],

@@ -50,7 +50,7 @@ async function lock(identity: string, passphrase: string): Promise<string> {
       'USAGE',
       `the passphrase is longer than the ${MAX_PASSPHRASE_BYTES} bytes that openssl reads`,
       {
-        hint: 'use a shorter passphrase: quorate etcd snapshot key create --passphrase-file FILE',
+        hint: 'use a shorter passphrase: quorate backup key create --passphrase-file FILE',
       },
     );
   }

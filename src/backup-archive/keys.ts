@@ -143,7 +143,7 @@ export async function findUncopiedKey(cluster: string, cipher: CipherName): Prom
   if (identity === undefined) return undefined;
   const mark = await readFile(copiedMark(cluster, cipher), 'utf8').catch(() => '');
   if (mark.includes(await recipientOf(identity))) return undefined;
-  const command = 'quorate etcd snapshot key';
+  const command = 'quorate backup key';
   return { path: identityPath(cluster, cipher), export: `${command} export FILE`, confirm: `${command} confirm` };
 }
 
@@ -181,7 +181,7 @@ async function requireIdentities(cluster: string, cipher: CipherName, ctx?: Secr
     'SEALING_KEY_UNUSABLE',
     `${identityPath(cluster, cipher)}: no key of ${cluster} is on this host`,
     {
-      hint: 'run this on the host that built the cluster, or make a key here: quorate etcd snapshot key create',
+      hint: 'run this on the host that built the cluster, or make a key here: quorate backup key create',
     },
   );
 }

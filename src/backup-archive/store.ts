@@ -149,7 +149,7 @@ export function chooseArchive({ archives, problems }: ArchiveList, wanted: strin
   const data = { wanted, problems };
   if (problems.length === 0) {
     const what = wanted === 'latest' ? 'there are no backups' : `there is no backup ${name}`;
-    const hint = archives.length === 0 ? { hint: 'make one with: quorate etcd snapshot save' } : {};
+    const hint = archives.length === 0 ? { hint: 'make one with: quorate backup save' } : {};
     throw new QuorateError('ARCHIVE_NOT_FOUND', what, { data, ...hint });
   }
   const unseen = problems.map(({ place, problem }) => `\n  ${place}: ${problem}`).join('');

@@ -34,7 +34,7 @@ export async function readKeys(ctx: Context, cluster: string, files: KeyFiles): 
   for (const identity of identities) ctx.redactor.add(identity);
   if (identities.length > 0) return { identities, passphrases };
   throw new QuorateError('USAGE', `${path} contains no age identity and no private key in PEM`, {
-    hint: 'name a file from quorate etcd snapshot key export, age-keygen or openssl genpkey',
+    hint: 'name a file from quorate backup key export, age-keygen or openssl genpkey',
   });
 }
 

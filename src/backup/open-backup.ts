@@ -18,7 +18,7 @@ export type FoundBackup =
   | StoredArchive
   | { readonly name: string; readonly path: string; readonly label: ArchiveLabel | undefined };
 
-/** `wanted` is a file, a name as `etcd snapshot list` shows it, or latest. Throws ARCHIVE_NOT_FOUND. */
+/** `wanted` is a file, a name as `backup list` shows it, or latest. Throws ARCHIVE_NOT_FOUND. */
 export async function findBackup(ctx: Context, fleet: Fleet, wanted: string): Promise<FoundBackup> {
   const isFile = wanted !== 'latest' && (await stat(wanted).catch(() => undefined))?.isFile() === true;
   if (!isFile && wanted.includes('/')) {

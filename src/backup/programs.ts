@@ -71,15 +71,26 @@ export async function etcdutlFor(
   return { path: (await pullQuietly(ctx, wanted, bundle)).etcdutl ?? '', version: wanted[0]?.version ?? '' };
 }
 
-/** The binaries of the Kubernetes version that made the backup. Throws ARTIFACT_UNAVAILABLE. */
+/** The binaries of the versions that made the backup. Throws ARTIFACT_UNAVAILABLE. */
+export async function programsFor(
+  ctx: Context,
+  spec: ClusterSpec,
+  { meta }: { readonly meta: ArchiveMeta },
+  bundle: BundleOpener | undefined,
+  arch?: string,
+): Promise<AvailablePrograms> {
+  if (meta.machines !== undefined) return programsForKubeadm(ctx, meta, bundle, arch);
+  return { programs: await programsToRehearse(ctx, spec, meta.kubernetesVersion, bundle, arch) };
+}
+
+/** For a cluster that quorate built. Throws ARTIFACT_UNAVAILABLE. */
 export async function programsToRehearse(
   ctx: Context,
   spec: ClusterSpec,
-  label: ArchiveLabel | undefined,
+  version: string,
   bundle: BundleOpener | undefined,
   arch?: string,
 ): Promise<BackupPrograms> {
-  const version = label?.kubernetesVersion ?? spec.kubernetesVersion;
   await discoverRelease(ctx, version, { bundle });
   return (await pullQuietly(ctx, withFips(rehearsalPrograms(version), spec.fips), bundle, arch)) as BackupPrograms;
 }
@@ -109,7 +120,7 @@ export interface AvailablePrograms {
 /** For the backup of a kubeadm cluster, which may run any version. Throws ARTIFACT_UNAVAILABLE only for etcd. */
 export async function programsForKubeadm(
   ctx: Context,
-  { etcdVersion, kubernetesVersion }: ArchiveMeta,
+  { etcdVersion, kubernetesVersion }: Pick<ArchiveMeta, 'etcdVersion' | 'kubernetesVersion'>,
   bundle: BundleOpener | undefined,
   arch?: string,
 ): Promise<AvailablePrograms> {

@@ -12,7 +12,7 @@ import type { Machine } from '../machines/machine.ts';
 import { REHEARSAL_DIR } from '../node/paths.ts';
 import { renderScript } from '../node/script.ts';
 import siteScript from '../node/scripts/rehearsal-site.sh';
-import { LOOPBACK, type RehearsalSite } from './rehearsal-site.ts';
+import { LOOPBACK, type RehearsalSite, siteOnThisHost } from './rehearsal-site.ts';
 
 const BINARIES_KIB = 256 * 1024;
 const MEMORY_KIB = 1024 * 1024;
@@ -48,8 +48,16 @@ export async function chooseRehearsalMachine(
     }
   }
   throw new QuorateError('MACHINE_UNREACHABLE', `no control plane can run the rehearsal:\n${reasons.join('\n')}`, {
-    hint: 'on a Linux host, a rehearsal needs no machine: quorate etcd snapshot rehearse',
+    hint: 'on a Linux host, a rehearsal needs no machine: quorate backup rehearse',
   });
+}
+
+export function openSite(
+  ctx: Context,
+  on: RehearsalMachine | undefined,
+  snapshotBytes: number,
+): Promise<RehearsalSite> {
+  return on ? siteOnMachine(ctx, on.machine, snapshotBytes) : siteOnThisHost(ctx);
 }
 
 /** Processes and files end with the connection. Throws MACHINE_UNFIT if the machine has no room. */
@@ -96,7 +104,7 @@ async function awaitPorts(ctx: Context, { name }: Machine, holder: BackgroundPro
       'MACHINE_UNFIT',
       `cannot rehearse on ${name}: ${(await holder.lastWords()) || holder.failure()}`,
       {
-        hint: 'choose another control plane: quorate etcd snapshot rehearse --on NAME',
+        hint: 'choose another control plane: quorate backup rehearse --on NAME',
       },
     );
   } catch (error) {

@@ -1,4 +1,4 @@
-// `quorate etcd snapshot rehearse`: restores a backup beside the cluster, into a temporary etcd and API server,
+// `quorate backup rehearse`: restores a backup beside the cluster, into a temporary etcd and API server,
 // and checks what they contain.
 
 import {
@@ -10,7 +10,6 @@ import {
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import { type HashKV, hashKVArguments, parseHashKV } from '../cluster/etcd/hash-kv.ts';
 import type { CheckedCondition } from '../cluster/health/condition.ts';
-import type { BackgroundProcess } from '../core/background.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { timeoutSignal } from '../core/time-factor.ts';
@@ -20,20 +19,20 @@ import type { RehearsalState } from '../node/facts.ts';
 import { BACKUP_STATE_DIR } from '../node/paths.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { findBackup, type OpenBackup, type OpenBackupOptions, withOpenBackup } from './open-backup.ts';
-import { type AvailablePrograms, programsForKubeadm, programsToRehearse } from './programs.ts';
-import { chooseRehearsalMachine, siteOnMachine } from './rehearsal-machine.ts';
-import { type RehearsalSite, siteOnThisHost } from './rehearsal-site.ts';
+import { type AvailablePrograms, programsFor } from './programs.ts';
+import { chooseRehearsalMachine, openSite } from './rehearsal-machine.ts';
+import type { RehearsalSite } from './rehearsal-site.ts';
 import { checkSavedMachines, DEFAULT_ETCD_PREFIX, etcdPrefixOf, usesKms } from './saved-machines.ts';
 import {
   apiGet,
   countObjects,
-  prepareScratchCluster,
   restoreSnapshot,
   runScratchEtcdctl,
   type ScratchCluster,
   scratchEtcdctlArgv,
   startApiServer,
   startEtcd,
+  withScratchCluster,
 } from './scratch-cluster.ts';
 
 export interface RehearsalReport {
@@ -75,11 +74,8 @@ export async function rehearseBackup(
     const found = await findBackup(ctx, fleet, wanted);
     archive = found.name;
     return await withOpenBackup(ctx, fleet, found, options, async (backup) => {
-      const available =
-        backup.machines === undefined
-          ? { programs: await programsToRehearse(ctx, spec, found.label, options.bundle, on?.arch) }
-          : await programsForKubeadm(ctx, backup.meta, options.bundle, on?.arch);
-      const site = await (on ? siteOnMachine(ctx, on.machine, backup.meta.snapshotBytes) : siteOnThisHost(ctx));
+      const available = await programsFor(ctx, spec, backup, options.bundle, on?.arch);
+      const site = await openSite(ctx, on, backup.meta.snapshotBytes);
       const { conditions, restoreMs } = await runChecks(ctx, spec, site, backup, available);
       const failures = conditions.filter(({ state }) => state === 'failed');
       const error = failures.map(({ title, detail }) => `${title}: ${detail}`).join('; ');
@@ -136,8 +132,7 @@ interface CheckResult {
   readonly restoreMs?: number;
 }
 
-/** Always stops the processes and removes their directory. */
-async function runChecks(
+function runChecks(
   ctx: Context,
   spec: ClusterSpec,
   site: RehearsalSite,
@@ -147,9 +142,7 @@ async function runChecks(
   const startMs = Date.now();
   const { meta } = backup;
   const checks = new CheckRunner(ctx, site.name);
-  const running: BackgroundProcess[] = [];
-  try {
-    const cluster = await prepareScratchCluster(ctx, site, programs);
+  return withScratchCluster(ctx, site, programs, async (cluster) => {
     if (backup.machines !== undefined) {
       const title = 'the backup has the files of every control plane and etcd machine';
       await checks.run('files', title, async () => checkSavedMachines(spec, backup));
@@ -160,7 +153,7 @@ async function runChecks(
       return `${meta.snapshotBytes} bytes in ${formatDuration(Date.now() - startMs)}`;
     });
     await checks.require('etcd', 'etcd starts on the restored data', async () => {
-      running.push(await startEtcd(ctx, cluster, meta.snapshotBytes));
+      await startEtcd(ctx, cluster, meta.snapshotBytes);
       return `etcd ${meta.etcdVersion} answers at revision ${meta.revision}`;
     });
     // Check the data before an API server writes to etcd.
@@ -171,7 +164,7 @@ async function runChecks(
       checks.skipRest('the Secrets are encrypted by a KMS plugin, which only the control planes reach');
     await checks.require('api-server', 'an API server starts on the restored data', async () => {
       const from = Date.now();
-      running.push(await startApiServer(ctx, cluster, backup));
+      await startApiServer(ctx, cluster, backup);
       restoreMs = Date.now() - startMs;
       return `kube-apiserver ${meta.kubernetesVersion} is ready after ${formatDuration(Date.now() - from)}`;
     });
@@ -179,10 +172,7 @@ async function runChecks(
     // A machine that has died meanwhile fails checks too, which says nothing about the backup.
     await site.exec(ctx, ['true']);
     return { conditions: checks.results, restoreMs };
-  } finally {
-    for (const program of running.reverse()) await program.stop();
-    await site.remove();
-  }
+  });
 }
 
 const NOT_COUNTED = `objects are counted only below ${DEFAULT_ETCD_PREFIX}`;
@@ -278,7 +268,7 @@ async function checkApi(
 const HOST_FAULT = /no space left on device|cannot allocate memory|too many open files|address already in use/i;
 
 /** A check that cannot be made, which is not a failure. */
-class Skip extends Error {}
+export class Skip extends Error {}
 
 /** Runs checks in order. A check returns its evidence, or throws to fail. */
 export class CheckRunner {

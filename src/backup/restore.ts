@@ -155,7 +155,7 @@ export function requireApprovedSecrets(
     'WRONG_CLUSTER',
     'the backup is from a cluster without fips: FIPS 140-3 does not approve the encryption of its Secrets',
     {
-      hint: 'remove spec.fips from cluster.yaml, or use another backup: quorate etcd snapshot list',
+      hint: 'remove spec.fips from cluster.yaml, or use another backup: quorate backup list',
     },
   );
 }

@@ -1,4 +1,4 @@
-// `quorate etcd snapshot save`: makes a backup on a control plane, and copies it to this host if asked.
+// `quorate backup save`: makes a backup on a control plane, and copies it to this host if asked.
 
 import { LABEL_SUFFIX, parseLabel, withoutSuffix } from '../backup-archive/format.ts';
 import { healthyMachines, runBackupUnit } from '../backup-archive/run-unit.ts';

@@ -41,7 +41,7 @@ export function checkSavedMachines(spec: ClusterSpec, { machines = [] }: Backup)
   const absent = machinesWithOwnFiles(spec).filter(({ name }) => !machines.some((saved) => saved.name === name));
   if (absent.length > 0) {
     const names = absent.map(({ name }) => name).join(', ');
-    throw new Error(`it has none of ${names}; while that machine runs, make a backup: quorate etcd snapshot save`);
+    throw new Error(`it has none of ${names}; while that machine runs, make a backup: quorate backup save`);
   }
   return machines
     .map((machine) => {

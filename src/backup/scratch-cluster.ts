@@ -15,6 +15,8 @@ import { scaled, scaledFlags } from '../core/time-factor.ts';
 import { waitFor } from '../core/wait.ts';
 import { flagOf } from '../node/layout.ts';
 import { createCa, loadCa } from '../pki/certificate.ts';
+import { renderKubeconfig } from '../pki/kubeconfig.ts';
+import { PAGE, PAGE_TIMEOUT_MS } from './objects/catalogue.ts';
 import type { OpenBackup } from './open-backup.ts';
 import type { BackupPrograms } from './programs.ts';
 import { LOOPBACK, type RehearsalSite } from './rehearsal-site.ts';
@@ -25,6 +27,10 @@ export interface ScratchCluster {
   readonly programs: BackupPrograms;
   readonly ports: { readonly client: number; readonly peer: number; readonly api: number };
   readonly api: KubeClient;
+  /** For this host. Its user can only read. */
+  readonly readerKubeconfig: string;
+  /** What has been started, in order. */
+  readonly running: BackgroundProcess[];
 }
 
 const TTL_MS = 24 * 3_600_000;
@@ -37,8 +43,32 @@ const READY_DEADLINE_MS = 300_000;
 /** Reads may fail in the first seconds, before the API server has connected to etcd. */
 const UNREADABLE_MS = 20_000;
 
+const READER = 'quorate-reader';
+const READER_POLICY = {
+  apiVersion: 'abac.authorization.kubernetes.io/v1beta1',
+  kind: 'Policy',
+  spec: { user: READER, readonly: true, apiGroup: '*', namespace: '*', resource: '*', nonResourcePath: '*' },
+};
+
+/** Always stops the processes and removes the site. */
+export async function withScratchCluster<T>(
+  ctx: Context,
+  site: RehearsalSite,
+  programs: BackupPrograms,
+  work: (scratch: ScratchCluster) => Promise<T>,
+): Promise<T> {
+  let scratch: ScratchCluster | undefined;
+  try {
+    scratch = await prepareScratchCluster(ctx, site, programs);
+    return await work(scratch);
+  } finally {
+    for (const program of scratch?.running.toReversed() ?? []) await program.stop();
+    await site.remove();
+  }
+}
+
 /** Makes certificates and chooses ports. Nothing runs yet. */
-export async function prepareScratchCluster(
+async function prepareScratchCluster(
   ctx: Context,
   site: RehearsalSite,
   local: BackupPrograms,
@@ -74,7 +104,18 @@ export async function prepareScratchCluster(
   const programs = { ...local };
   for (const name of Object.keys(local) as (keyof BackupPrograms)[])
     programs[name] = await site.place(name, local[name]);
-  return { site, programs, ports: { client: clientPort, peer, api: port }, api };
+  const pair = await issue(
+    { commonName: READER, organizations: [], sans: [], usages: ['client'], ttlMs: TTL_MS },
+    nowMs,
+  );
+  const readerKubeconfig = renderKubeconfig({
+    cluster: 'backup',
+    user: READER,
+    server,
+    caBundle: ca.certificate,
+    credentials: { pair },
+  });
+  return { site, programs, ports: { client: clientPort, peer, api: port }, api, readerKubeconfig, running: [] };
 }
 
 const pki = ({ site }: ScratchCluster, file: string): string => join(site.directory, 'pki', file);
@@ -103,6 +144,7 @@ export async function startEtcd(
   ctx: Context,
   scratch: ScratchCluster,
   snapshotBytes: number,
+  flags: readonly string[] = [],
 ): Promise<BackgroundProcess> {
   const secure = (prefix: string) => [
     `--${prefix}cert-file=${pki(scratch, 'etcd.crt')}`,
@@ -112,6 +154,7 @@ export async function startEtcd(
   ];
   const argv = [
     scratch.programs.etcd,
+    ...flags,
     ...identityFlags(scratch),
     `--listen-client-urls=${clientURL(scratch)}`,
     `--advertise-client-urls=${clientURL(scratch)}`,
@@ -124,6 +167,7 @@ export async function startEtcd(
     '--unsafe-no-fsync',
   ];
   const etcd = await scratch.site.start('etcd', argv, MEMORY);
+  scratch.running.push(etcd);
   // etcd reads its whole database before it serves.
   const deadlineMs = READY_DEADLINE_MS + databaseDeadlineMs(snapshotBytes);
   return untilReady(ctx, etcd, { condition: "the rehearsal's etcd answers", deadlineMs }, async () => {
@@ -155,8 +199,19 @@ export async function runScratchEtcdctl(
     .stdout;
 }
 
-/** The etcd keys that make an API server call out: webhooks and APIServices. */
-const OUTWARD = ['/admissionregistration.k8s.io/', '/apiregistration.k8s.io/apiservices/'];
+/** With servers that never answer, every discovery would be incomplete. */
+const API_SERVICES = '/apiregistration.k8s.io/apiservices/';
+
+/** Connections to webhooks, kubelets and Services go to a socket that does not exist. */
+function noEgress({ site }: ScratchCluster): string {
+  const connection = { proxyProtocol: 'HTTPConnect', transport: { uds: { udsName: join(site.directory, 'nowhere') } } };
+  const egressSelections = ['cluster', 'controlplane'].map((name) => ({ name, connection }));
+  return JSON.stringify({
+    apiVersion: 'apiserver.k8s.io/v1beta1',
+    kind: 'EgressSelectorConfiguration',
+    egressSelections,
+  });
+}
 
 /**
  * Starts an API server on the restored etcd, with the backup's encryption and service account keys. It calls no other
@@ -166,14 +221,18 @@ export async function startApiServer(
   ctx: Context,
   scratch: ScratchCluster,
   backup: OpenBackup,
+  flags: readonly string[] = [],
 ): Promise<BackgroundProcess> {
-  for (const keys of OUTWARD) await runScratchEtcdctl(ctx, scratch, ['del', '--prefix', etcdPrefixOf(backup) + keys]);
-  const argv = [scratch.programs['kube-apiserver'], ...(await apiServerFlags(scratch, backup))];
+  await runScratchEtcdctl(ctx, scratch, ['del', '--prefix', etcdPrefixOf(backup) + API_SERVICES]);
+  const argv = [scratch.programs['kube-apiserver'], ...flags, ...(await apiServerFlags(scratch, backup, flags))];
   const server = await scratch.site.start('kube-apiserver', argv, MEMORY);
+  scratch.running.push(server);
   const wait = { condition: "the rehearsal's API server is ready", deadlineMs: READY_DEADLINE_MS };
   let unreadableSinceMs: number | undefined;
   return untilReady(ctx, server, wait, async () => {
-    const { status, text } = await apiGet(scratch.api, '/readyz');
+    const { status, text } = await apiGet(scratch.api, '/readyz').catch((cause: unknown) => {
+      throw new Error('it is starting', { cause });
+    });
     if (status === 200) return true;
     // An API server that cannot decrypt Secrets never becomes ready.
     const secrets = await apiGet(scratch.api, '/api/v1/secrets', { ...METADATA_ONLY, query: { limit: PAGE } });
@@ -232,7 +291,15 @@ async function kubeadmFlags(scratch: ScratchCluster, backup: OpenBackup): Promis
   ];
 }
 
-async function apiServerFlags(scratch: ScratchCluster, backup: OpenBackup): Promise<readonly string[]> {
+async function apiServerFlags(
+  scratch: ScratchCluster,
+  backup: OpenBackup,
+  others: readonly string[],
+): Promise<readonly string[]> {
+  // A plugin cannot be both enabled and disabled. These would refuse the API server's own writes.
+  const disabled = ['MutatingAdmissionWebhook', 'ValidatingAdmissionWebhook', 'ValidatingAdmissionPolicy'].filter(
+    (name) => !others.some((flag) => flag.includes(name)),
+  );
   return [
     `--bind-address=${LOOPBACK}`,
     `--advertise-address=${LOOPBACK}`,
@@ -246,9 +313,12 @@ async function apiServerFlags(scratch: ScratchCluster, backup: OpenBackup): Prom
     `--tls-cert-file=${pki(scratch, 'apiserver.crt')}`,
     `--tls-private-key-file=${pki(scratch, 'apiserver.key')}`,
     ...(await (backup.machines === undefined ? ownFlags : kubeadmFlags)(scratch, backup)),
-    '--authorization-mode=RBAC',
+    // Unlike RBAC, it adds no objects to what is shown.
+    '--authorization-mode=ABAC',
+    `--authorization-policy-file=${await scratch.site.write('reader.json', JSON.stringify(READER_POLICY))}`,
+    `--egress-selector-config-file=${await scratch.site.write('egress.json', noEgress(scratch))}`,
     '--anonymous-auth=false',
-    '--disable-admission-plugins=MutatingAdmissionWebhook,ValidatingAdmissionWebhook',
+    `--disable-admission-plugins=${disabled}`,
     // Reads go to etcd, so that what is decrypted is what is stored.
     '--watch-cache=false',
     '--profiling=false',
@@ -275,14 +345,9 @@ async function untilReady(
   }
 }
 
-/** A page of large objects that are decrypted, on a slow disk. */
-const REQUEST_TIMEOUT_MS = 300_000;
-/** An object can be 1 MiB, and the API server keeps several copies of a page in memory. */
-const PAGE = 100;
-
 /** Returns a response of any status. */
 export function apiGet(api: KubeClient, path: string, request?: ApiRequest): Promise<ApiResponse> {
-  return api.attempt(`GET ${path}`, path, { ...request, timeoutMs: REQUEST_TIMEOUT_MS });
+  return api.attempt(`GET ${path}`, path, { ...request, timeoutMs: PAGE_TIMEOUT_MS });
 }
 
 /**
@@ -300,7 +365,7 @@ export async function countObjects(
     const request = {
       ...METADATA_ONLY,
       query: { limit: readsAll ? PAGE : 1, continue: after },
-      timeoutMs: REQUEST_TIMEOUT_MS,
+      timeoutMs: PAGE_TIMEOUT_MS,
     };
     return listAt<KubernetesObject>(api.request, path, request).catch((error: unknown) => {
       const status = httpStatus(error);

@@ -13,12 +13,14 @@ import type { Context } from '../core/context.ts';
 import { errorData, failureOutcome, QuorateError } from '../core/errors.ts';
 import { withLock } from '../core/lock.ts';
 import { runtimeDir } from '../core/paths.ts';
-import { isUnread } from '../core/reading.ts';
+import { isPresent, isUnread } from '../core/reading.ts';
 import { type ClusterSpec, publicUrl } from '../spec/types.ts';
 import { type ApplyResult, applyPhases, stepKey } from './engine/apply.ts';
 import { refuseCordoned, refuseQuorumRisk, requirePodAdmission } from './engine/gate.ts';
 import { refuseUnfinishedRecovery } from './engine/guard.ts';
 import { refuseOtherCluster } from './engine/guard-adopted.ts';
+import { refuseVersionJumps } from './engine/guard-versions.ts';
+import { withHistory } from './engine/history.ts';
 import { type NotRun, type Pass, stepsNotRun } from './engine/not-run.ts';
 import { withOperatorLock } from './engine/operator-lock.ts';
 import {
@@ -46,6 +48,10 @@ export interface ChangeSettings extends ChangeOptions {
   readonly verb: string;
   /** A minor change may run concurrently with another change. */
   readonly isMinor?: boolean;
+  /** It removes the cluster, or quorate from it, so the cluster's history does not get it. */
+  readonly isLast?: boolean;
+  /** For the cluster's history, if there is no plan. */
+  readonly what?: string;
 }
 
 /** The operations that changeCluster gives to its `work` callback. */
@@ -107,7 +113,7 @@ export function changeCluster<T>(
 ): Promise<T> {
   const change: Change = {
     apply: (cluster, plan) => apply(ctx, cluster, plan, settings),
-    alone: ({ fleet, observed }, act) => withOperatorLock(ctx, fleet, observed, settings.verb, act),
+    alone: (cluster, act) => asOperator(ctx, cluster, settings, undefined, act),
   };
   const run = () =>
     recorded(ctx, spec, settings.verb, async () => {
@@ -117,6 +123,24 @@ export function changeCluster<T>(
   if (settings.isMinor) return run();
   const path = join(runtimeDir(), 'locks', `${spec.name}.lock`);
   return withLock(ctx, path, `cluster ${spec.name}`, run, 'fail');
+}
+
+/** Under the operator lock, and in the cluster's history. */
+function asOperator<T>(
+  ctx: Context,
+  { fleet, observed }: OpenCluster,
+  { verb, isLast, what }: ChangeSettings,
+  plan: PlanReport | undefined,
+  act: (ctx: Context) => Promise<T>,
+): Promise<T> {
+  const run = {
+    verb,
+    what: plan?.phases.map(({ title }) => title).join('; ') ?? what,
+    hasApi: isPresent(observed.kube),
+  };
+  return withOperatorLock(ctx, fleet, observed, verb, (alone) =>
+    isLast ? act(alone) : withHistory(alone, fleet, run, () => act(alone)),
+  );
 }
 
 /** Emits run.started and run.finished, which open and close the journal. */
@@ -256,12 +280,14 @@ async function refuseEarly(
 export async function runPrechecks(
   ctx: Context,
   { fleet, observed }: OpenCluster,
-  { phases, expected, ignoresApi }: ChangePlan,
+  { phases, expected, ignoresApi, isRepair }: ChangePlan,
   planned: readonly PlannedPhase[],
   options: ToolboxOptions,
 ): Promise<void> {
   const tools = createToolbox(fleet, options);
   if (!ignoresApi) await refuseOtherCluster(ctx, tools, observed);
+  if (!(isRepair ?? ignoresApi) && planned.length > 0 && isPresent(observed.kube))
+    await refuseVersionJumps(fleet.spec, await tools.kube(ctx));
   for (const { phase } of planned)
     await withObserved(phase, phases.includes(phase) ? observed : (expected?.(observed) ?? observed))?.precheck(
       ctx,
@@ -277,7 +303,7 @@ function run(
   agreed: PlanReport,
   settings: ChangeSettings,
 ): Promise<Pass> {
-  return withOperatorLock(ctx, fleet, seen, settings.verb, async (alone) => {
+  return asOperator(ctx, { fleet, observed: seen }, settings, agreed, async (alone) => {
     const observed = await (plan.ignoresApi ? observe(alone, fleet, MACHINES_ONLY) : observeWithRetries(alone, fleet));
     if (!plan.ignoresApi) refuseUnreadable(fleet.spec, observed, plan);
     const { phases, rest = [] } = plan;

@@ -2,6 +2,8 @@
 
 import { type Argument, Command, type Option } from 'commander';
 import { hasCode, toQuorateError } from '../core/errors.ts';
+import { workDir } from '../core/paths.ts';
+import { removeStaleScratchDirs } from '../core/scratch.ts';
 import type { Theme } from '../core/terminal/theme.ts';
 import { withTimeFactor } from '../core/time-factor.ts';
 import { abortError } from '../core/wait.ts';
@@ -15,6 +17,9 @@ export type { Session } from './session.ts';
 
 /** `apiVersion` of every JSON document that quorate writes. */
 export const API_VERSION = 'quorate/v1alpha1';
+
+/** Begins the summary of a command that has another, preferred name. */
+export const ALIAS_OF = 'the same as ';
 
 /** A line to type and what it does. */
 export type Example = readonly [line: string, does: string];
@@ -163,6 +168,8 @@ async function runModule(
   const handsOver = typeof isInteractive === 'function' ? isInteractive(call.options as never) : isInteractive;
   const { session, close, logFile, warnings, warnOfTimeouts } = openSession(frame.io, options, handsOver);
   try {
+    // A killed command may have left a decrypted backup.
+    await removeStaleScratchDirs(workDir()).catch(() => {});
     const result = await run(session, call as never);
     warnOfTimeouts(argv);
     await close();

@@ -14,7 +14,7 @@ const FIRST_STEPS = [
   ['quorate up', 'build the demo cluster: 3 control planes, 2 workers'],
   ['quorate status', 'quorum, members, VIP, nodes on one screen'],
   ['quorate machine kill cp1', 'power off a control plane and watch the failover'],
-  ['quorate etcd snapshot save', 'make a backup'],
+  ['quorate backup save', 'make a backup'],
 ] as const;
 
 /**

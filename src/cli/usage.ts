@@ -6,8 +6,7 @@ import { QuorateError } from '../core/errors.ts';
 const MAX_CANDIDATES = 3;
 /** What other tools call our commands. */
 const SYNONYMS: ReadonlyMap<string, string> = new Map([
-  ['backup', 'snapshot'],
-  ['backups', 'snapshot'],
+  ['backups', 'backup'],
   ['destroy', 'down'],
   ['ssh', 'shell'],
 ]);

@@ -14,6 +14,7 @@ export const FAMILIES = {
   artifact: 10,
   machine: 11,
   incomplete: 12,
+  'would-change': 13,
   aborted: 130,
 } as const;
 
@@ -155,6 +156,26 @@ export const ERRORS = {
     family: 'precondition',
     meaning: 'the cluster is adopted, and its level does not allow the command or change',
     hint: 'see docs/guides/adopt.md for what quorate does with an adopted cluster',
+  },
+  QUORATE_TOO_OLD: {
+    family: 'precondition',
+    meaning: 'a newer quorate has changed the cluster',
+    hint: 'install that version or a later one: docs/guides/upgrade-quorate.md',
+  },
+  OBJECT_NOT_FOUND: {
+    family: 'config',
+    meaning: 'the backup has no such namespace or object',
+    hint: 'take an older backup from: quorate backup list',
+  },
+  STILL_TERMINATING: {
+    family: 'precondition',
+    meaning: 'an object cannot be restored while it is being deleted',
+    hint: 'wait until it is gone, then run the same command again',
+  },
+  VOLUME_DATA_GONE: {
+    family: 'precondition',
+    meaning: 'the data of a claim has not survived, and backups have no data of volumes',
+    hint: 'put the data back from a backup of your volumes, or accept empty ones with --empty-volumes',
   },
   VERSION_SKEW: {
     family: 'precondition',
@@ -450,12 +471,12 @@ export const ERRORS = {
   RESTORE_UNPROVED: {
     family: 'etcd',
     meaning: 'the restored cluster differs from the backup, or a component still uses the old state',
-    hint: 'the old data is kept in /var/lib/etcd/before-restore-*; restore another backup (quorate etcd snapshot list)',
+    hint: 'the old data is kept in /var/lib/etcd/before-restore-*; restore another backup (quorate backup list)',
   },
   ARCHIVE_DAMAGED: {
     family: 'artifact',
     meaning: 'the file is damaged, incomplete, or not a backup',
-    hint: 'use another backup: quorate etcd snapshot list',
+    hint: 'use another backup: quorate backup list',
   },
   ARCHIVE_LOCKED: {
     family: 'precondition',
@@ -470,7 +491,7 @@ export const ERRORS = {
   ARCHIVE_NOT_FOUND: {
     family: 'precondition',
     meaning: 'there is no such backup',
-    hint: 'run: quorate etcd snapshot list',
+    hint: 'run: quorate backup list',
   },
   WRONG_CLUSTER: {
     family: 'precondition',

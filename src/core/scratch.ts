@@ -30,12 +30,12 @@ export async function createScratchDir(
   return { path, remove: () => rm(path, { recursive: true, force: true }) };
 }
 
-/** Removes the directories of dead processes. */
-export async function removeStaleScratchDirs(parent: string, kind: string): Promise<void> {
-  const own = await processIdentity(process.pid);
+/** Removes the directories of dead processes. Without `kind`: of every kind. */
+export async function removeStaleScratchDirs(parent: string, kind?: string): Promise<void> {
   for (const name of await readdir(parent).catch(() => [])) {
     const [word, pid, startTicks = '', bootId = '', namespace = ''] = name.split('.');
-    if (word !== kind || !/^\d+$/.test(pid ?? '')) continue;
+    if (word !== (kind ?? word) || !/^\d+$/.test(pid ?? '') || namespace === '') continue;
+    const own = await processIdentity(process.pid);
     // Cannot tell whether a process in another PID namespace is alive.
     if (bootId === own.bootId && !own.pidNamespace.includes(`[${namespace}]`)) continue;
     if (await isProcessAlive({ pid: Number(pid), startTicks, bootId })) continue;

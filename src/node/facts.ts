@@ -39,7 +39,7 @@ export interface BackupState {
   readonly error?: string;
 }
 
-/** The result of `quorate etcd snapshot rehearse`, stored on control planes. Times are ISO 8601. */
+/** The result of `quorate backup rehearse`, stored on control planes. Times are ISO 8601. */
 export interface RehearsalState {
   readonly at: string;
   readonly outcome: 'ok' | 'failed';

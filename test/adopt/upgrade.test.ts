@@ -1,6 +1,9 @@
 // A minor upgrade through kubeadm and apt keeps everything that the owner has set.
+
 import { describe, expect, it } from 'vitest';
+import { imageReference } from '../../src/artifacts/catalog.ts';
 import type { PlanReport } from '../../src/change/engine/plan.ts';
+import { asList, definition, shop } from '../support/application.ts';
 import { start } from '../support/cli.ts';
 import { until } from '../support/wait.ts';
 import { useShape } from './support/owned-cluster.ts';
@@ -29,6 +32,49 @@ describe('E: FQDNs, an endpoint in /etc/hosts, OIDC flags and patches', () => {
     expect(stderr).toContain(`kubelet on w1${DOMAIN}: maxPods is 77`);
     expect(stderr).toContain('CoreDNS: resources.limits.memory is 200Mi');
     await cluster.run('import', 'kubeadm', '--yes');
+  });
+
+  it('gets a deleted namespace back, with its retained volume', async () => {
+    const nodeSelectorTerms = [
+      { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: [`w1${DOMAIN}`] }] },
+    ];
+    const place = { local: { path: '/srv/db' }, nodeAffinity: { required: { nodeSelectorTerms } } };
+    const spec = { ...place, storageClassName: 'kept', accessModes: ['ReadWriteOnce'], capacity: { storage: '1Mi' } };
+    const volume = { apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name: 'db' }, spec };
+    const isReady = () => kubectl('-n shop rollout status statefulset/db --timeout=600s');
+    await hosts.run('w1', 'mkdir -p /srv/db; echo old > /srv/db/note');
+    await kubectl('apply -f -', 'cp1', asList(definition('orders', 'Order'), volume));
+    await kubectl('wait crd/orders.example.test --for=condition=Established');
+    await kubectl('apply -f -', 'cp1', asList(...shop({ image: imageReference('pause', OLD) })));
+    await isReady();
+    await cluster.run('backup', 'save');
+    await kubectl('delete namespace shop');
+    await cluster.run('backup', 'restore', 'latest', '-n', 'shop', '--yes');
+    await isReady();
+    expect(
+      await hosts.run('w1', 'for p in $(pgrep -x pause); do cat /proc/$p/root/data/note 2> /dev/null || true; done'),
+    ).toBe('old\n');
+    await kubectl('delete namespace shop');
+  });
+
+  it('fails a rehearsal with a feature gate that the new API server has dropped', async () => {
+    const edit = (script: string) =>
+      hosts.run(
+        'cp1',
+        `cd /etc/kubernetes; sed '${script}' manifests/kube-apiserver.yaml > edited; mv edited manifests/kube-apiserver.yaml`,
+      );
+    const runs = (has: boolean) =>
+      until('the API server has restarted', async () => {
+        const line = await hosts.run('cp1', 'pgrep -ax kube-apiserver');
+        return (line.includes('BtreeWatchCache') === has && (await kubectl('get --raw /readyz')) === 'ok') || undefined;
+      });
+    await edit('/^    - kube-apiserver$/a\\    - --feature-gates=BtreeWatchCache=true');
+    await runs(true);
+    const { exitCode, stdout } = await cluster.attempt('upgrade', '--to', NEW, '--rehearse');
+    await edit('/BtreeWatchCache/d');
+    await runs(false);
+    expect([exitCode, stdout]).toEqual([8, expect.stringContaining('unrecognized feature gate: BtreeWatchCache')]);
+    await cluster.run('upgrade', '--to', NEW, '--rehearse');
   });
 
   it('resumes after a kill, and rolls back a worker whose new kubelet fails', async () => {

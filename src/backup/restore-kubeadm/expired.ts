@@ -47,7 +47,7 @@ export function renewExpiredSteps(spec: ClusterSpec, saved: SavedMachine, nowMs:
   const problems = describeNotRenewable(name, pki, expired);
   if (problems.length > 0) {
     throw new QuorateError('PKI_INVALID', `certificates in the backup have expired, and ${problems.join('; ')}`, {
-      hint: 'choose a newer backup: quorate etcd snapshot list',
+      hint: 'choose a newer backup: quorate backup list',
     });
   }
   const names = expired.filter(({ kind }) => kind !== 'kubelet').map((leaf) => leaf.name);

@@ -34,7 +34,7 @@ export function chooseTargets(spec: ClusterSpec, observed: Observation, backup: 
   const ca = savedFile(maker, maker.layout.caFile)?.content.toString() ?? '';
   if (!hasCaHash(ca, identityOf(spec)?.ca ?? '')) {
     const text = `the backup is from another cluster named ${spec.name}: its CA is not that of spec.adopted.ca`;
-    throw new QuorateError('WRONG_CLUSTER', text, { hint: 'choose another backup: quorate etcd snapshot list' });
+    throw new QuorateError('WRONG_CLUSTER', text, { hint: 'choose another backup: quorate backup list' });
   }
   refuseUnreachable(spec, observed);
   const sorted = machinesWithOwnFiles(spec).map((machine) => {

@@ -1,7 +1,7 @@
 // One operator changes a cluster at a time. The lock is on the machines, because two operators do the most harm while
 // there is no API.
+
 import { randomUUID } from 'node:crypto';
-import { hostname, userInfo } from 'node:os';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
@@ -11,6 +11,7 @@ import { formatDuration } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { LOCK_STALE_SECONDS, renderScript } from '../../node/script.ts';
 import lock from '../../node/scripts/operator-lock.sh';
+import { operatorName } from './history.ts';
 
 const LOCK_SCRIPT = renderScript(lock);
 /** exit code of the script: another operator has the lock. */
@@ -45,8 +46,7 @@ export async function withOperatorLock<T>(
     .map(({ name }) => name)
     .filter((name) => observed.machines[name]?.facts);
   warnOfFew(ctx, fleet, observed, names);
-  const who = `${userInfo().username}@${hostname()}`;
-  const holder: Holder = { id: randomUUID(), who, verb, process: await processIdentity(process.pid) };
+  const holder: Holder = { id: randomUUID(), who: operatorName(), verb, process: await processIdentity(process.pid) };
   const taken: string[] = [];
   const lost = new AbortController();
   let beating: Promise<void> | undefined;

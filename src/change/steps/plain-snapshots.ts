@@ -32,7 +32,7 @@ export function plainSnapshotSteps(spec: ClusterSpec, observed: Observation): St
             await fleet.machine(name).exec(ctx, ['rm', '-f', '--', ...paths]);
             return;
           }
-          const text = `${name} keeps its unencrypted snapshots: no newer backup is intact; run: quorate etcd snapshot save`;
+          const text = `${name} keeps its unencrypted snapshots: no newer backup is intact; run: quorate backup save`;
           ctx.emit('warning', { text });
         },
       },

@@ -3,6 +3,7 @@
 import { withoutSuffix } from '../../backup-archive/format.ts';
 import { healthyMachines, runBackupUnit } from '../../backup-archive/run-unit.ts';
 import { listArchives } from '../../backup-archive/store.ts';
+import { describeRemovedApis, readRemovedApis } from '../../cluster/kube/removed-apis.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
@@ -38,7 +39,11 @@ export function upgradeBackupSteps(spec: ClusterSpec, observed: Observation): St
     }
   };
   const why = `before changing from ${from} to ${to}`;
-  return [{ id: 'snapshot', lane: SERIAL_LANE, machine: makers[0], title: 'save an encrypted backup', why, run }];
+  const explain: Step['explain'] = async (ctx, { fleet }) =>
+    describeRemovedApis(await readRemovedApis(ctx, fleet, observed, to)).map((warning) => ({ warning }));
+  return [
+    { id: 'snapshot', lane: SERIAL_LANE, machine: makers[0], title: 'save an encrypted backup', why, explain, run },
+  ];
 }
 
 /** The backup that an interrupted run saved. A new backup would be from the middle of the upgrade. */
@@ -71,6 +76,6 @@ async function backUp(ctx: Context, fleet: Fleet, makers: readonly string[]): Pr
   }
   const why = failures.join('\n') || 'no control plane has a healthy etcd member';
   throw new QuorateError('BACKUP_FAILED', `the upgrade needs a backup:\n${why}`, {
-    hint: 'repair backups until this succeeds: quorate etcd snapshot save; then run the same command again',
+    hint: 'repair backups until this succeeds: quorate backup save; then run the same command again',
   });
 }

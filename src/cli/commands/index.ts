@@ -7,6 +7,7 @@
 // A module is loaded only when its command is called or its help is shown, so it imports all it needs statically.
 import type { CommandNode } from '../command.ts';
 import { artifacts } from './artifacts/index.ts';
+import { backup } from './backup/index.ts';
 import { certs } from './certs/index.ts';
 import { drill } from './drill/index.ts';
 import { endpoint } from './endpoint/index.ts';
@@ -77,7 +78,7 @@ export const COMMANDS: Readonly<Record<string, readonly CommandNode[]>> = {
     },
     { name: 'kubectl', summary: 'run kubectl against the cluster', load: () => import('./kubectl.ts') },
   ],
-  'Operate:': [machine, node, token, endpoint, etcd, certs],
+  'Operate:': [machine, node, token, endpoint, etcd, backup, certs],
   'Prove:': [
     {
       name: 'assess',
@@ -107,7 +108,7 @@ export const COMMANDS: Readonly<Record<string, readonly CommandNode[]>> = {
     },
     {
       name: 'restore',
-      summary: 'restore the cluster from a backup',
+      summary: 'rewind the whole cluster to a backup',
       load: () => import('./restore.ts'),
     },
   ],

@@ -6,12 +6,7 @@ import { planSummary } from '../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { planVolumes } from '../screens/plan-screen.ts';
 import { volumeClause, volumeResults } from '../screens/volumes.ts';
-import {
-  ARCHIVE_ARGUMENT,
-  OPEN_BACKUP_OPTIONS,
-  type OpenBackupFlags,
-  openBackupOptions,
-} from './etcd/snapshot/shared.ts';
+import { ARCHIVE_ARGUMENT, OPEN_BACKUP_OPTIONS, type OpenBackupFlags, openBackupOptions } from './backup/shared.ts';
 
 export const command: CommandDefinition = {
   kind: 'Restore',

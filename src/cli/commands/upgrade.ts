@@ -1,6 +1,7 @@
 import { Option } from 'commander';
 import { knownArchitectures } from '../../artifacts/architectures.ts';
 import { lookUpReleases, type UpstreamReleases } from '../../artifacts/releases/upstream.ts';
+import { rehearseUpgrade } from '../../backup/rehearse-upgrade.ts';
 import type { ChangeOptions, ChangeReport } from '../../change/change-cluster.ts';
 import { reachedVersion, rollbackVersion } from '../../change/engine/version-change.ts';
 import { climbTo } from '../../change/kubeadm/climb.ts';
@@ -18,11 +19,13 @@ import { isOurs, requireLevel } from '../../spec/owners.ts';
 import { endOfLifeDate, isoDate, testedRelease, whyUnsupported } from '../../spec/releases.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { withVPrefix } from '../../spec/versions.ts';
-import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../bundle/options.ts';
+import { bundleFromFlags } from '../bundle/options.ts';
 import { changeResult, confirmPlan } from '../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { up } from '../operations/up.ts';
+import { renderUpgradeRehearsal } from '../screens/upgrade-rehearsal.ts';
 import { type UpgradeTarget, upgradeTargets } from '../upgrade-targets.ts';
+import { BACKUP_API_OPTIONS, type BackupApiFlags, backupApiOptions } from './backup/shared.ts';
 
 export const command: CommandDefinition = {
   kind: 'Upgrade',
@@ -30,6 +33,7 @@ export const command: CommandDefinition = {
     'Without options it shows the running versions and the releases available upstream. With --to it saves an encrypted backup, then upgrades the control planes one at a time, then the workers. Each machine must be healthy before the next one follows; if it does not recover, it is rolled back and the upgrade stops. An adopted cluster climbs through the minor versions in between. The new version is written into the cluster file. --rollback returns to the previous version, as long as nothing irreversible has happened.',
   examples: [
     ['quorate upgrade', 'show versions'],
+    ['quorate upgrade --to v1.37.3 --rehearse', 'try it beside the cluster; exits with 8 if it would fail'],
     ['quorate upgrade --to v1.37.3', ''],
     ['quorate upgrade --rollback', 'undo an upgrade that stopped half-way, or the last patch release'],
   ],
@@ -37,7 +41,8 @@ export const command: CommandDefinition = {
   options: [
     new Option('--to <version>', 'the version to upgrade to'),
     new Option('--rollback', 'return to the previous version').conflicts('to'),
-    ...BUNDLE_OPTIONS,
+    new Option('--rehearse', 'with --to: only try the new etcd and API server on a new backup').conflicts('rollback'),
+    ...BACKUP_API_OPTIONS,
   ],
 };
 
@@ -164,7 +169,8 @@ function whyUnknown({ kube }: Observation): string {
   return isPresent(kube) ? 'the cluster has no record of its version' : 'the API is unreachable';
 }
 
-interface UpgradeFlags extends BundleFlags {
+interface UpgradeFlags extends BackupApiFlags {
+  readonly rehearse?: boolean;
   readonly to?: string;
   readonly rollback?: boolean;
 }
@@ -172,6 +178,8 @@ interface UpgradeFlags extends BundleFlags {
 export async function run(session: Session, { options }: Invocation<UpgradeFlags>): Promise<Result> {
   const { to, rollback } = options;
   const spec = await session.spec({ showWarnings: true });
+  if (options.rehearse && to === undefined)
+    throw new QuorateError('USAGE', '--rehearse needs --to', { hint: 'list the versions: quorate upgrade' });
   if (to === undefined && !rollback) {
     const report = await upgradeReport(session.ctx, spec);
     const text = (theme: Theme) => renderVersions(report, theme);
@@ -182,6 +190,11 @@ export async function run(session: Session, { options }: Invocation<UpgradeFlags
     throw new QuorateError('USAGE', `Kubernetes ${to} ${reason}`, {
       hint: `list the available versions: quorate upgrade, or try ${testedRelease(to ?? '')}`,
     });
+  }
+  if (options.rehearse && to !== undefined) {
+    const tried = await rehearseUpgrade(session.ctx, spec, withVPrefix(to), backupApiOptions(options));
+    const exitCode = tried.outcome === 'ok' ? 0 : FAMILIES['drill-failed'];
+    return { data: tried, text: (theme) => renderUpgradeRehearsal(tried, theme), exitCode };
   }
   const report = await upgrade(session.ctx, spec, {
     to: to === undefined ? 'previous' : withVPrefix(to),

@@ -46,7 +46,7 @@ const PARALLEL = 16;
 export function down(ctx: Context, spec: ClusterSpec, options: DownOptions): Promise<DownReport> {
   requireLevel(spec, 'built', 'quorate down', 'to remove quorate and keep the cluster: quorate release');
   const fleet = openFleet(ctx, spec, options);
-  return changeCluster(ctx, spec, { verb: 'down' }, async ({ alone }) => {
+  return changeCluster(ctx, spec, { verb: 'down', isLast: true }, async ({ alone }) => {
     if (fleet.provider) return destroy(ctx, fleet, options.confirm);
     const observed = await observe(ctx, fleet, { parts: [] });
     refuseForeignMachines(spec, observed, 'down');

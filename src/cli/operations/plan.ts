@@ -35,12 +35,18 @@ export async function plan(ctx: Context, spec: ClusterSpec, options: FleetOption
 }
 
 /** Also the result of `quorate up --dry-run`. */
-export async function showPlan(session: Session, spec: ClusterSpec, wipeForeign: readonly string[]): Promise<Result> {
+export async function showPlan(
+  session: Session,
+  spec: ClusterSpec,
+  wipeForeign: readonly string[],
+  failsOnSteps = false,
+): Promise<Result> {
   const report = await plan(session.ctx, spec, { wipeForeign });
   const isRefused = report.checks.some(({ state }) => state === 'failed');
   return {
     data: report,
     text: (theme) => renderPlan(report, theme),
+    ...(failsOnSteps && report.changes > 0 ? { exitCode: FAMILIES['would-change'] } : {}),
     ...(report.incomplete === undefined ? {} : { exitCode: FAMILIES.incomplete }),
     ...(isRefused ? { exitCode: FAMILIES.precondition } : {}),
   };

@@ -76,7 +76,7 @@ export function renderAdopted(report: AdoptedReport, file: string, theme: Theme)
     ...(backupKey === undefined ? [] : ['', ...uncopiedKeyLines(backupKey, theme)]),
     '',
     'next:',
-    `  ${quorate('etcd', 'snapshot', 'save')}`,
+    `  ${quorate('backup', 'save')}`,
     `  ${quorate('status')}`,
   ].join('\n');
 }

@@ -273,7 +273,7 @@ const failedBackups: SituationRule = (spec, { machines, takenAtMs }) =>
     title: `the last backup of ${machine} failed`,
     found: [error],
     does: 'makes a new backup there; fix the cause first if it still holds',
-    command: `quorate etcd snapshot save --machine ${machine}`,
+    command: `quorate backup save --machine ${machine}`,
   }));
 
 function unique(machines: readonly MachineSpec[]): readonly MachineSpec[] {

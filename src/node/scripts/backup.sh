@@ -353,7 +353,7 @@ drop_leftovers() {
 
 attempt() {
   grep -q "^$RECIPIENT_PREFIX" "$etc/recipients" 2>/dev/null ||
-    fail "$etc/recipients names no recipient for $SEAL, so no key could decrypt a backup; run: quorate etcd snapshot key create"
+    fail "$etc/recipients names no recipient for $SEAL, so no key could decrypt a backup; run: quorate backup key create"
   [ -d "$directory" ] || install -d -m 0700 "$directory"
   drop_leftovers
   prune_directory

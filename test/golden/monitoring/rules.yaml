@@ -327,7 +327,7 @@ groups:
           severity: warning
       - alert: BackupMissing
         annotations:
-          description: "A restore would lose all changes since then. Start with: quorate etcd snapshot list."
+          description: "A restore would lose all changes since then. Start with: quorate backup list."
           runbook_url: docs/runbooks/backups-failing.md
           summary: The newest backup is {{ $value | humanizeDuration }} old, twice as long as the schedule allows
         expr: time() - (max(quorate_backup_last_success_timestamp_seconds) or min(process_start_time_seconds{job="etcd"}) and on () count(quorate_certificate_not_after_seconds) > 0) > 43200
@@ -345,7 +345,7 @@ groups:
           severity: warning
       - alert: RehearsalFailed
         annotations:
-          description: "This backup could not restore the cluster. Start with: quorate etcd snapshot rehearse latest."
+          description: "This backup could not restore the cluster. Start with: quorate backup rehearse latest."
           runbook_url: docs/runbooks/rehearse.md
           summary: The last test restore of a backup failed
         expr: avg(quorate_rehearsal_last_attempt_success) < 0.5
@@ -353,7 +353,7 @@ groups:
           severity: warning
       - alert: RehearsalOverdue
         annotations:
-          description: "Test that a backup restores. This takes about a minute and does not touch the cluster: quorate etcd snapshot rehearse latest."
+          description: "Test that a backup restores. This takes about a minute and does not touch the cluster: quorate backup rehearse latest."
           runbook_url: docs/runbooks/rehearse.md
           summary: No backup has been test-restored for {{ $value | humanizeDuration }}
         expr: time() - (max(quorate_rehearsal_last_success_timestamp_seconds) or min(quorate_certificate_not_after_seconds{name="ca"}) - 315360000) > 7776000

@@ -130,7 +130,7 @@ describe('the cache after up', () => {
     const origins = await prefetchArtifacts(ctx, SPEC, { mayBuild: true });
     expect(originsLine(origins, PLAIN_THEME)).toBe(`components: ${REQUIRED.length} official, 0 built here`);
     isReachable = () => false;
-    const programs = await programsToRehearse(ctx, SPEC, label(VERSION, '3.6.16'), undefined);
+    const programs = await programsToRehearse(ctx, SPEC, VERSION, undefined);
     expect(readFileSync(programs['kube-apiserver'], 'utf8')).toBe(`kube-apiserver for ${goArch()}`);
     // A backup of an earlier patch release.
     expect(await etcdutlFor(ctx, SPEC, label('v1.36.1', '3.6.14'), undefined)).toMatchObject({

@@ -1,7 +1,7 @@
 // What could not be checked is neither a good backup nor a damaged one.
 import { describe, expect, it } from 'vitest';
 import { CheckRunner, compareCounts } from '../../../src/backup/rehearse.ts';
-import { exitCodeOf } from '../../../src/cli/commands/etcd/snapshot/verify.ts';
+import { exitCodeOf } from '../../../src/cli/commands/backup/verify.ts';
 import { ERRORS, type ErrorCode } from '../../../src/core/error-codes.ts';
 import { errorData, QuorateError, toQuorateError } from '../../../src/core/errors.ts';
 import { recordingContext } from '../../helpers/context.ts';

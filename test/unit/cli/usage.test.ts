@@ -51,7 +51,7 @@ describe('a wrong command line', () => {
   );
 
   it.each([
-    ['backup', 'quorate etcd snapshot'],
+    ['backups', 'quorate backup'],
     ['destroy', 'quorate down'],
     ['ssh', 'quorate machine shell'],
   ])('maps %s, a command of other tools, to %s', async (word, meant) => {

@@ -174,7 +174,7 @@ openssl cms -encrypt -binary -aes-256-cbc -in plain -outform DER -out $a certifi
     );
 
   it.each<[string, RegExp, () => void]>([
-    ['with only age recipients', /run: quorate etcd snapshot key create$/, () => setUp({ fips: true })],
+    ['with only age recipients', /run: quorate backup key create$/, () => setUp({ fips: true })],
     [
       'with a mistyped recipient',
       /is not a public key/,

@@ -1,5 +1,5 @@
-import type { CommandGroup } from '../../command.ts';
-import { snapshot } from './snapshot/index.ts';
+import { ALIAS_OF, type CommandGroup } from '../../command.ts';
+import { backup } from '../backup/index.ts';
 
 const alarms: CommandGroup = {
   name: 'alarms',
@@ -47,12 +47,12 @@ const member: CommandGroup = {
 
 export const etcd: CommandGroup = {
   name: 'etcd',
-  summary: 'manage etcd members, disk space and backups',
+  summary: 'manage etcd members and disk space',
   description:
-    'Manages etcd: its members, disk space and leader, and backups of everything you need to rebuild the cluster. Members are stopped or removed one at a time, and only while etcd keeps its quorum.',
+    'Manages etcd: its members, disk space and leader. Members are stopped or removed one at a time, and only while etcd keeps its quorum.',
   examples: [
     ['quorate etcd status', 'leader, sizes, unused space, alarms'],
-    ['quorate etcd snapshot save', 'make a backup now'],
+    ['quorate etcd defrag', 'free unused space'],
   ],
   commands: [
     {
@@ -74,6 +74,12 @@ export const etcd: CommandGroup = {
     alarms,
     { name: 'move-leader', summary: 'transfer leadership to another member', load: () => import('./move-leader.ts') },
     member,
-    snapshot,
+    // `etcd snapshot restore` would read like etcdutl's, which rewinds everything.
+    {
+      ...backup,
+      name: 'snapshot',
+      summary: `${ALIAS_OF}quorate backup`,
+      commands: backup.commands.filter(({ name }) => !/^(kubectl|diff|restore)$/.test(name)),
+    },
   ],
 };

@@ -69,7 +69,7 @@ function Rehearsal({ backups: { isKnown, rehearsal } }: Pick<Status, 'backups'>)
         <dt>Last restore rehearsal</dt>
         <dd class="value">{nothingWord(isKnown, 'never')}</dd>
         <dd>
-          <code>quorate etcd snapshot rehearse latest</code> shows whether the newest backup can be restored.
+          <code>quorate backup rehearse latest</code> shows whether the newest backup can be restored.
         </dd>
       </div>
     );

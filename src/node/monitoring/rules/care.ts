@@ -74,7 +74,7 @@ function backupMissing(seconds: number): AlertRule {
     for: '5m',
     expr: longerAgo(MACHINE_METRICS.backupLastSuccess, ETCD_STARTED, seconds),
     summary: 'The newest backup is {{ $value | humanizeDuration }} old, twice as long as the schedule allows',
-    description: 'A restore would lose all changes since then. Start with: quorate etcd snapshot list.',
+    description: 'A restore would lose all changes since then. Start with: quorate backup list.',
     runbook: 'backups-failing',
   });
 }
@@ -98,7 +98,7 @@ function rehearsalRules(): readonly AlertRule[] {
       // All control planes report the result, but a machine that was down at the time reports an older result.
       expr: `avg(${MACHINE_METRICS.rehearsalOk}) < 0.5`,
       summary: 'The last test restore of a backup failed',
-      description: 'This backup could not restore the cluster. Start with: quorate etcd snapshot rehearse latest.',
+      description: 'This backup could not restore the cluster. Start with: quorate backup rehearse latest.',
       runbook: 'rehearse',
     }),
     alert('RehearsalOverdue', {
@@ -106,7 +106,7 @@ function rehearsalRules(): readonly AlertRule[] {
       expr: longerAgo(MACHINE_METRICS.rehearsalLastSuccess, CA_CREATED, REHEARSAL_DAYS * DAY_SECONDS),
       summary: 'No backup has been test-restored for {{ $value | humanizeDuration }}',
       description:
-        'Test that a backup restores. This takes about a minute and does not touch the cluster: quorate etcd snapshot rehearse latest.',
+        'Test that a backup restores. This takes about a minute and does not touch the cluster: quorate backup rehearse latest.',
       runbook: 'rehearse',
     }),
   ];

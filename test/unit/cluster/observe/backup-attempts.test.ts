@@ -147,6 +147,6 @@ it('recover repeats a backup that failed during an outage, on the same machine',
   const failed: BackupState = { lastAttempt: hoursAgo(1), outcome: 'failed', error: 'no etcd member responds' };
   const observed = told({ cp1: { backup: made(0.5) }, cp2: { backup: failed } });
   expect(situationsOf(spec, observed).filter(({ id }) => id === 'backups-failing')).toMatchObject([
-    { command: 'quorate etcd snapshot save --machine cp2', found: ['no etcd member responds'] },
+    { command: 'quorate backup save --machine cp2', found: ['no etcd member responds'] },
   ]);
 });

@@ -1,12 +1,12 @@
-import { confirmKeyCopy } from '../../../../../backup-archive/keys.ts';
-import { cipherNameOf } from '../../../../../spec/backup-ciphers.ts';
-import type { CommandDefinition, Result, Session } from '../../../../command.ts';
+import { confirmKeyCopy } from '../../../../backup-archive/keys.ts';
+import { cipherNameOf } from '../../../../spec/backup-ciphers.ts';
+import type { CommandDefinition, Result, Session } from '../../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'SnapshotKeyConfirmation',
   description:
     'For a key that you copied by other means, such as a backup of this host. quorate up and status then stop reminding you.',
-  examples: [['quorate etcd snapshot key confirm', '']],
+  examples: [['quorate backup key confirm', '']],
   takes: ['cluster'],
 };
 

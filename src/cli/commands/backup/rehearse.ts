@@ -1,41 +1,28 @@
-import { Option } from 'commander';
-import { type RehearsalReport, rehearseBackup } from '../../../../backup/rehearse.ts';
-import { FAMILIES } from '../../../../core/error-codes.ts';
-import { age, bytes } from '../../../../core/terminal/format.ts';
-import type { Theme } from '../../../../core/terminal/theme.ts';
-import { formatDuration } from '../../../../core/wait.ts';
-import type { CommandDefinition, Invocation, Result, Session } from '../../../command.ts';
-import { renderConditions } from '../../../screens/conditions.ts';
-import { BACKUP_ARGUMENT, OPEN_BACKUP_OPTIONS, type OpenBackupFlags, openBackupOptions } from './shared.ts';
+import { type RehearsalReport, rehearseBackup } from '../../../backup/rehearse.ts';
+import { FAMILIES } from '../../../core/error-codes.ts';
+import { age, bytes } from '../../../core/terminal/format.ts';
+import type { Theme } from '../../../core/terminal/theme.ts';
+import { formatDuration } from '../../../core/wait.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { renderConditions } from '../../screens/conditions.ts';
+import { BACKUP_API_OPTIONS, BACKUP_ARGUMENT, type BackupApiFlags, backupApiOptions } from './shared.ts';
 
 export const command: CommandDefinition = {
   kind: 'SnapshotRehearsal',
   description:
     "Restores a backup into a temporary etcd and API server that listen on loopback: on this host, or from macOS on a control plane. Compares keys, revisions and etcd's own hash with those of the cluster, reads objects and Secrets through the API, and cleans up. Shows how long a restore takes and how old the data would be, and records the result for quorate status. It never asks, so a timer can run it. Exits with 8 if a check fails, and with 3 if this host lacks disk space or memory for it. The cluster is not touched. Needs about 1 GB of memory and three times the snapshot's size in disk space.",
   examples: [
-    ['quorate etcd snapshot rehearse', 'the newest backup'],
-    ['quorate etcd snapshot rehearse --on cp2', 'on a control plane'],
-    ['quorate etcd snapshot rehearse ./demo-20261121T114500Z-cp1.tar.age --identity key.txt', ''],
+    ['quorate backup rehearse', 'the newest backup'],
+    ['quorate backup rehearse --on cp2', 'on a control plane'],
+    ['quorate backup rehearse ./demo-20261121T114500Z-cp1.tar.age --identity key.txt', ''],
   ],
   takes: ['cluster', 'act'],
   arguments: [BACKUP_ARGUMENT],
-  options: [
-    ...OPEN_BACKUP_OPTIONS,
-    new Option(
-      '--on <machine>',
-      'run etcd and the API server on this control plane (default: this host, if it is Linux)',
-    ),
-  ],
+  options: BACKUP_API_OPTIONS,
 };
 
-export async function run(
-  session: Session,
-  { args, options }: Invocation<OpenBackupFlags & { readonly on?: string }, [string]>,
-): Promise<Result> {
-  const report = await rehearseBackup(session.ctx, await session.spec(), args[0], {
-    ...openBackupOptions(options),
-    on: options.on,
-  });
+export async function run(session: Session, { args, options }: Invocation<BackupApiFlags, [string]>): Promise<Result> {
+  const report = await rehearseBackup(session.ctx, await session.spec(), args[0], backupApiOptions(options));
   const exitCode = report.outcome === 'ok' ? 0 : FAMILIES['drill-failed'];
   return { data: report, text: (theme) => render(report, theme), exitCode };
 }

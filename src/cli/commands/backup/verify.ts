@@ -1,9 +1,9 @@
 import { Option } from 'commander';
-import { type Verification, type VerifyReport, verifyBackups } from '../../../../backup/backups.ts';
-import { FAMILIES } from '../../../../core/error-codes.ts';
-import type { Theme } from '../../../../core/terminal/theme.ts';
-import { formatDuration } from '../../../../core/wait.ts';
-import type { CommandDefinition, Invocation, Result, Session } from '../../../command.ts';
+import { type Verification, type VerifyReport, verifyBackups } from '../../../backup/backups.ts';
+import { FAMILIES } from '../../../core/error-codes.ts';
+import type { Theme } from '../../../core/terminal/theme.ts';
+import { formatDuration } from '../../../core/wait.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import {
   BACKUP_ARGUMENT,
   OPEN_BACKUP_OPTIONS,
@@ -18,9 +18,9 @@ export const command: CommandDefinition = {
   description:
     'Decrypts a backup and checks its encryption, label, files, cluster, etcd version and the snapshot itself. Exits with 0 if it is intact, 10 if it is damaged, and 3 without a key or etcdutl, or for another cluster or version. With --all it exits with 12 if a location or a copy cannot be read. To prove that it can restore the cluster, use rehearse.',
   examples: [
-    ['quorate etcd snapshot verify', 'the newest backup'],
-    ['quorate etcd snapshot verify --all', 'every reachable backup'],
-    ['quorate etcd snapshot verify ./demo-20261121T114500Z-cp1.tar.age --identity key.txt', ''],
+    ['quorate backup verify', 'the newest backup'],
+    ['quorate backup verify --all', 'every reachable backup'],
+    ['quorate backup verify ./demo-20261121T114500Z-cp1.tar.age --identity key.txt', ''],
   ],
   takes: ['cluster'],
   arguments: [BACKUP_ARGUMENT],

@@ -1,18 +1,18 @@
 import { Argument, Option } from 'commander';
-import { fetchBackup } from '../../../../backup/backups.ts';
-import { bytes } from '../../../../core/terminal/format.ts';
-import type { CommandDefinition, Invocation, Result, Session } from '../../../command.ts';
+import { fetchBackup } from '../../../backup/backups.ts';
+import { bytes } from '../../../core/terminal/format.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'SnapshotFetch',
   description:
     'Copies a backup and its label to this host, from the first location with an intact copy: the control plane that made it, another control plane, or the bucket. The bucket alone is enough, even if all machines are lost.',
   examples: [
-    ['quorate etcd snapshot fetch latest', 'into this directory'],
-    ['quorate etcd snapshot fetch demo-20261121T114500Z-cp1 --to /srv/backups', ''],
+    ['quorate backup fetch latest', 'into this directory'],
+    ['quorate backup fetch demo-20261121T114500Z-cp1 --to /srv/backups', ''],
   ],
   takes: ['cluster', 'act'],
-  arguments: [new Argument('<backup>', 'a name from quorate etcd snapshot list, or latest')],
+  arguments: [new Argument('<backup>', 'a name from quorate backup list, or latest')],
   options: [new Option('--to <dir>', 'the directory').default('.')],
 };
 

@@ -1,14 +1,14 @@
 // What commands about backups share.
 
 import { Argument, Option } from 'commander';
-import type { OpenBackupOptions } from '../../../../backup/open-backup.ts';
-import type { StoreProblem } from '../../../../backup-archive/store.ts';
-import { QuorateError } from '../../../../core/errors.ts';
-import type { ErrorData } from '../../../../core/events.ts';
-import type { Theme } from '../../../../core/terminal/theme.ts';
-import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../../../bundle/options.ts';
+import type { OpenBackupOptions } from '../../../backup/open-backup.ts';
+import type { StoreProblem } from '../../../backup-archive/store.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import type { ErrorData } from '../../../core/events.ts';
+import type { Theme } from '../../../core/terminal/theme.ts';
+import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../../bundle/options.ts';
 
-const WHICH = 'a name from quorate etcd snapshot list, a file on this host, or latest';
+const WHICH = 'a name from quorate backup list, a file on this host, or latest';
 
 /** `[backup]`, or `<archive>` where it must be named. */
 export const BACKUP_ARGUMENT = new Argument('[backup]', WHICH).default('latest');
@@ -35,6 +35,23 @@ export function openBackupOptions({ identity, passphraseFile, ...flags }: OpenBa
     passphraseFile,
     ...bundleFromFlags(flags),
   };
+}
+
+/** For commands that start an API server on a backup. */
+export const BACKUP_API_OPTIONS = [
+  ...OPEN_BACKUP_OPTIONS,
+  new Option(
+    '--on <machine>',
+    'run etcd and the API server on this control plane (default: this host, if it is Linux)',
+  ),
+];
+
+export interface BackupApiFlags extends OpenBackupFlags {
+  readonly on?: string;
+}
+
+export function backupApiOptions(flags: BackupApiFlags): OpenBackupOptions & Pick<BackupApiFlags, 'on'> {
+  return { ...openBackupOptions(flags), on: flags.on };
 }
 
 export function problemLines(problems: readonly StoreProblem[], { style, glyphs }: Theme): readonly string[] {

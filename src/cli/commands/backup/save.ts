@@ -1,18 +1,18 @@
 import { Option } from 'commander';
-import { type SaveReport, saveBackup } from '../../../../backup/save-backup.ts';
-import { bytes } from '../../../../core/terminal/format.ts';
-import type { Theme } from '../../../../core/terminal/theme.ts';
-import { unscaled } from '../../../../core/time-factor.ts';
-import { formatDuration } from '../../../../core/wait.ts';
-import type { CommandDefinition, Invocation, Result, Session } from '../../../command.ts';
+import { type SaveReport, saveBackup } from '../../../backup/save-backup.ts';
+import { bytes } from '../../../core/terminal/format.ts';
+import type { Theme } from '../../../core/terminal/theme.ts';
+import { unscaled } from '../../../core/time-factor.ts';
+import { formatDuration } from '../../../core/wait.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'SnapshotSave',
   description:
     'Starts quorate-backup.service on a healthy control plane and waits for the result. The backup is stored there, and in the bucket if cluster.yaml has one. The cluster keeps serving.',
   examples: [
-    ['quorate etcd snapshot save', ''],
-    ['quorate etcd snapshot save --machine cp2 --to .', 'made by cp2, with a copy here'],
+    ['quorate backup save', ''],
+    ['quorate backup save --machine cp2 --to .', 'made by cp2, with a copy here'],
   ],
   takes: ['cluster', 'act'],
   options: [

@@ -1,15 +1,15 @@
 import { Argument } from 'commander';
-import { exportKey } from '../../../../../backup-archive/keys.ts';
-import { cipherNameOf } from '../../../../../spec/backup-ciphers.ts';
-import type { CommandDefinition, Invocation, Result, Session } from '../../../../command.ts';
+import { exportKey } from '../../../../backup-archive/keys.ts';
+import { cipherNameOf } from '../../../../spec/backup-ciphers.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'SnapshotKeyExport',
   description:
     'Copies the private key that decrypts the backups to a new file. Store the copy away from this host. With the key and a backup, anyone can read everything in the cluster, including Secrets. To restore with the copy: quorate restore BACKUP --identity FILE.',
   examples: [
-    ['quorate etcd snapshot key export /media/usb/prod.agekey', ''],
-    ['quorate -f prod.yaml etcd snapshot key export prod.agekey', 'then move it into a password manager'],
+    ['quorate backup key export /media/usb/prod.agekey', ''],
+    ['quorate -f prod.yaml backup key export prod.agekey', 'then move it into a password manager'],
   ],
   takes: ['cluster'],
   arguments: [new Argument('<file>', 'a file that does not exist yet')],

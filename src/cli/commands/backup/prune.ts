@@ -1,10 +1,10 @@
 import { Option } from 'commander';
-import { type PruneReport, pruneBackups } from '../../../../backup/backups.ts';
-import { FAMILIES } from '../../../../core/error-codes.ts';
-import { QuorateError } from '../../../../core/errors.ts';
-import { count } from '../../../../core/terminal/format.ts';
-import type { Theme } from '../../../../core/terminal/theme.ts';
-import type { CommandDefinition, Invocation, Result, Session } from '../../../command.ts';
+import { type PruneReport, pruneBackups } from '../../../backup/backups.ts';
+import { FAMILIES } from '../../../core/error-codes.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { count } from '../../../core/terminal/format.ts';
+import type { Theme } from '../../../core/terminal/theme.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { problemLines } from './shared.ts';
 
 export const command: CommandDefinition = {
@@ -12,9 +12,9 @@ export const command: CommandDefinition = {
   description:
     'Removes backups from control planes and the bucket: those older than --older-than, and all but the newest --keep. Without options, the retention in cluster.yaml applies. The newest backup, the newest with a correct checksum and the newest in the bucket always stay. It lists what it will remove, and asks. Exits with 12 if it could not reach every location.',
   examples: [
-    ['quorate etcd snapshot prune', 'according to the retention in cluster.yaml'],
-    ['quorate etcd snapshot prune --older-than 7d', ''],
-    ['quorate etcd snapshot prune --keep 10 --yes', 'in a script'],
+    ['quorate backup prune', 'according to the retention in cluster.yaml'],
+    ['quorate backup prune --older-than 7d', ''],
+    ['quorate backup prune --keep 10 --yes', 'in a script'],
   ],
   takes: ['cluster', 'act'],
   options: [

@@ -1,10 +1,10 @@
-import { listBackups } from '../../../../backup/backups.ts';
-import type { ArchiveList, StoredArchive } from '../../../../backup-archive/store.ts';
-import { FAMILIES } from '../../../../core/error-codes.ts';
-import { age, bytes } from '../../../../core/terminal/format.ts';
-import { renderTable } from '../../../../core/terminal/table.ts';
-import type { Theme } from '../../../../core/terminal/theme.ts';
-import type { CommandDefinition, Result, Session } from '../../../command.ts';
+import { listBackups } from '../../../backup/backups.ts';
+import type { ArchiveList, StoredArchive } from '../../../backup-archive/store.ts';
+import { FAMILIES } from '../../../core/error-codes.ts';
+import { age, bytes } from '../../../core/terminal/format.ts';
+import { renderTable } from '../../../core/terminal/table.ts';
+import type { Theme } from '../../../core/terminal/theme.ts';
+import type { CommandDefinition, Result, Session } from '../../command.ts';
 import { problemLines } from './shared.ts';
 
 export const command: CommandDefinition = {
@@ -12,8 +12,8 @@ export const command: CommandDefinition = {
   description:
     'Lists the backups on control planes and in the bucket, the newest first, and names unreachable locations. Needs no key. Exits with 12 if it finds no backup and could not reach every location.',
   examples: [
-    ['quorate etcd snapshot list', ''],
-    ['quorate etcd snapshot list -o json', 'as JSON'],
+    ['quorate backup list', ''],
+    ['quorate backup list -o json', 'as JSON'],
   ],
   takes: ['cluster'],
 };

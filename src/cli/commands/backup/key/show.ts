@@ -1,12 +1,12 @@
-import { type KeyReport, showKey } from '../../../../../backup/backup-key.ts';
-import type { Theme } from '../../../../../core/terminal/theme.ts';
-import type { CommandDefinition, Result, Session } from '../../../../command.ts';
+import { type KeyReport, showKey } from '../../../../backup/backup-key.ts';
+import type { Theme } from '../../../../core/terminal/theme.ts';
+import type { CommandDefinition, Result, Session } from '../../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'SnapshotKey',
   description:
     'Shows the public keys that backups are encrypted for, where the private keys are on this host, and whether backups contain a passphrase-protected key. Shows no secret.',
-  examples: [['quorate etcd snapshot key show', '']],
+  examples: [['quorate backup key show', '']],
   takes: ['cluster'],
 };
 

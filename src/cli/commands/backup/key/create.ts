@@ -1,16 +1,16 @@
 import { Option } from 'commander';
-import { type BackupKeyReport, setBackupKey } from '../../../../../backup/backup-key.ts';
-import { readPassphrase } from '../../../../../backup/key-files.ts';
-import type { Theme } from '../../../../../core/terminal/theme.ts';
-import type { CommandDefinition, Invocation, Result, Session } from '../../../../command.ts';
+import { type BackupKeyReport, setBackupKey } from '../../../../backup/backup-key.ts';
+import { readPassphrase } from '../../../../backup/key-files.ts';
+import type { Theme } from '../../../../core/terminal/theme.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'SnapshotKeyCreation',
   description:
     'If no key on this host decrypts the backups, creates a key and adds its public key to the control planes. With a passphrase, every new backup contains the private key, encrypted with that passphrase. Existing backups do not change.',
   examples: [
-    ['quorate etcd snapshot key create', ''],
-    ['quorate etcd snapshot key create --passphrase-file pass.txt', ''],
+    ['quorate backup key create', ''],
+    ['quorate backup key create --passphrase-file pass.txt', ''],
   ],
   takes: ['cluster', 'act'],
   options: [new Option('--passphrase-file <file>', 'encrypt the key with this passphrase, and add it to every backup')],

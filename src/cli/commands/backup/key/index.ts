@@ -1,4 +1,4 @@
-import type { CommandGroup } from '../../../../command.ts';
+import type { CommandGroup } from '../../../command.ts';
 
 export const key: CommandGroup = {
   name: 'key',
@@ -6,9 +6,9 @@ export const key: CommandGroup = {
   description:
     'Backups are encrypted for public keys (age recipients; with fips, P-384 keys). Control planes have only the public keys. The private key is on the host that built the cluster; with a passphrase, an encrypted copy of it is part of every backup.',
   examples: [
-    ['quorate etcd snapshot key export /media/usb/prod.agekey', 'keep a copy elsewhere'],
-    ['quorate etcd snapshot key show', ''],
-    ['quorate etcd snapshot key create --passphrase-file pass.txt', 'then a restore needs only the passphrase'],
+    ['quorate backup key export /media/usb/prod.agekey', 'keep a copy elsewhere'],
+    ['quorate backup key show', ''],
+    ['quorate backup key create --passphrase-file pass.txt', 'then a restore needs only the passphrase'],
   ],
   commands: [
     {

@@ -1,8 +1,8 @@
-import { type BackupStatus, backupStatus } from '../../../../backup/backups.ts';
-import { errorData } from '../../../../core/errors.ts';
-import { age, bytes, count } from '../../../../core/terminal/format.ts';
-import type { Theme } from '../../../../core/terminal/theme.ts';
-import type { CommandDefinition, Invocation, Result, Session } from '../../../command.ts';
+import { type BackupStatus, backupStatus } from '../../../backup/backups.ts';
+import { errorData } from '../../../core/errors.ts';
+import { age, bytes, count } from '../../../core/terminal/format.ts';
+import type { Theme } from '../../../core/terminal/theme.ts';
+import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import {
   BACKUP_ARGUMENT,
   OPEN_BACKUP_OPTIONS,
@@ -16,8 +16,8 @@ export const command: CommandDefinition = {
   description:
     'Shows when and where a backup was made, its versions, revision and number of objects, where it is stored, and who can decrypt it. Needs a key only for a file without its label.',
   examples: [
-    ['quorate etcd snapshot status', 'the newest backup'],
-    ['quorate etcd snapshot status demo-20261121T114500Z-cp1', ''],
+    ['quorate backup status', 'the newest backup'],
+    ['quorate backup status demo-20261121T114500Z-cp1', ''],
   ],
   takes: ['cluster'],
   arguments: [BACKUP_ARGUMENT],

@@ -1,0 +1,150 @@
+// Reads the objects that the user named from a backup, with those that they cannot work without.
+import type { V1ClusterRoleBinding, V1PersistentVolumeClaim, V1PodSpec } from '../../cluster/kube/api-types.ts';
+import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
+import { objectPath } from '../../cluster/kube/resources.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { shellQuote } from '../../core/text.ts';
+import {
+  objectsOf,
+  type Served,
+  type StoredObject,
+  servedKinds,
+  titleOf,
+  type Unreadable,
+  unreadableOf,
+} from './catalogue.ts';
+import { isDerived, isPassing } from './content.ts';
+
+export interface Wanted {
+  readonly namespace?: string;
+  /** As `deployment/web`. None: the whole namespace. */
+  readonly names: readonly string[];
+}
+
+export interface Selected {
+  readonly served: Served;
+  readonly object: StoredObject;
+  /** Another object needs it. It is created if it is missing, and never overwritten. */
+  readonly isNeeded: boolean;
+}
+
+export interface Selection {
+  readonly objects: readonly Selected[];
+  readonly unreadable: readonly Unreadable[];
+}
+
+/** Throws USAGE. */
+export function requireSelection({ namespace, names }: Wanted, archive: string): void {
+  const bad = names.find((name) => !/^[^/]+\/[^/]+$/.test(name));
+  if (bad !== undefined)
+    throw new QuorateError('USAGE', `"${bad}" is not KIND/NAME`, { hint: 'write it as: deployment/web' });
+  if (namespace || names.length > 0) return;
+  throw new QuorateError('USAGE', 'name a namespace with -n, or objects as KIND/NAME', {
+    hint: `see what is missing: quorate backup diff ${shellQuote(archive)}; to rewind the whole cluster, use quorate restore`,
+  });
+}
+
+/** Throws OBJECT_NOT_FOUND. */
+export async function selectObjects(api: KubeClient, archive: string, wanted: Wanted): Promise<Selection> {
+  const unreadable: Unreadable[] = [];
+  const kinds = await servedKinds(api, unreadable);
+  const found = new Map<string, Selected>();
+  const kindNamed = (word: string) => kinds.find(({ names, id }) => id === word || names.includes(word.toLowerCase()));
+  const add = (served: Served, object: StoredObject, isNeeded: boolean) => {
+    const key = `${served.id} ${titleOf(object)}`;
+    if (!found.has(key)) found.set(key, { served, object, isNeeded });
+  };
+  const take = async (word: string, name: string, namespace: string | undefined, isNeeded: boolean) => {
+    const served = kindNamed(word);
+    const path = served && objectPath(served, { namespace, name });
+    const object = path ? await unlessMissing(api.request<StoredObject>(`read ${word}/${name}`, path)) : undefined;
+    if (served && object) return add(served, object, isNeeded);
+    if (isNeeded) return;
+    const place = served?.namespaced ? ` in namespace ${namespace}` : '';
+    const look = served ? `get ${served.id}${served.namespaced ? ' -A' : ''}` : 'api-resources';
+    throw new QuorateError('OBJECT_NOT_FOUND', `${archive} has no ${word}/${name}${place}`, {
+      hint: `see what it has: quorate backup kubectl ${shellQuote(archive)} -- ${look}; or take an older one from: quorate backup list`,
+    });
+  };
+  const takeAll = async (
+    served: Served | undefined,
+    namespace: string | undefined,
+    keeps: (one: StoredObject) => boolean,
+    isNeeded: boolean,
+  ) => {
+    if (served === undefined) return;
+    try {
+      for await (const object of objectsOf(api, served, namespace)) if (keeps(object)) add(served, object, isNeeded);
+    } catch (error) {
+      unreadable.push(unreadableOf(served.id, error));
+    }
+  };
+  const takeNamespace = async (namespace: string) => {
+    for (const served of kinds.filter(({ namespaced, id }) => namespaced && !isPassing(id)))
+      await takeAll(served, namespace, (one) => !isDerived(one) && !isOver(one), false);
+    await takeAll(kindNamed('clusterrolebindings'), undefined, (one) => bindsAccountOf(one, namespace), true);
+  };
+
+  const names = wanted.names.length > 0 ? wanted.names : [`namespace/${wanted.namespace}`];
+  for (const [word = '', name = ''] of names.map((one) => one.split('/'))) {
+    await take(word, name, wanted.namespace ?? 'default', false);
+    if (kindNamed(word)?.id === 'namespaces') await takeNamespace(name);
+  }
+  // A Map also visits what is added meanwhile.
+  const asked = new Set<string>();
+  for (const { served, object } of found.values()) {
+    const { namespace } = object.metadata;
+    for (const [word, name] of needsOf(served, object)) {
+      const key = `${word} ${namespace} ${name}`;
+      if (name && !asked.has(key)) await take(word, name, namespace, true);
+      asked.add(key);
+    }
+    if (object.kind === 'StatefulSet')
+      await takeAll(kindNamed('persistentvolumeclaims'), namespace, (one) => isClaimOf(object, one), true);
+  }
+  return { objects: [...found.values()], unreadable };
+}
+
+/** A finished Job would run again, and an object that was being deleted would come back. */
+function isOver({ kind, metadata, status }: StoredObject): boolean {
+  const { phase = '', conditions = [] } = (status ?? {}) as {
+    phase?: string;
+    conditions?: { type: string; status: string }[];
+  };
+  if (kind === 'Job' && conditions.some((one) => /^(Complete|Failed)$/.test(one.type) && one.status === 'True'))
+    return true;
+  const isClaim = kind === 'PersistentVolumeClaim';
+  return (kind === 'Pod' && /Succeeded|Failed/.test(phase)) || (metadata.deletionTimestamp !== undefined && !isClaim);
+}
+
+function bindsAccountOf(binding: StoredObject, namespace: string): boolean {
+  const { subjects = [] } = binding as unknown as V1ClusterRoleBinding;
+  return subjects.some((one) => one.kind === 'ServiceAccount' && one.namespace === namespace);
+}
+
+function isClaimOf({ metadata, spec }: StoredObject, claim: StoredObject): boolean {
+  const { volumeClaimTemplates = [] } = spec as { volumeClaimTemplates?: readonly StoredObject[] };
+  const stem = claim.metadata.name.replace(/-\d+$/, '');
+  return volumeClaimTemplates.some((one) => stem === `${one.metadata.name}-${metadata.name}`);
+}
+
+interface Holder {
+  readonly template?: { readonly spec?: V1PodSpec };
+  readonly jobTemplate?: { readonly spec?: Holder };
+}
+
+/** Kinds and names. */
+function needsOf({ id }: Served, object: StoredObject): (readonly [string, string | undefined])[] {
+  const spec = (object.spec ?? {}) as Holder & V1PodSpec & NonNullable<V1PersistentVolumeClaim['spec']>;
+  const pod =
+    id === 'pods' ? spec : /\.(apps|batch)$/.test(id) ? (spec.jobTemplate?.spec ?? spec).template?.spec : undefined;
+  const role = (object as unknown as Partial<V1ClusterRoleBinding>).roleRef;
+  return [
+    ['namespaces', object.metadata.namespace],
+    ['customresourcedefinitions', id],
+    ['persistentvolumes', id === 'persistentvolumeclaims' ? spec.volumeName : undefined],
+    ['clusterroles', role?.kind === 'ClusterRole' ? role.name : undefined],
+    ['priorityclasses', pod?.priorityClassName],
+    ...(pod?.volumes ?? []).map((one) => ['persistentvolumeclaims', one.persistentVolumeClaim?.claimName] as const),
+  ];
+}

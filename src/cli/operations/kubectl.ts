@@ -1,0 +1,46 @@
+// Runs kubectl with a kubeconfig that exists only meanwhile.
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { requiredArtifacts } from '../../artifacts/catalog.ts';
+import { isKnownRelease } from '../../artifacts/components.ts';
+import { listArtifacts } from '../../artifacts/list.ts';
+import { forThisHost } from '../../artifacts/platform.ts';
+import { runCommand } from '../../core/command.ts';
+import type { Context } from '../../core/context.ts';
+import { withoutProxy } from '../../core/proxy.ts';
+import { isOurs } from '../../spec/owners.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+
+/** Returns its exit code. `isCached`: it may keep what it discovers. Throws COMMAND_NOT_FOUND. */
+export async function runKubectl(
+  ctx: Context,
+  spec: ClusterSpec,
+  kubeconfig: string,
+  args: readonly string[],
+  { isCached = true } = {},
+): Promise<number> {
+  const path = await mkdtemp(join(tmpdir(), 'quorate-kubectl-'));
+  try {
+    await writeFile(join(path, 'config'), kubeconfig, { mode: 0o600 });
+    const addresses = [spec.endpoint.host, ...spec.machines.map(({ address }) => address)];
+    const env = {
+      KUBECONFIG: join(path, 'config'),
+      ...(isCached ? {} : { KUBECACHEDIR: path }),
+      ...withoutProxy(addresses),
+    };
+    const argv = [await kubectlPath(spec), ...args];
+    return (await runCommand(ctx, argv, { stdio: 'inherit', allowFailure: true, env })).exitCode;
+  } finally {
+    await rm(path, { recursive: true, force: true });
+  }
+}
+
+/** The cached kubectl of the cluster's version, else the kubectl on the PATH. */
+async function kubectlPath(spec: ClusterSpec): Promise<string> {
+  // An adopted cluster can run a version for which quorate has no artifacts.
+  if (!isOurs(spec, 'kubelet') && !isKnownRelease(spec.kubernetesVersion)) return 'kubectl';
+  const wanted = requiredArtifacts(spec).filter(({ name }) => name === 'kubectl');
+  const [cached] = await listArtifacts(forThisHost(wanted));
+  return cached?.state === 'cached' && cached.path !== undefined ? cached.path : 'kubectl';
+}

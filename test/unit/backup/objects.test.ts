@@ -1,0 +1,152 @@
+import { describe, expect, it } from 'vitest';
+import type { Served, StoredObject } from '../../../src/backup/objects/catalogue.ts';
+import { lostBy } from '../../../src/backup/objects/claims.ts';
+import { changedFields, isDerived } from '../../../src/backup/objects/content.ts';
+import { claimAndVolume, compare } from '../../../src/backup/objects/plan.ts';
+import { addressRequest, prepared, rankOf } from '../../../src/backup/objects/prepare.ts';
+import { requireSelection } from '../../../src/backup/objects/select.ts';
+import { removedSettings } from '../../../src/backup/upgrade-settings.ts';
+import { removedApisIn } from '../../../src/cluster/kube/removed-apis.ts';
+
+const object = (kind: string, rest: object = {}, metadata: object = {}, apiVersion = 'v1'): StoredObject => ({
+  ...{ apiVersion, kind, metadata: { name: 'a', namespace: 'shop', uid: 'old', ...metadata } },
+  ...rest,
+});
+const plain = (value: unknown) => JSON.parse(JSON.stringify(value));
+const selected = (one: StoredObject) => ({ served: {} as Served, object: one, isNeeded: false });
+const CLAIM = object('PersistentVolumeClaim', { spec: { volumeName: 'pv' } });
+
+it.each([
+  ['Pod', 'apps/v1 ReplicaSet', true],
+  ['Pod', 'postgresql.cnpg.io/v1 Cluster', true],
+  ['Job', 'batch/v1 CronJob', true],
+  ['PersistentVolumeClaim', 'v1 Pod', true],
+  ['PersistentVolumeClaim', 'apps/v1 StatefulSet', false],
+  ['Secret', 'postgresql.cnpg.io/v1 Cluster', false],
+  ['StatefulSet', 'monitoring.coreos.com/v1 Prometheus', false],
+])('a %s of a %s comes back by itself: %s', (kind, owner, is) => {
+  const [apiVersion, ownerKind] = owner.split(' ');
+  expect(isDerived(object(kind, {}, { ownerReferences: [{ apiVersion, kind: ownerKind, controller: true }] }))).toBe(
+    is,
+  );
+});
+
+describe('a restored object', () => {
+  it('has no owner, finalizer, UID or status', () => {
+    const stored = object('Order', { spec: {}, status: {} }, { ownerReferences: [{}], finalizers: ['f'] });
+    expect(plain(prepared(stored))).toEqual({
+      apiVersion: 'v1',
+      kind: 'Order',
+      metadata: { name: 'a', namespace: 'shop' },
+      spec: {},
+    });
+  });
+
+  it('keeps only the node ports that somebody chose, and no cluster IP but None', () => {
+    const managedFields = [
+      { fieldsV1: { 'f:spec': { 'f:ports': { 'k:{"port":80,"protocol":"TCP"}': { 'f:nodePort': {} } } } } },
+    ];
+    const ports = [80, 443].map((port) => ({ port, nodePort: 30_000 + port }));
+    const specOf = (clusterIP: string) =>
+      plain(prepared(object('Service', { spec: { clusterIP, ports } }, { managedFields })).spec);
+    expect(specOf('10.96.0.7')).toEqual({ ports: [{ port: 80, nodePort: 30_080 }, { port: 443 }] });
+    expect(specOf('None').clusterIP).toBe('None');
+  });
+
+  it('asks MetalLB for its address, unless it asks already', () => {
+    const status = { loadBalancer: { ingress: [{ ip: '192.0.2.7' }] } };
+    const annotations = { 'metallb.io/ip-allocated-from-pool': 'p' };
+    expect(addressRequest(object('Service', { spec: {}, status }, { annotations }))).toEqual({
+      'metallb.io/loadBalancerIPs': '192.0.2.7',
+    });
+    expect(
+      addressRequest(object('Service', { spec: { loadBalancerIP: '192.0.2.7' }, status }, { annotations })),
+    ).toBeUndefined();
+  });
+
+  it('is a Job without the labels of its former UID', () => {
+    const labels = { 'batch.kubernetes.io/controller-uid': 'old', app: 'a' };
+    const spec = { selector: {}, template: { metadata: { labels } } };
+    expect(plain(prepared(object('Job', { spec }, { labels }, 'batch/v1')).spec)).toEqual({
+      template: { metadata: { labels: { app: 'a' } } },
+    });
+  });
+
+  it('comes after what it needs', () => {
+    const kinds = [
+      'CustomResourceDefinition',
+      'Namespace',
+      'PersistentVolume',
+      'PersistentVolumeClaim',
+      'Secret',
+      'StatefulSet',
+      'Order',
+      'ResourceQuota',
+    ];
+    expect(kinds.toReversed().sort((a, b) => rankOf({ kind: a }) - rankOf({ kind: b }))).toEqual(kinds);
+  });
+});
+
+describe('a claim', () => {
+  const volume = (policy: string, name = 'a') => ({
+    spec: { persistentVolumeReclaimPolicy: policy, claimRef: { namespace: 'shop', name, uid: 'old' } },
+  });
+
+  it.each([
+    ['Retain', volume('Retain'), undefined],
+    ['Delete', volume('Retain'), undefined],
+    ['Retain', undefined, undefined],
+    ['Delete', undefined, 'volume pv was deleted with its claim'],
+    ['Delete', volume('Delete'), 'volume pv is being deleted'],
+    ['Retain', volume('Retain', 'other'), 'volume pv belongs to claim shop/other'],
+  ])('whose volume had the policy %s: case %#', (policy, present, why) => {
+    expect(lostBy(CLAIM, volume(policy), present)).toBe(why);
+  });
+
+  it('that exists is never overwritten, and the plan names its old volume', () => {
+    const kept = compare(selected(CLAIM), object('PersistentVolumeClaim', { spec: { volumeName: 'empty' } }), true);
+    expect(
+      claimAndVolume(kept, compare(selected(object('PersistentVolume', { spec: {} })), undefined, true), {
+        data: 'survived',
+        why: '',
+      }),
+    ).toMatchObject([{ action: 'keep', note: expect.stringContaining('for the old data') }]);
+  });
+});
+
+it('changed fields are named without their values', () => {
+  expect(changedFields({ data: { a: 'x' }, list: [{ b: 1 }] }, { data: { a: 'y', c: 'z' }, list: [{ b: 2 }] })).toEqual(
+    ['data.a', 'data.c', 'list[0].b'],
+  );
+});
+
+it('a restore of objects needs a selection', () => {
+  expect(() => requireSelection({ names: [] }, 'latest')).toThrow('name a namespace');
+  expect(() => requireSelection({ names: ['web'] }, 'latest')).toThrow('KIND/NAME');
+});
+
+describe('before an upgrade', () => {
+  it('removed flags and feature gates are named', () => {
+    const settings = [
+      ['concurrent-service-syncs', '2'],
+      ['feature-gates', 'JobPodReplacementPolicy=true'],
+      ['v', '2'],
+    ] as const;
+    expect(removedSettings('kube-controller-manager', settings, 'v1.37.3')).toHaveLength(2);
+    expect(removedSettings('kube-controller-manager', settings, 'v1.36.3')).toEqual([]);
+  });
+
+  it('clients of removed APIs are named', () => {
+    const line = (release: string, version: string) =>
+      `apiserver_requested_deprecated_apis{group="g",removed_release="${release}",resource="r",subresource="",version="${version}"} 1`;
+    const metrics = [line('1.32', 'v1beta3'), line('1.40', 'v1beta4'), line('', 'v1')].join('\n');
+    const audit = JSON.stringify({
+      user: { username: 'ci' },
+      userAgent: 'helm/3 (linux)',
+      objectRef: { apiGroup: 'g', apiVersion: 'v1beta3', resource: 'r' },
+    });
+    expect(removedApisIn(metrics, audit, 'v1.32.3')).toEqual([
+      { api: 'g/v1beta3 r', removedIn: 'v1.32', clients: ['ci (helm/3)'] },
+    ]);
+  });
+});
