@@ -192,7 +192,7 @@ variable "node_port_cidrs" {
 }
 
 variable "dns_record" {
-  description = "Route 53 record for the API, such as `{ zone_id = \"Z0123456789\", name = \"api.example.com\" }`. The endpoint of a cluster cannot change, so a name of your own lets you replace the load balancer."
+  description = "Route 53 record for the API, such as `{ zone_id = \"Z0123456789\", name = \"api.example.com\" }`. With a name of your own, you can replace the load balancer without moving the cluster's clients."
   type = object({
     zone_id = string
     name    = string

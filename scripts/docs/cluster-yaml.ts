@@ -9,7 +9,7 @@ const TEXT = `The file is YAML 1.2, in UTF-8 or UTF-16.
 - An empty label is \`""\`: \`node-role.kubernetes.io/worker: ""\`.
 - Machines can share fields through YAML anchors. quorate ignores top-level fields that begin with \`x-\`, so you can define them there:
   \`x-large: &large { role: worker, local: { memory: 8GiB } }\`, then \`{ name: worker1, <<: *large }\`.
-- Addresses are IPv4. Only \`certSANs\` may contain IPv6 addresses.`;
+- Every machine and the endpoint have an IPv4 address. [Dual stack](../guides/dual-stack.md) adds IPv6.`;
 
 export function renderClusterYamlPage(): string {
   const rows = specReference().map((field) => [

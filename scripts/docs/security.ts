@@ -57,7 +57,7 @@ export function renderSecurityPage(): string {
   ]);
   return page(
     'Security controls',
-    `Every control of the ${BENCHMARK}, in our own words, with the value in a new cluster. \`quorate security check\` shows the values in a running cluster. Controls that **you** decide depend on your workloads and people; for these, the table shows the benchmark requirement or the value in a new cluster. [How to show a cluster to an auditor](../guides/audits.md)`,
+    `Every control of the ${BENCHMARK}, in our own words, with the value in a new cluster. \`quorate security check\` shows the values in a running cluster. Controls that **you** decide depend on your workloads and people; for these, the table shows the benchmark requirement or the value in a new cluster. [How to show a cluster to an auditor](../guides/hardening.md#audit-a-cluster)`,
     sections,
   );
 }

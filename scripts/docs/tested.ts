@@ -97,7 +97,8 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   'Cilium and network policies': {
     local: 'clusters/cilium clusters/cilium-alone policies/guide',
     ssh: 'clusters/ssh-cilium',
-    never: "upstream's image; [features that need Envoy or further settings](../guides/cilium-features.md)",
+    never:
+      "upstream's image; [features that need Envoy or further settings](../guides/pod-networks.md#ciliums-features)",
   },
   'dual stack': {
     local: 'clusters/dual-stack',

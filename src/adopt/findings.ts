@@ -49,7 +49,7 @@ function* accessFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
         : `start it, then: quorate up; if it is lost: quorate reset ${name}`;
       yield fault('machine-unreachable', `${firstLine(error.message)}; it ${state} until it is reached`, next);
     } else if (error) yield blocker('ssh-failed', firstLine(error.message), `${error.hint}; or: ${other}`);
-    else if (node?.ready === false) yield fault('node-not-ready', `node ${name} is not Ready`, 'quorate recover');
+    else if (node?.ready === false) yield fault('node-not-ready', `node ${name} is not Ready`, 'quorate diagnose');
   }
   const skipped = (survey.api?.nodes ?? []).filter(({ name }) => !survey.machines.some((one) => one.name === name));
   if (skipped.length > 0)
@@ -70,7 +70,7 @@ function* accessFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
 function* apiFindings({ api, apiProblem, kubeconfigProblem }: Survey): Iterable<Finding> {
   if (api === undefined) {
     const text = `the API cannot be read, so the file lacks every node that --host does not name: ${apiProblem}`;
-    yield unknown('api-unreadable', text, 'repair it: quorate recover; then complete the file: quorate adopt --force');
+    yield unknown('api-unreadable', text, 'repair it: quorate diagnose; then complete the file: quorate adopt --force');
     return;
   }
   if (kubeconfigProblem !== undefined)
@@ -250,7 +250,7 @@ function* oddMembers(
         remove,
       );
     else if (member.error !== undefined)
-      yield fault('member-down', `etcd member ${name} does not respond`, 'quorate recover');
+      yield fault('member-down', `etcd member ${name} does not respond`, 'quorate diagnose');
   }
 }
 

@@ -256,7 +256,7 @@ function refuseUnreadable(spec: ClusterSpec, observed: Observation, { phases }: 
     isEtcd ? 'ETCD_UNAVAILABLE' : 'API_UNREACHABLE',
     `cannot plan "${gap.phase.title}": ${gap.why}`,
     {
-      hint: 'find the cause: quorate recover; then run the same command again',
+      hint: 'find the cause: quorate diagnose; then run the same command again',
     },
   );
 }

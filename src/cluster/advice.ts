@@ -85,7 +85,7 @@ const kubeadm: Advice = {
   },
   addControlPlanes: 'add two control planes and an endpoint to cluster.yaml',
   evenVoters: 'warning',
-  etcdUnavailable: 'find the cause and its repair: quorate recover',
+  etcdUnavailable: 'find the cause and its repair: quorate diagnose',
   replaceMember: (machine) => `quorate machine replace ${machine}`,
   rejoinMember: (machine) => `quorate etcd member replace ${machine}`,
   memberInUse: (name) =>
@@ -93,7 +93,7 @@ const kubeadm: Advice = {
   newMembers: 'says how to join new members',
   lostMachines: (names) => `${names} will leave the cluster`,
   quorumRecovered: (cluster, names) =>
-    `etcd of ${cluster} has a quorum again, without ${names}; see what is left: quorate recover`,
+    `etcd of ${cluster} has a quorum again, without ${names}; see what is left: quorate diagnose`,
   // The backup has certificates and manifests for the old addresses, so the last machine cannot move either.
   restoreTargets: 'with their old names and addresses',
 };

@@ -221,7 +221,7 @@ export const ERRORS = {
   API_UNREACHABLE: {
     family: 'connect',
     meaning: 'no API server responds',
-    hint: 'run: quorate recover',
+    hint: 'run: quorate diagnose',
   },
   HUBBLE_OFF: {
     family: 'precondition',
@@ -279,7 +279,7 @@ export const ERRORS = {
     meaning: 'an etcd alarm blocks writes, and its cause remains',
     hint: 'run: quorate etcd alarms',
   },
-  ETCD_UNAVAILABLE: { family: 'etcd', meaning: 'no etcd member responds', hint: 'run: quorate recover' },
+  ETCD_UNAVAILABLE: { family: 'etcd', meaning: 'no etcd member responds', hint: 'run: quorate diagnose' },
   APPLICATIONS_NOT_READY: {
     family: 'kube',
     meaning: 'a run stopped because workloads or objects of rollingUpdate.waitFor were not healthy in time',
@@ -329,7 +329,7 @@ export const ERRORS = {
     family: 'precondition',
     meaning:
       'the API refuses new pods in kube-system, so a changed machine could not start its pods; nothing was changed',
-    hint: 'run: quorate recover',
+    hint: 'run: quorate diagnose',
   },
   ADDON_INVALID: {
     family: 'config',
@@ -461,12 +461,12 @@ export const ERRORS = {
   QUORUM_RECOVERY_UNFINISHED: {
     family: 'precondition',
     meaning: 'a quorum recovery was interrupted; temporary members still vote in place of the lost members',
-    hint: 'finish it first: quorate recover shows the command',
+    hint: 'finish it first: quorate diagnose shows the command',
   },
   ETCD_SPLIT: {
     family: 'etcd',
     meaning: 'etcd members disagree about who is in the cluster, or etcd has started over without its data',
-    hint: 'nothing was changed; see which data to keep: quorate recover',
+    hint: 'nothing was changed; see which data to keep: quorate diagnose',
   },
   RESTORE_UNPROVED: {
     family: 'etcd',

@@ -5,8 +5,8 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, it, vi } from 'vitest';
+import type { Diagnosis } from '../../src/cli/commands/diagnose.ts';
 import type { HealthReport } from '../../src/cli/commands/health.ts';
-import type { Diagnosis } from '../../src/cli/commands/recover/diagnose.ts';
 import type { V1Service } from '../../src/cluster/kube/api-types.ts';
 import { PAUSE } from '../support/charts.ts';
 import { CLUSTER_FILE, mustOnMachine, quorate } from '../support/cli.ts';
@@ -131,13 +131,7 @@ it('notices the first way to break each', async () => {
   const role = await get<{ rules: object[] }>('clusterrole', 'quorate:prometheus');
   await patch('clusterrole quorate:prometheus', '/rules', []);
   const found = await noticed();
-  for (const cause of [
-    /kubelet of w2/,
-    /no target of .*403/,
-    /overlaps/,
-    /violates PodSecurity/,
-    /no valid listener/,
-  ])
+  for (const cause of [/kubelet of w2/, /no target of .*403/, /overlaps/, /violates PodSecurity/, /no valid listener/])
     expect(found).toMatch(cause);
   await run(/quorate kubectl (label .*)/.exec(found)?.[1] ?? '');
   await run('-n metallb-system delete ipaddresspool second');

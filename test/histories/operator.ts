@@ -1,6 +1,6 @@
 // An operator who runs commands, and does what `quorate recover` says afterwards.
 import { expect } from 'vitest';
-import type { Diagnosis } from '../../src/cli/commands/recover/diagnose.ts';
+import type { Diagnosis } from '../../src/cli/commands/diagnose.ts';
 import type { Situation } from '../../src/cluster/health/situations.ts';
 import { interrupt } from '../support/interrupt.ts';
 import { losePermanently } from '../support/loss.ts';

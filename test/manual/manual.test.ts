@@ -38,9 +38,9 @@ describe('the quick start of the README', () => {
   });
 });
 
-describe('get started and next steps', () => {
+describe('get started', () => {
   const start = page('docs/get-started/local-cluster.md');
-  const next = page('docs/get-started/next-steps.md');
+  const next = section(start, 'Run your first workload');
   const everyday = codeInText(section(start, 'Everyday commands')).filter((code) => code.startsWith('quorate '));
   let directory = '';
   const type = (line: string) =>
@@ -60,7 +60,7 @@ describe('get started and next steps', () => {
     };
   });
 
-  it.each(shellLines(start))('%s', type);
+  it.each(shellLines({ ...start, text: start.text.replace(next.text, '') }))('%s', type);
 
   it('the image of the example is on the workers, because tests have no registry', async () => {
     expect(next.text).toContain(AGNHOST);

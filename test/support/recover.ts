@@ -1,7 +1,7 @@
-// What `quorate recover` says, and its way out typed as it stands.
+// What `quorate diagnose` says, and its way out typed as it stands.
 import { expect } from 'vitest';
+import type { Diagnosis } from '../../src/cli/commands/diagnose.ts';
 import type { HealthReport } from '../../src/cli/commands/health.ts';
-import type { Diagnosis } from '../../src/cli/commands/recover/diagnose.ts';
 import type { Situation } from '../../src/cluster/health/situations.ts';
 import { CLUSTER_FILE, mustRun, quorate } from './cli.ts';
 import { until } from './wait.ts';

@@ -63,7 +63,7 @@ export class Sight {
   async require(ctx: Context, lack: Lack): Promise<void> {
     await this.#await(ctx, 'the cluster can be read', API_DEADLINE_MS, lack).catch((error: unknown) => {
       if (!hasCode(error, 'WAIT_TIMED_OUT')) throw error;
-      const hint = 'find the cause: quorate recover; then run the same command again';
+      const hint = 'find the cause: quorate diagnose; then run the same command again';
       throw new QuorateError(error.code, error.message, { hint, data: error.data });
     });
   }

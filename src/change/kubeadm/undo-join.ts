@@ -83,7 +83,7 @@ export async function failJoin(
     } catch (error) {
       if (ctx.signal.aborted) throw error;
       lines.push(`the join of ${name} could not be undone: ${messageOf(error)}`);
-      const hint = `see what is needed: quorate recover; then run quorate up to try again, or quorate reset ${name} to give up`;
+      const hint = `see what is needed: quorate diagnose; then run quorate up to try again, or quorate reset ${name} to give up`;
       return new QuorateError('JOIN_FAILED', lines.join('\n'), { cause, hint, data: { machine: failed.name } });
     }
   }

@@ -135,7 +135,7 @@ function refuseBlindUpgrade({ kubernetesVersion: to }: ClusterSpec, { machines }
   );
   if (!versions.some((version = to) => isOlder(withVPrefix(version), to))) return;
   throw new QuorateError('API_UNREACHABLE', `machines cannot change to ${to}: no API server is ready`, {
-    hint: 'see what is needed: quorate recover; then run the same command again',
+    hint: 'see what is needed: quorate diagnose; then run the same command again',
   });
 }
 

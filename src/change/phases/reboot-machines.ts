@@ -46,7 +46,7 @@ export function chooseReboots(
   const unfit = choices.find(({ action }) => action === 'skip');
   if (unfit === undefined || names.length === 0) return choices;
   throw new QuorateError('MACHINE_UNFIT', `${unfit.machine.name} cannot be rebooted: ${unfit.why}`, {
-    hint: 'run: quorate recover',
+    hint: 'run: quorate diagnose',
   });
 }
 

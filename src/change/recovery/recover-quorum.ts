@@ -93,7 +93,7 @@ async function sortMembers(
   const { members, hasLeader } = await readSurvivor(ctx, fleet.machine(survivor.name));
   if (members.length === 0) {
     throw new QuorateError('ETCD_UNAVAILABLE', `the etcd member of ${survivor.name} does not answer`, {
-      hint: `see why: quorate machine logs ${survivor.name} --component etcd; or choose another survivor: quorate recover`,
+      hint: `see why: quorate machine logs ${survivor.name} --component etcd; or choose another survivor: quorate diagnose`,
     });
   }
   const survivors = machines.filter((machine) => !lost.includes(machine));
@@ -117,7 +117,7 @@ async function sortMembers(
   const isUnfinished = standInHost(observed) !== undefined;
   if (!isUnfinished && (hasLeader || survivors.length >= quorum.needed)) {
     throw new QuorateError('ETCD_QUORUM_AT_RISK', 'the quorum is not lost: enough members are left', {
-      hint: 'find out what has failed: quorate recover',
+      hint: 'find out what has failed: quorate diagnose',
     });
   }
   return { survivor, survivors, lost };

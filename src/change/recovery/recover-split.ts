@@ -27,7 +27,7 @@ export function recoverSplit(ctx: Context, spec: ClusterSpec, options: SplitOpti
 
 /** Throws USAGE. */
 export function chosenSide(sides: readonly SplitSide[] | undefined, discard: readonly string[]): SplitSide {
-  const hint = 'see what has failed: quorate recover';
+  const hint = 'see what has failed: quorate diagnose';
   if (sides === undefined) throw new QuorateError('USAGE', 'etcd is not split', { hint });
   const side = sides.find(({ machines }) => machines.toSorted().join() === discard.toSorted().join());
   if (side === undefined) {

@@ -1,4 +1,4 @@
-// For `quorate recover`: pods that are Pending because their local volume is gone.
+// For `quorate diagnose`: pods that are Pending because their local volume is gone.
 import type { Situation } from '../../cluster/health/situations.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { type ClaimedVolume, claimsOf, isOnNode, readVolumes } from '../../cluster/kube/volumes.ts';

@@ -54,7 +54,7 @@ export const command: CommandDefinition = {
   examples: [
     ['quorate adopt --dry-run', 'only report on the current context, and print the file'],
     ['quorate adopt --ssh-user ops --ssh-key ~/.ssh/id_ed25519', 'write ./cluster.yaml, and ask'],
-    ['quorate adopt --host w1=admin@203.0.113.7:2222', 'a node that SSH reaches at another address'],
+    ['quorate adopt --host worker1=admin@203.0.113.7:2222', 'a node that SSH reaches at another address'],
     ['quorate adopt --host ops@192.0.2.11', 'without a working kubeconfig: through a control plane'],
   ],
   takes: ['act'],

@@ -37,7 +37,7 @@ export const command: CommandDefinition = {
   examples: [
     ['quorate assess', 'the current context of your kubeconfig'],
     ['quorate assess --context prod -n shop', 'one namespace of another cluster'],
-    ['quorate assess --lose node=w1,zone=eu-1b', 'what if these fail together?'],
+    ['quorate assess --lose node=worker1,zone=eu-1b', 'what if these fail together?'],
     ['quorate assess --html report.html', 'also write a page to share'],
     ['quorate assess --save prod.json', 'also record the cluster, for --from'],
     ['quorate assess --from prod.json', 'a recording, the output of kubectl, or a support bundle'],

@@ -28,7 +28,7 @@ interface HealthFlags {
 export const command: CommandDefinition = {
   kind: 'Health',
   description:
-    "Checks an ordered list of conditions, from machines, etcd and API servers to Services and DNS, and shows the evidence for each. Notes name unavailable APIServices, and what would break at a machine's next reboot. The exit code is 0 when all conditions hold, 7 when one fails, and 12 when none fails but one could not be decided.",
+    "For scripts. Checks an ordered list of conditions, from machines, etcd and API servers to Services and DNS, and shows the evidence for each. Notes name unavailable APIServices, and what would break at a machine's next reboot. The exit code is 0 when all conditions hold, 7 when one fails, and 12 when none fails but one could not be decided.",
   examples: [
     ['quorate health', 'check once'],
     ['quorate health --wait 5m', 'wait until all conditions hold, for up to five minutes'],

@@ -90,9 +90,14 @@ export const COMMANDS: Readonly<Record<string, readonly CommandNode[]>> = {
   'Learn:': [lab],
   'Recover:': [
     {
-      name: 'recover',
+      name: 'diagnose',
       summary: 'find out what has failed, and which command repairs it',
-      load: () => import('./recover/diagnose.ts'),
+      load: () => import('./diagnose.ts'),
+    },
+    {
+      name: 'recover',
+      summary: 'repair a lost quorum or a split etcd; alone, the same as diagnose',
+      load: () => import('./diagnose.ts'),
       commands: [
         {
           name: 'quorum',

@@ -21,7 +21,7 @@ interface StatusFlags {
 export const command: CommandDefinition = {
   kind: 'Status',
   description:
-    'Shows how many more failures the cluster survives, how many single failures would take a workload down, and the fix when something has failed. Below that: etcd members and their leader, API servers, the virtual IP, leases, nodes, certificates, backups, and warnings. It changes nothing, and works while machines are down. With --watch it refreshes in place until q or Ctrl-C; without a terminal it prints the status after each change (-o json: one document per line).',
+    'Shows how many more failures the cluster survives, how many single failures would take a workload down, and the fix when something has failed. Below that: etcd members and their leader, API servers, the virtual IP, leases, nodes, certificates, backups, and warnings. It changes nothing, works while machines are down, and exits with 0 also for a broken cluster: scripts use quorate health. With --watch it refreshes in place until q or Ctrl-C; without a terminal it prints the status after each change (-o json: one document per line).',
   examples: [
     ['quorate status', ''],
     ['quorate status --watch', 'while you break something'],

@@ -17,7 +17,7 @@ export const command: CommandDefinition = {
     'Writes one archive with versions, configuration, status, journals and the logs of cluster components. It removes keys, tokens and the values of Secrets, and uploads nothing. It works on a broken cluster: the exit code is 12 if it wrote the archive but could not read everything.',
   examples: [
     ['quorate support-bundle', 'writes quorate-support-CLUSTER-TIME.tar.gz'],
-    ['quorate support-bundle cp1 w3 --lines 20000', 'longer logs of two machines'],
+    ['quorate support-bundle cp1 worker2 --lines 20000', 'longer logs of two machines'],
   ],
   takes: ['cluster', 'timeout'],
   arguments: [

@@ -31,7 +31,7 @@ export function renderPlan(report: PlanReport & Checked, theme: Theme): string {
 }
 
 function withoutSteps({ skipped, incomplete }: PlanReport, refusedUntil: string | undefined): string {
-  if (incomplete !== undefined) return 'no step can be planned from what was read; find the cause: quorate recover';
+  if (incomplete !== undefined) return 'no step can be planned from what was read; find the cause: quorate diagnose';
   if (refusedUntil !== undefined) return `no steps; quorate up refuses to run ${refusedUntil}`;
   return `nothing to change${skipped.length > 0 ? ' on the reachable machines' : ': the cluster matches cluster.yaml'}`;
 }

@@ -219,11 +219,12 @@ function table<Row>(title: string, columns: Column<Row>[], rows: readonly Row[],
   return `${theme.style.cyan(title)}\n${renderTable(columns, rows, theme, INDENT)}`;
 }
 
-function warnings(report: StatusReport, theme: Theme): string {
+function warnings(report: ShownStatus, theme: Theme): string {
   const { style, glyphs } = theme;
   const lines = [
     ...(report.warnings.length === 0 ? [] : [renderConditions(report.warnings, theme)]),
     ...noteLines(report.notes, theme),
+    ...(report.warnings.length > 0 && !report.situations?.length ? [`next: ${style.bold('quorate diagnose')}`] : []),
   ];
   return lines.length === 0 ? `${style.green(glyphs.ok)} no warnings` : lines.join('\n');
 }

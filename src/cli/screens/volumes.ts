@@ -31,6 +31,6 @@ export function volumeResults(
   const isMissed = hasCluster && volumes.some(({ data }) => data === 'deleted' || data === 'lost');
   return [
     ...volumeTexts(volumes, true).map((text) => style.yellow(`${glyphs.warning} ${text}`)),
-    ...(isMissed ? ['  for pods that wait for this data, see what to do: quorate recover'] : []),
+    ...(isMissed ? ['  for pods that wait for this data, see what to do: quorate diagnose'] : []),
   ];
 }

@@ -92,7 +92,7 @@ export function whyUnread({ kube, etcd }: Observation, what: 'api' | 'cluster'):
 }
 
 /** `what`: what cannot be done without the API. Throws API_UNREACHABLE. */
-export function requireApi(observed: Observation, what: string, hint = 'find the cause: quorate recover'): Observed {
+export function requireApi(observed: Observation, what: string, hint = 'find the cause: quorate diagnose'): Observed {
   if (hasReadApi(observed)) return observed;
   throw new QuorateError('API_UNREACHABLE', `${what}: ${whyUnread(observed, 'api')}`, { hint });
 }

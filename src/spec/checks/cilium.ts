@@ -59,7 +59,7 @@ function* checkFeature(key: string, path: SpecPath): Iterable<Finding> {
   const needed = entryOf(CILIUM_KEY_NEEDS, key);
   if (needed !== undefined) {
     const message = `${key} also needs ${needed}, which quorate does not install`;
-    yield warning(path, message, 'remove it, or see docs/guides/cilium-features.md', { at: 'key' });
+    yield warning(path, message, 'remove it, or see docs/guides/pod-networks.md#ciliums-features', { at: 'key' });
   } else if (key === 'policy-audit-mode') {
     yield warning(path, `with ${key}, no network policy blocks anything`, 'remove it after your audit', { at: 'key' });
   }

@@ -35,7 +35,7 @@ export const cilium = z.strictObject({
   extraConfig: fieldDocs(
     z.record(z.string(), z.unknown()).optional(),
     'More keys of the ConfigMap cilium-config, for agents and the operator. A change restarts the agents one node at a ' +
-      'time. See docs/guides/cilium-features.md.',
+      'time. See docs/guides/pod-networks.md#ciliums-features.',
     { 'tofqdns-min-ttl': 300 },
   ),
 });

@@ -7,7 +7,7 @@ groups:
         record: instance:up:max
       - alert: ControlPlaneDown
         annotations:
-          description: "No component on this machine has responded for five minutes. The cluster keeps working while etcd has its quorum. Start with: quorate recover."
+          description: "No component on this machine has responded for five minutes. The cluster keeps working while etcd has its quorum. Start with: quorate diagnose."
           runbook_url: docs/runbooks/control-plane-lost.md
           summary: Control plane {{ $labels.instance }} is down
         expr: instance:up:max == 0 and on (instance) up{job="apiserver"}
@@ -54,7 +54,7 @@ groups:
     rules:
       - alert: EtcdQuorumLost
         annotations:
-          description: 'The cluster accepts no changes. Running pods continue. Down: {{ range query "(up{job=\"etcd\"} == 0 or avg_over_time(up{job=\"etcd\"}[1m]) < 0.5) or etcd_server_has_leader{job=\"etcd\"} == 0" }}{{ .Labels.instance }} {{ end }}. Start with: quorate recover, which shows how to fix it.'
+          description: 'The cluster accepts no changes. Running pods continue. Down: {{ range query "(up{job=\"etcd\"} == 0 or avg_over_time(up{job=\"etcd\"}[1m]) < 0.5) or etcd_server_has_leader{job=\"etcd\"} == 0" }}{{ .Labels.instance }} {{ end }}. Start with: quorate diagnose, which shows how to fix it.'
           runbook_url: docs/runbooks/quorum-lost-machines-down.md
           summary: "etcd has lost its quorum: {{ $value }} of 3 members are up, 2 are needed"
         expr: (count(up{job="etcd"} == 1) or vector(0)) < 2
@@ -72,7 +72,7 @@ groups:
           severity: critical
       - alert: EtcdSurvivesNoFailure
         annotations:
-          description: 'Missing: {{ range query "(up{job=\"etcd\"} == 0 or avg_over_time(up{job=\"etcd\"}[1m]) < 0.5) or etcd_server_has_leader{job=\"etcd\"} == 0" }}{{ .Labels.instance }} {{ end }}. Do not restart, drain or upgrade any other control plane until they are back. Start with: quorate recover.'
+          description: 'Missing: {{ range query "(up{job=\"etcd\"} == 0 or avg_over_time(up{job=\"etcd\"}[1m]) < 0.5) or etcd_server_has_leader{job=\"etcd\"} == 0" }}{{ .Labels.instance }} {{ end }}. Do not restart, drain or upgrade any other control plane until they are back. Start with: quorate diagnose.'
           runbook_url: docs/runbooks/control-plane-lost.md
           summary: "The next failure stops writes: only {{ $value }} of 3 etcd members are up, and 2 are needed"
         expr: (count(etcd_server_has_leader{job="etcd"} == 1 unless on (instance) (up{job="etcd"} == 0 or avg_over_time(up{job="etcd"}[1m]) < 0.5)) or vector(0)) == 2

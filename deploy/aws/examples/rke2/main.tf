@@ -1,4 +1,4 @@
-# RKE2 with three servers and three agents in three zones. The machines form the cluster: docs/guides/rke2-aws.md
+# RKE2 with three servers and three agents in three zones. The machines form the cluster: docs/guides/rke2.md#rke2-on-aws
 
 terraform {
   required_version = ">= 1.7"

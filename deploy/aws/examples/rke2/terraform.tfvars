@@ -5,7 +5,7 @@ zones  = ["eu-central-1a", "eu-central-1b", "eu-central-1c"]
 # For new machines. Existing ones keep their version.
 rke2_version = "v1.35.7+rke2r1"
 
-# Before you lower a number, remove the nodes: docs/guides/rke2-aws.md
+# Before you lower a number, remove the nodes: docs/guides/rke2.md#rke2-on-aws
 control_plane_count = 3
 control_plane_type  = "m5.xlarge"
 worker_count        = 3

@@ -39,7 +39,7 @@ export function existingMachinesOf(spec: ClusterSpec, observed: Observation): Ex
   }
   if (life === 'down') {
     throw new QuorateError('ETCD_UNAVAILABLE', `etcd of ${spec.name} is unreachable, so no machine can be removed`, {
-      hint: 'run: quorate recover; if Terraform has destroyed most control planes, it shows how to continue without them',
+      hint: 'run: quorate diagnose; if Terraform has destroyed most control planes, it shows how to continue without them',
     });
   }
   const { etcd, kube, machines } = observed;

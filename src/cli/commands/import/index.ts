@@ -2,9 +2,9 @@ import type { CommandGroup } from '../../command.ts';
 
 export const imports: CommandGroup = {
   name: 'import',
-  summary: 'write changes that were made elsewhere into cluster.yaml',
+  summary: 'keep changes that were made elsewhere',
   description:
-    'Terraform creates and destroys machines, and people edit files on them, which the next quorate up reverts. These commands write such changes into cluster.yaml.',
+    'Terraform creates and destroys machines, and people edit files on them, which the next quorate up reverts. settings and terraform write such changes into cluster.yaml. kubeadm writes them into the ConfigMaps and patches of an adopted cluster.',
   examples: [
     ['quorate import settings', 'keep what was changed by hand; quorate plan shows it'],
     ['quorate import terraform infra', 'import the machines from the configuration in infra'],

@@ -32,7 +32,7 @@ export const command: CommandDefinition = {
     'Reboots machines while the cluster keeps serving: control planes one at a time and only if etcd keeps its quorum, then workers as rollingUpdate.maxUnavailable allows. Each is drained, hands over etcd leadership and the virtual IP, and must return healthy with a new boot ID before the run continues. After an interruption, the same command resumes and reboots no machine twice.',
   examples: [
     ['quorate machine reboot', 'all machines'],
-    ['quorate machine reboot w1 w2', ''],
+    ['quorate machine reboot worker1 worker2', ''],
     ['quorate machine reboot --upgrade-packages --if-required --yes', 'regular patching'],
   ],
   takes: ['cluster', 'act'],

@@ -22,9 +22,9 @@ export const command: CommandDefinition = {
   description:
     'Gives a dead node the out-of-service taint and deletes its pods, so that they start elsewhere at once, also those of StatefulSets. A pod must not run twice, so it needs evidence that the machine is off: the driver of local machines, powerOffCommand in cluster.yaml, or the name of the node, typed by you. --yes is no evidence. A node that still answers is refused.',
   examples: [
-    ['quorate node fence w1', ''],
-    ['quorate node fence w1 --confirm w1', 'you have seen that it is off'],
-    ['quorate node unfence w1', 'when it has booted again'],
+    ['quorate node fence worker1', ''],
+    ['quorate node fence worker1 --confirm worker1', 'you have seen that it is off'],
+    ['quorate node unfence worker1', 'when it has booted again'],
   ],
   takes: ['cluster', 'act'],
   arguments: [new Argument('<node>', 'its name, as shown by quorate node list')],

@@ -13,7 +13,7 @@ export const command: CommandDefinition = {
   kind: 'NodeUnfence',
   description:
     'Removes the out-of-service taint from a fenced node. It waits until the node is Ready after a new boot, and has none of its former pods. quorate up does the same.',
-  examples: [['quorate node unfence w1', '']],
+  examples: [['quorate node unfence worker1', '']],
   takes: ['cluster', 'act'],
   arguments: [new Argument('<node>', 'its name, as shown by quorate node list')],
 };

@@ -38,6 +38,6 @@ export async function run(session: Session, { options }: Invocation<SplitFlags>)
   return {
     data: report,
     text: ({ style, glyphs }) =>
-      `${style.green(glyphs.ok)} etcd is stopped on ${names}, and its data is set aside\nnext: ${style.cyan('quorate recover')}`,
+      `${style.green(glyphs.ok)} etcd is stopped on ${names}, and its data is set aside\nnext: ${style.cyan('quorate diagnose')}`,
   };
 }

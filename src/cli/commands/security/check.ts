@@ -18,7 +18,7 @@ export const command: CommandDefinition = {
   description: `Compares the running cluster with the ${BENCHMARK}: owners and modes of files, flags and configuration of running components, and objects in the API. Without --section it also checks that the firewall is loaded and that components run with the flags of their manifests. Shows what it found for each control, and how to fix what fails. Changes nothing. The exit code is 7 if a control fails, and 12 if something could not be read. Controls marked as yours to decide do not affect the exit code.`,
   examples: [
     ['quorate security check', 'the whole cluster'],
-    ['quorate security check cp1 w1', 'only these machines'],
+    ['quorate security check cp1 worker1', 'only these machines'],
     ['quorate security check --section 1.2 5', 'the API server, and policies'],
     ['quorate security check -o json > report.json', 'for an auditor'],
   ],

@@ -28,7 +28,7 @@ function quorumRules(voters: number): readonly AlertRule[] {
       for: '1m',
       expr: `${countOrZero(`up${ETCD} == 1`)} < ${needed}`,
       summary: `etcd has lost its quorum: {{ $value }} of ${voters} members are up, ${needed} are needed`,
-      description: `The cluster accepts no changes. Running pods continue. Down: ${missing}. Start with: quorate recover, which shows how to fix it.`,
+      description: `The cluster accepts no changes. Running pods continue. Down: ${missing}. Start with: quorate diagnose, which shows how to fix it.`,
       runbook: 'quorum-lost-machines-down',
     }),
     alert('EtcdNoLeader', {
@@ -49,7 +49,7 @@ function quorumRules(voters: number): readonly AlertRule[] {
             // A member that is cut off from its peers runs, but does not vote.
             expr: `${countOrZero(`${HAS_LEADER} == 1 unless on (instance) ${downTargets(ETCD)}`)} == ${needed}`,
             summary: `The next failure stops writes: only {{ $value }} of ${voters} etcd members are up, and ${needed} are needed`,
-            description: `Missing: ${missing}. Do not restart, drain or upgrade any other control plane until they are back. Start with: quorate recover.`,
+            description: `Missing: ${missing}. Do not restart, drain or upgrade any other control plane until they are back. Start with: quorate diagnose.`,
             runbook: 'control-plane-lost',
           }),
         ]),

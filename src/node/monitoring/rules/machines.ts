@@ -39,7 +39,7 @@ function down(): readonly AlertRule[] {
       expr: `${MACHINE_UP} == 0 and ${IS_CONTROL_PLANE}`,
       summary: 'Control plane {{ $labels.instance }} is down',
       description:
-        'No component on this machine has responded for five minutes. The cluster keeps working while etcd has its quorum. Start with: quorate recover.',
+        'No component on this machine has responded for five minutes. The cluster keeps working while etcd has its quorum. Start with: quorate diagnose.',
       runbook: 'control-plane-lost',
     }),
     alert('MachineDown', {

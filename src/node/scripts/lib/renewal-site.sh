@@ -3,7 +3,7 @@ PATH=/usr/local/sbin:/usr/local/bin:$PATH
 pki=$kubernetes/pki
 
 can_renew() { [ -f "$pki/$2.key" ]; }
-report_keyless() { finish failed "the CA key is not on this machine; run quorate apply to renew:$1"; }
+report_keyless() { finish failed "the CA key is not on this machine; run quorate up to renew:$1"; }
 # While a CA is replaced its file holds two. kubeadm would write only the first one into kubeconfigs.
 replaced_ca() {
   for issuer in ca etcd/ca front-proxy-ca; do

@@ -76,7 +76,7 @@ function* checkKubeletAccess(view: SpecView, { machine, config, placeOf }: NodeS
     yield warning(placeOf('readOnlyPort'), message, 'remove it');
   }
   if (typeof podLogsDir === 'string' && !['', '/var/log/pods'].includes(podLogsDir)) {
-    const message = 'quorate machine logs and quorate recover read the logs of pods in /var/log/pods';
+    const message = 'quorate machine logs and quorate diagnose read the logs of pods in /var/log/pods';
     yield warning(placeOf('podLogsDir'), message, 'remove it, and mount the disk for logs at /var/log/pods');
   }
 }

@@ -106,11 +106,11 @@ describe('upgrade --rollback', () => {
     });
   });
 
-  it('points to quorate recover when the API is unreachable', async () => {
+  it('points to quorate diagnose when the API is unreachable', async () => {
     seen.observed = mute();
     await expect(upgrade(ctx, spec, { to: 'previous', confirm })).rejects.toMatchObject({
       code: 'API_UNREACHABLE',
-      hint: expect.stringContaining('quorate recover'),
+      hint: expect.stringContaining('quorate diagnose'),
     });
   });
 });

@@ -1,4 +1,4 @@
-// What `quorate recover` says: one situation for each thing that can happen, with the command that is the way out.
+// What `quorate diagnose` says: one situation for each thing that can happen, with the command that is the way out.
 
 import { beforeAll, describe, expect, it } from 'vitest';
 import { situationsOf } from '../../../../src/cluster/health/situations.ts';

@@ -1,7 +1,7 @@
 // What people do to a cluster whose etcd is well: health sees it, and recover names the command.
 
 import { beforeAll, describe, expect, it } from 'vitest';
-import { renderDiagnosis } from '../../../../src/cli/commands/recover/diagnose.ts';
+import { renderDiagnosis } from '../../../../src/cli/commands/diagnose.ts';
 import { evaluate } from '../../../../src/cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../../src/cluster/health/health.ts';
 import { isolatedMachines } from '../../../../src/cluster/health/paths.ts';
@@ -272,7 +272,7 @@ describe('connections between nodes', () => {
   });
 });
 
-describe('what `quorate recover` prints', () => {
+describe('what `quorate diagnose` prints', () => {
   it('never says that nothing has happened while health shows problems', () => {
     const observed = withMembers(healthy, (member) => member);
     const problems = evaluate(HEALTH_CONDITIONS, spec, { ...observed, vipHolders: [] }).filter(

@@ -14,7 +14,7 @@ import type { CommandDefinition, Invocation, Result, Session } from '../../../co
 export const command: CommandDefinition = {
   kind: 'EtcdMemberReplace',
   description:
-    'For a member whose data is lost or damaged, whose process crashes, or which is stuck as a learner. Its API server stops after clients have moved to the others, the old member leaves etcd if the quorum allows it, and its data is moved aside (/var/lib/etcd/removed-…; the newest copy is kept). Then a new member joins as a learner, catches up and is promoted. For a machine that is permanently lost, use quorate machine replace.',
+    'For a member whose data is lost or damaged, whose process crashes, or which is stuck as a learner. Its API server stops after clients have moved to the others, the old member leaves etcd if the quorum allows it, and its data is moved aside (/var/lib/etcd/removed-…; every copy stays until you delete it). Then a new member joins as a learner, catches up and is promoted. For a machine that is permanently lost, use quorate machine replace.',
   examples: [
     ['quorate etcd member replace cp2', 'show the plan, and ask'],
     ['quorate etcd member replace cp2 --yes', 'skip the confirmation'],

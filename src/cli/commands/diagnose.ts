@@ -1,36 +1,36 @@
-import { BUCKET, listArchives } from '../../../backup-archive/store.ts';
-import { type DriverOptions, openFleet } from '../../../change/open-cluster.ts';
-import { lostVolumes } from '../../../change/volumes/situation.ts';
-import { type CheckedCondition, evaluate } from '../../../cluster/health/condition.ts';
-import { HEALTH_CONDITIONS } from '../../../cluster/health/health.ts';
-import { healthNotes } from '../../../cluster/health/notes.ts';
-import { totalLoss } from '../../../cluster/health/quorum-situations.ts';
-import type { Situation } from '../../../cluster/health/situations.ts';
-import { refuseForeignCluster } from '../../../cluster/observe/foreign.ts';
-import { inspect } from '../../../cluster/observe/inspect-cluster.ts';
-import type { Note } from '../../../cluster/policies/notes.ts';
-import { clusterView } from '../../../cluster/view.ts';
-import type { Context } from '../../../core/context.ts';
-import { FAMILIES } from '../../../core/error-codes.ts';
-import { messageOf, QuorateError } from '../../../core/errors.ts';
-import { count } from '../../../core/terminal/format.ts';
-import type { Theme } from '../../../core/terminal/theme.ts';
-import { firstLine } from '../../../core/text.ts';
-import { throwIfAborted } from '../../../core/wait.ts';
-import { examineMachines, type MachineExamination } from '../../../doctor/examine.ts';
-import type { Fleet } from '../../../machines/fleet.ts';
-import type { ClusterSpec } from '../../../spec/types.ts';
-import type { CommandDefinition, Result, Session } from '../../command.ts';
-import { noteLines } from '../../render/notes.ts';
-import { renderConditions } from '../../screens/conditions.ts';
+import { BUCKET, listArchives } from '../../backup-archive/store.ts';
+import { type DriverOptions, openFleet } from '../../change/open-cluster.ts';
+import { lostVolumes } from '../../change/volumes/situation.ts';
+import { type CheckedCondition, evaluate } from '../../cluster/health/condition.ts';
+import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
+import { healthNotes } from '../../cluster/health/notes.ts';
+import { totalLoss } from '../../cluster/health/quorum-situations.ts';
+import type { Situation } from '../../cluster/health/situations.ts';
+import { refuseForeignCluster } from '../../cluster/observe/foreign.ts';
+import { inspect } from '../../cluster/observe/inspect-cluster.ts';
+import type { Note } from '../../cluster/policies/notes.ts';
+import { clusterView } from '../../cluster/view.ts';
+import type { Context } from '../../core/context.ts';
+import { FAMILIES } from '../../core/error-codes.ts';
+import { messageOf, QuorateError } from '../../core/errors.ts';
+import { count } from '../../core/terminal/format.ts';
+import type { Theme } from '../../core/terminal/theme.ts';
+import { firstLine } from '../../core/text.ts';
+import { throwIfAborted } from '../../core/wait.ts';
+import { examineMachines, type MachineExamination } from '../../doctor/examine.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import type { CommandDefinition, Result, Session } from '../command.ts';
+import { noteLines } from '../render/notes.ts';
+import { renderConditions } from '../screens/conditions.ts';
 
 export const command: CommandDefinition = {
   kind: 'Diagnosis',
   description:
     'Observes machines, etcd members and data, and shows what has failed, the evidence, and the command that repairs it. Changes nothing. Exits with 6 if it knows the repair, and with 7 if the cluster is unhealthy for another reason; with 12 if that could not be decided.',
   examples: [
-    ['quorate recover', ''],
-    ['quorate recover -o json', 'for a script that alerts someone'],
+    ['quorate diagnose', ''],
+    ['quorate diagnose -o json', 'for a script that alerts someone'],
     ['quorate recover quorum --survivor cp1 --lost cp2,cp3', 'when two of three are permanently lost'],
   ],
   takes: ['cluster'],
