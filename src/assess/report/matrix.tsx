@@ -66,7 +66,7 @@ export function Matrix({ report, scenarios }: { report: Assessment; scenarios: r
   return (
     <>
       <form id="filter" class="bar" hidden>
-        <input name="words" type="search" placeholder="Name, namespace or cause" aria-label="Filter" />
+        <input name="words" type="search" size={26} placeholder="Name, namespace or cause" aria-label="Filter" />
         <label>
           <input name="harmed" type="checkbox" /> only what stops
         </label>
