@@ -23,6 +23,6 @@ describe('M: etcd on two control planes and a worker', () => {
     await cluster.kubectl('create configmap after');
     await cluster.run('restore', archive, '--confirm', NAME);
     expect(await cluster.kubectl('get configmap before after --ignore-not-found -o name')).toBe('configmap/before\n');
-    await cluster.run('health');
+    await cluster.run('health', '--wait');
   });
 });
