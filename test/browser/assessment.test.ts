@@ -64,7 +64,9 @@ describe('the page of an assessment', () => {
       expect(texts, place).toContain('<img src=x onerror=');
       expect(texts, place).toContain('\\u{1b}[2J');
     }
-    expect(await page.locator('#app').textContent()).not.toMatch(/[\p{Cc}\p{Bidi_Control}]/u);
+    // Patches have several lines.
+    const text = (await page.locator('#app').textContent())?.replaceAll('\n', '');
+    expect(text).not.toMatch(/[\p{Cc}\p{Bidi_Control}]/u);
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(375);
     expect(requests).toEqual([]);
   });

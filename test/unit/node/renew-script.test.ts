@@ -203,7 +203,7 @@ describe('renew-certificates', () => {
     const { state, status } = run();
     expect(status).toBe(1);
     expect(state?.outcome).toBe('failed');
-    expect(state?.error).toMatch(/run quorate apply to renew: etcd-server/);
+    expect(state?.error).toMatch(/run quorate up to renew: etcd-server/);
     expect(state?.renewed).toContain('apiserver');
     expect(state?.renewed).not.toContain('etcd-server');
   });
