@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 # Suites that create their own clusters.
 SUITES = adopt aws assess contract systems install manual clusters look usage reports policies change loss drills monitoring upgrades histories alerts
-.PHONY: help setup setup-tests setup-install setup-aws up down status check test test-slow test-full test-status test-all list-tests test-vm test-arm64 test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess bench-backup drills docs lock newer release record-release site pictures screenshots fmt clean
+.PHONY: help setup setup-tests setup-install setup-aws up down status check test test-slow test-full test-status test-all list-tests test-vm test-arm64 test-conformance test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess bench-backup drills docs lock newer release record-release site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
 # Chooses among the tests of a target: docs/development/testing.md.
 export ONLY
@@ -50,7 +50,7 @@ test-full: setup-tests ## every operation on real clusters; about two hours, and
 test-status: node_modules/.ready ## show which cluster and VM tests never ran, failed, or are older than the code that they cover
 	@$(TEST) --status
 
-test-all: setup-tests setup-install setup-aws ## every test that test-status names, except test-vm and test-arm64; takes many hours (root)
+test-all: setup-tests setup-install setup-aws ## every test that test-status names, except test-vm, test-arm64 and test-conformance; takes many hours (root)
 	@$(TEST) --all
 
 # For .github/workflows/nightly.yml.
@@ -65,7 +65,10 @@ test-arm64: node_modules/.ready ## binaries and images for arm64 machines, under
 	@sh scripts/setup-host.sh arm64
 	@$(TEST) arm64
 
-test-aws: setup-aws ## the Terraform module with OpenTofu and the AWS provider, against an emulator of AWS (root)
+test-conformance: setup ## Kubernetes' conformance tests on the cluster that init describes; about an hour, and it resumes (root)
+	@$(TEST) conformance
+
+test-aws: setup setup-aws ## the Terraform module and the cloud controller manager, against an emulator of AWS (root)
 	@$(TEST) aws
 
 test-browser: ## the dashboard in Chromium, with recorded states

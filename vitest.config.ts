@@ -43,6 +43,7 @@ const onCluster = (file: string) => ({ env: { QUORATE_TEST_CLUSTER: file } });
 /** What a suite of scripts/test/suites.ts needs besides its files. */
 const OF_SUITES: Readonly<Record<string, TestProjectInlineConfiguration['test']>> = {
   main: onCluster('test/main/cluster.yaml'),
+  conformance: onCluster('test/conformance/cluster.yaml'),
   systems: onCluster('test/systems/cluster.yaml'),
   monitoring: { globalSetup: ['test/browser/build.ts', SHARED_CLUSTER] },
   // Upstream's tests run side by side. Each starts pods and checks whether they reach each other.

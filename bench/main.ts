@@ -7,10 +7,11 @@ import { kubeadm } from './kubeadm.ts';
 import { onMachines } from './machines.ts';
 import { type BenchOptions, type Part, parseOptions, USAGE } from './options.ts';
 import { measureBuild } from './parts/build.ts';
+import { measureDaily } from './parts/daily.ts';
 import { measureOutages } from './parts/outages.ts';
 import { measureHosts, measureMachines } from './parts/size.ts';
 import { measureUpgrade } from './parts/upgrade.ts';
-import { quorate, runQuorate, writeClusterFile } from './quorate.ts';
+import { quorate, quorateOf, runQuorate, writeClusterFile } from './quorate.ts';
 import { type Figures, publish, renderColumns, say } from './report.ts';
 import { benchCluster, PREVIOUS_MINOR, VERSION } from './spec.ts';
 
@@ -24,7 +25,10 @@ interface Series {
 }
 
 function allSeries(ctx: Context, options: BenchOptions): readonly Series[] {
-  const tools = [kubeadm, quorate].filter(({ name }) => options.tools.includes(name));
+  const { peer } = options;
+  const tools = peer
+    ? [quorateOf('peer', peer), quorate]
+    : [kubeadm, quorate].filter(({ name }) => options.tools.includes(name));
   const sized = (part: Part, noun: string, sizes: readonly number[], measure: typeof measureHosts): Series => ({
     parts: [part],
     versions: [VERSION],
@@ -42,6 +46,13 @@ function allSeries(ctx: Context, options: BenchOptions): readonly Series[] {
             ...(options.parts.includes('outages') && { outages: await measureOutages(ctx, fleet, tool) }),
           })),
       })),
+    },
+    {
+      parts: ['daily'],
+      versions: [VERSION],
+      columns: tools
+        .filter(({ program }) => program)
+        .map((tool) => ({ name: tool.name, measure: async () => ({ daily: await measureDaily(ctx, tool) }) })),
     },
     {
       parts: ['upgrade'],

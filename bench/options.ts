@@ -1,8 +1,10 @@
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { messageOf, QuorateError } from '../src/core/errors.ts';
 import { PAGE } from './report.ts';
 
-export const PARTS = ['build', 'outages', 'upgrade', 'size', 'ssh'] as const;
+export const PARTS = ['build', 'daily', 'outages', 'upgrade', 'size', 'ssh'] as const;
 export type Part = (typeof PARTS)[number];
 const TOOLS = ['kubeadm', 'quorate'] as const;
 
@@ -11,6 +13,8 @@ export interface BenchOptions {
   readonly rounds: number;
   readonly parts: readonly Part[];
   readonly tools: readonly string[];
+  /** The launcher of another checkout, which takes the place of kubeadm. */
+  readonly peer?: string;
   readonly machines: readonly number[];
   readonly hosts: readonly number[];
   /** false: print the results only. */
@@ -24,6 +28,7 @@ Measures quorate and kubeadm on local machines, and rewrites ${PAGE}. Needs root
   --only PARTS     some of ${PARTS.join(',')}
   --rounds N       default 3
   --tool NAME      only kubeadm or only quorate; implies --no-write
+  --peer DIR       compare with another checkout of quorate instead of kubeadm; implies --no-write
   --machines LIST  cluster sizes of the part size (default 5,30)
   --hosts LIST     cluster sizes of the part ssh (default 20)
   --no-write       only print the results; also works on a busy host
@@ -36,6 +41,7 @@ const FLAGS = {
   rounds: { type: 'string', default: '3' },
   only: { type: 'string', default: PARTS.join(',') },
   tool: { type: 'string', default: TOOLS.join(',') },
+  peer: { type: 'string' },
   machines: { type: 'string', default: '5,30' },
   hosts: { type: 'string', default: '20' },
   'no-write': { type: 'boolean', default: false },
@@ -52,13 +58,20 @@ export function parseOptions(args: readonly string[]): BenchOptions {
       rounds: whole('--rounds', values.rounds, 1, 100),
       parts: chosen('--only', values.only, PARTS),
       tools,
+      ...(values.peer && { peer: launcherIn(values.peer) }),
       machines: sizes('--machines', values.machines),
       hosts: sizes('--hosts', values.hosts),
-      write: !values['no-write'] && tools.length === TOOLS.length,
+      write: !values['no-write'] && tools.length === TOOLS.length && !values.peer,
     };
   } catch (cause) {
     throw new QuorateError('USAGE', messageOf(cause), { hint: 'list the options: make bench ARGS=--help' });
   }
+}
+
+function launcherIn(checkout: string): string {
+  const launcher = resolve(checkout, 'quorate');
+  if (existsSync(launcher)) return launcher;
+  throw new RangeError(`--peer ${checkout}: expected a checkout of quorate`);
 }
 
 function whole(flag: string, text: string, least: number, most: number): number {

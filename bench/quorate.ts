@@ -22,13 +22,23 @@ export interface CommandRun {
   readonly peakBytes: number;
 }
 
-export const quorate: Tool = {
-  name: 'quorate',
-  port: 6443,
-  prepare: async (ctx) => () => runQuorate(ctx, ['up', '--yes']),
-  upgrade: (ctx, _fleet, to) => runQuorate(ctx, ['upgrade', '--to', to.kubernetesVersion, '--yes']),
-  reboot: (ctx, _fleet, { name }) => runQuorate(ctx, ['machine', 'reboot', name, '--yes']),
-};
+export function quorateOf(name: Tool['name'], program: string): Tool {
+  const run = (ctx: Context, ...args: readonly string[]) => runQuorate(ctx, [...args, '--yes'], [0], program);
+  return {
+    name,
+    program,
+    port: 6443,
+    prepare: async (ctx) => {
+      // The launcher of a checkout bundles its source first.
+      await runQuorate(ctx, ['validate'], [0], program);
+      return () => run(ctx, 'up');
+    },
+    upgrade: (ctx, _fleet, to) => run(ctx, 'upgrade', '--to', to.kubernetesVersion),
+    reboot: (ctx, _fleet, machine) => run(ctx, 'machine', 'reboot', machine.name),
+  };
+}
+
+export const quorate: Tool = quorateOf('quorate', PROGRAM);
 
 export function writeClusterFile(yaml: string): void {
   mkdirSync('dist/bench', { recursive: true });
@@ -40,10 +50,11 @@ export async function runQuorate(
   ctx: Context,
   args: readonly string[],
   exitCodes: readonly number[] = [0],
+  program: string = PROGRAM,
 ): Promise<CommandRun> {
   const start = Date.now();
   const log = openSync(LOG, 'a', 0o600);
-  const child = spawn(PROGRAM, [...args, '--file', CLUSTER_FILE, '--output', 'plain'], { stdio: ['ignore', log, log] });
+  const child = spawn(program, [...args, '--file', CLUSTER_FILE, '--output', 'plain'], { stdio: ['ignore', log, log] });
   closeSync(log);
   const stop = () => child.kill('SIGINT');
   ctx.signal.addEventListener('abort', stop);

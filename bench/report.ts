@@ -14,14 +14,15 @@ export function say(text: string): void {
   process.stderr.write(`${new Date().toTimeString().slice(0, 8)} ${text}\n`);
 }
 
-/** Medians, with the worst round in brackets. Times of kubeadm and quorate get their ratio. */
+/** Medians, with the worst round in brackets. Times of quorate and what it is compared with get their ratio. */
 export function renderColumns(columns: Columns): string {
   const names = Object.keys(columns);
   const rows = [...new Set(Object.values(columns).flat().flatMap(Object.keys))];
   const values = (name: string, row: string) => (columns[name] ?? []).flatMap((figures) => figures[row] ?? []);
-  const isCompared = 'kubeadm' in columns && 'quorate' in columns;
+  const other = 'peer' in columns ? 'peer' : 'kubeadm';
+  const isCompared = other in columns && 'quorate' in columns;
   const ratio = (row: string) => {
-    const times = median(values('kubeadm', row)) / median(values('quorate', row));
+    const times = median(values(other, row)) / median(values('quorate', row));
     return isTime(row) && Number.isFinite(times) ? `${times.toFixed(1)}×` : '';
   };
   return table(

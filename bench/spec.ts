@@ -20,13 +20,16 @@ export interface BenchClusterOptions {
   /** Of the endpoint. */
   readonly port?: number;
   readonly machines?: number;
+  /** With MetalLB and local volumes, as the demo has. */
+  readonly isDemo?: boolean;
   /** With a key, machines are reached over SSH. */
   readonly keyPath?: string;
 }
 
 /** Throws SPEC_INVALID. */
 export function benchCluster(options: BenchClusterOptions = {}): BenchCluster {
-  const { version = VERSION, port = 6443, machines = 5, keyPath } = options;
+  const { version = VERSION, port = 6443, machines = 5, keyPath, isDemo } = options;
+  const addons = `  services: { addresses: [${NETWORK}.200-${NETWORK}.249] }\n  storage: { local: true }\n`;
   const lines = Array.from({ length: machines }, (_, i) => {
     const address = `${NETWORK}.${11 + i}`;
     const who = i < 3 ? { name: `cp${i + 1}`, role: 'control-plane' } : { name: `worker${i - 2}`, role: 'worker' };
@@ -40,7 +43,7 @@ metadata:
 spec:
   kubernetesVersion: ${version}
   controlPlaneEndpoint: ${NETWORK}.10:${port}
-${SECURITY_DEFAULTS_YAML}  machines:
+${isDemo ? addons : ''}${SECURITY_DEFAULTS_YAML}  machines:
 ${lines.join('')}`;
   return { yaml, spec: parseSpec(yaml, 'cluster.yaml').spec };
 }

@@ -4,7 +4,10 @@ import type { ClusterSpec, MachineSpec } from '../src/spec/types.ts';
 
 /** What an operator does with kubeadm or with quorate. */
 export interface Tool {
-  readonly name: 'kubeadm' | 'quorate';
+  /** peer: quorate of another checkout. */
+  readonly name: 'kubeadm' | 'peer' | 'quorate';
+  /** quorate's launcher. */
+  readonly program?: string;
   /** Of the endpoint. */
   readonly port: number;
   /** Does what is not timed, and returns the commands that build the cluster. */

@@ -1,12 +1,11 @@
 // Bundles the CLI and the dashboard's page: node scripts/build.mjs [OUTDIR]. The default is where the npm package has
-// them. Commands are loaded lazily, so the bundle is split: `quorate --help` reads a few kilobytes, and only a
-// command that talks to the Kubernetes API reads its client.
+// them. The program is one script, because V8 caches the compiled code of scripts (src/cli/start.ts).
 import { execFileSync } from 'node:child_process';
-import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { build } from 'esbuild';
 import { buildPage } from './build-page.mjs';
 import { FOR_NODE } from './bundle-options.mjs';
-import { licenceTexts, packageOf } from './licences.mjs';
+import { licenceTexts } from './licences.mjs';
 import { splitCommands } from './split-commands.mjs';
 
 /** `git archive`, and so every download of the repository as an archive, puts the commit here (.gitattributes). */
@@ -14,21 +13,26 @@ const ARCHIVED_COMMIT = '$Format:%H$';
 
 const outdir = process.argv[2] ?? 'dist/package';
 rmSync(outdir, { recursive: true, force: true });
+const outfile = `${outdir}/program.js`;
+const SCRIPT = { ...FOR_NODE, format: 'cjs', banner: {}, minify: true, sourcesContent: false };
 const program = await build({
-  ...FOR_NODE,
-  // The probes of drills run in a process of their own, which starts from a file of its own.
-  entryPoints: { quorate: 'src/cli/main.ts', 'probe-main': 'src/cli/probe-main.ts' },
-  outdir,
-  splitting: true,
-  // Minified code takes less memory to load.
-  minify: true,
-  sourcesContent: false,
+  ...SCRIPT,
+  entryPoints: ['src/cli/main.ts'],
+  outfile,
   metafile: true,
+  // A script that is compiled from a cache cannot import.
+  supported: { 'dynamic-import': false },
+  banner: { js: '"use strict"; const __url = require("node:url").pathToFileURL(__filename).href;' },
   plugins: [splitCommands],
-  define: { 'process.env.QUORATE_COMMIT': JSON.stringify(commit()) },
+  define: { 'process.env.QUORATE_COMMIT': JSON.stringify(commit()), 'import.meta.url': '__url' },
 });
+// ASCII needs no decoding. esbuild escapes other characters everywhere but in regular expressions.
+const escaped = (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+writeFileSync(outfile, readFileSync(outfile, 'utf8').replace(/[\u0080-\uffff]/g, escaped));
+await build({ ...SCRIPT, entryPoints: ['src/cli/start.ts'], outfile: `${outdir}/quorate.js`, sourcemap: false });
+// Node.js starts a CommonJS file without loading its loader for ES modules.
+writeFileSync(`${outdir}/package.json`, '{ "type": "commonjs" }\n');
 const page = await buildPage(`${outdir}/dashboard`);
-removeForeignMaps(program.metafile);
 writeFileSync(`${outdir}/THIRD-PARTY-LICENSES.txt`, licenceTexts([program.metafile, page]));
 
 /**
@@ -42,12 +46,5 @@ function commit() {
     return execFileSync('git', argv, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim();
   } catch {
     return '';
-  }
-}
-
-/** Source maps give stacks readable names. Those of other people's code are four times as large as ours, and no use. */
-function removeForeignMaps({ outputs }) {
-  for (const [file, { inputs }] of Object.entries(outputs)) {
-    if (Object.keys(inputs).every((path) => packageOf(path) !== undefined)) rmSync(`${file}.map`, { force: true });
   }
 }

@@ -6,7 +6,7 @@ import { join } from 'node:path';
  * The directory of the npm package that a file belongs to; undefined for a file of ours.
  * @param {string} path
  */
-export function packageOf(path) {
+function packageOf(path) {
   return /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0];
 }
 

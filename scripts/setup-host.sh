@@ -58,6 +58,8 @@ aws='
 ip                   iproute2
 unshare              util-linux
 mount                mount
+curl                 curl
+socat                socat
 ssh                  openssh-client
 /usr/share/doc/python3-venv python3-venv
 /etc/ssl/certs/ca-certificates.crt ca-certificates

@@ -36,7 +36,8 @@ export function measureUpgrade(ctx: Context, tool: Tool): Promise<Figures> {
       'longest outage, kept connection, s': kept.gapMs / 1000,
     };
   };
-  return onMachines(ctx, from, measure, to);
+  // quorate loads images itself. kubeadm would pull them from a registry.
+  return onMachines(ctx, from, measure, tool.program ? from.spec : to);
 }
 
 interface Listed {

@@ -132,8 +132,14 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   'the AWS module, against moto': {
     local: 'aws/life-cycle',
     ...ELSEWHERE,
-    never: 'an AWS account or any other cloud; the cloud controller manager and the EBS driver',
+    never: 'an AWS account or any other cloud; the EBS driver',
   },
+  'the AWS cloud controller manager, against moto': {
+    local: 'aws/cloud-controller',
+    ...ELSEWHERE,
+    never: "upstream's image; credentials and settings from the metadata service",
+  },
+  "Kubernetes' conformance tests": { local: 'conformance/conformance', never: "upstream's images; with Cilium" },
   "RKE2's boot scripts, with a test double": {
     local: 'aws/rke2-boot',
     ...ELSEWHERE,

@@ -50,8 +50,10 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/machines': 'main contract clusters/ssh',
   'src/machines/local': 'main contract loss/cold-start clusters/reboot systems/main vm/laptop vm/laptop-docker',
   'src/machines/ssh': OVER_SSH,
-  'src/node': 'main look systems clusters/settings clusters/external clusters/external-balancer clusters/dual-stack',
+  'src/node':
+    'main look conformance systems clusters/settings clusters/external clusters/external-balancer clusters/dual-stack',
   'src/node/addons': `main manual/applications clusters/reboot clusters/jobs ${CILIUM}`,
+  'src/node/addons/aws': 'aws/cloud-controller',
   'src/node/monitoring': 'monitoring alerts',
   'src/node/scripts': 'main systems contract/coreutils clusters/ssh loss/backups change/certificates adopt/restore vm',
   'src/pki': 'main change/certificates change/rotate look/access',

@@ -30,6 +30,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   aws: {},
   change: SHARED,
   clusters: {},
+  conformance: { isApart: true },
   contract: {},
   drills: SHARED,
   histories: {},

@@ -2,7 +2,6 @@
 
 import type { BundleOpener } from '../artifacts/bundle/open.ts';
 import { requiredArtifacts } from '../artifacts/catalog.ts';
-import { pullArtifacts } from '../artifacts/pull.ts';
 import { withPreviousNetwork } from '../cluster/observe/former-network.ts';
 import { leavingMachines } from '../cluster/observe/leaving.ts';
 import { type ObserveOptions, observe } from '../cluster/observe/observe.ts';
@@ -37,8 +36,13 @@ export interface FleetOptions extends DriverOptions {
 export function openFleet(ctx: Context, spec: ClusterSpec, options: FleetOptions = {}): Fleet {
   const { bundle } = options;
   if (options.wipeForeign?.length) requireLevel(spec, 'built', '--wipe-foreign', 'on that host, run: kubeadm reset');
-  const nodeImage = async () =>
-    bakeNodeImage(ctx, await pullArtifacts(ctx, requiredArtifacts(spec), { bundle, registries: spec.registries }));
+  const nodeImage = async () => {
+    const { pullArtifacts } = await import('../artifacts/pull.ts');
+    return bakeNodeImage(
+      ctx,
+      await pullArtifacts(ctx, requiredArtifacts(spec), { bundle, registries: spec.registries }),
+    );
+  };
   const { drivers = createDrivers({ nodeImage }), leaving, wipeForeign } = options;
   return createFleet(spec, drivers, leaving, wipeForeign);
 }

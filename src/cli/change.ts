@@ -46,7 +46,7 @@ function renderChange(
 ): string {
   const { style, glyphs } = theme;
   const { cluster, changes, conditions, skipped, backupKey, components } = report;
-  const took = style.dim(formatDuration(report.durationMs));
+  const took = style.dim(formatDuration(theme.waitedMs ?? report.durationMs));
   const failed = conditions.filter(({ state }) => state === 'failed');
   const open = conditions.filter(({ unchecked, detail }) => unchecked && detail !== NOT_CHECKED && failed.length === 0);
   const verdict =

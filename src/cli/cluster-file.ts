@@ -2,11 +2,15 @@ import { lstat, readdir, readFile } from 'node:fs/promises';
 import { QuorateError } from '../core/errors.ts';
 import { decodeText } from '../core/user-text.ts';
 import { listLocalClusters, readClusterRecord } from '../machines/local/index.ts';
-import { demoSpec } from '../spec/init.ts';
-import { type LoadedSpec, loadSpec } from '../spec/load.ts';
+import type { InitOptions } from '../spec/init.ts';
+import type { LoadedSpec } from '../spec/load.ts';
 import { DEFAULT_FILE, type GlobalOptions } from './global-options.ts';
 
 const DEMO_NAME = 'demo';
+
+// A cluster of this host has its record, and needs neither the parser nor the schema.
+const loadSpec = async (path: string) => (await import('../spec/load.ts')).loadSpec(path);
+const demoSpec = async (options?: InitOptions) => (await import('../spec/init.ts')).demoSpec(options);
 
 /** Where a command looks for its cluster. */
 interface FileOptions extends Pick<GlobalOptions, 'file' | 'cluster'> {
@@ -24,7 +28,7 @@ export async function findSpec(options: FileOptions): Promise<LoadedSpec> {
   if (options.file !== undefined) return loadSpec(options.file);
   if (await exists(DEFAULT_FILE)) return loadSpec(DEFAULT_FILE);
   const standing = await readClusterRecord(DEMO_NAME);
-  return { spec: standing?.spec ?? demoSpec(), warnings: await misnamedFiles() };
+  return { spec: standing?.spec ?? (await demoSpec()), warnings: await misnamedFiles() };
 }
 
 /** Throws USAGE if a cluster file defines the machines, or the demo already has several. */

@@ -166,7 +166,7 @@ async function runModule(
   const call = { args: parameters.slice(0, -2), options: called.opts() };
   const { isInteractive = false } = command;
   const handsOver = typeof isInteractive === 'function' ? isInteractive(call.options as never) : isInteractive;
-  const { session, close, logFile, warnings, warnOfTimeouts } = openSession(frame.io, options, handsOver);
+  const { session, close, logFile, warnings, warnOfTimeouts, waitedMs } = openSession(frame.io, options, handsOver);
   try {
     // A killed command may have left a decrypted backup.
     await removeStaleScratchDirs(workDir()).catch(() => {});
@@ -174,7 +174,8 @@ async function runModule(
     warnOfTimeouts(argv);
     await close();
     frame.exitCode = typeof result === 'number' ? result : (result.exitCode ?? 0);
-    if (typeof result === 'object') writeResult(session, options, command.kind, result, warnings());
+    const theme = { ...session.theme, waitedMs: waitedMs() };
+    if (typeof result === 'object') writeResult({ ...session, theme }, options, command.kind, result, warnings());
   } catch (error) {
     await close();
     // After --timeout or Ctrl-C, machines that were cut off look slow.

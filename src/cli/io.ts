@@ -13,6 +13,8 @@ export interface Io {
   /** Progress, questions, and errors for people. */
   readonly stderr: OutStream;
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** When the process started, in epoch milliseconds. */
+  readonly startedMs?: number;
 }
 
 /** Exits quietly when the reader of a pipe is gone (`quorate status | head -1`). */
@@ -23,5 +25,15 @@ export function processIo(): Io {
       throw error;
     });
   }
-  return { stdin: process.stdin, stdout: process.stdout, stderr: process.stderr, env: process.env };
+  const { stdout, stderr, env } = process;
+  return {
+    // Few commands read it, and opening it takes milliseconds.
+    get stdin() {
+      return process.stdin;
+    },
+    stdout,
+    stderr,
+    env,
+    startedMs: Date.now() - process.uptime() * 1000,
+  };
 }

@@ -1,7 +1,6 @@
 // The process of the probes, started by drills/probes/probe-process.ts. It has its own connections, and sends records
 // to its parent.
 
-import { setMaxListeners } from 'node:events';
 import { createToolbox } from '../change/engine/toolbox.ts';
 import { runCommand } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
@@ -16,9 +15,6 @@ import { createFleet } from '../machines/fleet.ts';
 
 /** Rare enough to cost nothing, and often enough for a live display. */
 const FLUSH_MS = 200;
-
-// As in main.ts: on a busy host, many reconnecting probes listen to one abort signal.
-setMaxListeners(0);
 
 let ctx: Context = { emit: () => {}, signal: new AbortController().signal, redactor: new Redactor() };
 const say = (answer: ProbeResponse) => process.send?.(answer);

@@ -43,6 +43,8 @@ export interface OpenSession {
   warnings(): readonly string[];
   /** The journal of the run, if there is one. */
   logFile(): string | undefined;
+  /** Since the process started, without the time that questions were open. */
+  waitedMs(): number | undefined;
   /** Warns of machines on which commands timed out. `argv` is the command line without the program. */
   warnOfTimeouts(argv: readonly string[]): void;
 }
@@ -72,13 +74,14 @@ export function openSession(io: Io, options: GlobalOptions, isInteractive: boole
       });
   const show: Session['show'] = (text) => renderer.print(text(themeOf(io, 'stderr', options)));
   const warn = (text: string) => bus.emit('warning', { text });
+  const { ask, waitedMs } = stopwatch(io, () => renderer.pause());
   const session: Session = {
     ctx: { emit: bus.emit, signal: controller.signal, redactor },
     io,
     options,
     theme: themeOf(io, 'stdout', options),
     spec: (settings) => readSpec(session, settings),
-    ...questions(io, options, controller.signal, { show, warn, pause: () => renderer.pause() }),
+    ...questions(io, options, controller.signal, { show, warn, ask }),
     show,
   };
   let closing: Promise<void> | undefined;
@@ -96,6 +99,7 @@ export function openSession(io: Io, options: GlobalOptions, isInteractive: boole
     },
     warnings: () => [...warnings],
     logFile: journal.location,
+    waitedMs,
     warnOfTimeouts: (argv) => {
       const text = timeouts.warning(argv, io.env);
       if (text !== undefined) warn(text);
@@ -103,25 +107,35 @@ export function openSession(io: Io, options: GlobalOptions, isInteractive: boole
   };
 }
 
+/** The time that the user takes to answer does not count as waiting. */
+function stopwatch({ startedMs }: Io, pause: () => void) {
+  let askedMs = 0;
+  const ask = async (question: () => Promise<void>): Promise<void> => {
+    pause();
+    const startMs = Date.now();
+    await question();
+    askedMs += Date.now() - startMs;
+  };
+  return { ask, waitedMs: () => startedMs && Date.now() - startedMs - askedMs };
+}
+
 /** Commands never read --yes themselves, so skipping a question cannot skip its warning. */
 function questions(
   io: Io,
   { yes, output }: GlobalOptions,
   signal: AbortSignal,
-  { pause, ...audience }: Omit<PromptContext, 'isAsked'> & { pause(): void },
+  { ask, ...audience }: Omit<PromptContext, 'isAsked'> & { ask(question: () => Promise<void>): Promise<void> },
 ): Pick<Session, 'confirm' | 'confirmName'> {
   const asking = { isUnattended: output === 'json', signal };
   return {
     confirm: (question, briefing) => {
       const text = showPrompt({ ...audience, isAsked: !yes && !asking.isUnattended }, question, briefing);
-      pause();
-      return confirm(io, text, { ...asking, yes });
+      return ask(() => confirm(io, text, { ...asking, yes }));
     },
     // Show the details with --confirm too: the log must show what was destroyed.
     confirmName: (question, name, given, briefing) => {
       const text = showPrompt({ ...audience, isAsked: !asking.isUnattended }, question, briefing);
-      pause();
-      return confirmName(io, text, name, { ...asking, ...(given === undefined ? {} : { given }) });
+      return ask(() => confirmName(io, text, name, { ...asking, ...(given === undefined ? {} : { given }) }));
     },
   };
 }

@@ -1,8 +1,9 @@
 // Runs commands. Machine drivers turn a command for a machine into a local one (nsenter, ssh) and run it here.
-import type { ChildProcess } from 'node:child_process';
+import type { ChildProcess, StdioOptions } from 'node:child_process';
 import { closeSync, createWriteStream, openSync } from 'node:fs';
 import { type Readable, Transform, type TransformCallback, type Writable } from 'node:stream';
-import { execa } from 'execa';
+import { finished, pipeline } from 'node:stream/promises';
+import { type Ended, startChild } from './child.ts';
 import type { Context } from './context.ts';
 import { QuorateError } from './errors.ts';
 import { shellJoin } from './text.ts';
@@ -54,7 +55,7 @@ export interface ExecResult {
 /** For a command on a machine: the machine's name, and argv as a user would type it there. */
 export type CommandLabel = Pick<ExecResult, 'machine' | 'argv'>;
 
-const DEFAULT_TIMEOUT_MS = 60_000;
+export const DEFAULT_TIMEOUT_MS = 60_000;
 const MAX_CAPTURE_BYTES = 64 * 1024 * 1024;
 /** Scripts travel as one argument; events only need to show which one it was. */
 const MAX_ARGUMENT = 400;
@@ -70,67 +71,85 @@ export async function runCommand(
   label: CommandLabel = { machine: null, argv },
 ): Promise<ExecResult> {
   if (ctx.signal.aborted) throw abortError(ctx.signal);
-  const [program = '', ...args] = [...(ctx.launcher ?? []), ...argv];
   const timeoutMs = scaled(options.timeoutMs ?? (options.stdio === 'inherit' ? 0 : DEFAULT_TIMEOUT_MS));
   const start = Date.now();
-  const isKept = options.isEndless !== true && options.stdio !== 'inherit';
-  const goesElsewhere = options.connect !== undefined || options.stdoutFile !== undefined;
   const files = openFiles(options);
-  const child = execa(program, args, {
-    reject: false,
-    stripFinalNewline: false,
-    timeout: timeoutMs,
-    forceKillAfterDelay: 5_000,
-    cancelSignal: ctx.signal,
-    maxBuffer: MAX_CAPTURE_BYTES,
-    buffer: { stdout: isKept && !goesElsewhere, stderr: isKept },
-    env: options.env ?? {},
-    ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
-    ...(options.startMark === undefined ? stdioOf(options, files) : markedStdio(options, files, options.startMark)),
-  });
-  connectStreams(child, options);
-  const ended: Ended = await child.finally(() => {
+  try {
+    const { env, cwd } = options;
+    const settings = { env, cwd, timeoutMs, signal: ctx.signal, stdio: stdioOf(options, files) };
+    const { child, ended: ending } = startChild([...(ctx.launcher ?? []), ...argv], settings);
+    const [ended, output] = await Promise.all([ending, connectStreams(child, options, files)]);
+    const { exitCode = -1, signal = null, timedOut } = ended;
+    const result: ExecResult = { ...label, exitCode, signal, timedOut, durationMs: Date.now() - start, ...output };
+    emitFinished(ctx, result);
+    if (ctx.signal.aborted && exitCode !== 0) throw abortError(ctx.signal);
+    const problem = problemOf(ended, timeoutMs, options);
+    if (problem !== undefined) throw commandError(ctx, problem.code, result, problem.how);
+    return result;
+  } finally {
     for (const fd of Object.values(files)) closeSync(fd);
-  });
-  const result: ExecResult = {
-    ...label,
-    exitCode: ended.exitCode ?? -1,
-    signal: ended.signal ?? null,
-    timedOut: ended.timedOut,
-    durationMs: Date.now() - start,
-    stdout: typeof ended.stdout === 'string' ? ended.stdout : '',
-    stderr: typeof ended.stderr === 'string' ? ended.stderr : '',
-  };
-  emitFinished(ctx, result);
-  if (ended.isCanceled) throw abortError(ctx.signal);
-  const problem = problemOf(ended, timeoutMs, options);
-  if (problem !== undefined) throw commandError(ctx, problem.code, result, problem.how);
-  return result;
-}
-
-/** execa's result. A process that could not start has neither exit code nor signal. */
-interface Ended {
-  readonly exitCode?: number;
-  readonly signal?: string;
-  readonly timedOut: boolean;
-  readonly isCanceled: boolean;
-  readonly stdout?: unknown;
-  readonly stderr?: unknown;
-  /** The errno of open(2) or execve(2): ENOENT, EACCES, … */
-  readonly code?: string;
-  readonly shortMessage?: string;
-}
-
-function connectStreams(child: Pick<ChildProcess, 'stdin' | 'stdout' | 'stderr'>, options: ExecOptions): void {
-  const { stdin, stdout, stderr } = child;
-  const { onOutput, connect } = options;
-  if (onOutput !== undefined) {
-    for (const stream of [stdout, stderr]) stream?.on('data', (chunk: Buffer) => onOutput(chunk.toString()));
   }
-  if (stdin !== null && stdout !== null) connect?.({ stdin, stdout });
 }
 
-function emitFinished(ctx: Context, { machine, argv, exitCode, durationMs, stderr, timedOut }: ExecResult): void {
+/** Sends the input, and passes the output on or collects it. */
+async function connectStreams(
+  child: ChildProcess,
+  { stdin, stdio, startMark, connect, onOutput, isEndless }: ExecOptions,
+  files: OpenFiles,
+): Promise<Pick<ExecResult, 'stdout' | 'stderr'>> {
+  if (child.pid === undefined) return { stdout: '', stderr: '' };
+  const [stdout, stderr] = [child.stdout, child.stderr].map((stream) => {
+    if (stream === null || startMark === undefined) return stream ?? undefined;
+    const marked = new AfterMark(startMark);
+    return stream.once('close', () => marked.end()).pipe(marked, { end: false });
+  });
+  const collect = async (stream: Readable | undefined): Promise<string> => {
+    const chunks: Buffer[] = [];
+    let bytes = 0;
+    stream?.on('data', (chunk: Buffer) => {
+      onOutput?.(chunk.toString());
+      bytes += isEndless ? 0 : chunk.length;
+      if (bytes > MAX_CAPTURE_BYTES) child.kill();
+      else if (!isEndless) chunks.push(chunk);
+    });
+    if (stream) await finished(stream).catch(() => {});
+    if (bytes > MAX_CAPTURE_BYTES)
+      throw new QuorateError('COMMAND_FAILED', `${child.spawnfile} printed more than 64 MiB`);
+    return Buffer.concat(chunks).toString();
+  };
+  const passOn = async (stream: Readable | undefined, target: Writable): Promise<string> => {
+    if (stream) await finished(stream.on('data', (chunk) => target.write(chunk))).catch(() => {});
+    return '';
+  };
+  if (stdio === 'inherit') {
+    await Promise.all([passOn(stdout, process.stdout), passOn(stderr, process.stderr)]);
+    return { stdout: '', stderr: '' };
+  }
+  if (connect === undefined) child.stdin?.end(stdin);
+  else if (child.stdin && stdout) connect({ stdin: child.stdin, stdout });
+  const [out, err] = await Promise.all([
+    connect ? '' : files.stdout === undefined ? collect(stdout) : save(child, stdout, files.stdout),
+    collect(stderr),
+  ]);
+  return { stdout: out, stderr: err };
+}
+
+/** Only output with a mark passes through this process on its way to a file. Throws the error of write(2). */
+async function save(child: ChildProcess, stream: Readable | undefined, fd: number): Promise<''> {
+  try {
+    if (stream) await pipeline(stream, createWriteStream('', { fd, autoClose: false }));
+    return '';
+  } catch (error) {
+    child.stdout?.destroy();
+    child.kill();
+    throw error;
+  }
+}
+
+export function emitFinished(
+  ctx: Context,
+  { machine, argv, exitCode, durationMs, stderr, timedOut }: ExecResult,
+): void {
   const shortened = (argument: string) =>
     argument.length <= MAX_ARGUMENT ? argument : `${argument.slice(0, MAX_ARGUMENT)}… (${argument.length} characters)`;
   ctx.emit('command.finished', {
@@ -150,14 +169,16 @@ interface Problem {
 
 function problemOf(ended: Ended, timeoutMs: number, { allowFailure }: ExecOptions): Problem | undefined {
   const { exitCode, signal } = ended;
-  if (ended.timedOut) return { code: 'COMMAND_TIMED_OUT', how: `did not finish within ${formatDuration(timeoutMs)}` };
+  if (ended.timedOut) return { code: 'COMMAND_TIMED_OUT', how: timedOutAfter(timeoutMs) };
   if (exitCode === undefined && signal === undefined) {
-    if (ended.code === 'ENOENT') return { code: 'COMMAND_NOT_FOUND', how: 'no such program' };
-    return { code: 'COMMAND_FAILED', how: ended.shortMessage ?? 'could not be started' };
+    if (ended.error?.code === 'ENOENT') return { code: 'COMMAND_NOT_FOUND', how: 'no such program' };
+    return { code: 'COMMAND_FAILED', how: `could not be started: ${ended.error?.code}` };
   }
   if (exitCode === 0 || allowFailure) return undefined;
   return { code: 'COMMAND_FAILED', how: describeExit({ exitCode: exitCode ?? -1, signal: signal ?? null }) };
 }
+
+export const timedOutAfter = (timeoutMs: number): string => `did not finish within ${formatDuration(timeoutMs)}`;
 
 /** `exited with code 3`, `was terminated by SIGKILL`. */
 export function describeExit({ exitCode, signal }: Pick<ExecResult, 'exitCode' | 'signal'>): string {
@@ -175,30 +196,23 @@ export function commandError(ctx: Context, code: Problem['code'], result: ExecRe
   });
 }
 
+interface OpenFiles {
+  readonly stdin?: number;
+  readonly stdout?: number;
+}
+
 /** Opens the files for stdin and stdout, so that the process uses them directly. Throws the error of open(2). */
-function openFiles({ stdin, stdoutFile }: ExecOptions): { readonly stdin?: number; readonly stdout?: number } {
+function openFiles({ stdin, stdoutFile }: ExecOptions): OpenFiles {
   const isFile = typeof stdin === 'object' && !(stdin instanceof Uint8Array);
   const input = isFile ? { stdin: openSync(stdin.file, 'r') } : undefined;
   return { ...input, ...(stdoutFile === undefined ? {} : { stdout: openSync(stdoutFile, 'w', 0o600) }) };
 }
 
-function stdioOf(options: ExecOptions, files: ReturnType<typeof openFiles>): Record<string, unknown> {
-  if (options.stdio === 'inherit') return { stdio: 'inherit' };
-  if (options.connect !== undefined) return { stdin: 'pipe' };
-  const { stdin } = options;
-  if (typeof stdin === 'string' || stdin instanceof Uint8Array) return { input: stdin, ...files };
-  return { stdin: 'ignore', ...files };
-}
-
-/** Like stdioOf, and drops the output before the mark. */
-function markedStdio(options: ExecOptions, files: ReturnType<typeof openFiles>, mark: string): Record<string, unknown> {
-  const { stdio, stdout, ...input } = stdioOf(options, files);
-  const filter = () => ({ transform: new AfterMark(mark) });
-  if (stdio === 'inherit') {
-    return { stdin: 'inherit', stdout: [filter(), 'inherit'], stderr: [filter(), 'inherit'] };
-  }
-  const target = typeof stdout === 'number' ? [createWriteStream('', { fd: stdout, autoClose: false })] : [];
-  return { ...input, stdout: [filter(), ...target], stderr: filter() };
+function stdioOf({ stdio, stdin, connect, startMark }: ExecOptions, files: OpenFiles): StdioOptions {
+  const isMarked = startMark !== undefined;
+  if (stdio === 'inherit') return isMarked ? ['inherit', 'pipe', 'pipe'] : 'inherit';
+  const input = files.stdin ?? (connect === undefined && stdin === undefined ? 'ignore' : 'pipe');
+  return [input, isMarked ? 'pipe' : (files.stdout ?? 'pipe'), 'pipe'];
 }
 
 /** Output without a mark is passed on after this many bytes. */

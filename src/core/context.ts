@@ -1,5 +1,6 @@
 import type { Emit } from './events.ts';
 import { Redactor } from './redact.ts';
+import type { Shared } from './sharing.ts';
 
 /** Passed to every operation below cli/. */
 export interface Context {
@@ -9,6 +10,8 @@ export interface Context {
   readonly redactor: Redactor;
   /** Put before the argv of every command on this host, for example chrt or nice. */
   readonly launcher?: readonly string[];
+  /** See sharing.ts. */
+  readonly shared?: () => Shared;
 }
 
 /** For tests and one-off reads: reports nothing and never aborts. */

@@ -1,4 +1,5 @@
 // File and stream operations of a machine, built on running commands there. All drivers share this code.
+
 import { randomBytes } from 'node:crypto';
 import { dirname, join } from 'node:path';
 import { Duplex } from 'node:stream';
@@ -12,6 +13,7 @@ import uploadFile from '../node/scripts/upload-file.sh';
 import writeFiles from '../node/scripts/write-files.sh';
 import { requireSuccess } from './commands.ts';
 import type { FileContent, Machine } from './machine.ts';
+import { throughSession } from './session.ts';
 
 /** Runs argv on the machine: Machine.exec. */
 export type Exec = (ctx: Context, argv: readonly string[], options?: ExecOptions) => Promise<ExecResult>;
@@ -64,14 +66,16 @@ function absolute(path: string): string {
   throw new RangeError(`not an absolute path of a file: ${path}`);
 }
 
-export function machineFromExec(exec: Exec, about: Pick<Machine, 'name' | 'address' | 'isDistant'>): Machine {
+export function machineFromExec(alone: Exec, about: Pick<Machine, 'name' | 'address' | 'isDistant'>): Machine {
   const { name, address, isDistant = false } = about;
+  const open: Machine['open'] = (ctx, argv) => openOver(alone, ctx, argv);
+  const exec = throughSession({ name, address, exec: alone, open });
   return {
     name,
     address,
     isDistant,
     exec,
-    open: (ctx, argv) => openOver(exec, ctx, argv),
+    open,
     writeFiles: (ctx, files) => writeFilesVia(exec, ctx, files),
     readFile: (ctx, path) => readFileVia(exec, ctx, path),
     upload: (ctx, local, remote, mode) => uploadVia(exec, ctx, local, remote, mode),

@@ -61,7 +61,7 @@ beforeAll(async () => {
   const tools = { fleet: { machine: () => remote }, artifacts: pullArtifacts } as unknown as Toolbox;
   const facts = parseMachineFacts('fact\tarch\taarch64\n', '', { fromMs: 0, toMs: 0 });
   for (const machine of spec.machines) {
-    for (const step of [...binarySteps(spec, machine, facts), ...imageSteps(spec, machine, facts, '')])
+    for (const step of [...binarySteps(spec, machine, facts), ...imageSteps(spec, machine, facts)])
       await step.run(silentContext(), tools);
   }
 });

@@ -95,9 +95,13 @@ it.each([
   expect(await readFile(join(home, 'keys/demo.agekey.copied'), 'utf8')).toContain(recipient);
 
   // A library can warn when it is loaded, and most are loaded only by commands that need a cluster.
-  const load = `for (const file of fs.readdirSync('.')) if (/-[A-Z0-9]{8}\\.js$/.test(file)) import('./' + file).then(() => console.log(file))`;
-  const loaded = await execa(node, ['-e', load], { cwd: join(directory, name, 'dist/package'), env, extendEnv: false });
-  expect(loaded).toMatchObject({ stderr: '', stdout: expect.stringContaining('chunk-') });
+  const program = await readFile(join(directory, name, 'dist/package/program.js'), 'utf8');
+  const loads = program.match(/(?<=Promise\.resolve\(\)\.then\(\(\)=>\()[\w$]+\(\)/g) ?? [];
+  expect(loads.length).toBeGreaterThan(100);
+  await writeFile(join(home, 'all.cjs'), `${program}\n${loads.join(';')}`);
+  expect(await execa(node, [join(home, 'all.cjs'), '--version'], { env, extendEnv: false })).toMatchObject({
+    stderr: '',
+  });
 });
 
 describe('a publication', () => {

@@ -12,8 +12,15 @@ export const loadAgnhost = (): Promise<void> => loadAgnhostOnto(CLUSTER_FILE, WO
 export async function loadAgnhostOnto(file: string, workers: readonly string[], from?: string): Promise<void> {
   const archive = from ?? (await artifactPath('agnhost'));
   for (const worker of workers) {
-    const images = ['machine', 'exec', '-f', file, worker, '--', 'ctr', '-n', 'k8s.io', 'images'];
-    const { stdout } = await mustRun([...images, 'list', '-q', `name==${AGNHOST}`]);
-    if (stdout.trim() === '') await mustRun([...images, 'import', '--local', '-'], { inputFile: archive });
+    const { stdout } = await mustRun([...imagesOf(file, worker), 'list', '-q', `name==${AGNHOST}`]);
+    if (stdout.trim() === '') await importImage(file, worker, archive);
   }
+}
+
+export async function importImage(file: string, machine: string, archive: string): Promise<void> {
+  await mustRun([...imagesOf(file, machine), 'import', '--local', '-'], { inputFile: archive });
+}
+
+export function imagesOf(file: string, machine: string): readonly string[] {
+  return ['machine', 'exec', '-f', file, machine, '--', 'ctr', '-n', 'k8s.io', 'images'];
 }

@@ -61,5 +61,5 @@ export function firstToExpire(node: string, pems: Readonly<Record<string, string
     const notAfter = tryParseCertificate(pem)?.notAfter.toISOString();
     return notAfter === undefined ? [] : [{ name: `${node} in ${path}`, node, notAfter, source: 'machine' }];
   });
-  return all.sort((a, b) => a.notAfter.localeCompare(b.notAfter)).slice(0, 1);
+  return all.sort((a, b) => Date.parse(a.notAfter) - Date.parse(b.notAfter)).slice(0, 1);
 }

@@ -183,9 +183,12 @@ export const RECORDING: z.ZodType<Recording> = fields(
   { revision: number, name: text, serverVersion: text, apiHost: text, evidence, damaged: texts },
 );
 
+let checks = 0;
+
 /** Throws an Error that names the first wrong field. */
 export function checked<T>(schema: z.ZodType<T>, value: unknown): T {
-  const result = schema.safeParse(value);
+  // zod compiles a schema at its first use, which pays only in large clusters.
+  const result = schema.safeParse(value, { jitless: checks++ < 2_000 });
   if (result.success) return result.data;
   const [issue] = result.error.issues;
   throw new Error(`${issue?.path.join('.')}: ${issue?.message.replace(/^Invalid input: /, '')}`);

@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { addonDigest, addonKey, MANAGED_SELECTOR, objectOfKey, stampAddon } from '../../cluster/kube/addons.ts';
 import { applyAddonObject, isForeign, releaseIfEdited } from '../../cluster/kube/apply-addon.ts';
 import { deleteAddons } from '../../cluster/kube/delete-addons.ts';
+import { readDnsNodes } from '../../cluster/kube/read.ts';
 import { readVolumes } from '../../cluster/kube/volumes.ts';
 import { manuallyJoinedNodes } from '../../cluster/observe/joined-by-hand.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
@@ -11,7 +12,7 @@ import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { count } from '../../core/terminal/format.ts';
-import { waitFor } from '../../core/wait.ts';
+import { throwIfAborted, waitFor } from '../../core/wait.ts';
 import type { Addon, AddonInput, ObjectName } from '../../node/addons/addon.ts';
 import { addonsOf, monitoring, networking } from '../../node/addons/catalogue.ts';
 import { addonObjects, removableObjects, type Stages, stagesOf } from '../../node/addons/index.ts';
@@ -32,6 +33,7 @@ import { ciliumRolloutSteps } from './cilium-rollout.ts';
 const CONCURRENCY = 6;
 /** A new API server refuses requests for some seconds (RBAC bootstrap, aggregation). */
 const API_DEADLINE_MS = 60_000;
+const DNS_DEADLINE_MS = 120_000;
 /** The API accepts Cilium's custom resources only after the Cilium operator has started. */
 const OPERATOR_DEADLINE_MS = 300_000;
 
@@ -68,8 +70,23 @@ function stepsAfter(
     const sharing = addons.filter(({ step }) => step.id === addon.step.id);
     if (sharing[0] !== addon) return [];
     const stages = sharing.flatMap((one) => stagesOf(one, spec, input));
-    return [{ addon, steps: applySteps(observed, stages, addon.step) }];
+    const steps = applySteps(observed, stages, addon.step);
+    // Without a pod network, or until a cloud has initialized the nodes, there is no DNS to wait for.
+    const waits = addon.canWait && observed.kube?.record === undefined && spec.networking.cni !== 'none' && !spec.cloud;
+    return [{ addon, steps: waits ? steps.map(afterDns) : steps }];
   });
+}
+
+/** If DNS does not come, the wait for a healthy cluster says why. */
+function afterDns(step: Step): Step {
+  const run: Step['run'] = async (ctx, tools) => {
+    const hasDns = async () => (await readDnsNodes(await tools.kube(ctx))).length > 0;
+    const wait = { condition: 'DNS has a ready pod', deadlineMs: DNS_DEADLINE_MS, intervalMs: 500 };
+    const isOver = async () => tools.run.hasFailed || (await hasDns()) || 'none';
+    await waitFor({ ...ctx, emit: () => {} }, wait, isOver).catch(() => throwIfAborted(ctx));
+    return step.run(ctx, tools);
+  };
+  return { ...step, run };
 }
 
 /** At most one step: applies the objects that are missing or differ. */

@@ -17,8 +17,11 @@ const IMAGES = ['ctr', '-n', 'k8s.io', 'images'];
 /** `ctr import` reads no compressed archives, so they are piped through gzip, which every Debian and Ubuntu has. */
 const IMPORT = [...IMAGES, 'import', '--local', '-'];
 
+const STATIC_PODS = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'etcd'];
+
 function wantedImages(spec: ClusterSpec, machine: MachineSpec): ImageArtifact[] {
-  return isNode(machine) ? requiredArtifacts(spec).filter(isImage) : [];
+  const images = isNode(machine) ? requiredArtifacts(spec).filter(isImage) : [];
+  return machine.role === 'worker' ? images.filter(({ name }) => !STATIC_PODS.includes(name)) : images;
 }
 
 /** While containerd is not running, all images count as missing. */
@@ -26,7 +29,7 @@ export function missingImages(spec: ClusterSpec, machine: MachineSpec, facts: Ma
   return wantedImages(spec, machine).filter(({ reference }) => !facts.images.includes(reference));
 }
 
-export function imageSteps(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts, lane: string): Step[] {
+export function imageSteps(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): Step[] {
   const missing = missingImages(spec, machine, facts);
   const unpinned = wantedImages(spec, machine).filter(({ reference }) => !facts.pinnedImages.includes(reference));
   if (missing.length + unpinned.length === 0) return [];
@@ -43,13 +46,13 @@ export function imageSteps(spec: ClusterSpec, machine: MachineSpec, facts: Machi
     await loadImages(ctx, tools, remote, forArch(missing, facts.arch));
     await label(ctx, remote, 'pinned', [...new Set([...missing, ...unpinned].map(({ reference }) => reference))]);
   };
-  return [{ id: `${machine.name}/images`, lane, machine: machine.name, ...words, run }];
+  return [{ id: `${machine.name}/images`, lane: machine.name, machine: machine.name, ...words, run }];
 }
 
 /** Unpins quorate's unused images, such as those of the previous version, so that the kubelet may delete them. */
 export function unpinSteps(spec: ClusterSpec, machine: MachineSpec, { pinnedImages }: MachineFacts): Step[] {
   if (pinnedImages.length === 0 || !isNode(machine)) return [];
-  const wanted = wantedImages(spec, machine).map(({ reference }) => reference);
+  const wanted = requiredArtifacts(spec).flatMap((one) => (isImage(one) ? [one.reference] : []));
   const repository = (reference: string) => reference.slice(0, reference.lastIndexOf(':'));
   const known = allArtifacts(spec.kubernetesVersion).flatMap((one) => (isImage(one) ? [one.reference] : []));
   // Users pin other tags of general images such as busybox for their own workloads.

@@ -11,7 +11,7 @@ import { podNetwork } from '../../node/components/pod-network.ts';
 import { BINARIES_STAMP, type MachineFacts } from '../../node/facts.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { componentSteps, type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
-import { SERIAL_LANE, type Step } from '../step.ts';
+import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { imageSteps, missingImages } from './images.ts';
 import { registrySteps } from './registries.ts';
@@ -36,7 +36,7 @@ export function softwareSteps(spec: ClusterSpec, observed: Observation, machine:
           id: 'runtime',
           what: 'network and containerd configuration',
         })),
-    ...(isNew ? [] : imageSteps(spec, machine, facts, isRunning ? SERIAL_LANE : machine.name)),
+    ...(isNew ? [] : imageSteps(spec, machine, facts)),
   ];
 }
 

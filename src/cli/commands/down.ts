@@ -45,11 +45,11 @@ export async function run(
   };
 }
 
-function render({ cluster, destroyed, skipped, durationMs }: DownReport, { style, glyphs }: Theme): string {
+function render({ cluster, destroyed, skipped, durationMs }: DownReport, { style, glyphs, waitedMs }: Theme): string {
   if (skipped.length > 0) {
     const clean = destroyed.length === 0 ? '' : `; clean: ${destroyed.join(', ')}`;
     return `${style.yellow(glyphs.warning)} cluster ${cluster}: ${skipped.join(', ')} could not be reached, so cluster data is still on disk there${clean}`;
   }
   if (destroyed.length === 0) return `cluster ${cluster}: there is nothing to destroy`;
-  return `${style.green(glyphs.ok)} removed cluster ${cluster}: ${destroyed.join(', ')}  ${style.dim(formatDuration(durationMs))}`;
+  return `${style.green(glyphs.ok)} removed cluster ${cluster}: ${destroyed.join(', ')}  ${style.dim(formatDuration(waitedMs ?? durationMs))}`;
 }

@@ -2,15 +2,17 @@ import { Option } from 'commander';
 import { assessBeside, TOO_LARGE } from '../../assess/summary.ts';
 import { uncopiedKey } from '../../backup/backup-key.ts';
 import { type DriverOptions, openFleet } from '../../change/open-cluster.ts';
+import { firstLook } from '../../cluster/observe/first-look.ts';
 import { refuseForeignCluster } from '../../cluster/observe/foreign.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
-import { statusReport } from '../../cluster/status.ts';
+import { type StatusReport, statusReport } from '../../cluster/status.ts';
 import type { Context } from '../../core/context.ts';
+import { sharing } from '../../core/sharing.ts';
 import { examineMachines } from '../../doctor/examine.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { watchUntilFirstSample } from '../first-sample.ts';
-import { type ClusterStatus, renderStatus } from '../screens/status.ts';
+import { type ClusterStatus, renderFirstLook, renderStatus } from '../screens/status.ts';
 import { abortOnSignals } from '../signals.ts';
 import { showLiveStatus } from '../watch.ts';
 
@@ -36,10 +38,21 @@ export const command: CommandDefinition = {
 const ASSESSED_MACHINES = 100;
 const ASSESSMENT_LIMITS = { objects: 5_000, extraMs: 1_000 };
 
+interface StatusOptions extends DriverOptions {
+  /** Gets the quorum and the machines early, if some of them do not answer. */
+  readonly onFirstLook?: (report: StatusReport) => void;
+}
+
 /** Observes the whole cluster, and changes nothing. */
-export async function status(ctx: Context, spec: ClusterSpec, options: DriverOptions = {}): Promise<ClusterStatus> {
+export function status(ctx: Context, spec: ClusterSpec, options: StatusOptions = {}): Promise<ClusterStatus> {
+  return sharing(ctx, (own) => readStatus(own, spec, options));
+}
+
+async function readStatus(ctx: Context, spec: ClusterSpec, options: StatusOptions): Promise<ClusterStatus> {
   const fleet = openFleet(ctx, spec, options);
-  const observing = inspect(ctx, fleet);
+  const { onFirstLook } = options;
+  const onMachine = onFirstLook && firstLook(ctx, fleet, (first) => onFirstLook(statusReport(spec, first)));
+  const observing = inspect(ctx, fleet, onMachine);
   const assessing =
     spec.machines.length > ASSESSED_MACHINES ? TOO_LARGE : assessBeside(ctx, fleet, observing, ASSESSMENT_LIMITS);
   const observed = await observing;
@@ -52,7 +65,9 @@ export async function status(ctx: Context, spec: ClusterSpec, options: DriverOpt
 
 export async function run(session: Session, { options }: Invocation<StatusFlags>): Promise<Result | number> {
   if (options.watch) return watch(session);
-  const report = await status(session.ctx, await session.spec());
+  const isWatched = session.io.stdout.isTTY && session.options.output !== 'json';
+  const onFirstLook = (first: StatusReport) => session.show((theme) => renderFirstLook(first, theme));
+  const report = await status(session.ctx, await session.spec(), isWatched ? { onFirstLook } : {});
   return { data: report, text: (theme) => renderStatus(report, theme) };
 }
 

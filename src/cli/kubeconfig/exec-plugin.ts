@@ -1,7 +1,8 @@
 // Runs a credential plugin as kubectl does (kubernetes.io, "client-go credential plugins"). The library's own runner
 // hides login prompts, omits KUBERNETES_EXEC_INFO, and starts the plugin for each request.
 import { resolve } from 'node:path';
-import { execa } from 'execa';
+import { text } from 'node:stream/consumers';
+import { startChild } from '../../core/child.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { lastLine, parseJson } from '../../core/text.ts';
@@ -52,21 +53,24 @@ export async function runPlugin(
   };
   const spec = { interactive, ...(plugin.provideClusterInfo === 'true' && { cluster: about }) };
   const KUBERNETES_EXEC_INFO = JSON.stringify({ apiVersion, kind: 'ExecCredential', spec });
-  const child = execa(command.includes('/') ? resolve(user.directory, command) : command, args, {
+  const { child, ended } = startChild([command.includes('/') ? resolve(user.directory, command) : command, ...args], {
     env: { ...host.env, ...Object.fromEntries(env.map(({ name, value = '' }) => [name, value])), KUBERNETES_EXEC_INFO },
-    stdin: interactive ? 'inherit' : 'ignore',
-    stderr: interactive ? 'inherit' : 'pipe',
-    timeout: scaled(TIMEOUT_MS),
-    cancelSignal: ctx.signal,
-    reject: false,
+    stdio: interactive ? ['inherit', 'pipe', 'inherit'] : ['ignore', 'pipe', 'pipe'],
+    timeoutMs: scaled(TIMEOUT_MS),
+    signal: ctx.signal,
   });
-  child.stderr?.on('data', (chunk: Buffer) => host.stderr?.write(chunk.toString()));
-  const { code, exitCode, timedOut, stdout, stderr } = await child;
+  let stderr = '';
+  child.stderr?.on('data', (chunk: Buffer) => {
+    stderr += chunk.toString();
+    host.stderr?.write(chunk.toString());
+  });
+  const stdout = child.stdout ? await text(child.stdout).catch(() => '') : '';
+  const { error: { code } = {}, exitCode, timedOut } = await ended;
   throwIfAborted(ctx);
   if (code === 'ENOENT')
     throw failure('is not installed', plugin.installHint?.trim() || 'install it, or add it to PATH');
   if (timedOut) throw failure('timed out');
-  if (exitCode !== 0) throw failure(`failed: ${lastLine(String(stderr ?? '')) || code || `exit code ${exitCode}`}`);
+  if (exitCode !== 0) throw failure(`failed: ${lastLine(stderr) || code || `exit code ${exitCode}`}`);
   const { status } = (parseJson(stdout) ?? {}) as { status?: ExecCredential };
   if (status?.token || (status?.clientCertificateData && status.clientKeyData)) return status;
   throw failure('printed no ExecCredential with a token or a client certificate');

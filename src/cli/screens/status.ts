@@ -58,6 +58,15 @@ export function renderStatus(report: ShownStatus, theme: Theme): string {
   return sections.filter((text) => text !== '').join('\n');
 }
 
+/** What is known before the probes of a broken cluster have timed out. */
+export function renderFirstLook(report: StatusReport, theme: Theme): string {
+  const silent = report.machines.flatMap(({ name, state }) =>
+    state === 'running' ? [] : `${name} ${state === 'unreachable' ? 'has not answered yet' : `is ${state}`}`,
+  );
+  const lines = [theme.style.red(silent.join(', ')), quorumLine(report, theme), theme.style.dim('checking the rest')];
+  return `${section('So far', lines, theme)}\n\n`;
+}
+
 function headline(report: StatusReport, { style }: Theme): string {
   return `${style.bold(report.cluster)}  Kubernetes ${report.kubernetesVersion}`;
 }

@@ -19,8 +19,13 @@ export function etcdctl(...args: readonly string[]): readonly string[] {
   return scaledFlags([...BUILT_ETCDCTL, '--dial-timeout=2s', '--command-timeout=5s', BUILT_ENDPOINT, ...args]);
 }
 
-export function readEtcd(ctx: Context, machines: readonly Machine[]): Promise<ObservedEtcd> {
-  return queryAnyMember(ctx, machines, (machine) => readEtcdFrom(ctx, machine));
+/** `off`: addresses of machines without power, for whose members nobody needs to wait. */
+export function readEtcd(
+  ctx: Context,
+  machines: readonly Machine[],
+  off: readonly string[] = [],
+): Promise<ObservedEtcd> {
+  return queryAnyMember(ctx, machines, (machine) => readEtcdFrom(ctx, machine, off));
 }
 
 /** Asks one machine after another until one answers. Throws ETCD_UNAVAILABLE with every reason. */
@@ -50,12 +55,14 @@ export function endpointStatusArgv(urls: readonly string[]): readonly string[] {
 }
 
 /** Members, their own status, and alarms, as one member sees them. */
-async function readEtcdFrom(ctx: Context, machine: Machine): Promise<ObservedEtcd> {
+async function readEtcdFrom(ctx: Context, machine: Machine, off: readonly string[]): Promise<ObservedEtcd> {
   const options = { timeoutMs: COMMAND_TIMEOUT_MS };
   const list = parseJson<MemberList>(
     (await machine.exec(ctx, etcdctl('member', 'list', '-w', 'json'), options)).stdout,
   );
-  const urls = (list.members ?? []).flatMap(({ clientURLs = [] }) => clientURLs);
+  const urls = (list.members ?? [])
+    .flatMap(({ clientURLs = [] }) => clientURLs)
+    .filter((url) => !off.some((address) => url.includes(`//${address}:`)));
   const [status, alarms] = await Promise.all([
     machine.exec(ctx, endpointStatusArgv(urls), { ...options, allowFailure: true }),
     machine.exec(ctx, etcdctl('alarm', 'list', '-w', 'json'), { ...options, allowFailure: true }),

@@ -1,7 +1,9 @@
 // The client of the Kubernetes API. Adds the run's abort signal, Retry-After and quorate's error codes to a transport.
+
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { Semaphore } from '../../core/semaphore.ts';
+import { isSharing } from '../../core/sharing.ts';
 import { parseJson } from '../../core/text.ts';
 import { abortError, sleep } from '../../core/wait.ts';
 import { type ApiRoute, routedTarget } from './api-route.ts';
@@ -69,12 +71,18 @@ export async function createKubeClient(ctx: Context, target: ApiTarget, route?: 
   const { server, ca = '' } = target;
   const isOverSsh = route?.servername !== undefined;
   const reached = isOverSsh ? { ...target, ...routedTarget(route) } : target;
-  const transport = await createTransport(reached);
-  const requests = new Semaphore(isOverSsh ? FEW_CONNECTIONS : Number.POSITIVE_INFINITY);
+  const isShared = isSharing(ctx);
+  const transport = await createTransport(reached, isShared ? 'kept' : 'reused');
+  const requests = new Semaphore(isOverSsh || isShared ? FEW_CONNECTIONS : Number.POSITIVE_INFINITY);
   let isBroken = false;
+  let failure: unknown;
   const use: Connection['use'] = async (what, work, signal = ctx.signal) => {
+    const before = failure;
     try {
-      return await requests.use({}, () => work(transport, { ...ctx, signal }));
+      // The queued requests of a look would time out one after another.
+      return await requests.use({}, () =>
+        failure === before ? work(transport, { ...ctx, signal }) : Promise.reject(failure),
+      );
     } catch (error) {
       if (signal.aborted) throw abortError(signal);
       const reason = ctx.redactor.redact(messageOf(error));
@@ -83,6 +91,7 @@ export async function createKubeClient(ctx: Context, target: ApiTarget, route?: 
         throw new QuorateError('KUBE_FAILED', `${what}: ${reason}`, { data });
       }
       isBroken = true;
+      if (isShared) failure = error;
       throw new QuorateError('API_UNREACHABLE', `${what}: ${server} did not answer: ${reason}`, { cause: error });
     }
   };

@@ -1,6 +1,7 @@
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { hostPort } from '../../core/host-port.ts';
+import { once } from '../../core/sharing.ts';
 import type { Timeout } from '../../core/time-factor.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -18,8 +19,9 @@ export { readOperatorKubeconfig };
  * Connects to the first ready address: the endpoint, then each control plane, in case the load balancer is broken.
  * Throws API_UNREACHABLE with the reason for each address.
  */
-export async function connectKube(ctx: Context, fleet: Fleet): Promise<KubeClient> {
-  return connectWith(ctx, fleet, await readOperatorKubeconfig(ctx, fleet));
+export function connectKube(ctx: Context, fleet: Fleet): Promise<KubeClient> {
+  const connect = async (own: Context) => connectWith(own, fleet, await readOperatorKubeconfig(own, fleet));
+  return once(ctx, `client ${fleet.spec.name}`, connect, (client) => client.isBroken());
 }
 
 /**

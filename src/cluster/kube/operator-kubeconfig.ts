@@ -1,6 +1,8 @@
 // The credentials with which quorate itself uses the API.
+
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
+import { once } from '../../core/sharing.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { daysLeftByPath, describeExpiry, hasCaHash } from '../../pki/inspect.ts';
 import { identityOf } from '../../spec/owners.ts';
@@ -11,7 +13,11 @@ import { clusterBackend } from '../backend.ts';
  * Reads the admin kubeconfig from the first reachable control plane whose copy has not expired; each machine renews its
  * own. Throws API_UNREACHABLE with each machine's reason.
  */
-export async function readOperatorKubeconfig(ctx: Context, fleet: Fleet, path?: string): Promise<string> {
+export function readOperatorKubeconfig(ctx: Context, fleet: Fleet, path?: string): Promise<string> {
+  return once(ctx, `kubeconfig ${fleet.spec.name} ${path}`, (own) => readFromAny(own, fleet, path));
+}
+
+async function readFromAny(ctx: Context, fleet: Fleet, path?: string): Promise<string> {
   const { spec } = fleet;
   const paths = path === undefined ? clusterBackend(spec).adminKubeconfigs : [path];
   const reasons: string[] = [];

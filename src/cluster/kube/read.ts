@@ -40,12 +40,12 @@ export async function readKube(kube: KubeClient, spec?: ClusterSpec): Promise<Ob
 
 /** Reads only the state that changes by itself: cheap enough to poll. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function readKubeState(kube: KubeClient, spec?: ClusterSpec): Promise<KubeState> {
-  const [version, nodes, leases, workloads, dnsPods, planePods] = await Promise.all([
+  const [version, nodes, leases, workloads, dnsNodes, planePods] = await Promise.all([
     kube.request<{ readonly gitVersion: string }>('read the version', '/version'),
     readNodes(kube),
     readLeases(kube),
     readWorkloads(kube, spec),
-    readSystemPods(kube, DNS_LABEL),
+    readDnsNodes(kube),
     readSystemPods(kube, CONTROL_PLANE_LABEL),
   ]);
   return {
@@ -53,9 +53,14 @@ export async function readKubeState(kube: KubeClient, spec?: ClusterSpec): Promi
     nodes,
     leases,
     workloads,
-    dnsNodes: dnsPods.filter(isReady).map(nodeOf),
+    dnsNodes,
     staticPods: staticPodsOf(planePods),
   };
+}
+
+/** The node of each ready DNS pod. Throws API_UNREACHABLE, KUBE_FAILED. */
+export async function readDnsNodes(kube: KubeClient): Promise<string[]> {
+  return (await readSystemPods(kube, DNS_LABEL)).filter(isReady).map(nodeOf);
 }
 
 /** One node, if it has registered, and its static pods. Throws API_UNREACHABLE, KUBE_FAILED. */

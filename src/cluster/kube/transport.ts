@@ -68,7 +68,7 @@ export interface Transport {
  */
 const TIMEOUT_MS = 15_000;
 /** Only requests that follow each other at once share a connection, so none is left over from before a failover. */
-const IDLE_MS = 100;
+const IDLE_MS = { new: 0, reused: 100, kept: 2_000 } as const;
 const HEADERS = { accept: 'application/json', 'accept-encoding': 'gzip', 'user-agent': 'quorate' };
 
 /** The server closed a reused connection before it responded. */
@@ -78,10 +78,13 @@ export function isIdempotent(request: ApiRequest): boolean {
   return request.isIdempotent ?? (request.method ?? 'GET') === 'GET';
 }
 
-/** With `new`, each request has its own connection. Idle connections do not keep the process alive. */
-export async function createTransport(target: ApiTarget, connections: 'reused' | 'new' = 'reused'): Promise<Transport> {
-  const agent = await agentFor(target, connections === 'reused');
-  agent.on('free', (socket: Socket) => socket.setTimeout(scaled(IDLE_MS)));
+/** `new`: each request has its own connection. `kept`: for one look at the cluster. None keeps the process alive. */
+export async function createTransport(
+  target: ApiTarget,
+  connections: keyof typeof IDLE_MS = 'reused',
+): Promise<Transport> {
+  const agent = await agentFor(target, connections !== 'new');
+  agent.on('free', (socket: Socket) => socket.setTimeout(scaled(IDLE_MS[connections])));
   const closeIdle = (): void => {
     for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();
   };

@@ -4,6 +4,7 @@
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
 import { isPresent } from '../../core/reading.ts';
+import { sharing } from '../../core/sharing.ts';
 import { firstLine } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { etcdMachines } from '../../spec/types.ts';
@@ -17,7 +18,7 @@ import { connectKube } from '../kube/connect.ts';
 import { type WorkloadProblem, workloadProblems } from '../kube/pod-trouble.ts';
 import { readUnenforcedPolicies } from '../policies/unenforced.ts';
 import { inspectNetwork, type ProbedConnection } from './network.ts';
-import { observe } from './observe.ts';
+import { type ObserveOptions, observe } from './observe.ts';
 import type { Observation } from './observed.ts';
 import { probeServicesFromNodes, type ServiceAccess } from './service-access.ts';
 
@@ -45,8 +46,12 @@ export type InspectionPart = Exclude<keyof ClusterInspection, 'errors'>;
  * Observes and inspects everything, for status commands. Without a quorum, `etcd` lists the members that still respond,
  * and has no leader. Throws only ABORTED.
  */
-export async function inspect(ctx: Context, fleet: Fleet): Promise<Observation> {
-  const observed = await inspectCluster(ctx, fleet, await observe(ctx, fleet, { nextBoot: true }));
+export function inspect(ctx: Context, fleet: Fleet, onMachine?: ObserveOptions['onMachine']): Promise<Observation> {
+  return sharing(ctx, (own) => inspectAll(own, fleet, { nextBoot: true, onMachine }));
+}
+
+async function inspectAll(ctx: Context, fleet: Fleet, options: ObserveOptions): Promise<Observation> {
+  const observed = await inspectCluster(ctx, fleet, await observe(ctx, fleet, options));
   if (isPresent(observed.etcd)) return observed;
   const carriers = etcdMachines(fleet.spec).filter(({ name }) => observed.machines[name]?.facts?.hasEtcdData);
   const etcd = await readSurvivors(

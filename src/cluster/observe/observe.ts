@@ -10,13 +10,14 @@ import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { isPresent, isUnread, type Unread, unread } from '../../core/reading.ts';
+import { sharing } from '../../core/sharing.ts';
 import { sleep, throwIfAborted } from '../../core/wait.ts';
 import { type Fleet, withLeavingMachines } from '../../machines/fleet.ts';
 import { nodeBackend } from '../../node/backend.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { ADOPTED_PATH, API_SERVER_MANIFEST, FORMED_PATH, WRITTEN_DIR } from '../../node/paths.ts';
 import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
-import { type ClusterSpec, etcdMachines, type RegistriesSpec } from '../../spec/types.ts';
+import { type ClusterSpec, etcdMachines, type MachineSpec, type RegistriesSpec } from '../../spec/types.ts';
 import { clusterBackend } from '../backend.ts';
 import { observeChartFiles, observeCharts } from '../charts/observe.ts';
 import { readEtcd } from '../etcd/etcdctl.ts';
@@ -60,10 +61,16 @@ export interface ObserveOptions {
   readonly nextBoot?: boolean;
   /** The machines of an observation that has just been made, so that they are not inspected again. */
   readonly machines?: Observation['machines'];
+  /** Called with each machine as soon as it has been inspected. */
+  readonly onMachine?: (machine: ObservedMachine) => void;
 }
 
 /** Throws only ABORTED. */
-export async function observe(ctx: Context, fleet: Fleet, options: ObserveOptions = {}): Promise<Observation> {
+export function observe(ctx: Context, fleet: Fleet, options: ObserveOptions = {}): Promise<Observation> {
+  return sharing(ctx, (own) => observeAll(own, fleet, options));
+}
+
+async function observeAll(ctx: Context, fleet: Fleet, options: ObserveOptions): Promise<Observation> {
   const takenAtMs = Date.now();
   const { etcd: planned, monitoring, registries } = fleet.spec;
   const [machines, hostPrepared, bucketFiles, registryAccess, alertmanagerConfig] = await Promise.all([
@@ -207,29 +214,30 @@ async function observeAlertmanagerFile(path: string | undefined): Promise<Observ
 async function observeMachines(
   ctx: Context,
   fleet: Fleet,
-  { inspections = {}, nextBoot }: ObserveOptions,
+  { inspections = {}, nextBoot, onMachine }: ObserveOptions,
 ): Promise<Record<string, ObservedMachine>> {
   const statuses = (await fleet.provider?.status(ctx, withLeavingMachines(fleet.spec, fleet.leaving))) ?? [];
   const states = new Map(statuses.map(({ name, state }) => [name, state]));
-  const seen = await mapLimit(
-    fleet.machines,
-    MACHINES_AT_ONCE,
-    async ({ name, local, role }): Promise<ObservedMachine> => {
-      const state = states.get(name) ?? 'running';
-      if (state !== 'running') return { name, state };
-      try {
-        const backupDirectory = role === 'control-plane' ? fleet.spec.etcd.snapshots.directory : undefined;
-        const more = { request: inspections[name], backupDirectory, nextBoot };
-        const { facts, ...inspection } = await inspectMachine(ctx, fleet.machine(name), more);
-        // A local machine sees all memory of this host, and may use less.
-        const memoryBytes = Math.min(facts.memoryBytes, local?.memoryBytes ?? Number.POSITIVE_INFINITY);
-        return { name, state, facts: { ...facts, memoryBytes }, ...inspection };
-      } catch (error) {
-        throwIfAborted(ctx);
-        return { name, state: 'unreachable', error: unread(error).unread };
-      }
-    },
-  );
+  const inspectOne = async ({ name, local, role }: MachineSpec): Promise<ObservedMachine> => {
+    const state = states.get(name) ?? 'running';
+    if (state !== 'running') return { name, state };
+    try {
+      const backupDirectory = role === 'control-plane' ? fleet.spec.etcd.snapshots.directory : undefined;
+      const more = { request: inspections[name], backupDirectory, nextBoot };
+      const { facts, ...inspection } = await inspectMachine(ctx, fleet.machine(name), more);
+      // A local machine sees all memory of this host, and may use less.
+      const memoryBytes = Math.min(facts.memoryBytes, local?.memoryBytes ?? Number.POSITIVE_INFINITY);
+      return { name, state, facts: { ...facts, memoryBytes }, ...inspection };
+    } catch (error) {
+      throwIfAborted(ctx);
+      return { name, state: 'unreachable', error: unread(error).unread };
+    }
+  };
+  const seen = await mapLimit(fleet.machines, MACHINES_AT_ONCE, async (machine) => {
+    const found = await inspectOne(machine);
+    onMachine?.(found);
+    return found;
+  });
   return Object.fromEntries(withOwnFacts(fleet, seen).map((machine) => [machine.name, machine]));
 }
 
@@ -245,8 +253,9 @@ async function observeEtcd(
   if (holders.length === 0) return NO_MEMBER;
   const carriers = holders.map(({ machine }) => machine);
   const isUp = holders.some(({ facts }) => facts.running.includes('etcd'));
+  const off = fleet.machines.filter(({ name }) => machines[name]?.state === 'stopped').map(({ address }) => address);
   for (let attempt = 1; ; attempt++) {
-    const etcd = await readEtcd(ctx, carriers)
+    const etcd = await readEtcd(ctx, carriers, off)
       .then((first) => detectSplitBrain(ctx, first, holders))
       .catch(unread);
     // etcd is running, so it may be electing a leader. Retry before anything decides that it is down.

@@ -1,5 +1,7 @@
 import { stripVTControlCharacters, styleText } from 'node:util';
-import stringWidth from 'string-width';
+
+/** Latin letters, and the punctuation and glyphs of quorate's own output. */
+const ONE_COLUMN_EACH = /^[ -~¡-¬®-ſ–—‘’“”•…→≤≥─-▟▼●○✓✗⠀-⣿]*$/;
 
 const STYLES = ['bold', 'dim', 'red', 'green', 'yellow', 'cyan'] as const;
 
@@ -27,7 +29,12 @@ export function wantsColour({ isTTY, env, flag }: ColourOptions): boolean {
 }
 
 /** Columns on a terminal. Escape codes take none; emoji and wide East Asian characters take two. */
-export const textWidth: (text: string) => number = stringWidth;
+export function textWidth(text: string): number {
+  const plain = stripVTControlCharacters(text);
+  if (ONE_COLUMN_EACH.test(plain)) return plain.length;
+  // Loading the library takes as long as Node.js needs to start.
+  return (require('string-width') as typeof import('string-width')).default(text);
+}
 
 /** Cuts a text to `width` columns and appends `ellipsis`. Escape codes are removed from a cut text. */
 export function truncate(text: string, width: number, ellipsis = '…'): string {

@@ -59,6 +59,8 @@ export interface Theme {
   readonly glyphs: Glyphs;
   /** Columns of the terminal. Infinity for files and pipes, where nothing is cut. */
   readonly width: number;
+  /** How long the user has waited for the command. Only for its result. */
+  readonly waitedMs?: number;
 }
 
 /** LC_ALL wins over LC_CTYPE, and that over LANG (POSIX). */

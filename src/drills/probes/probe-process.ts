@@ -1,5 +1,6 @@
 // Runs the probes in a process of their own, so that quorate's other work does not delay them. A thread is not enough:
 // while one thread starts a command, all others wait for the memory map (measured: a tenth of a second).
+
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { Context } from '../../core/context.ts';
@@ -10,6 +11,7 @@ import { formatDuration, sleep } from '../../core/wait.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { HistoryRecord, SeriesInfo } from '../history/history.ts';
 import type { FileRecorder, Recorder, RecordOrigin } from '../history/recorder.ts';
+import { PROBES_ARGUMENT } from './argument.ts';
 import type { PreparedProbes, ProbeOptions, RunningProbes } from './probes.ts';
 
 /** Requests to the probe process, in the order sent. The reply is `done` or `failed`, or `prepared` for `prepare`. */
@@ -37,7 +39,7 @@ export interface ProbeProcess extends Pick<PreparedProbes, 'series' | 'registers
 }
 
 /** Beside this file in the bundle (scripts/build.mjs). */
-const ENTRY = fileURLToPath(new URL('./probe-main.js', import.meta.url));
+const ENTRY = fileURLToPath(new URL('./quorate.js', import.meta.url));
 /** Timeout for a hung process: a normal stop takes three seconds at most. */
 const ANSWER_DEADLINE_MS = 10_000;
 /** Thousands of elements, from a cluster that has just recovered. */
@@ -45,7 +47,7 @@ const FINALS_DEADLINE_MS = 60_000;
 
 /** Returns when the probes are prepared. Throws the errors of prepareProbes, and COMMAND_FAILED if spawn fails. */
 export async function startProbeProcess(ctx: Context, spec: ClusterSpec, options: ProbeOptions): Promise<ProbeProcess> {
-  const child = fork(ENTRY, {
+  const child = fork(ENTRY, [PROBES_ARGUMENT], {
     // Compiling in the background would take a second core from the cluster.
     execArgv: [...process.execArgv, '--single-threaded'],
     // Structured clone costs less than JSON, and knows bigint.

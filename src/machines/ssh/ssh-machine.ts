@@ -1,6 +1,6 @@
 // A machine that is reached over SSH.
 import { dirname } from 'node:path';
-import { type ExecOptions, type ExecResult, runCommand } from '../../core/command.ts';
+import { DEFAULT_TIMEOUT_MS, type ExecOptions, type ExecResult, runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import { requireSuccess } from '../commands.ts';
@@ -21,8 +21,6 @@ import {
 } from './remote-command.ts';
 import type { Login } from './target.ts';
 
-/** The remote side also needs the default timeout (core/command.ts). */
-const DEFAULT_TIMEOUT_MS = 60_000;
 /** sudo refuses with 1 (sudo(8)); a shell reports a missing sudo with 127. */
 const SUDO_CODES: readonly number[] = [1, 127];
 

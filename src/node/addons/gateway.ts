@@ -37,6 +37,7 @@ export const gateway: Addon = {
   ...ADDON_FILES.gateway,
   objects,
   step: { id: 'gateway-objects', lane: 'gateway' },
+  canWait: true,
   removable: (spec) => [{ kind: 'PodDisruptionBudget', metadata: METADATA }, ...objects(spec)],
   whenRemoved: 'without Traefik, nothing serves the routes and Ingresses of the class traefik; their objects stay',
   kinds: [['networking.k8s.io/v1', 'IngressClass']],

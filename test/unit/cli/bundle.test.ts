@@ -1,6 +1,18 @@
 // The CLI as it is shipped: packed by npm, and run outside the checkout.
 import { spawn } from 'node:child_process';
-import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
@@ -83,6 +95,7 @@ describe('the npm package', () => {
       'dist/package/dashboard/app.css',
       'dist/package/dashboard/app.js',
       'dist/package/dashboard/index.html',
+      'dist/package/package.json',
       'package.json',
       'quorate',
       'schema/cluster.schema.json',
@@ -112,7 +125,7 @@ describe('the npm package', () => {
 
   it('holds no source text', () => {
     const maps = packed.files.filter(({ path }) => path.endsWith('.map'));
-    expect(maps.length).toBeGreaterThan(10);
+    expect(maps).toHaveLength(1);
     for (const { path } of maps)
       expect(JSON.parse(readFileSync(join(dir, 'package', path), 'utf8'))).not.toHaveProperty('sourcesContent');
   });
@@ -231,11 +244,33 @@ describe('the bundled CLI', () => {
     expect(proxy.targets).not.toEqual([]);
   });
 
+  it('keeps its compiled code for this user alone, and runs without it', async () => {
+    const cache = join(dir, 'code-cache');
+    const version = (directory = cache) => execa(launcher, ['--version'], { env: { QUORATE_CACHE_DIR: directory } });
+    const { stdout } = await version();
+    const path = join(cache, 'code', readdirSync(join(cache, 'code')).join());
+    const { ino, mode } = statSync(path);
+    await version();
+    expect([mode & 0o777, statSync(path).ino]).toEqual([0o600, ino]);
+    for (const spoil of [() => chmodSync(path, 0o666), () => truncateSync(path, 1000)]) {
+      spoil();
+      expect(await version()).toMatchObject({ stdout, stderr: '' });
+      expect([statSync(path).mode & 0o777, statSync(path).size > 1000]).toEqual([0o600, true]);
+    }
+    expect(await version('/dev/null/none')).toMatchObject({ stdout, stderr: '' });
+  });
+
+  it('names its source files in the stacks of --debug', async () => {
+    expect((await quorate('validate', 'missing.yaml', '--debug')).stderr).toMatch(/src\/spec\/load\.ts:\d+/);
+  });
+
   it('loads heavy modules only when they are needed', async () => {
     const script = `const before = process.memoryUsage().rss; process.argv = ['node', 'quorate', 'version'];
       process.on('exit', () => { process.stderr.write(String(Math.round((process.memoryUsage().rss - before) / 1e6))); });
       await import(${JSON.stringify(bundle)});`;
-    const { stderr } = await execa('node', ['--input-type=module', '-e', script], { env });
-    expect(Number(stderr)).toBeLessThan(40);
+    const growth = async () => (await execa('node', ['--input-type=module', '-e', script], { env })).stderr;
+    // The first run compiles the whole script.
+    await growth();
+    expect(Number(await growth())).toBeLessThan(40);
   });
 });

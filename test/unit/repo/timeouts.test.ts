@@ -65,6 +65,8 @@ describe('timeouts follow the time factor', () => {
         'src/cli/commands/machine/logs.ts': 'a pause',
         'src/cli/session.ts': 'the user typed --timeout',
         'src/cluster/kube/api-route.ts': 'a pause',
+        'src/core/child.ts': 'its callers scale the deadline',
+        'src/machines/session.ts': 'scaled in another line',
         'src/core/scaled-timeout.ts': 'scaled in another line',
         'src/core/scratch.ts': 'a pause',
         'src/dashboard/monitor/': 'pauses',

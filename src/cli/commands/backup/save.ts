@@ -36,8 +36,11 @@ export async function run(session: Session, { options: { machine, to } }: Invoca
   return { data: report, text: (theme) => render(report, theme) };
 }
 
-function render({ archive, machine, sizeBytes, path, durationMs }: SaveReport, { style, glyphs }: Theme): string {
+function render(
+  { archive, machine, sizeBytes, path, durationMs }: SaveReport,
+  { style, glyphs, waitedMs }: Theme,
+): string {
   const copied = path === undefined ? '' : `\n  copied to ${path}`;
-  const facts = style.dim(`${bytes(sizeBytes)}, ${formatDuration(durationMs)}`);
+  const facts = style.dim(`${bytes(sizeBytes)}, ${formatDuration(waitedMs ?? durationMs)}`);
   return `${style.green(glyphs.ok)} ${archive} on ${machine}  ${facts}${copied}`;
 }

@@ -48,12 +48,15 @@ export async function run(
   return changeResult(await renewCertificates(session.ctx, await session.spec(), choice, { confirm }), render);
 }
 
-function render({ cluster, changes, phases, skipped, durationMs }: ChangeReport, { style, glyphs }: Theme): string {
+function render(
+  { cluster, changes, phases, skipped, durationMs }: ChangeReport,
+  { style, glyphs, waitedMs }: Theme,
+): string {
   const left = skipped.map(({ name, reason }) => style.yellow(`${glyphs.warning} ${name} was skipped: ${reason}`));
   const steps = phases.reduce((sum, phase) => sum + phase.steps, 0);
   const done =
     changes === 0
       ? `nothing to renew in ${cluster}`
-      : `${cluster} uses its new certificates  ${style.dim(`${count(steps, 'step')}, ${formatDuration(durationMs)}`)}`;
+      : `${cluster} uses its new certificates  ${style.dim(`${count(steps, 'step')}, ${formatDuration(waitedMs ?? durationMs)}`)}`;
   return [`${style.green(glyphs.ok)} ${done}`, ...left].join('\n');
 }

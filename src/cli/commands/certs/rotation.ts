@@ -25,7 +25,7 @@ const NAMES: Readonly<Record<RotationKind, string>> = {
 };
 
 function render(report: RotateReport, theme: Theme): string {
-  const { style, glyphs } = theme;
+  const { style, glyphs, waitedMs } = theme;
   const { kind, state, stages, behind, durationMs } = report;
   const verdict = stages.length === 0 ? 'nothing to do' : state === undefined ? 'complete' : `in stage "${state}"`;
   const workloads =
@@ -34,7 +34,7 @@ function render(report: RotateReport, theme: Theme): string {
   const warning = `${glyphs.warning} these workloads loaded only the old CAs, and may need a restart before the next stage:`;
   const next = nextCommands(kind, state, stages.at(-1)?.stage);
   return [
-    `${style.green(glyphs.ok)} rotation of ${NAMES[kind]}: ${verdict}  ${style.dim(formatDuration(durationMs))}`,
+    `${style.green(glyphs.ok)} rotation of ${NAMES[kind]}: ${verdict}  ${style.dim(formatDuration(waitedMs ?? durationMs))}`,
     ...stages.map(
       ({ stage, steps, durationMs: took }) => `  ${stage.padEnd(9)} ${count(steps, 'step')}, ${formatDuration(took)}`,
     ),

@@ -82,7 +82,7 @@ function render({ defragmented, skipped, durationMs }: DefragReport, theme: Them
   const { style, glyphs } = theme;
   const end =
     defragmented.length > 0
-      ? `  ${style.dim(formatDuration(durationMs))}`
+      ? `  ${style.dim(formatDuration(theme.waitedMs ?? durationMs))}`
       : `${glyphs.ok} nothing to do; --force defragments the members anyway`;
   return [...defragmentedLines(defragmented, theme), ...skippedLines(skipped, theme), end].join('\n');
 }

@@ -22,6 +22,7 @@ export async function run({ ctx }: Session, { args: [name] }: Invocation<object,
   const text = `removed lab ${lab.exercise.name}`;
   return {
     data: { lab: lab.exercise.name, cluster, destroyed, durationMs },
-    text: ({ style, glyphs }) => `${style.green(glyphs.ok)} ${text}  ${style.dim(formatDuration(durationMs))}`,
+    text: ({ style, glyphs, waitedMs }) =>
+      `${style.green(glyphs.ok)} ${text}  ${style.dim(formatDuration(waitedMs ?? durationMs))}`,
   };
 }

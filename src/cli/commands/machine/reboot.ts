@@ -118,7 +118,10 @@ export async function run(
   return { data: report, text: (theme) => renderReboots(report, theme), exitCode };
 }
 
-export function renderReboots({ machines, skipped, durationMs }: RebootReport, { style, glyphs }: Theme): string {
+export function renderReboots(
+  { machines, skipped, durationMs }: RebootReport,
+  { style, glyphs, waitedMs }: Theme,
+): string {
   const lines = machines.map(({ name, rebooted, upgraded, earlier }) => {
     const what = rebooted ? 'rebooted' : earlier === undefined ? 'needs no reboot' : `not rebooted again: ${earlier}`;
     const packages = upgraded === undefined ? '' : `, ${count(upgraded, 'package')} upgraded`;
@@ -127,6 +130,6 @@ export function renderReboots({ machines, skipped, durationMs }: RebootReport, {
   return [
     ...lines,
     ...skipped.map(({ name, reason }) => style.yellow(`${glyphs.warning} ${name} was skipped: ${firstLine(reason)}`)),
-    `  ${style.dim(formatDuration(durationMs))}`,
+    `  ${style.dim(formatDuration(waitedMs ?? durationMs))}`,
   ].join('\n');
 }

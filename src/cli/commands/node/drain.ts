@@ -125,11 +125,11 @@ async function outageWarnings(ctx: Context, { spec, kube }: DrainTools, nodes: r
   return [...interruptionWarning(services), ...new Set(others)];
 }
 
-export function renderDrain({ nodes, durationMs }: NodeDrainReport, { style, glyphs }: Theme): string {
+export function renderDrain({ nodes, durationMs }: NodeDrainReport, { style, glyphs, waitedMs }: Theme): string {
   const lines = nodes.map(({ name, evicted, left }) => {
     const waiting = left.length === 0 ? '' : style.yellow(`, ${left.length} of them still running`);
     return `${style.green(glyphs.ok)} drained ${name}: ${count(evicted.length, 'pod')} evicted${waiting}`;
   });
   const undo = `quorate node uncordon ${nodes.map(({ name }) => name).join(' ')}`;
-  return [...lines, `  ${style.dim(formatDuration(durationMs))}  to uncordon: ${undo}`].join('\n');
+  return [...lines, `  ${style.dim(formatDuration(waitedMs ?? durationMs))}  to uncordon: ${undo}`].join('\n');
 }

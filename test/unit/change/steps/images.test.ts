@@ -15,6 +15,7 @@ import { recordingContext, useSandbox } from '../../artifacts/support/sandbox.ts
 import { planned, withFacts } from '../phases/scenario.ts';
 
 const sandbox = useSandbox();
+const isProxy = (image: string) => image.includes('/kube-proxy:');
 
 const CTR = `#!/bin/sh
 case $4 in ls) ;; import) cat > "$0.image" ;; label) echo "$5 $6" >> "$0.labels" ;; esac
@@ -25,7 +26,9 @@ it.each([
   ['on this host, as they are', false],
 ])('%s', async (_how, isDistant) => {
   const spec = makeSpec();
-  const observed = withFacts(await healthyCluster(spec), 'w1', ({ images }) => ({ images: images.slice(1) }));
+  const observed = withFacts(await healthyCluster(spec), 'w1', ({ images }) => ({
+    images: images.filter((one) => !isProxy(one)),
+  }));
   const machine = spec.machines.find(({ name }) => name === 'w1') ?? expect.fail('is in the cluster');
   const step = softwareSteps(spec, observed, machine).find(({ id }) => id === 'w1/images') ?? expect.fail('lacks one');
 
@@ -59,14 +62,28 @@ it.each([
   const path = archives[0]?.path ?? expect.fail('was asked for');
   expect(sent).toEqual([isDistant ? `${path}.gz` : path]);
   expect((await readFile(`${ctr}.image`)).equals(await readFile(path))).toBe(true);
-  const [reference] = observed.machines.cp1?.facts?.images ?? [];
+  const reference = observed.machines.cp1?.facts?.images.find(isProxy);
   expect(await readFile(`${ctr}.labels`, 'utf8')).toBe(`${reference} io.cri-containerd.pinned=pinned\n`);
+});
+
+it('sends each machine only what it runs, in a lane of its own', async () => {
+  const spec = makeSpec();
+  const without = ({ images }: { images: readonly string[] }) => ({
+    images: images.filter((one) => !one.includes('/kube-')),
+  });
+  const observed = withFacts(withFacts(await healthyCluster(spec), 'w1', without), 'cp1', without);
+  expect(spec.machines.flatMap((machine) => softwareSteps(spec, observed, machine))).toMatchObject([
+    { lane: 'cp1', title: expect.stringContaining('load 4 images') },
+    { lane: 'w1', title: 'load 1 image (kube-proxy)' },
+  ]);
 });
 
 it('pins images that an earlier release has loaded', async () => {
   const spec = makeSpec();
-  const observed = withFacts(await healthyCluster(spec), 'w1', ({ images }) => ({ pinnedImages: images.slice(1) }));
-  expect(planned(spec, observed)).toMatchObject([{ id: 'w1/images', title: 'pin 1 image (kube-apiserver)' }]);
+  const observed = withFacts(await healthyCluster(spec), 'w1', ({ images }) => ({
+    pinnedImages: images.filter((one) => !isProxy(one)),
+  }));
+  expect(planned(spec, observed)).toMatchObject([{ id: 'w1/images', title: 'pin 1 image (kube-proxy)' }]);
 });
 
 it("unpins the images of a former version, and not those of the machine's owner", async () => {

@@ -134,6 +134,6 @@ function render({ alarms, revision, defragmented, skipped, durationMs }: ClearRe
     ...(revision === undefined ? [] : [`  compacted to revision ${revision}`]),
     ...defragmentedLines(defragmented, theme),
     ...skippedLines(skipped, theme),
-    `${style.green(glyphs.ok)} ${cleared}  ${style.dim(formatDuration(durationMs))}`,
+    `${style.green(glyphs.ok)} ${cleared}  ${style.dim(formatDuration(theme.waitedMs ?? durationMs))}`,
   ].join('\n');
 }

@@ -1,0 +1,46 @@
+// Compiles upstream's programs for tests, with the modules and flags of the cluster's Kubernetes.
+import { mkdir } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { findGo, projects } from '../../../src/artifacts/build/index.ts';
+import { downloadModules, writeWrapperModule } from '../../../src/artifacts/build/modules.ts';
+import { modulesOf } from '../../../src/artifacts/build/projects.ts';
+import { goEnv } from '../../../src/artifacts/build/tools.ts';
+import { buildDir } from '../../../src/artifacts/cache.ts';
+import type { GoModule } from '../../../src/artifacts/recipe-types.ts';
+import { runCommand } from '../../../src/core/command.ts';
+import { silentContext } from '../../../src/core/context.ts';
+import { VERSION } from '../cli.ts';
+import { DEADLINE_MS } from '../wait.ts';
+
+export interface Workspace {
+  readonly directory: string;
+  /** The source tree of Kubernetes. */
+  readonly sources: string;
+  /** Returns the path of the program. Minutes the first time, then seconds. */
+  compile(what: 'program' | 'tests', source: string): Promise<string>;
+}
+
+/** `module`: another project, which is compiled with Kubernetes' versions of their shared libraries. */
+export async function openWorkspace(name: string, module?: GoModule): Promise<Workspace> {
+  const ctx = silentContext();
+  const go = (await findGo(ctx))?.path ?? 'go';
+  const lead = projects.kubernetes(VERSION);
+  const build = { lead, projects: [module ? { ...lead, modules: [module], builtWith: lead } : lead], recipes: [] };
+  const directory = buildDir(`${name}-${VERSION}`);
+  await mkdir(directory, { recursive: true });
+  const modules = await downloadModules(ctx, go, directory, modulesOf(build));
+  await writeWrapperModule(ctx, go, directory, build, modules);
+  // The flags of src/artifacts/build/compile.ts: most packages are in Go's cache with them.
+  const flags = ['-trimpath', '-gcflags=all=-dwarf=false', `-ldflags=-s -w ${lead.flags.join(' ')}`];
+  const options = { cwd: directory, env: goEnv(false), timeoutMs: 6 * DEADLINE_MS };
+  return {
+    directory,
+    sources: modules[0]?.dir ?? '',
+    compile: async (what, source) => {
+      const program = join(directory, what === 'tests' ? 'specs' : basename(source));
+      const verb = what === 'tests' ? ['test', '-c', '-vet=off'] : ['build'];
+      await runCommand(ctx, [go, ...verb, ...flags, '-o', program, source], options);
+      return program;
+    },
+  };
+}
