@@ -14,8 +14,8 @@ import { loadStandIns } from './images.ts';
 import { NEED_UPSTREAMS_IMAGES } from './not-run.ts';
 
 const PROGRESS = join(ROOT, `coverage/conformance-${VERSION}.txt`);
-/** Most tests wait for pods. Two cores carry this many at a time. */
-const lanes = new Semaphore(6);
+/** With more on two cores, API servers miss HAProxy's checks, and it closes their connections. */
+const lanes = new Semaphore(4);
 /** The program needs seconds of CPU time to start. */
 const BATCH = 8;
 
@@ -45,7 +45,10 @@ function inBatches(names: readonly string[], queue: Semaphore): (name: string) =
 }
 
 async function run(batch: readonly string[]): Promise<ReadonlyMap<string, string>> {
-  const failures = await runSpecs(program, batch, await kubeconfigPath());
+  // A test that panics takes the report of its batch with it.
+  const failures = await runSpecs(program, batch, await kubeconfigPath()).catch(
+    (error: Error) => new Map(batch.map((name) => [name, `its batch crashed: ${error.message.slice(-3000)}`])),
+  );
   mkdirSync(dirname(PROGRESS), { recursive: true });
   for (const name of batch) {
     (failures.has(name) ? failed : passed).add(name);

@@ -21,6 +21,7 @@ const VERBS: Readonly<Record<string, readonly [string, () => Promise<unknown>]>>
   resume: ['', () => hosts.start().then(() => awaitSettled(hosts, sinceMs))],
   save: ['LABEL', () => hosts.save(first)],
   reset: ['LABEL', () => hosts.reset(first).then(() => awaitSettled(hosts, sinceMs))],
+  destroy: ['HOST…', () => hosts.destroy(first, ...rest)],
   remove: ['', () => hosts.remove()],
 };
 

@@ -52,8 +52,8 @@ async function commands(programs: readonly TarEntry[], scratch: string): Promise
   const { stdout } = await execa(scratch, ['--list'], { argv0: 'busybox' });
   return [
     ...stdout.split('\n').map((name) => linkEntry(`usr/bin/${name}`, 'busybox')),
-    // Unlike upstream's BusyBox, Debian's drops variables with a dash in their names.
-    linkEntry('usr/bin/sh', 'bash'),
+    // Debian's BusyBox drops variables with a dash in their names. Tests of those run `sh`, and others /bin/sh.
+    linkEntry('usr/local/bin/sh', '/usr/bin/bash'),
   ];
 }
 
