@@ -35,6 +35,17 @@ export async function createAccount(moto: Emulator): Promise<Account> {
     moto,
     `ec2 create-security-group --group-name nodes --description nodes --vpc-id ${vpc} ${tagged('security-group')} --query GroupId`,
   );
+  // The controller puts load balancers into subnets with a route to a gateway.
+  const gateway = await ask(moto, 'ec2 create-internet-gateway --query InternetGateway.InternetGatewayId');
+  await ask(moto, `ec2 attach-internet-gateway --internet-gateway-id ${gateway} --vpc-id ${vpc}`);
+  const table = await ask(
+    moto,
+    `ec2 describe-route-tables --filters Name=vpc-id,Values=${vpc} --query RouteTables[0].RouteTableId`,
+  );
+  await ask(
+    moto,
+    `ec2 create-route --route-table-id ${table} --destination-cidr-block 0.0.0.0/0 --gateway-id ${gateway}`,
+  );
   const instances = CONTROL_PLANES.map(async (name, index) => {
     const zone = REGION + 'abc'[index];
     const subnet = await ask(

@@ -36,6 +36,10 @@ async function standIns({ sources, compile }: Workspace): Promise<Record<string,
   return {
     agnhost: { ...agnhost, files: [...(agnhost.files ?? []), ...(await Promise.all(tls))] },
     busybox: { entrypoint: [], cmd: ['sh'], packages: [] },
+    nonewprivs: {
+      entrypoint: ['/nnp'],
+      files: [await copyOf(await compile('program', 'k8s.io/kubernetes/test/images/nonewprivs'), 'nnp', 0o6755)],
+    },
     nonroot: { entrypoint: [], cmd: ['sh'], packages: [], user: '1234' },
     'glibc-dns-testing': { entrypoint: [], cmd: ['bash'], packages: ['bind9-dnsutils', 'libc-bin'] },
     kitten: await animal('kitten'),
