@@ -18,6 +18,8 @@ import { cacheDir } from '../core/paths.ts';
 
 /** Several versions of quorate and Node.js may take turns. */
 const KEPT = 24;
+/** QUORATE_CACHE_DIR may name a directory in which the user has a folder `code`. */
+const OWN_FILE = /^\d+-\d+-[\d.]+-v\d.*-\d+-[a-z]+(\.\d+)?$/;
 /** These get the functions that they run compiled in advance. Other commands share one file. */
 const DAILY = ['kubectl', 'status', 'health', 'plan', 'up'];
 
@@ -51,7 +53,9 @@ function writeCode(script: Script): void {
     mkdirSync(directory, { recursive: true });
     writeFileSync(temporary, script.createCachedData(), { mode: 0o600, flag: 'wx', flush: true });
     renameSync(temporary, file);
-    const paths = readdirSync(directory).map((name) => join(directory, name));
+    const paths = readdirSync(directory)
+      .filter((name) => OWN_FILE.test(name))
+      .map((name) => join(directory, name));
     for (const path of paths.sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs).slice(KEPT)) rmSync(path);
   } catch {
     try {

@@ -99,6 +99,6 @@ export async function explainOwnersParts(kube: KubeClient, to: string): Promise<
       : []),
     ...(hasApplyPhases(to)
       ? []
-      : [{ warning: `kubeadm ${to} writes the DaemonSet kube-proxy anew, without your changes to it` }]),
+      : [{ warning: `kubeadm ${to} replaces the DaemonSet kube-proxy, without your changes to it` }]),
   ];
 }

@@ -260,6 +260,17 @@ describe('the bundled CLI', () => {
     expect(await version('/dev/null/none')).toMatchObject({ stdout, stderr: '' });
   });
 
+  it('deletes old compiled code, and no file of the user', async () => {
+    const code = join(dir, 'home/code');
+    mkdirSync(code, { recursive: true });
+    const numbers = Array.from({ length: 30 }, (_, at) => at);
+    for (const at of numbers)
+      for (const name of [`notes-${at}`, `${at}-9-1.5-v20.19.0-3-status`]) writeFileSync(join(code, name), '');
+    await execa(launcher, ['--version'], { env: { QUORATE_CACHE_DIR: join(dir, 'home') } });
+    const left = readdirSync(code);
+    expect([left.filter((name) => name.startsWith('notes')).length, left.length]).toEqual([30, 54]);
+  });
+
   it('names its source files in the stacks of --debug', async () => {
     expect((await quorate('validate', 'missing.yaml', '--debug')).stderr).toMatch(/src\/spec\/load\.ts:\d+/);
   });
