@@ -29,7 +29,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     local: NO,
     ssh: NO,
     adopted: 'adopt/life',
-    never: 'CRI-O, RPM systems, dual stack, versions before v1.36; real kubespray, Cilium and Cluster API',
+    never: 'CRI-O, RPM systems, dual stack; real kubespray, Cilium and Cluster API',
   },
   'changed settings': { local: 'clusters/settings', ssh: SSH, adopted: 'adopt/joins' },
   'minor upgrade': {
@@ -63,7 +63,12 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     adopted: 'adopt/life',
     never: 'with Cilium or Calico; a DaemonSet with the variables of Cilium stands in',
   },
-  '`machine reboot`': { local: 'clusters/reboot', ssh: SSH, never: 'a reboot into a new kernel' },
+  '`machine reboot`': {
+    local: 'clusters/reboot',
+    ssh: SSH,
+    adopted: 'adopt/life',
+    never: 'a reboot into a new kernel',
+  },
   '`node drain`': { local: 'look/drain' },
   '`node fence`': { local: 'clusters/reboot', ssh: SSH, never: 'a real `powerOffCommand`' },
   'etcd maintenance': { local: 'change/etcd', adopted: 'adopt/operate' },

@@ -5,7 +5,7 @@ import { QuorateError } from '../../core/errors.ts';
 import { ifPresent, isPresent } from '../../core/reading.ts';
 import { sleep } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { RECORD_NAME } from '../../node/cluster-record.ts';
+import { RECORD_ETCD_KEY } from '../../node/cluster-record.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { FORMED_PATH } from '../../node/paths.ts';
 import type { Observation } from '../observe/observed.ts';
@@ -92,12 +92,7 @@ async function lacksNamespace(ctx: Context, machine: Machine, uid: string): Prom
 
 /** Reads the cluster record from the member's own data, because the endpoint may lead to either side. */
 async function readRecorded(ctx: Context, machine: Machine): Promise<SplitSide['recorded']> {
-  const argv = etcdctl(
-    'get',
-    `/registry/configmaps/kube-system/${RECORD_NAME}`,
-    '--consistency=s',
-    '--print-value-only',
-  );
+  const argv = etcdctl('get', RECORD_ETCD_KEY, '--consistency=s', '--print-value-only');
   const { exitCode, stdout } = await machine.exec(ctx, argv, { allowFailure: true, timeoutMs: 15_000 });
   const addresses = [...stdout.matchAll(/"address":"([^"]+)"/g)].map(([, address = '']) => address);
   const isUnreadable = exitCode !== 0 || (addresses.length === 0 && stdout.trim() !== '');

@@ -1,4 +1,5 @@
 // Backups that control planes make by themselves (ADR 0012).
+
 import { memoizeByObject } from '../../core/per-object.ts';
 import { shellQuote } from '../../core/text.ts';
 import { ARCHIVE_SUFFIXES, CIPHER_FORMATS, cipherNameOf } from '../../spec/backup-ciphers.ts';
@@ -6,6 +7,7 @@ import { clusterFileText } from '../../spec/export.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec, type S3Spec } from '../../spec/types.ts';
 import { nodeBackend } from '../backend.ts';
 import { BACKUP_PATH, BACKUP_SERVICE, BACKUP_TIMER, backupTimer, backupUnit } from '../backup-units.ts';
+import { RECORD_ETCD_KEY } from '../cluster-record.ts';
 import { type Component, PLACEMENTS, unitPath } from '../component.ts';
 import { KEYSPACE_QUERY, KEYSPACE_SUMMARY_AWK } from '../etcd-keys.ts';
 import { type RenderedFile, rootFile, scriptFile, textFile } from '../file.ts';
@@ -72,6 +74,7 @@ export function encryptedIdentityPath(spec: ClusterSpec): string {
 function backupScript(spec: ClusterSpec): string {
   const cipher = cipherNameOf(spec);
   const constants = {
+    CLUSTER_RECORD_KEY: RECORD_ETCD_KEY,
     CONTENT_AWK: KEYSPACE_SUMMARY_AWK,
     CONTENT_QUERY: KEYSPACE_QUERY,
     SEAL: cipher,

@@ -90,22 +90,32 @@ has_recipient() {
   grep -q "^$RECIPIENT_PREFIX" "$etc/recipients" 2>/dev/null
 }
 
-# The timer can fire while `up` still builds this machine. After the timeout, the attempt records what is missing.
+# A member answers. Before this machine's first backup, it must also have the cluster record: a new etcd is empty.
+has_cluster() {
+  for endpoint in $etcd_endpoints; do
+    found=$(ETCDCTL_ENDPOINTS=$endpoint etcdctl get "$CLUSTER_RECORD_KEY" --consistency=s --keys-only) || continue
+    [ -n "$found" ] || [ -e "$state/state.json" ] || continue
+    return 0
+  done
+  return 1
+}
+
+# The timer fires before etcd runs: during `up`, and at boot for a missed backup. After the timeout, the attempt fails.
 await_cluster() {
   tries=$((60 * TIME_FACTOR))
-  until [ "$tries" -eq 0 ] || { has_recipient && (choose_member) 2>/dev/null; }; do
+  until [ "$tries" -eq 0 ] || { has_recipient && has_cluster 2>/dev/null; }; do
     tries=$((tries - 1))
     sleep 10
   done
 }
 
 run() {
+  [ -z "${TRIGGER_UNIT:-}" ] || await_cluster
   install -d -m 0700 "$state"
   exec 9>> "$state/lock"
   flock -w $((60 * TIME_FACTOR)) 9 || fail 'another backup is in progress on this machine'
   delete_trees "$stage"
   install -d -m 0700 "$stage"
-  [ -z "${TRIGGER_UNIT:-}" ] || [ -e "$state/state.json" ] || await_cluster
   put_state '.lastAttempt = (now | floor | todate) | .outcome = "running" | del(.error)'
   code=0
   # A process of its own, so that its first failing command ends it, but not this one.

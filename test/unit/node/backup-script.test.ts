@@ -158,27 +158,30 @@ esac
   });
 
   it.each([
-    ['its key', 'etc/quorate/backup/recipients'],
-    ['etcd', 'bin/etcdctl'],
-  ])('that the timer starts on a new machine waits for %s', (_what, path) => {
+    ['its key, on a new machine', 'etc/quorate/backup/recipients', '', false],
+    ['etcd, on a new machine', 'bin/etcdctl', 'exit 1\n', false],
+    ['the cluster record in an empty etcd', 'fields', '', false],
+    ['etcd, after a reboot', 'bin/etcdctl', 'exit 1\n', true],
+  ])('that the timer starts waits for %s', (_what, path, meanwhile, hasRun) => {
     setUp();
+    if (hasRun) put('state/state.json', '{"outcome":"ok"}');
     renameSync(join(dir, path), join(dir, 'late'));
-    put(path, 'exit 1\n', 0o755);
+    put(path, meanwhile, 0o755);
     put('bin/sleep', `mv ${dir}/late ${dir}/${path}\n`, 0o755);
     expect(backup('run', BY_TIMER)).toMatchObject({ status: 0 });
-    expect(state().outcome).toBe('ok');
+    expect([state().outcome, names().length]).toEqual(['ok', 2]);
   });
 
-  it('that the timer starts fails if the key never comes, and the next one does not wait', () => {
+  it.each([
+    ['the timer starts fails after the wait', BY_TIMER, true],
+    ['an operator starts fails at once', {}, false],
+  ])('that %s if it has no key', (_how, variables, hasWaited) => {
     setUp();
     put('etc/quorate/backup/recipients', '');
     put('bin/sleep', `touch ${dir}/waited\n`, 0o755);
-    for (const hasWaited of [true, false]) {
-      rmSync(join(dir, 'waited'), { force: true });
-      backup('run', BY_TIMER);
-      expect(state()).toMatchObject({ outcome: 'failed', error: expect.stringContaining('names no recipient') });
-      expect(existsSync(join(dir, 'waited'))).toBe(hasWaited);
-    }
+    backup('run', variables);
+    expect(state()).toMatchObject({ outcome: 'failed', error: expect.stringContaining('names no recipient') });
+    expect(existsSync(join(dir, 'waited'))).toBe(hasWaited);
   });
 
   it('keeps the record of its last success when the next attempt fails', () => {
