@@ -97,6 +97,7 @@ export async function terminateApiServer(ctx: Context, remote: Machine): Promise
   const server = await runningApiServer(ctx, remote);
   if (server === undefined) return;
   await remote.exec(ctx, ['sh', '-c', 'kill -TERM "$1"', 'kill', server.pid], { allowFailure: true });
+  if (server.delaySeconds === 0) return;
   ctx.emit('note', { text: `${remote.name}: its API server serves for another ${server.delaySeconds} s` });
   await sleep(server.delaySeconds * 1000, ctx);
 }

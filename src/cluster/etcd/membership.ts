@@ -75,7 +75,10 @@ export interface MemberStatus {
 
 /** Throws COMMAND_FAILED while the member does not answer. */
 export async function readMemberStatus(ctx: Context, machine: Machine): Promise<MemberStatus> {
-  const { stdout } = await machine.exec(ctx, etcdctl('endpoint', 'status', '-w', 'json'), TIMEOUT);
+  const argv = etcdctl('endpoint', 'status', '-w', 'json');
+  const { exitCode, stdout, stderr } = await machine.exec(ctx, argv, { ...TIMEOUT, allowFailure: true });
+  if (exitCode !== 0)
+    throw new QuorateError('COMMAND_FAILED', `the etcd member on ${machine.name} does not answer: ${lastLine(stderr)}`);
   const [entry] =
     parseJson<{ Status: { header: { member_id: string }; leader?: string; version?: string; dbSize?: number } }[]>(
       stdout,
