@@ -98,7 +98,7 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
     ]);
     expect([states(), readRecord(root).next]).toEqual([['passed', 'failed', 'passed', 'passed'], undefined]);
     expect(chosen('failed')).toEqual(['change/scale']);
-    expect(renderParts(TESTS, readRecord(root))).toMatch(/basics +1 of 2 .* change\/scale\n.*total +3 of 4/s);
+    expect(renderParts(TESTS, readRecord(root))).toMatch(/machines +0 of 1 .* change\/scale\n.*total +3 of 4/s);
   });
 
   it('resumes at the file where it stopped, after an edit, a rerun of another file, and in another clone', async () => {
@@ -150,7 +150,7 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
   });
 
   it('chooses by part, suite and test, and refuses other words', () => {
-    expect(chosen('adoption', 'change', 'change/etcd')).toEqual(['change/etcd', 'change/scale', 'adopt/restore']);
+    expect(chosen('recovery', 'change', 'change/etcd')).toEqual(['change/etcd', 'change/scale', 'adopt/restore']);
     expect(() => chosen('chnage')).toThrow(/chnage .* basics/);
   });
 
