@@ -48,7 +48,8 @@ export function useShape(letter: string, name: string, prefix: string, options: 
   const access = ['--kubeconfig', kubeconfig, '--ssh-user', 'root', '--ssh-key', hosts.ssh.keyPath];
   const logged = async (args: readonly string[]): Promise<CliResult> => {
     const result = await quorate(args, { env });
-    process.stdout.write(`$ quorate ${args.join(' ')}\n${result.stderr}\n${result.stdout}\nexit ${result.exitCode}\n`);
+    const stdout = args[0] === 'kubeconfig' ? '(a private key)' : result.stdout;
+    process.stdout.write(`$ quorate ${args.join(' ')}\n${result.stderr}\n${stdout}\nexit ${result.exitCode}\n`);
     return result;
   };
 
