@@ -3,6 +3,7 @@
 import { SERIAL_LANE, type Step } from '../change/step.ts';
 import type { Toolbox } from '../change/toolbox.ts';
 import { readMemberStatus } from '../cluster/etcd/membership.ts';
+import { whyNotReady } from '../cluster/kube/probe.ts';
 import { COMPONENT_LEASES, readLeases, readNodeHeartbeat } from '../cluster/kube/read.ts';
 import type { Observation } from '../cluster/observe/observed.ts';
 import { runsEtcd } from '../cluster/view.ts';
@@ -38,7 +39,7 @@ export async function awaitMachine(
       if (!knowsLeader) return 'its etcd member has no leader';
     }
     const probe = machine.role === 'control-plane' ? await tools.probe(ctx, address) : { ready: true };
-    if (!probe.ready) return `its API server is not ready: ${probe.detail ?? 'no answer'}`;
+    if (!probe.ready) return whyNotReady(probe);
     const kube = await tools.kube(ctx);
     const isUnresponsive = isNode(machine) && (await readNodeHeartbeat(kube, name)) < begun - LEASE_MS;
     if (isUnresponsive) return 'its kubelet has not renewed its Lease';

@@ -130,6 +130,8 @@ async function keep(
         if (exitCode === TAKEN)
           lost.abort(new QuorateError('LOCKED', `${name}: another operator has taken over the cluster`));
       } catch (error) {
+        // The reboot's own wait reports a machine that stays down.
+        if (holder.verb === REBOOT_VERB) return;
         ctx.emit('note', { text: `${name}: the lock's heartbeat failed: ${messageOf(error)}` });
       }
     }),

@@ -2,6 +2,7 @@
 
 import { readMemberStatus } from '../../cluster/etcd/membership.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
+import { whyNotReady } from '../../cluster/kube/probe.ts';
 import { readNodeHeartbeat, readNodeState } from '../../cluster/kube/read.ts';
 import type { KubeState } from '../../cluster/kube/types.ts';
 import { awaitsNetwork } from '../../cluster/kube/without-network.ts';
@@ -62,7 +63,7 @@ export async function waitUntilHealthy(ctx: Context, tools: Toolbox, wanted: Hea
         const seconds = scaled(NOT_THERE_MS) / 1000;
         throw new QuorateError('NODE_NOT_GOOD', `${wanted.machine} has had no kube-apiserver process for ${seconds} s`);
       }
-      if (!probe.ready) return `its API server is not ready: ${probe.detail ?? 'no answer'}`;
+      if (!probe.ready) return whyNotReady(probe);
     }
     if (wanted.pods === undefined && wanted.kubelet === undefined) return true;
     const kube = await tools.kube(ctx);

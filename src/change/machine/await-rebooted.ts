@@ -4,6 +4,7 @@
 import { readMemberStatus } from '../../cluster/etcd/membership.ts';
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import { isDaemonSetPod, isReady, MIRROR_ANNOTATION, podName, podsOnNode } from '../../cluster/kube/pods.ts';
+import { whyNotReady } from '../../cluster/kube/probe.ts';
 import { readNode } from '../../cluster/kube/read-node.ts';
 import { awaitsNetwork } from '../../cluster/kube/without-network.ts';
 import { runsEtcd } from '../../cluster/view.ts';
@@ -57,8 +58,8 @@ async function serverProblem(ctx: Context, tools: Toolbox, machine: MachineSpec)
   if (runsEtcd(spec, machine) && !(await readMemberStatus(ctx, remote)).knowsLeader)
     return 'its etcd member has no leader';
   if (machine.role === 'control-plane') {
-    const { ready, detail } = await tools.probe(ctx, remote.address);
-    if (!ready) return `its API server is not ready: ${detail ?? 'no answer'}`;
+    const probe = await tools.probe(ctx, remote.address);
+    if (!probe.ready) return whyNotReady(probe);
   }
   if (!loadBalancers(spec).some(({ name }) => name === machine.name)) return undefined;
   for (const unit of [spec.loadBalancer.type, 'keepalived']) {

@@ -18,6 +18,12 @@ export interface ApiProbe {
   readonly detail?: string;
 }
 
+/** For a wait on one machine: `its API server is not ready: etcd`. */
+export function whyNotReady({ detail = 'no answer' }: Pick<ApiProbe, 'detail'>): string {
+  return `its API server is ${NOT_READY}${detail.replace(NOT_READY, '')}`;
+}
+
+const NOT_READY = 'not ready: ';
 /** Twice HAProxy's own check time-out leaves room for a busy machine; longer would hold up `status`. */
 const PROBE_TIMEOUT_MS = 2_000;
 /** Longer, because an SSH command has to start first. */
@@ -66,6 +72,6 @@ function readAnswer(status: number, body: string): ApiProbe {
   const failed = body.split('\n').flatMap((line) => /^\[-\](\S+)/.exec(line)?.[1] ?? []);
   // Until the default roles exist, an anonymous client may not read /readyz.
   const isStarting = failed.length > 0 ? failed.every((name) => name.startsWith('poststarthook/')) : status === 403;
-  const detail = failed.length > 0 ? `not ready: ${failed.join(', ')}` : `HTTP ${status}`;
+  const detail = failed.length > 0 ? `${NOT_READY}${failed.join(', ')}` : `HTTP ${status}`;
   return { ready: false, ...(isStarting ? { starting: true } : {}), detail };
 }
