@@ -3,7 +3,13 @@ import { hasCode, messageOf } from '../../core/errors.ts';
 import { hostPort } from '../../core/host-port.ts';
 import { count } from '../../core/terminal/format.ts';
 import { firstLine, parseJson } from '../../core/text.ts';
-import { JOBS, MONITORING_NAMESPACE, monitoringServiceIps, PROMETHEUS_PORT } from '../../node/monitoring/names.ts';
+import {
+  ALERTMANAGER_PORT,
+  JOBS,
+  MONITORING_NAMESPACE,
+  monitoringServiceIps,
+  PROMETHEUS_PORT,
+} from '../../node/monitoring/names.ts';
 import { abbreviateNames } from '../health/condition.ts';
 import { hasJustStarted } from '../health/starting.ts';
 import { httpStatus } from '../kube/client.ts';
@@ -47,7 +53,15 @@ interface Target {
   readonly lastError: string;
 }
 
+interface TargetsResponse {
+  readonly data?: { readonly activeTargets?: readonly Target[] };
+}
+
 const MONITORING = `quorate kubectl -n ${MONITORING_NAMESPACE}`;
+const SHOW_SERVICES = {
+  command: `${MONITORING} get service,endpointslices,networkpolicies`,
+  does: 'shows whether the Services have endpoints, and what may block them',
+};
 
 export const scrapeTargets: Job = {
   id: 'scrapes',
@@ -56,39 +70,31 @@ export const scrapeTargets: Job = {
   name: 'Prometheus',
   pods: { namespace: MONITORING_NAMESPACE, names: ['prometheus', 'alertmanager'] },
   check: async (input) => {
-    type Answers = { readonly activeTargets?: readonly Target[]; readonly activeAlertmanagers?: readonly unknown[] };
-    const answers = await Promise.all(
-      ['targets?state=active', 'alertmanagers'].map((path) => ask<Answers>(input, path)),
-    );
-    const {
-      activeTargets = [],
-      activeAlertmanagers = [],
-      error,
-    } = Object.assign({}, ...answers) as Answers & { error?: string };
-    const services = {
-      command: `${MONITORING} get service,endpointslices,networkpolicies`,
-      does: 'shows whether the Services have endpoints, and what may block them',
-    };
-    if (error !== undefined)
-      return { summary: '', problems: [{ found: `Prometheus does not answer: ${error}`, ...services }] };
-    const lonely =
-      activeAlertmanagers.length > 0
-        ? []
-        : [{ found: 'Prometheus finds no Alertmanager, so no alert is sent', ...services }];
-    const up = activeTargets.filter(({ health }) => health === 'up');
+    const address = hostPort(monitoringServiceIps(input.fleet.spec).prometheus, PROMETHEUS_PORT);
+    const { body, error } = await askFromMachine(input, [`http://${address}/api/v1/targets?state=active`]);
+    const targets = (parseJson(body) as TargetsResponse | undefined)?.data?.activeTargets;
+    if (targets === undefined) {
+      const found = `Prometheus does not answer: ${error ?? 'its response lists no targets'}`;
+      return { summary: '', problems: [{ found, ...SHOW_SERVICES }] };
+    }
+    const up = targets.filter(({ health }) => health === 'up');
     return {
-      summary: `${up.length} of ${count(activeTargets.length, 'target')}`,
-      problems: [...blindJobs(activeTargets), ...lonely],
+      summary: `${up.length} of ${count(targets.length, 'target')}`,
+      problems: [...blindJobs(targets), ...(await undiscoveredAlertmanager(input, targets))],
     };
   },
 };
 
-async function ask<T>(input: JobInput, path: string): Promise<T | { readonly error: string }> {
-  const address = hostPort(monitoringServiceIps(input.fleet.spec).prometheus, PROMETHEUS_PORT);
-  const { body, error = 'its response is not JSON' } = await askFromMachine(input, [
-    `http://${address}/api/v1/${path}`,
-  ]);
-  return (parseJson(body) as { data?: T } | undefined)?.data ?? { error };
+/** Prometheus' own list of Alertmanagers proves nothing: it always has the fixed address. */
+async function undiscoveredAlertmanager(input: JobInput, targets: readonly Target[]): Promise<readonly JobProblem[]> {
+  if (targets.some(({ labels }) => labels.job === JOBS.alertmanager)) return [];
+  const address = hostPort(monitoringServiceIps(input.fleet.spec).alertmanager, ALERTMANAGER_PORT);
+  const { error } = await askFromMachine(input, [`http://${address}/-/ready`, '--fail']);
+  const found =
+    error === undefined
+      ? 'Prometheus finds no Alertmanager in DNS, so each alert reaches only one replica'
+      : `Prometheus finds no Alertmanager, so no alert is sent: ${error}`;
+  return [{ found, ...SHOW_SERVICES }];
 }
 
 /** One target that is down is that machine's fault, and has an alert. */
