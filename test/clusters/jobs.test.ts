@@ -154,6 +154,8 @@ it('notices the second way to break each', async () => {
   await run('label node w1 w2 node.kubernetes.io/exclude-from-external-load-balancers=');
   // kubernetes-sigs/metrics-server#399
   await patch('-n kube-system service metrics-server', '/spec/ports/0/targetPort', 4443);
+  // The API server's open connection outlives the change.
+  await run('-n kube-system rollout restart deployment metrics-server');
   // prometheus-operator/prometheus-operator#2939
   await patch('-n quorate-monitoring service alertmanager-peers', '/spec/selector', { app: 'other' });
   await until('Traefik has restarted', async () => {
@@ -166,7 +168,7 @@ it('notices the second way to break each', async () => {
     /metrics API does not answer/,
     /no Alertmanager/,
     /every worker has the label/,
-    /default\/second/,
+    /default\/second: (?!running PreBind)/,
     /not read default\/new/,
   ])
     expect(found).toMatch(cause);

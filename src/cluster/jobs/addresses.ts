@@ -89,7 +89,7 @@ async function unassigned({ kube, observed }: JobInput, services: readonly V1Ser
   const [notes, stuck]: [Pick<JobProblem, 'found' | 'command'>[], string[]] = [[], []];
   for (const service of services) {
     const { namespace = '', name = '', annotations = {} } = service.metadata ?? {};
-    const why = await lastWarning(kube, namespace, name);
+    const why = await lastWarning(kube, 'Service', service.metadata);
     // Events expire after an hour.
     const hasWish = service.spec?.loadBalancerIP || Object.keys(annotations).some((key) => key.startsWith('metallb.'));
     const isOld = observed.takenAtMs - changedAt(service).getTime() > 3_000_000;

@@ -35,8 +35,8 @@ export const provisionClaims: Job = {
     }));
     const byReason = new Map<string, string[]>();
     for (const claim of waiting.filter((one) => !unsupported(one))) {
-      const { namespace = '', name = '', annotations = {}, managedFields = [] } = claim.metadata ?? {};
-      const warning = await lastWarning(kube, namespace, name);
+      const { annotations = {}, managedFields = [] } = claim.metadata ?? {};
+      const warning = await lastWarning(kube, 'PersistentVolumeClaim', claim.metadata);
       const asked = managedFields.find(({ manager }) => manager === 'kube-controller-manager')?.time;
       const isIgnored = 'volume.kubernetes.io/selected-node' in annotations && isOverdue(observed, asked);
       if (warning === undefined && !isIgnored) continue;

@@ -76,7 +76,7 @@ interface Managed {
 }
 
 async function workloadReason(kube: KubeClient, workload: Workload, object: WorkloadObject): Promise<string> {
-  const { namespace, kind, name, desired } = workload;
+  const { namespace, kind, desired } = workload;
   if (desired === 0) return kind === 'Deployment' ? 'it is scaled to 0' : 'it matches no node';
   const labels = Object.entries(object.spec?.selector?.matchLabels ?? {});
   const pods = await kube.list('Pod', {
@@ -87,7 +87,7 @@ async function workloadReason(kube: KubeClient, workload: Workload, object: Work
   if (pod !== undefined) return podNotReadyReason(kube, pod);
   // Pod creation may be failing. A Deployment reports that in a condition, a DaemonSet only in events.
   const failure = object.status?.conditions?.find(({ type, status }) => type === 'ReplicaFailure' && status === 'True');
-  return failure?.message ?? (await lastWarning(kube, namespace, name)) ?? 'its pods have not been created yet';
+  return failure?.message ?? (await lastWarning(kube, kind, workload)) ?? 'its pods have not been created yet';
 }
 
 /** Why a pod is not ready, in one line. Throws API_UNREACHABLE, KUBE_FAILED. */
@@ -106,7 +106,7 @@ export async function podNotReadyReason(kube: KubeClient, pod: V1Pod): Promise<s
     return said === undefined ? `${how}${exitOf(container)}` : `${how}: ${said}`;
   }
   if (waiting?.message) return `${waiting.reason}: ${waiting.message}`;
-  const warning = await lastWarning(kube, metadata?.namespace ?? '', metadata?.name ?? '');
+  const warning = await lastWarning(kube, 'Pod', metadata);
   return warning ?? status?.message ?? waiting?.reason ?? 'it is starting';
 }
 
@@ -137,8 +137,14 @@ async function lastWords(kube: KubeClient, { metadata }: V1Pod, container: V1Con
 }
 
 /** The newest warning about an object; undefined when there is none. Events are kept for an hour. */
-export async function lastWarning(kube: KubeClient, namespace: string, name: string): Promise<string | undefined> {
-  const events = await kube.list('Event', { namespace, fieldSelector: `involvedObject.name=${name},type=Warning` });
+export async function lastWarning(
+  kube: KubeClient,
+  kind: string,
+  { namespace = '', name = '' }: { readonly namespace?: string; readonly name?: string } = {},
+): Promise<string | undefined> {
+  // A pod, its claim and its Service often share a name.
+  const fieldSelector = `involvedObject.kind=${kind},involvedObject.name=${name},type=Warning`;
+  const events = await kube.list('Event', { namespace, fieldSelector });
   return [...events.items].sort((a, b) => timeOf(b) - timeOf(a))[0]?.message;
 }
 

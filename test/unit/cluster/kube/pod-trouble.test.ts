@@ -9,7 +9,7 @@ afterEach(() => api.close());
 
 interface Scene {
   readonly pods?: readonly object[];
-  readonly events?: readonly object[];
+  readonly events?: readonly { readonly involvedObject: { readonly kind: string } }[];
   readonly conditions?: readonly object[];
   readonly log?: string;
   readonly managers?: readonly object[];
@@ -18,10 +18,14 @@ interface Scene {
 const WORKLOAD = { kind: 'Deployment', namespace: 'kube-system', name: 'coredns', desired: 2, ready: 0 } as const;
 
 async function trouble({ pods = [], events = [], conditions = [], log, managers = [] }: Scene, workload = WORKLOAD) {
-  api = await startApi(silentContext(), ({ path }) => {
+  api = await startApi(silentContext(), ({ path, query }) => {
     if (path.endsWith('/log')) return log === undefined ? undefined : { body: log };
     if (path.endsWith('/pods')) return { body: { kind: 'PodList', items: pods } };
-    if (path.endsWith('/events')) return { body: { kind: 'EventList', items: events } };
+    if (path.endsWith('/events')) {
+      const kind = /involvedObject\.kind=(\w+)/.exec(query.get('fieldSelector') ?? '')?.[1];
+      const items = events.filter(({ involvedObject }) => (kind ?? involvedObject.kind) === involvedObject.kind);
+      return { body: { kind: 'EventList', items } };
+    }
     if (path.endsWith('/configmaps')) {
       const metadata = { name: 'coredns', managedFields: managers };
       return { body: { kind: 'ConfigMapList', items: [{ metadata }, { metadata: { ...metadata, name: 'other' } }] } };
@@ -89,9 +93,15 @@ describe('a workload that lacks ready pods', () => {
     expect((await trouble({ pods: [pulling] }))?.reason).toBe('ImagePullBackOff: not found');
     await api.close();
     const mounting = pod({ state: { waiting: { reason: 'ContainerCreating' } } });
-    const event = (text: string, lastTimestamp: string) => ({ message: text, lastTimestamp, metadata: {} });
+    const event = (message: string, lastTimestamp: string, kind = 'Pod') => ({
+      message,
+      lastTimestamp,
+      metadata: {},
+      involvedObject: { kind },
+    });
     const events = [
       event('configmap "coredns" not found', '2026-11-20T12:05:00Z'),
+      event('about a claim of the same name', '2026-11-20T12:10:00Z', 'PersistentVolumeClaim'),
       event('older', '2026-11-20T12:00:00Z'),
     ];
     expect((await trouble({ pods: [mounting], events }))?.reason).toBe('configmap "coredns" not found');
@@ -102,7 +112,7 @@ describe('a workload that lacks ready pods', () => {
     const conditions = [{ type: 'ReplicaFailure', status: 'True', message }];
     expect((await trouble({ conditions }))?.reason).toBe(message);
     await api.close();
-    const events = [{ message: 'Error creating: refused', metadata: {} }];
+    const events = [{ message: 'Error creating: refused', metadata: {}, involvedObject: { kind: 'DaemonSet' } }];
     const daemonSet = { ...WORKLOAD, kind: 'DaemonSet' } as unknown as typeof WORKLOAD;
     expect((await trouble({ events }, daemonSet))?.reason).toBe('Error creating: refused');
   });
