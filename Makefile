@@ -44,7 +44,7 @@ test: setup-tests ## run check and the slow unit tests, then the dashboard in a 
 test-slow: node_modules/.ready ## the unit tests that check leaves out: no root, no network
 	@$(TEST) slow
 
-test-full: setup-tests ## every operation on real clusters; about two hours, and it resumes; ONLY=outdated, failed, a part or a test (root)
+test-full: setup-tests ## every operation on real clusters; takes hours, and resumes; ONLY=outdated, failed, a part or a test (root)
 	@$(TEST) --full
 
 test-status: node_modules/.ready ## show which cluster and VM tests never ran, failed, or are older than the code that they cover
