@@ -5,7 +5,7 @@ import { requiredArtifacts } from '../artifacts/catalog.ts';
 import { withPreviousNetwork } from '../cluster/observe/former-network.ts';
 import { leavingMachines } from '../cluster/observe/leaving.ts';
 import { type ObserveOptions, observe } from '../cluster/observe/observe.ts';
-import { hasFailedRead, isStarting, type Observation, whyUnread } from '../cluster/observe/observed.ts';
+import { hasFailedRead, isFailingOver, isStarting, type Observation, whyUnread } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
 import { isPresent, isUnread } from '../core/reading.ts';
@@ -51,7 +51,7 @@ export function openFleet(ctx: Context, spec: ClusterSpec, options: FleetOptions
 const READ_DEADLINE_MS = 60_000;
 const READ_PAUSE_MS = 2_000;
 
-/** Observes everything; tries again while the cluster serves but cannot be read. Throws only ABORTED. */
+/** Observes everything; tries again while the cluster serves but cannot be read, or etcd fails over. Throws only ABORTED. */
 export async function observeWithRetries(
   ctx: Context,
   fleet: Fleet,
@@ -63,7 +63,8 @@ export async function observeWithRetries(
     // After --timeout, every machine looks unreachable.
     throwIfAborted(ctx);
     const isEtcdMissed = isPresent(observed.kube) && isUnread(observed.etcd) && isStarting(observed, 'etcd');
-    if (!(hasFailedRead(observed) || isEtcdMissed) || Date.now() - start > scaled(READ_DEADLINE_MS)) return observed;
+    const mayPass = hasFailedRead(observed) || isEtcdMissed || isFailingOver(fleet.spec, observed);
+    if (!mayPass || Date.now() - start > scaled(READ_DEADLINE_MS)) return observed;
     ctx.emit('note', { text: `retrying: ${whyUnread(observed, 'cluster')}` });
     await sleep(READ_PAUSE_MS, ctx);
   }

@@ -7,7 +7,8 @@ import { isUnread, type Reading } from '../../core/reading.ts';
 import { firstLine } from '../../core/text.ts';
 import type { PowerState } from '../../machines/machine.ts';
 import type { MachineFacts } from '../../node/facts.ts';
-import type { MachineSpec } from '../../spec/types.ts';
+import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
+import { quorum } from '../../spec/voters.ts';
 import type { ChartFiles, InstalledCharts } from '../charts/observe.ts';
 import type { ObservedEtcd } from '../etcd/types.ts';
 import type { ApiProbe } from '../kube/probe.ts';
@@ -105,6 +106,17 @@ export function isStarting({ machines }: Observation, program: 'etcd' | 'kube-ap
 /** An API server is ready, but reading failed. That passes, or is a fault of the way to it. */
 export function hasFailedRead({ kube, apiServers }: Observation): boolean {
   return isUnread(kube) && apiServers.some(({ ready }) => ready);
+}
+
+/** After a minority of etcd has died, every API server can fail /readyz until the others elect a leader. */
+export function isFailingOver(spec: ClusterSpec, { kube, apiServers, machines }: Observation): boolean {
+  const answers = (name: string) => machines[name]?.facts !== undefined;
+  const members = etcdMachines(spec);
+  const alive = members.filter(({ name }) => answers(name)).length;
+  if (!isUnread(kube) || alive === members.length || alive < quorum(members.length)) return false;
+  return apiServers.some(
+    ({ machine, detail = '' }) => answers(machine) && /^no answer$|^not ready: .*etcd/.test(detail),
+  );
 }
 
 /** The empty observation. */

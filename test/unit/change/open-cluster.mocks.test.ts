@@ -1,0 +1,33 @@
+// A change that starts right after a machine has died waits out etcd's election, and nothing else.
+import { expect, it, vi } from 'vitest';
+import { observeWithRetries } from '../../../src/change/open-cluster.ts';
+import { observe } from '../../../src/cluster/observe/observe.ts';
+import { silentContext } from '../../../src/core/context.ts';
+import { createFleet } from '../../../src/machines/fleet.ts';
+import { createFakeDriver } from '../../helpers/fake-machines/driver.ts';
+import { API_DOWN, healthyCluster } from '../../helpers/observed.ts';
+import { makeSpec } from '../../helpers/spec.ts';
+
+vi.mock('../../../src/cluster/observe/observe.ts', () => ({ observe: vi.fn() }));
+vi.mock('../../../src/core/wait.ts', async (original) => ({ ...(await original<object>()), sleep: vi.fn() }));
+
+it.each([
+  [['cp3'], 'no answer', 2],
+  [['cp3'], 'not ready: etcd, etcd-readiness', 2],
+  [['cp3'], 'connection refused', 1],
+  [['cp2', 'cp3'], 'no answer', 1],
+  [[], 'no answer', 1],
+])('with %j dead and "%s" from the other API servers, observes %i times', async (dead, detail, times) => {
+  const spec = makeSpec({ controlPlanes: 3, workers: 0 });
+  const healthy = await healthyCluster(spec);
+  const gone = dead.map((name: string) => [name, { name, state: 'unreachable' }]);
+  const apiServers = healthy.apiServers.map(({ machine }) => ({ machine, ready: false, detail }));
+  const machines = { ...healthy.machines, ...Object.fromEntries(gone) };
+  vi.mocked(observe).mockReset().mockResolvedValue(healthy);
+  vi.mocked(observe).mockResolvedValueOnce({ ...healthy, machines, apiServers, kube: API_DOWN });
+  await observeWithRetries(
+    silentContext(),
+    createFleet(spec, () => createFakeDriver({ power: 'running' })),
+  );
+  expect(observe).toHaveBeenCalledTimes(times);
+});
