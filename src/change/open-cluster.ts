@@ -51,7 +51,7 @@ export function openFleet(ctx: Context, spec: ClusterSpec, options: FleetOptions
 const READ_DEADLINE_MS = 60_000;
 const READ_PAUSE_MS = 2_000;
 
-/** Observes everything; tries again while the cluster serves but cannot be read, or etcd fails over. Throws only ABORTED. */
+/** Observes everything; retries while etcd fails over or a serving cluster cannot be read. Throws only ABORTED. */
 export async function observeWithRetries(
   ctx: Context,
   fleet: Fleet,
