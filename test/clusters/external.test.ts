@@ -46,10 +46,14 @@ describe('a cluster with external etcd and load balancers of its own', () => {
     }
   });
 
-  it('replaces an etcd machine that is dead for good', async () => {
+  it('replaces an etcd machine that is dead for good, with a learner first', async () => {
     await on('machine', 'kill', 'etcd2', '--yes');
     await on('machine', 'replace', 'etcd2', '--yes');
     await untilStatus({ quorum: { voters: 3, up: 3 } }, FILE);
+    // The result is the same when the member votes from the start, so ask etcd how it joined.
+    const promotions = "curl -s http://127.0.0.1:2381/metrics | sed -n 's/^etcd_server_learner_promote_successes //p'";
+    const counts = await Promise.all(['etcd1', 'etcd3'].map((name) => inside(name, promotions)));
+    expect(counts.sort()).toEqual(['0', '1']);
   });
 
   it('goes on without the load balancer that held the virtual IP', async () => {
