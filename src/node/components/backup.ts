@@ -83,6 +83,7 @@ function backupScript(spec: ClusterSpec): string {
     LOCKED_IDENTITY: encryptedIdentityPath(spec),
     ARCHIVE_SUFFIXES: ARCHIVE_SUFFIXES.join(' '),
     SHARE_FILES_PATH,
+    BACKUP_TIMER,
   };
   return renderScript(script, constants, nodeBackend(spec).library);
 }

@@ -110,7 +110,8 @@ await_cluster() {
 }
 
 run() {
-  [ -z "${TRIGGER_UNIT:-}" ] || await_cluster
+  # Not TRIGGER_UNIT, which the systemd of Ubuntu 22.04 does not set.
+  [ "$(systemctl show --value -p SubState "$BACKUP_TIMER")" != running ] || await_cluster
   install -d -m 0700 "$state"
   exec 9>> "$state/lock"
   flock -w $((60 * TIME_FACTOR)) 9 || fail 'another backup is in progress on this machine'

@@ -87,6 +87,7 @@ export function setUp({
     0o755,
   );
   put('bin/etcdutl', '#!/bin/sh\necho \'{"revision":12,"totalKey":5}\'\n', 0o755);
+  put('bin/systemctl', '#!/bin/sh\n[ "$5" = quorate-backup.timer ] && echo "$TIMER_STATE"\n', 0o755);
   // Remote s3:b/p is a directory; copyto, copy, lsf and deletefile are all that is used.
   put(
     'bin/rclone',
@@ -113,7 +114,11 @@ esac
   put('backup', text, 0o755);
 }
 
-export const env = (extra: NodeJS.ProcessEnv = {}) => ({ PATH: `${dir}/bin:${process.env.PATH}`, ...extra });
+export const env = (extra: NodeJS.ProcessEnv = {}) => ({
+  PATH: `${dir}/bin:${process.env.PATH}`,
+  TIMER_STATE: 'waiting',
+  ...extra,
+});
 
 export function backup(verb: string, extra: NodeJS.ProcessEnv = {}) {
   return spawnSync('sh', [join(dir, 'backup'), verb], { encoding: 'utf8', env: env(extra) });

@@ -27,7 +27,7 @@ import {
 
 useDirectories();
 
-const BY_TIMER = { TRIGGER_UNIT: 'quorate-backup.timer' };
+const BY_TIMER = { TIMER_STATE: 'running' };
 
 describe.skipIf(missing.length > 0)(`a backup (needs ${tools.join(', ')})`, () => {
   it('holds everything in order, encrypted, with a label that is readable without decrypting', () => {
