@@ -1,7 +1,9 @@
 import { renderScript } from '../node/script.ts';
 
-/** For `systemctl show`, since systemd 247. `unix` needs 251, which Ubuntu 22.04 does not have. */
-export const UTC_TIMESTAMPS = '--timestamp=us+utc';
+/** The command that prints properties of a unit, with times for `parseTimestamp`. */
+export function showUnit(unit: string, properties: readonly string[]): string[] {
+  return ['sh', '-c', renderScript('. lib/systemd.sh\nsystemd_show "$@"'), 'show', '-p', properties.join(), unit];
+}
 
 /** Finds `Fri 2026-11-20 19:27:45.123456 UTC` in a text, as milliseconds since the Unix epoch; 0 if there is none. */
 export function parseTimestamp(text = ''): number {

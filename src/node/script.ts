@@ -34,6 +34,7 @@ import setDataAside from './scripts/lib/set-data-aside.sh';
 import standIns from './scripts/lib/stand-ins.sh';
 import stopProgram from './scripts/lib/stop-program.sh';
 import sync from './scripts/lib/sync.sh';
+import systemd from './scripts/lib/systemd.sh';
 import unmount from './scripts/lib/unmount.sh';
 
 /** Three heartbeats may be lost on a poor connection before another operator may take the lock. */
@@ -79,6 +80,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   'stand-ins': standIns,
   'stop-program': stopProgram,
   sync,
+  systemd,
   unmount,
 };
 

@@ -2,7 +2,6 @@
 // 22.04 and 24.04 have versions between those of Debian 11 and 13.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { INSTALL_SCRIPT } from '../../src/machines/apt/install.ts';
-import { UTC_TIMESTAMPS } from '../../src/machines/systemd.ts';
 import { APPROVE_PATH } from '../../src/node/components/approval.ts';
 import { backup } from '../../src/node/components/backup.ts';
 import { etcdService } from '../../src/node/components/etcd-service.ts';
@@ -166,6 +165,6 @@ cat /other`;
     // etcd does not run here, but options are read first.
     const ask = async (option: string) => (await userland.run(['systemctl', 'show', option, 'kubelet.service'])).said;
     expect(await ask('--timestamp=other')).toMatch(/invalid/i);
-    expect(await ask(UTC_TIMESTAMPS)).not.toMatch(/invalid/i);
+    expect(await ask('--timestamp=us+utc')).not.toMatch(/invalid/i);
   });
 });

@@ -11,7 +11,7 @@ import { hasCode, QuorateError } from '../../core/errors.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { parseTimestamp, UTC_TIMESTAMPS } from '../../machines/systemd.ts';
+import { parseTimestamp, showUnit } from '../../machines/systemd.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { isRunning } from './processes.ts';
@@ -83,8 +83,8 @@ interface KubeletState {
 }
 
 async function readKubeletState(ctx: Context, remote: Machine): Promise<KubeletState> {
-  const properties = 'ActiveState,ActiveEnterTimestamp,NRestarts';
-  const { stdout } = await remote.exec(ctx, ['systemctl', 'show', UTC_TIMESTAMPS, '-p', properties, 'kubelet.service']);
+  const properties = ['ActiveState', 'ActiveEnterTimestamp', 'NRestarts'];
+  const { stdout } = await remote.exec(ctx, showUnit('kubelet.service', properties));
   return {
     isActive: stdout.includes('ActiveState=active'),
     startedMs: parseTimestamp(/^ActiveEnterTimestamp=(.*)/m.exec(stdout)?.[1]),

@@ -5,7 +5,7 @@ import { QuorateError } from '../../core/errors.ts';
 import { firstLine, fromBase64, parseJson } from '../../core/text.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { HOST_PACKAGES } from '../../machines/packages.ts';
-import { parseTimestamp, UTC_TIMESTAMPS } from '../../machines/systemd.ts';
+import { parseTimestamp } from '../../machines/systemd.ts';
 import { MANAGED_PATHS, OBSERVED_UNITS } from '../../node/catalogue.ts';
 import { parseCgroupFacts } from '../../node/cgroup-facts.ts';
 import { parseEndpointFacts } from '../../node/endpoint-facts.ts';
@@ -28,7 +28,6 @@ import { NEXT_BOOT_SCRIPT, parseNextBoot } from './next-boot.ts';
 import type { ObservedMachine } from './observed.ts';
 
 export const FACTS_SCRIPT: string = renderScript(factsScript, {
-  UTC_TIMESTAMPS,
   HOST_PACKAGES: HOST_PACKAGES.join(' '),
   DATA_DIRECTORIES: DATA_DIRECTORIES.join(' '),
   KERNEL_SETTINGS: OBSERVED_SYSCTLS.join(' ').replaceAll('.', '/'),

@@ -9,6 +9,7 @@
 . lib/foreign.sh
 . lib/layout.sh
 . lib/programs.sh
+. lib/systemd.sh
 
 fact() { printf 'fact\t%s\t%s\n' "$1" "$2"; }
 # first_line FACT FILE
@@ -130,8 +131,9 @@ show_units() {
     printf 'Id=%s\nActiveState=inactive\n\n' "$unit"
   done
   # shellcheck disable=SC2086 # a list
-  [ -z "$known" ] || systemctl show "$UTC_TIMESTAMPS" \
-    -p Id,ActiveState,UnitFileState,ActiveEnterTimestamp,StateChangeTimestamp,CanReload $known 2>/dev/null
+  [ -z "$known" ] ||
+    systemd_show -p Id,ActiveState,UnitFileState,ActiveEnterTimestamp,StateChangeTimestamp,CanReload $known 2>/dev/null ||
+    printf '\nId=%s\nActiveState=unknown\n' $known
 }
 
 DF='df -k --output=file,size,avail,itotal,iavail,target'

@@ -195,6 +195,35 @@ describe('machine facts', () => {
     expect(startedMs['kube-controller-manager']).toBeLessThanOrEqual(toMs - 990);
   });
 
+  const failed = (time: string) => `printf 'Id=kubelet.service\\nActiveState=failed\\nActiveEnterTimestamp=${time}\\n'`;
+  const TIME = 'Fri 2026-11-20 19:27:45';
+  const SINCE_MS = Date.UTC(2026, 10, 20, 19, 27, 45);
+
+  it.skipIf(!canMount).each([
+    [
+      'has microseconds',
+      `[ "$2" = --version ] || { [ "$2" = --timestamp=us+utc ] && ${failed(`${TIME}.250000 UTC`)}; }`,
+      'failed',
+      SINCE_MS + 250,
+    ],
+    [
+      'has no --timestamp',
+      `case $* in *--timestamp*) exit 1 ;; esac; [ "$TZ" = UTC ] && ${failed(`${TIME} UTC`)}`,
+      'failed',
+      SINCE_MS,
+    ],
+    ['does not answer', 'exit 1', 'unknown', 0],
+  ])('has the state of a unit with a systemd that %s', (_what, systemctl, state, activeSinceMs) => {
+    const withSystemd = `
+      mount -t tmpfs run /run && mkdir -p /run/systemd/system && touch /run/systemd/system/kubelet.service
+      printf '#!/bin/sh\\n%s\\n' "$1" > /run/systemctl && chmod +x /run/systemctl
+      TZ=Asia/Tokyo PATH=/run:$PATH sh -c "$0" facts -- kubelet.service 2>/dev/null`;
+    const argv = [...PRIVATE, 'sh', '-c', withSystemd, FACTS_SCRIPT, systemctl];
+    const text = execFileSync('unshare', argv, { encoding: 'utf8' });
+    const { units } = parseMachineFacts(text, '127.0.0.1', { fromMs: Date.now(), toMs: Date.now() });
+    expect(units['kubelet.service']).toMatchObject({ active: false, state, activeSinceMs });
+  });
+
   it.skipIf(!canMount)("looks into the image that Cilium's agent runs from", () => {
     // A process with this name, and with files of its own.
     const inImage = (files: string) => `
