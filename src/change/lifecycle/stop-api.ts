@@ -1,4 +1,6 @@
 // Stops all of a control plane except etcd, so that clients move away before its member is gone.
+
+import { isShuttingDown } from '../../cluster/kube/probe.ts';
 import { COMPONENT_LEASES } from '../../cluster/kube/read.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
@@ -8,7 +10,6 @@ import type { MachineFacts } from '../../node/facts.ts';
 import { STOPPED_MANIFEST_PREFIX } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import moveManifests from '../../node/scripts/move-manifests.sh';
-import { isShuttingDown } from '../machine/external-balancer.ts';
 import { awaitStopped, killProgram } from '../machine/processes.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { abandon, handOverRoles, type Outage } from './out-of-service.ts';

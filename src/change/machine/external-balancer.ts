@@ -1,5 +1,5 @@
 // quorate cannot tell an external load balancer anything. It learns from /readyz, and needs time for that.
-import type { ApiProbe } from '../../cluster/kube/probe.ts';
+import { isShuttingDown } from '../../cluster/kube/probe.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
@@ -68,11 +68,6 @@ export async function letFinish(ctx: Context, tools: Toolbox, remote: Machine, i
     // The rest of the change may repair the kubelet, and the health check follows.
     ctx.emit('warning', { text: `the kubelet of ${remote.name} has not stopped the old API server` });
   }
-}
-
-/** True for an API server that is not ready only because it is about to stop. It still serves. */
-export function isShuttingDown({ detail }: ApiProbe): boolean {
-  return detail === 'not ready: shutdown';
 }
 
 /**

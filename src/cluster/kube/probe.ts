@@ -18,12 +18,28 @@ export interface ApiProbe {
   readonly detail?: string;
 }
 
+const NOT_READY = 'not ready: ';
+const NO_ANSWER = 'no answer';
+
 /** For a wait on one machine: `its API server is not ready: etcd`. */
-export function whyNotReady({ detail = 'no answer' }: Pick<ApiProbe, 'detail'>): string {
+export function whyNotReady({ detail = NO_ANSWER }: Pick<ApiProbe, 'detail'>): string {
   return `its API server is ${NOT_READY}${detail.replace(NOT_READY, '')}`;
 }
 
-const NOT_READY = 'not ready: ';
+/** True for an API server that is not ready only because it is about to stop. It still serves. */
+export function isShuttingDown(probe: ApiProbe): boolean {
+  return failedChecks(probe).join() === 'shutdown';
+}
+
+/** Without etcd's leader, /readyz fails its etcd checks, or waits for them longer than the probe does. */
+export function mayLackEtcd(probe: ApiProbe): boolean {
+  return probe.detail === NO_ANSWER || failedChecks(probe).some((name) => name.startsWith('etcd'));
+}
+
+function failedChecks({ detail = '' }: ApiProbe): readonly string[] {
+  return detail.startsWith(NOT_READY) ? detail.slice(NOT_READY.length).split(', ') : [];
+}
+
 /** Twice HAProxy's own check time-out leaves room for a busy machine; longer would hold up `status`. */
 const PROBE_TIMEOUT_MS = 2_000;
 /** Longer, because an SSH command has to start first. */
@@ -53,7 +69,7 @@ async function ask({ signal }: Context, { servername, failure }: ApiRoute, trans
     return readAnswer(status, text);
   } catch (error) {
     const isLate = signal.aborted || (error as Error).name === 'TimeoutError';
-    return { ready: false, detail: isLate ? 'no answer' : (failure?.() ?? messageOf(error)) };
+    return { ready: false, detail: isLate ? NO_ANSWER : (failure?.() ?? messageOf(error)) };
   }
 }
 

@@ -11,7 +11,7 @@ import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/typ
 import { quorum } from '../../spec/voters.ts';
 import type { ChartFiles, InstalledCharts } from '../charts/observe.ts';
 import type { ObservedEtcd } from '../etcd/types.ts';
-import type { ApiProbe } from '../kube/probe.ts';
+import { type ApiProbe, mayLackEtcd } from '../kube/probe.ts';
 import type { ObservedApiServer, ObservedKube } from '../kube/types.ts';
 import type { ClusterInspection } from './inspect-cluster.ts';
 import type { HostInspection } from './inspect-host.ts';
@@ -110,13 +110,10 @@ export function hasFailedRead({ kube, apiServers }: Observation): boolean {
 
 /** After a minority of etcd has died, every API server can fail /readyz until the others elect a leader. */
 export function isFailingOver(spec: ClusterSpec, { kube, apiServers, machines }: Observation): boolean {
-  const answers = (name: string) => machines[name]?.facts !== undefined;
   const members = etcdMachines(spec);
-  const alive = members.filter(({ name }) => answers(name)).length;
+  const alive = members.filter(({ name }) => machines[name]?.facts?.running.includes('etcd')).length;
   if (!isUnread(kube) || alive === members.length || alive < quorum(members.length)) return false;
-  return apiServers.some(
-    ({ machine, detail = '' }) => answers(machine) && /^no answer$|^not ready: .*etcd/.test(detail),
-  );
+  return apiServers.some((server) => machines[server.machine]?.facts !== undefined && mayLackEtcd(server));
 }
 
 /** The empty observation. */

@@ -11,23 +11,31 @@ import { makeSpec } from '../../helpers/spec.ts';
 vi.mock('../../../src/cluster/observe/observe.ts', () => ({ observe: vi.fn() }));
 vi.mock('../../../src/core/wait.ts', async (original) => ({ ...(await original<object>()), sleep: vi.fn() }));
 
-it.each([
+const CASES = [
   [['cp3'], 'no answer', 2],
   [['cp3'], 'not ready: etcd, etcd-readiness', 2],
   [['cp3'], 'connection refused', 1],
   [['cp2', 'cp3'], 'no answer', 1],
   [[], 'no answer', 1],
-])('with %j dead and "%s" from the other API servers, observes %i times', async (dead, detail, times) => {
-  const spec = makeSpec({ controlPlanes: 3, workers: 0 });
-  const healthy = await healthyCluster(spec);
-  const gone = dead.map((name: string) => [name, { name, state: 'unreachable' }]);
-  const apiServers = healthy.apiServers.map(({ machine }) => ({ machine, ready: false, detail }));
-  const machines = { ...healthy.machines, ...Object.fromEntries(gone) };
-  vi.mocked(observe).mockReset().mockResolvedValue(healthy);
-  vi.mocked(observe).mockResolvedValueOnce({ ...healthy, machines, apiServers, kube: API_DOWN });
-  await observeWithRetries(
-    silentContext(),
-    createFleet(spec, () => createFakeDriver({ power: 'running' })),
-  );
-  expect(observe).toHaveBeenCalledTimes(times);
-});
+] as const;
+
+it.each(['machine', 'etcd'].flatMap((what) => CASES.map((row) => [what, ...row] as const)))(
+  'with a dead %s on %j and "%s" from the API servers, observes %i times',
+  async (what, dead, detail, times) => {
+    const spec = makeSpec({ controlPlanes: 3, workers: 0 });
+    const healthy = await healthyCluster(spec);
+    const gone = dead.map((name: string) => {
+      const facts = { ...healthy.machines[name]?.facts, running: ['kube-apiserver'] };
+      return [name, what === 'etcd' ? { name, state: 'running', facts } : { name, state: 'unreachable' }];
+    });
+    const apiServers = healthy.apiServers.map(({ machine }) => ({ machine, ready: false, detail }));
+    const machines = { ...healthy.machines, ...Object.fromEntries(gone) };
+    vi.mocked(observe).mockReset().mockResolvedValue(healthy);
+    vi.mocked(observe).mockResolvedValueOnce({ ...healthy, machines, apiServers, kube: API_DOWN });
+    await observeWithRetries(
+      silentContext(),
+      createFleet(spec, () => createFakeDriver({ power: 'running' })),
+    );
+    expect(observe).toHaveBeenCalledTimes(times);
+  },
+);
