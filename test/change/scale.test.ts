@@ -1,8 +1,9 @@
 // Three control planes become five and three again, under a client's load. A worker leaves and joins.
 import { expect, it } from 'vitest';
-import { addressOf, CLUSTER_FILE, mustOnMachine, mustRun, onCluster } from '../support/cli.ts';
+import { addressOf, CLUSTER_FILE, CONTROL_PLANES, mustOnMachine, mustRun, onCluster } from '../support/cli.ts';
 import { untilStatus, useSharedCluster } from '../support/health.ts';
 import { get, type List } from '../support/kubectl.ts';
+import { countPromotions } from '../support/learners.ts';
 import { underLoad } from '../support/load.ts';
 import { addMachines, variant } from '../support/variant.ts';
 
@@ -20,8 +21,10 @@ const five = await variant((document) =>
 
 it('three control planes become five, learners first', async () => {
   expect((await mustRun(['plan', '-f', five])).stdout).toContain('3 voters, 4 with cp4');
+  const before = await countPromotions(CLUSTER_FILE, CONTROL_PLANES);
   await underLoad('scale-up', async () => void (await mustRun(['apply', '--yes', '-f', five])));
   await untilStatus({ quorum: { voters: 5, up: 5 } });
+  expect(await countPromotions(five, [...CONTROL_PLANES, 'cp4'])).toBe(before + 2);
   expect(await mustOnMachine('cp1', 'cat /etc/haproxy/haproxy.cfg')).toContain('server cp5');
 });
 

@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { mustRun, quorate } from '../support/cli.ts';
 import { expectHealthy, untilStatus } from '../support/health.ts';
+import { countPromotions } from '../support/learners.ts';
 import { etcdOwner, secretFiles } from '../support/other-users.ts';
 import { variant } from '../support/variant.ts';
 import { until } from '../support/wait.ts';
@@ -47,13 +48,11 @@ describe('a cluster with external etcd and load balancers of its own', () => {
   });
 
   it('replaces an etcd machine that is dead for good, with a learner first', async () => {
+    const before = await countPromotions(FILE, ['etcd1', 'etcd3']);
     await on('machine', 'kill', 'etcd2', '--yes');
     await on('machine', 'replace', 'etcd2', '--yes');
     await untilStatus({ quorum: { voters: 3, up: 3 } }, FILE);
-    // The result is the same when the member votes from the start, so ask etcd how it joined.
-    const promotions = "curl -s http://127.0.0.1:2381/metrics | sed -n 's/^etcd_server_learner_promote_successes //p'";
-    const counts = await Promise.all(['etcd1', 'etcd3'].map((name) => inside(name, promotions)));
-    expect(counts.sort()).toEqual(['0', '1']);
+    expect(await countPromotions(FILE, ['etcd1', 'etcd3'])).toBe(before + 1);
   });
 
   it('goes on without the load balancer that held the virtual IP', async () => {
