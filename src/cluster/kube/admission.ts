@@ -10,6 +10,8 @@ import type { ApiRequest } from './transport.ts';
 
 const NAMESPACE = 'kube-system';
 const CONFLICT = 409;
+/** A mirror pod outlives its Node for a while. NodeRestriction then rejects its copy, and no other pod. */
+const NODE_GONE = /^nodes? "[^"]+" not found$|\bnode \S+ UID mismatch/;
 
 /** Why new pods are refused. */
 export interface PodRefusal {
@@ -53,10 +55,17 @@ export async function podRefusal(kube: KubeClient): Promise<PodRefusal | undefin
  */
 export async function dryRunPod(kube: KubeClient): Promise<PodRefusal | null | undefined> {
   const planes = await kube.list('Pod', { namespace: NAMESPACE, labelSelector: 'tier=control-plane' });
-  const shown = planes.items.find(({ metadata }) => metadata?.annotations?.[MIRROR_ANNOTATION] !== undefined);
-  const body = shown === undefined ? plainPod() : twinOf(shown);
+  const mirrors = planes.items.filter(({ metadata }) => metadata?.annotations?.[MIRROR_ANNOTATION] !== undefined);
+  for (const mirror of mirrors) {
+    const result = await dryRun(kube, twinOf(mirror));
+    if (!NODE_GONE.test(result?.reason ?? '')) return result;
+  }
+  return dryRun(kube, plainPod());
+}
+
+async function dryRun(kube: KubeClient, body: V1Pod): Promise<PodRefusal | null | undefined> {
   try {
-    const headers = asKubelet(shown?.spec?.nodeName);
+    const headers = asKubelet(body.spec?.nodeName);
     await kube.create('create a pod (dry run)', 'Pod', body, { query: { dryRun: 'All' }, headers });
     return null;
   } catch (error) {

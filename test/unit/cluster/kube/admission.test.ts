@@ -20,9 +20,9 @@ const MIRROR = {
 };
 
 /** What an API that answers creations so is found to do. */
-async function tried(created: ApiAnswer, pods: readonly object[] = [MIRROR]) {
+async function tried(created: ApiAnswer | ApiAnswer[], pods: readonly object[] = [MIRROR]) {
   api = await startApi(silentContext(), ({ method, path }) => {
-    if (method === 'POST') return created;
+    if (method === 'POST') return Array.isArray(created) ? created.shift() : created;
     if (path.endsWith('/pods')) return { body: { kind: 'PodList', items: pods } };
     const own = [{ metadata: { name: 'engine' }, webhooks: [{ name: 'pods.example.com' }] }];
     return { body: { kind: 'List', items: path.includes('validating') ? own : [] } };
@@ -49,6 +49,20 @@ describe('a dry-run pod', () => {
     const post = api.requests.find(({ method }) => method === 'POST');
     expect(post?.body).toMatchObject({ metadata: { name: 'quorate-on-trial' } });
     expect(post?.headers).not.toHaveProperty('impersonate-user');
+  });
+
+  it.each([
+    [404, 'node "cp1" not found'],
+    [403, 'pods "etcd-cp1" is forbidden: node cp1 UID mismatch: expected n got m'],
+  ])('is of another node if the first has lost its Node: %i %s', async (status, said) => {
+    const other = { metadata: { ...MIRROR.metadata, name: 'etcd-cp2' }, spec: { ...MIRROR.spec, nodeName: 'cp2' } };
+    const users = () =>
+      api.requests.flatMap(({ method, headers }) => (method === 'POST' ? [headers['impersonate-user']] : []));
+    expect(await tried([refusing(status, said), refusing(403, 'no')], [MIRROR, other])).toEqual({ reason: 'no' });
+    expect(users()).toEqual(['system:node:cp1', 'system:node:cp2']);
+    await api.close();
+    expect(await tried([refusing(status, said), { status: 201, body: {} }])).toBeUndefined();
+    expect(users()).toEqual(['system:node:cp1', undefined]);
   });
 
   it('is refused by a webhook that is gone', async () => {
