@@ -149,9 +149,10 @@ it('has a standby that takes over, keeps the node of a stopped instance, and del
   await eventually('the node is deleted', async () =>
     expect((await nodes()).map(({ metadata }) => metadata?.name)).toEqual(others),
   );
-  process.stdout.write(
-    `leader: ${lost}, then ${await leader()}\n${(await quorate(['diagnose', '-f', file])).stdout}\n`,
-  );
+  const { stdout } = await quorate(['diagnose', '-f', file]);
+  process.stdout.write(`leader: ${lost}, then ${await leader()}\n${stdout}\n`);
+  expect(stdout).toContain(`control plane ${lost} is down`);
+  expect(stdout).not.toMatch(/refuses new pods|Node is not ready/);
 });
 
 it("calls only what the module's IAM policy allows", async () => {

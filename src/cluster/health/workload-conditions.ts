@@ -226,7 +226,7 @@ export const brokenAddons: SituationRule = (spec, observed) => {
   if (nodesWithoutNetwork(spec, ifPresent(kube)?.nodes).length > 0) return [];
   if (!isPresent(kube) || missingObjects(spec, observed).length > 0) return [];
   const cordoned = kube.nodes.filter(({ schedulable }) => !schedulable).map(({ name }) => name);
-  // A machine that is down is reported separately, so its missing DaemonSet pods do not count here.
+  // A machine that is down is reported separately, so its pods do not count here.
   const down = spec.machines.filter(
     (machine) => isNode(machine) && observed.machines[machine.name]?.state !== 'running',
   );
@@ -239,6 +239,8 @@ export const brokenAddons: SituationRule = (spec, observed) => {
     const trouble = inspection?.workloads?.[workloadKey(workload)];
     if (trouble === undefined) return [];
     const { name, namespace, kind, ready, desired } = workload;
+    const isOnDownMachines = trouble.nodes.every((node) => down.some((machine) => machine.name === node));
+    if (isOnDownMachines && trouble.nodes.length >= Math.max(1, desired - ready)) return [];
     const about = {
       id: 'addon-broken' as const,
       title: `${name} does not run (${ready} of ${desired})`,

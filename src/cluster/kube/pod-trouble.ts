@@ -17,6 +17,8 @@ export interface WorkloadProblem {
   readonly reason: string;
   /** The workload's objects that were edited since quorate applied them, such as `configmap/coredns`. */
   readonly edited: readonly string[];
+  /** The node of each unready pod; undefined for a pod that is not scheduled. */
+  readonly nodes: readonly (string | undefined)[];
 }
 
 /** Longer reasons are truncated, because they are shown in a list. */
@@ -43,11 +45,15 @@ export async function workloadProblems(
   const entries = await Promise.all(
     workloads.filter(lacksReadyReplicas).map(async (workload): Promise<[string, WorkloadProblem]> => {
       const object = await kube.get(workload.kind, workload);
+      const unready = await unreadyPods(kube, workload, object);
       const [reason, edited] = await Promise.all([
-        workloadReason(kube, workload, object),
+        workloadReason(kube, workload, object, unready[0]),
         editedObjects(kube, workload, object),
       ]);
-      return [workloadKey(workload), { reason: oneLine(reason), edited }];
+      return [
+        workloadKey(workload),
+        { reason: oneLine(reason), edited, nodes: unready.map(({ spec }) => spec?.nodeName) },
+      ];
     }),
   );
   return Object.fromEntries(entries);
@@ -75,15 +81,29 @@ interface Managed {
   }[];
 }
 
-async function workloadReason(kube: KubeClient, workload: Workload, object: WorkloadObject): Promise<string> {
-  const { namespace, kind, desired } = workload;
-  if (desired === 0) return kind === 'Deployment' ? 'it is scaled to 0' : 'it matches no node';
+/** Those with the most restarts first. */
+async function unreadyPods(
+  kube: KubeClient,
+  { namespace, desired }: Workload,
+  object: WorkloadObject,
+): Promise<V1Pod[]> {
+  if (desired === 0) return [];
   const labels = Object.entries(object.spec?.selector?.matchLabels ?? {});
   const pods = await kube.list('Pod', {
     namespace,
     labelSelector: labels.map(([key, value]) => `${key}=${value}`).join(','),
   });
-  const [pod] = pods.items.filter((candidate) => !isReady(candidate)).sort((a, b) => restartsOf(b) - restartsOf(a));
+  return pods.items.filter((candidate) => !isReady(candidate)).sort((a, b) => restartsOf(b) - restartsOf(a));
+}
+
+async function workloadReason(
+  kube: KubeClient,
+  workload: Workload,
+  object: WorkloadObject,
+  pod?: V1Pod,
+): Promise<string> {
+  const { kind, desired } = workload;
+  if (desired === 0) return kind === 'Deployment' ? 'it is scaled to 0' : 'it matches no node';
   if (pod !== undefined) return podNotReadyReason(kube, pod);
   // Pod creation may be failing. A Deployment reports that in a condition, a DaemonSet only in events.
   const failure = object.status?.conditions?.find(({ type, status }) => type === 'ReplicaFailure' && status === 'True');

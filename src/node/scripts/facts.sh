@@ -131,8 +131,8 @@ show_units() {
     printf 'Id=%s\nActiveState=inactive\n\n' "$unit"
   done
   # shellcheck disable=SC2086 # a list
-  [ -z "$known" ] ||
-    systemd_show -p Id,ActiveState,UnitFileState,ActiveEnterTimestamp,StateChangeTimestamp,CanReload $known 2>/dev/null ||
+  [ -z "$known" ] || systemd_show \
+    -p Id,ActiveState,UnitFileState,ActiveEnterTimestamp,StateChangeTimestamp,CanReload $known 2>/dev/null ||
     printf '\nId=%s\nActiveState=unknown\n' $known
 }
 

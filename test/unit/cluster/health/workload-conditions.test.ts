@@ -127,12 +127,15 @@ describe('deleted RBAC permissions', () => {
 });
 
 describe('an add-on whose pods do not run', () => {
-  const broken = (trouble: { reason: string; edited: readonly string[] }): Seen => {
+  const broken = (
+    trouble: { reason: string; edited: readonly string[] },
+    nodes: readonly (string | undefined)[] = [],
+  ): Seen => {
     const workloads = kubeOf(healthy).workloads.map((workload) => ({ ...workload, ready: 0 }));
     return {
       ...healthy,
       kube: { ...kubeOf(healthy), workloads },
-      inspection: { workloads: { 'Deployment kube-system/coredns': trouble } },
+      inspection: { workloads: { 'Deployment kube-system/coredns': { ...trouble, nodes } } },
     };
   };
 
@@ -162,10 +165,24 @@ describe('an add-on whose pods do not run', () => {
       machines: { ...healthy.machines, w2: { ...w2, name: 'w2', state: 'stopped' as const } },
       kube: { ...kube, workloads },
       inspection: {
-        workloads: Object.fromEntries(workloads.map((one) => [workloadKey(one), { reason: '', edited: [] }])),
+        workloads: Object.fromEntries(
+          workloads.map((one) => [workloadKey(one), { reason: '', edited: [], nodes: [] }]),
+        ),
       },
     };
     expect(commands(observed)).toEqual([['machine-down', 'quorate machine start w2']]);
+  });
+
+  it.each([
+    [['w2', 'w2'], false],
+    [['w2', 'w1'], true],
+    [['w2', undefined], true],
+    [['w2'], true],
+  ])('with two pods missing, unready pods on %j and w2 down, is blamed: %s', (nodes, isBlamed) => {
+    const observed = broken({ reason: 'Node is not ready', edited: ['configmap/coredns'] }, nodes);
+    const machines = { ...healthy.machines, w2: { ...healthy.machines.w2, name: 'w2', state: 'stopped' as const } };
+    const found = commands({ ...observed, machines }).map(([id]) => id);
+    expect(found).toEqual(['machine-down', ...(isBlamed ? ['addon-broken'] : [])]);
   });
 
   it('shows what its pods have been through otherwise', () => {
