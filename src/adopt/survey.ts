@@ -293,7 +293,9 @@ async function readMembers(ctx: Context, machines: readonly ReachedHost[]): Prom
     return members && [...members].sort((a, b) => peerAddress(a).localeCompare(peerAddress(b)));
   } catch (error) {
     throwIfAborted(ctx);
-    ctx.emit('note', { text: `cannot list the etcd members: ${firstLine(messageOf(error))}` });
-    return readMembersByHttp(ctx, machines);
+    const members = await readMembersByHttp(ctx, machines);
+    const what = members === undefined ? 'list' : 'check the health of';
+    ctx.emit('note', { text: `cannot ${what} the etcd members: ${firstLine(messageOf(error))}` });
+    return members;
   }
 }

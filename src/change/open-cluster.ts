@@ -2,6 +2,7 @@
 
 import type { BundleOpener } from '../artifacts/bundle/open.ts';
 import { requiredArtifacts } from '../artifacts/catalog.ts';
+import { lacksEtcdctl } from '../cluster/etcd/etcdctl.ts';
 import { withPreviousNetwork } from '../cluster/observe/former-network.ts';
 import { leavingMachines } from '../cluster/observe/leaving.ts';
 import { type ObserveOptions, observe } from '../cluster/observe/observe.ts';
@@ -62,7 +63,8 @@ export async function observeWithRetries(
     const observed = await observe(ctx, fleet, { inspections });
     // After --timeout, every machine looks unreachable.
     throwIfAborted(ctx);
-    const isEtcdMissed = isPresent(observed.kube) && isUnread(observed.etcd) && isStarting(observed, 'etcd');
+    const { kube, etcd } = observed;
+    const isEtcdMissed = isPresent(kube) && isUnread(etcd) && !lacksEtcdctl(etcd) && isStarting(observed, 'etcd');
     const mayPass = hasFailedRead(observed) || isEtcdMissed || isFailingOver(fleet.spec, observed);
     if (!mayPass || Date.now() - start > scaled(READ_DEADLINE_MS)) return observed;
     ctx.emit('note', { text: `retrying: ${whyUnread(observed, 'cluster')}` });

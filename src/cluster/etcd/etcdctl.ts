@@ -3,6 +3,7 @@
 
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
+import type { Unread } from '../../core/reading.ts';
 import { lastLine } from '../../core/text.ts';
 import { scaled, scaledFlags } from '../../core/time-factor.ts';
 import { BUILT_ENDPOINT, BUILT_ETCDCTL } from '../../machines/etcdctl.ts';
@@ -13,6 +14,8 @@ import type { ObservedEtcd, ObservedMember } from './types.ts';
 
 const COMMAND_TIMEOUT_MS = 15_000;
 const CONNECT_TIMEOUT_MS = 1_500;
+const NOT_INSTALLED = 127;
+const NO_ETCDCTL = 'no etcd machine has etcdctl';
 
 /** argv of etcdctl against the machine's own member, for Machine.exec. Inside a script, use PORTABLE_ETCDCTL. */
 export function etcdctl(...args: readonly string[]): readonly string[] {
@@ -28,6 +31,11 @@ export function readEtcd(
   return queryAnyMember(ctx, machines, (machine) => readEtcdFrom(ctx, machine, off));
 }
 
+/** Where etcd is a service, hosts may have no etcdctl before the adoption. A retry cannot help then. */
+export function lacksEtcdctl({ unread }: Unread): boolean {
+  return unread.message === NO_ETCDCTL;
+}
+
 /** Asks one machine after another until one answers. Throws ETCD_UNAVAILABLE with every reason. */
 export async function queryAnyMember<T>(
   ctx: Context,
@@ -35,14 +43,17 @@ export async function queryAnyMember<T>(
   ask: (machine: Machine) => Promise<T>,
 ): Promise<T> {
   const reasons: string[] = [];
+  let isAnyInstalled = machines.length === 0;
   for (const machine of machines) {
     try {
       return await ask(machine);
     } catch (error) {
       if (ctx.signal.aborted) throw error;
       reasons.push(`${machine.name}: ${lastLine(messageOf(error))}`);
+      isAnyInstalled ||= !(error instanceof QuorateError && error.data.exitCode === NOT_INSTALLED);
     }
   }
+  if (!isAnyInstalled) throw new QuorateError('ETCD_UNAVAILABLE', NO_ETCDCTL, { hint: 'to install it: quorate up' });
   throw new QuorateError('ETCD_UNAVAILABLE', `no etcd member answers\n${reasons.map((r) => `  ${r}`).join('\n')}`);
 }
 

@@ -20,7 +20,7 @@ import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec, type RegistriesSpec } from '../../spec/types.ts';
 import { clusterBackend } from '../backend.ts';
 import { observeChartFiles, observeCharts } from '../charts/observe.ts';
-import { readEtcd } from '../etcd/etcdctl.ts';
+import { lacksEtcdctl, readEtcd } from '../etcd/etcdctl.ts';
 import { detectSplitBrain } from '../etcd/split.ts';
 import type { ObservedEtcd } from '../etcd/types.ts';
 import { overFewConnections } from '../kube/client.ts';
@@ -259,7 +259,7 @@ async function observeEtcd(
       .then((first) => detectSplitBrain(ctx, first, holders))
       .catch(unread);
     // etcd is running, so it may be electing a leader. Retry before anything decides that it is down.
-    if (!isUnread(etcd) || !isUp || attempt >= ETCD_ATTEMPTS) return etcd;
+    if (!isUnread(etcd) || lacksEtcdctl(etcd) || !isUp || attempt >= ETCD_ATTEMPTS) return etcd;
     await sleep(ETCD_PAUSE_MS, ctx);
   }
 }

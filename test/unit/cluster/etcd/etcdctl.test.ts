@@ -5,7 +5,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { endpointStatusArgv, parseJson, toHex } from '../../../../src/cluster/etcd/etcdctl.ts';
+import {
+  endpointStatusArgv,
+  lacksEtcdctl,
+  parseJson,
+  queryAnyMember,
+  toHex,
+} from '../../../../src/cluster/etcd/etcdctl.ts';
+import { silentContext } from '../../../../src/core/context.ts';
+import { QuorateError } from '../../../../src/core/errors.ts';
+import { unread } from '../../../../src/core/reading.ts';
+import type { Machine } from '../../../../src/machines/machine.ts';
 
 describe('etcdctl output', () => {
   it('keeps 64-bit member ids exact', () => {
@@ -48,4 +58,17 @@ describe('the status of members', () => {
       await rm(bin, { recursive: true, force: true });
     }
   });
+});
+
+it.each([
+  [[127, 127], true],
+  [[127, 1], false],
+  [[], false],
+])('with the exit codes %j, etcdctl is missing: %s', async (codes, isMissing) => {
+  const machines = codes.map((code) => ({ name: String(code) }) as Machine);
+  const ask = ({ name }: Machine) =>
+    Promise.reject(new QuorateError('COMMAND_FAILED', 'no', { data: { exitCode: Number(name) } }));
+  const reading = await queryAnyMember(silentContext(), machines, ask).catch(unread);
+  expect(reading.unread.code).toBe('ETCD_UNAVAILABLE');
+  expect(lacksEtcdctl(reading)).toBe(isMissing);
 });
