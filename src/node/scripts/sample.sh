@@ -17,7 +17,7 @@ while read -r question; do
   if [ "$question" = look ]; then
     [ "$1" = - ] || { [ -n "$(ip -o -4 addr show to "$1" </dev/null)" ] && echo vip held || echo vip none; }
     [ "$2" = - ] || {
-      curl -s --max-time $((1 * TIME_FACTOR)) ${ca:+--cacert "$ca"} ${key:+--cert "$certificate" --key "$key"} \
+      curl -s --max-time $((3 * TIME_FACTOR)) ${ca:+--cacert "$ca"} ${key:+--cert "$certificate" --key "$key"} \
         "$url/metrics" </dev/null
       echo "curl $?"
     } | grep -E "^(curl|etcd_($ETCD_METRICS)[ {])"

@@ -6,10 +6,8 @@ import { controlPlanes, etcdMachines, loadBalancers } from '../../../spec/types.
 import { openPollStream, type PollStream } from './link.ts';
 import { HEARTBEAT_REQUEST, type MachineSample, openSampler, parseSample, SAMPLE_REQUEST } from './sample.ts';
 
-/** With one poll per second, a powered-off host counts as unreachable within 2.5 s. Milliseconds. */
-const RESPONSE_TIMEOUT_MS = 1_500;
-/** Longer timeout if the driver reports power: it then only detects hangs, and a busy host is slow. In ms. */
-const TIMEOUT_WITH_POWER_MS = 4_000;
+/** A busy host takes seconds, also because of our own inspection, and must not look like a lost quorum. */
+const RESPONSE_TIMEOUT_MS = 4_000;
 /**
  * A stream also ends on power-off, so an unresponsive machine counts as hung only after this many polls report it as
  * running.
@@ -39,7 +37,7 @@ export function watchMachines(ctx: Context, fleet: Fleet, onSample: () => void):
   for (const { name } of carriers) {
     const link = openPollStream({
       open: () => openSampler(ctx, spec, fleet.machine(name)),
-      responseTimeoutMs: provider === undefined ? RESPONSE_TIMEOUT_MS : TIMEOUT_WITH_POWER_MS,
+      responseTimeoutMs: RESPONSE_TIMEOUT_MS,
       onAnswer: (lines) => {
         const sample = parseSample(lines);
         if (sample === undefined) return;

@@ -58,7 +58,7 @@ describe('a link to a machine', () => {
     });
   });
 
-  it('detects within 2.5 s a machine that lost power between two requests', async () => {
+  it('detects a machine that lost power between two requests', async () => {
     await ask('look');
     theirs?.write('beat\nend\n');
     await settle();
