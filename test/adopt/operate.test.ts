@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { HealthReport } from '../../src/cli/commands/health.ts';
 import type { EtcdReport } from '../../src/cluster/etcd-status.ts';
 import { quorate } from '../support/cli.ts';
+import { missBackup, untilBackupEnds } from '../support/missed-backup.ts';
 import { useShape } from './support/owned-cluster.ts';
 
 const [NAME, PREFIX] = ['lay', '10.151.0'];
@@ -31,6 +32,7 @@ function isAdoptedAndHealthy(cluster: Cluster): void {
 describe("B: three control planes behind the owner's load balancer", () => {
   const cluster = useShape('B', NAME, PREFIX);
   const balancer = () => cluster.hosts.run('cp2', 'sha256sum /etc/haproxy/haproxy.cfg /etc/keepalived/*.conf');
+  const onFirst = (command: string) => cluster.hosts.run('cp1', command);
   let files = '';
 
   it('has files of its load balancer', async () => {
@@ -40,6 +42,7 @@ describe("B: three control planes behind the owner's load balancer", () => {
   isAdoptedAndHealthy(cluster);
 
   it('is operated while its first control plane is off', async () => {
+    await missBackup(onFirst);
     await cluster.hosts.kill('cp1');
     await cluster.hosts.run(
       'cp2',
@@ -52,18 +55,21 @@ describe("B: three control planes behind the owner's load balancer", () => {
     expect(await balancer()).toBe(files);
   });
 
-  it('is healthy once that machine is back', async () => {
+  it('is healthy once that machine is back, which makes the backup that it missed', async () => {
+    const sinceMs = Date.now();
     await cluster.hosts.start('cp1');
+    expect(await untilBackupEnds(onFirst, sinceMs - 1_000)).toMatchObject({ outcome: 'ok' });
     await cluster.run('health', '--wait', '3m');
   });
 
   it('is watched', async () => {
     const { stdout } = await quorate(['status', '--watch', '-f', cluster.file], {
-      env: cluster.env,
-      under: ['timeout', '15'],
+      // A slow host may delay the samples, but not turn them into failures.
+      env: { ...cluster.env, QUORATE_TIME_FACTOR: '5' },
+      under: ['timeout', '30'],
     });
     expect(stdout).toContain('survives 1 more failure');
-    expect(stdout).not.toMatch(/quorum lost|survives no failure/);
+    expect(stdout.split('\n\n').filter((frame) => /quorum lost|survives no failure/.test(frame))).toEqual([]);
   });
 
   it('lets etcd be maintained', async () => {

@@ -7,6 +7,7 @@ import { expect, it } from 'vitest';
 import { CLUSTER, json, mustOnMachine, onCluster } from '../support/cli.ts';
 import { expectHealthy, useSharedCluster } from '../support/health.ts';
 import { get, kubectl } from '../support/kubectl.ts';
+import { missBackup, untilBackupEnds } from '../support/missed-backup.ts';
 import { until } from '../support/wait.ts';
 
 const STATE = process.env.QUORATE_STATE_DIR ?? '/var/lib/quorate';
@@ -17,8 +18,8 @@ useSharedCluster();
 it('after a crash of the host, machine start brings the cluster back with its data, and nothing is left to change', async () => {
   await kubectl(['delete', 'configmap', 'cold-start', '--ignore-not-found']);
   await kubectl(['create', 'configmap', 'cold-start', '--from-literal=written=before']);
-  // As if cp1 had been off at the time of a backup: its timer fires at boot, before etcd runs.
-  await mustOnMachine('cp1', "touch -d '2 days ago' /var/lib/systemd/timers/stamp-quorate-backup.timer");
+  const onFirst = (command: string) => mustOnMachine('cp1', command);
+  await missBackup(onFirst);
   await crashHost();
   const { machines } = await json<{ machines: { state: string }[] }>('machine', 'list');
   expect(machines.map(({ state }) => state)).toEqual(Array(5).fill('stopped'));
@@ -26,11 +27,7 @@ it('after a crash of the host, machine start brings the cluster back with its da
   await onCluster('machine', 'start');
   await expectHealthy();
   process.stdout.write(`five machines switched on to healthy: ${Date.now() - start} ms\n`);
-  const outcome = await until('cp1 has tried the missed backup', async () => {
-    const last = JSON.parse(await mustOnMachine('cp1', 'cat /var/lib/quorate/backup/state.json'));
-    return last.outcome === 'running' || Date.parse(last.lastAttempt) < start ? undefined : last;
-  });
-  expect(outcome).toMatchObject({ outcome: 'ok' });
+  expect(await untilBackupEnds(onFirst, start)).toMatchObject({ outcome: 'ok' });
   expect(await get('configmap', 'cold-start')).toMatchObject({ data: { written: 'before' } });
   await kubectl(['delete', 'configmap', 'cold-start']);
   expect(await onCluster('up', '--yes')).toContain('nothing to do');
