@@ -9,7 +9,7 @@ import type { Recording } from '../../src/assess/recording.ts';
 import { type Assessment, isOutage } from '../../src/assess/report/words.ts';
 import { startBackground } from '../../src/core/background.ts';
 import { createCa, loadCa } from '../../src/pki/certificate.ts';
-import { SECRET } from '../helpers/assess/shop.ts';
+import { SECRET, shop } from '../helpers/assess/shop.ts';
 import { recordingContext } from '../helpers/context.ts';
 import { page, shellLines } from '../helpers/pages.ts';
 import { artifactPath } from '../support/artifacts.ts';
@@ -115,7 +115,8 @@ describe('with the printed ClusterRole', () => {
       true,
     ]);
     const { pods } = (JSON.parse(saved) as Recording).objects;
-    expect(pods?.seen && new Set(pods.items.map(({ name }) => name)).size).toBe(PENDING_PODS + 19);
+    const running = shop().filter(({ kind }) => kind === 'Pod').length;
+    expect(pods?.seen && new Set(pods.items.map(({ name }) => name)).size).toBe(PENDING_PODS + running);
   });
 
   it('records the certificates and the API addresses, and no planted secret', async () => {
