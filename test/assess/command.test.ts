@@ -1,6 +1,6 @@
 // `quorate assess` against a real API server, as a user who is not root and has an empty home.
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
@@ -210,8 +210,9 @@ describe('credentials', () => {
     const env = [{ name: 'NAME', value: 'assessor' }];
     const exec = { apiVersion: 'client.authentication.k8s.io/v1', command: './plugin', args: ['token-of-'], env };
     const path = await server.kubeconfig('config', { exec: { ...exec, provideClusterInfo: true } });
-    const { stdout, stderr } = await server.assess(['--kubeconfig', path, '--debug']);
-    expect(stdout, stderr).toMatch(/^x shop.example.com stops if one node or zone fails/);
+    const { stdout, stderr } = await server.assess(['--kubeconfig', path, '--debug', '--all']);
+    expect(stdout, stderr).toMatch(/^x Down now: Pod default\/waiting-0 is not ready, and 519 more/);
+    expect(stdout).toMatch(/shop.example.com +down about/);
     expect(stdout).toContain(`kubectl --kubeconfig ${path} --context prod patch deployment cart`);
     expect(stderr).toContain('Log in at the browser');
     expect(stdout + stderr).not.toContain('token-of-');
@@ -322,7 +323,10 @@ describe('after all of this', () => {
     expect(events.filter(({ requestURI }) => /secrets|configmaps(\?|$)/.test(requestURI))).toEqual([]);
   });
 
-  it('the home is still empty', async () => {
-    expect(await readdir(server.home)).toEqual([]);
+  it("the home has only quorate's compiled code: no state, and no credentials", async () => {
+    const entries = await readdir(server.home, { recursive: true, withFileTypes: true });
+    const files = entries.filter((entry) => !entry.isDirectory()).map(({ parentPath, name }) => join(parentPath, name));
+    expect(files.filter((file) => dirname(file) !== join(server.home, '.cache/quorate/code'))).toEqual([]);
+    for (const file of files) expect(await readFile(file, 'latin1')).not.toMatch(new RegExp(`${SECRET}|token-of`, 'i'));
   });
 });

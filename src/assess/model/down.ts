@@ -6,12 +6,12 @@ import { type Entry, entriesOf } from './entries.ts';
 import { neededBy } from './patterns.ts';
 
 /** Completes "It …". */
-export function whyDown({ set, serving, groups, needsPrimary, isDetail }: Subject): string | undefined {
+export function whyDown({ name, set, serving, groups, needsPrimary, isDetail }: Subject): string | undefined {
   const shouldRun = groups.some(
     ({ workload, pods }) => workload.controller !== 'job' && pods.some(({ recorded }) => !recorded.terminating),
   );
   if (isDetail || !shouldRun) return undefined;
-  if (serving === 0) return 'has no ready pod';
+  if (serving === 0) return name.kind === 'Pod' ? 'is not ready' : 'has no ready pod';
   if (set?.pattern === 'majority' && serving < neededBy(set))
     return `has no majority: ${serving} of ${set.size} members are ready`;
   return set && needsPrimary && servingPods(set.primary).length === 0 ? 'has no ready primary' : undefined;
