@@ -176,3 +176,8 @@ export interface MachineFacts extends CgroupFacts {
   readonly rehearsal?: RehearsalState;
   readonly renewal?: RenewalState;
 }
+
+/** systemctl failed on the machine (facts.sh), so the unit may or may not run. */
+export function isUnitUnread(unit: UnitState | undefined): boolean {
+  return unit?.state === 'unknown';
+}

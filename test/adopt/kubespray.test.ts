@@ -11,7 +11,7 @@ describe('M: etcd on two control planes and a worker', () => {
     const before = await cluster.processes();
     const { exitCode, stderr } = await cluster.adopt('--yes');
     expect(exitCode).toBe(0);
-    expect(stderr).toContain('cannot check the health of the etcd members: no etcd machine has etcdctl');
+    expect(stderr).toContain('cannot check the health of the etcd members: etcdctl is not installed');
     expect(stderr).not.toContain('no etcd member answers');
     expect(readFileSync(cluster.file, 'utf8')).toMatch(/level: operate[\s\S]*name: w1, role: worker, etcd: true/);
     expect(await cluster.run('etcd', 'status')).toContain('3 of 3 up');

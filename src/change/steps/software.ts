@@ -8,7 +8,7 @@ import { containerd } from '../../node/components/containerd.ts';
 import { etcdFiles } from '../../node/components/etcd-files.ts';
 import { network } from '../../node/components/network.ts';
 import { podNetwork } from '../../node/components/pod-network.ts';
-import { BINARIES_STAMP, type MachineFacts } from '../../node/facts.ts';
+import { BINARIES_STAMP, isUnitUnread, type MachineFacts } from '../../node/facts.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { componentSteps, type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
 import type { Step } from '../step.ts';
@@ -47,8 +47,8 @@ export function networkSteps(input: FileGroupInput, lane?: string): readonly Ste
 /** True if the machine runs a kubelet or an etcd member, which replacing its binaries would disrupt. */
 export function runsNodeOrMember(facts: MachineFacts): boolean {
   // `activating`: the unit is crash-looping, and systemd will start whichever binary is installed next.
-  const states = ['kubelet.service', 'etcd.service'].map((unit) => facts.units[unit]?.state ?? '');
-  return states.some((state) => ['active', 'reloading', 'activating'].includes(state));
+  const units = ['kubelet.service', 'etcd.service'].map((unit) => facts.units[unit]);
+  return units.some((unit) => isUnitUnread(unit) || ['active', 'reloading', 'activating'].includes(unit?.state ?? ''));
 }
 
 export function lacksSoftware(spec: ClusterSpec, observed: Observation, machine: MachineSpec): boolean {

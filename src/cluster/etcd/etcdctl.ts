@@ -15,7 +15,7 @@ import type { ObservedEtcd, ObservedMember } from './types.ts';
 const COMMAND_TIMEOUT_MS = 15_000;
 const CONNECT_TIMEOUT_MS = 1_500;
 const NOT_INSTALLED = 127;
-const NO_ETCDCTL = 'no etcd machine has etcdctl';
+const NO_ETCDCTL = 'etcdctl is not installed';
 
 /** argv of etcdctl against the machine's own member, for Machine.exec. Inside a script, use PORTABLE_ETCDCTL. */
 export function etcdctl(...args: readonly string[]): readonly string[] {

@@ -4,6 +4,7 @@ import { findByName } from '../../core/per-object.ts';
 import { ifPresent, isPresent } from '../../core/reading.ts';
 import { count } from '../../core/terminal/format.ts';
 import { driftOn, inactiveUnitsOn } from '../../node/catalogue.ts';
+import { isUnitUnread } from '../../node/facts.ts';
 import { daysLeftByPath, describeExpiry } from '../../pki/inspect.ts';
 import { RENEW_BELOW_DAYS } from '../../pki/problems.ts';
 import { cronPeriodMs } from '../../spec/cron.ts';
@@ -29,6 +30,7 @@ import {
   ok,
   requireAllMachines,
   unknown,
+  unknownIfUnchecked,
 } from './condition.ts';
 import { controlPlanePods } from './control-plane-pods.ts';
 import { diagnosisFor } from './diagnosis.ts';
@@ -105,7 +107,14 @@ const unitsRun: Condition = {
       facts ? idleOwnersUnits(facts).map((unit) => describeUnit(name, unit, facts.units[unit]?.state)) : [],
     );
     const problems = [...owners, ...inactiveUnits(spec, observed)];
-    return requireAllMachines(spec.machines, observed, expectNoProblems(problems, 'on every machine'));
+    const unchecked = spec.machines.filter(({ name }) => {
+      const facts = observed.machines[name]?.facts;
+      return facts === undefined || Object.values(facts.units).some(isUnitUnread);
+    });
+    return unknownIfUnchecked(
+      unchecked.map(({ name }) => name),
+      expectNoProblems(problems, 'on every machine'),
+    );
   },
 };
 
@@ -114,7 +123,9 @@ export function inactiveUnits(spec: ClusterSpec, { machines }: Observation): rea
   return spec.machines.flatMap((machine) => {
     const facts = machines[machine.name]?.facts;
     return facts
-      ? inactiveUnitsOn(spec, machine, facts).map((unit) => describeUnit(machine.name, unit, facts.units[unit]?.state))
+      ? inactiveUnitsOn(spec, machine, facts)
+          .filter((unit) => !isUnitUnread(facts.units[unit]))
+          .map((unit) => describeUnit(machine.name, unit, facts.units[unit]?.state))
       : [];
   });
 }

@@ -3,7 +3,7 @@
 import { findByName } from '../../core/per-object.ts';
 import { isPresent } from '../../core/reading.ts';
 import { describeForeign } from '../../machines/foreign.ts';
-import type { MachineFacts } from '../../node/facts.ts';
+import { isUnitUnread, type MachineFacts } from '../../node/facts.ts';
 import { hasLevel, ownerOf } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode } from '../../spec/types.ts';
 import type { NextStep } from '../advice.ts';
@@ -15,7 +15,8 @@ export function idleOwnersUnits({ layout, units, files }: MachineFacts): readonl
   const { kubelet, etcd } = layout.components;
   // The packaged kubelet crashes until its machine has joined.
   const hasJoined = files[layout.node?.kubeconfig ?? ''] !== undefined || Object.keys(layout.staticPods).length > 0;
-  const isIdle = (unit: string) => units[unit] !== undefined && !(units[unit].active && units[unit].enabled);
+  const isIdle = (unit: string) =>
+    units[unit] !== undefined && !isUnitUnread(units[unit]) && !(units[unit].active && units[unit].enabled);
   const runtime = units['containerd.service'];
   const isRuntimeDown = hasJoined && layout.runtime?.name === 'containerd' && runtime?.enabled && !runtime.active;
   return [

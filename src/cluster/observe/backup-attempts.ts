@@ -79,7 +79,7 @@ function failureOf(machine: string, { backup, units }: MachineFacts, nowMs: numb
   const at = backup === undefined ? {} : { at: backup.lastAttempt };
   if (backup?.outcome === 'failed') return [{ machine, ...at, error: backup.error ?? 'no reason was recorded' }];
   if (unit === 'failed') return [{ machine, ...at, error: `${BACKUP_SERVICE} failed without recording a reason` }];
-  const isOver = backup?.outcome === 'running' && ['inactive', 'unknown'].includes(unit);
+  const isOver = backup?.outcome === 'running' && unit === 'inactive';
   if (!isOver || nowMs - Date.parse(backup.lastAttempt) < RACE_MS) return [];
   return [{ machine, ...at, error: 'the backup was interrupted: the machine lost power, or was killed' }];
 }
