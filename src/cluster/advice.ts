@@ -4,11 +4,9 @@ import { isKubeadmData } from '../machines/foreign.ts';
 import type { MachineFacts } from '../node/facts.ts';
 import { ADOPTED_PATH } from '../node/paths.ts';
 import { podSubnets } from '../spec/dual-stack.ts';
-import { byBackend } from '../spec/owners.ts';
-import type { ClusterSpec } from '../spec/types.ts';
-
-/** A command, and what it will do. */
-export type NextStep = Readonly<Record<'command' | 'does', string>>;
+import { byBackend, hasLevel, ownerOf } from '../spec/owners.ts';
+import type { ClusterSpec, Role } from '../spec/types.ts';
+import { inspectWith, type NextStep, repairWith, repairWithUp } from './next-step.ts';
 
 /** An absent entry: there is no such advice for these clusters. */
 interface Advice {
@@ -23,9 +21,10 @@ interface Advice {
   readonly addControlPlanes: string;
   readonly evenVoters: 'failed' | 'warning';
   readonly etcdUnavailable: string;
-  /** The commands for a member that has lost its data, and for one that was removed by hand. */
-  replaceMember(machine: string): string;
-  rejoinMember(machine: string): string;
+  /** For a member that has lost its data, and for one that was removed by hand. */
+  replaceMember(machine: string): NextStep;
+  rejoinMember(machine: string): NextStep;
+  readonly replaceCas: NextStep;
   memberInUse(machine: string): string;
   /** What `recover quorum` does last, what it does to the lost machines, and what it leaves to do. */
   readonly newMembers: string;
@@ -40,13 +39,16 @@ interface Advice {
 const own: Advice = {
   podNetwork: ({ networking }) => `a CNI plugin such as Cilium or Calico, with the pod CIDR ${podSubnets(networking)}`,
   noPodNetwork: (spec) => ({
+    kind: 'repair',
     does: `installs the pod network of your choice, because cluster.yaml says cni: none: ${own.podNetwork(spec)}`,
     command: 'quorate kubectl apply -f NETWORK.yaml',
   }),
   otherDnsServer: (ip) => `CoreDNS is at ${ip}: start that DNS server, or remove clusterDNS from cluster.yaml`,
   editedAddon: (namespace, object) => ({
+    kind: 'repair',
     does: `restores the version that quorate ships; to keep your own version, correct it: quorate kubectl -n ${namespace} edit ${object}`,
     command: `quorate kubectl -n ${namespace} delete ${object} && quorate up`,
+    needsUp: true,
   }),
   foreignHosts: (hosts, wipe) => {
     const [mark] = hosts.flatMap(({ adopted }) => adopted ?? []);
@@ -59,8 +61,13 @@ const own: Advice = {
   evenVoters: 'failed',
   etcdUnavailable:
     'start its machines with quorate machine start or quorate up; if their data is lost, restore a backup',
-  replaceMember: (machine) => `quorate etcd member replace ${machine}`,
-  rejoinMember: () => 'quorate up',
+  replaceMember: (machine) =>
+    repairWith(
+      `quorate etcd member replace ${machine}`,
+      'removes the member if the others keep their quorum, and joins a new member on the same machine',
+    ),
+  rejoinMember: () => repairWithUp('moves the old data aside and joins the machine as a new member'),
+  replaceCas: repairWith('quorate certs rotate-ca', 'replaces the CAs and every certificate that they issued'),
   memberInUse: (name) =>
     `to replace the member: quorate etcd member replace ${name}; to replace the machine: quorate machine replace ${name}; to remove the machine, delete it from cluster.yaml and run quorate up`,
   newMembers: 'joins new members',
@@ -68,6 +75,7 @@ const own: Advice = {
   restoreTargets: 'new or old',
   moveLastMachine: {
     command: 'quorate restore latest',
+    kind: 'repair',
     does: 'restores the newest backup at the new address; later writes are lost',
   },
 };
@@ -75,6 +83,7 @@ const own: Advice = {
 const kubeadm: Advice = {
   podNetwork: () => "the cluster's pod network there",
   noPodNetwork: (_spec, node) => ({
+    kind: 'inspect',
     does: "shows whether the agent of the cluster's pod network runs there",
     command: `quorate kubectl get pods -A -o wide --field-selector spec.nodeName=${node}`,
   }),
@@ -86,8 +95,16 @@ const kubeadm: Advice = {
   addControlPlanes: 'add two control planes and an endpoint to cluster.yaml',
   evenVoters: 'warning',
   etcdUnavailable: 'find the cause and its repair: quorate diagnose',
-  replaceMember: (machine) => `quorate machine replace ${machine}`,
-  rejoinMember: (machine) => `quorate etcd member replace ${machine}`,
+  replaceMember: (machine) =>
+    repairWith(
+      `quorate machine replace ${machine}`,
+      'removes its member and its node, resets the machine with kubeadm, and joins it again',
+    ),
+  rejoinMember: (machine) => kubeadm.replaceMember(machine),
+  replaceCas: inspectWith(
+    'quorate certs list',
+    'shows the CAs; replace them as in "Manual Rotation of CA Certificates" on kubernetes.io',
+  ),
   memberInUse: (name) =>
     `to join the machine again: quorate machine replace ${name}; to remove it: quorate reset ${name}`,
   newMembers: 'says how to join new members',
@@ -99,3 +116,20 @@ const kubeadm: Advice = {
 };
 
 export const adviceFor = byBackend({ own, kubeadm });
+
+/**
+ * A repair that replaces or removes a machine or an etcd member, unless quorate may not do that in this cluster.
+ * `role`: the machine's, or `etcd` for a member alone.
+ */
+export function ifManaged(spec: ClusterSpec, role: Role, step: NextStep): NextStep {
+  if (role === 'etcd' && ownerOf(spec, 'etcd') === 'owner')
+    return inspectWith(
+      'quorate etcd members',
+      'shows the members; quorate does not change the members of external etcd, so use the tool that set it up',
+    );
+  if (hasLevel(spec, 'manage')) return step;
+  return inspectWith(
+    role === 'etcd' ? 'quorate etcd members' : 'quorate doctor',
+    `shows more; repair it with the tool that manages the cluster. With spec.adopted.level: manage, ${step.command} ${step.does}`,
+  );
+}

@@ -1,11 +1,15 @@
-// Diagnoses a cluster, including the checks of `doctor` and `plan`. Both `status` and `recover` show the result.
+// Diagnoses a cluster, including the checks of `doctor` and `plan`. `status`, `health` and `diagnose` show the result.
 import { refuseImpossibleChanges } from '../change/engine/guard.ts';
+import { lostVolumes } from '../change/volumes/situation.ts';
 import { type Situation, situationsOf } from '../cluster/health/situations.ts';
+import { inspectWith } from '../cluster/next-step.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Observation } from '../cluster/observe/observed.ts';
 import { clusterView } from '../cluster/view.ts';
 import type { Context } from '../core/context.ts';
-import { QuorateError } from '../core/errors.ts';
+import { messageOf, QuorateError } from '../core/errors.ts';
+import { firstLine } from '../core/text.ts';
+import { throwIfAborted } from '../core/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import { ETCD_PEER_PORT } from '../spec/ports.ts';
 import { type ClusterSpec, etcdMachines } from '../spec/types.ts';
@@ -20,15 +24,26 @@ export interface MachineExamination {
   readonly checks: readonly MachineResult[];
 }
 
-/** Also probes connections between etcd machines if a member has no leader. Throws only ABORTED. */
+/** Throws only ABORTED. */
 export async function examineMachines(ctx: Context, fleet: Fleet, observed: Observation): Promise<MachineExamination> {
+  const { situations, checks } = evaluateExamination(fleet.spec, observed, await probePeers(ctx, fleet, observed));
+  const volumes = await lostVolumes(ctx, fleet, observed).catch((error: unknown) => {
+    throwIfAborted(ctx);
+    ctx.emit('warning', { text: `local volumes were not checked: ${firstLine(messageOf(error))}` });
+    return [];
+  });
+  return { situations: [...situations, ...volumes], checks };
+}
+
+/** Probes connections between etcd machines if a member has no leader. */
+async function probePeers(ctx: Context, fleet: Fleet, observed: Observation): Promise<Observation> {
   const { spec } = fleet;
-  if (cutOffMembers(spec, observed).length === 0) return evaluateExamination(spec, observed, observed);
+  if (cutOffMembers(spec, observed).length === 0) return observed;
   const requests = Object.entries(inspectionRequests(spec, { onlyNew: false, diskMs: 0 }));
   const inspections = Object.fromEntries(
     requests.filter(([name]) => etcdMachines(spec).some((one) => one.name === name)),
   );
-  return evaluateExamination(spec, observed, await observe(ctx, fleet, { parts: [], inspections }));
+  return await observe(ctx, fleet, { parts: [], inspections });
 }
 
 /** `probed`: the same machines, with the results of their probes. Pure. */
@@ -48,7 +63,7 @@ export function evaluateExamination(
   // The other repairs would treat data as lost when its disk is just not mounted.
   if (refused.length > 0 && Object.values(observed.machines).some(({ facts }) => facts?.isEtcdDiskAway))
     return { situations: refused, checks };
-  const firstUp = found.findIndex(({ command }) => command.includes('quorate up'));
+  const firstUp = found.findIndex(({ needsUp }) => needsUp);
   const at = firstUp < 0 ? found.length : firstUp;
   return { situations: [...refused, ...found.slice(0, at), ...unfit, ...found.slice(at)], checks };
 }
@@ -80,6 +95,7 @@ function blockedMembers(
         id: 'node-cut-off',
         title: `the etcd member of ${name} is cut off from the others`,
         found: own.map(({ from, to }) => `${from} does not reach port ${ETCD_PEER_PORT} of ${to}`),
+        kind: 'inspect',
         does: `shows its firewall; ${check?.fix ?? 'open the port between the machines'}`,
         command: `quorate machine exec ${name} -- nft list ruleset`,
         machine: name,
@@ -90,7 +106,12 @@ function blockedMembers(
 
 function unfitMachine({ title, evidence, fix = '' }: MachineResult): Situation {
   const does = `shows all machine checks; to fix this failure: ${fix}`;
-  return { id: 'up-refused', title: evidence, found: [`check failed: ${title}`], does, command: 'quorate doctor' };
+  return {
+    id: 'up-refused',
+    title: evidence,
+    found: [`check failed: ${title}`],
+    ...inspectWith('quorate doctor', does),
+  };
 }
 
 /** What would stop every repair, such as a rejected SSH key or an unsupported change to cluster.yaml. */
@@ -100,9 +121,10 @@ function refusal(spec: ClusterSpec, observed: Observation, found: readonly Situa
     return [];
   } catch (error) {
     if (!(error instanceof QuorateError)) throw error;
-    if (found.some(({ id, command }) => id === 'etcd-split' || error.hint.endsWith(command))) return [];
+    if (found.some(({ id }) => id === 'etcd-split' || (id === 'address-changed' && error.code === 'IMMUTABLE_CHANGE')))
+      return [];
     const [title = '', ...lines] = error.message.split('\n').map((line) => line.trim());
     const does = `shows whether the refusal (${error.code}) is gone; first: ${error.hint}`;
-    return [{ id: 'up-refused', title, found: lines, does, command: 'quorate plan' }];
+    return [{ id: 'up-refused', title, found: lines, ...inspectWith('quorate plan', does) }];
   }
 }

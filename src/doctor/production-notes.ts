@@ -39,6 +39,7 @@ function virtualIpNote(spec: ClusterSpec): Note | undefined {
     id: 'virtual-ip-network',
     text: `the virtual IP ${spec.endpoint.vip} must share a network with ${names.join(', ')}, ${doubt}; run quorate doctor`,
     fix: 'quorate doctor',
+    fixKind: 'inspect',
     more: 'docs/concepts/load-balancers.md',
   };
 }

@@ -70,6 +70,7 @@ function situationOf(
     title: `the volume of claim ${claim} (${size} on ${machine}) is missing`,
     found: [text, `Pending, so as not to start on an empty volume: ${pods.join(', ')}`, keep],
     command: shellJoin(['quorate', 'kubectl', 'delete', '-n', namespace, ...objects, '--wait=false']),
+    kind: 'repair',
     does: 'gives the data up. A StatefulSet gets a new, empty claim; for another workload, create the claim again',
   };
 }

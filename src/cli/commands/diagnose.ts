@@ -1,22 +1,20 @@
 import { BUCKET, listArchives } from '../../backup-archive/store.ts';
 import { type DriverOptions, openFleet } from '../../change/open-cluster.ts';
-import { lostVolumes } from '../../change/volumes/situation.ts';
 import { type CheckedCondition, evaluate } from '../../cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
 import { healthNotes } from '../../cluster/health/notes.ts';
 import { totalLoss } from '../../cluster/health/quorum-situations.ts';
 import type { Situation } from '../../cluster/health/situations.ts';
+import { STEP_LABELS } from '../../cluster/next-step.ts';
 import { refuseForeignCluster } from '../../cluster/observe/foreign.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
-import { messageOf, QuorateError } from '../../core/errors.ts';
+import { QuorateError } from '../../core/errors.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
-import { firstLine } from '../../core/text.ts';
-import { throwIfAborted } from '../../core/wait.ts';
 import { examineMachines, type MachineExamination } from '../../doctor/examine.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -56,16 +54,9 @@ export async function diagnose(ctx: Context, spec: ClusterSpec, options: DriverO
   const conditions = evaluate(HEALTH_CONDITIONS, spec, observed);
   const problems = conditions.filter(({ state }) => state === 'failed');
   const undecided = problems.length > 0 ? [] : conditions.filter(({ unchecked }) => unchecked);
-  const examination = await examineMachines(ctx, fleet, observed);
-  const volumes = await lostVolumes(ctx, fleet, observed).catch((error: unknown) => {
-    throwIfAborted(ctx);
-    ctx.emit('warning', { text: `local volumes were not checked: ${firstLine(messageOf(error))}` });
-    return [];
-  });
   return {
     cluster: spec.name,
-    ...examination,
-    situations: [...examination.situations, ...volumes],
+    ...(await examineMachines(ctx, fleet, observed)),
     problems,
     ...(undecided.length === 0 ? {} : { undecided }),
     notes: healthNotes(spec, observed),
@@ -95,6 +86,7 @@ function noCluster({ name }: ClusterSpec): Situation {
     id: 'no-cluster',
     title: `cluster ${name} does not exist`,
     found: ['no machine is part of a cluster'],
+    kind: 'repair',
     does: 'creates a new, empty cluster; to restore an earlier cluster: quorate restore FILE',
     command: 'quorate up',
   };
@@ -127,11 +119,11 @@ function renderVerdict({ cluster, situations, checks, problems, undecided }: Dia
   ].join('\n');
 }
 
-function renderSituation({ title, found, does, command, id }: Situation, { style, glyphs }: Theme): string {
+function renderSituation({ title, found, kind, does, command, id }: Situation, { style, glyphs }: Theme): string {
   return [
     `${style.red(glyphs.failed)} ${style.bold(title)}`,
     ...found.map((text) => `  ${glyphs.bullet} ${text}`),
-    `  to repair it: ${style.cyan(command)}`,
+    `  ${STEP_LABELS[kind]}: ${style.cyan(command)}`,
     `    ${does}`,
     `    ${style.dim(`more: docs/runbooks/${id}.md`)}`,
   ].join('\n');

@@ -3,6 +3,7 @@
 import type { AssessmentSummary } from '../../assess/summary.ts';
 import type { UncopiedKey } from '../../backup-archive/keys.ts';
 import type { Situation } from '../../cluster/health/situations.ts';
+import { STEP_LABELS } from '../../cluster/next-step.ts';
 import { describePendingJoins } from '../../cluster/pending-joins.ts';
 import { poweredOffText } from '../../cluster/powered-off.ts';
 import type { EtcdRow, StatusReport } from '../../cluster/status.ts';
@@ -220,7 +221,11 @@ function rehearsalLine(rehearsal: StatusReport['backups']['rehearsal'], style: T
 }
 
 function wayOutLines({ situations = [] }: ShownStatus, { style }: Theme): string[] {
-  return situations.flatMap(({ title, command, does }) => [title, style.bold(command), style.dim(does)]);
+  return situations.flatMap(({ title, kind, command, does }) => [
+    title,
+    `${STEP_LABELS[kind]}: ${style.bold(command)}`,
+    style.dim(does),
+  ]);
 }
 
 function table<Row>(title: string, columns: Column<Row>[], rows: readonly Row[], none: string, theme: Theme): string {
@@ -235,7 +240,7 @@ function warnings(report: ShownStatus, theme: Theme): string {
     ...noteLines(report.notes, theme),
     ...(report.warnings.length > 0 && !report.situations?.length ? [`next: ${style.bold('quorate diagnose')}`] : []),
   ];
-  return lines.length === 0 ? `${style.green(glyphs.ok)} no warnings` : lines.join('\n');
+  return lines.length === 0 && !report.situations?.length ? `${style.green(glyphs.ok)} no warnings` : lines.join('\n');
 }
 
 function maybeBytes(value: number | undefined): string {

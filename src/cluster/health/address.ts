@@ -6,7 +6,8 @@ import type { MachineFacts } from '../../node/facts.ts';
 import { cidrContains, parseCidr, parseIPv4 } from '../../spec/cidr.ts';
 import { differsIn } from '../../spec/local-differences.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../../spec/types.ts';
-import { adviceFor, type NextStep } from '../advice.ts';
+import { adviceFor, ifManaged } from '../advice.ts';
+import type { NextStep } from '../next-step.ts';
 import type { Situation, SituationRule } from './situations.ts';
 
 /** The addresses that a machine has instead of its address in cluster.yaml; undefined if that address is present. */
@@ -27,6 +28,7 @@ function moveStep(spec: ClusterSpec, name: string): NextStep | undefined {
   if (isLastOfKind(spec, name)) return adviceFor(spec).moveLastMachine;
   return {
     command: `quorate machine replace ${name}`,
+    kind: 'repair',
     does: 'removes the machine from the cluster and joins it again',
   };
 }
@@ -34,7 +36,9 @@ function moveStep(spec: ClusterSpec, name: string): NextStep | undefined {
 /** The command that rejoins a machine at its new address in cluster.yaml. */
 export function rejoinCommand(spec: ClusterSpec, { name }: MachineSpec): NextStep {
   const does = 'shows its interfaces; give the machine its old address again, in cluster.yaml too';
-  return moveStep(spec, name) ?? { command: `quorate machine exec ${name} -- ip -brief address`, does };
+  return (
+    moveStep(spec, name) ?? { command: `quorate machine exec ${name} -- ip -brief address`, kind: 'inspect', does }
+  );
 }
 
 /** For a machine of the cluster that has lost the address in cluster.yaml. */
@@ -49,21 +53,31 @@ export const changedAddresses: SituationRule = (spec, { machines, kube }) =>
     const about = { id: 'address-changed', machine: name } as const;
     const former = findByName(ifPresent(kube)?.record?.machines, name)?.address ?? address;
     if (former !== address && findByName(ifPresent(kube)?.nodes, name) !== undefined) {
+      const rejoin = rejoinCommand(spec, machine);
       const found = [`the cluster knows ${name} at ${former}, but cluster.yaml has ${address}`];
-      return [{ ...about, title: `${name} has a new address`, found, ...rejoinCommand(spec, machine) }];
+      return [
+        {
+          ...about,
+          title: `${name} has a new address`,
+          found,
+          ...(isLastOfKind(spec, name) ? rejoin : ifManaged(spec, machine.role, rejoin)),
+        },
+      ];
     }
     const facts = machines[name]?.facts;
     const others =
       facts === undefined || (facts.cluster ?? facts.adopted) === undefined ? undefined : otherAddresses(spec, facts);
     if (others === undefined) return [];
     const found = [`no interface has ${address}; it has ${others.join(', ') || 'none'}`];
-    const repair = differsIn('power', machine)
+    const repair: NextStep = differsIn('power', machine)
       ? {
           command: `quorate machine stop ${name} && quorate machine start ${name}`,
+          kind: 'repair',
           does: `reboots the machine with its old address; or write the new address into cluster.yaml, then: ${rejoinCommand(spec, machine).command}`,
         }
       : {
           command: `quorate machine exec ${name} -- ip -brief address`,
+          kind: 'inspect',
           does: `shows its interfaces; ${addressFix(spec, machine, others)}`,
         };
     return [{ ...about, title: `${name} has lost its address`, found, ...repair }];

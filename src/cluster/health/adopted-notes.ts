@@ -46,10 +46,11 @@ const dnsOnOneNode: Check = (spec, { kube }) => {
 };
 
 const omitted: Check = (spec, observed) => {
-  const dead = observedDeadVoters(spec, observed).map(({ title, command }) => ({
+  const dead = observedDeadVoters(spec, observed).map(({ title, command, kind }) => ({
     id: 'not-in-file' as const,
     text: title,
     fix: command,
+    fixKind: kind,
   }));
   const members = clusterView(spec, observed).members.filter(
     ({ machine, isUp, isLearner }) => machine === undefined && (isUp || isLearner),

@@ -187,7 +187,8 @@ export function refuseLostMembers(spec: ClusterSpec, observed: Observation): voi
     const { stage, member, facts } = clusterView(spec, observed).machine(name);
     if (stage !== 'lost' || member === undefined) continue;
     // Without facts, the whole machine is lost, not only its etcd data.
-    const command = facts === undefined ? `quorate machine replace ${name}` : adviceFor(spec).replaceMember(name);
+    const command =
+      facts === undefined ? `quorate machine replace ${name}` : adviceFor(spec).replaceMember(name).command;
     throw new QuorateError('ETCD_MEMBER_LOST', `${name} is an etcd member (${member.id}), but its data is gone`, {
       hint: `replace the member: ${command}`,
       data: { machine: name, member: member.id },

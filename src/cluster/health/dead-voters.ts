@@ -1,6 +1,7 @@
 // Voters whose machine is gone. `adopt`, `status` and `recover` give the same account of them.
 import { count } from '../../core/terminal/format.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
+import { ifManaged } from '../advice.ts';
 import { peerAddress } from '../etcd/members.ts';
 import type { Observation } from '../observe/observed.ts';
 import { quorum } from '../quorum.ts';
@@ -24,6 +25,7 @@ export function deadVoters(voters: readonly Voter[]): Situation[] {
       id: 'etcd-member-lost',
       title: `etcd member ${name} (${address}) is gone and still counts as a voter, so etcd survives ${survives}`,
       found: ['it does not respond, and is no machine of the cluster'],
+      kind: 'repair',
       does: 'removes the member, which lowers the quorum',
       command: `quorate etcd member remove ${name}`,
     }));
@@ -33,5 +35,5 @@ export function observedDeadVoters(spec: ClusterSpec, observed: Observation): Si
   const voters = clusterView(spec, observed).members.filter(({ isLearner }) => !isLearner);
   return deadVoters(
     voters.map((one) => ({ ...one, address: peerAddress(one), hasMachine: one.machine !== undefined })),
-  );
+  ).map((situation) => ({ ...situation, ...ifManaged(spec, 'etcd', situation) }));
 }

@@ -4,18 +4,19 @@ import type { MachineFacts } from '../../node/facts.ts';
 import { ETCD_MANIFEST } from '../../node/paths.ts';
 import { byBackend } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import { type NextStep, repairWithUp } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
 import { type Note, unsetPodRestrictions } from '../policies/notes.ts';
 import { adoptedNotes } from './adopted-notes.ts';
-import { foreignHosts, idleOwnersUnits, ownersDrift, withOwnersAdvice } from './owners-parts.ts';
-import type { Situation, SituationRule } from './situations.ts';
+import { foreignHosts, idleOwnersUnits, ownersDrift, startOwnersMembers } from './owners-parts.ts';
+import type { SituationRule } from './situations.ts';
 
 interface Diagnosis {
   readonly foreignHosts: SituationRule;
   readonly ownersDrift: SituationRule;
   idleOwnersUnits(facts: MachineFacts): readonly string[];
   isMemberStopped(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): boolean;
-  advise(spec: ClusterSpec, observed: Observation, situation: Situation): Situation;
+  startMembers(observed: Observation, machines: readonly string[]): NextStep;
   healthNotes(spec: ClusterSpec, observed: Observation): readonly Note[];
   planNotes(spec: ClusterSpec, observed: Observation): readonly Note[];
 }
@@ -28,7 +29,7 @@ export const diagnosisFor = byBackend<Diagnosis>({
     isMemberStopped: (spec, machine, facts) =>
       inactiveUnitsOn(spec, machine, facts).length > 0 ||
       (machine.role === 'control-plane' && facts.files[ETCD_MANIFEST] === undefined),
-    advise: (_spec, _observed, situation) => situation,
+    startMembers: () => repairWithUp('restores the files of etcd, and starts stopped services'),
     healthNotes: () => [],
     planNotes: unsetPodRestrictions,
   },
@@ -38,7 +39,7 @@ export const diagnosisFor = byBackend<Diagnosis>({
     idleOwnersUnits,
     isMemberStopped: (_spec, _machine, facts) =>
       facts.layout.member === undefined || idleOwnersUnits(facts).some((unit) => !facts.units[unit]?.active),
-    advise: withOwnersAdvice,
+    startMembers: startOwnersMembers,
     healthNotes: adoptedNotes,
     planNotes: adoptedNotes,
   },

@@ -35,9 +35,11 @@ function resultsOf({ inspection }: Observation) {
 
 export const idleAddons: SituationRule = (_spec, observed) =>
   resultsOf(observed).flatMap(({ job, problems }) =>
-    problems.map(({ found, does, command }) => ({
-      ...{ id: 'addon-broken' as const, title: `${job.name} runs, but does not do its job` },
-      ...{ found: [found], does, command },
+    problems.map(({ found, isCertain: _, ...step }) => ({
+      id: 'addon-broken' as const,
+      title: `${job.name} runs, but does not do its job`,
+      found: [found],
+      ...step,
     })),
   );
 
@@ -49,6 +51,7 @@ export function jobNotes(observed: Observation): readonly Note[] {
       id: 'application-unserved',
       text: found,
       fix: command,
+      fixKind: 'inspect',
       more: 'docs/guides/storage-and-ingress.md',
     })),
   );

@@ -8,12 +8,14 @@ import { kernelModules, SYSCTL_PATH, wantedSysctls } from '../../node/kernel-set
 import { WRITTEN_DIR } from '../../node/paths.ts';
 import { appliesIn, type OfPart } from '../../spec/owners.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
+import type { NextStep } from '../next-step.ts';
 import type { ConfigLine, FstabEntry, Mount, NextBoot } from '../observe/next-boot.ts';
 
 export interface BootRisk {
   readonly what: string;
   /** A command of quorate, or argv for the machine. Absent where a person has to decide. */
   readonly fix?: string | readonly string[];
+  readonly fixKind?: NextStep['kind'];
 }
 
 export interface BootRiskInput {
@@ -34,7 +36,7 @@ const changedFiles: Check = ({ spec, machine, facts: { files, deletedBinaries = 
     .filter((path) => files[WRITTEN_DIR + path] && files[WRITTEN_DIR + path]?.sha256 !== files[path]?.sha256);
   return [...deletedBinaries, ...changed].map((path) =>
     path in files
-      ? { what: `${path} was changed by hand, and the next boot uses it`, fix: 'quorate plan' }
+      ? { what: `${path} was changed by hand, and the next boot uses it`, fix: 'quorate plan', fixKind: 'inspect' }
       : { what: `${path} was deleted, and the next boot needs it`, fix: 'quorate up' },
   );
 };

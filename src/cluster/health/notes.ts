@@ -38,6 +38,7 @@ export function apiNotes({ inspection }: Observation): readonly Note[] {
     ...API,
     text: `APIService ${api.name} is not available (${api.reason}): namespaces cannot be deleted`,
     fix: apiFix(api),
+    ...(api.reason === 'ServiceNotFound' ? {} : { fixKind: 'inspect' }),
   }));
 }
 
@@ -61,10 +62,11 @@ export function bootNotes(spec: ClusterSpec, { machines }: Observation): readonl
       found.set(risk.what, group);
     }
   }
-  return [...found.values()].map(({ risk: { what, fix }, names }) => ({
+  return [...found.values()].map(({ risk: { what, fix, fixKind }, names }) => ({
     id: 'next-boot',
     text: `${abbreviateNames([...new Set(names)])}: ${what}`,
     ...(fix && { fix: typeof fix === 'string' ? fix : `quorate machine exec ${names[0]} -- ${shellJoin(fix)}` }),
+    ...(fixKind && { fixKind }),
     more: 'docs/runbooks/next-boot.md',
   }));
 }

@@ -4,9 +4,8 @@ import { findByName } from '../../core/per-object.ts';
 import { isPresent } from '../../core/reading.ts';
 import { describeForeign } from '../../machines/foreign.ts';
 import { isUnitUnread, type MachineFacts } from '../../node/facts.ts';
-import { hasLevel, ownerOf } from '../../spec/owners.ts';
-import { type ClusterSpec, etcdMachines, isNode } from '../../spec/types.ts';
-import type { NextStep } from '../advice.ts';
+import { isNode } from '../../spec/types.ts';
+import { inspectWith, type NextStep } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
 import type { Situation, SituationRule } from './situations.ts';
 
@@ -27,6 +26,7 @@ export function idleOwnersUnits({ layout, units, files }: MachineFacts): readonl
 
 function startUnits(machine: string, units: readonly string[]): NextStep {
   return {
+    kind: 'repair',
     does: `enables and starts ${units.join(' and ')}`,
     command: `quorate machine exec ${machine} -- systemctl enable --now ${units.join(' ')}`,
   };
@@ -40,11 +40,11 @@ function adviseOnMember(machine: string, facts: MachineFacts): NextStep {
   const exec = `quorate machine exec ${machine} --`;
   if (components.etcd === undefined) {
     const does = 'shows the manifests; move the manifest of etcd back, or take it from a backup';
-    return { does, command: `${exec} ls -la ${manifestsDir}` };
+    return { kind: 'inspect', does, command: `${exec} ls -la ${manifestsDir}` };
   }
   const { unit } = components.etcd;
   const log = unit ? `journalctl -u ${unit} -n 50` : "sh -c 'tail -n 50 /var/log/pods/kube-system_etcd-*/etcd/*.log'";
-  return { does: 'shows why the member does not serve', command: `${exec} ${log}` };
+  return { kind: 'inspect', does: 'shows why the member does not serve', command: `${exec} ${log}` };
 }
 
 /** Hosts of the file that belong to another cluster. Their empty facts must not count as lost data. */
@@ -53,7 +53,7 @@ export const foreignHosts: SituationRule = (spec, { machines }) =>
     if (facts?.foreign === undefined) return [];
     const does = 'shows the refusal; correct the address in cluster.yaml, or remove the other cluster from the host';
     const about = { title: `${name} does not belong to ${spec.name}`, found: [describeForeign(facts.foreign)] };
-    return [{ id: 'up-refused', ...about, does, command: 'quorate plan', machine: name }];
+    return [{ id: 'up-refused', ...about, kind: 'inspect', does, command: 'quorate plan', machine: name }];
   });
 
 /** Stopped services of the owner, and nodes whose Node was deleted. */
@@ -77,54 +77,16 @@ export const ownersDrift: SituationRule = (spec, { machines, kube }) =>
         ...about,
         title: `${name} is missing in Kubernetes`,
         found: [`the kubelet of ${name} runs, but there is no such Node`],
+        kind: 'repair',
         does: 'restarts the kubelet, which registers its Node again; set its labels and taints afterwards',
         command: `quorate machine exec ${name} -- systemctl restart kubelet`,
       },
     ];
   });
 
-/** Replaces advice that works only on a cluster that quorate built, or at a higher level of adoption. */
-export function withOwnersAdvice(spec: ClusterSpec, observed: Observation, situation: Situation): Situation {
-  const advised = { ...situation, ...insteadOfRendering(spec, observed, situation) };
-  return { ...advised, ...withinLevel(spec, advised) };
-}
-
-function insteadOfRendering(spec: ClusterSpec, { machines }: Observation, situation: Situation): NextStep | undefined {
-  const { id, command, machine } = situation;
-  if (command === 'quorate certs rotate-ca') {
-    const does = 'shows the CAs; replace them as in "Manual Rotation of CA Certificates" on kubernetes.io';
-    return { does, command: 'quorate certs list' };
-  }
-  const [, replaced] = /^quorate etcd member replace (\S+)/.exec(command) ?? [];
-  if (replaced !== undefined) {
-    const does = 'removes its member and its node, resets the machine with kubeadm, and joins it again';
-    return {
-      does: `${does}. If its disk is just not mounted, mount it instead`,
-      command: `quorate machine replace ${replaced}`,
-    };
-  }
-  if (command !== 'quorate up' || (id !== 'etcd-silent' && id !== 'etcd-member-lost')) return undefined;
-  const holders = etcdMachines(spec).flatMap(({ name }) => {
-    const facts = machines[name]?.facts;
-    return facts !== undefined && (machine === undefined ? facts.hasEtcdData : name === machine)
-      ? [{ name, facts }]
-      : [];
-  });
-  const first = holders.find(({ facts }) => facts.layout.components.etcd?.pid === undefined) ?? holders[0];
-  return first && adviseOnMember(first.name, first.facts);
-}
-
-function withinLevel(spec: ClusterSpec, { command, does }: NextStep): NextStep | undefined {
-  const [, kind, target] = /^quorate (machine|etcd member) (?:replace|remove) (\S+)/.exec(command) ?? [];
-  if (kind === undefined) return undefined;
-  const isOfEtcd = kind === 'etcd member' || findByName(spec.machines, target ?? '')?.role === 'etcd';
-  if (isOfEtcd && ownerOf(spec, 'etcd') === 'owner') {
-    const advice =
-      'shows the members; quorate does not change the members of external etcd, so use the tool that set it up';
-    return { does: advice, command: 'quorate etcd members' };
-  }
-  if (hasLevel(spec, 'manage')) return undefined;
-  const shows = isOfEtcd ? 'quorate etcd members' : 'quorate doctor';
-  const manage = `With spec.adopted.level: manage, ${command} ${does}`;
-  return { does: `shows more; repair it with the tool that manages the cluster. ${manage}`, command: shows };
+/** Begins with a member that does not run. */
+export function startOwnersMembers({ machines }: Observation, names: readonly string[]): NextStep {
+  const name = names.find((one) => machines[one]?.facts?.layout.components.etcd?.pid === undefined) ?? names[0] ?? '';
+  const facts = machines[name]?.facts;
+  return facts ? adviseOnMember(name, facts) : inspectWith('quorate doctor', 'shows which machines are reachable');
 }

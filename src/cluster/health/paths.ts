@@ -3,6 +3,7 @@
 import { count } from '../../core/terminal/format.ts';
 import { podNetworkOf } from '../../node/cni.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
+import type { NextStep } from '../next-step.ts';
 import { withPreviousNetwork } from '../observe/former-network.ts';
 import { type ProbedConnection, readyNodes } from '../observe/network.ts';
 import type { Observation } from '../observe/observed.ts';
@@ -67,10 +68,8 @@ export function unreachablePeers(machine: string, unanswered: readonly ProbedCon
 }
 
 /** Why machines do not reach each other's pods, and the command that comes next. */
-export interface ConnectivityDiagnosis {
+export interface ConnectivityDiagnosis extends NextStep {
   readonly why: string;
-  readonly does: string;
-  readonly command: string;
 }
 
 /** Uses the first failure with a known cause. If there is none, a firewall is the likely cause. */
@@ -87,23 +86,31 @@ export function diagnoseConnectivity(
   // A node that boots has neither an agent nor routes yet.
   const starting = [machine, at, other].find((name) => name !== undefined && hasJustStarted(observed, name));
   if (starting !== undefined && (cause === 'agent' || cause === 'entry'))
-    return { why: `${starting} is starting`, does: 'waits for its pod network', command: 'quorate health --wait' };
+    return {
+      why: `${starting} is starting`,
+      kind: 'inspect',
+      does: 'waits for its pod network',
+      command: 'quorate health --wait',
+    };
   switch (cause) {
     case 'agent':
       return {
         why: `${cni} does not run on ${at}`,
+        kind: 'inspect',
         does: 'shows the state of the network agent pod',
         command: `quorate kubectl get pod ${pods} -o wide`,
       };
     case 'entry':
       return {
         why: `${cni} has not set up routes to those pods on ${at}`,
+        kind: 'repair',
         does: `restarts ${cni} on ${at}, which sets up routes to all nodes; running pods are not affected`,
         command: `quorate kubectl delete pod ${pods}`,
       };
     case 'size':
       return {
         why: `large packets are lost${describeMtus(observed)}`,
+        kind: 'inspect',
         does: 'shows the network interfaces; all nodes need the same MTU, and one that the network carries',
         command: `quorate machine exec ${at} -- ip link show`,
       };
@@ -113,6 +120,7 @@ export function diagnoseConnectivity(
           cilium?.routing === 'native' || cni === 'none'
             ? "the machines' network does not route pod traffic"
             : `UDP port ${tunnelPorts(spec).join(' or ')} is blocked`,
+        kind: 'inspect',
         does:
           other === undefined
             ? 'shows the firewall of the machine; the runbook has the ports that have to be open'

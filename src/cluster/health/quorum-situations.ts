@@ -6,6 +6,7 @@ import { describeSide, isRebootstrapped, splitSides, splitTitle } from '../etcd/
 import type { Observation } from '../observe/observed.ts';
 import { quorum } from '../quorum.ts';
 import { clusterView, type MemberView, standInHost } from '../view.ts';
+import { diagnosisFor } from './diagnosis.ts';
 import type { Situation, SituationRule } from './situations.ts';
 
 /** Suggests discarding a side only if that side provably has none of the cluster's data. */
@@ -18,7 +19,9 @@ export const splitEtcd: SituationRule = (_spec, observed) => {
       ? 'stops the side that you name and moves its data aside; both sides may have writes that the other lacks, so compare them first'
       : `stops ${empty.join(', ')} and moves the new data aside; if the disk for /var/lib/etcd is just not mounted, mount it afterwards`;
   const command = `quorate recover split --discard ${empty?.join(',') ?? 'MACHINES'}`;
-  return [{ id: 'etcd-split', title: splitTitle(sides), found: sides.map(describeSide), does, command }];
+  return [
+    { id: 'etcd-split', title: splitTitle(sides), found: sides.map(describeSide), kind: 'repair', does, command },
+  ];
 };
 
 export const unfinishedRecovery: SituationRule = (spec, observed) => {
@@ -34,6 +37,7 @@ export const unfinishedRecovery: SituationRule = (spec, observed) => {
       id: 'quorum-recovery-unfinished',
       title: 'a quorum recovery was interrupted',
       found: [`${name} has stand-in etcd members in ${STAND_IN_DIR}`],
+      kind: 'repair',
       does: 'resumes the recovery',
       command: `quorate recover quorum --survivor ${name} --lost ${lost.join(',')}`,
     },
@@ -68,8 +72,7 @@ export const lostQuorum: SituationRule = (spec, observed) => {
       id: 'etcd-silent',
       title: 'etcd does not answer, although its machines have data',
       found,
-      does: 'starts stopped services, and reports why any of them fails',
-      command: 'quorate up',
+      ...diagnosisFor(spec).startMembers(observed, names(holding)),
     },
   ];
 };
@@ -83,6 +86,7 @@ function someOff(names: readonly string[], found: readonly string[]): Situation 
     id: 'quorum-lost-machines-down',
     title: `the quorum is lost because ${names.length === 1 ? 'a machine is' : 'machines are'} switched off`,
     found,
+    kind: 'repair',
     does: 'boots the machines; etcd recovers as soon as a majority is back, and no data is lost',
     command: `quorate machine start ${names.join(' ')}`,
   };
@@ -94,6 +98,7 @@ function unreachable(names: readonly string[], found: readonly string[]): Situat
     id: 'quorum-lost-machines-down',
     title: `the state of etcd is unknown because ${names.join(', ')} ${names.length === 1 ? 'is' : 'are'} unreachable`,
     found,
+    kind: 'inspect',
     does: 'shows why; bring them back. If they are permanently lost, see docs/runbooks/quorum-lost-for-good.md',
     command: 'quorate doctor',
   };
@@ -110,6 +115,7 @@ function allOff(found: readonly string[]): Situation {
     id: 'quorum-lost-machines-down',
     title: 'all machines are switched off',
     found,
+    kind: 'repair',
     does: 'boots all machines with their existing data',
     command: 'quorate machine start',
   };
@@ -130,6 +136,7 @@ function permanentQuorumLoss(
     id: 'quorum-lost-for-good',
     title: 'the quorum is lost, and the remaining members are not a majority',
     found,
+    kind: 'repair',
     does: `ONLY if ${lost.join(' and ')} will never come back with data: stops what is left of the lost members, makes the survivor a single-member cluster with every write on its disk, and ${adviceFor(spec).newMembers}.${wait}`,
     command: `quorate recover quorum --survivor ${survivor} --lost ${lost.join(',')}`,
   };
@@ -141,6 +148,7 @@ export function totalLoss(spec: ClusterSpec, found: readonly string[]): Situatio
     id: 'all-control-planes-lost',
     title: 'no machine has any etcd data left',
     found,
+    kind: 'repair',
     does: `restores the newest backup on the machines of cluster.yaml, ${adviceFor(spec).restoreTargets}; later writes are lost. If a disk for /var/lib/etcd is just not mounted, mount it instead`,
     command: 'quorate restore latest',
   };

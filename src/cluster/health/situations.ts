@@ -4,7 +4,8 @@ import { findByName } from '../../core/per-object.ts';
 import { ifPresent } from '../../core/reading.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../../spec/types.ts';
-import { adviceFor } from '../advice.ts';
+import { adviceFor, ifManaged } from '../advice.ts';
+import { type NextStep, repairWith, repairWithUp } from '../next-step.ts';
 import { clusterBackups } from '../observe/backup-attempts.ts';
 import type { Observation } from '../observe/observed.ts';
 import { clusterView } from '../view.ts';
@@ -26,16 +27,12 @@ import {
   refusedPods,
 } from './workload-conditions.ts';
 
-export interface Situation {
+export interface Situation extends NextStep {
   /** Also names its runbook: docs/runbooks/<id>.md. */
   readonly id: SituationId;
   readonly title: string;
   /** The evidence, a sentence each. */
   readonly found: readonly string[];
-  /** What the command will do. */
-  readonly does: string;
-  /** With the names of this cluster. */
-  readonly command: string;
   /** Set if the situation concerns a single machine. */
   readonly machine?: string;
 }
@@ -79,11 +76,13 @@ export function situationsOf(
   observed: Observation,
   known: readonly Situation[] = [],
 ): readonly Situation[] {
-  const found = findSituations(spec, observed, known).map((one) => diagnosisFor(spec).advise(spec, observed, one));
+  const found = findSituations(spec, observed, known);
   // A stopped unit of the owner is also the reason for a stopped member.
-  const isRepeated = ({ command }: Situation, index: number) =>
-    command.includes('systemctl enable') && found.findIndex((one) => one.command === command) < index;
-  return found.filter((one, index) => !isRepeated(one, index));
+  const isRepeated = ({ id, machine }: Situation) =>
+    id === 'changed-by-hand' &&
+    machine !== undefined &&
+    found.some((one) => one.id === 'etcd-member-lost' && one.machine === machine);
+  return found.filter((one) => !isRepeated(one));
 }
 
 function findSituations(spec: ClusterSpec, observed: Observation, known: readonly Situation[]): readonly Situation[] {
@@ -134,7 +133,8 @@ const lostMembers: SituationRule = (spec, observed) =>
     if (!isCorrupt && !isEmpty && member.status !== undefined) return [];
     const isStopped = diagnosisFor(spec).isMemberStopped(spec, machine, facts);
     // `up` starts the member, with its existing data or for the first time.
-    if (!isCorrupt && !isEmpty && (isStopped || !facts.hasEtcdData)) return [stoppedMember(machine.name)];
+    if (!isCorrupt && !isEmpty && (isStopped || !facts.hasEtcdData))
+      return [stoppedMember(spec, observed, machine.name)];
     const unit = machine.role === 'etcd' ? 'quorate-network.service' : undefined;
     if (!isCorrupt && !isEmpty && hasJustStarted(observed, machine.name, unit)) return [];
     const why = isCorrupt
@@ -146,21 +146,22 @@ const lostMembers: SituationRule = (spec, observed) =>
       {
         id: 'etcd-member-lost',
         title: `the etcd member of ${machine.name} is lost`,
-        found: [`member ${member.id} of ${machine.name} ${why}`],
-        does: `removes the member if the others keep their quorum, and joins a new member on the same machine${isEmpty ? '. If its disk is just not mounted, mount it instead' : ''}`,
-        command: `quorate etcd member replace ${machine.name}`,
+        found: [
+          `member ${member.id} of ${machine.name} ${why}`,
+          ...(isEmpty ? ['if its disk is just not mounted, mount it instead'] : []),
+        ],
+        ...ifManaged(spec, machine.role, adviceFor(spec).replaceMember(machine.name)),
         machine: machine.name,
       },
     ];
   });
 
-function stoppedMember(name: string): Situation {
+function stoppedMember(spec: ClusterSpec, observed: Observation, name: string): Situation {
   return {
     id: 'etcd-member-lost',
     title: `the etcd member of ${name} is stopped`,
     found: [`nothing on ${name} starts etcd`],
-    does: 'starts the member',
-    command: 'quorate up',
+    ...diagnosisFor(spec).startMembers(observed, [name]),
     machine: name,
   };
 }
@@ -175,8 +176,7 @@ const removedMembers: SituationRule = (spec, observed) =>
         id: 'etcd-member-lost',
         title: `${machine.name} is not an etcd member`,
         found: [`${machine.name} has etcd data, but was removed from the member list`],
-        does: 'moves the old data aside and joins the machine as a new member',
-        command: adviceFor(spec).rejoinMember(machine.name),
+        ...ifManaged(spec, machine.role, adviceFor(spec).rejoinMember(machine.name)),
       },
     ];
   });
@@ -189,11 +189,20 @@ const stuckLearners: SituationRule = (spec, observed) =>
       return {
         id: 'etcd-stuck-learner',
         title: `${who} is a learner that has not been promoted`,
-        found: [`member ${member.id} (${member.peerURLs.join(', ')}) replicates data but has no vote`],
-        does: machine
-          ? 'removes the learner and joins a new member on the same machine; a run in progress promotes the learner by itself'
-          : 'removes the learner: it belongs to no machine in cluster.yaml',
-        command: machine ? `quorate etcd member replace ${machine.name}` : `quorate etcd member remove ${member.id}`,
+        found: [
+          `member ${member.id} (${member.peerURLs.join(', ')}) replicates data but has no vote`,
+          'a run in progress promotes the learner by itself',
+        ],
+        ...ifManaged(
+          spec,
+          machine?.role ?? 'etcd',
+          machine
+            ? adviceFor(spec).replaceMember(machine.name)
+            : repairWith(
+                `quorate etcd member remove ${member.id}`,
+                'removes the learner: it belongs to no machine in cluster.yaml',
+              ),
+        ),
       };
     });
 
@@ -205,6 +214,7 @@ const noSpace: SituationRule = (spec, observed) => {
       id: 'etcd-nospace',
       title: 'etcd has run out of space and refuses writes',
       found: full.map(({ memberId, member }) => `alarm NOSPACE on ${member ?? memberId}`),
+      kind: 'repair',
       does: 'compacts, defragments one member at a time, disarms the alarm and tests a write',
       command: 'quorate etcd alarms clear',
     },
@@ -223,16 +233,20 @@ const lostPlanes: SituationRule = (spec, observed) =>
       `${name} ${state === 'stopped' ? 'is switched off' : state === 'absent' ? 'does not exist' : 'does not answer'}`,
       ...(isNodeKnown ? [`its node is still in Kubernetes`] : []),
     ];
-    const isOff = state === 'stopped';
+    const replace = repairWith(
+      `quorate machine replace ${name}`,
+      `removes the machine from the cluster and creates a new one with the same name; ${UNLESS}`,
+    );
+    const start = repairWith(
+      `quorate machine start ${name}`,
+      `boots the machine; if its disk is lost: ${replace.command}`,
+    );
     return [
       {
         id: 'control-plane-lost',
         title: `${role === 'etcd' ? 'the etcd machine' : 'control plane'} ${name} is down; the others are serving`,
         found,
-        does: isOff
-          ? `boots the machine; if its disk is lost: quorate machine replace ${name}`
-          : `removes the machine from the cluster and creates a new one with the same name; ${UNLESS}`,
-        command: isOff ? `quorate machine start ${name}` : `quorate machine replace ${name}`,
+        ...(state === 'stopped' ? start : ifManaged(spec, role, replace)),
       },
     ];
   });
@@ -254,14 +268,18 @@ const lostOthers: SituationRule = (spec, observed) => {
           {
             ...about,
             found: [`${name} is switched off`],
+            kind: 'repair',
             does: 'boots the machine',
             command: `quorate machine start ${name}`,
           },
         ];
       if (state === 'absent')
-        return [{ ...about, found: [`${name} does not exist`], does: 'recreates the machine', command: 'quorate up' }];
-      const does = `creates a new machine with the same name; ${UNLESS}`;
-      return [{ ...about, found: [`${name} does not answer`], does, command: `quorate machine replace ${name}` }];
+        return [{ ...about, found: [`${name} does not exist`], ...repairWithUp('recreates the machine') }];
+      const replace = repairWith(
+        `quorate machine replace ${name}`,
+        `creates a new machine with the same name; ${UNLESS}`,
+      );
+      return [{ ...about, found: [`${name} does not answer`], ...ifManaged(spec, role, replace) }];
     });
 };
 
@@ -272,6 +290,7 @@ const failedBackups: SituationRule = (spec, { machines, takenAtMs }) =>
     machine,
     title: `the last backup of ${machine} failed`,
     found: [error],
+    kind: 'repair',
     does: 'makes a new backup there; fix the cause first if it still holds',
     command: `quorate backup save --machine ${machine}`,
   }));

@@ -16,6 +16,7 @@ import { describeLabelTaintDrift, labelTaintDrift } from '../kube/nodes.ts';
 import { lacksReadyReplicas, workloadKey } from '../kube/pod-trouble.ts';
 import type { KubeState } from '../kube/types.ts';
 import { nodesWithoutNetwork } from '../kube/without-network.ts';
+import { repairWith, repairWithUp } from '../next-step.ts';
 import { withPreviousNetwork } from '../observe/former-network.ts';
 import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
 import type { ProbedConnection } from '../observe/network.ts';
@@ -32,7 +33,7 @@ const CA_FILE = /(^|\/)(front-proxy-)?ca\.crt$/;
 const SHOWN = 3;
 
 /** After months without power, or when the timer failed. */
-export const expiredCertificates: SituationRule = (_spec, { machines, takenAtMs }) => {
+export const expiredCertificates: SituationRule = (spec, { machines, takenAtMs }) => {
   const expired = Object.values(machines).flatMap(({ name, facts }) => {
     const paths = daysLeftByPath(facts?.certificates ?? {}, takenAtMs).filter(({ days }) => days < 0);
     return paths.length === 0 ? [] : [{ name, paths: paths.map(({ path }) => path) }];
@@ -44,10 +45,12 @@ export const expiredCertificates: SituationRule = (_spec, { machines, takenAtMs 
       id: 'certificates-expired',
       title: isCa ? 'a CA certificate has expired' : 'certificates have expired',
       found: expired.map(({ name, paths }) => `${name}: ${paths.slice(0, SHOWN).join(', ')}${more(paths.length)}`),
-      does: isCa
-        ? 'replaces the CAs and every certificate that they issued'
-        : 'renews the certificates one machine at a time, including those of kubelets',
-      command: isCa ? 'quorate certs rotate-ca' : 'quorate certs renew',
+      ...(isCa
+        ? adviceFor(spec).replaceCas
+        : repairWith(
+            'quorate certs renew',
+            'renews the certificates one machine at a time, including those of kubelets',
+          )),
     },
   ];
 };
@@ -64,6 +67,7 @@ export const machinesWithFullDisks: SituationRule = (_spec, observed) =>
       return {
         ...about,
         title: `a disk of ${machine} is read-only`,
+        kind: 'inspect',
         does,
         command: `${exec} journalctl -k -p warning`,
       };
@@ -71,6 +75,7 @@ export const machinesWithFullDisks: SituationRule = (_spec, observed) =>
     return {
       ...about,
       title: `the disk of ${machine} is full`,
+      kind: 'inspect',
       does: 'shows what uses the space; the runbook lists what is safe to delete',
       command: `${exec} du ${cause === 'inodes' ? '-x --inodes' : '-xh'} --max-depth=3 ${shellQuote(directory)}`,
     };
@@ -88,6 +93,7 @@ export const forbiddenHealthProbes: SituationRule = (_spec, { apiServers }) => {
       id: 'api-server-trouble',
       title: 'API servers reject readiness checks',
       found: ['/readyz returns HTTP 403: the ClusterRoleBinding system:public-info-viewer was changed or deleted'],
+      kind: 'repair',
       does: 'restarts one API server, which recreates the default bindings',
       command: `quorate machine exec ${first.machine} -- pkill -x kube-apiserver`,
     },
@@ -105,6 +111,7 @@ export const inactiveComponents: SituationRule = (_spec, observed) => {
       id: 'no-leader-elected',
       title: `${component} has no leader`,
       found: [found],
+      kind: 'inspect',
       does: 'shows why leader election fails; deleted RBAC permissions are restored when an API server restarts',
       command: `quorate machine logs ${server.machine} --component ${component}`,
     },
@@ -122,7 +129,7 @@ export const refusedPods: SituationRule = (_spec, { inspection }) => {
 export const isolatedNodes: SituationRule = (spec, observed) =>
   isolatedMachines(observed.inspection?.network ?? []).map((found) => {
     const { machine, other, unanswered } = found;
-    const { why, does, command } = diagnoseConnectivity(withPreviousNetwork(spec, observed), observed, found);
+    const { why, ...step } = diagnoseConnectivity(withPreviousNetwork(spec, observed), observed, found);
     const isKnown = unanswered.some(({ cause }) => cause !== undefined && cause !== 'blocked');
     return {
       id: 'node-cut-off',
@@ -132,8 +139,7 @@ export const isolatedNodes: SituationRule = (spec, observed) =>
           : `${machine} and ${other} are cut off from each other`,
       found: [...unanswered.map(pathWords), ...(isKnown ? [why] : [])],
       machine,
-      does,
-      command,
+      ...step,
     };
   });
 
@@ -209,7 +215,7 @@ export const drift: SituationRule = (spec, observed) => {
   return kinds
     .filter(appliesIn(spec))
     .filter(({ found }) => found.length > 0)
-    .map(({ title, found, does }) => ({ id: 'changed-by-hand', title, found, does, command: 'quorate up' }));
+    .map(({ title, found, does }) => ({ id: 'changed-by-hand', title, found, ...repairWithUp(does) }));
 };
 
 /** Applies with `cni: none` until the owner installs a pod network. */
@@ -252,10 +258,18 @@ export const brokenAddons: SituationRule = (spec, observed) => {
     const undo = edited === undefined ? undefined : adviceFor(spec).editedAddon?.(namespace, edited);
     if (undo !== undefined) return [{ ...about, found: [...about.found, `${edited} was changed by hand`], ...undo }];
     if (trouble.reason.includes('were unschedulable') && cordoned.length > 0)
-      return [{ ...about, does: 'uncordons these nodes', command: `quorate node uncordon ${cordoned.join(' ')}` }];
+      return [
+        {
+          ...about,
+          kind: 'repair',
+          does: 'uncordons these nodes',
+          command: `quorate node uncordon ${cordoned.join(' ')}`,
+        },
+      ];
     return [
       {
         ...about,
+        kind: 'inspect',
         does: 'shows the status and events of the workload',
         command: `quorate kubectl -n ${namespace} describe ${kind.toLowerCase()} ${name}`,
       },

@@ -5,6 +5,7 @@ import { abbreviateNames } from '../health/condition.ts';
 import type { V1Service } from '../kube/api-types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { lastWarning } from '../kube/pod-trouble.ts';
+import { repairWithUp } from '../next-step.ts';
 import {
   changedAt,
   isOverdue,
@@ -79,6 +80,7 @@ function invalidConfiguration({ status }: Custom): JobProblem {
   return {
     found: `MetalLB rejects its configuration, so a speaker that restarts announces nothing: ${status?.errorSummary}`,
     command: `${KUBECTL} get ipaddresspools,l2advertisements`,
+    kind: 'inspect',
     does: 'lists the pools and advertisements; correct or delete the one that the message names',
     isCertain: true,
   };
@@ -129,16 +131,18 @@ async function unannounced(input: JobInput, services: readonly V1Service[]): Pro
 
 async function whyUnannounced(input: JobInput): Promise<Omit<JobProblem, 'found'> & { readonly why?: string }> {
   if ((await listMetallb(input, 'l2advertisements')).length === 0)
-    return { why: 'there is no L2Advertisement', command: 'quorate up', does: 'creates it again' };
+    return { why: 'there is no L2Advertisement', ...repairWithUp('creates it again') };
   const workers = input.seen.nodes.filter(({ ready, roles }) => ready && !roles.includes('control-plane'));
   if (workers.length > 0 && workers.every(({ labels }) => EXCLUDED in labels))
     return {
       why: `every worker has the label ${EXCLUDED}`,
       command: `quorate kubectl label node ${workers.map(({ name }) => name).join(' ')} ${EXCLUDED}-`,
+      kind: 'repair',
       does: 'removes the label',
     };
   return {
     command: `${KUBECTL} get l2advertisements -o yaml`,
+    kind: 'inspect',
     does: 'shows which pools and nodes are advertised; with externalTrafficPolicy: Local, only nodes with its pods count',
   };
 }

@@ -56,11 +56,13 @@ function next(why: string): Omit<JobProblem, 'found'> {
   if (why.includes('violates PodSecurity'))
     return {
       command: `quorate kubectl label --overwrite namespace ${LOCAL_PATH_NAMESPACE} pod-security.kubernetes.io/enforce=privileged`,
+      kind: 'repair',
       does: 'admits the helper pods, which mount a directory of their node',
     };
   if (/config|path available/.test(why))
     return {
       command: `quorate kubectl -n ${LOCAL_PATH_NAMESPACE} get configmap local-path-config -o yaml`,
+      kind: 'inspect',
       does: 'shows nodePathMap, which needs a path for that node',
     };
   return logsOf(LOCAL_PATH_NAMESPACE, `deployment/${LOCAL_PATH_NAME}`);

@@ -6,6 +6,7 @@ import type { Addon } from '../../node/addons/addon.ts';
 import { apiOf, type KubeClient } from '../kube/client.ts';
 import { listAt } from '../kube/resources.ts';
 import type { ObservedKube } from '../kube/types.ts';
+import type { NextStep } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
 
 export interface Job {
@@ -39,12 +40,9 @@ export interface JobResult {
   readonly idle?: string;
 }
 
-export interface JobProblem {
+export interface JobProblem extends NextStep {
   /** What does not work, and why. */
   readonly found: string;
-  readonly command: string;
-  /** What the command does. */
-  readonly does: string;
   /** Waiting does not help, so it counts also while the add-on starts. */
   readonly isCertain?: true;
 }
@@ -84,6 +82,10 @@ export async function listCustom<T>({ ctx, kube }: Pick<JobInput, 'ctx' | 'kube'
   ).items;
 }
 
-export function logsOf(namespace: string, workload: string): Pick<JobProblem, 'command' | 'does'> {
-  return { command: `quorate kubectl -n ${namespace} logs ${workload} --tail=20`, does: 'shows its last errors' };
+export function logsOf(namespace: string, workload: string): NextStep {
+  return {
+    command: `quorate kubectl -n ${namespace} logs ${workload} --tail=20`,
+    kind: 'inspect',
+    does: 'shows its last errors',
+  };
 }

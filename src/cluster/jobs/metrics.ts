@@ -41,7 +41,7 @@ export const collectUsage: Job = {
       const command = 'quorate kubectl describe apiservice v1beta1.metrics.k8s.io';
       return {
         summary: '',
-        problems: [{ found, command, does: 'shows why the API server does not reach metrics-server' }],
+        problems: [{ found, command, kind: 'inspect', does: 'shows why the API server does not reach metrics-server' }],
       };
     }
   },
@@ -60,6 +60,7 @@ interface TargetsResponse {
 const MONITORING = `quorate kubectl -n ${MONITORING_NAMESPACE}`;
 const SHOW_SERVICES = {
   command: `${MONITORING} get service,endpointslices,networkpolicies`,
+  kind: 'inspect' as const,
   does: 'shows whether the Services have endpoints, and what may block them',
 };
 
@@ -109,5 +110,5 @@ function blindJobs(targets: readonly Target[]): readonly JobProblem[] {
   const command = /40[13]/.test(first.why ?? '')
     ? 'quorate kubectl get clusterrolebindings -l app.kubernetes.io/managed-by=quorate -o wide'
     : `${MONITORING} get networkpolicies`;
-  return [{ found, command, does: 'shows what lets Prometheus read its targets' }];
+  return [{ found, command, kind: 'inspect', does: 'shows what lets Prometheus read its targets' }];
 }

@@ -107,6 +107,7 @@ function withoutListener({ status }: Gateway): readonly JobProblem[] {
     {
       found,
       command: `${KUBECTL} edit gateway ${GATEWAY_NAME}`,
+      kind: 'inspect',
       does: 'opens the Gateway; Traefik has the ports 80 and 443',
       isCertain: true,
     },
@@ -123,6 +124,7 @@ async function whyUnanswered(input: JobInput): Promise<readonly JobProblem[]> {
     {
       found,
       command: `${KUBECTL} get service,endpointslices,networkpolicies`,
+      kind: 'inspect',
       does: 'shows whether the Service has endpoints, and what may block them',
     },
   ];

@@ -3,6 +3,7 @@
 
 import { hasCode, messageOf } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
+import type { NextStep } from '../next-step.ts';
 import type { V1Pod } from './api-types.ts';
 import { httpStatus, type KubeClient } from './client.ts';
 import { MIRROR_ANNOTATION } from './pods.ts';
@@ -30,16 +31,18 @@ export interface AdmissionBlocker {
 }
 
 /** The command that lets the API admit pods again, and what it does. */
-export function admissionWorkaround({ by }: PodRefusal): { readonly command: string; readonly does: string } {
+export function admissionWorkaround({ by }: PodRefusal): NextStep {
   if (by === undefined) {
     return {
       command: `quorate kubectl -n ${NAMESPACE} get events --field-selector type=Warning`,
+      kind: 'inspect',
       does: 'shows what was rejected; cluster changes wait until pods are admitted again',
     };
   }
   const where = by.namespace === undefined ? '' : `-n ${by.namespace} `;
   return {
     command: `quorate kubectl ${where}delete ${by.resource} ${by.name}`,
+    kind: 'repair',
     does: `deletes the object that rejects the pods; to keep it, correct it instead: quorate kubectl ${where}edit ${by.resource} ${by.name}`,
   };
 }

@@ -2,6 +2,7 @@
 import { count } from '../../core/terminal/format.ts';
 import { configuredPlugins } from '../../node/api-server-config.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
+import type { NextStep } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
 
 export interface Note {
@@ -27,6 +28,8 @@ export interface Note {
   readonly text: string;
   /** The next command. */
   readonly fix?: string;
+  /** Default: repair. */
+  readonly fixKind?: NextStep['kind'];
   /** The manual page with details. */
   readonly more: string;
 }

@@ -32,12 +32,12 @@ export function ProblemsSection({ picture }: { readonly picture: ClusterState })
             <p>{detail}</p>
           </li>
         ))}
-        {status.notes.map(({ id, text, fix, more }) => (
+        {status.notes.map(({ id, text, fix, fixKind, more }) => (
           <li key={text}>
             <b>{id === 'next-boot' ? text : formatSentence(text)}</b>
             {fix !== undefined && (
               <p>
-                Fix: <code>{fix}</code>
+                {fixKind === 'inspect' ? 'Inspect' : 'Fix'}: <code>{fix}</code>
               </p>
             )}
             <p>More: {more}</p>

@@ -1,0 +1,25 @@
+// The command that a finding ends with.
+import { shellJoin } from '../core/text.ts';
+
+export interface NextStep {
+  /** repair: the command removes the cause. inspect: it only shows more, and a person has to decide. */
+  readonly kind: 'repair' | 'inspect';
+  readonly command: string;
+  /** What the command will do. */
+  readonly does: string;
+  /** The command runs `quorate up`, so whatever `up` refuses has to be fixed first. */
+  readonly needsUp?: true;
+}
+
+export const repairWith = (command: string, does: string): NextStep => ({ kind: 'repair', command, does });
+export const inspectWith = (command: string, does: string): NextStep => ({ kind: 'inspect', command, does });
+export const repairWithUp = (does: string): NextStep => ({ ...repairWith('quorate up', does), needsUp: true });
+
+export function onMachine(machine: string, ...argv: readonly string[]): string {
+  return shellJoin(['quorate', 'machine', 'exec', machine, '--', ...argv]);
+}
+
+export const STEP_LABELS: Readonly<Record<NextStep['kind'], string>> = {
+  repair: 'to repair it',
+  inspect: 'to inspect it',
+};
