@@ -16,6 +16,8 @@ export interface Workspace {
   readonly directory: string;
   /** The source tree of Kubernetes. */
   readonly sources: string;
+  /** The source tree of `module`. */
+  readonly moduleSources: string;
   /** Returns the path of the program. Minutes the first time, then seconds. */
   compile(what: 'program' | 'tests', source: string): Promise<string>;
 }
@@ -36,6 +38,7 @@ export async function openWorkspace(name: string, module?: GoModule): Promise<Wo
   return {
     directory,
     sources: modules[0]?.dir ?? '',
+    moduleSources: modules.at(-1)?.dir ?? '',
     compile: async (what, source) => {
       const program = join(directory, what === 'tests' ? 'specs' : basename(source));
       const verb = what === 'tests' ? ['test', '-c', '-vet=off'] : ['build'];

@@ -25,6 +25,8 @@ export interface StandIn extends Omit<ImageConfig, 'architecture'> {
   /** Debian packages. With any, the image also has a shell and BusyBox's commands. */
   readonly packages?: readonly string[];
   readonly files?: readonly TarEntry[];
+  /** Paths of the packages that the image does not need. */
+  readonly without?: RegExp;
 }
 
 export const copyOf = async (source: string, path: string, mode = 0o755): Promise<TarEntry> =>
@@ -35,10 +37,11 @@ export const needsStandIns = async (): Promise<boolean> =>
   (await isLocallyBuilt(await artifactPath('agnhost'))) === true;
 
 /** Writes the archive to `path`, and returns that. */
-export async function packImage({ packages, files = [], ...config }: StandIn, path: string): Promise<string> {
+export async function packImage({ packages, files = [], without, ...config }: StandIn, path: string): Promise<string> {
   const ctx = silentContext();
   await withCacheLock(ctx, async () => {
-    const programs = packages && (await extractPackagePrograms(ctx, 'test', ['bash', 'busybox-static', ...packages]));
+    const all = packages && (await extractPackagePrograms(ctx, 'test', ['bash', 'busybox-static', ...packages]));
+    const programs = all?.filter((entry) => !without?.test(entry.path));
     const layer = layerEntries([...(programs ? [...(await commands(programs, path)), ...programs] : []), ...files]);
     await writeFile(path, tarStream((await imageArchive({ ...config, architecture: goArch() }, layer)).entries));
   });
