@@ -69,6 +69,12 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     adopted: 'adopt/life',
     never: 'a reboot into a new kernel',
   },
+  '`applicationFailover`': {
+    local: 'clusters/failover',
+    adopted: NO,
+    vm: 'vm/service-retry',
+    never: 'a dead worker with Cilium; HTTP/2 backends of the gateway',
+  },
   '`node drain`': { local: 'look/drain' },
   '`node fence`': { local: 'clusters/reboot', ssh: SSH, never: 'a real `powerOffCommand`' },
   'etcd maintenance': { local: 'change/etcd', adopted: 'adopt/operate' },

@@ -21,7 +21,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/backup-archive': BACKUPS,
   'src/certificates': 'change/certificates change/rotate usage/expired adopt/restore adopt/restore-layouts',
   'src/change': `${ROLLS} ${JOINS} adopt/life clusters/interrupted histories`,
-  'src/change/applications': 'clusters/reboot look/drain upgrades/minor adopt/life',
+  'src/change/applications': 'clusters/failover clusters/reboot look/drain upgrades/minor adopt/life',
   'src/change/by-hand': 'usage/changed-by-hand reports/kubelet-settings',
   'src/change/endpoint': 'change/endpoint clusters/ssh adopt/life adopt/half-converted',
   'src/change/kubeadm':
@@ -51,8 +51,8 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/machines/local': 'main contract loss/cold-start clusters/reboot systems/main vm/laptop vm/laptop-docker',
   'src/machines/ssh': OVER_SSH,
   'src/node':
-    'main look conformance systems clusters/settings clusters/external clusters/external-balancer clusters/dual-stack',
-  'src/node/addons': `main manual/applications clusters/reboot clusters/jobs ${CILIUM}`,
+    'main look conformance systems clusters/settings clusters/external clusters/external-balancer clusters/dual-stack clusters/failover vm/service-retry',
+  'src/node/addons': `main manual/applications clusters/reboot clusters/failover clusters/jobs ${CILIUM}`,
   'src/node/addons/aws': 'aws/cloud-controller',
   'src/node/monitoring': 'monitoring alerts',
   'src/node/scripts': 'main systems contract/coreutils clusters/ssh loss/backups change/certificates adopt/restore vm',

@@ -58,6 +58,7 @@ export const PARTS: Readonly<Record<string, readonly string[]>> = {
   disasters: ['loss/backups', 'loss/snapshots', 'loss/cold-start', 'loss/quorum', 'reports/split-brain'],
   faults: ['drills/heal', 'monitoring/alerts'],
   reboots: ['clusters/reboot'],
+  failover: ['clusters/failover'],
   settings: ['clusters/settings'],
   layouts: ['clusters/total-loss', 'clusters/external'],
   upgrade: ['upgrades/minor'],

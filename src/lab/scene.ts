@@ -17,7 +17,7 @@ export function labClusterName({ name }: Pick<Exercise, 'name'>): string {
  */
 export function labSpec(exercise: Pick<Exercise, 'name'>, subnet: string): ClusterSpec {
   const text = renderClusterYaml({ name: labClusterName(exercise), subnet, workers: 0, loadBalancers: 1 });
-  const { spec } = parseSpec(text, 'the lab');
+  const { applicationFailover: _, ...spec } = parseSpec(text, 'the lab').spec;
   const { address: host } = balancerOf(spec);
   const authority = hostPort(host, spec.endpoint.port);
   return {

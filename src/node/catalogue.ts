@@ -22,6 +22,7 @@ import { localApiServerRouting } from './components/own-server.ts';
 import { podNetwork } from './components/pod-network.ts';
 import { registries } from './components/registries.ts';
 import { certificateRenewal } from './components/renewal.ts';
+import { serviceRetry } from './components/service-retry.ts';
 import { shellProfile } from './components/shell-profile.ts';
 import { staticPods } from './components/static-pods.ts';
 import type { MachineFacts } from './facts.ts';
@@ -32,6 +33,7 @@ export const CATALOGUE: readonly Component[] = [
   adoption,
   network,
   podNetwork,
+  serviceRetry,
   registries,
   etcdFiles,
   containerd,

@@ -1,5 +1,4 @@
-// All timings that decide how long a failure lasts. `default` keeps upstream's timeouts.
-import { NODE_HEARTBEATS } from '../spec/kubelet-values.ts';
+// How long a failure in the control plane lasts. `default` keeps upstream's timeouts.
 import type { ClusterSpec } from '../spec/types.ts';
 
 interface FailoverTimings {
@@ -10,19 +9,6 @@ interface FailoverTimings {
   /** etcd's `--heartbeat-interval` and `--election-timeout`. */
   readonly etcdHeartbeatMs: number;
   readonly etcdElectionMs: number;
-  /** Time without heartbeats after which a node counts as lost. Absent: upstream's 50 s (kubernetes #126287). */
-  readonly nodeMonitorGracePeriod?: string;
-  /**
-   * How often the controller-manager checks the nodes' leases. Absent: upstream's 5 s. Noticing a lost node takes up
-   * to two of these periods longer.
-   */
-  readonly nodeMonitorPeriod?: string;
-  /** Absent: upstream's 10 s. */
-  readonly nodeStatusUpdateFrequency?: string;
-  /** A quarter of this is the renewal interval of a node's lease. Absent: upstream's 40 s. */
-  readonly nodeLeaseDurationSeconds?: number;
-  /** How long pods stay bound to a lost node. Absent: upstream's 300 s. */
-  readonly evictionTolerationSeconds?: number;
   /**
    * How long an API server waits for etcd before it reports that it is not ready. Absent: upstream's 2 s, with which
    * load balancers kept using an API server for up to 4 s after its member had died (measured).
@@ -56,11 +42,6 @@ const TIMINGS: Readonly<Record<ClusterSpec['failover'], FailoverTimings>> = {
     retryPeriod: '1s',
     etcdHeartbeatMs: 50,
     etcdElectionMs: 500,
-    nodeMonitorGracePeriod: `${NODE_HEARTBEATS.fast.graceSeconds}s`,
-    nodeMonitorPeriod: '2s',
-    nodeStatusUpdateFrequency: '4s',
-    nodeLeaseDurationSeconds: NODE_HEARTBEATS.fast.leaseSeconds,
-    evictionTolerationSeconds: 30,
     etcdReadyCheckTimeout: '1s',
     readyzIntervalMs: 500,
     readyzTimeoutMs: 500,

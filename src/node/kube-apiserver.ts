@@ -5,6 +5,7 @@ import { caBundleDigest } from '../pki/inspect.ts';
 import { certificatePath, ENCRYPTION_CONFIG_PATH, keyPath, PKI_DIR, SA_KEY_PATH, SA_PUB_PATH } from '../pki/names.ts';
 import { MIN_SHUTDOWN_DELAY_SECONDS, SHUTDOWN_DELAY_FLAG, shutdownDelaySeconds } from '../spec/balancer-timing.ts';
 import { serviceSubnets } from '../spec/dual-stack.ts';
+import { nodeTimingsOf } from '../spec/node-timings.ts';
 import { API_SERVER_PORT, ETCD_CLIENT_PORT } from '../spec/ports.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../spec/types.ts';
 import { admissionConfig, auditPolicy, configuredPlugins } from './api-server-config.ts';
@@ -150,7 +151,8 @@ export function apiServerExtraFlags(spec: ClusterSpec): Flags {
 }
 
 function ownExtraFlags(spec: ClusterSpec): Flags {
-  const { evictionTolerationSeconds: toleration, etcdReadyCheckTimeout } = failoverTimings(spec);
+  const { etcdReadyCheckTimeout } = failoverTimings(spec);
+  const toleration = nodeTimingsOf(spec)?.tolerationSeconds;
   return {
     'admission-control-config-file': ADMISSION_CONFIG_PATH,
     'authentication-config': AUTHENTICATION_CONFIG_PATH,

@@ -5,6 +5,7 @@ import { caBundleDigest, certificatesIn } from '../pki/inspect.ts';
 import { certificatePath, keyPath, PKI_DIR, SA_KEY_PATH } from '../pki/names.ts';
 import { SIGNING_CERTIFICATE_PATH } from '../pki/rotation.ts';
 import { isDualStack, podSubnets, serviceSubnets } from '../spec/dual-stack.ts';
+import { nodeTimingsOf } from '../spec/node-timings.ts';
 import { CONTROLLER_MANAGER_PORT, SCHEDULER_PORT } from '../spec/ports.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { deepMerge } from '../spec/values.ts';
@@ -98,7 +99,7 @@ export function schedulerExtraMounts({ scheduler }: ClusterSpec): readonly HostM
 
 /** What quorate sets beyond kubeadm; kubeadm-config records it as extraArgs. */
 export function controllerManagerExtraFlags(spec: ClusterSpec): Flags {
-  const { nodeMonitorGracePeriod: grace, nodeMonitorPeriod: period } = failoverTimings(spec);
+  const nodes = nodeTimingsOf(spec);
   const { extraArgs } = spec.controllerManager ?? {};
   const own = {
     ...leaderElectionFlags(spec),
@@ -106,8 +107,10 @@ export function controllerManagerExtraFlags(spec: ClusterSpec): Flags {
     [isDualStack(spec) ? 'node-cidr-mask-size-ipv4' : 'node-cidr-mask-size']: String(NODE_CIDR_MASK_SIZE),
     // CIS 1.3.1 asks for a value. This is upstream's: a lower one deletes logs of finished pods sooner.
     'terminated-pod-gc-threshold': '12500',
-    ...(grace === undefined ? {} : { 'node-monitor-grace-period': grace }),
-    ...(period === undefined ? {} : { 'node-monitor-period': period }),
+    ...(nodes && {
+      'node-monitor-grace-period': `${nodes.graceSeconds}s`,
+      'node-monitor-period': `${nodes.monitorSeconds}s`,
+    }),
   };
   const controllers = listFlagValues(extraArgs?.controllers);
   return {

@@ -60,6 +60,11 @@ const ELSEWHERE: readonly (UnrenderedSetting & { readonly isSet: IsSet })[] = [
     isSet: ({ failover }) => failover !== 'default',
   },
   {
+    setting: 'applicationFailover',
+    instead: 'kube-controller-manager-arg, kube-apiserver-arg and kubelet-arg',
+    isSet: ({ applicationFailover }) => applicationFailover !== undefined,
+  },
+  {
     setting: 'timeFactor',
     instead: 'control-plane-probe-configuration',
     isSet: ({ timeFactor }) => timeFactor !== undefined,

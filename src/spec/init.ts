@@ -125,6 +125,8 @@ ${isLocal ? `  # The machines are in its /24, on a bridge of this host, which ha
       # s3: { endpoint: "https://s3.example.com", bucket: backups, credentialsFile: ~/.aws/credentials }
   # default has upstream's timeouts; fast detects failures in less than half the time.
   failover: default
+  # Applications get over a dead node in seconds, not minutes (docs/guides/applications.md).
+  applicationFailover: fast
   # Prometheus and Alertmanager in the cluster, and a node exporter on every machine. Enable them for production.
   monitoring:
     enabled: false

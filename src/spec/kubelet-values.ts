@@ -13,9 +13,3 @@ export const SHARED_DISK_SETTINGS = {
   },
   imageGCHighThresholdPercent: 100,
 } as const;
-
-/** By `failover`: the duration of a node's lease, and the silence after which the node counts as lost. */
-export const NODE_HEARTBEATS = {
-  default: { leaseSeconds: 40, graceSeconds: 50 },
-  fast: { leaseSeconds: 16, graceSeconds: 20 },
-} as const;

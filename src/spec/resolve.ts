@@ -48,6 +48,7 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
       etcd: { ...spec.etcd, extraArgs: stringifyArgs(spec.etcd.extraArgs) },
       cloud: spec.cloud,
       failover: spec.failover,
+      applicationFailover: spec.applicationFailover === 'fast' ? spec.applicationFailover : undefined,
       timeFactor: spec.timeFactor === 1 ? undefined : spec.timeFactor,
       rollingUpdate: spec.rollingUpdate,
       powerOffCommand: spec.powerOffCommand,

@@ -127,6 +127,13 @@ const spec = z.strictObject({
       'second, and pods are evicted from a lost node after 30s. For machines on one LAN with their own disks. See docs/reference/measurements.md.',
     'fast',
   ),
+  applicationFailover: fieldDocs(
+    z.enum(['default', 'fast']).optional(),
+    'How quickly applications get over a dead node. fast: the node is NotReady after 17s, and its pods are evicted 20s later; ' +
+      'Services and the gateway retry at another pod; every node runs CoreDNS. It leaves the timings of etcd and of leader ' +
+      'leases alone. Default: the node timings of failover. See docs/guides/applications.md.',
+    'fast',
+  ),
   timeFactor: fieldDocs(
     z.number().min(1).max(MAX_TIME_FACTOR).optional(),
     'For slow machines: multiplies the timeouts of commands, of timers on the machines, and of the probes of pods. Default: 1. ' +

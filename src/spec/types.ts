@@ -230,6 +230,7 @@ export interface ClusterSpec extends ComponentSettings, ApplicationSettings {
   };
   readonly cloud?: CloudSpec;
   readonly failover: 'default' | 'fast';
+  readonly applicationFailover?: 'fast';
   /** Absent if the factor is 1. */
   readonly timeFactor?: number;
   readonly rollingUpdate?: RollingUpdate;

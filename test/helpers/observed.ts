@@ -303,7 +303,7 @@ function factsOf(
   return {
     ...bare,
     cluster: spec.name,
-    tables: ['inet quorate', 'ip quorate_masquerade', 'ip kube-proxy'],
+    tables: ['inet quorate', 'ip quorate_masquerade', 'ip kube-proxy', 'inet quorate_retry'],
     files: Object.fromEntries(files.map((file) => [file.path, stateOf(file, now)])),
     units: Object.fromEntries(
       OBSERVED_UNITS.filter(

@@ -7,6 +7,7 @@ spec:
   controlPlaneEndpoint: 10.88.0.10:6443
   security: { podSecurity: { enforce: baseline }, longLivedTokens: false }
   kubelet: { seccompDefault: true, podPidsLimit: 4096 }
+  applicationFailover: fast
   services: { addresses: [10.88.0.200-10.88.0.249] }
   storage: { local: true }
   machines:

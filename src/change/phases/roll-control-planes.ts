@@ -6,6 +6,7 @@ import { rollSteps } from '../lifecycle/roll.ts';
 import { ownBackend } from '../own/backend.ts';
 import { type Phase, SERIAL_LANE } from '../step.ts';
 import { balancerSteps } from '../steps/load-balancers.ts';
+import { explainingNodeTimings } from '../steps/node-timings.ts';
 import { upgradeBackupSteps } from '../steps/upgrade-backup.ts';
 
 /**
@@ -24,7 +25,7 @@ export const rollControlPlanes: Phase = {
       ...(changes.length === 0 ? [] : upgradeBackupSteps(spec, observed)),
       // A reload drops no connections. Going one at a time limits a bad file to one load balancer.
       ...balancersInOrder(spec, observed).flatMap((machine) => balancerSteps(spec, observed, machine, SERIAL_LANE)),
-      ...changes,
+      ...explainingNodeTimings(spec, observed, changes),
     ];
   },
 };

@@ -8,6 +8,7 @@ import { containerd } from '../../node/components/containerd.ts';
 import { etcdFiles } from '../../node/components/etcd-files.ts';
 import { network } from '../../node/components/network.ts';
 import { podNetwork } from '../../node/components/pod-network.ts';
+import { serviceRetry } from '../../node/components/service-retry.ts';
 import { BINARIES_STAMP, isUnitUnread, type MachineFacts } from '../../node/facts.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { componentSteps, type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
@@ -32,7 +33,7 @@ export function softwareSteps(spec: ClusterSpec, observed: Observation, machine:
     ...registrySteps(input),
     ...(isRunning
       ? [...networkSteps(input), ...componentSteps(input, [etcdFiles])]
-      : componentSteps(input, [network, podNetwork, etcdFiles, containerd], {
+      : componentSteps(input, [network, podNetwork, serviceRetry, etcdFiles, containerd], {
           id: 'runtime',
           what: 'network and containerd configuration',
         })),
@@ -41,7 +42,7 @@ export function softwareSteps(spec: ClusterSpec, observed: Observation, machine:
 }
 
 export function networkSteps(input: FileGroupInput, lane?: string): readonly Step[] {
-  return componentSteps(input, [network, podNetwork], undefined, lane);
+  return componentSteps(input, [network, podNetwork, serviceRetry], undefined, lane);
 }
 
 /** True if the machine runs a kubelet or an etcd member, which replacing its binaries would disrupt. */

@@ -1,6 +1,7 @@
 // What `health` and `status` mention although no condition fails.
 
 import { shellJoin } from '../../core/text.ts';
+import { isRetryUnsupported, RETRY_UNIT } from '../../node/components/service-retry.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { UnavailableApi } from '../kube/api-services.ts';
 import { hostClockProblem } from '../observe/clocks.ts';
@@ -21,7 +22,18 @@ export function healthNotes(spec: ClusterSpec, observed: Observation): readonly 
     ...apiNotes(observed),
     ...bootNotes(spec, observed),
     ...policyNotes(observed),
+    ...retryNotes(spec, observed),
   ];
+}
+
+function retryNotes(spec: ClusterSpec, { machines }: Observation): readonly Note[] {
+  const names = spec.machines.flatMap((machine) => {
+    const facts = machines[machine.name]?.facts;
+    return facts && isRetryUnsupported(spec, machine, facts) ? machine.name : [];
+  });
+  if (names.length === 0) return [];
+  const text = `${abbreviateNames(names)}: the kernel refuses the rules of ${RETRY_UNIT}, so connections to a dead node's pods fail until it is NotReady`;
+  return [{ id: 'service-retry', text, more: 'docs/guides/applications.md' }];
 }
 
 function clockNotes(observed: Observation): readonly Note[] {

@@ -9,6 +9,7 @@ export interface Note {
   /** For scripts. */
   readonly id:
     | 'host-clock'
+    | 'service-retry'
     | 'application-unserved'
     | 'policies-not-enforced'
     | 'pods-not-limited'

@@ -65,6 +65,8 @@ const HEADER = z.object({
   seed: z.number(),
   cluster: z.string(),
   profile: z.enum(['default', 'fast']),
+  /** What the control planes ran with. Absent: those of the profile. */
+  nodeTimings: z.object({ graceSeconds: z.number(), tolerationSeconds: z.number() }).exactOptional(),
   /** When the history started, in milliseconds since the Unix epoch. */
   originMs: z.number(),
   /** What registers held at the start; others did not exist. */

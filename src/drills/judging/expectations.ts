@@ -1,4 +1,5 @@
 // Expectations against measured values, in one repetition and over all.
+import { type NodeLossTimings, nodeTimingsOf, UPSTREAM_NODE_TIMINGS } from '../../spec/node-timings.ts';
 import type { History } from '../history/history.ts';
 import type { Expectation, Profile } from '../scenarios/scenario.ts';
 import { longestGap, longestPossibleOutage, measure, selectSeries, timeWaitedWithoutEvent } from './measure.ts';
@@ -12,10 +13,16 @@ import {
   type Verdict,
 } from './report-model.ts';
 
-export function limitsFor({ atMost, atLeast }: Expectation, profile: Profile): Limits {
+export function limitsFor(
+  { atMost, atLeast, includes = [] }: Expectation,
+  profile: Profile,
+  nodes?: NodeLossTimings,
+): Limits {
   const limit = (value: Expectation['atMost']) => (typeof value === 'object' ? value[profile] : value);
   const [most, least] = [limit(atMost), limit(atLeast)];
-  return { atMost: most, atLeast: least };
+  const usual = nodeTimingsOf({ failover: profile }) ?? UPSTREAM_NODE_TIMINGS;
+  const moreSeconds = includes.reduce((sum, name) => sum + (nodes ?? usual)[name] - usual[name], 0);
+  return { atMost: most && most + moreSeconds * 1000, atLeast: least };
 }
 
 function within({ atMost, atLeast }: Limits, high: number | undefined, low: number | undefined): Verdict {
@@ -27,7 +34,7 @@ function within({ atMost, atLeast }: Limits, high: number | undefined, low: numb
 /** Judges one repetition: fail if a limit was missed, unknown if evidence is lacking or probes were too late. */
 export function judgeExpectation(history: History, expectation: Expectation): ExpectationResult {
   const { metric } = expectation;
-  const limits = limitsFor(expectation, history.header.profile);
+  const limits = limitsFor(expectation, history.header.profile, history.header.nodeTimings);
   const measured = measure(history, metric);
   const value = measured !== undefined && isBlindFor(history, metric, limits, measured) ? undefined : measured;
   const waited = measured === undefined ? timeWaitedWithoutEvent(history, metric) : undefined;
@@ -65,6 +72,7 @@ export function distributionOf(
   expectation: Expectation,
   profile: Profile,
   figures: readonly (MeasuredValue | undefined)[],
+  nodes?: NodeLossTimings,
 ): Distribution {
   const ascending = figures
     .filter((figure) => figure !== undefined)
@@ -72,7 +80,7 @@ export function distributionOf(
     .sort((a, b) => a - b);
   const n = ascending.filter(Number.isFinite).length;
   const missing = figures.length - n;
-  const limits = limitsFor(expectation, profile);
+  const limits = limitsFor(expectation, profile, nodes);
   const unit = unitOf(expectation.metric);
   const base = { expectation, ...limits, unit, n, missing };
   const high = unit === 'count' || ascending.length === 0 ? ascending.at(-1) : nearestRank(ascending, 95);

@@ -1,4 +1,5 @@
 // From histories to verdicts (ADR 0005). Pure.
+import { slowestNodeLoss } from '../../spec/node-timings.ts';
 import { checkHistory } from '../checkers/index.ts';
 import { checkRoles } from '../checkers/roles.ts';
 import type { History, OperationRecord, OperationType, SeriesInfo } from '../history/history.ts';
@@ -31,7 +32,7 @@ const NOT_HIT: CheckResult = { check: 'faults', verdict: 'unknown', detail: 'no 
 
 /** Judges one repetition. Throws DRILL_HISTORY_INVALID. */
 export function judgeRun(history: History, scenario: Scenario): DrillRunReport {
-  const { run, repetition, seed, cluster, profile, originMs, series } = history.header;
+  const { run, repetition, seed, cluster, profile, nodeTimings, originMs, series } = history.header;
   // A repetition that ended before its fault was injected must not pass merely because no outage occurred.
   const wasHit = scenario.faults.length === 0 || lastInjected(history) !== undefined;
   const checks = [...checkHistory(history), ...checkRoles(history, scenario.faults), ...(wasHit ? [] : [NOT_HIT])];
@@ -45,6 +46,7 @@ export function judgeRun(history: History, scenario: Scenario): DrillRunReport {
     seed,
     cluster,
     profile,
+    ...(nodeTimings && { nodeTimings }),
     startedAt: new Date(originMs).toISOString(),
     durationMs,
     verdict: worstVerdict([...checks, ...expectations].map(({ verdict }) => verdict)),
@@ -139,7 +141,10 @@ function costOf({ costs }: History): DrillRunReport['cost'] {
 export function summarize(scenario: Scenario, runs: readonly DrillRunReport[]): ScenarioReport {
   const { name, title, family, description, proves, expects } = scenario;
   const profile = runs[0]?.profile ?? 'default';
-  const spreads = expects.map((expectation) => distributionOf(expectation, profile, figuresOf(runs, expectation)));
+  const nodes = slowestNodeLoss(runs.flatMap(({ nodeTimings }) => nodeTimings ?? []));
+  const spreads = expects.map((expectation) =>
+    distributionOf(expectation, profile, figuresOf(runs, expectation), nodes),
+  );
   const ended = runs.filter(({ error }) => error !== undefined).map((run) => worstVerdict([run.verdict, 'unknown']));
   const checks = mergeChecks(runs);
   const verdict = worstVerdict([...checks, ...spreads].map((result) => result.verdict).concat(ended));

@@ -1,6 +1,8 @@
 // The model behind all reports of drills: terminal, JSON, JUnit, HTML. Times are milliseconds since the start of the
 // history.
+
 import type { Outcome } from '../../assess/findings.ts';
+import type { NodeLossTimings } from '../../spec/node-timings.ts';
 import type { OperationType, SeriesInfo, StateRecord, WatchedInfo } from '../history/history.ts';
 import type { Expectation, Family, LeaderElectedComponent, Profile } from '../scenarios/scenario.ts';
 
@@ -158,6 +160,7 @@ export interface DrillRunReport {
   readonly seed: number;
   readonly cluster: string;
   readonly profile: Profile;
+  readonly nodeTimings?: NodeLossTimings;
   /** ISO 8601. */
   readonly startedAt: string;
   readonly durationMs: number;

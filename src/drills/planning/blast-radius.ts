@@ -2,6 +2,7 @@
 import { describeQuorum, failureTolerance, quorum } from '../../cluster/quorum.ts';
 import { count } from '../../core/terminal/format.ts';
 import { formatDuration } from '../../core/wait.ts';
+import { nodeLossOf } from '../../spec/node-timings.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines } from '../../spec/types.ts';
 import { limitsFor } from '../judging/expectations.ts';
@@ -101,7 +102,7 @@ export function scenarioRadius(spec: ClusterSpec, scenario: Scenario, named: rea
     voters,
     toleranceLeft: etcdMachines(spec).length - voters - quorum(etcdMachines(spec).length),
     clients: expects.flatMap((expectation) => {
-      const { atMost, atLeast } = limitsFor(expectation, spec.failover);
+      const { atMost, atLeast } = limitsFor(expectation, spec.failover, nodeLossOf(spec));
       const say = (limit: number) => (unitOf(expectation.metric) === 'ms' ? formatDuration(limit) : String(limit));
       const bounds = [
         ...(atLeast === undefined ? [] : [`at least ${say(atLeast)}`]),

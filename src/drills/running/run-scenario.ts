@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { recordOwnCluster } from '../../assess/collect/own-cluster.ts';
 import { awaitHealthy } from '../../cluster/health/await-healthy.ts';
+import { readNodeLossTimings } from '../../cluster/kube/node-timings.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
@@ -175,6 +176,7 @@ async function record(
   // Part of object names, so it is short and never reused.
   const prefix = createHash('sha256').update(`${run} ${scenario.name} ${repetition}`).digest('hex').slice(0, 12);
   const targets = planned.flatMap(({ entry }) => entry.targets);
+  const nodeTimings = await readNodeLossTimings(await tools.kube(ctx));
   const probes = await startProbeProcess(ctx, spec, {
     prefix,
     isLight: scenario.lightProbes === true,
@@ -193,6 +195,7 @@ async function record(
     seed,
     cluster: spec.name,
     profile: spec.failover,
+    ...(nodeTimings && { nodeTimings }),
     originMs: recorder.origin.epochMs,
     registers: probes.registers,
     series: probes.series,

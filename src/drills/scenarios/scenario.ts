@@ -1,4 +1,5 @@
 // A scenario is data: its faults, and what is expected of the cluster meanwhile.
+import type { NodeLossTimings } from '../../spec/node-timings.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { MetricQuery } from '../judging/report-model.ts';
 import type { FAMILIES } from './families.ts';
@@ -70,6 +71,8 @@ export interface Expectation {
   readonly metric: MetricQuery;
   readonly atMost?: Limit;
   readonly atLeast?: Limit;
+  /** `atMost` includes these timings of the profile. A cluster's own take their place. */
+  readonly includes?: readonly (keyof NodeLossTimings)[];
   /** Where the limit comes from: `etcd tuning guide`. */
   readonly source: string;
 }

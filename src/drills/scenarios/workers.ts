@@ -18,13 +18,15 @@ const NOT_READY = {
   title: 'the node is NotReady',
   metric: { name: 'node' },
   atMost: perProfile(60_000, 25_000),
-  source: 'Kubernetes: 50 s without a heartbeat, checked every 5 s; fast: 20 s, checked every 2 s',
+  includes: ['graceSeconds'],
+  source: "the cluster's node-monitor-grace-period, and two checks",
 } as const;
 const PODS_ELSEWHERE = {
   title: 'as many pods as before are ready on other nodes',
   metric: { name: 'pods' },
   atMost: perProfile(420_000, 60_000),
-  source: 'Kubernetes: NotReady after 50 s, evicted 300 s later; fast: 20 s and 30 s',
+  includes: ['graceSeconds', 'tolerationSeconds'],
+  source: "the cluster's node-monitor-grace-period and default toleration, and the start of a pod",
 } as const;
 const PLANES_UNAFFECTED = apiOutageDuringFault(1_000, 1_000, 'control planes are not affected');
 
@@ -50,11 +52,14 @@ export const WORKER_SCENARIOS: readonly Scenario[] = [
     expects: [
       NOT_READY,
       PODS_ELSEWHERE,
-      outageDuringFault(
-        'nodeport-new',
-        perProfile(65_000, 30_000),
-        'Services send connections to its pods until the node is NotReady; and requests that time out after 1 s',
-      ),
+      {
+        ...outageDuringFault(
+          'nodeport-new',
+          perProfile(65_000, 30_000),
+          'Services send connections to its pods until the node is NotReady; and requests that time out after 1 s',
+        ),
+        includes: ['graceSeconds'],
+      },
       healthy(150_000),
     ],
   },
@@ -112,7 +117,8 @@ export const WORKER_SCENARIOS: readonly Scenario[] = [
     ...base,
     name: 'worker-kubelet-stop',
     title: 'The kubelet of a worker is stopped',
-    description: 'Its pods keep serving. The node becomes NotReady.',
+    description:
+      'Its pods keep running. The node becomes NotReady, and they are evicted if their toleration ends first.',
     faults: [stop(ONE, 'kubelet', 62_000)],
     observeMs: 2_000,
     expects: [NOT_READY, outage('nodeport-new', 1_500, 'running pods are not affected'), healthy(150_000)],

@@ -11,7 +11,7 @@ import { awsObjects } from './aws/index.ts';
 import { bootstrapObjects } from './bootstrap.ts';
 import { DRILL_NAMESPACE, defaultDenyPolicy, deniesByDefault } from './cilium/default-deny.ts';
 import { refuseHttpRules } from './cilium/refuse-http.ts';
-import { corednsObjects } from './coredns.ts';
+import { corednsObjects, NODE_DNS } from './coredns.ts';
 import { gateway } from './gateway.ts';
 import { kubeProxyObjects } from './kube-proxy.ts';
 import { localPath } from './local-path.ts';
@@ -52,6 +52,7 @@ const dns: Addon = {
   part: 'dns',
   images: ['coredns'],
   objects: corednsObjects,
+  removable: () => [NODE_DNS],
   step: CLUSTER_STEP,
 };
 

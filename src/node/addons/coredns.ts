@@ -16,6 +16,18 @@ import {
 
 const NAMESPACE = 'kube-system';
 const LABELS = { 'k8s-app': 'kube-dns' };
+const NODE_LABEL = 'quorate/node-dns';
+
+export const NODE_DNS = {
+  apiVersion: 'apps/v1',
+  kind: 'DaemonSet',
+  metadata: { name: 'coredns-node', namespace: NAMESPACE, labels: { ...LABELS, [NODE_LABEL]: 'true' } },
+} as const;
+
+/** A resolver repeats a query from the same port, so to the same dead pod. A pod on its own node dies with it. */
+function hasNodeDns(spec: ClusterSpec): boolean {
+  return spec.applicationFailover === 'fast' && replicaCount(spec) > 1;
+}
 
 export function corednsObjects(spec: ClusterSpec): readonly KubeObject[] {
   return [
@@ -31,6 +43,7 @@ export function corednsObjects(spec: ClusterSpec): readonly KubeObject[] {
     }),
     configMap(NAMESPACE, 'coredns', { Corefile: corefile(spec) }),
     deployment(spec),
+    ...(hasNodeDns(spec) ? [daemonSet(spec)] : []),
     ...disruptionBudget(spec, 'coredns', LABELS),
     service(spec),
   ];
@@ -81,27 +94,49 @@ function deployment(spec: ClusterSpec): KubeObject {
       replicas: replicaCount(spec),
       selector: { matchLabels: LABELS },
       strategy: NO_SURGE_STRATEGY,
-      template: {
-        // CoreDNS would reload the file by itself, but only after up to two minutes.
-        metadata: { labels: LABELS, ...(spec.dns && restartOn(forwarding(spec))) },
-        spec: {
-          ...spreadReplicas(LABELS),
-          containers: [container(spec)],
-          dnsPolicy: 'Default',
-          nodeSelector: { 'kubernetes.io/os': 'linux' },
-          priorityClassName: 'system-cluster-critical',
-          serviceAccountName: 'coredns',
-          tolerations: addonTolerations(spec),
-          volumes: [
-            { name: 'config-volume', configMap: { name: 'coredns', items: [{ key: 'Corefile', path: 'Corefile' }] } },
-          ],
-        },
-      },
+      template: podTemplate(spec, LABELS, addonTolerations(spec), {
+        ...spreadReplicas(LABELS, hasNodeDns(spec) ? NODE_LABEL : undefined),
+        containers: [container(spec, { cpu: '100m', memory: '70Mi' })],
+      }),
     },
   };
 }
 
-function container(spec: ClusterSpec): object {
+/** The Deployment stays beside it: kubeadm reads it, and it serves while the DaemonSet comes or goes. */
+function daemonSet(spec: ClusterSpec): KubeObject {
+  const { labels } = NODE_DNS.metadata;
+  return {
+    ...NODE_DNS,
+    spec: {
+      selector: { matchLabels: labels },
+      // A node without its own pod uses the others.
+      updateStrategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: '34%' } },
+      template: podTemplate(spec, labels, [{ operator: 'Exists' }], {
+        containers: [container(spec, { cpu: '50m', memory: '30Mi' })],
+      }),
+    },
+  };
+}
+
+function podTemplate(spec: ClusterSpec, labels: object, tolerations: readonly object[], pod: object): object {
+  return {
+    // CoreDNS would reload the file by itself, but only after up to two minutes.
+    metadata: { labels, ...(spec.dns && restartOn(forwarding(spec))) },
+    spec: {
+      ...pod,
+      dnsPolicy: 'Default',
+      nodeSelector: { 'kubernetes.io/os': 'linux' },
+      priorityClassName: 'system-cluster-critical',
+      serviceAccountName: 'coredns',
+      tolerations,
+      volumes: [
+        { name: 'config-volume', configMap: { name: 'coredns', items: [{ key: 'Corefile', path: 'Corefile' }] } },
+      ],
+    },
+  };
+}
+
+function container(spec: ClusterSpec, requests: object): object {
   return {
     name: 'coredns',
     image: imageReference('coredns', spec.kubernetesVersion),
@@ -126,7 +161,7 @@ function container(spec: ClusterSpec): object {
       // kubeadm: every 10 s.
       periodSeconds: 2,
     },
-    resources: { limits: { memory: '170Mi' }, requests: { cpu: '100m', memory: '70Mi' } },
+    resources: { limits: { memory: '170Mi' }, requests },
     securityContext: {
       allowPrivilegeEscalation: false,
       capabilities: { add: ['NET_BIND_SERVICE'], drop: ['ALL'] },
@@ -148,6 +183,7 @@ function service(spec: ClusterSpec): KubeObject {
     },
     spec: {
       clusterIP: spec.networking.dnsServiceIP,
+      ...(hasNodeDns(spec) && { trafficDistribution: 'PreferSameNode' }),
       selector: LABELS,
       ports: [
         { name: 'dns', port: 53, protocol: 'UDP', targetPort: 53 },

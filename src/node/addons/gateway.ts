@@ -5,7 +5,8 @@ import { http2KeepaliveEnv } from '../failover.ts';
 import type { KubeObject } from '../object.ts';
 import { scaleTimeoutFor } from '../slow-machines.ts';
 import { type Addon, KINDS, seed, upstreamObjects } from './addon.ts';
-import { clusterRole, clusterRoleBinding, type RbacRule, serviceAccount } from './rbac.ts';
+import { hasRetries, RETRY_FILES, RETRY_MOUNT, RETRY_NAME, RETRY_VOLUME, retryFlags } from './gateway-retry.ts';
+import { clusterRole, clusterRoleBinding, configMap, type RbacRule, serviceAccount } from './rbac.ts';
 import {
   addonTolerations,
   disruptionBudget,
@@ -28,6 +29,7 @@ const API = `${GROUP}/v1`;
 const ENTRY_POINTS = { web: 80, websecure: 443 };
 const PING_PORT = 8080;
 const METADATA = { name: GATEWAY_NAME, namespace: GATEWAY_NAMESPACE, labels: GATEWAY_LABELS };
+const RETRY_CONFIG = configMap(GATEWAY_NAMESPACE, RETRY_NAME, RETRY_FILES);
 
 export const gateway: Addon = {
   id: 'gateway',
@@ -38,7 +40,7 @@ export const gateway: Addon = {
   objects,
   step: { id: 'gateway-objects', lane: 'gateway' },
   canWait: true,
-  removable: (spec) => [{ kind: 'PodDisruptionBudget', metadata: METADATA }, ...objects(spec)],
+  removable: (spec) => [{ kind: 'PodDisruptionBudget', metadata: METADATA }, RETRY_CONFIG, ...objects(spec)],
   whenRemoved: 'without Traefik, nothing serves the routes and Ingresses of the class traefik; their objects stay',
   kinds: [['networking.k8s.io/v1', 'IngressClass']],
   customKinds: [
@@ -55,6 +57,7 @@ function objects(spec: ClusterSpec): readonly KubeObject[] {
   return [
     { apiVersion: 'v1', kind: 'Namespace', metadata: { name: GATEWAY_NAMESPACE } },
     ...GATEWAY_API_RESOURCES.map((name) => upstream(KINDS.definition, { name: `${name}.${GROUP}` })),
+    ...(hasRetries(spec) ? [RETRY_CONFIG] : []),
     deployment(spec),
     ...disruptionBudget(spec, GATEWAY_NAME, GATEWAY_LABELS, GATEWAY_NAMESPACE).map((budget) => ({
       ...budget,
@@ -132,6 +135,7 @@ function deployment(spec: ClusterSpec): KubeObject {
           terminationGracePeriodSeconds: accept + finish + 5,
           // Applications' traffic passes control planes only if the replicas would not fit elsewhere.
           tolerations: open.length >= replicaCount(spec) ? LOST_NODE_TOLERATIONS : addonTolerations(spec),
+          ...(hasRetries(spec) && { volumes: [RETRY_VOLUME] }),
         },
       },
     },
@@ -156,6 +160,7 @@ function ownFlags(spec: ClusterSpec): readonly string[] {
     ]),
     '--entrypoints.websecure.http.tls=true',
     `--entrypoints.traefik.address=:${PING_PORT}`,
+    ...retryFlags(spec, Object.keys(ENTRY_POINTS)),
     '--ping=true',
     '--global.checknewversion=false',
     '--log.level=INFO',
@@ -186,6 +191,7 @@ function container(spec: ClusterSpec): object {
     livenessProbe: { httpGet, periodSeconds: 10, timeoutSeconds: 5 },
     // /ping responds before Traefik has loaded the routes, and until then every request gets 404.
     readinessProbe: { httpGet, periodSeconds: 2, timeoutSeconds: 2, successThreshold: scaleTimeoutFor(spec, 4) },
+    ...(hasRetries(spec) && { volumeMounts: [RETRY_MOUNT] }),
     resources: { requests: { cpu: '100m', memory: '100Mi' } },
     securityContext: {
       allowPrivilegeEscalation: false,

@@ -21,8 +21,12 @@ export function replicaCount(spec: ClusterSpec): number {
  * Never two on one machine, and if possible not in one zone. Required, because the first Ready node would otherwise
  * get both and keep them (kubeadm #1931).
  */
-export function spreadReplicas(labels: Readonly<Record<string, string>>): Record<string, unknown> {
-  const labelSelector = { matchLabels: labels };
+export function spreadReplicas(
+  labels: Readonly<Record<string, string>>,
+  exceptLabel?: string,
+): Record<string, unknown> {
+  const except = exceptLabel && { matchExpressions: [{ key: exceptLabel, operator: 'DoesNotExist' }] };
+  const labelSelector = { matchLabels: labels, ...except };
   return {
     affinity: {
       podAntiAffinity: {

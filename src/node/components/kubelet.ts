@@ -11,6 +11,7 @@ import type { ConfigFields } from '../../spec/component-settings.ts';
 import { nodeAddresses } from '../../spec/dual-stack.ts';
 import { KUBELET_SHUTDOWN, SHARED_DISK_SETTINGS } from '../../spec/kubelet-values.ts';
 import { differsIn } from '../../spec/local-differences.ts';
+import { nodeTimingsOf } from '../../spec/node-timings.ts';
 import { KUBELET_HEALTH_PORT } from '../../spec/ports.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { durationMs } from '../../spec/upstream/kinds.ts';
@@ -19,7 +20,7 @@ import { parseVersion } from '../../spec/versions.ts';
 import { CIPHER_SUITES } from '../cipher-suites.ts';
 import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
 import type { MachineFacts } from '../facts.ts';
-import { failoverTimings, HTTP2_KEEPALIVE } from '../failover.ts';
+import { HTTP2_KEEPALIVE } from '../failover.ts';
 import { rootFile, textFile } from '../file.ts';
 import { kubeletLabels, registrationTaints } from '../node-labels.ts';
 import { toYaml } from '../object.ts';
@@ -106,7 +107,7 @@ export function clusterKubeletConfiguration(spec: ClusterSpec): ConfigFields {
 }
 
 function ownClusterConfiguration(spec: ClusterSpec): ConfigFields {
-  const { nodeStatusUpdateFrequency, nodeLeaseDurationSeconds } = failoverTimings(spec);
+  const timings = nodeTimingsOf(spec);
   return {
     apiVersion: 'kubelet.config.k8s.io/v1beta1',
     kind: 'KubeletConfiguration',
@@ -131,8 +132,12 @@ function ownClusterConfiguration(spec: ClusterSpec): ConfigFields {
     tlsCipherSuites: CIPHER_SUITES,
     tlsMinVersion: 'VersionTLS12',
     ...KUBELET_SHUTDOWN,
-    ...(nodeStatusUpdateFrequency ? { nodeStatusUpdateFrequency } : {}),
-    ...(nodeLeaseDurationSeconds ? { nodeLeaseDurationSeconds } : {}),
+    ...(timings && {
+      nodeStatusUpdateFrequency: `${timings.statusSeconds}s`,
+      nodeLeaseDurationSeconds: timings.leaseSeconds,
+    }),
+    // Upstream's value. Unset, it follows nodeStatusUpdateFrequency, and each check would write the whole Node.
+    ...(spec.applicationFailover && { nodeStatusReportFrequency: '5m' }),
   };
 }
 

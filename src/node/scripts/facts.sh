@@ -112,7 +112,9 @@ modules=
 for file in "$LOADED_TABLES_DIR"/*; do
   [ -s "$file" ] || continue
   table=${file##*/}
-  timeout $((10 * TIME_FACTOR)) nft -s list table "${table%%-*}" "${table#*-}" 2>/dev/null | cmp -s - "$file" ||
+  # The set of the retry table changes with every connection.
+  case $table in *_retry) listing=-st ;; *) listing=-s ;; esac
+  timeout $((10 * TIME_FACTOR)) nft "$listing" list table "${table%%-*}" "${table#*-}" 2>/dev/null | cmp -s - "$file" ||
     printf 'altered\t%s %s\n' "${table%%-*}" "${table#*-}"
 done
 rules=$(timeout $((10 * TIME_FACTOR)) nft -t list chain ip kube-proxy services 2>/dev/null) &&

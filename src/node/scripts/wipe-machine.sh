@@ -148,7 +148,7 @@ $files" || refuse
 
 rm -f /run/netns/cni-*
 for table in 'inet quorate' 'ip quorate_masquerade' 'ip kube-proxy' 'ip6 kube-proxy' 'ip flannel-ipv4' \
-  'ip6 flannel-ipv6' 'ip cni_hostport' 'ip6 cni_hostport' 'ip6 quorate_masquerade'; do
+  'ip6 flannel-ipv6' 'ip cni_hostport' 'ip6 cni_hostport' 'ip6 quorate_masquerade' 'inet quorate_retry'; do
   # shellcheck disable=SC2086 # two words
   nft delete table $table 2>/dev/null
 done

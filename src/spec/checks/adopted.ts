@@ -111,6 +111,7 @@ const RENDERED: readonly RenderedSetting[] = [
   [['scheduler'], IN_KUBEADM],
   [['etcd', 'extraArgs'], IN_KUBEADM],
   [['failover'], IN_KUBEADM, 'default'],
+  [['applicationFailover'], IN_KUBEADM, 'default'],
   [['kubelet'], 'set it in the ConfigMap kube-system/kubelet-config'],
   [['kubeProxy'], 'set it in the ConfigMap kube-system/kube-proxy'],
   [['networking', 'cni'], 'the pod network stays yours', 'none'],

@@ -40,6 +40,8 @@ export function ciliumConfig(spec: ClusterSpec): Record<string, string> {
     'identity-max-jitter': '0s',
     ...routing(cilium, podSubnet),
     ...services(cilium),
+    // Without it, Cilium ignores that DNS prefers the pod on the same node.
+    ...(spec.applicationFailover && { 'enable-service-topology': 'true' }),
     'enable-policy': 'default',
     // One event for each connection and interval, not for each packet.
     'monitor-aggregation': 'medium',

@@ -1,4 +1,5 @@
 // Alerts about machines that are down, full disks, pending reboots and wrong clocks.
+import { nodeLossOf, secondsToEviction } from '../../../spec/node-timings.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { ETCD_DATA_DIR } from '../../paths.ts';
 import { JOBS, MACHINE_METRICS } from '../names.ts';
@@ -27,11 +28,26 @@ const IS_CONTROL_PLANE = `on (instance) up{job="${JOBS.apiServer}"}`;
 /** Same limit as in cluster/health/health.ts: half of the skew at which etcd warns. */
 const MAX_SKEW_SECONDS = 0.5;
 
-export function machineRules(_spec: ClusterSpec): readonly (AlertRule | RecordingRule)[] {
-  return [{ record: MACHINE_UP, expr: `max by (instance, zone) (up{job=~"${ON_MACHINES}"})` }, ...down(), ...worn()];
+export function machineRules(spec: ClusterSpec): readonly (AlertRule | RecordingRule)[] {
+  return [
+    { record: MACHINE_UP, expr: `max by (instance, zone) (up{job=~"${ON_MACHINES}"})` },
+    ...down(spec),
+    ...worn(),
+  ];
 }
 
-function down(): readonly AlertRule[] {
+/** Pods of StatefulSets wait for a person, so the alert follows the evictions. Two minutes leave time for a reboot. */
+function workerLoss(spec: ClusterSpec): { readonly for: string; readonly text: string } {
+  if (spec.applicationFailover === undefined)
+    return { for: '5m', text: 'five minutes. Pods of a worker start on other nodes' };
+  const seconds = secondsToEviction(nodeLossOf(spec));
+  const minutes = Math.min(5, Math.max(2, Math.ceil(seconds / 60)));
+  const text = `${minutes} minutes. Pods of a worker are evicted after ${seconds} s; those of StatefulSets wait until the node is fenced`;
+  return { for: `${minutes}m`, text };
+}
+
+function down(spec: ClusterSpec): readonly AlertRule[] {
+  const worker = workerLoss(spec);
   return [
     alert('ControlPlaneDown', {
       severity: 'critical',
@@ -44,11 +60,10 @@ function down(): readonly AlertRule[] {
     }),
     alert('MachineDown', {
       severity: 'warning',
-      for: '5m',
+      for: worker.for,
       expr: `${MACHINE_UP} == 0 unless ${IS_CONTROL_PLANE}`,
       summary: 'Machine {{ $labels.instance }} is down',
-      description:
-        'No component on this machine has responded for five minutes. Pods of a worker start on other nodes. Start with: quorate status.',
+      description: `No component on this machine has responded for ${worker.text}. Start with: quorate status.`,
       runbook: 'machine-down',
     }),
   ];

@@ -4,7 +4,7 @@ import { hostPort } from '../../../core/host-port.ts';
 import { cidrContains, nthAddress, parseCidr, parseIPv4 } from '../../cidr.ts';
 import { DEFAULTS } from '../../defaults.ts';
 import { assignment } from '../../fixes.ts';
-import { NODE_HEARTBEATS } from '../../kubelet-values.ts';
+import { nodeTimingsOf, UPSTREAM_NODE_TIMINGS } from '../../node-timings.ts';
 import {
   API_SERVER_PORT,
   KUBE_PROXY_HEALTH_PORT,
@@ -85,7 +85,7 @@ function* checkKubeletAccess(view: SpecView, { machine, config, placeOf }: NodeS
 function* checkHeartbeat({ spec }: SpecView, { config, placeOf }: NodeSettings): Iterable<Finding> {
   const flag = flagPath('controllerManager', 'node-monitor-grace-period');
   const written = { grace: durationMs(ownValue({ spec }, flag)), lease: config.nodeLeaseDurationSeconds };
-  const own = NODE_HEARTBEATS[spec.failover ?? 'default'];
+  const own = nodeTimingsOf(spec) ?? UPSTREAM_NODE_TIMINGS;
   const renewal = (typeof written.lease === 'number' ? written.lease : own.leaseSeconds) / 4;
   const grace = written.grace === undefined ? own.graceSeconds : written.grace / 1000;
   if (renewal < grace) return;
