@@ -6,8 +6,10 @@ import { describeHost, requireQuietHost } from './host.ts';
 import { kubeadm } from './kubeadm.ts';
 import { onMachines } from './machines.ts';
 import { type BenchOptions, type Part, parseOptions, USAGE } from './options.ts';
+import { measureApplications } from './parts/applications.ts';
 import { measureBuild } from './parts/build.ts';
 import { measureDaily } from './parts/daily.ts';
+import { measureHeartbeats } from './parts/heartbeats.ts';
 import { measureOutages } from './parts/outages.ts';
 import { measureHosts, measureMachines } from './parts/size.ts';
 import { measureUpgrade } from './parts/upgrade.ts';
@@ -29,6 +31,12 @@ function allSeries(ctx: Context, options: BenchOptions): readonly Series[] {
   const tools = peer
     ? [quorateOf('peer', peer), quorate]
     : [kubeadm, quorate].filter(({ name }) => options.tools.includes(name));
+  const launchers = tools.filter(({ program }) => program);
+  const alone = (part: Part, some: typeof tools, measure: typeof measureDaily): Series => ({
+    parts: [part],
+    versions: [VERSION],
+    columns: some.map((tool) => ({ name: tool.name, measure: async () => ({ [part]: await measure(ctx, tool) }) })),
+  });
   const sized = (part: Part, noun: string, sizes: readonly number[], measure: typeof measureHosts): Series => ({
     parts: [part],
     versions: [VERSION],
@@ -47,21 +55,10 @@ function allSeries(ctx: Context, options: BenchOptions): readonly Series[] {
           })),
       })),
     },
-    {
-      parts: ['daily'],
-      versions: [VERSION],
-      columns: tools
-        .filter(({ program }) => program)
-        .map((tool) => ({ name: tool.name, measure: async () => ({ daily: await measureDaily(ctx, tool) }) })),
-    },
-    {
-      parts: ['upgrade'],
-      versions: [PREVIOUS_MINOR, VERSION],
-      columns: tools.map((tool) => ({
-        name: tool.name,
-        measure: async () => ({ upgrade: await measureUpgrade(ctx, tool) }),
-      })),
-    },
+    alone('applications', tools, measureApplications),
+    alone('heartbeats', launchers, measureHeartbeats),
+    alone('daily', launchers, measureDaily),
+    { ...alone('upgrade', tools, measureUpgrade), versions: [PREVIOUS_MINOR, VERSION] },
     sized('size', 'machine', options.machines, measureMachines),
     sized('ssh', 'host', options.hosts, measureHosts),
   ];

@@ -4,7 +4,7 @@ import { parseArgs } from 'node:util';
 import { messageOf, QuorateError } from '../src/core/errors.ts';
 import { PAGE } from './report.ts';
 
-export const PARTS = ['build', 'daily', 'outages', 'upgrade', 'size', 'ssh'] as const;
+export const PARTS = ['build', 'daily', 'outages', 'applications', 'heartbeats', 'upgrade', 'size', 'ssh'] as const;
 export type Part = (typeof PARTS)[number];
 const TOOLS = ['kubeadm', 'quorate'] as const;
 

@@ -3,6 +3,7 @@ import { supportedKubernetesVersions } from '../src/artifacts/catalog.ts';
 import { parseSpec } from '../src/spec/load.ts';
 import { SECURITY_DEFAULTS_YAML } from '../src/spec/security-defaults.ts';
 import type { ClusterSpec } from '../src/spec/types.ts';
+import type { Tool } from './tool.ts';
 
 const NETWORK = '10.90.0';
 const minorOf = (version: string) => version.split('.')[1];
@@ -22,14 +23,26 @@ export interface BenchClusterOptions {
   readonly machines?: number;
   /** With MetalLB and local volumes, as the demo has. */
   readonly isDemo?: boolean;
+  readonly hasGateway?: boolean;
+  /** The tool that builds it. kubeadm and an older quorate lack `applicationFailover`. */
+  readonly name?: Tool['name'];
   /** With a key, machines are reached over SSH. */
   readonly keyPath?: string;
 }
 
 /** Throws SPEC_INVALID. */
 export function benchCluster(options: BenchClusterOptions = {}): BenchCluster {
-  const { version = VERSION, port = 6443, machines = 5, keyPath, isDemo } = options;
-  const addons = `  services: { addresses: [${NETWORK}.200-${NETWORK}.249] }\n  storage: { local: true }\n`;
+  const {
+    version = VERSION,
+    port = 6443,
+    machines = 5,
+    keyPath,
+    isDemo,
+    hasGateway = false,
+    name = 'quorate',
+  } = options;
+  const addons = `  services: { addresses: [${NETWORK}.200-${NETWORK}.249] }\n  storage: { local: true }\n  gateway: ${hasGateway}\n`;
+  const failover = name === 'quorate' ? '  applicationFailover: fast\n' : '';
   const lines = Array.from({ length: machines }, (_, i) => {
     const address = `${NETWORK}.${11 + i}`;
     const who = i < 3 ? { name: `cp${i + 1}`, role: 'control-plane' } : { name: `worker${i - 2}`, role: 'worker' };
@@ -43,7 +56,7 @@ metadata:
 spec:
   kubernetesVersion: ${version}
   controlPlaneEndpoint: ${NETWORK}.10:${port}
-${isDemo ? addons : ''}${SECURITY_DEFAULTS_YAML}  machines:
+${failover}${isDemo ? addons : ''}${SECURITY_DEFAULTS_YAML}  machines:
 ${lines.join('')}`;
   return { yaml, spec: parseSpec(yaml, 'cluster.yaml').spec };
 }

@@ -22,7 +22,7 @@ const KUBECONFIG = `${CLUSTER_FILE}.kubeconfig`;
 const OPTIONS = { env: { NODE_EXTRA_CA_CERTS: undefined } };
 
 export function measureDaily(ctx: Context, tool: Tool): Promise<Figures> {
-  return onMachines(ctx, benchCluster({ isDemo: true }), async (fleet) => {
+  return onMachines(ctx, benchCluster({ ...tool, isDemo: true }), async (fleet) => {
     const { totalMs, returnedMs } = await buildCluster(ctx, fleet, tool);
     const quorate = (...words: readonly string[]) => [tool.program ?? '', '--file', CLUSTER_FILE, ...words];
     await runCommand(ctx, quorate('kubectl', 'top', 'nodes'));

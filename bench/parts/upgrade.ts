@@ -13,7 +13,7 @@ import { buildCluster } from './build.ts';
 
 export function measureUpgrade(ctx: Context, tool: Tool): Promise<Figures> {
   const to = benchCluster(tool).spec;
-  const from = benchCluster({ port: tool.port, version: PREVIOUS_MINOR });
+  const from = benchCluster({ ...tool, version: PREVIOUS_MINOR });
   const measure = async (fleet: Api['fleet']): Promise<Figures> => {
     await buildCluster(ctx, fleet, tool);
     const api = await openApi(ctx, fleet);

@@ -1,0 +1,45 @@
+// What applications notice when a worker loses power.
+import { readFile } from 'node:fs/promises';
+import { pullArtifacts } from '../../src/artifacts/pull.ts';
+import type { Context } from '../../src/core/context.ts';
+import type { Seed } from '../../src/node/addons/addon.ts';
+import { gateway } from '../../src/node/addons/gateway.ts';
+import { localPath } from '../../src/node/addons/local-path.ts';
+import { metallb } from '../../src/node/addons/metallb.ts';
+import { isUpstreamPatch, parseManifest, patchUpstream } from '../../src/node/addons/upstream.ts';
+import { type Admin, adminOf } from '../../test/support/admin.ts';
+import { deployApplications } from '../../test/support/dead-worker/applications.ts';
+import { startClients } from '../../test/support/dead-worker/clients.ts';
+import { measurePowerLoss } from '../../test/support/dead-worker/power-loss.ts';
+import { postgresImages } from '../../test/support/upstream/postgres-images.ts';
+import { until } from '../../test/support/wait.ts';
+import { onMachines } from '../machines.ts';
+import { type Figures, say } from '../report.ts';
+import { benchCluster } from '../spec.ts';
+import type { Tool } from '../tool.ts';
+
+export async function measureApplications(ctx: Context, tool: Tool): Promise<Figures> {
+  say('  getting CloudNativePG and PostgreSQL');
+  await postgresImages();
+  return onMachines(ctx, benchCluster({ ...tool, isDemo: true, hasGateway: true }), async (fleet) => {
+    await (await tool.prepare(ctx, fleet))();
+    const admin = adminOf(ctx, fleet);
+    if (tool.name === 'kubeadm') await installAddons(admin);
+    say('  deploying the applications');
+    const victim = await deployApplications(admin);
+    const clients = await startClients(admin);
+    say(`  ${victim} loses power`);
+    return measurePowerLoss(admin, clients, victim).finally(clients.stop);
+  });
+}
+
+/** kubeadm has none, so its cluster gets quorate's, with Traefik's default timeouts. */
+async function installAddons({ ctx, fleet, apply }: Admin): Promise<void> {
+  const objects = [metallb, localPath, gateway].flatMap((addon) => addon.objects(fleet.spec, { caCertificate: '' }));
+  const files = await pullArtifacts(ctx, [...new Set(objects.filter(isUpstreamPatch).map(({ upstream }) => upstream))]);
+  const manifest = (await Promise.all(files.map(({ path }) => readFile(path, 'utf8')))).flatMap(parseManifest);
+  const complete = objects.map((one) => (isUpstreamPatch(one) ? patchUpstream(manifest, one) : one) as Partial<Seed>);
+  // MetalLB's controller creates its own key.
+  const plain = complete.flatMap(({ seed, ...object }) => (seed?.randomKey ? [] : [object]));
+  await until('the add-ons are applied', () => apply(...plain).then(() => true), { everyMs: 2000 });
+}
