@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { OUTCOMES } from './findings.ts';
 import { isOutage } from './model/effects.ts';
+import { objectName as nameOf } from './report/words.ts';
 
 export interface Comparison {
   /** Outages, blocked drains and critical risks that the baseline lacks, and all that is down now. */
@@ -24,16 +25,24 @@ const impact = z.object({
   blocksDrain: z.boolean().optional(),
 });
 
+/** Earlier baselines name a certificate or a flag only in the message. This is their wording, which cannot change. */
+function formerSubject(message: string): z.infer<typeof subject> | undefined {
+  const [, file, flag] =
+    /^(?:the certificate of (.*) (?:expires|has expired)|(--\S+ of \S+) differs)/.exec(message) ?? [];
+  return file ? { kind: 'Certificate', name: file } : flag ? { kind: 'Flag', name: flag } : undefined;
+}
+const risk = z
+  .object({ code: text, severity: text, message: text, subject: subject.optional(), accepted })
+  .overwrite((one) => ({ ...one, subject: one.subject ?? formerSubject(one.message) }));
+
 /** The part of an Assessment that is compared. Every release has written it. */
 export const BASELINE = z.object({
   scenarios: z.array(z.object({ kind: text, impacts: z.array(impact) })),
-  risks: z.array(z.object({ code: text, severity: text, message: text, subject: subject.optional(), accepted })),
+  risks: z.array(risk),
   unknowns: z.array(z.object({ code: text, message: text, kind: text.optional() })),
 });
 export type Baseline = z.infer<typeof BASELINE>;
 
-const nameOf = (one: z.infer<typeof subject>): string =>
-  `${one.kind} ${one.namespace ? `${one.namespace}/` : ''}${one.name}`;
 const WHEN: Readonly<Record<string, string>> = {
   node: 'if a node fails',
   zone: 'if a zone fails',
@@ -67,7 +76,7 @@ function findingsIn({ scenarios, risks, unknowns }: Baseline): Map<string, Findi
     }
   }
   for (const { code, severity, message, ...risk } of risks) {
-    const key = `${code} ${risk.subject ? nameOf(risk.subject) : message.replace(/ (expires|has expired).*/, '')}`;
+    const key = `${code} ${risk.subject && nameOf(risk.subject)}`;
     const covers = /^(already-down|node-not-ready)$/.test(code) ? [] : [key];
     if (severity === 'critical' && risk.accepted === undefined) all.set(key, { words: message, covers });
   }

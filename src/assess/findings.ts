@@ -41,6 +41,8 @@ export interface Impact {
   cause: string;
   /** A clause without a full stop, such as `both pods are there`. It never names the lost node. */
   why: string;
+  /** For `single-replica` and `all-replicas`: what `why` says beyond the cause. */
+  remark?: string;
   /** The drain never ends. */
   blocksDrain?: boolean;
   /** What showed how its pods make it available, such as `its port 2380`. */
@@ -71,6 +73,9 @@ export interface Fix {
   id: string;
   /** An imperative sentence without a full stop. */
   title: string;
+  /** Fixes with the same action differ only in their subject. */
+  action?: string;
+  subject?: ObjectName;
   /** For `kubectl patch KIND NAME -n NAMESPACE --type TYPE -p BODY`. */
   patch?: { target: ObjectName; type: 'merge' | 'strategic' | 'json'; body: unknown };
   /** A patch that is not safe to apply as it is. `note` says why. */
@@ -112,6 +117,7 @@ export interface Link extends Pick<Impact, 'subject' | 'role' | 'outcome' | 'sto
   pods: number;
   cause?: string;
   why?: string;
+  remark?: string;
 }
 
 export interface Application {
@@ -205,6 +211,8 @@ export interface Findings {
   losses: Tally;
   drains: Tally;
   controlPlane: ControlPlane;
+  /** `assumed`: the controller manager's flags were not seen. `tolerationSeconds` is what new pods get. */
+  timings: { graceSeconds: number; tolerationSeconds: number; assumed: boolean };
   nodes: NodeSummary[];
   /** Worst first. */
   applications: Application[];

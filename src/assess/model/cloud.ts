@@ -64,7 +64,7 @@ export function withNewNodes(
   const byPool = keeper !== undefined && keeper !== 'Karpenter' && kind === 'loss' && !(isZoneLost && needsNode);
   const [who, pods] =
     keeper === 'Karpenter' ? [keeper, karpenter] : byPool ? [keeper, []] : ['the cluster autoscaler', other];
-  if (who === 'the cluster autoscaler' && (!needsNode || servingPods(pods).length === 0)) return forecast;
+  if (pods === other && (!needsNode || servingPods(pods).length === 0)) return forecast;
   if (pods.length > 0 && !survives(pods)) return { ...forecast, why: `${forecast.why}, and ${who} stops too` };
   if (isZoneLost && !needsNode)
     return unknown('node-replacement', `it returns only if ${who} deletes the lost Node during the zone's outage`);

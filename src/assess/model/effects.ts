@@ -26,7 +26,7 @@ export interface RiskDraft extends Omit<Risk, 'fixes'> {
 export type Forecast = Pick<Effect, 'outcome' | 'seconds' | 'cause' | 'why' | 'remedies'>;
 
 /** What a failure does to a subject. */
-export type Verdict = Forecast & Pick<Impact, 'stops'>;
+export type Verdict = Forecast & Pick<Impact, 'stops' | 'remark'>;
 
 export function severity(outcome: Outcome): number {
   return OUTCOMES.indexOf(outcome);

@@ -24,7 +24,7 @@ import { layoutOf } from './layout.ts';
 import { notModelledOf, unknownsOf } from './limits.ts';
 import { simulateLoss } from './loss.ts';
 import { risksOf } from './risks.ts';
-import { detection } from './timing.ts';
+import { detection, timingsOf } from './timing.ts';
 
 function findingsOf(cluster: Cluster, simulations: readonly Simulation[], options: Options): Findings {
   const { recordedAt, name } = cluster.recording;
@@ -55,6 +55,7 @@ function findingsOf(cluster: Cluster, simulations: readonly Simulation[], option
       apiServers: names(instances['kube-apiserver']),
       etcdMembers: names(instances.etcd),
     },
+    timings: timingsOf(cluster),
     nodes: [...cluster.nodes.values()].map((node) => ({
       name: node.name,
       ...(node.zone !== undefined && { zone: node.zone }),

@@ -10,10 +10,10 @@ import { backupEvidence } from './risks.ts';
 import { podWebhooks } from './webhooks.ts';
 
 /** Without the first two, a fix has no command. Without Gateways, a route's controller may not be found. */
-type Needed = Exclude<Kind, 'autoscalers' | 'quotas' | 'gateways'>;
+export type Needed = Exclude<Kind, 'autoscalers' | 'quotas' | 'gateways'>;
 
 /** For each kind: its name, and what is not known without it. */
-const NEEDED: Readonly<Record<Needed, readonly [string, string]>> = {
+export const NEEDED: Readonly<Record<Needed, readonly [string, string]>> = {
   nodes: ['Nodes', 'zones, and where pods can be placed'],
   pods: ['Pods', 'what runs where, and the free resources of nodes'],
   namespaces: ['Namespaces', 'which namespaces webhooks and pod affinity select'],
@@ -82,7 +82,7 @@ function unseenControlPlane(cluster: Cluster): Unknown[] {
     [
       !instances['kube-controller-manager'].some(({ flags }) => flags),
       'flags',
-      "The control plane's flags were not seen. Not known: whether they differ. Times assume the defaults",
+      "The control plane's flags were not seen. Not known: whether they differ",
     ],
     [
       !evidence?.certificates?.some(({ source }) => source === 'machine'),

@@ -51,7 +51,7 @@ export function annotationOf(workload: Workload): string | undefined {
 
 function declared(workload: Workload): Sign | undefined {
   const pattern = DECLARABLE.find((one) => one === annotationOf(workload));
-  return pattern && { pattern, sign: `the annotation ${AVAILABILITY_ANNOTATION}` };
+  return pattern && { pattern, sign: `it has the annotation ${AVAILABILITY_ANNOTATION}` };
 }
 
 function hasLabels(labels: Labels, wanted: Labels): boolean {

@@ -27,22 +27,24 @@ import type { Edit, Remedy } from './effects.ts';
 import { memberSetOf } from './patterns.ts';
 import { domainOf, poolOf } from './pools.ts';
 import { HOSTNAME, labelOf, NAMESPACE_NAME, UNREACHABLE, ZONE } from './selectors.ts';
+import { timingsOf } from './timing.ts';
 import { volumesOf } from './volumes.ts';
 
 const TEMPLATE_HASH = 'pod-template-hash';
 const PER_POD_LABEL =
   /^(pod-template-hash|controller-revision-hash|statefulset\.kubernetes\.io\/pod-name|apps\.kubernetes\.io\/pod-index)$/;
-const DEFAULT_TOLERATION_SECONDS = 300;
 
 export const ADD_NODES: Remedy = { id: 'add-nodes', title: 'Add nodes' };
 export const ADD_CAPACITY: Remedy = { id: 'add-capacity', title: 'Add a node, or lower the requests of pods' };
 
-export function nameOf({ name }: Workload): string {
+type Named = Pick<Workload, 'name'>;
+
+export function nameOf({ name }: Named): string {
   return `${name.kind} ${keyOf(name)}`;
 }
 
-export function advice(kind: string, { name }: Workload, title: string): Remedy {
-  return { id: `${kind}/${name.kind}/${keyOf(name)}`, title };
+export function advice(kind: string, { name }: Named, title: string, action: string = kind): Remedy {
+  return { id: `${kind}/${name.kind}/${keyOf(name)}`, title, action, subject: name };
 }
 
 /** With a caution, the patch is only a draft. */
@@ -86,28 +88,24 @@ export function spreadMembers({ name, groups, size, pattern }: MemberSet): Remed
   const pods = servingPods(groups);
   const who = `${name.kind} ${keyOf(name)}`;
   if (pods.length < size) return [repair(group.workload)];
-  const remedy = (title: string, ...notes: string[]) => [
-    noted({ id: `members/${name.kind}/${keyOf(name)}`, title }, group, ...notes),
+  const remedy = (action: string, title: string, ...notes: string[]) => [
+    noted(advice('members', { name }, title, action), group, ...notes),
   ];
-  if (pattern === 'majority' && size === 2) return remedy(`Run three members of ${who}`);
+  if (pattern === 'majority' && size === 2) return remedy('add-member', `Run three members of ${who}`);
   const how = 'Move one member at a time, and wait until it has caught up.';
   if (new Set(pods.map(({ node }) => node)).size < pods.length)
-    return remedy(`Run the members of ${who} on different nodes`, 'Add pod anti-affinity.', how);
+    return remedy('separate-members', `Run the members of ${who} on different nodes`, 'Add pod anti-affinity.', how);
   const zones = new Set(pods.map(({ node }) => node?.zone)).size;
   const wanted = pattern === 'majority' || pattern === 'unknown' ? 3 : 2;
   const isSpread = zones >= wanted && zones === pods.length;
   return isSpread || group.cluster.zones.size < 2
     ? []
-    : remedy(`Spread the members of ${who} evenly over ${wanted} zones`, how);
+    : remedy(`members-in-${wanted}-zones`, `Spread the members of ${who} evenly over ${wanted} zones`, how);
 }
 
 export function declare({ name }: MemberSet, annotation: string): Remedy {
   const note = `Annotate it with ${annotation}: majority, primary-standby or independent.`;
-  return {
-    id: `declare/${name.kind}/${keyOf(name)}`,
-    title: `Say how many pods ${name.kind} ${keyOf(name)} needs`,
-    note,
-  };
+  return { ...advice('declare', { name }, `Say how many pods ${nameOf({ name })} needs`), note };
 }
 
 /** What to do instead of a second replica. */
@@ -147,7 +145,10 @@ const spreadRemedies = memo((group: Group): Remedy[] => {
   if (!isSeen(cluster.recording, 'nodes') || workload.recorded?.nodeName) return [];
   if (volumesOf(group).singleWriter)
     return [
-      noted(advice('replicate', workload, `Give the pods of ${name} a volume that several nodes can use`), group),
+      noted(
+        advice('replicate', workload, `Give the pods of ${name} a volume that several nodes can use`, 'share-volume'),
+        group,
+      ),
     ];
   const key = widestKey(group);
   if (key === undefined)
@@ -157,7 +158,7 @@ const spreadRemedies = memo((group: Group): Remedy[] => {
   if (new Set(homes.map((node) => node && domainOf(node, key))).size > 1) return [];
   const where = key === ZONE ? 'zones' : 'nodes';
   const title = isSingle ? `Run 2 replicas of ${name}, spread over ${where}` : `Spread ${name} over ${where}`;
-  const remedy = advice('spread', workload, title);
+  const remedy = advice('spread', workload, title, `${isSingle ? 'scale' : 'spread'}-over-${where}`);
   const hasRule = spec.spread?.some(
     (one) => one.topologyKey === key && one.whenUnsatisfiable === 'DoNotSchedule' && one.maxSkew === 1,
   );
@@ -213,12 +214,12 @@ export function leaveLostNodes(group: Group): Remedy {
     key: UNREACHABLE,
     operator: 'Exists',
     effect: 'NoExecute',
-    tolerationSeconds: DEFAULT_TOLERATION_SECONDS,
+    tolerationSeconds: timingsOf(group.cluster).tolerationSeconds,
   };
   const others = (spec.tolerations ?? []).filter(({ key }) => key !== UNREACHABLE);
   // A toleration of every taint would let the replacement be scheduled onto the lost node.
   if (others.some(({ key, effect }) => !key && effect !== 'NoExecute'))
-    return { ...remedy, title: `Let ${nameOf(workload)} tolerate only the taints that it needs` };
+    return { ...remedy, action: 'taints', title: `Let ${nameOf(workload)} tolerate only the taints that it needs` };
   const tolerations = [bounded, ...others];
   const body = { spec: { template: { spec: { tolerations } } } };
   const sign = stateSign(group) ?? singletonSign(group);
@@ -233,7 +234,12 @@ export function honorTaints(group: Group): Remedy {
   const hard = (spec.spread ?? []).filter(({ whenUnsatisfiable }) => whenUnsatisfiable === 'DoNotSchedule');
   const ignoring = hard.filter(({ nodeTaintsPolicy }) => nodeTaintsPolicy !== 'Honor');
   if (ignoring.length === 0 || !canPatch(workload) || hard.some(({ minDomains = 1 }) => minDomains > 1))
-    return advice('spread-policy', workload, `Relax the topology spread of ${nameOf(workload)}: use ScheduleAnyway`);
+    return advice(
+      'spread-policy',
+      workload,
+      `Relax the topology spread of ${nameOf(workload)}: use ScheduleAnyway`,
+      'relax-spread',
+    );
   const topologySpreadConstraints = ignoring.map(({ topologyKey }) => ({ topologyKey, nodeTaintsPolicy: 'Honor' }));
   return offer(
     advice('spread-policy', workload, `Let the topology spread of ${nameOf(workload)} ignore lost and cordoned nodes`),
@@ -251,9 +257,10 @@ export function allowOneEviction(budget: RecordedBudget, group: Group): Remedy {
   const { minAvailable: _, ...rest } = budget;
   const target = { kind: 'PodDisruptionBudget', namespace: budget.namespace, name: budget.name };
   const sign = stateSign(group) ?? singletonSign(group);
+  const title = `Let PodDisruptionBudget ${keyOf(budget)} allow one eviction`;
   const guards = sign ? [`It ${sign}, so the budget may be meant to stop drains.`] : [];
   return offer(
-    { id: `budget/${keyOf(budget)}`, title: `Let PodDisruptionBudget ${keyOf(budget)} allow one eviction` },
+    { id: `budget/${keyOf(budget)}`, title, action: 'budget', subject: target },
     { target, type: 'merge', body: { spec: { minAvailable: null, maxUnavailable: 1 } } },
     { budget, to: { ...rest, maxUnavailable: 1 } },
     [...guards, ...objectCautions(group.cluster, budget)],

@@ -98,6 +98,7 @@ function certificateRisks(cluster: Cluster): RiskDraft[] {
     return [
       {
         ...warning('certificate-expiry', `the certificate of ${name} ${when}`, remedy),
+        subject: { kind: 'Certificate', name },
         ...(isCritical && { severity: 'critical' }),
       },
     ];
@@ -125,7 +126,8 @@ function differingFlags(component: Component, copies: readonly Instance[]): Risk
     const remedy = { id: `flags/${component}`, title: `Give ${component} the same flags on every control plane` };
     // An API server without the keys cannot read what the others write.
     const severity = flag === 'encryption-provider-config' ? 'critical' : 'warning';
-    return [{ ...warning('flags-differ', `--${flag} of ${component} differs: ${where.join('; ')}`, remedy), severity }];
+    const subject = { kind: 'Flag', name: `--${flag} of ${component}` };
+    return [{ ...warning('flags-differ', `${subject.name} differs: ${where.join('; ')}`, remedy), subject, severity }];
   });
 }
 

@@ -2,7 +2,7 @@
 
 import type { Impact } from '../findings.ts';
 import { isEmptied } from './caution.ts';
-import { type Cluster, keyOf, memo, type Subject, staysOnNode } from './cluster.ts';
+import { type Cluster, type Group, keyOf, memo, type Subject, staysOnNode } from './cluster.ts';
 import { cutOff } from './cut-off.ts';
 import { type Effect, type Forecast, severity, unknown, type Verdict } from './effects.ts';
 import type { RouteName } from './entries.ts';
@@ -11,6 +11,7 @@ import { append, cached } from './maps.ts';
 import { setVerdict } from './members.ts';
 import { chainsOf, dependentsOf, isResolver, pauseOf } from './needs.ts';
 import { ADD_CAPACITY, nameOf, replicate } from './remedies.ts';
+import { timingsOf, tolerationSeconds } from './timing.ts';
 import { webhooksByService } from './webhooks.ts';
 
 const descriptions = memo((_: Cluster) => new Map<Subject, Description>());
@@ -60,18 +61,21 @@ function outage(subject: Subject, forecasts: Forecasts): Verdict {
   }
   if (forecast.cause === 'node-replacement') return { ...forecast, remedies: spread };
   const { serving } = subject;
-  if (serving > 1) {
-    const note = forecasts.placements.byGroup.get(group)?.placed === 'some' ? `, and ${PARTIAL.why}` : '';
-    const why = `${serving === 2 ? 'both' : `all ${serving}`} pods are there${note}`;
-    return { ...forecast, cause: 'all-replicas', why, remedies: spread };
-  }
   const hasMore = subject.groups.length > 1 || group.pods.length > 1;
-  return {
-    ...forecast,
-    cause: 'single-replica',
-    why: `its only ${hasMore ? 'ready ' : ''}pod is there${isEmptied(group) ? ', and its data in an emptyDir is lost' : ''}`,
-    remedies: spread,
-  };
+  const [cause, pods] =
+    serving > 1
+      ? ['all-replicas', `${serving === 2 ? 'both' : `all ${serving}`} pods are`]
+      : ['single-replica', `its only ${hasMore ? 'ready ' : ''}pod is`];
+  const remark = remarkOn(group, serving, forecasts);
+  const why = `${pods} there${remark ? `, and ${remark}` : ''}`;
+  return { ...forecast, cause, why, ...(remark && { remark }), remedies: spread };
+}
+
+function remarkOn(group: Group, serving: number, { placements, disruption }: Forecasts): string | false {
+  if (serving > 1 && placements.byGroup.get(group)?.placed === 'some') return PARTIAL.why;
+  if (isEmptied(group)) return 'its data in an emptyDir is lost';
+  const [own, usual] = [tolerationSeconds(group), timingsOf(group.cluster).tolerationSeconds];
+  return disruption.kind === 'loss' && own > usual && `its toleration is ${own} s, not the cluster's ${usual} s`;
 }
 
 /** Why some of the lost pods of a subject that keeps serving do not return. */

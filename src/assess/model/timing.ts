@@ -1,12 +1,12 @@
 // How long Kubernetes takes to notice a lost node and to evict its pods. The defaults are kube-controller-manager's.
 import { durationMs } from '../../spec/upstream/kinds.ts';
-import type { Duration } from '../findings.ts';
+import type { Duration, Findings } from '../findings.ts';
 import { type Cluster, type Group, memo, type Node } from './cluster.ts';
-import { layoutOf } from './layout.ts';
+import { type Component, configMap, type Instance, KUBEADM_CONFIG, layoutOf } from './layout.ts';
 import { append, cached } from './maps.ts';
 import { labelOf, OLD_REGION, OLD_ZONE, REGION, tolerationFor, UNREACHABLE, ZONE } from './selectors.ts';
 
-/** A kubelet renews its lease this often, so its last heartbeat may be this old when the node fails. */
+/** A kubelet renews its lease at least this often, so its last heartbeat may be this old when the node fails. */
 const HEARTBEAT_SECONDS = 10;
 /** From a pod's creation to its ready endpoint, without an image pull and the initial delay of probes. */
 const START_SECONDS = 15;
@@ -25,14 +25,25 @@ export function exactly(seconds: number): Duration {
   return { min: seconds, max: seconds };
 }
 
+type Flags = Instance['flags'];
+
+/** Of each instance. Without their pods, kubeadm-config may have them. */
+function flagsOf(cluster: Cluster, component: Component): [Flags, ...Flags[]] {
+  const [first, ...rest] = layoutOf(cluster).instances[component].flatMap(({ flags }) => flags ?? []);
+  return [first ?? configMap(cluster, KUBEADM_CONFIG)?.extraArgs?.[component], ...rest];
+}
+
 const settingsOf = memo((cluster: Cluster) => {
-  const flags = layoutOf(cluster).instances['kube-controller-manager'].find((one) => one.flags)?.flags;
-  const seconds = (flag: string, otherwise: number) => (durationMs(flags?.[flag]) ?? otherwise * 1000) / 1000;
+  const all = flagsOf(cluster, 'kube-controller-manager');
+  const [flags] = all;
+  const seconds = (flag: string, otherwise: number, from = flags) =>
+    (durationMs(from?.[flag]) ?? otherwise * 1000) / 1000;
   const number = (flag: string, otherwise: number) => (Number(flags?.[flag]) >= 0 ? Number(flags?.[flag]) : otherwise);
   const [anyNode] = cluster.nodes.values();
   const minor = /^v?1\.(\d+)/.exec(cluster.recording.serverVersion ?? anyNode?.recorded.kubeletVersion ?? '')?.[1];
   return {
-    grace: seconds('node-monitor-grace-period', Number(minor) < 32 ? 40 : 50),
+    // Any instance may be the leader.
+    graces: all.map((one) => seconds('node-monitor-grace-period', Number(minor) < 32 ? 40 : 50, one)),
     period: seconds('node-monitor-period', 5),
     election: seconds('leader-elect-lease-duration', 15) + 2 * seconds('leader-elect-retry-period', 2),
     rate: number('node-eviction-rate', 0.1),
@@ -42,13 +53,22 @@ const settingsOf = memo((cluster: Cluster) => {
   };
 });
 
+export const timingsOf = memo((cluster: Cluster): Findings['timings'] => ({
+  graceSeconds: Math.max(...settingsOf(cluster).graces),
+  tolerationSeconds: Number(flagsOf(cluster, 'kube-apiserver')[0]?.['default-unreachable-toleration-seconds'] ?? 300),
+  assumed: flagsOf(cluster, 'kube-controller-manager')[0] === undefined,
+}));
+
 /** Until the nodes are NotReady and their pods leave the endpoints of Services. */
 export function detection(cluster: Cluster, lost: ReadonlySet<Node>): Duration {
-  const { grace, period, election } = settingsOf(cluster);
+  const { graces, period, election } = settingsOf(cluster);
   const managers = layoutOf(cluster).instances['kube-controller-manager'];
   // The lost controller manager may be the leader. A new leader restarts the grace period.
   const handover = managers.some(({ node }) => node && lost.has(node)) ? election + period : 0;
-  return { min: Math.max(0, grace - HEARTBEAT_SECONDS), max: grace + 2 * period + handover };
+  return {
+    min: Math.max(0, Math.min(...graces) - HEARTBEAT_SECONDS),
+    max: Math.max(...graces) + 2 * period + handover,
+  };
 }
 
 /** The node lifecycle controller's zone. Nodes without labels share one. */

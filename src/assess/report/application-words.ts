@@ -1,6 +1,7 @@
 // An application as a row, and the lines into which the rest folds.
 import { count } from '../../core/terminal/format.ts';
 import type { Application, Findings, Link } from '../findings.ts';
+import { keyOf } from '../model/cluster.ts';
 import { isOutage, listOf, objectName, outcomeOf, shortSubject, type Tone, toneOf } from './words.ts';
 
 export interface Row {
@@ -11,7 +12,7 @@ export interface Row {
 }
 
 /** The share of pods says as much as these causes. */
-const PLAIN_CAUSE = /^(its only (ready )?pod is|(both|all \d+) pods are) there(, and )?/;
+const PLAIN_CAUSES = ['single-replica', 'all-replicas'];
 /** Above this share, the remaining pods get more than three times their load. */
 const LARGE_SHARE = 2 / 3;
 
@@ -20,13 +21,13 @@ export function nameOf({ name, kind, weakest }: Application): string {
 }
 
 function linkWords(link: Link, name: string): string {
-  const { failure, lost, pods, why = '' } = link;
+  const { failure, lost, pods, cause = '', why = '', remark = '' } = link;
   const place = `${failure.kind === 'zone' ? 'zone ' : ''}${failure.name}`;
-  const other = shortSubject(link).endsWith(name) || link.cause === 'all-nodes' ? '' : shortSubject(link);
+  const other = keyOf(link.subject) === name || cause === 'all-nodes' ? '' : shortSubject(link);
   const share = pods === 1 ? 'the only pod' : `${lost} of ${pods} pods`;
   const takes =
     lost === 0 ? `${other && `${other} `}needs ${place}` : `${place} takes ${share}${other && ` of ${other}`}`;
-  const reason = why.replace(PLAIN_CAUSE, '');
+  const reason = PLAIN_CAUSES.includes(cause) ? remark : why;
   return reason === '' ? takes : `${takes}: ${reason}`;
 }
 
@@ -39,7 +40,7 @@ export function rowOf(application: Application): Row {
     return { tone: toneOf(application), name, outcome: outcomeOf({ outcome }), reason: (unknown ?? '') + excuse };
   const isStrained = outcome === 'keeps-serving' && !excuse && weakest.lost > LARGE_SHARE * weakest.pods;
   const tone = isStrained || (weakest.stops && !excuse) ? 'warning' : toneOf(application);
-  return { tone, name, outcome: outcomeOf(weakest), reason: linkWords(weakest, name) + excuse };
+  return { tone, name, outcome: outcomeOf(weakest), reason: linkWords(weakest, application.name) + excuse };
 }
 
 function pauses({ applications }: Findings, kind: 'controller' | 'monitoring'): [Tone, string][] {

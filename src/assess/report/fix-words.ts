@@ -3,6 +3,7 @@ import { count } from '../../core/terminal/format.ts';
 import { shellJoin, shellQuote } from '../../core/text.ts';
 import { writeYaml } from '../../core/yaml.ts';
 import type { Findings, Fix } from '../findings.ts';
+import { keyOf } from '../model/cluster.ts';
 import { listOf } from './words.ts';
 
 export function helpOf({ failures, drains, simulated }: Fix): string {
@@ -38,8 +39,6 @@ export interface FixGroup {
   readonly others: readonly string[];
 }
 
-const TARGET = /\S+\/\S*[^\s,:]/;
-
 /** Fixes that differ only in their object, best first. Those that only bring spare pods back are left out. */
 export function fixGroups({ fixes, risks, scenarios }: Findings): FixGroup[] {
   const doubts = scenarios.flatMap(({ impacts }) =>
@@ -48,10 +47,10 @@ export function fixGroups({ fixes, risks, scenarios }: Findings): FixGroup[] {
   const wanted = new Set([...risks, ...doubts].flatMap((one) => one.fixes));
   const groups = new Map<string, { first: Fix; others: string[] }>();
   for (const fix of fixes.filter(({ id, failures, drains }) => failures + drains > 0 || wanted.has(id))) {
-    const key = `${fix.title.replace(TARGET, '')} ${fix.patch === undefined} ${fix.note?.split(' ', 2)}`;
+    const key = JSON.stringify([fix.action ?? fix.id, fix.patch === undefined, fix.note]);
     const group = groups.get(key);
     if (group === undefined) groups.set(key, { first: fix, others: [] });
-    else group.others.push(TARGET.exec(fix.title)?.[0] ?? fix.id);
+    else group.others.push(fix.subject ? keyOf(fix.subject) : fix.id);
   }
   return [...groups.values()];
 }

@@ -164,7 +164,13 @@ function Failure({
     <details class="failure" open={index < OPEN_SCENARIOS && impacts.length <= OPEN_IMPACTS}>
       <summary>
         <b class={`sign ${tone}`}>{words.title(scenario)}</b>{' '}
-        <span class="note">{words.listOf(impacts.map(words.subjectOf), 'and', 3)}</span>
+        <span class="note">
+          {words.listOf(
+            impacts.map((one) => words.subjectOf(one)),
+            'and',
+            3,
+          )}
+        </span>
       </summary>
       {/* A link to an element inside opens the details. */}
       <table id={scenarioId(index)}>

@@ -5,6 +5,7 @@ import { count } from '../../core/terminal/format.ts';
 import { signOf } from '../../core/terminal/sign.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import type { Application } from '../findings.ts';
+import { NEEDED, type Needed } from '../model/limits.ts';
 import { foldedLines, rowOf } from './application-words.ts';
 import { commandOf, type FixGroup, fixGroups, helpOf, sameFor, yamlOf } from './fix-words.ts';
 import { hanging, paint, signed, table } from './layout.ts';
@@ -170,7 +171,7 @@ function remarks(screen: Screen): string[] {
   const unseen = report.unknowns.filter(({ kind }) => kind !== undefined);
   const folded = limits === ALL || unseen.length < 3 ? [] : unseen;
   const kinds = words.listOf(
-    folded.map(({ message }) => message.replace(/ were .*/, '')),
+    folded.map(({ kind }) => NEEDED[kind as Needed][0]),
     'and',
     5,
   );

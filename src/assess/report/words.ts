@@ -15,6 +15,7 @@ import type {
   Scenario,
   Unknown,
 } from '../findings.ts';
+import { keyOf } from '../model/cluster.ts';
 
 /** Findings, and what the reader needs to know about where they come from. */
 export interface Assessment extends Findings {
@@ -112,7 +113,7 @@ export function joined(scenarios: readonly Scenario[]): Shown[] {
   return [...all.values()];
 }
 
-export function about({ serverVersion, controlPlane, nodes, namespaces }: Assessment): string[] {
+export function about({ serverVersion, controlPlane, nodes, namespaces, timings }: Assessment): string[] {
   const zones = new Set(nodes.flatMap(({ zone }) => zone ?? [])).size;
   const pods = nodes.reduce((sum, node) => sum + node.pods, 0);
   return [
@@ -120,6 +121,7 @@ export function about({ serverVersion, controlPlane, nodes, namespaces }: Assess
     ...(controlPlane.distribution === 'unknown' ? [] : [controlPlane.distribution]),
     `${count(nodes.length, 'node')}${zones > 0 ? ` in ${count(zones, 'zone')}` : ''}`,
     count(pods, 'pod'),
+    ...(timings.assumed ? [`assuming a node grace period of ${timings.graceSeconds} s`] : []),
     ...(namespaces === undefined ? [] : [`only ${listOf(namespaces, 'and')}`]),
   ];
 }
@@ -164,14 +166,17 @@ const CLUSTER_PARTS: Readonly<Record<string, string>> = {
   Pods: 'Pods',
 };
 
-export function subjectOf({ subject, role }: Pick<Impact, 'subject' | 'role'>): string {
+export function subjectOf(
+  { subject, role }: Pick<Impact, 'subject' | 'role'>,
+  nameOf: typeof objectName = objectName,
+): string {
   if (subject.kind === 'Cluster' && subject.namespace === undefined) return CLUSTER_PARTS[subject.name] ?? subject.name;
   if (role === 'dns' || role === 'pod-network') return role === 'dns' ? 'Cluster DNS' : 'Pod network';
-  return objectName(subject);
+  return nameOf(subject);
 }
 
 export function shortSubject(impact: Pick<Impact, 'subject' | 'role'>): string {
-  return subjectOf(impact).replace(/^Service /, '');
+  return subjectOf(impact, impact.subject.kind === 'Service' ? keyOf : objectName);
 }
 
 function durationOf({ min, max }: Duration): string {
@@ -228,7 +233,7 @@ export function riskWords({ message, accepted }: Risk): string {
 }
 
 export function unknownWords({ message, permission }: Unknown): string {
-  return permission === undefined || message.includes(permission) ? message : `${message} (needs: ${permission})`;
+  return permission === undefined ? message : `${message} (needs: ${permission})`;
 }
 
 export function notModelledWords({ message, examples }: NotModelled): string {
@@ -247,7 +252,7 @@ export function unknownHints({ unknowns, kubectl }: Assessment): string[] {
 }
 
 export function patternWords({ subject, pattern, sign }: Recognised): string {
-  return `${objectName(subject)}: ${pattern}, because ${sign.replace(/^the annotation/, 'of the annotation')}`;
+  return `${objectName(subject)}: ${pattern}, because ${sign}`;
 }
 
 /** The verdict that sets the exit code. With a baseline, only what is new counts. */
