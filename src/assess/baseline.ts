@@ -9,6 +9,8 @@ export interface Comparison {
   readonly added: readonly string[];
   /** What the baseline could check, and this run could not. */
   readonly addedUnknowns: readonly string[];
+  /** Not counted: the release that wrote the baseline did not look for these. */
+  readonly notCompared: readonly string[];
   readonly known: number;
   readonly gone: number;
 }
@@ -21,6 +23,7 @@ const impact = z.object({
   accepted,
   outcome: z.enum(OUTCOMES),
   why: text,
+  cause: text.optional(),
   stops: z.boolean().optional(),
   blocksDrain: z.boolean().optional(),
 });
@@ -37,9 +40,11 @@ const risk = z
 
 /** The part of an Assessment that is compared. Every release has written it. */
 export const BASELINE = z.object({
+  revision: z.number().optional(),
+  applications: z.array(z.object({ kind: text, weakest: z.object({ subject }).optional() })).optional(),
   scenarios: z.array(z.object({ kind: text, impacts: z.array(impact) })),
   risks: z.array(risk),
-  unknowns: z.array(z.object({ code: text, message: text, kind: text.optional() })),
+  unknowns: z.array(z.object({ code: text, message: text, kind: text.optional(), subject: subject.optional() })),
 });
 export type Baseline = z.infer<typeof BASELINE>;
 
@@ -80,21 +85,43 @@ function findingsIn({ scenarios, risks, unknowns }: Baseline): Map<string, Findi
     const covers = /^(already-down|node-not-ready)$/.test(code) ? [] : [key];
     if (severity === 'critical' && risk.accepted === undefined) all.set(key, { words: message, covers });
   }
-  for (const { code, kind, message } of unknowns)
-    all.set(`${code} ${kind}`, { words: message, covers: [`${code} ${kind}`], isUnknown: true });
+  for (const { code, kind, message, subject: about } of unknowns) {
+    const key = `${code} ${about ? nameOf(about) : kind}`;
+    all.set(key, { words: message, covers: [key], isUnknown: true });
+  }
   return all;
 }
 
+const SINCE_REVISION_3 = /^(named-member|named-node|maybe-sharded|shard|instance|no-pods|no-status)$/;
+
+/** The findings as the baseline's release judged them, so that an upgrade of quorate alone fails no pipeline. */
+function comparable(now: Baseline, { revision = 0, applications = [] }: Baseline): Baseline {
+  if (revision >= 3) return now;
+  const paused = applications.flatMap(({ kind, weakest }) =>
+    kind === 'controller' && weakest ? nameOf(weakest.subject) : [],
+  );
+  const scenarios = now.scenarios.map(({ kind, impacts }) => ({
+    kind,
+    impacts: impacts
+      .filter((one) => !SINCE_REVISION_3.test(one.cause ?? '') && !paused.includes(nameOf(one.subject)))
+      .map((one) =>
+        one.cause === 'start-dependency' && isOutage(one) ? { ...one, outcome: 'returns' as const } : one,
+      ),
+  }));
+  return { ...now, scenarios, unknowns: now.unknowns.filter(({ code }) => !SINCE_REVISION_3.test(code)) };
+}
+
 export function compare(now: Baseline, before: Baseline): Comparison {
-  const [present, former] = [findingsIn(now), findingsIn(before)];
+  const [every, present, former] = [findingsIn(now), findingsIn(comparable(now, before)), findingsIn(before)];
   const covered = (all: ReadonlyMap<string, Finding>) => new Set([...all.values()].flatMap(({ covers }) => covers));
-  const [known, remaining] = [covered(former), covered(present)];
+  const [known, remaining] = [covered(former), covered(every)];
   const fresh = [...present].flatMap(([key, finding]) => (known.has(key) ? [] : finding));
   const isCertain = ({ isUnknown }: Finding) => !isUnknown;
   const added = fresh.filter(isCertain).map(({ words }) => words);
   return {
     added,
     addedUnknowns: fresh.flatMap(({ words, isUnknown }) => (isUnknown ? words : [])),
+    notCompared: [...every].flatMap(([key, { words }]) => (known.has(key) || present.has(key) ? [] : words)),
     known: [...present.values()].filter(isCertain).length - added.length,
     gone: [...former].filter(([key, finding]) => isCertain(finding) && !remaining.has(key) && !present.has(key)).length,
   };

@@ -35,7 +35,7 @@ export interface Impact {
   outcome: Outcome;
   /** For `unknown`: it does stop, and only its return is unknown. This counts as an outage. */
   stops?: boolean;
-  /** For `returns`: how long it is down. Left out if it waits for a new node. */
+  /** For `returns`: how long it is down, unless it waits for a new node. For `keeps-serving`: its failover. */
   seconds?: Duration;
   /** A stable code for the cause, such as `single-replica`, `local-volume` or `insufficient-resources`. */
   cause: string;
@@ -91,11 +91,12 @@ export interface Fix {
   drains: number;
 }
 
-/** How the pods of an application make it available. `unknown`: they may need a majority. */
+/** How the pods of an application make it available. `unknown`: they may need a majority, or all members. */
 export type Pattern =
   | 'majority'
   | 'primary-standby'
   | 'replicated'
+  | 'sharded'
   | 'independent'
   | 'singleton'
   | 'per-node'
@@ -122,16 +123,18 @@ export interface Link extends Pick<Impact, 'subject' | 'role' | 'outcome' | 'sto
 
 export interface Application {
   name: string;
-  /** Users reach the first three. The others are listed only if a failure harms them. */
-  kind: 'host' | 'route' | 'service' | 'cluster' | 'internal' | 'controller' | 'monitoring';
+  /** Users reach the first four. The others are listed only if a failure harms them. */
+  kind: 'host' | 'route' | 'service' | 'workload' | 'cluster' | 'internal' | 'controller' | 'monitoring';
   /** Of the worst single failure. */
   outcome: Outcome;
   /** Why it does not serve now. */
   down?: string;
-  /** What it needs and was not found. */
+  /** Why it is not known to keep serving. */
   unknown?: string;
   accepted?: string;
   weakest?: Link;
+  /** For all links that a failure harms, the weakest first. */
+  fixes: string[];
   /** The losses that stop it, or may. */
   failures: (Failure & { outcome: Outcome })[];
 }
@@ -160,6 +163,7 @@ export interface Unknown {
   /** What could not be seen, and what is therefore not known. */
   message: string;
   kind?: Kind;
+  subject?: ObjectName;
   /** The missing permission. */
   permission?: string;
 }
@@ -203,6 +207,8 @@ export interface Tally {
 
 export interface Findings {
   version: 1;
+  /** Of the recording. */
+  revision?: number;
   recordedAt: string;
   name?: string;
   /** `at-risk`: an outage, a blocked drain or a critical risk. `unknown`: none of these, but something was not seen. */
@@ -221,7 +227,7 @@ export interface Findings {
   /** Worst first. */
   scenarios: Scenario[];
   risks: Risk[];
-  /** The most helpful first: show the first three. */
+  /** In the order of the applications: those that users reach come first. */
   fixes: Fix[];
   unknowns: Unknown[];
   notModelled: NotModelled[];

@@ -3,7 +3,7 @@
 
 export const RECORDING_VERSION = 1;
 /** Counts additions to the format. Without it, a recording does not say who owns an object or what holds state. */
-export const RECORDING_REVISION = 2;
+export const RECORDING_REVISION = 3;
 
 /** On a workload, pod, Service or Namespace: marks its outages as accepted. The value is the reason. */
 export const ACCEPT_ANNOTATION = 'quorate/accept-outage';
@@ -74,12 +74,17 @@ export interface Manager {
 export interface Port {
   port: number;
   name?: string;
+  nodePort?: number;
 }
 
 export interface RecordedNode {
   name: string;
   labels: Labels;
   ready: boolean;
+  /** It was saved without its conditions, so `ready` is an assumption. Likewise for a pod. */
+  noStatus?: boolean;
+  /** Why its kubelet reports that it is not ready. */
+  reason?: string;
   unschedulable?: boolean;
   taints?: Taint[];
   /** `status.allocatable`, including the pod limit `pods`. */
@@ -123,6 +128,8 @@ export interface RecordedPod extends Named {
   labels: Labels;
   node?: string;
   ready: boolean;
+  noStatus?: boolean;
+  address?: string;
   terminating?: boolean;
   /** The direct controller, such as a ReplicaSet. `Node` for the mirror of a static pod. */
   owner?: { kind: string; name: string };
@@ -159,12 +166,20 @@ export interface RecordedPod extends Named {
   /** It runs to completion. */
   transient?: boolean;
   ports?: Port[];
-  /** Writable volumes without a claim that may hold data. */
-  storage?: ('hostPath' | 'emptyDir' | 'inline')[];
+  /** Writable volumes without a claim that may hold data. `dataDir`: an emptyDir that is named for data. */
+  storage?: ('hostPath' | 'emptyDir' | 'dataDir' | 'inline')[];
   /** The servers of its inline NFS and iSCSI volumes. */
   servers?: string[];
   /** The Services that its environment and arguments name, as `namespace/name`. */
   calls?: string[];
+  /** The pods and nodes that a setting names without an alternative. */
+  callsPods?: string[];
+  callsNodes?: string[];
+  /** Hosts in the cluster that it needs to start: registries, by pull policy, and what init containers name. */
+  startNeeds?: { host: string; by: 'Always' | 'IfNotPresent' | 'init' }[];
+  /** Where it takes settings from ConfigMaps or Secrets, which are not read. */
+  unread?: 'envFrom' | 'valueFrom' | 'volume';
+  tunnel?: boolean;
   /** A flag or a variable switches leader election on. */
   electsLeader?: boolean;
 }
@@ -196,6 +211,7 @@ export interface RecordedService extends Named {
   internalTrafficPolicy?: string;
   externalTrafficPolicy?: string;
   clusterIP?: string;
+  externalName?: string;
   ports?: Port[];
 }
 
@@ -368,4 +384,9 @@ export function flagValue(flag: string, value: string): string {
   if (SECRET_FLAG.test(flag)) return HIDDEN_VALUE;
   if (PLAIN_VALUE.test(value)) return value;
   return KEPT_FLAGS.test(flag) ? value.replace(/\/\/[^/@,]*@/g, '//') : HIDDEN_VALUE;
+}
+
+export function itemsOf<K extends Kind>({ objects }: Pick<Recording, 'objects'>, kind: K): Kinds[K][] {
+  const listed = objects[kind];
+  return listed?.seen ? listed.items : [];
 }

@@ -48,10 +48,10 @@ export async function summarize(ctx: Pick<Context, 'signal'>, recording: Recordi
     results.push(simulate(cluster, failure, {}));
   }
   const losses = tally(results);
-  const unseen = unknownsOf(cluster).find(({ kind }) => kind !== undefined);
-  if (losses.outages === 0 && unseen !== undefined) return notAssessed(unseen.message);
+  const unseen = unknownsOf(cluster).find(({ kind, subject }) => kind ?? subject);
   // `status` has its own lines for machines.
   const down = downWords(downNow(cluster).filter(({ code }) => code === 'already-down'));
+  if (losses.outages + down.length === 0 && unseen !== undefined) return notAssessed(unseen.message);
   const isOpen = losses.unknown > 0 || losses.total === 0;
   const verdict = losses.outages + down.length > 0 ? 'at-risk' : isOpen ? 'unknown' : 'survives';
   const stopping = applicationsOf(cluster, results, {}).filter(stops);

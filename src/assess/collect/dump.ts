@@ -12,7 +12,7 @@ interface Fields extends KubernetesObject {
   readonly items?: unknown;
   readonly version?: unknown;
   readonly metadata?: KubernetesObject['metadata'] & { readonly continue?: string };
-  readonly spec?: { readonly containers?: unknown };
+  readonly spec?: { readonly containers?: unknown; readonly nodeName?: string };
   readonly status?: V1Node['status'];
 }
 
@@ -83,6 +83,8 @@ export class Dump {
     }
     const document: Fields = { ...inherited, ...value };
     const { apiVersion, kind, items } = document;
+    if ('Items' in document && (this.#atPath || !this.#isPart))
+      throw new Error("it has the internal format of an old kubectl's cluster-info dump, with Items and no kind");
     // Drills store a recording without a kind.
     if (String(apiVersion).startsWith('quorate/') || 'recordedAt' in document) this.#addRecording(document);
     else if (items !== undefined && (typeof kind !== 'string' || kind.endsWith('List'))) this.#addList(document);
@@ -114,7 +116,7 @@ export class Dump {
   #addObject(object: Fields, source: Source | undefined): void {
     if (source === undefined) return;
     // Dumps also hold manifests, and kinds of the same name from other groups.
-    const isManifest = source.kind === 'Pod' && object.status === undefined;
+    const isManifest = source.kind === 'Pod' && object.status === undefined && !object.spec?.nodeName;
     if (this.#isPart && (isManifest || !(source.isClusterWide || object.metadata?.namespace))) return;
     this.#taken++;
     this.recorder.add(dropNulls(object), source);

@@ -10,7 +10,7 @@ import { timeoutSignal } from '../../core/time-factor.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { renderScript } from '../../node/script.ts';
-import type { Evidence, Kind, Kinds, RecordedNode, Recording } from '../recording.ts';
+import { type Evidence, itemsOf, type RecordedNode, type Recording } from '../recording.ts';
 import inspectNode from './inspect-node.sh';
 import { firstToExpire } from './own-cluster.ts';
 import { hostOf } from './values.ts';
@@ -18,10 +18,7 @@ import { hostOf } from './values.ts';
 const DNS_TIMEOUT_MS = 3000;
 const NODES_AT_ONCE = 32;
 
-export function itemsOf<K extends Kind>({ objects }: Recording, kind: K): Kinds[K][] {
-  const listed = objects[kind];
-  return listed?.seen ? listed.items : [];
-}
+export { itemsOf };
 
 /** An endpoint's name may stand for one machine. Names that do not resolve are left out. */
 export async function withAddresses(recording: Recording): Promise<Recording> {

@@ -7,10 +7,13 @@ import { managerOf } from './manager.ts';
 import { controllerOf, hostOf, namedBy, resourcesOf, serverOf, some } from './values.ts';
 
 export function recordNode({ metadata, spec, status }: k8s.V1Node): Kinds['nodes'][] {
+  const ready = status?.conditions?.find(({ type }) => type === 'Ready');
   const node = {
     name: namedBy(metadata).name,
     labels: metadata?.labels ?? {},
-    ready: status?.conditions?.some((each) => each.type === 'Ready' && each.status === 'True') ?? false,
+    ready: (ready?.status ?? 'True') === 'True',
+    noStatus: ready ? undefined : true,
+    reason: ready?.status === 'False' ? (ready.message ?? ready.reason)?.slice(0, 200) : undefined,
     unschedulable: spec?.unschedulable || undefined,
     taints: some(spec?.taints),
     allocatable: resourcesOf(status?.allocatable ?? status?.capacity),
@@ -31,7 +34,7 @@ type Workload = k8s.V1StatefulSet & { readonly spec?: { strategy?: { type?: stri
 export function recordWorkload({ metadata, spec, status }: Workload, kind: string): Kinds['deployments'][] {
   const { replicas, selector, podManagementPolicy, template, strategy, paused } = spec ?? {};
   const rollout = {
-    ready: status && (status.readyReplicas ?? 0),
+    ready: Object.keys(status ?? {}).length > 0 ? (status?.readyReplicas ?? 0) : undefined,
     strategy: strategy?.type === 'Recreate' ? strategy.type : undefined,
     paused: paused || undefined,
     manager: kind === 'ReplicaSet' ? undefined : managerOf(metadata),
@@ -86,12 +89,12 @@ function balancerAddresses({ status }: k8s.V1Service | k8s.V1Ingress): string[] 
 
 export function recordService(service: k8s.V1Service): Kinds['services'][] {
   const { metadata, spec = {} } = service;
-  const { selector, publishNotReadyAddresses, internalTrafficPolicy, externalTrafficPolicy } = spec;
+  const { selector, publishNotReadyAddresses, internalTrafficPolicy, externalTrafficPolicy, externalName } = spec;
   const type = spec.type === 'ClusterIP' ? undefined : spec.type;
   const external = some([...(spec.externalIPs ?? []), ...balancerAddresses(service)]);
-  const traffic = { publishNotReadyAddresses, internalTrafficPolicy, externalTrafficPolicy };
+  const traffic = { publishNotReadyAddresses, internalTrafficPolicy, externalTrafficPolicy, externalName };
   const clusterIP = spec.clusterIP === 'None' ? undefined : spec.clusterIP || undefined;
-  const ports = some(spec.ports?.map(({ port, name }) => ({ port, name })));
+  const ports = some(spec.ports?.map(({ port, name, nodePort }) => ({ port, name, nodePort })));
   return [{ ...namedBy(metadata), type, labels: metadata?.labels, selector, external, ...traffic, clusterIP, ports }];
 }
 

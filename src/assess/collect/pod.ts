@@ -3,10 +3,12 @@
 import type { V1Container, V1Pod, V1PodSpec } from '../../cluster/kube/api-types.ts';
 import { MIRROR_ANNOTATION } from '../../cluster/kube/pods.ts';
 import { flagValue, type RecordedPod, type Resources } from '../recording.ts';
+import { unreadSettings } from './calls.ts';
 import { controllerOf, hostOf, namedBy, resourcesOf, serverOf, some } from './values.ts';
 
 const COMPONENTS = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler'];
 const INLINE_DISKS = ['awsElasticBlockStore', 'azureDisk', 'cinder', 'fc', 'gcePersistentDisk', 'iscsi', 'rbd'];
+const TUNNEL = /tunnel|cloudflared|ngrok|frpc|inlets/;
 /** A pod that became ready later than this has been unready in between. */
 const LONGEST_START_SECONDS = 1800;
 
@@ -18,10 +20,13 @@ export function recordPod(pod: V1Pod): RecordedPod[] {
   const delays = running.flatMap((each) => [each.readinessProbe, each.startupProbe]);
   // Before Kubernetes 1.17, a mirror pod has no owner.
   const isMirror = metadata?.annotations?.[MIRROR_ANNOTATION] !== undefined;
+  const noStatus = !status?.conditions?.length && (status?.phase ?? 'Running') === 'Running';
   const own = {
     labels: metadata?.labels ?? {},
     node: spec.nodeName || undefined,
-    ready: readySince(pod) !== undefined,
+    ready: noStatus || readySince(pod) !== undefined,
+    noStatus: noStatus || undefined,
+    address: spec.hostNetwork ? undefined : status?.podIP,
     terminating: metadata?.deletionTimestamp ? true : undefined,
     owner: isMirror && spec.nodeName ? { kind: 'Node', name: spec.nodeName } : controllerOf(metadata),
     requests: requestsOf(pod, spec),
@@ -36,6 +41,9 @@ export function recordPod(pod: V1Pod): RecordedPod[] {
     storage: some([...new Set(storageOf(spec, running))]),
     servers: some((spec.volumes ?? []).flatMap((volume) => serverOf(volume) ?? [])),
     electsLeader: running.some(electsLeader) || undefined,
+    unread: unreadSettings(spec),
+    tunnel:
+      spec.containers.some(({ image, args = [] }) => args.includes('tunnel') || TUNNEL.test(image ?? '')) || undefined,
   };
   // Fields after a spread would take V8's slow path, for every pod.
   return [Object.assign(own, namedBy(metadata), placementOf(spec))];
@@ -71,9 +79,16 @@ function placementOf(spec: V1PodSpec): Partial<RecordedPod> {
 const SYSTEM_PATH =
   /^\/($|(dev|proc|sys|run|etc|boot|tmp|usr|lib|var\/(run|log|lib\/(kubelet|docker|containerd)))(\/|$))/;
 /** Words in the name or mount path of an emptyDir that nobody misses. */
-const SCRATCH = /(^|[^a-z])(te?mp(dir)?|cache|run|logs?|socke?t?s?|shm|certs?|tls|conf(ig)?|istio|linkerd)([^a-z]|$)/i;
+const SCRATCH =
+  /(^|[^a-z])(te?mp(dir)?|scratch|cache|run|logs?|socke?t?s?|shm|certs?|tls|conf(ig)?|istio|linkerd)([^a-z]|$)/i;
+/** Words for data, and weaker ones for files that the pod makes again. */
+const DATA = /data|db\b|stor(e|age)|state|upload|persist|sqlite|session|queue|spool|media|var\/lib\/(?!nginx)/i;
+const DERIVED = /plugin|static|assets|html|nginx|\b(bin|pids?|work(dir)?)\b|\/\./i;
 
-function storageOf({ volumes = [] }: V1PodSpec, running: readonly V1Container[]): NonNullable<RecordedPod['storage']> {
+function storageOf(
+  { volumes = [], initContainers = [] }: V1PodSpec,
+  running: readonly V1Container[],
+): NonNullable<RecordedPod['storage']> {
   const mounts = running.flatMap(({ volumeMounts = [] }) => volumeMounts);
   return volumes.flatMap((volume): NonNullable<RecordedPod['storage']> => {
     const own = mounts.filter(({ name }) => name === volume.name);
@@ -82,7 +97,12 @@ function storageOf({ volumes = [] }: V1PodSpec, running: readonly V1Container[])
     if (volume.emptyDir) {
       const isScratch =
         SCRATCH.test(volume.name) || (own.length > 0 && own.every((one) => SCRATCH.test(one.mountPath)));
-      return isScratch ? [] : ['emptyDir'];
+      const words = [volume.name, ...own.map(({ mountPath }) => mountPath)].join(' ');
+      if (isScratch || DATA.test(words)) return isScratch ? [] : ['dataDir'];
+      // An init container fills it, or it makes a path of a read-only image writable.
+      const users = [...initContainers, ...running.filter((one) => one.securityContext?.readOnlyRootFilesystem)];
+      const isDerived = users.some(({ volumeMounts }) => volumeMounts?.some(({ name }) => name === volume.name));
+      return isDerived || DERIVED.test(words) ? [] : ['emptyDir'];
     }
     const isDisk = ['nfs', 'cephfs', 'azureFile', 'ephemeral', ...INLINE_DISKS].some((source) => source in volume);
     return isDisk ? ['inline'] : [];

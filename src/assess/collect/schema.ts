@@ -31,13 +31,15 @@ const spread = fields(
 const owner = z.object({ kind: text, name: text });
 const named = { namespace: text, name: text, accepted: text.optional(), availability: text.optional() };
 const manager = fields({ tool: text }, { name: text });
-const ports = z.array(fields({ port: number }, { name: text }));
+const ports = z.array(fields({ port: number }, { name: text, nodePort: number }));
 const amount = z.union([number, text]);
 
 const pod = fields(
   { ...named, labels, ready: flag },
   {
     node: text,
+    noStatus: flag,
+    address: text,
     terminating: flag,
     owner,
     requests: resources,
@@ -63,9 +65,14 @@ const pod = fields(
     flags: labels,
     transient: flag,
     ports,
-    storage: z.array(z.enum(['hostPath', 'emptyDir', 'inline'])),
+    storage: z.array(z.enum(['hostPath', 'emptyDir', 'dataDir', 'inline'])),
     servers: texts,
     calls: texts,
+    callsPods: texts,
+    callsNodes: texts,
+    startNeeds: z.array(z.object({ host: text, by: z.enum(['Always', 'IfNotPresent', 'init']) })),
+    unread: z.enum(['envFrom', 'valueFrom', 'volume']),
+    tunnel: flag,
     electsLeader: flag,
   },
 );
@@ -89,6 +96,8 @@ export const ITEMS: { readonly [K in Kind]: z.ZodType<Kinds[K]> } = {
   nodes: fields(
     { name: text, labels, ready: flag, allocatable: resources, addresses: texts },
     {
+      noStatus: flag,
+      reason: text,
       unschedulable: flag,
       taints: z.array(fields({ key: text, effect: text }, { value: text })),
       kubeletVersion: text,
@@ -112,6 +121,7 @@ export const ITEMS: { readonly [K in Kind]: z.ZodType<Kinds[K]> } = {
     internalTrafficPolicy: text,
     externalTrafficPolicy: text,
     clusterIP: text,
+    externalName: text,
     ports,
   }),
   endpointSlices: z.object({

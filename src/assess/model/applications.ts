@@ -1,14 +1,16 @@
 // Turns the results of failures around: for each application, the link and the failure that harm it most.
 import type { Application, Failure, Link, ObjectName, Options, Outcome, PoolLoss, Recognised } from '../findings.ts';
+import { databaseSign } from './caution.ts';
 import { nodePools, spotNodes } from './cloud.ts';
 import { type Cluster, keyOf, type Node, type Subject, servingPods, workloadsOf } from './cluster.ts';
 import { whyDown, whyUnbacked } from './down.ts';
 import { type Effect, isOutage, lateness, severity, worst } from './effects.ts';
 import { type Entry, entriesOf } from './entries.ts';
 import { isShown, lostIn, type Simulated, simulate } from './failures.ts';
-import { add, append, cached, compareText } from './maps.ts';
-import { chainsOf, pauseOf } from './needs.ts';
-import { isPerNode, memberSets, ownSign } from './patterns.ts';
+import { add, append, byRank, cached, compareText, sum } from './maps.ts';
+import { chainsOf, dependentsOf, isResolver, pauseOf, withNeeds, withoutPods } from './needs.ts';
+import { isPerNode, memberSets, ownSign, PRIMARY_VALUE } from './patterns.ts';
+import { repair } from './remedies.ts';
 
 interface Harm {
   readonly failure: Failure;
@@ -19,23 +21,11 @@ interface Harm {
 const idOf = (name: ObjectName): string => `${name.kind} ${keyOf(name)}`;
 const ALL_NODES = idOf({ kind: 'Cluster', name: 'Nodes' });
 
-/** An outage that is certain comes before one that may happen, and a node before its zone. */
-function gravity(link: Link): number[] {
-  const level = link.stops ? severity('returns') : severity(link.outcome);
-  return [
-    level,
-    Number(level > 0 && link.failure.kind !== 'zone'),
-    link.lost / (link.pods || 1),
-    level && lateness(link),
-  ];
-}
-
-function compare(a: readonly number[], b: readonly number[]): number {
-  return a.map((value, index) => (b[index] ?? 0) - value).find((one) => one !== 0) ?? 0;
-}
-
-function weakest(links: readonly (Link | undefined)[]): Link | undefined {
-  return links.reduce((a, b) => (a === undefined || (b && compare(gravity(a), gravity(b)) > 0) ? b : a), undefined);
+/** How much stops with the subject. A NodePort is rarely the main way in, and a gateway carries unseen routes. */
+function reachOf(cluster: Cluster, subject: Subject): number {
+  const own = /ingress|gateway|traefik/.test(keyOf(subject.name)) ? 4 : subject.service?.type === 'NodePort' ? 1 : 2;
+  const entries = chainsOf(cluster).entries.get(subject) ?? [];
+  return sum(entries.map(({ kind }) => (kind === 'service' ? own : 2))) + dependentsOf(cluster, subject).length / 100;
 }
 
 class Harms {
@@ -43,9 +33,12 @@ class Harms {
   private readonly links = new Map<Subject, Link | undefined>();
   private readonly cluster: Cluster;
   private readonly failures = new Map<string, Failure>();
+  private readonly reach: ReadonlyMap<ObjectName, number>;
+  private suspects: Subject[] | undefined;
 
   constructor(cluster: Cluster, results: readonly Simulated[]) {
     this.cluster = cluster;
+    this.reach = new Map(cluster.subjects.map((subject) => [subject.name, reachOf(cluster, subject)]));
     for (const { kind, loss, effects } of results) {
       if (kind === 'drain' || kind === 'cold-start') continue;
       const { nodes } = lostIn(cluster, loss);
@@ -55,9 +48,21 @@ class Harms {
       };
       for (const { name } of nodes) this.failures.set(`${kind} ${name}`, failure);
       for (const effect of effects)
-        if (effect.outcome !== 'keeps-serving')
+        if (effect.outcome !== 'keeps-serving' || effect.seconds)
           append(this.bySubject, idOf(effect.subject), { failure, effect, nodes });
     }
+  }
+
+  /** An outage that is certain comes before one that may happen, and a node before its zone. */
+  gravity(link: Link): number[] {
+    const level = severity(link.stops ? 'returns' : link.outcome);
+    const share = link.lost / (link.pods || 1);
+    if (level === 0) return [level, lateness(link), share];
+    return [level, Number(link.failure.kind !== 'zone'), this.reach.get(link.subject) ?? 1e9, lateness(link), share];
+  }
+
+  worstFirst(links: readonly (Link | undefined)[]): Link[] {
+    return links.filter((link) => link !== undefined).sort((a, b) => byRank(this.gravity(a), this.gravity(b)));
   }
 
   worstOf(id: string, subject?: Subject): Link | undefined {
@@ -67,7 +72,7 @@ class Harms {
       const lost = pods.filter(({ node }) => node && nodes.has(node)).length;
       return { ...rest, failure, lost, pods: pods.length, fixes: remedies.map((one) => one.id) };
     });
-    return weakest(links ?? []);
+    return this.worstFirst(links ?? [])[0];
   }
 
   /** Without harm, it is the failure that takes most of its pods. */
@@ -99,19 +104,52 @@ class Harms {
     const outcomes = new Map<Failure, Outcome>();
     for (const { failure, effect } of ids.flatMap((id) => this.bySubject.get(id) ?? []))
       outcomes.set(failure, worst([outcomes.get(failure) ?? 'keeps-serving', effect.outcome]));
-    return [...outcomes].map(([failure, outcome]) => ({ ...failure, outcome }));
+    return [...outcomes].flatMap(([failure, outcome]) => (outcome === 'keeps-serving' ? [] : { ...failure, outcome }));
+  }
+
+  /** Settings that were not read matter if they may name what stops: a Service nearby, or a database without clients. */
+  private unreadBy({ backends }: Entry): { why: string; link?: Link } | undefined {
+    const { cluster } = this;
+    this.suspects ??= [...cluster.services.values()].filter((one) =>
+      this.bySubject
+        .get(idOf(one.name))
+        ?.some(({ effect }) => severity(effect.outcome) && !effect.accepted && !effect.role),
+    );
+    const chain = withNeeds(cluster, backends);
+    for (const { spec, workload } of [...chain].flatMap((one) => (isResolver(one) ? [] : (one.groups[0] ?? [])))) {
+      if (spec.noStatus) return { why: 'its pods were saved without their status' };
+      const mayName = (one: Subject) =>
+        one.name.namespace === spec.namespace ||
+        (spec.unread !== 'volume' && !dependentsOf(cluster, one)[0] && one.groups.some(databaseSign));
+      const suspects = spec.unread ? this.suspects.filter((one) => !chain.has(one) && mayName(one)) : [];
+      const [link] = this.worstFirst(suspects.map((one) => this.linkOf(one)));
+      if (link)
+        return {
+          link,
+          why: `the ${spec.unread} of ${workload.name.name} was not read, and may name ${keyOf(link.subject)}`,
+        };
+    }
+    return undefined;
   }
 
   ofEntry(entry: Entry): Application {
     const all = [...(chainsOf(this.cluster).links.get(entry) ?? [])];
     const links = all.filter(({ accepted }) => accepted === undefined);
-    const link = weakest([...links.map((subject) => this.linkOf(subject)), this.worstOf(ALL_NODES)]);
+    const ranked = this.worstFirst([...links.map((subject) => this.linkOf(subject)), this.worstOf(ALL_NODES)]);
+    const [link] = ranked;
+    const unread = link && isOutage(link) ? undefined : this.unreadBy(entry);
+    const empty = withoutPods(this.cluster, entry);
     const broken = links.find(whyDown);
     const down = whyUnbacked(this.cluster, entry) ?? (broken && `${idOf(broken.name)} ${whyDown(broken)}`);
     const isUnjudged = [...entry.backends].every(({ groups }) => groups.length === 0) && down === undefined;
     const unknown = entry.unserved
       ? `the controller of ${idOf(entry.unserved)} was not found`
-      : isUnjudged && 'no pod is behind it';
+      : empty && !down
+        ? `Service ${keyOf(empty.name)} has no pods: check its selector`
+        : isUnjudged
+          ? 'no pod is behind it'
+          : unread?.why;
+    const repairs = broken?.groups.slice(0, 1).map(({ workload }) => repair(workload).id) ?? [];
     const backends = [...entry.backends];
     const accepted = backends.every((one) => one.accepted !== undefined) ? backends[0]?.accepted : undefined;
     return {
@@ -122,6 +160,7 @@ class Harms {
       ...(unknown && { unknown }),
       ...(accepted !== undefined && { accepted }),
       ...(link && { weakest: link }),
+      fixes: down ? repairs : [...new Set([...ranked, unread?.link].flatMap((one) => one?.fixes ?? []))],
       failures: this.failuresOf([...links.map(({ name }) => idOf(name)), ALL_NODES]),
     };
   }
@@ -136,7 +175,10 @@ function others(cluster: Cluster, harms: Harms): Application[] {
     entries.flatMap(({ backends }) => [...backends].filter((one) => one.accepted === undefined)).map(keyFor),
   );
   const found = new Map<unknown, Application>();
-  for (const [id, [first]] of [...harms.bySubject].sort(([a], [b]) => a.length - b.length || compareText(a, b))) {
+  const isForWrites = (id: string) =>
+    Object.values(subjects.get(id)?.service?.selector ?? {}).some((one) => PRIMARY_VALUE.test(one));
+  const rank = (id: string) => [Number(isForWrites(id)), -id.length];
+  for (const [id, [first]] of [...harms.bySubject].sort(([a], [b]) => byRank(rank(a), rank(b)) || compareText(a, b))) {
     const subject = subjects.get(id);
     const link = harms.worstOf(id, subject);
     if (!first || !link || (subject && !link.role && reached.has(keyFor(subject)))) continue;
@@ -146,11 +188,8 @@ function others(cluster: Cluster, harms: Harms): Application[] {
     const { accepted } = first.effect;
     const key = (subject && keyFor(subject)) ?? id;
     const former = found.get(key);
-    if (
-      former &&
-      (accepted !== undefined || (former.accepted === undefined && weakest([former.weakest, link]) !== link))
-    )
-      continue;
+    const isWorse = former?.accepted !== undefined || harms.worstFirst([former?.weakest, link])[0] === link;
+    if (former && (accepted !== undefined || !isWorse)) continue;
     const name = keyOf(link.subject);
     found.set(key, {
       name,
@@ -158,6 +197,7 @@ function others(cluster: Cluster, harms: Harms): Application[] {
       outcome: link.outcome,
       ...(accepted !== undefined && { accepted }),
       weakest: link,
+      fixes: link.fixes,
       failures: harms.failuresOf([id]),
     });
   }
@@ -173,7 +213,7 @@ export function applicationsOf(cluster: Cluster, results: readonly Simulated[], 
   const harms = new Harms(cluster, results);
   const entries = entriesOf(cluster).filter((entry) => isChosen(options, entry));
   const rank = ({ down, accepted, outcome, weakest: link, kind }: Application) => {
-    const [level = 0, ...rest] = link ? gravity(link) : [];
+    const [level = 0, ...rest] = link ? harms.gravity(link) : [];
     return [
       Number(accepted === undefined),
       Number(!!down),
@@ -184,7 +224,7 @@ export function applicationsOf(cluster: Cluster, results: readonly Simulated[], 
   };
   return [...entries.map((entry) => harms.ofEntry(entry)), ...others(cluster, harms)]
     .map((application) => ({ application, rank: rank(application) }))
-    .sort((a, b) => compare(a.rank, b.rank) || compareText(a.application.name, b.application.name))
+    .sort((a, b) => byRank(a.rank, b.rank) || compareText(a.application.name, b.application.name))
     .map(({ application }) => application);
 }
 

@@ -8,6 +8,7 @@ import {
   itemsOf,
   keyOf,
   type MemberSet,
+  memo,
   type Subject,
   selectGroups,
   servingPods,
@@ -15,12 +16,12 @@ import {
   workloadsOf,
 } from './cluster.ts';
 import { append } from './maps.ts';
-import { isPerNode, memberSetOf, memberSets } from './patterns.ts';
+import { isPerNode, memberSetOf, memberSets, ownSign } from './patterns.ts';
 import { requirementsOf } from './selectors.ts';
 
-const METRICS = /metric|health|prom|probe|pprof|telemetry|monitor|debug/;
+export const METRICS = /metric|health|prom|probe|pprof|telemetry|monitor|debug/;
 
-type More = Pick<Subject, 'service' | 'set' | 'needsPrimary' | 'isDetail'>;
+type More = Pick<Subject, 'service' | 'set' | 'needsPrimary' | 'isDetail' | 'namedBy'>;
 
 export function isExposed({ type, external }: RecordedService): boolean {
   return type === 'LoadBalancer' || type === 'NodePort' || (type !== 'ExternalName' && external !== undefined);
@@ -28,7 +29,8 @@ export function isExposed({ type, external }: RecordedService): boolean {
 
 function addSubject(cluster: Cluster, name: ObjectName, groups: readonly Group[], more: More): Subject {
   const isAccepted = groups.every(({ workload }) => workload.accepted !== undefined);
-  const accepted = more.service?.accepted ?? (isAccepted ? groups[0]?.workload.accepted : undefined);
+  const owner = groups[0]?.workload ?? cluster.namespaces.get(name.namespace ?? '');
+  const accepted = more.service?.accepted ?? (isAccepted ? owner?.accepted : undefined);
   const subject = { name, groups, serving: servingPods(groups).length, accepted, ...more };
   for (const group of groups) group.subjects.push(subject);
   cluster.subjects.push(subject);
@@ -49,10 +51,8 @@ function setAround(groups: readonly Group[]): MemberSet | undefined {
 function addServices(cluster: Cluster): void {
   const { recording } = cluster;
   const routes = [...itemsOf(recording, 'ingresses'), ...itemsOf(recording, 'routes')];
-  const named = new Set([
-    ...routes.flatMap(({ backends }) => backends),
-    ...cluster.groups.flatMap(({ spec }) => spec.calls ?? []),
-  ]);
+  const routed = new Set(routes.flatMap(({ backends }) => backends));
+  const named = new Set([...routed, ...cluster.groups.flatMap(({ spec }) => spec.calls ?? [])]);
   const all = itemsOf(recording, 'services').map((service) => {
     const groups = selectedBy(cluster, service);
     return { service, groups, set: setAround(groups) };
@@ -64,7 +64,9 @@ function addServices(cluster: Cluster): void {
     const isUsed = named.has(keyOf(service)) || isExposed(service);
     const isForMetrics =
       /-metrics$/.test(name) || (ports.length > 0 && ports.every((port) => METRICS.test(port.name ?? '')));
-    const isDetail = (isForMetrics && !isUsed) || (groups.length > 0 && groups.every(isPerNode));
+    const isLocal = service.internalTrafficPolicy === 'Local' && !isExposed(service) && !routed.has(keyOf(service));
+    const servesItsNode = (group: Group) => isPerNode(group) || (isLocal && staysOnNode(group.workload));
+    const isDetail = (isForMetrics && !isUsed) || (groups.length > 0 && groups.every(servesItsNode));
     const more =
       set === undefined || isDetail ? { isDetail } : roleIn(set, groups, isUsed, new Set(addressed.get(set)).size);
     const subject = addSubject(cluster, { kind: 'Service', namespace, name }, more.set?.groups ?? groups, {
@@ -85,6 +87,22 @@ function roleIn(set: MemberSet, groups: readonly Group[], isUsed: boolean, addre
   return isOneWorkload ? {} : { set };
 }
 
+const members = memo(
+  (cluster: Cluster) =>
+    new Map(memberSets(cluster).flatMap(({ groups }) => groups.map((one) => [keyOf(one.spec), one]))),
+);
+
+/** The members that a client names, by their own name or Service. A client that names three of a set can choose. */
+export const namedMembers = memo((client: Group): Group[] => {
+  const { cluster, spec, workload } = client;
+  if (!spec.calls || workload.controller === 'job' || ownSign(workload)?.pattern === 'monitoring') return [];
+  const own = spec.calls.map((key) => cluster.services.get(key)).filter((one) => one?.isDetail && !one.groups[1]);
+  const keys = [...(spec.callsPods ?? []), ...own.flatMap((one) => one?.groups.map((g) => keyOf(g.spec)) ?? [])];
+  const named = [...new Set(keys)].flatMap((key) => members(cluster).get(key) ?? []);
+  const fellows = (member: Group) => named.filter((one) => memberSetOf(one) === memberSetOf(member)).length;
+  return named.filter((member) => memberSetOf(member) !== memberSetOf(client) && fellows(member) < 3);
+});
+
 export function buildModel(recording: Recording): Cluster {
   const cluster = indexCluster(recording);
   addServices(cluster);
@@ -98,6 +116,11 @@ export function buildModel(recording: Recording): Cluster {
     if (!isCovered && !staysOnNode(workload) && workload.controller !== 'job')
       addSubject(cluster, workload.name, workload.groups, {});
   }
+  for (const client of cluster.groups)
+    for (const member of namedMembers(client).filter(({ subjects }) => !subjects.some(({ namedBy }) => namedBy))) {
+      const { namespace, name } = member.spec;
+      addSubject(cluster, { kind: 'Pod', namespace, name }, [member], { namedBy: client.workload });
+    }
   return cluster;
 }
 

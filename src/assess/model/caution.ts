@@ -1,10 +1,21 @@
 // Why a patch must not be printed as a command: it could lose data, split a singleton or stall, or would be undone.
 
-import { type Manager, RECORDING_REVISION, type RecordedAutoscaler } from '../recording.ts';
+import type { Manager, RecordedAutoscaler } from '../recording.ts';
 import { isExposed } from './build.ts';
 import { isDns } from './clients.ts';
-import { type Cluster, type Group, isSeen, itemsOf, keyOf, memo, replicasOf, servingPods } from './cluster.ts';
-import { DATA_IMAGE, DATA_PORTS } from './known.ts';
+import {
+  type Cluster,
+  type Group,
+  isSeen,
+  itemsOf,
+  keyOf,
+  knowsNodes,
+  memo,
+  replicasOf,
+  selectGroups,
+  servingPods,
+} from './cluster.ts';
+import { DATA_IMAGE, DATA_PORTS, DATA_TOOL } from './known.ts';
 import { layoutOf } from './layout.ts';
 import { annotationOf, knownOf, mainImage, memberSetOf } from './patterns.ts';
 import { meets, requirementsOf } from './selectors.ts';
@@ -12,33 +23,71 @@ import { meets, requirementsOf } from './selectors.ts';
 const SINGLETON_NAME =
   /(^|-)(scheduler|cron|beat|singleton|master|primary|leader|operator|controller|bot|migrat\w+)($|-)/;
 
-function databaseSign({ spec, workload }: Group): string | undefined {
+export function databaseSign({ spec, workload }: Group): string | undefined {
   const port = spec.ports?.find((one) => DATA_PORTS.has(one.port))?.port;
   const image = mainImage(spec);
+  if (DATA_TOOL.test(image.replace(/.*\//, ''))) return undefined;
   if (DATA_IMAGE.test(image) || knownOf(workload)?.pattern === 'majority') return `runs ${image}`;
   return port === undefined ? undefined : `listens on port ${port}`;
 }
 
 export function isEmptied(group: Group): boolean {
-  return group.spec.storage?.includes('emptyDir') === true && !group.spec.claims && databaseSign(group) !== undefined;
+  return (
+    group.spec.storage?.some((one) => /Dir$/.test(one)) === true &&
+    !group.spec.claims &&
+    databaseSign(group) !== undefined
+  );
 }
 
-/** Completes "It …". The annotation `independent` overrules what is only likely. */
-export function stateSign(group: Group): string | undefined {
+/** Completes "It …". Leader election and `independent` overrule what is likely. `isWary`: any emptyDir counts. */
+export function stateSign(group: Group, isWary = true): string | undefined {
   const { spec, workload } = group;
   if (spec.storage?.includes('hostPath')) return 'keeps data in a hostPath, which stays on its node';
   if (spec.claims?.length || spec.storage?.includes('inline')) return 'has a volume';
   if (workload.controller === 'stateful' || memberSetOf(group))
     return databaseSign(group) ?? 'has pods with an identity';
-  if (annotationOf(workload) === 'independent') return undefined;
-  return databaseSign(group) ?? (spec.storage?.includes('emptyDir') ? 'may keep data in an emptyDir' : undefined);
+  if (annotationOf(workload) === 'independent' || spec.electsLeader) return undefined;
+  const mayHoldData = spec.storage?.some((one) => isWary || one === 'dataDir');
+  return databaseSign(group) ?? (mayHoldData ? 'may keep data in an emptyDir' : undefined);
+}
+
+const WEB_ROLE = /\b(web(app|server|site)?|www|api|front(end)?|ui|gateway|proxy|nginx|httpd|caddy)\b/;
+const LEAD_ROLE = /\b(coordinator|master|head|leader|scheduler|(job)?manager)\b/;
+const WORKER_ROLE = /\b(worker|executor|agent|taskmanager|slave|follower|runner)s?\b/;
+
+const roleOf = ({ workload, spec: { labels } }: Group): string =>
+  `${workload.name.name} ${labels['app.kubernetes.io/component'] ?? labels.component ?? labels.role ?? ''}`;
+
+/** Another role of the same image. A web server only shares a queue with its workers. */
+function workersOf(group: Group): Group | undefined {
+  const { cluster, spec, workload } = group;
+  const [role, image] = [roleOf(group), mainImage(spec)];
+  if (!image || WORKER_ROLE.test(role) || (WEB_ROLE.test(`${role} ${image}`) && !LEAD_ROLE.test(role)))
+    return undefined;
+  return selectGroups(cluster, spec.namespace, []).find((other) => {
+    if (
+      other.workload === workload ||
+      other.workload.controller === 'job' ||
+      other.spec.images?.[0] !== spec.images?.[0]
+    )
+      return false;
+    const isAddressed = other.subjects.some(
+      ({ service, isDetail }) => (service?.clusterIP || service?.type) && !isDetail,
+    );
+    const isPool = replicasOf(other.workload) > 1 && !isAddressed && !WEB_ROLE.test(roleOf(other));
+    return isPool || LEAD_ROLE.test(role) || WORKER_ROLE.test(roleOf(other));
+  });
 }
 
 /** Completes "It …". */
-export function singletonSign({ spec, workload, subjects }: Group): string | undefined {
+export function singletonSign(group: Group): string | undefined {
+  const { spec, workload, subjects } = group;
   if (annotationOf(workload) === 'singleton') return 'is annotated as a singleton';
   if (replicasOf(workload) > 1 || annotationOf(workload) === 'independent' || spec.electsLeader) return undefined;
   if (workload.recorded?.strategy === 'Recreate') return 'has the strategy Recreate';
+  if (spec.tunnel) return undefined;
+  const workers = workersOf(group)?.workload.name.name;
+  if (workers) return `may coordinate ${workers}, which runs the same image`;
   const isReached = subjects.some(({ service }) => service && isExposed(service));
   if (!isReached && SINGLETON_NAME.test(workload.name.name))
     return 'is named like a singleton, and no flag shows leader election';
@@ -76,7 +125,7 @@ export function autoscalerOf({ cluster, workload: { name } }: Group): RecordedAu
 }
 
 export function unrecorded({ recording }: Cluster): string | undefined {
-  const isOld = (recording.revision ?? 0) < RECORDING_REVISION;
+  const isOld = (recording.revision ?? 0) < 2;
   return isOld
     ? 'This recording does not show who manages it or whether it holds state: record the cluster again.'
     : undefined;
@@ -94,10 +143,12 @@ export function replicaCautions(group: Group): string[] {
     return ['The DNS autoscaler sets the replicas: set preventSinglePointFailure in its ConfigMap.'];
   const quota = itemsOf(cluster.recording, 'quotas').find(({ namespace }) => namespace === spec.namespace);
   if (quota !== undefined) return [`Check that ResourceQuota ${quota.name} has room for two more pods.`];
-  const isUnseen = (['autoscalers', 'quotas'] as const).some(
-    (kind) => !isSeen(cluster.recording, kind, spec.namespace),
+  if (spec.tunnel) return ['Check that its tunnel accepts two connectors.'];
+  // A file does not show a kind that has no objects, and neither kind makes a second replica harmful.
+  const isHidden = (['autoscalers', 'quotas'] as const).some(
+    (kind) => cluster.recording.objects[kind] && !isSeen(cluster.recording, kind, spec.namespace),
   );
-  return isUnseen ? ['Check that no autoscaler or ResourceQuota limits its replicas: they were not seen.'] : [];
+  return isHidden ? ['Check that no autoscaler or ResourceQuota limits its replicas: they were not seen.'] : [];
 }
 
 function repelsItself({ spec }: Group): boolean {
@@ -116,6 +167,8 @@ export function rolloutCautions(group: Group): string[] {
   if (manager !== undefined) return [whereToChange(manager)];
   const state = stateSign(group);
   const found = [
+    !knowsNodes(cluster) && 'A command needs the Nodes.',
+    spec.noStatus && 'A command needs the status of its pods.',
     recorded === undefined && `Its ${workload.name.kind} was not seen.`,
     unrecorded(cluster),
     !isSeen(cluster.recording, 'pods') && 'The pods of other namespaces were not seen, so the new pods may not fit.',

@@ -1,6 +1,6 @@
 // The addresses at which kubelets, kube-proxy and other pods reach the API, and the machines behind those addresses.
 import type { Impact, ObjectName } from '../findings.ts';
-import { type Cluster, type Group, memo, type Node, type Workload } from './cluster.ts';
+import { type Cluster, type Group, keyOf, memo, type Node, type Workload } from './cluster.ts';
 import {
   addressesOf,
   apiAddresses,
@@ -102,8 +102,11 @@ export function balancesLocally(cluster: Cluster): boolean {
   const isProxy = (name: string) => /^(nginx-proxy|haproxy|nllb)$/.test(name);
   const { distribution, nodes } = layoutOf(cluster);
   const proxies = staticPods(cluster).filter((pod) => isProxy(staticName(pod)) && pod.node && !nodes.has(pod.node));
-  const proxyHost = configMap(cluster, 'kube-system/kube-proxy')?.apiHost ?? '';
-  return ['k3s', 'rke2', 'talos'].includes(distribution) || proxies.length > 0 || isLoopback(proxyHost);
+  const network = cluster.groups.filter(({ workload }) => isPodNetwork(workload)).map(({ spec }) => spec);
+  const hosts = [configMap(cluster, 'kube-system/kube-proxy'), ...network].map((one) => one?.apiHost ?? '');
+  // On a node that was joined by hand, quorate forwards the loopback address to the endpoint.
+  if (cluster.groups.some(({ workload }) => keyOf(workload.name) === 'kube-system/api-forwarder')) return false;
+  return ['k3s', 'rke2', 'talos'].includes(distribution) || proxies.length > 0 || hosts.some(isLoopback);
 }
 
 function kubeletHosts(cluster: Cluster): { host: string; source: string }[] {
@@ -117,8 +120,8 @@ function kubeletHosts(cluster: Cluster): { host: string; source: string }[] {
       source: `kubelet.conf on ${names[0]}${names.length > 1 ? ` and ${names.length - 1} more` : ''}`,
     }));
   }
-  if (endpoint !== undefined) return [{ host: endpoint.host, source: 'cluster.yaml' }];
   if (balancesLocally(cluster)) return [];
+  if (endpoint !== undefined) return [{ host: endpoint.host, source: 'cluster.yaml' }];
   // `kubeadm join` writes the address in cluster-info into kubelet.conf.
   for (const key of ['kube-public/cluster-info', KUBEADM_CONFIG]) {
     const host = configMap(cluster, key)?.apiHost;

@@ -1,19 +1,21 @@
 // The recording with its references resolved, so that simulating a failure visits only the affected pods.
 import type { ObjectName, Pattern } from '../findings.ts';
-import type {
-  Kind,
-  Kinds,
-  Labels,
-  RecordedNode,
-  RecordedPod,
-  RecordedService,
-  RecordedWorkload,
-  Recording,
-  Requirement,
-  Taint,
+import {
+  itemsOf,
+  type Kind,
+  type Kinds,
+  type LabelSelector,
+  type Labels,
+  type RecordedNode,
+  type RecordedPod,
+  type RecordedService,
+  type RecordedWorkload,
+  type Recording,
+  type Requirement,
+  type Taint,
 } from '../recording.ts';
 import { append, cached, compareText, sum } from './maps.ts';
-import { CORDONED, LabelIndex, labelOf, NAMESPACE_NAME, OLD_ZONE, ZONE } from './selectors.ts';
+import { CORDONED, LabelIndex, labelOf, meets, NAMESPACE_NAME, OLD_ZONE, requirementsOf, ZONE } from './selectors.ts';
 
 export interface Node {
   readonly name: string;
@@ -69,6 +71,8 @@ export interface Subject {
   readonly needsPrimary?: boolean;
   /** A Service for single members, standbys, metrics or the pods of one node. Another subject speaks for it. */
   readonly isDetail?: boolean;
+  /** For one member of a set: a client that names it. */
+  readonly namedBy?: Workload;
 }
 
 /** Pods with an identity, which are available only together. */
@@ -101,10 +105,7 @@ export interface Cluster {
   readonly memos: unknown[];
 }
 
-export function itemsOf<K extends Kind>({ objects }: Recording, kind: K): Kinds[K][] {
-  const listed = objects[kind];
-  return listed?.seen ? listed.items : [];
-}
+export { itemsOf };
 
 /** Without a namespace: whether the kind was listed in all namespaces. */
 export function isSeen({ objects }: Recording, kind: Kind, namespace?: string): boolean {
@@ -212,13 +213,26 @@ function signature(pod: RecordedPod, { controller }: Workload): string {
   ]);
 }
 
+/** Nobody gives a task a budget or a lasting address. A virtual machine's pod looks like a task otherwise. */
+export function isMeantToStay({ recording }: Cluster, { namespace, labels, owner }: RecordedPod): boolean {
+  const selects = (one: { namespace: string }, by?: LabelSelector) =>
+    one.namespace === namespace && by && meets(labels, requirementsOf(by));
+  return (
+    /Machine/.test(owner?.kind ?? '') ||
+    itemsOf(recording, 'budgets').some((one) => owner && selects(one, one.selector)) ||
+    itemsOf(recording, 'services').some(
+      (one) => (one.clusterIP || one.type) && selects(one, one.selector && { matchLabels: one.selector }),
+    )
+  );
+}
+
 function addPods(cluster: Cluster): void {
   const workloads = new Map<string, { workload: Workload; groups: Map<string, Group> }>();
   for (const recorded of itemsOf(cluster.recording, 'pods')) {
     const name = workloadName(cluster, recorded);
     const id = `${name.kind}/${keyOf(name)}`;
     const { workload, groups } = cached(workloads, id, () => {
-      const custom = recorded.transient ? 'job' : 'other';
+      const custom = recorded.transient && (name.kind === 'Job' || !isMeantToStay(cluster, recorded)) ? 'job' : 'other';
       const controller = recorded.owner === undefined ? 'none' : (CONTROLLERS.get(recorded.owner.kind) ?? custom);
       const own = recordedWorkloads(cluster).get(id);
       const accepted = own?.accepted ?? recorded.accepted ?? cluster.namespaces.get(recorded.namespace)?.accepted;
@@ -256,6 +270,11 @@ export function servingPods(groups: readonly Group[]): Pod[] {
 export const workloadsOf = memo(({ groups }: Cluster): Workload[] => [
   ...new Set(groups.map(({ workload }) => workload)),
 ]);
+
+/** Whether scheduling can be simulated. */
+export const knowsNodes = memo(({ recording }: Cluster): boolean =>
+  itemsOf(recording, 'nodes').some(({ allocatable }) => Object.keys(allocatable).length > 0),
+);
 
 export function staysOnNode({ controller }: Workload): boolean {
   return controller === 'daemon' || controller === 'static';

@@ -1,15 +1,20 @@
-// Subjects that stop although their pods run: their address, or the server of their volume, is on a lost node.
-import { type Cluster, type Group, keyOf, memo, type Node, type Subject, servingPods } from './cluster.ts';
+// Subjects that stop although their pods run: a lost node has their address, their volume, or an address they call.
+import { type Cluster, type Group, keyOf, memo, type Node, type Subject, servingPods, staysOnNode } from './cluster.ts';
 import { type Forecast, staysDown } from './effects.ts';
 import { addressHolders } from './entries.ts';
 import type { Forecasts } from './forecasts.ts';
 import { append } from './maps.ts';
 import { serversOf } from './needs.ts';
+import { useService } from './remedies.ts';
 
 const byNode = memo((cluster: Cluster) => {
   const [addresses, mounts] = [new Map<Node, Subject[]>(), new Map<Node, Group[]>()];
   for (const [subject, nodes] of addressHolders(cluster)) for (const node of nodes) append(addresses, node, subject);
-  for (const group of cluster.groups) for (const node of serversOf(group).nodes) append(mounts, node, group);
+  for (const group of cluster.groups) {
+    const called = staysOnNode(group.workload) ? [] : (group.spec.callsNodes ?? []);
+    const named = called.length < 3 ? called.flatMap((name) => cluster.nodes.get(name) ?? []) : [];
+    for (const node of [...serversOf(group).nodes, ...named]) append(mounts, node, group);
+  }
   return { addresses, mounts };
 });
 
@@ -38,9 +43,13 @@ export function cutOff({ disruption: { cluster, kind, nodes }, losses }: Forecas
       id: `volume-server/${node.name}`,
       title: `Move the volumes that ${node.name} serves to replicated storage`,
     };
+    const verdictOn = (one: Subject) =>
+      one.groups.some((group) => serversOf(group).nodes.includes(node))
+        ? staysDown('volume-server', 'the server of its volume is there', remedy)
+        : staysDown('named-node', 'its settings name an address there', useService(one, `an address on ${node.name}`));
     for (const subject of [...hanging].flatMap(({ subjects }) => subjects))
       if (subject.serving > 0 && servingPods(subject.groups).every(({ group }) => hanging.has(group)))
-        found.set(subject, staysDown('volume-server', 'the server of its volume is there', remedy));
+        found.set(subject, verdictOn(subject));
   }
   return found;
 }

@@ -1,19 +1,22 @@
 // What is down already, and therefore appears in no scenario.
 import type { ObjectName } from '../findings.ts';
 import { type Cluster, isSeen, itemsOf, keyOf, memo, type Subject, servingPods, workloadsOf } from './cluster.ts';
-import type { RiskDraft } from './effects.ts';
+import type { Remedy, RiskDraft } from './effects.ts';
 import { type Entry, entriesOf } from './entries.ts';
 import { neededBy } from './patterns.ts';
+import { nameOf, repair } from './remedies.ts';
 
 /** Completes "It …". */
 export function whyDown({ name, set, serving, groups, needsPrimary, isDetail }: Subject): string | undefined {
   const shouldRun = groups.some(
-    ({ workload, pods }) => workload.controller !== 'job' && pods.some(({ recorded }) => !recorded.terminating),
+    ({ workload, pods }) =>
+      workload.controller !== 'job' && pods.some(({ recorded }) => !recorded.terminating && !recorded.noStatus),
   );
   if (isDetail || !shouldRun) return undefined;
   if (serving === 0) return name.kind === 'Pod' ? 'is not ready' : 'has no ready pod';
   if (set?.pattern === 'majority' && serving < neededBy(set))
     return `has no majority: ${serving} of ${set.size} members are ready`;
+  if (set?.pattern === 'sharded' && serving < set.size) return `has only ${serving} of its ${set.size} shards`;
   return set && needsPrimary && servingPods(set.primary).length === 0 ? 'has no ready primary' : undefined;
 }
 
@@ -38,15 +41,9 @@ const scaledToZero = memo(({ recording }: Cluster) => {
   return new Set(all.filter(({ replicas }) => replicas === 0).map(({ namespace }) => namespace));
 });
 
-function down(subject: ObjectName, message: string, accepted?: string): RiskDraft {
-  return {
-    code: 'already-down',
-    severity: 'critical',
-    subject,
-    message,
-    remedies: [],
-    ...(accepted !== undefined && { accepted }),
-  };
+function down(subject: ObjectName, message: string, accepted?: string, ...remedies: Remedy[]): RiskDraft {
+  const rest = accepted === undefined ? { remedies } : { accepted, remedies: [] };
+  return { code: 'already-down', severity: 'critical', subject, message, ...rest };
 }
 
 /** Workloads whose controller could not create a pod. */
@@ -77,12 +74,12 @@ export function downNow(cluster: Cluster): RiskDraft[] {
       return down(subject, `${entry.name} ${why}`, cluster.namespaces.get(route.namespace ?? '')?.accepted);
     }),
     ...cluster.subjects.flatMap((subject) => {
-      const [why, { name, accepted }] = [whyDown(subject), subject];
-      return why === undefined ? [] : down(name, `${name.kind} ${keyOf(name)} ${why}`, accepted);
+      const [why, { name, accepted, groups }] = [whyDown(subject), subject];
+      return why && groups[0] ? down(name, `${nameOf(subject)} ${why}`, accepted, repair(groups[0].workload)) : [];
     }),
     ...withoutPods(cluster),
-    ...nodes.map(({ name }) => ({
-      ...down({ kind: 'Node', name }, `node ${name} is not ready`),
+    ...nodes.map(({ name, recorded: { reason } }) => ({
+      ...down({ kind: 'Node', name }, `node ${name} is not ready${reason ? `: ${reason}` : ''}`),
       code: 'node-not-ready',
     })),
   ];

@@ -42,6 +42,10 @@ function refusal(pod: Pod): Effect | undefined {
   }
   if (budget === undefined || !refuses(budget, pod)) return undefined;
   const { recorded, healthy, desired, expected, groups } = budget;
+  if (workload.controller === 'other' && group.spec.transient) {
+    const why = `PodDisruptionBudget ${recorded.name} holds it until its controller has moved it`;
+    return { ...blocks(group, unknown('instance', why), recorded.accepted), blocksDrain: false };
+  }
   const unready = groups.find(({ pods }) => pods.some(({ serving, recorded: one }) => !serving && !one.terminating));
   const figures =
     desired === Infinity ? '' : `: it needs ${desired} ready, and there ${healthy === 1 ? 'is' : 'are'} ${healthy}`;

@@ -1,6 +1,5 @@
 // The model's internal result types. They refer to fixes as objects; the findings refer to them by ID.
-import type { Fix, Impact, Outcome, Risk } from '../findings.ts';
-import { OUTCOMES } from '../findings.ts';
+import { type Application, type Fix, type Impact, OUTCOMES, type Outcome, type Risk } from '../findings.ts';
 import type { RecordedBudget, RecordedPod, RecordedWebhook } from '../recording.ts';
 import type { Workload } from './cluster.ts';
 
@@ -51,4 +50,12 @@ export function unknown(cause: string, why: string, ...remedies: readonly Remedy
 
 export function isOutage({ outcome, stops }: Pick<Impact, 'outcome' | 'stops'>): boolean {
   return outcome === 'returns' || outcome === 'stays-down' || stops === true;
+}
+
+export function isReached({ kind }: Application): boolean {
+  return kind === 'host' || kind === 'route' || kind === 'service' || kind === 'workload';
+}
+
+export function stops({ weakest, accepted }: Application): boolean {
+  return accepted === undefined && weakest !== undefined && isOutage(weakest);
 }

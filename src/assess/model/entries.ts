@@ -1,19 +1,19 @@
 // What users reach: host names, routes and exposed Services, and what carries their traffic into the cluster.
 import type { Impact } from '../findings.ts';
 import type { RecordedRoute } from '../recording.ts';
-import { isExposed, judgedFor } from './build.ts';
-import { type Cluster, isSeen, itemsOf, keyOf, memo, type Node, type Subject } from './cluster.ts';
+import { isExposed, judgedFor, METRICS } from './build.ts';
+import { type Cluster, type Group, isSeen, itemsOf, keyOf, memo, type Node, type Subject } from './cluster.ts';
 import { INGRESS_CONTROLLERS, OUTSIDE_CLASS } from './known.ts';
 import { layoutOf, nodeAt } from './layout.ts';
 import { append, cached } from './maps.ts';
-import { mainImage } from './patterns.ts';
+import { mainImage, ownSign } from './patterns.ts';
 import { labelOf } from './selectors.ts';
 
 export type RouteName = NonNullable<Impact['routes']>[number];
 
 export interface Entry {
   readonly name: string;
-  readonly kind: 'host' | 'route' | 'service';
+  readonly kind: 'host' | 'route' | 'service' | 'workload';
   readonly routes: RouteName[];
   readonly backends: Set<Subject>;
   /** Its ingress controllers or gateways. */
@@ -74,6 +74,13 @@ function frontsOf(cluster: Cluster, route: RecordedRoute): Subject[] | undefined
   return addresses.length > 0 && sole === undefined && layoutOf(cluster).distribution === 'managed' ? [] : undefined;
 }
 
+/** On the host network every port is a host port, also a controller's port for probes. */
+export function servesHostPort({ spec: { hostPorts, hostNetwork, ports, electsLeader } }: Group): boolean {
+  if (hostPorts?.some(({ port }) => port === 80 || port === 443)) return true;
+  const isForClients = ({ name = '' }) => !METRICS.test(name) && !/webhook/.test(name);
+  return !!(hostPorts || hostNetwork) && !electsLeader && (ports?.some(isForClients) ?? !!hostPorts);
+}
+
 export const entriesOf = memo((cluster: Cluster): Entry[] => {
   const { recording, services } = cluster;
   const entries = new Map<string, Entry>();
@@ -111,7 +118,12 @@ export const entriesOf = memo((cluster: Cluster): Entry[] => {
   const fronts = new Set([...entries.values()].flatMap((one) => [...one.fronts]));
   for (const [key, subject] of services) {
     const judged = subject.service && isExposed(subject.service) && !fronts.has(subject) && judgedFor(subject);
-    if (judged && judged.groups.length > 0) entry(key, 'service').backends.add(judged);
+    if (judged) entry(key, 'service').backends.add(judged);
+  }
+  for (const subject of cluster.subjects.filter((one) => !one.service && !one.namedBy && !fronts.has(one))) {
+    const isWayIn = (group: Group) => (group.spec.tunnel || servesHostPort(group)) && !ownSign(group.workload);
+    if (subject.name.namespace !== 'kube-system' && subject.groups.some(isWayIn))
+      entry(keyOf(subject.name), 'workload').backends.add(subject);
   }
   return [...entries.values()];
 });

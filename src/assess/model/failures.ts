@@ -10,7 +10,7 @@ import type { Lost } from './control-plane.ts';
 import { simulateDrain } from './drain.ts';
 import { type Effect, isOutage, severity, worst } from './effects.ts';
 import { type Result, simulateLoss } from './loss.ts';
-import { cached, compareText } from './maps.ts';
+import { byRank, cached, compareText } from './maps.ts';
 import { neededByNamespaces } from './needs.ts';
 
 export interface Simulation {
@@ -148,9 +148,7 @@ export function grouped(scenarios: readonly Scenario[]): Scenario[] {
     return [level, Number(api === 'stays-down'), -KIND_ORDER.indexOf(kind), open.filter(isOutage).length];
   };
   const ranked = [...groups.values()].map((scenario) => ({ scenario, rank: rank(scenario) }));
-  const compare = (a: number[], b: number[]) =>
-    a.map((value, index) => (b[index] ?? 0) - value).find((one) => one !== 0) ?? 0;
-  return ranked.sort((a, b) => compare(a.rank, b.rank)).map(({ scenario }) => scenario);
+  return ranked.sort((a, b) => byRank(a.rank, b.rank)).map(({ scenario }) => scenario);
 }
 
 export function tally(results: readonly Result[]): Tally {

@@ -1,9 +1,9 @@
 // Ranks the fixes, and checks the best patches by simulating the failures again on a patched copy of the recording.
-import type { Fix, Options } from '../findings.ts';
+import type { Application, Fix, Options } from '../findings.ts';
 import type { Kind, Kinds, RecordedPod, Recording } from '../recording.ts';
 import { buildModel } from './build.ts';
 import { type Cluster, type Group, itemsOf, keyOf, type Node, replicasOf, type Workload } from './cluster.ts';
-import { type Edit, type Effect, isOutage, type Remedy, type RiskDraft } from './effects.ts';
+import { type Edit, type Effect, isOutage, isReached, type Remedy, type RiskDraft, stops } from './effects.ts';
 import { counted, type Simulated, type Simulation, simulate } from './failures.ts';
 import { add, cached, compareText } from './maps.ts';
 import { domainOf, fits, freeResources, NO_PREEMPTION, plainShape, poolOf } from './pools.ts';
@@ -20,36 +20,34 @@ interface Ranked {
   score: number;
 }
 
-function weightOf(effect: Effect): number {
-  if (!isOutage(effect)) return effect.blocksDrain ? 1 : 0.1;
-  const breadth =
-    effect.role === 'api' || effect.role === 'pod-network'
-      ? 10
-      : effect.role === 'dns'
-        ? 5
-        : effect.routes
-          ? 4 + Math.log2(effect.routes.length)
-          : effect.role
-            ? 2
-            : 1;
-  return (effect.outcome === 'stays-down' ? 3 : 1) * breadth;
+/** The fixes of the rows, in the order of the first screen. A critical risk waits only for the first of them. */
+function screenOrder(applications: readonly Application[], risks: readonly RiskDraft[]): string[] {
+  const rows = applications.filter(({ accepted }) => accepted === undefined);
+  const outages = rows.filter((one) => isReached(one) && (one.down || stops(one)));
+  const [first = [], ...next] = outages.map(({ down, weakest, fixes }) => (down ? fixes : (weakest?.fixes ?? [])));
+  const urgent = risks.flatMap(({ severity, code, remedies }) =>
+    severity === 'critical' && code !== 'already-down' ? remedies : [],
+  );
+  const rest = [outages, rows.filter((one) => one.kind === 'cluster' && stops(one)), rows.filter(isReached), rows];
+  return [...new Set([first, urgent.map(({ id }) => id), ...next, ...rest.flat().map(({ fixes }) => fixes)].flat())];
 }
 
-function rank(results: readonly Simulated[], risks: readonly RiskDraft[]): Ranked[] {
+function rank(results: readonly Simulated[], risks: readonly RiskDraft[], order: readonly string[]): Ranked[] {
   const all = new Map<string, Ranked>();
   const entry = (remedy: Remedy) => cached(all, remedy.id, () => ({ remedy, against: new Map(), score: 0 }));
   for (const result of results) {
     for (const effect of result.effects) {
       for (const ranked of new Set(effect.remedies.map(entry))) {
         if (effect.accepted !== undefined) continue;
-        ranked.score += weightOf(effect) / effect.remedies.length;
+        ranked.score += isOutage(effect) ? 3 : effect.blocksDrain ? 1 : 0.1;
         cached(ranked.against, result, () => []).push(effect);
       }
     }
   }
   for (const { remedies, severity } of risks)
     for (const remedy of remedies) entry(remedy).score += severity === 'critical' ? 30 : 0.5;
-  return [...all.values()].sort((a, b) => b.score - a.score || compareText(a.remedy.id, b.remedy.id));
+  const byScore = [...all.values()].sort((a, b) => b.score - a.score || compareText(a.remedy.id, b.remedy.id));
+  return [...new Set([...order.flatMap((id) => all.get(id) ?? []), ...byScore])];
 }
 
 /** Nodes for the new pods of a rollout. Undefined if they do not fit beside the old pods, which go in any order. */
@@ -175,9 +173,10 @@ export function fixesFor(
   cluster: Cluster,
   results: readonly Simulated[],
   risks: readonly RiskDraft[],
+  applications: readonly Application[],
   options: Options,
 ): Fix[] {
-  const ranked = rank(results, risks);
+  const ranked = rank(results, risks, screenOrder(applications, risks));
   const moved = rolloutsOf(ranked.map(({ remedy }) => remedy));
   const stalls = ({ edit }: Remedy) => moved.has(edit) && moved.get(edit) === undefined;
   const passed = passing(

@@ -2,7 +2,16 @@
 
 import type { Duration } from '../findings.ts';
 import { withNewNodes } from './cloud.ts';
-import { type Group, isSeen, type Node, type Pod, type Subject, servingPods, staysOnNode } from './cluster.ts';
+import {
+  type Group,
+  isSeen,
+  knowsNodes,
+  type Node,
+  type Pod,
+  type Subject,
+  servingPods,
+  staysOnNode,
+} from './cluster.ts';
 import type { Disruption } from './disruption.ts';
 import { type Forecast, lateness, type Remedy, staysDown, unknown } from './effects.ts';
 import { add, append, cached } from './maps.ts';
@@ -10,6 +19,7 @@ import { type FailedFilter, type Placement, type Placements, place, type Uncerta
 import { type Pool, poolOf } from './pools.ts';
 import { ADD_CAPACITY, ADD_NODES, advice, honorTaints, leaveLostNodes, nameOf } from './remedies.ts';
 import { selectsUnseenNamespaces } from './rules.ts';
+import { NEVER_STARTS, withStartNeeds } from './start.ts';
 import { detection, exactly, plus, REATTACH, startOf, TERMINATION, tolerationSeconds } from './timing.ts';
 import { volumesOf } from './volumes.ts';
 import {
@@ -85,10 +95,13 @@ const UNCERTAIN: Readonly<Record<Uncertainty, Forecast>> = {
 /** Why the model cannot simulate the scheduling of the group's pods. */
 function whyNotSimulated(group: Group): Forecast | undefined {
   const { cluster, spec, workload } = group;
-  if (workload.controller === 'other')
-    return unknown('controller', `its controller, a ${workload.name.kind}, is not modelled`);
+  if (workload.controller === 'other' || (workload.controller === 'job' && workload.name.kind !== 'Job'))
+    return unknown(
+      spec.transient ? 'instance' : 'controller',
+      `its controller, a ${workload.name.kind}, is not modelled`,
+    );
   if (spec.schedulerName) return unknown('scheduler', `its scheduler ${spec.schedulerName} is not modelled`);
-  if (!isSeen(cluster.recording, 'nodes')) return unknown('not-seen', 'the nodes were not seen');
+  if (!knowsNodes(cluster)) return unknown('not-seen', 'the nodes were not seen');
   return selectsUnseenNamespaces(group)
     ? unknown('not-seen', 'the namespaces in its pod affinity were not seen')
     : undefined;
@@ -133,6 +146,7 @@ export class Forecasts {
   private readonly conditions: Conditions;
   private readonly unreplaced = new Map<Group, Forecast>();
   private readonly ignoringWebhooks = new Map<Group, Forecast>();
+  private readonly complete = new Map<Group, Forecast>();
   private readonly surviving = new Map<Pool, boolean>();
   private detected: Duration | undefined;
   private unavailable: Map<PodWebhook, Forecast> | undefined;
@@ -173,10 +187,15 @@ export class Forecasts {
     return servingPods(groups).some((pod) => !this.stopped.get(pod.group)?.includes(pod));
   }
 
-  /** The group's forecast, including webhooks that reject its replacements. */
+  /** The group's forecast, including webhooks that reject its replacements and what they need to start. */
   of(group: Group): Forecast {
     this.unavailable ??= this.webhooksDown();
-    return this.withWebhooks(this.unavailable, group);
+    const { unavailable, complete } = this;
+    return cached(complete, group, () => {
+      // Pods that need each other to start find this entry.
+      complete.set(group, NEVER_STARTS);
+      return withStartNeeds(this.withWebhooks(unavailable, group), group, this);
+    });
   }
 
   /** The forecast for the first of a subject's pods to return. */

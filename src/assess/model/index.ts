@@ -27,7 +27,7 @@ import { risksOf } from './risks.ts';
 import { detection, timingsOf } from './timing.ts';
 
 function findingsOf(cluster: Cluster, simulations: readonly Simulation[], options: Options): Findings {
-  const { recordedAt, name } = cluster.recording;
+  const { recordedAt, name, revision } = cluster.recording;
   requireNamespaces(cluster, options);
   const results = simulations.map((simulation) => simulate(cluster, simulation, options));
   const risks = risksOf(cluster).filter(
@@ -41,9 +41,11 @@ function findingsOf(cluster: Cluster, simulations: readonly Simulation[], option
     all.outages + all.blocked > 0 ||
     risks.some(({ severity, accepted }) => severity === 'critical' && accepted === undefined);
   const { distribution, location, instances, nodes } = layoutOf(cluster);
+  const applications = applicationsOf(cluster, results, options);
   const names = (list: readonly { name: string }[]) => list.map((one) => one.name);
   return {
     version: 1,
+    revision,
     recordedAt,
     ...(name !== undefined && { name }),
     verdict: isAtRisk ? 'at-risk' : all.unknown + unknowns.length > 0 ? 'unknown' : 'survives',
@@ -63,12 +65,12 @@ function findingsOf(cluster: Cluster, simulations: readonly Simulation[], option
       controlPlane: nodes.has(node),
       pods: node.pods.length,
     })),
-    applications: applicationsOf(cluster, results, options),
+    applications,
     patterns: patternsOf(cluster, options),
     pools: simulations[0]?.kind === 'combination' ? [] : poolLosses(cluster, options),
     scenarios: grouped(results.map((result) => scenarioOf(cluster, result))),
     risks: risks.map(({ remedies, ...risk }) => ({ ...risk, fixes: remedies.map(({ id }) => id) })),
-    fixes: fixesFor(cluster, results, risks, options),
+    fixes: fixesFor(cluster, results, risks, applications, options),
     unknowns,
     notModelled: notModelledOf(cluster, (object) => isShown(cluster, options, object)),
   };
@@ -115,20 +117,9 @@ export function predictService(recording: Recording, loss: Loss, service: string
   const hit = forecasts.losses.get(subject) ?? 0;
   const why =
     hit === 0 ? 'none of its pods is there' : `${subject.serving - hit} of its ${subject.serving} pods run elsewhere`;
-  const {
-    outcome,
-    stops,
-    seconds,
-    cause,
-    why: reason,
-  } = bySubject.get(subject) ?? { outcome: 'keeps-serving', cause: 'survives', why };
+  const verdict: Prediction = bySubject.get(subject) ?? { outcome: 'keeps-serving', cause: 'survives', why };
+  const { outcome, stops, seconds, cause } = verdict;
   const isDegraded = outcome === 'keeps-serving' && hit > 0 && !staleEndpoints;
-  return {
-    outcome,
-    cause,
-    why: reason,
-    ...(stops && { stops }),
-    ...(seconds && { seconds }),
-    ...(isDegraded && { degradedSeconds: detection(cluster, lost.nodes) }),
-  };
+  const times = isDegraded ? { degradedSeconds: seconds ?? detection(cluster, lost.nodes) } : seconds && { seconds };
+  return { outcome, cause, why: verdict.why, ...(stops && { stops }), ...times };
 }

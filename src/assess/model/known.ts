@@ -68,7 +68,11 @@ export const DATA_PORTS: ReadonlySet<number> = new Set([
   1433, 1883, 2379, 3306, 5432, 5672, 6379, 9042, 9092, 9200, 11211, 27017,
 ]);
 export const DATA_IMAGE =
-  /(^|[/-])(postgres(ql)?|postgis|timescaledb|mysql|mariadb|mssql|redis|valkey|memcached|influxdb|clickhouse|couchdb|neo4j|mosquitto|dex|keycloak|grafana|prometheus|jenkins|gitea|nextcloud|wordpress|home-assistant|registry)($|[/-])/;
+  /(^|[/-])(postgres(ql)?|postgis|timescaledb|mysql|mariadb|mssql|redis|valkey|memcached|influxdb|clickhouse|couchdb|neo4j|mosquitto|dex|keycloak|grafana|prometheus|jenkins|gitea|nextcloud|wordpress|home-assistant)($|[/-])|(^|[/-])registry[^/]*$/;
+
+/** Software that works with a database, and has its name or its port. */
+export const DATA_TOOL =
+  /(operator|controller|exporter|adapter|webhook|proxy|router|bouncer|pool|admin|commander|\bui)\b/;
 
 export const SIDECAR_IMAGE = /proxyv2|linkerd|config-?(map-)?reload|sidecar|rbac-proxy|oauth2?-proxy/;
 

@@ -2,7 +2,7 @@
 import { isIP } from 'node:net';
 import type { ControlPlane } from '../findings.ts';
 import type { RecordedConfigMap } from '../recording.ts';
-import { type Cluster, isSeen, itemsOf, keyOf, memo, type Node, type Pod } from './cluster.ts';
+import { type Cluster, isSeen, itemsOf, keyOf, memo, type Node, type Pod, selectGroups } from './cluster.ts';
 import { append } from './maps.ts';
 import { labelOf } from './selectors.ts';
 
@@ -104,8 +104,14 @@ function distributionOf(cluster: Cluster, hasApiPods: boolean): Layout['distribu
   if (built !== undefined) return built;
   if (nodes.some(({ recorded }) => recorded.osImage?.startsWith('Talos'))) return 'talos';
   if (!hasApiPods) {
-    const isLabelled = nodes.some(({ labels }) => Object.keys(labels).some((key) => MANAGED_LABEL.test(key)));
-    if (isLabelled || /-(eks|gke)[-.]/.test(versions)) return 'managed';
+    const system = isSeen(cluster.recording, 'nodes')
+      ? []
+      : selectGroups(cluster, 'kube-system', []).map(({ spec }) => spec);
+    const isLabelled = [...nodes, ...system].some(({ labels }) =>
+      Object.keys(labels).some((key) => MANAGED_LABEL.test(key)),
+    );
+    if (isLabelled || /-(eks|eksbuild|gke)[-.]/.test(`${versions} ${system.map(({ images }) => images)}`))
+      return 'managed';
   }
   if (
     cluster.groups.some(
@@ -141,9 +147,9 @@ function podsOf(cluster: Cluster, component: Component): Instance[] {
     .flatMap((pod) => {
       const { node, recorded, serving } = pod;
       const isIt = staticName(pod) === component || labelOf(recorded.labels, 'component') === component;
-      return isIt && node
-        ? [{ ...onNode(node), healthy: serving, ...(recorded.flags && { flags: recorded.flags }) }]
-        : [];
+      // A kubelet that reports a fault, such as a missing pod network, still knows the state of its pods.
+      const healthy = serving || (recorded.ready && node?.recorded.reason !== undefined);
+      return isIt && node ? [{ ...onNode(node), healthy, ...(recorded.flags && { flags: recorded.flags }) }] : [];
     })
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }

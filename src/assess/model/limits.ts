@@ -3,9 +3,10 @@
 import type { NotModelled, ObjectName, Unknown } from '../findings.ts';
 import type { Kind } from '../recording.ts';
 import { balancesLocally, clientsOf } from './clients.ts';
-import { type Cluster, type Group, isSeen, keyOf, type Subject } from './cluster.ts';
+import { type Cluster, type Group, isSeen, itemsOf, keyOf, type Subject } from './cluster.ts';
 import { entriesOf } from './entries.ts';
 import { layoutOf } from './layout.ts';
+import { withoutPods } from './needs.ts';
 import { backupEvidence } from './risks.ts';
 import { podWebhooks } from './webhooks.ts';
 
@@ -134,6 +135,20 @@ function unseenFronts(cluster: Cluster, isShown: (name: ObjectName) => boolean):
   return names.length === 0 ? [] : [{ code: 'ingress', message }];
 }
 
+function unseenPods(cluster: Cluster, isShown: (name: ObjectName) => boolean): Unknown[] {
+  const bare = (['nodes', 'pods'] as const).filter((kind) =>
+    itemsOf(cluster.recording, kind).some((one) => one.noStatus),
+  );
+  const message = `Some ${bare.join(' and ')} were saved without their status. Not known: whether they are ready`;
+  const empty = new Set(entriesOf(cluster).flatMap((entry) => withoutPods(cluster, entry)?.name ?? []));
+  return [
+    ...(bare.length > 0 ? [{ code: 'no-status', message }] : []),
+    ...[...empty]
+      .filter(isShown)
+      .map((subject) => ({ code: 'no-pods', subject, message: `Service ${keyOf(subject)} has no pods` })),
+  ];
+}
+
 export function unknownsOf(cluster: Cluster, isShown = (_: ObjectName) => true): Unknown[] {
   const damaged = (cluster.recording.damaged ?? []).map((file) => ({
     code: 'damaged',
@@ -142,6 +157,7 @@ export function unknownsOf(cluster: Cluster, isShown = (_: ObjectName) => true):
   return [
     ...damaged,
     ...unseenKinds(cluster),
+    ...unseenPods(cluster, isShown),
     ...unseenFronts(cluster, isShown),
     ...unseenEndpoint(cluster),
     ...unseenControlPlane(cluster),
@@ -154,7 +170,7 @@ const ALWAYS: readonly (readonly [string, string])[] = [
     'What applications name only in ConfigMaps, Secrets or code, how long a failover takes, and the load on the remaining pods',
   ],
   ['partial-failures', 'Network partitions, slow machines, and load balancers, storage and DNS outside the cluster'],
-  ['images', 'Image pulls: times assume that a replacement gets its image at once'],
+  ['images', 'Image pulls from outside the cluster: times assume that a replacement gets its image at once'],
   [
     'admission',
     'ResourceQuotas, admission policies, webhooks for other objects than pods and Leases, limits of attached volumes, and scheduler profiles',

@@ -36,3 +36,8 @@ export function common<K>(a: Keys<K>, b: Keys<K>): K[] {
 export function compareText(a: string, b: string): number {
   return a < b ? -1 : Number(a > b);
 }
+
+/** Sorts the highest first. A later number counts only if the earlier ones are equal. */
+export function byRank(a: readonly number[], b: readonly number[]): number {
+  return a.map((value, index) => (b[index] ?? 0) - value).find((one) => one !== 0) ?? 0;
+}

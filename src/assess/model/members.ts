@@ -1,17 +1,22 @@
-// What a failure does to a set that needs a majority or a primary.
-import { AVAILABILITY_ANNOTATION } from '../recording.ts';
+import type { Duration } from '../findings.ts';
 import { type MemberSet, type Subject, servingPods } from './cluster.ts';
 import { type Forecast, lateness, staysDown, unknown, type Verdict } from './effects.ts';
 import type { Forecasts } from './forecasts.ts';
 import { neededBy } from './patterns.ts';
-import { declare, replicate, spreadMembers } from './remedies.ts';
+import { declare, repair, replicate, spreadMembers } from './remedies.ts';
+import { detection, PROMOTION, plus } from './timing.ts';
 
 /** Undefined if the general rule holds: it serves while a pod is ready. */
 export function setVerdict(subject: Subject, forecasts: Forecasts): Verdict | undefined {
   const { set, serving } = subject;
   const left = forecasts.left(subject);
-  if (set === undefined || left === 0 || serving < neededBy(set)) return undefined;
-  if (left < neededBy(set)) return set.pattern === 'majority' ? lostMajority(set, left, forecasts) : doubt(set, left);
+  if (set?.pattern === 'sharded' && left < serving) return lostMembers(set, left, serving, forecasts);
+  if (set === undefined || left === 0) return undefined;
+  if (set.pattern === 'unknown' && left < neededBy(set)) return doubt(set, left);
+  if (serving < neededBy(set)) return undefined;
+  if (left < neededBy(set)) return lostMembers(set, left, neededBy(set), forecasts);
+  if (set.pattern === 'unknown' && set.groups.some(({ spec }) => spec.claims || spec.storage))
+    return unknown('maybe-sharded', 'no sign says that other members have the same data', declare(set));
   const lost = set.groups.flatMap((group) => forecasts.stopped.get(group) ?? []);
   if (set.pattern === 'replicated' && new Set(lost.map(({ node }) => node)).size > 1)
     return unknown('failure-domain', 'it loses several nodes, and which of them hold the same data is not known');
@@ -23,7 +28,7 @@ const remain = ({ size }: MemberSet, left: number): string =>
   `${left} of ${size} members ${left === 1 ? 'remains' : 'remain'}`;
 
 function doubt(set: MemberSet, left: number): Verdict {
-  const remedies = [...(set.size > 2 ? spreadMembers(set) : []), declare(set, AVAILABILITY_ANNOTATION)];
+  const remedies = [...(set.size > 2 ? spreadMembers(set) : []), declare(set)];
   return unknown('maybe-quorum', `${remain(set, left)}, and it may need a majority (${set.sign})`, ...remedies);
 }
 
@@ -31,27 +36,35 @@ function stopping(forecast: Forecast): Verdict {
   return { ...forecast, ...(forecast.outcome === 'unknown' && { stops: true }) };
 }
 
-function lostMajority(set: MemberSet, left: number, forecasts: Forecasts): Verdict {
+function lostMembers(set: MemberSet, left: number, needed: number, forecasts: Forecasts): Verdict {
   const returns = set.groups
     .flatMap((group) =>
       (forecasts.stopped.get(group) ?? []).flatMap(({ serving }) => (serving ? forecasts.of(group) : [])),
     )
     .sort((a, b) => lateness(a) - lateness(b));
-  const last = returns[neededBy(set) - left - 1] as Forecast;
-  const why = `${remain(set, left)}, which is no majority (${set.sign})${last.seconds ? '' : `; ${last.why}`}`;
-  return { ...stopping(last), cause: 'quorum', why, remedies: spreadMembers(set) };
+  const last = returns[needed - left - 1] as Forecast;
+  const [cause, lack] = set.pattern === 'sharded' ? ['shard', 'and it needs all'] : ['quorum', 'which is no majority'];
+  const why = `${remain(set, left)}, ${lack} (${set.sign})${last.seconds ? '' : `; ${last.why}`}`;
+  return { ...stopping(last), cause, why, remedies: spreadMembers(set) };
 }
+
+const PROMOTED: Verdict = { outcome: 'keeps-serving', cause: 'failover', why: 'a standby takes over', remedies: [] };
 
 function failover({ operator }: MemberSet, forecasts: Forecasts): Verdict {
   const { noReplacement, disruption } = forecasts;
   // The label of the primary moves through the API.
   if (noReplacement?.cause === 'api-down')
     return staysDown('api-down', 'no standby becomes the primary while the API is down', ...noReplacement.remedies);
-  if (operator.length > 0 && servingPods(operator).length === 0)
-    return staysDown('failover', 'its operator is down, so no standby becomes the primary');
-  if (operator.length === 0 || disruption.kind === 'drain' || forecasts.spares(operator))
-    return { outcome: 'keeps-serving', cause: 'failover', why: 'a standby becomes the primary', remedies: [] };
+  if (operator[0] && servingPods(operator).length === 0)
+    return staysDown(
+      'failover',
+      'its operator is down, so no standby becomes the primary',
+      repair(operator[0].workload),
+    );
+  if (operator.length === 0 || disruption.kind === 'drain') return PROMOTED;
+  const after = (wait?: Duration) => wait && { seconds: plus(wait, PROMOTION) };
+  if (forecasts.spares(operator)) return { ...PROMOTED, ...after(detection(disruption.cluster, disruption.nodes)) };
   const { group, forecast } = forecasts.best({ groups: operator });
   const why = 'its primary and its operator are there, and the failover waits for the operator';
-  return { ...stopping(forecast), cause: 'failover', why, remedies: replicate(group) };
+  return { ...stopping(forecast), ...after(forecast.seconds), cause: 'failover', why, remedies: replicate(group) };
 }

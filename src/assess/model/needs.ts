@@ -1,11 +1,11 @@
 // What each subject needs, as far as the objects name it, and whose pause no client notices.
 
-import { serviceKeys } from '../collect/calls.ts';
+import { resolverOf } from '../collect/hosts.ts';
 import type { Options } from '../findings.ts';
-import { isExposed, judgedFor, subjectOfSet } from './build.ts';
+import { isExposed, judgedFor, namedMembers, subjectOfSet } from './build.ts';
 import { isDns } from './clients.ts';
 import { type Cluster, type Group, itemsOf, keyOf, memo, type Node, type Subject } from './cluster.ts';
-import { type Entry, entriesOf } from './entries.ts';
+import { type Entry, entriesOf, servesHostPort } from './entries.ts';
 import { addressesOf, nodeAt } from './layout.ts';
 import { append, cached } from './maps.ts';
 import { mainImage, memberSets, ownSign, type Sign } from './patterns.ts';
@@ -22,26 +22,31 @@ export function isResolver({ groups: [group], service, name }: Subject): boolean
 }
 
 const resolvers = memo(({ subjects }: Cluster) => subjects.filter(isResolver));
-const byClusterIp = memo(
-  ({ services }: Cluster) => new Map([...services.values()].map((one) => [one.service?.clusterIP, one])),
-);
+const hostResolver = memo(({ recording }: Cluster) => resolverOf(recording));
 
-/** The nodes and Services that serve the group's volumes. */
-export const serversOf = memo((group: Group): { nodes: Node[]; subjects: Subject[] } => {
+type Servers = { nodes: Node[]; subjects: Subject[] };
+
+/** The nodes and Services behind hosts that the group names. */
+export function serversAt({ cluster, spec }: Group, hosts: readonly string[]): Servers {
+  const targets = hosts.flatMap((host) => {
+    const address = addressesOf(cluster, host)[0] ?? host;
+    const resolve = (one: string) => hostResolver(cluster)(one, spec.namespace);
+    return resolve(host) ?? resolve(address) ?? { node: (nodeAt(cluster, host) ?? nodeAt(cluster, address))?.name };
+  });
+  return {
+    nodes: targets.flatMap(({ node = '' }) => cluster.nodes.get(node) ?? []),
+    subjects: targets.flatMap(({ services = [] }) => services.flatMap((key) => cluster.services.get(key) ?? [])),
+  };
+}
+
+/** What serves the group's volumes. */
+export const serversOf = memo((group: Group): Servers => {
   const { cluster, spec } = group;
   const { servers, drivers } = volumesOf(group);
-  const hosts = [...servers, ...(spec.servers ?? [])];
-  const serviceAt = (host: string) =>
-    byClusterIp(cluster).get(host) ??
-    serviceKeys(host, spec.namespace).flatMap((key) => cluster.services.get(key) ?? []);
+  const { nodes, subjects } = serversAt(group, [...servers, ...(spec.servers ?? [])]);
   const sets =
     drivers.length === 0 ? [] : memberSets(cluster).filter((set) => drivers.some((one) => set.drivers?.test(one)));
-  return {
-    nodes: hosts.flatMap(
-      (host) => nodeAt(cluster, host) ?? nodeAt(cluster, addressesOf(cluster, host)[0] ?? host) ?? [],
-    ),
-    subjects: [...hosts.flatMap(serviceAt), ...sets.flatMap((set) => subjectOfSet(set) ?? [])],
-  };
+  return { nodes, subjects: [...subjects, ...sets.flatMap((set) => subjectOfSet(set) ?? [])] };
 });
 
 const isMonitoring = ({ groups: [group] }: Subject): boolean =>
@@ -55,7 +60,8 @@ const graphOf = memo((cluster: Cluster) => {
       .flatMap(({ spec }) => spec.calls ?? [])
       .flatMap((key) => cluster.services.get(key) ?? []);
     const isOwn = (other: Subject) => other.groups[0]?.workload === subject.groups[0]?.workload;
-    const others = [...called, ...subject.groups.flatMap((group) => serversOf(group).subjects)]
+    const members = subject.groups.flatMap(namedMembers).flatMap((one) => one.subjects.filter((s) => s.namedBy));
+    const others = [...called, ...members, ...subject.groups.flatMap((group) => serversOf(group).subjects)]
       .flatMap((other) => judgedFor(other) ?? [])
       // Applications run without their monitoring.
       .filter((other) => other.groups.length > 0 && !isOwn(other) && (isMonitoring(subject) || !isMonitoring(other)));
@@ -87,16 +93,25 @@ export const chainsOf = memo((cluster: Cluster) => {
   return { links, entries };
 });
 
+/** A Service that the entry leads to or calls, and that has no pods. One without a selector leads elsewhere. */
+export function withoutPods(cluster: Cluster, entry: Entry): Subject | undefined {
+  const calls = [...withNeeds(cluster, entry.backends)].flatMap(({ groups }) => groups[0]?.spec.calls ?? []);
+  return [...entry.backends, ...entry.fronts, ...calls.flatMap((key) => cluster.services.get(key) ?? [])].find(
+    ({ groups, service, accepted }) => !groups[0] && service?.selector && !service.externalName && !accepted,
+  );
+}
+
 const webhookServices = memo(
   ({ recording }: Cluster) => new Set(itemsOf(recording, 'webhooks').map(({ service }) => service)),
 );
 const CONTROLLER_NAME = /(^|[-/])(operator|controllers?|provisioner|controller-manager)$/;
 
 /** Only the API server calls it, or nobody. */
-function hasNoClients({ service }: Subject, cluster: Cluster): boolean {
+function hasNoClients({ service, groups }: Subject, cluster: Cluster): boolean {
   if (service === undefined) return true;
   const isForHooks = service.ports?.every(({ name = '' }) => /webhook|metric|health/.test(name));
-  return !isExposed(service) && (webhookServices(cluster).has(keyOf(service)) || isForHooks === true);
+  const isOperator = groups.every(({ spec }) => /\w[-/]operator$/.test(mainImage(spec)));
+  return !isExposed(service) && (isOperator || webhookServices(cluster).has(keyOf(service)) || isForHooks === true);
 }
 
 /** The general signs of a controller. */
@@ -118,12 +133,11 @@ export function pauseOf(cluster: Cluster, subject: Subject): Sign | undefined {
   // With several replicas, its owner wants it to survive.
   if (own !== undefined) return own.pattern === 'monitoring' && subject.serving < 2 ? own : undefined;
   const isCalled = dependentsOf(cluster, subject).length > 0;
-  if (isCalled || subject.set || group.spec.claims || !hasNoClients(subject, cluster)) return undefined;
+  if (isCalled || subject.set || group.spec.claims || servesHostPort(group) || !hasNoClients(subject, cluster))
+    return undefined;
   if (subject.service && webhookServices(cluster).has(keyOf(subject.service)))
     return subject.serving < 2 ? { pattern: 'controller', sign: 'its webhook does not reject pods' } : undefined;
-  const sign = group.spec.hostPorts?.some(({ port }) => port === 80 || port === 443)
-    ? undefined
-    : controllerSign(group);
+  const sign = controllerSign(group);
   return sign === undefined ? undefined : { pattern: 'controller', sign: `${sign}, and no Service has clients for it` };
 }
 

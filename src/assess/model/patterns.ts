@@ -6,6 +6,7 @@ import { budgetsOf } from './budgets.ts';
 import {
   type Cluster,
   type Group,
+  isMeantToStay,
   keyOf,
   type MemberSet,
   memo,
@@ -29,6 +30,7 @@ export interface Sign {
 export const DECLARABLE: readonly Pattern[] = [
   'majority',
   'primary-standby',
+  'sharded',
   'independent',
   'singleton',
   'per-node',
@@ -69,22 +71,20 @@ export function knownOf({ groups }: Workload): Known | undefined {
   return knownGroup(groups[0] as Group).row;
 }
 
-/** Workloads of one pod whose label names its node, with a sibling on another node. */
+/** Workloads of one pod whose label or name has its node, with a sibling on another node. */
 const perNodeSigns = memo((cluster: Cluster) => {
-  const byLabel = new Map<string, Workload[]>();
+  const siblings = new Map<string, [Workload, Sign][]>();
   for (const workload of workloadsOf(cluster)) {
-    const { labels, node, namespace } = specOf(workload);
-    if (staysOnNode(workload) || replicasOf(workload) > 1) continue;
+    const { labels, node, namespace, claims } = specOf(workload);
+    if (!node || staysOnNode(workload) || replicasOf(workload) > 1) continue;
     const key = Object.keys(labels).find((one) => one !== HOSTNAME && labels[one] === node);
-    if (key !== undefined) append(byLabel, `${namespace} ${key}`, workload);
+    const [stem, rest] = `${workload.name.name}-`.split(`-${node}-`);
+    if (key === undefined && (rest === undefined || claims || isMeantToStay(cluster, specOf(workload)))) continue;
+    const sign = key ? `its label ${key} names its node` : 'it is named after its node';
+    append(siblings, `${namespace} ${key ?? stem}`, [workload, { pattern: 'per-node', sign }]);
   }
-  const signs = new Map<Workload, Sign>();
-  for (const [id, all] of byLabel) {
-    if (new Set(all.map((one) => specOf(one).node)).size < 2) continue;
-    for (const one of all)
-      signs.set(one, { pattern: 'per-node', sign: `its label ${id.split(' ')[1]} names its node` });
-  }
-  return signs;
+  const isSpread = (all: [Workload, Sign][]) => new Set(all.map(([one]) => specOf(one).node)).size > 1;
+  return new Map([...siblings.values()].filter(isSpread).flat());
 });
 
 /** What the annotation, the table or the pod itself says, without a look at its Services or siblings. */
@@ -104,7 +104,7 @@ export function ownSign(workload: Workload): Sign | undefined {
 export const isPerNode = memo(({ workload }: Group): boolean => ownSign(workload)?.pattern === 'per-node');
 
 const ROLE_KEY = /(role|leader|primary|master|active)$/i;
-const PRIMARY_VALUE = /^(primary|master|leader|active|true)$/i;
+export const PRIMARY_VALUE = /^(primary|master|leader|active|true)$/i;
 
 /** The label that sets one member apart. A template gives all pods the same labels, so something moves it. */
 export function primaryLabel(groups: readonly Group[]): { key: string; primary: Group[] } | undefined {
@@ -151,7 +151,7 @@ function setKey(workload: Workload): unknown {
   const [budget] = recorded?.owner && recorded.replicas === 1 ? budgetsOf(groups[0] as Group) : [];
   if (budget !== undefined) return `${keyOf(budget.recorded)} ${recorded?.owner?.name}`;
   const isSet = hasIdentity(workload) || known?.pattern === 'primary-standby' || primaryLabel(groups) !== undefined;
-  return isSet || /majority|standby/.test(declared(workload)?.pattern ?? '') ? workload : undefined;
+  return isSet || /majority|standby|sharded/.test(declared(workload)?.pattern ?? '') ? workload : undefined;
 }
 
 function generalSign(groups: readonly Group[], size: number): Sign {
@@ -225,7 +225,7 @@ export function memberSetOf({ cluster, workload }: Group): MemberSet | undefined
 
 export const memberSets = memo((cluster: Cluster): MemberSet[] => [...new Set(setsByWorkload(cluster).values())]);
 
-/** The ready members with which the set is sure to serve. */
+/** The ready members that the set needs for a vote. Shards do not vote: see `setVerdict`. */
 export function neededBy({ pattern, size }: MemberSet): number {
   return pattern === 'majority' || pattern === 'unknown' ? quorum(size) : 1;
 }

@@ -1,6 +1,13 @@
 // The smallest fixes for workloads, as patches where there is one.
 
-import type { LabelSelector, Manager, RecordedBudget, RecordedWebhook, SpreadConstraint } from '../recording.ts';
+import {
+  AVAILABILITY_ANNOTATION,
+  type LabelSelector,
+  type Manager,
+  type RecordedBudget,
+  type RecordedWebhook,
+  type SpreadConstraint,
+} from '../recording.ts';
 import {
   autoscalerOf,
   managerOf,
@@ -14,13 +21,14 @@ import {
 import {
   type Cluster,
   type Group,
-  isSeen,
   keyOf,
+  knowsNodes,
   type MemberSet,
   memo,
   replicasOf,
   type Subject,
   servingPods,
+  staysOnNode,
   type Workload,
 } from './cluster.ts';
 import type { Edit, Remedy } from './effects.ts';
@@ -78,8 +86,13 @@ function widestKey(group: Group): string | undefined {
   });
 }
 
-export function repair(workload: Workload): Remedy {
+export function repair(workload: Named): Remedy {
   return advice('unready', workload, `Repair the pods of ${nameOf(workload)} that are not ready`);
+}
+
+export function useService(client: Named, instead: string): Remedy {
+  const title = `Point ${nameOf(client)} at a Service that fails over, not at ${instead}`;
+  return advice('use-service', client, title, `replace ${instead}`);
 }
 
 /** No patch: a member's data may be tied to its node, and all members must not restart at once. */
@@ -91,6 +104,7 @@ export function spreadMembers({ name, groups, size, pattern }: MemberSet): Remed
   const remedy = (action: string, title: string, ...notes: string[]) => [
     noted(advice('members', { name }, title, action), group, ...notes),
   ];
+  if (pattern === 'sharded') return remedy('standbys', `Give each member of ${who} a standby on another node`);
   if (pattern === 'majority' && size === 2) return remedy('add-member', `Run three members of ${who}`);
   const how = 'Move one member at a time, and wait until it has caught up.';
   if (new Set(pods.map(({ node }) => node)).size < pods.length)
@@ -103,8 +117,8 @@ export function spreadMembers({ name, groups, size, pattern }: MemberSet): Remed
     : remedy(`members-in-${wanted}-zones`, `Spread the members of ${who} evenly over ${wanted} zones`, how);
 }
 
-export function declare({ name }: MemberSet, annotation: string): Remedy {
-  const note = `Annotate it with ${annotation}: majority, primary-standby or independent.`;
+export function declare({ name }: MemberSet): Remedy {
+  const note = `Annotate it with ${AVAILABILITY_ANNOTATION}: majority, primary-standby, independent, or sharded if it needs all.`;
   return { ...advice('declare', { name }, `Say how many pods ${nameOf({ name })} needs`), note };
 }
 
@@ -112,7 +126,9 @@ export function declare({ name }: MemberSet, annotation: string): Remedy {
 function instead(group: Group): Remedy | undefined {
   const { workload, spec } = group;
   const name = nameOf(workload);
-  const [state, singleton] = [stateSign(group), singletonSign(group)];
+  if (workload.controller === 'other' && spec.transient)
+    return advice('fence', workload, `Fence lost nodes, so that ${name} can restart elsewhere`);
+  const [state, singleton] = [stateSign(group, false), singletonSign(group)];
   if (state !== undefined) {
     const title = spec.claims?.length
       ? `Run replicas of ${name} on different nodes, each with its own copy of the data`
@@ -135,6 +151,7 @@ const spreadRemedies = memo((group: Group): Remedy[] => {
       noted(advice('controller', workload, `Run ${name} with a controller`), group, ...(state ? [`It ${state}.`] : [])),
     ];
   }
+  if (staysOnNode(workload)) return [noted(advice('more-nodes', workload, `Run ${name} on more nodes`), group)];
   const set = memberSetOf(group);
   if (set !== undefined) return spreadMembers(set);
   const isSingle = replicasOf(workload) < 2;
@@ -142,7 +159,7 @@ const spreadRemedies = memo((group: Group): Remedy[] => {
   if (!isSingle && homes.length < 2) return [repair(workload)];
   const other = isSingle ? instead(group) : undefined;
   if (other !== undefined) return [other];
-  if (!isSeen(cluster.recording, 'nodes') || workload.recorded?.nodeName) return [];
+  if (workload.recorded?.nodeName) return [];
   if (volumesOf(group).singleWriter)
     return [
       noted(
@@ -150,12 +167,12 @@ const spreadRemedies = memo((group: Group): Remedy[] => {
         group,
       ),
     ];
-  const key = widestKey(group);
+  const key = knowsNodes(cluster) ? widestKey(group) : HOSTNAME;
   if (key === undefined)
     return [
       cluster.nodes.size < 2 ? ADD_NODES : advice('nodes', workload, `Add a second node that ${name} can run on`),
     ];
-  if (new Set(homes.map((node) => node && domainOf(node, key))).size > 1) return [];
+  if (new Set(homes.map((node) => node && (domainOf(node, key) ?? node))).size > 1) return [];
   const where = key === ZONE ? 'zones' : 'nodes';
   const title = isSingle ? `Run 2 replicas of ${name}, spread over ${where}` : `Spread ${name} over ${where}`;
   const remedy = advice('spread', workload, title, `${isSingle ? 'scale' : 'spread'}-over-${where}`);
@@ -194,13 +211,8 @@ function spreadPatch(remedy: Remedy, group: Group, key: string): Remedy {
 /** The fix for a workload that loses all its pods at once, or all those of the subject. */
 export function replicate({ workload }: Group, subject?: Subject): Remedy[] {
   const isPart = subject?.service && servingPods(workload.groups).some(({ group }) => !subject.groups.includes(group));
-  if (isPart)
-    return [
-      {
-        id: `selector/${keyOf(subject.name)}`,
-        title: `Let Service ${keyOf(subject.name)} select pods on other nodes too`,
-      },
-    ];
+  const key = subject && keyOf(subject.name);
+  if (isPart) return [{ id: `selector/${key}`, title: `Let Service ${key} select pods on other nodes too` }];
   // During a rollout the groups differ, and the workload still gets one fix.
   return spreadRemedies(workload.groups[0] as Group);
 }

@@ -64,7 +64,7 @@ function addressRisks(cluster: Cluster): RiskDraft[] {
     });
   const { apiHost } = cluster.recording;
   const target = apiHost === undefined ? undefined : targetOf(cluster, apiHost);
-  const isOne = target?.kind === 'outside' || (target?.kind === 'machines' && target.nodes.length === 1);
+  const isOne = target?.kind === 'outside' || (target && 'nodes' in target && target.nodes.length === 1);
   if (!isOne || layoutOf(cluster).instances['kube-apiserver'].length < 2) return risks;
   const remedy = { id: 'kubeconfig', title: 'Put a load-balanced address of the API into the kubeconfig' };
   return [

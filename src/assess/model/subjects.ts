@@ -10,7 +10,7 @@ import type { Forecasts } from './forecasts.ts';
 import { append, cached } from './maps.ts';
 import { setVerdict } from './members.ts';
 import { chainsOf, dependentsOf, isResolver, pauseOf } from './needs.ts';
-import { ADD_CAPACITY, nameOf, replicate } from './remedies.ts';
+import { ADD_CAPACITY, nameOf, replicate, useService } from './remedies.ts';
 import { timingsOf, tolerationSeconds } from './timing.ts';
 import { webhooksByService } from './webhooks.ts';
 
@@ -52,12 +52,18 @@ const NEEDS_OWN_FIX = new Set(['insufficient-resources', 'taints', 'node-affinit
 
 function outage(subject: Subject, forecasts: Forecasts): Verdict {
   const { group, forecast } = forecasts.best(subject);
-  const spread = staysOnNode(group.workload) ? [] : replicate(group, subject);
+  const stops = forecast.outcome === 'unknown' && { stops: true };
+  if (subject.namedBy) {
+    const why = `${keyOf(subject.namedBy.name)} names this member, and ${forecast.why}`;
+    const remedies = [useService(subject.namedBy, nameOf(subject))];
+    return { ...forecast, ...stops, cause: 'named-member', why, remedies };
+  }
+  const spread = replicate(group, subject);
   if (forecast.outcome !== 'returns') {
     const isOwn =
       forecast.remedies.length > 0 && (forecast.remedies.some(({ edit }) => edit) || NEEDS_OWN_FIX.has(forecast.cause));
-    const remedies = isOwn ? forecast.remedies : [...forecast.remedies, ...spread];
-    return { ...forecast, ...(forecast.outcome === 'unknown' && { stops: true }), remedies };
+    const remedies = isOwn ? forecast.remedies : [...spread, ...forecast.remedies];
+    return { ...forecast, ...stops, remedies };
   }
   if (forecast.cause === 'node-replacement') return { ...forecast, remedies: spread };
   const { serving } = subject;

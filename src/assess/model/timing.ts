@@ -16,6 +16,8 @@ const LONGEST_START_SECONDS = 300;
 export const TERMINATION: Duration = { min: 0, max: 30 };
 /** Detaching a volume from a healthy node and attaching it to another. */
 export const REATTACH: Duration = { min: 5, max: 60 };
+/** An operator takes its Lease, and promotes a standby. */
+export const PROMOTION: Duration = { min: 0, max: 60 };
 
 export function plus(...all: readonly Duration[]): Duration {
   return all.reduce((a, b) => ({ min: a.min + b.min, max: a.max + b.max }));
@@ -29,7 +31,7 @@ type Flags = Instance['flags'];
 
 /** Of each instance. Without their pods, kubeadm-config may have them. */
 function flagsOf(cluster: Cluster, component: Component): [Flags, ...Flags[]] {
-  const [first, ...rest] = layoutOf(cluster).instances[component].flatMap(({ flags }) => flags ?? []);
+  const [first, ...rest] = layoutOf(cluster).instances[component].flatMap(({ flags }) => (flags ? [flags] : []));
   return [first ?? configMap(cluster, KUBEADM_CONFIG)?.extraArgs?.[component], ...rest];
 }
 
@@ -107,7 +109,9 @@ export function taintDelays(cluster: Cluster, lost: ReadonlySet<Node>): Readonly
 }
 
 /** How long the group's pods stay bound to an unreachable node. May be Infinity. */
-export function tolerationSeconds({ spec }: Group): number {
+export function tolerationSeconds({ spec, cluster }: Group): number {
+  // An export that drops the status may also drop what admission added.
+  if (spec.noStatus && !spec.tolerations) return timingsOf(cluster).tolerationSeconds;
   const toleration = tolerationFor({ key: UNREACHABLE, effect: 'NoExecute' }, spec.tolerations);
   return toleration === undefined ? 0 : Math.max(0, toleration.tolerationSeconds ?? Infinity);
 }

@@ -66,7 +66,7 @@ export const volumesOf = memo(({ cluster, spec }: Group): Volumes => {
     const volume = byClaim.get(`${spec.namespace}/${name}`);
     if (volume === undefined) {
       found.singleWriter = true;
-      uncertainty = `the volume of its claim ${name} was not seen`;
+      uncertainty = 'the volume of its claim was not seen';
       continue;
     }
     const { source, driver, server, accessModes, nodeAffinity } = volume;

@@ -2,7 +2,7 @@
 import { count } from '../../core/terminal/format.ts';
 import type { Application, Findings, Link } from '../findings.ts';
 import { keyOf } from '../model/cluster.ts';
-import { isOutage, listOf, objectName, outcomeOf, shortSubject, type Tone, toneOf } from './words.ts';
+import { isOutage, listOf, objectName, outcomeOf, shortSubject, stops, type Tone, toneOf } from './words.ts';
 
 export interface Row {
   readonly tone: Tone;
@@ -26,7 +26,9 @@ function linkWords(link: Link, name: string): string {
   const other = keyOf(link.subject) === name || cause === 'all-nodes' ? '' : shortSubject(link);
   const share = pods === 1 ? 'the only pod' : `${lost} of ${pods} pods`;
   const takes =
-    lost === 0 ? `${other && `${other} `}needs ${place}` : `${place} takes ${share}${other && ` of ${other}`}`;
+    lost === 0
+      ? `${other && `${other} `}needs ${place}`
+      : `${place} takes ${link.subject.kind === 'Pod' && other ? other : share + (other && ` of ${other}`)}`;
   const reason = PLAIN_CAUSES.includes(cause) ? remark : why;
   return reason === '' ? takes : `${takes}: ${reason}`;
 }
@@ -41,6 +43,28 @@ export function rowOf(application: Application): Row {
   const isStrained = outcome === 'keeps-serving' && !excuse && weakest.lost > LARGE_SHARE * weakest.pods;
   const tone = isStrained || (weakest.stops && !excuse) ? 'warning' : toneOf(application);
   return { tone, name, outcome: outcomeOf(weakest), reason: linkWords(weakest, application.name) + excuse };
+}
+
+/** What is not known about the application. */
+export function caveatOf({ down, unknown, weakest }: Application): string | undefined {
+  if (down !== undefined) return undefined;
+  return weakest && isOutage(weakest) ? (weakest.stops && `May not return: ${weakest.why}`) || undefined : unknown;
+}
+
+/** The row with the numbers of its fixes. A caveat that is among the `footnotes` is left to them. */
+export function screenRow(application: Application, { fixes }: Findings, footnotes: readonly string[]): Row {
+  const { weakest, down, accepted, outcome } = application;
+  const note = footnotes.indexOf(caveatOf(application) ?? '') + 1;
+  const row = rowOf(note ? { ...application, unknown: '', weakest: weakest && { ...weakest, why: '' } } : application);
+  if (accepted !== undefined || (outcome === 'keeps-serving' && !down)) return rowOf(application);
+  const numbers = application.fixes.map((id) => String(fixes.findIndex((fix) => fix.id === id) + 1));
+  const none = down
+    ? 'correct or delete the route'
+    : stops(application)
+      ? 'no fix: its pods are spread already'
+      : 'no fix while unknown';
+  const reason = `${row.reason} (${numbers[0] ? `fix ${listOf(numbers, 'and', 3)}` : none})`.trim();
+  return { ...row, reason, ...(note && { outcome: `${weakest?.stops ? 'down' : row.outcome} [${note}]` }) };
 }
 
 function pauses({ applications }: Findings, kind: 'controller' | 'monitoring'): [Tone, string][] {

@@ -50,7 +50,7 @@ export function fixGroups({ fixes, risks, scenarios }: Findings): FixGroup[] {
     const key = JSON.stringify([fix.action ?? fix.id, fix.patch === undefined, fix.note]);
     const group = groups.get(key);
     if (group === undefined) groups.set(key, { first: fix, others: [] });
-    else group.others.push(fix.subject ? keyOf(fix.subject) : fix.id);
+    else group.others.push(`${fix.subject ? keyOf(fix.subject) : fix.id} (${fixes.indexOf(fix) + 1})`);
   }
   return [...groups.values()];
 }

@@ -32,6 +32,7 @@ const KINDS: Readonly<Record<Application['kind'], string>> = {
   host: 'host name',
   route: 'route',
   service: 'exposed Service',
+  workload: 'host port or tunnel',
   cluster: 'cluster',
   internal: 'internal',
   controller: 'controller',

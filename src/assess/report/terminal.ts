@@ -6,7 +6,7 @@ import { signOf } from '../../core/terminal/sign.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import type { Application } from '../findings.ts';
 import { NEEDED, type Needed } from '../model/limits.ts';
-import { foldedLines, rowOf } from './application-words.ts';
+import { caveatOf, foldedLines, screenRow } from './application-words.ts';
 import { commandOf, type FixGroup, fixGroups, helpOf, sameFor, yamlOf } from './fix-words.ts';
 import { hanging, paint, signed, table } from './layout.ts';
 import * as words from './words.ts';
@@ -26,11 +26,12 @@ const LEAST: Limits = { reached: 2, inside: 1, fixes: 1, commands: 0, lines: 1 }
 const GROWTH: readonly (readonly [keyof Limits, upTo: number])[] = [
   ['reached', 4],
   ['fixes', 2],
-  ['reached', 6],
+  ['inside', 2],
   ['fixes', 3],
+  ['commands', 1],
+  ['reached', 6],
   ['inside', 3],
   ['lines', 2],
-  ['commands', 1],
   ['reached', 20],
   ['inside', 10],
   ['lines', 6],
@@ -74,6 +75,10 @@ function overview(screen: Screen): string[][] {
   const { report, theme, limits } = screen;
   const reached = report.applications.filter(words.isReached);
   const inside = report.applications.filter(({ kind }) => kind === 'cluster' || kind === 'internal');
+  const caveats = [...firstOf(reached, limits.reached), ...firstOf(inside, limits.inside)].flatMap(
+    (one) => caveatOf(one) ?? [],
+  );
+  const notes = [...new Set(caveats.filter((one, index) => caveats.indexOf(one) < index))];
   const folded = foldedOf(report)
     .slice(0, 3 + limits.lines)
     .flatMap(([tone, text]) => signed(tone, text, theme));
@@ -86,8 +91,9 @@ function overview(screen: Screen): string[][] {
     answer(screen),
     section(screen, 'New since the baseline', sinceBaseline(screen), limits.reached),
     section(screen, 'Down now', down.length < 2 ? [] : down.map((one) => signed('failed', one, theme)), limits.reached),
-    headed(theme, 'What users reach', applications(screen, reached, limits.reached)),
-    headed(theme, 'Inside the cluster', [...applications(screen, inside, limits.inside), ...folded]),
+    headed(theme, 'What users reach', applications(screen, reached, limits.reached, notes)),
+    headed(theme, 'Inside the cluster', [...applications(screen, inside, limits.inside, notes), ...folded]),
+    notes.flatMap((note, index) => hanging(`  [${index + 1}] `, note, theme)),
     fixes(screen),
     [...remarks(screen), ...hint],
   ];
@@ -125,17 +131,25 @@ function sinceBaseline({ report: { baseline }, theme }: Screen): string[][] {
   return [
     ...(baseline?.added ?? []).map((one) => signed('failed', one, theme)),
     ...(baseline?.addedUnknowns ?? []).map((one) => signed('unknown', one, theme)),
+    ...(baseline?.notCompared ?? []).map((one) => signed('warning', `not counted: ${one}`, theme)),
   ];
 }
 
-function applications({ theme }: Screen, all: readonly Application[], limit: number): string[] {
-  const shown = all.length <= limit + 1 ? all : all.slice(0, limit);
+const firstOf = <T>(all: readonly T[], limit: number) => (all.length <= limit + 1 ? all : all.slice(0, limit));
+
+function applications(
+  { theme, report }: Screen,
+  all: readonly Application[],
+  limit: number,
+  notes: string[],
+): string[] {
+  const shown = firstOf(all, limit).map((one) => screenRow(one, report, notes));
   const rest = all.slice(shown.length);
   const stopping = rest.filter((one) => words.stops(one) || one.down).length;
   const which =
     stopping === rest.length ? 'which all stop' : `of which ${stopping || 'none'} stop${stopping > 1 ? '' : 's'}`;
   const more = `    and ${rest.length} more, ${which}`;
-  return [...table(shown.map(rowOf), theme), ...(rest.length === 0 ? [] : [theme.style.dim(more)])];
+  return [...table(shown, theme), ...(rest.length === 0 ? [] : [theme.style.dim(more)])];
 }
 
 function fixes(screen: Screen): string[] {
@@ -144,8 +158,8 @@ function fixes(screen: Screen): string[] {
   const withCommand = groups.filter(({ first }) => first.patch).slice(0, limits.commands);
   const items = groups
     .slice(0, limits.fixes)
-    .map((group, index) => fix(screen, group, index, withCommand.includes(group)));
-  const hidden = groups.length > limits.fixes ? `, ${limits.fixes} of ${groups.length}` : '';
+    .map((group) => fix(screen, group, report.fixes.indexOf(group.first), withCommand.includes(group)));
+  const hidden = groups.length > limits.fixes ? `, of ${report.fixes.length} in all` : '';
   return headed(theme, `Fix first${hidden}`, items.flat());
 }
 

@@ -4,7 +4,6 @@ import type { CheckState } from '../../core/check.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Comparison } from '../baseline.ts';
 import type {
-  Application,
   Duration,
   Findings,
   Impact,
@@ -16,6 +15,7 @@ import type {
   Unknown,
 } from '../findings.ts';
 import { keyOf } from '../model/cluster.ts';
+import { isReached, stops } from '../model/effects.ts';
 
 /** Findings, and what the reader needs to know about where they come from. */
 export interface Assessment extends Findings {
@@ -33,13 +33,7 @@ export function listOf(names: readonly string[], word: string, limit: number = N
   return shown.length < 2 ? shown.join('') : `${shown.slice(0, -1).join(', ')} ${word} ${shown.at(-1)}`;
 }
 
-export function isReached({ kind }: Application): boolean {
-  return kind === 'host' || kind === 'route' || kind === 'service';
-}
-
-export function stops({ weakest, accepted }: Application): boolean {
-  return accepted === undefined && weakest !== undefined && isOutage(weakest);
-}
+export { isReached, stops };
 
 export function downNow(risks: readonly Pick<Risk, 'code' | 'accepted' | 'message'>[]): string[] {
   return risks.flatMap(({ code, accepted, message }) =>
@@ -51,6 +45,8 @@ export function downNow(risks: readonly Pick<Risk, 'code' | 'accepted' | 'messag
 export function answerOf(report: Findings): string {
   const [first, ...more] = downNow(report.risks);
   if (first !== undefined) return `Down now: ${first}${more.length > 0 ? `, and ${more.length} more` : ''}`;
+  if (report.nodes.length === 1 && report.applications.some(({ weakest }) => weakest?.cause === 'all-nodes'))
+    return 'This cluster has one node: everything stops if it fails';
   const reached = report.applications.filter(isReached);
   const stopped = reached.filter(stops);
   if (stopped.length === 0 || report.scenarios.some(({ kind }) => kind === 'combination')) {
@@ -191,6 +187,7 @@ export function outcomeOf({
   blocksDrain,
   stops,
 }: Pick<Impact, 'outcome' | 'seconds' | 'blocksDrain' | 'stops'>): string {
+  if (outcome === 'keeps-serving' && seconds) return `fails over in ${durationOf(seconds)}`;
   if (outcome === 'keeps-serving') return blocksDrain ? 'blocks the drain' : 'keeps serving';
   const words = {
     unknown: stops ? 'down, may not return' : 'unknown',
@@ -241,14 +238,15 @@ export function notModelledWords({ message, examples }: NotModelled): string {
 }
 
 /** How to see what was unknown. */
-export function unknownHints({ unknowns, kubectl }: Assessment): string[] {
+export function unknownHints({ unknowns, kubectl, baseline }: Assessment): string[] {
   const isHidden = unknowns.some(({ code }) => code === 'certificates') && kubectl.includes('--context');
   return [
-    ...(unknowns.some(({ permission }) => permission)
-      ? ['For the missing permissions, run: quorate assess --print-role']
-      : []),
-    ...(isHidden ? ['To read the certificates, etcd members and kubelet settings on the nodes, add --ssh USER.'] : []),
-  ];
+    unknowns.some(({ permission }) => permission) && 'For the missing permissions, run: quorate assess --print-role',
+    unknowns.some(({ kind, permission }) => kind === 'nodes' && !permission) &&
+      'To add the Nodes, pass this to --from too: kubectl get nodes -o json > nodes.json',
+    isHidden && 'To read the certificates, etcd members and kubelet settings on the nodes, add --ssh USER.',
+    !!baseline?.notCompared[0] && 'An earlier release wrote the baseline. To compare everything, write it again.',
+  ].filter((hint) => hint !== false);
 }
 
 export function patternWords({ subject, pattern, sign }: Recognised): string {
