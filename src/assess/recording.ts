@@ -1,5 +1,7 @@
 // A recorded cluster: the model's only input. It holds no Secrets, environment values or arbitrary annotations.
 // Nested fields keep the names of the Kubernetes API. A field that has its default value may be left out.
+import type * as z from 'zod';
+import type { ITEMS } from './collect/schema.ts';
 
 export const RECORDING_VERSION = 1;
 /** Counts additions to the format. Without it, a recording does not say who owns an object or what holds state. */
@@ -34,25 +36,9 @@ export interface LabelSelector {
   matchExpressions?: Requirement[];
 }
 
-export interface NodeSelectorTerm {
-  matchExpressions?: Requirement[];
-  matchFields?: Requirement[];
-}
-
-export interface Taint {
-  key: string;
-  value?: string;
-  effect: string;
-}
-
-export interface Toleration {
-  key?: string;
-  operator?: string;
-  value?: string;
-  effect?: string;
-  tolerationSeconds?: number;
-}
-
+export type NodeSelectorTerm = NonNullable<RecordedPod['nodeAffinity']>[number];
+export type Taint = NonNullable<RecordedNode['taints']>[number];
+export type Toleration = NonNullable<RecordedPod['tolerations']>[number];
 /** `cpu` in thousandths of a CPU; all others in their base unit, such as bytes. */
 export type Resources = Record<string, number>;
 
@@ -71,261 +57,27 @@ export interface Manager {
   name?: string;
 }
 
-export interface Port {
-  port: number;
-  name?: string;
-  nodePort?: number;
-}
-
-export interface RecordedNode {
-  name: string;
-  labels: Labels;
-  ready: boolean;
-  /** It was saved without its conditions, so `ready` is an assumption. Likewise for a pod. */
-  noStatus?: boolean;
-  /** Why its kubelet reports that it is not ready. */
-  reason?: string;
-  unschedulable?: boolean;
-  taints?: Taint[];
-  /** `status.allocatable`, including the pod limit `pods`. */
-  allocatable: Resources;
-  /** `status.addresses`: IP addresses and host names. */
-  addresses: string[];
-  kubeletVersion?: string;
-  osImage?: string;
-  /** The scheme of `spec.providerID`, such as `aws`. */
-  provider?: string;
-}
-
-export interface PodAffinityTerm {
-  labelSelector?: LabelSelector;
-  topologyKey: string;
-  namespaces?: string[];
-  namespaceSelector?: LabelSelector;
-  matchLabelKeys?: string[];
-  mismatchLabelKeys?: string[];
-}
-
-export interface SpreadConstraint {
-  maxSkew: number;
-  topologyKey: string;
-  whenUnsatisfiable: string;
-  labelSelector?: LabelSelector;
-  minDomains?: number;
-  nodeAffinityPolicy?: string;
-  nodeTaintsPolicy?: string;
-  matchLabelKeys?: string[];
-}
-
-export interface HostPort {
-  port: number;
-  protocol?: string;
-  hostIP?: string;
-}
-
+export type RecordedNode = Kinds['nodes'];
+export type PodAffinityTerm = NonNullable<RecordedPod['podAffinity']>[number];
+export type SpreadConstraint = NonNullable<RecordedPod['spread']>[number];
+export type HostPort = NonNullable<RecordedPod['hostPorts']>[number];
 /** Pods that have succeeded or failed are left out. */
-export interface RecordedPod extends Named {
-  labels: Labels;
-  node?: string;
-  ready: boolean;
-  noStatus?: boolean;
-  address?: string;
-  terminating?: boolean;
-  /** The direct controller, such as a ReplicaSet. `Node` for the mirror of a static pod. */
-  owner?: { kind: string; name: string };
-  /** Effective requests, including init containers, sidecars, pod-level resources and overhead. */
-  requests?: Resources;
-  /** The images of the containers, without init containers. */
-  images?: string[];
-  priority?: number;
-  /** Left out for PreemptLowerPriority. */
-  preemptionPolicy?: string;
-  /** Left out for `default-scheduler`. */
-  schedulerName?: string;
-  hostNetwork?: boolean;
-  hostPorts?: HostPort[];
-  nodeSelector?: Labels;
-  /** The three affinity fields hold only the `requiredDuringSchedulingIgnoredDuringExecution` terms. */
-  nodeAffinity?: NodeSelectorTerm[];
-  podAffinity?: PodAffinityTerm[];
-  podAntiAffinity?: PodAffinityTerm[];
-  spread?: SpreadConstraint[];
-  tolerations?: Toleration[];
-  /** Names of PersistentVolumeClaims, without those of ephemeral volumes. */
-  claims?: string[];
-  /** Features that affect scheduling. The model names them and does not simulate them. */
-  uses?: ('resourceClaims' | 'schedulingGates' | 'ephemeralVolume' | 'inlineDisk' | 'podGroup')[];
-  /** Seconds from its start to the condition Ready. Left out if a container has restarted. */
-  startSeconds?: number;
-  /** The largest `initialDelaySeconds` of its readiness and startup probes. */
-  probeDelaySeconds?: number;
-  /** The host in KUBERNETES_SERVICE_HOST, if the pod sets that variable itself. */
-  apiHost?: string;
-  /** Only for etcd, kube-apiserver, kube-controller-manager and kube-scheduler. See `flagValue`. */
-  flags?: Record<string, string>;
-  /** It runs to completion. */
-  transient?: boolean;
-  ports?: Port[];
-  /** Writable volumes without a claim that may hold data. `dataDir`: an emptyDir that is named for data. */
-  storage?: ('hostPath' | 'emptyDir' | 'dataDir' | 'inline')[];
-  /** The servers of its inline NFS and iSCSI volumes. */
-  servers?: string[];
-  /** The Services that its environment and arguments name, as `namespace/name`. */
-  calls?: string[];
-  /** The pods and nodes that a setting names without an alternative. */
-  callsPods?: string[];
-  callsNodes?: string[];
-  /** Hosts in the cluster that it needs to start: registries, by pull policy, and what init containers name. */
-  startNeeds?: { host: string; by: 'Always' | 'IfNotPresent' | 'init' }[];
-  /** Where it takes settings from ConfigMaps or Secrets, which are not read. */
-  unread?: 'envFrom' | 'valueFrom' | 'volume';
-  tunnel?: boolean;
-  /** A flag or a variable switches leader election on. */
-  electsLeader?: boolean;
-}
-
+export type RecordedPod = Kinds['pods'];
 /** A Deployment, StatefulSet, DaemonSet, or a ReplicaSet that has replicas. */
-export interface RecordedWorkload extends Named {
-  replicas?: number;
-  owner?: { kind: string; name: string };
-  selector?: LabelSelector;
-  /** `spec.nodeName` of its pod template. */
-  nodeName?: string;
-  podManagementPolicy?: string;
-  /** `status.readyReplicas`. Left out without a status. */
-  ready?: number;
-  /** Left out for RollingUpdate. */
-  strategy?: string;
-  paused?: boolean;
-  manager?: Manager;
-}
-
-export interface RecordedService extends Named {
-  /** Left out for ClusterIP. */
-  type?: string;
-  labels?: Labels;
-  selector?: Labels;
-  /** Its external IPs, and the addresses and host names of its load balancer. */
-  external?: string[];
-  publishNotReadyAddresses?: boolean;
-  internalTrafficPolicy?: string;
-  externalTrafficPolicy?: string;
-  clusterIP?: string;
-  externalName?: string;
-  ports?: Port[];
-}
-
-/** Needed only for `default/kubernetes`. */
-export interface RecordedEndpointSlice {
-  namespace: string;
-  service: string;
-  endpoints: { address: string; ready: boolean; node?: string }[];
-}
-
+export type RecordedWorkload = Kinds['deployments'];
+export type RecordedService = Kinds['services'];
 /** An Ingress, or a route of the Gateway API. */
-export interface RecordedRoute extends Named {
-  kind: string;
-  hosts?: string[];
-  /** Services, as `namespace/name`. */
-  backends: string[];
-  /** For an Ingress with several hosts: the backends of each. */
-  backendsByHost?: Record<string, string[]>;
-  /** For an Ingress: the addresses and host names in its status. */
-  addresses?: string[];
-  /** For an Ingress: its class. */
-  className?: string;
-  /** For a route: its Gateways, as `namespace/name`. */
-  gateways?: string[];
-}
-
-export interface RecordedClaim extends Named {
-  volume?: string;
-}
-
-export interface RecordedVolume {
-  name: string;
-  /** The key of its source in the spec: `local`, `hostPath`, `csi`, `nfs`… */
-  source: string;
-  driver?: string;
-  /** The host that serves it over NFS, SMB or iSCSI. */
-  server?: string;
-  accessModes: string[];
-  /** Only zone and region labels. */
-  labels?: Labels;
-  nodeAffinity?: NodeSelectorTerm[];
-}
-
-export interface RecordedBudget extends Named {
-  selector?: LabelSelector;
-  minAvailable?: number | string;
-  maxUnavailable?: number | string;
-  unhealthyPodEvictionPolicy?: string;
-  manager?: Manager;
-}
-
+export type RecordedRoute = Kinds['routes'];
+export type RecordedVolume = Kinds['volumes'];
+export type RecordedBudget = Kinds['budgets'];
 /** One webhook of a configuration. */
-export interface RecordedWebhook {
-  kind: 'MutatingWebhookConfiguration' | 'ValidatingWebhookConfiguration';
-  configuration: string;
-  name: string;
-  failurePolicy: string;
-  /** As `namespace/name`. Left out if it is called by URL. */
-  service?: string;
-  rules: { operations?: string[]; apiGroups?: string[]; resources?: string[]; scope?: string }[];
-  namespaceSelector?: LabelSelector;
-  objectSelector?: LabelSelector;
-  hasMatchConditions?: boolean;
-  timeoutSeconds?: number;
-  manager?: Manager;
-}
-
-export interface RecordedAutoscaler extends Named {
-  target: { kind: string; name: string };
-  minReplicas: number;
-  maxReplicas: number;
-  manager?: Manager;
-}
-
-export interface RecordedCronJob extends Named {
-  images: string[];
-  suspend?: boolean;
-  lastSuccessfulTime?: string;
-}
-
+export type RecordedWebhook = Kinds['webhooks'];
+export type RecordedAutoscaler = Kinds['autoscalers'];
+export type RecordedCronJob = Kinds['cronJobs'];
 /** Values extracted from a well-known ConfigMap. A ConfigMap that does not exist is left out. */
-export interface RecordedConfigMap extends Named {
-  /** The host of the API server that it names: from kubeadm-config, cluster-info, kube-proxy, cilium-config… */
-  apiHost?: string;
-  /** For kubeadm-config: the hosts of external etcd. */
-  etcdHosts?: string[];
-  /** For kubeadm-config: `extraArgs` by component, such as `kube-apiserver`. See `flagValue`. */
-  extraArgs?: Record<string, Record<string, string>>;
-}
+export type RecordedConfigMap = Kinds['configMaps'];
 
-export interface Kinds {
-  nodes: RecordedNode;
-  pods: RecordedPod;
-  namespaces: { name: string; labels: Labels; accepted?: string };
-  deployments: RecordedWorkload;
-  replicaSets: RecordedWorkload;
-  statefulSets: RecordedWorkload;
-  daemonSets: RecordedWorkload;
-  cronJobs: RecordedCronJob;
-  services: RecordedService;
-  endpointSlices: RecordedEndpointSlice;
-  ingresses: RecordedRoute;
-  routes: RecordedRoute;
-  claims: RecordedClaim;
-  volumes: RecordedVolume;
-  csiDrivers: { name: string; attachRequired: boolean };
-  budgets: RecordedBudget;
-  webhooks: RecordedWebhook;
-  configMaps: RecordedConfigMap;
-  autoscalers: RecordedAutoscaler;
-  /** Only ResourceQuotas that limit pods or their resources. */
-  quotas: Named;
-  gateways: Named & { className: string; addresses?: string[] };
-}
+export type Kinds = { [K in keyof typeof ITEMS]: z.infer<(typeof ITEMS)[K]> };
 
 export type Kind = keyof Kinds;
 

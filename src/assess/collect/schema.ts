@@ -1,6 +1,6 @@
 // The fields of a recording. Every object passes through here, from the API or from a file: other fields are dropped.
 import * as z from 'zod';
-import { type Kind, type Kinds, RECORDING_VERSION, type Recording } from '../recording.ts';
+import { RECORDING_VERSION, type Recording } from '../recording.ts';
 
 const text = z.string();
 const texts = z.array(text);
@@ -41,15 +41,21 @@ const pod = fields(
     noStatus: flag,
     address: text,
     terminating: flag,
+    /** The direct controller, such as a ReplicaSet. `Node` for the mirror of a static pod. */
     owner,
+    /** Effective requests, including init containers, sidecars, pod-level resources and overhead. */
     requests: resources,
+    /** The images of the containers, without init containers. */
     images: texts,
     priority: number,
+    /** Left out for PreemptLowerPriority. */
     preemptionPolicy: z.literal('Never'),
+    /** Left out for `default-scheduler`. */
     schedulerName: text,
     hostNetwork: flag,
     hostPorts: z.array(fields({ port: number }, { protocol: text, hostIP: text })),
     nodeSelector: labels,
+    /** The three affinity fields hold only the `requiredDuringSchedulingIgnoredDuringExecution` terms. */
     nodeAffinity: nodeTerms,
     podAffinity: podTerms,
     podAntiAffinity: podTerms,
@@ -57,22 +63,36 @@ const pod = fields(
     tolerations: z.array(
       fields({}, { key: text, operator: text, value: text, effect: text, tolerationSeconds: number }),
     ),
+    /** Names of PersistentVolumeClaims, without those of ephemeral volumes. */
     claims: texts,
+    /** Features that affect scheduling. The model names them and does not simulate them. */
     uses: z.array(z.enum(['resourceClaims', 'schedulingGates', 'ephemeralVolume', 'inlineDisk', 'podGroup'])),
+    /** Seconds from its start to the condition Ready. Left out if a container has restarted. */
     startSeconds: number,
+    /** The largest `initialDelaySeconds` of its readiness and startup probes. */
     probeDelaySeconds: number,
+    /** The host in KUBERNETES_SERVICE_HOST, if the pod sets that variable itself. */
     apiHost: text,
+    /** Only for etcd, kube-apiserver, kube-controller-manager and kube-scheduler. See `flagValue`. */
     flags: labels,
+    /** It runs to completion. */
     transient: flag,
     ports,
+    /** Writable volumes without a claim that may hold data. `dataDir`: an emptyDir that is named for data. */
     storage: z.array(z.enum(['hostPath', 'emptyDir', 'dataDir', 'inline'])),
+    /** The servers of its inline NFS and iSCSI volumes. */
     servers: texts,
+    /** The Services that its environment and arguments name, as `namespace/name`. */
     calls: texts,
+    /** The pods and nodes that a setting names without an alternative. */
     callsPods: texts,
     callsNodes: texts,
+    /** Hosts in the cluster that it needs to start: registries, by pull policy, and what init containers name. */
     startNeeds: z.array(z.object({ host: text, by: z.enum(['Always', 'IfNotPresent', 'init']) })),
+    /** Where it takes settings from ConfigMaps or Secrets, which are not read. */
     unread: z.enum(['envFrom', 'valueFrom', 'volume']),
     tunnel: flag,
+    /** A flag or a variable switches leader election on. */
     electsLeader: flag,
   },
 );
@@ -80,28 +100,57 @@ const workload = fields(named, {
   replicas: number,
   owner,
   selector,
+  /** `spec.nodeName` of its pod template. */
   nodeName: text,
   podManagementPolicy: text,
+  /** `status.readyReplicas`. Left out without a status. */
   ready: number,
+  /** Left out for RollingUpdate. */
   strategy: text,
   paused: flag,
   manager,
 });
 const route = fields(
-  { ...named, kind: text, backends: texts },
-  { hosts: texts, backendsByHost: z.record(text, texts), addresses: texts, className: text, gateways: texts },
+  {
+    ...named,
+    kind: text,
+    /** Services, as `namespace/name`. */
+    backends: texts,
+  },
+  {
+    hosts: texts,
+    /** For an Ingress with several hosts: the backends of each. */
+    backendsByHost: z.record(text, texts),
+    /** For an Ingress: the addresses and host names in its status. */
+    addresses: texts,
+    /** For an Ingress: its class. */
+    className: text,
+    /** For a route: its Gateways, as `namespace/name`. */
+    gateways: texts,
+  },
 );
 
-export const ITEMS: { readonly [K in Kind]: z.ZodType<Kinds[K]> } = {
+export const ITEMS = {
   nodes: fields(
-    { name: text, labels, ready: flag, allocatable: resources, addresses: texts },
     {
+      name: text,
+      labels,
+      ready: flag,
+      /** `status.allocatable`, including the pod limit `pods`. */
+      allocatable: resources,
+      /** `status.addresses`: IP addresses and host names. */
+      addresses: texts,
+    },
+    {
+      /** It was saved without its conditions, so `ready` is an assumption. Likewise for a pod. */
       noStatus: flag,
+      /** Why its kubelet reports that it is not ready. */
       reason: text,
       unschedulable: flag,
       taints: z.array(fields({ key: text, effect: text }, { value: text })),
       kubeletVersion: text,
       osImage: text,
+      /** The scheme of `spec.providerID`, such as `aws`. */
       provider: text,
     },
   ),
@@ -113,9 +162,11 @@ export const ITEMS: { readonly [K in Kind]: z.ZodType<Kinds[K]> } = {
   daemonSets: workload,
   cronJobs: fields({ ...named, images: texts }, { suspend: flag, lastSuccessfulTime: time }),
   services: fields(named, {
+    /** Left out for ClusterIP. */
     type: text,
     labels,
     selector: labels,
+    /** Its external IPs, and the addresses and host names of its load balancer. */
     external: texts,
     publishNotReadyAddresses: flag,
     internalTrafficPolicy: text,
@@ -133,8 +184,20 @@ export const ITEMS: { readonly [K in Kind]: z.ZodType<Kinds[K]> } = {
   routes: route,
   claims: fields(named, { volume: text }),
   volumes: fields(
-    { name: text, source: text, accessModes: texts },
-    { driver: text, server: text, labels, nodeAffinity: nodeTerms },
+    {
+      name: text,
+      /** The key of its source in the spec: `local`, `hostPath`, `csi`, `nfs`… */
+      source: text,
+      accessModes: texts,
+    },
+    {
+      driver: text,
+      /** The host that serves it over NFS, SMB or iSCSI. */
+      server: text,
+      /** Only zone and region labels. */
+      labels,
+      nodeAffinity: nodeTerms,
+    },
   ),
   csiDrivers: z.object({ name: text, attachRequired: flag }),
   budgets: fields(named, {
@@ -153,6 +216,7 @@ export const ITEMS: { readonly [K in Kind]: z.ZodType<Kinds[K]> } = {
       rules: z.array(fields({}, { operations: texts, apiGroups: texts, resources: texts, scope: text })),
     },
     {
+      /** As `namespace/name`. Left out if it is called by URL. */
       service: text,
       namespaceSelector: selector,
       objectSelector: selector,
@@ -161,8 +225,16 @@ export const ITEMS: { readonly [K in Kind]: z.ZodType<Kinds[K]> } = {
       manager,
     },
   ),
-  configMaps: fields(named, { apiHost: text, etcdHosts: texts, extraArgs: z.record(text, labels) }),
+  configMaps: fields(named, {
+    /** The host of the API server that it names: from kubeadm-config, cluster-info, kube-proxy, cilium-config… */
+    apiHost: text,
+    /** For kubeadm-config: the hosts of external etcd. */
+    etcdHosts: texts,
+    /** For kubeadm-config: `extraArgs` by component, such as `kube-apiserver`. See `flagValue`. */
+    extraArgs: z.record(text, labels),
+  }),
   autoscalers: fields({ ...named, target: owner, minReplicas: number, maxReplicas: number }, { manager }),
+  /** Only ResourceQuotas that limit pods or their resources. */
   quotas: z.object(named),
   gateways: fields({ ...named, className: text }, { addresses: texts }),
 };
