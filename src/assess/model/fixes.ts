@@ -21,14 +21,26 @@ interface Ranked {
 }
 
 /** The fixes of the rows, in the order of the first screen. A critical risk waits only for the first of them. */
-function screenOrder(applications: readonly Application[], risks: readonly RiskDraft[]): string[] {
+function screenOrder(
+  applications: readonly Application[],
+  results: readonly Simulated[],
+  risks: readonly RiskDraft[],
+): string[] {
   const rows = applications.filter(({ accepted }) => accepted === undefined);
   const outages = rows.filter((one) => isReached(one) && (one.down || stops(one)));
   const [first = [], ...next] = outages.map(({ down, weakest, fixes }) => (down ? fixes : (weakest?.fixes ?? [])));
   const urgent = risks.flatMap(({ severity, code, remedies }) =>
     severity === 'critical' && code !== 'already-down' ? remedies : [],
   );
-  const rest = [outages, rows.filter((one) => one.kind === 'cluster' && stops(one)), rows.filter(isReached), rows];
+  const coldStart = results.flatMap((one) => (one.kind === 'cold-start' ? counted(one).filter(isOutage) : []));
+  const deadlocks = { fixes: coldStart.flatMap(({ remedies }) => remedies.map(({ id }) => id)) };
+  const rest = [
+    outages,
+    rows.filter((one) => one.kind === 'cluster' && stops(one)),
+    deadlocks,
+    rows.filter(isReached),
+    rows,
+  ];
   return [...new Set([first, urgent.map(({ id }) => id), ...next, ...rest.flat().map(({ fixes }) => fixes)].flat())];
 }
 
@@ -176,7 +188,7 @@ export function fixesFor(
   applications: readonly Application[],
   options: Options,
 ): Fix[] {
-  const ranked = rank(results, risks, screenOrder(applications, risks));
+  const ranked = rank(results, risks, screenOrder(applications, results, risks));
   const moved = rolloutsOf(ranked.map(({ remedy }) => remedy));
   const stalls = ({ edit }: Remedy) => moved.has(edit) && moved.get(edit) === undefined;
   const passed = passing(

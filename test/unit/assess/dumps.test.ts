@@ -115,6 +115,9 @@ describe('dumps', () => {
   });
 });
 
+it('names the format of an old kubectl', () =>
+  expect(read('-', '{"Items": [{"Name": "w1"}]}')).rejects.toThrow(/old kubectl/));
+
 describe('a recording', () => {
   const callsOf = (container: object) => {
     const services = ['shop/db', 'pay/api'].map((key) => object('v1', 'Service', key, { spec: {} }));

@@ -136,6 +136,11 @@ describe('a primary with standbys', () => {
     expect(alarms(database(['w1', 'w2']))).toBe(0);
   });
 
+  it('is named by its Service for writes', () => {
+    const cluster = database(['w1']).add('services', { namespace: 'shop', name: 'r', selector: { app: 'db' } });
+    expect(assess(cluster.recording).applications.map(({ name }) => name)).toEqual(['shop/primary']);
+  });
+
   it('stops if all instances share a node', () => {
     expect(lose(database(['w1', 'w1']))).toEqual(['primary unknown controller']);
   });
@@ -149,6 +154,11 @@ describe('a primary with standbys', () => {
     const on = (node: string) => database(WORKERS, 'cnpg.io/instanceRole').app('db-operator', [node], operator);
     expect(lose(on('w1'))).toContain('primary returns failover');
     expect(alarms(on('w2'))).toBe(0);
+    expect(assess(on('w1').recording).fixes[0]?.subject?.name).toBe('db-operator');
+    expect(assess(on('w2').recording).applications[0]?.weakest).toMatchObject({
+      cause: 'failover',
+      seconds: { min: 40 },
+    });
   });
 });
 
@@ -321,7 +331,9 @@ describe('advice', () => {
       assessLoss(spread, { nodes: ['w1', 'w2'] }),
       assess(threeZones().app('web', ['w1']).forbid('nodes').recording),
     ];
-    expect(titles.flatMap(({ fixes }) => fixes.filter(({ id }) => id.endsWith('shop/web')))).toEqual([]);
+    expect(titles.flatMap(({ fixes }) => fixes.filter(({ id }) => id.endsWith('shop/web')))).toMatchObject([
+      { action: 'scale-over-nodes', draft: {} },
+    ]);
   });
 });
 

@@ -248,9 +248,9 @@ describe('the loss of a large zone, where pods share proofs', () => {
 
   it('recognises most returns of a half-full cluster', () => {
     const { impacts } = scenarioFor(assessLoss(largeCluster(90), { zones: ['a'] }), 'combination');
-    // Whether a StatefulSet needs a majority is not a question of room.
+    // Whether a StatefulSet needs a majority or all members is not a question of room.
     const count = (wanted: string) =>
-      impacts.filter(({ outcome, cause }) => outcome === wanted && cause !== 'maybe-quorum').length;
+      impacts.filter(({ outcome, cause }) => outcome === wanted && !cause.startsWith('maybe-')).length;
     expect(count('returns')).toBeGreaterThan(5 * count('unknown'));
   });
 });
