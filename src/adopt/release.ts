@@ -1,6 +1,7 @@
 // Removes what quorate has added to an adopted cluster. The cluster keeps running.
 
 import { AWAITED } from '../change/applications/record.ts';
+import { SPREAD } from '../change/applications/spread-record.ts';
 import { changeCluster } from '../change/change-cluster.ts';
 import { refuseOtherCluster } from '../change/engine/guard-adopted.ts';
 import { RUNS_NAME } from '../change/engine/history.ts';
@@ -130,6 +131,7 @@ async function removeStored(ctx: Context, { fleet, observed }: OpenCluster): Pro
       ),
     'the record of an unfinished reboot': async () => REBOOTS.delete(await connectKube(ctx, fleet)),
     'the record of awaited applications': async () => AWAITED.delete(await connectKube(ctx, fleet)),
+    'the record of spread workloads': async () => SPREAD.delete(await connectKube(ctx, fleet)),
     'the records of spec.addons': async () => {
       const kube = await connectKube(ctx, fleet);
       const api = apiOf(ctx, () => kube);

@@ -15,6 +15,7 @@ import { withLock } from '../core/lock.ts';
 import { runtimeDir } from '../core/paths.ts';
 import { isPresent, isUnread } from '../core/reading.ts';
 import { type ClusterSpec, publicUrl } from '../spec/types.ts';
+import { type RebalanceReport, rebalanceReportOf } from './applications/rebalance.ts';
 import { type ApplyResult, applyPhases, stepKey } from './engine/apply.ts';
 import { refuseCordoned, refuseQuorumRisk, requirePodAdmission } from './engine/gate.ts';
 import { refuseUnfinishedRecovery } from './engine/guard.ts';
@@ -34,6 +35,7 @@ import {
 } from './engine/plan.ts';
 import { createToolbox, type ToolboxOptions } from './engine/toolbox.ts';
 import { ensureReleaseKnown } from './known-release.ts';
+import { reportingCordons } from './lifecycle/failed-drain.ts';
 import { type DriverOptions, type OpenCluster, observeWithRetries, openCluster, openFleet } from './open-cluster.ts';
 import { type Phase, withObserved } from './step.ts';
 import { type AffectedVolume, volumesIn } from './volumes/affected.ts';
@@ -85,7 +87,7 @@ export interface AppliedChange<T> {
 }
 
 /** As `-o json` prints it. */
-export interface ChangeReport {
+export interface ChangeReport extends RebalanceReport {
   readonly cluster: string;
   readonly endpoint: string;
   /** How many steps ran. */
@@ -196,6 +198,7 @@ async function apply<T>(
     skipped: skipped.filter((one) => skipped.find(({ name }) => name === one.name) === one),
     ...(notRun.length === 0 ? {} : { notRun }),
     ...(volumes.length === 0 ? {} : { volumes }),
+    ...rebalanceReportOf(results),
     durationMs: Date.now() - start,
   };
   return { report, results: results as T[] };
@@ -318,7 +321,9 @@ function run(
     const tools = createToolbox(fleet, settings, plan.isRepair ?? plan.ignoresApi);
     const earlier = plan.ignoresApi ? observed : seen;
     return {
-      ...(await applyPhases(alone, tools, observed, phases, { rest, unconfirmed, earlier })),
+      ...(await reportingCordons(tools.run, () =>
+        applyPhases(alone, tools, observed, phases, { rest, unconfirmed, earlier }),
+      )),
       agreed: confirmed,
     };
   });

@@ -13,6 +13,7 @@ import type { Result } from './command.ts';
 import type { ConfirmationPrompt } from './confirm.ts';
 import { originsLine } from './screens/origins.ts';
 import { planVolumes, planWarnings, renderPlan } from './screens/plan-screen.ts';
+import { rebalanceLines } from './screens/rebalance.ts';
 import { uncopiedKeyLines } from './screens/uncopied-key.ts';
 import { volumeClause, volumeResults } from './screens/volumes.ts';
 import type { Session } from './session.ts';
@@ -72,6 +73,7 @@ function renderChange(
     ...failed.map(({ title, detail }) => style.yellow(`${glyphs.warning} failed: ${title} (${detail})`)),
     ...open.map(({ title, detail }) => style.yellow(`${glyphs.unknown} unknown: ${title} (${detail})`)),
     ...volumeResults(report.volumes, theme),
+    ...rebalanceLines(report, theme),
     ...(backupKey === undefined ? [] : ['', ...uncopiedKeyLines(backupKey, theme)]),
     ...(changes === 0 ? [] : next),
     ...(components === undefined ? [] : ['', originsLine(components, theme)]),

@@ -288,7 +288,7 @@ export const ERRORS = {
   DRAIN_BLOCKED: {
     family: 'kube',
     meaning: 'pods could not be evicted from a node; each is listed with the reason',
-    hint: 'change the replicas or the PodDisruptionBudget of their workload and retry, or stop the drain with: quorate node uncordon NODE',
+    hint: 'change the replicas or the PodDisruptionBudget of their workload, then run the same command again',
   },
   FENCE_REFUSED: {
     family: 'precondition',

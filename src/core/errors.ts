@@ -35,9 +35,21 @@ export class QuorateError extends Error {
 
 /** `--timeout` has expired. It stops a command as Ctrl-C does, but with the exit code of a timeout. */
 export class DeadlineError extends QuorateError {
-  constructor(message: string) {
-    super('WAIT_TIMED_OUT', message, { data: { isExactTimeout: true } });
+  constructor(message: string, options: QuorateErrorOptions = {}) {
+    super('WAIT_TIMED_OUT', message, { ...options, data: { ...options.data, isExactTimeout: true } });
   }
+}
+
+/** The same failure with another message or hint, and with more data. */
+export function amended(
+  error: QuorateError,
+  change: Partial<Pick<QuorateError, 'message' | 'hint' | 'data'>>,
+): QuorateError {
+  const { message = error.message, hint = error.hint } = change;
+  const options = { hint, data: { ...error.data, ...change.data }, cause: error };
+  return error instanceof DeadlineError
+    ? new DeadlineError(message, options)
+    : new QuorateError(error.code, message, options);
 }
 
 /** A DeadlineError also counts as ABORTED, so that no handler takes it for the failure of a machine. */

@@ -18,6 +18,7 @@ export interface RollingUpdate {
   /** Read it through change/machine/worker-lanes.ts. */
   readonly maxUnavailable?: number | string;
   readonly waitForApplications?: boolean;
+  readonly rebalance?: boolean;
   readonly timeout?: string;
   readonly waitFor?: readonly WaitRule[];
 }

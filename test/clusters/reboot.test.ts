@@ -112,7 +112,16 @@ it('reboots every machine once, although quorate is killed, and neither clients 
   expect(readFileSync('/proc/sys/kernel/random/boot_id', 'utf8')).toBe(hostBoot);
   expect((await nodes()).filter(({ spec }) => spec?.unschedulable)).toEqual([]);
   expect(
-    await kubectl(['get', 'configmap', '-n', 'kube-system', 'quorate-reboot', 'quorate-awaited', '--ignore-not-found']),
+    await kubectl([
+      'get',
+      'configmap',
+      '-n',
+      'kube-system',
+      'quorate-reboot',
+      'quorate-awaited',
+      'quorate-spread',
+      '--ignore-not-found',
+    ]),
   ).toBe('');
   expect(await fixes()).toEqual([]);
   await expectHealthy();

@@ -138,7 +138,7 @@ export class RebootingCluster {
 
   #answer({ method, path, query, body }: ApiRequest): ApiAnswer {
     const [, kind, name = ''] = /\/(nodes|pods|configmaps|leases)(?:\/([^/]+))?(?:\/eviction)?$/.exec(path) ?? [];
-    if (kind === 'configmaps' && name === 'quorate-awaited') return undefined;
+    if (kind === 'configmaps' && /^quorate-(awaited|spread)$/.test(name)) return undefined;
     if (kind === 'configmaps') return this.#answerProgress(method, body as Json);
     if (kind === 'leases') {
       const renewTime = new Date(this.renewing.has(name) ? ++this.#renewals : 0).toISOString();

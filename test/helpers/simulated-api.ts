@@ -1,5 +1,5 @@
 // An API with controllers and a scheduler, in memory. Pods start and end by Date.now(), so use it with skipPauses.
-import type { V1Node, V1Pod } from '../../src/cluster/kube/api-types.ts';
+import type { V1Node, V1Pod, V1PodDisruptionBudget } from '../../src/cluster/kube/api-types.ts';
 import type { KubeClient } from '../../src/cluster/kube/client.ts';
 import { type Api, resourceCalls } from '../../src/cluster/kube/resources.ts';
 import type { ApiRequest } from '../../src/cluster/kube/transport.ts';
@@ -36,6 +36,9 @@ export interface App {
   /** Pods that crash, by index. */
   broken?: readonly number[];
   annotations?: Readonly<Record<string, string>>;
+  readonly podMetadata?: V1Pod['metadata'];
+  /** Of its PodDisruptionBudget, which selects all labels of its pods. */
+  minAvailable?: number;
   readonly podSpec?: Partial<V1Pod['spec']>;
 }
 
@@ -68,6 +71,7 @@ export class SimulatedApi {
   onChange: (line: string) => void = () => {};
   /** Called before each request, and may throw. */
   onRequest: (line: string) => void = () => {};
+  isAbortGraceful = false;
   #slots: Slot[] = [];
   #made = 0;
 
@@ -77,8 +81,12 @@ export class SimulatedApi {
   }
 
   addNode(name: string, kubeletVersion = 'v1.37.3'): void {
-    const status = { conditions: [{ type: 'Ready', status: 'True' }], nodeInfo: { kubeletVersion } };
-    this.nodes[name] ??= { metadata: { name }, spec: {}, status } as V1Node;
+    const status = {
+      allocatable: { pods: '110' },
+      conditions: [{ type: 'Ready', status: 'True' }],
+      nodeInfo: { kubeletVersion },
+    };
+    this.nodes[name] ??= { metadata: { name }, spec: {}, status } as unknown as V1Node;
   }
 
   addApp(app: App): void {
@@ -100,6 +108,16 @@ export class SimulatedApi {
     return this.#slots.filter((slot) => slot.app.name === name && this.#serves(slot)).length;
   }
 
+  /** Where its ready pods are. */
+  nodesOf(name: string): string {
+    this.#reconcile();
+    const slots = this.#slots.filter((slot) => slot.app.name === name && this.#serves(slot));
+    return slots
+      .map(({ node }) => node)
+      .sort()
+      .join(' ');
+  }
+
   did(line: string): void {
     this.log.push(line);
     this.#reconcile();
@@ -108,7 +126,8 @@ export class SimulatedApi {
 
   client(ctx: Context): KubeClient {
     const request = (async (what: string, path: string, sent: ApiRequest = {}) => {
-      throwIfAborted(ctx);
+      // A killed process cleans nothing up.
+      throwIfAborted(this.isAbortGraceful && sent.signal ? { signal: sent.signal } : ctx);
       const line = `${sent.method ?? 'GET'} ${path}`;
       this.requests.push(line);
       this.onRequest(line);
@@ -117,9 +136,8 @@ export class SimulatedApi {
       if (answer === undefined) throw new QuorateError('KUBE_FAILED', `${what}: not found`, { data: { status: 404 } });
       return structuredClone(answer);
     }) as Api;
-    const attempt = (what: string, path: string, sent: ApiRequest) =>
-      request(what, path, sent).then(() => ({ status: 201 }));
-    return { ...resourceCalls(request), request, attempt, isBroken: () => false } as unknown as KubeClient;
+    const connection = { server: 'https://api.test', notAfter: () => undefined, isBroken: () => false };
+    return { ...resourceCalls(request), request, attempt: request, ...connection } as unknown as KubeClient;
   }
 
   #serves({ app, index, node, readyMs, endsMs }: Slot): boolean {
@@ -152,6 +170,8 @@ export class SimulatedApi {
   #schedule({ app, index }: Slot): string | undefined {
     const toleratesAll = app.podSpec?.tolerations !== undefined;
     const open = Object.keys(this.nodes).filter((name) => toleratesAll || !this.nodes[name]?.spec?.unschedulable);
+    const taints = (name: string) => (toleratesAll ? 0 : (this.nodes[name]?.spec?.taints?.length ?? 0));
+    open.sort((a, b) => taints(a) - taints(b));
     return open.find((name) => (app.isPinned ? name === app.nodes[index] : !this.tainted.has(name)));
   }
 
@@ -164,7 +184,13 @@ export class SimulatedApi {
     const isReady = this.#serves({ ...slot, endsMs: undefined });
     return {
       metadata: {
-        ...{ name: app.kind === undefined ? uid : `${name}-${index}`, namespace: 'shop', uid, labels: { app: name } },
+        ...{
+          name: app.kind === undefined ? uid : `${name}-${index}`,
+          namespace: 'shop',
+          uid,
+          labels: { app: name, 'pod-template-hash': '5d8f' },
+        },
+        ...app.podMetadata,
         ownerReferences: [{ apiVersion: apiVersionOf(kind), kind, name: owner, uid: owner, controller: true }],
         creationTimestamp: time(createdMs),
         deletionTimestamp: endsMs === undefined ? undefined : time(endsMs),
@@ -191,11 +217,13 @@ export class SimulatedApi {
   #answer(path: string, request: ApiRequest): unknown {
     const [, group = '', plural, name] =
       /^(\/api\/v1|\/apis\/[^/]+\/[^/]+)(?:\/namespaces\/[^/]+(?=\/))?(?:\/([^/]+))?(?:\/([^/]+))?/.exec(path) ?? [];
+    if (path === '/version') return {};
     if (plural === undefined) return this.#discover(group);
-    if (plural === 'pods') return name === undefined ? this.#listPods(request) : this.#evict(name);
+    if (plural === 'pods') return name === undefined ? this.#listPods(request) : this.#onePod(name, request);
+    if (plural === 'poddisruptionbudgets') return { items: this.apps.flatMap((app) => this.#budget(app) ?? []) };
     if (plural === 'nodes') return this.#node(name, request);
     if (plural === 'configmaps') return this.#map(name, request);
-    if (plural === 'namespaces') return this.namespace;
+    if (plural === 'namespaces') return name === undefined ? { items: [this.namespace] } : this.namespace;
     if (name !== undefined) return this.#controller(plural, name);
     const wanted = String(request.query?.fieldSelector ?? '').split('=')[1];
     const items = this.objects[`${group}/${plural}`] ?? [];
@@ -229,18 +257,32 @@ export class SimulatedApi {
   }
 
   #listPods({ query = {} }: ApiRequest): unknown {
-    const [node, label] = [query.fieldSelector, query.labelSelector].map((text) => text && String(text).split('=')[1]);
+    const [node, label] = [query.fieldSelector, query.labelSelector].map(
+      (text) => /^[^!]*=(.*)/.exec(String(text))?.[1],
+    );
     const slots = this.#slots.filter(
       (slot) => (!node || (slot.node ?? 'Pending') === node) && (!label || slot.app.name === label),
     );
     return { items: slots.map((slot) => this.#pod(slot)) };
   }
 
-  #evict(name: string): unknown {
+  #budget({ name, minAvailable, podMetadata }: App): V1PodDisruptionBudget | undefined {
+    if (minAvailable === undefined) return undefined;
+    return {
+      metadata: { name, namespace: 'shop' },
+      spec: { minAvailable, selector: { matchLabels: podMetadata?.labels ?? { app: name } } },
+      status: { disruptionsAllowed: Math.max(0, this.ready(name) - minAvailable) },
+    } as V1PodDisruptionBudget;
+  }
+
+  #onePod(name: string, { method }: ApiRequest): unknown {
     const slot = this.#slots.find((one) => this.#pod(one).metadata?.name === name);
+    if (method === undefined) return slot && this.#pod(slot);
+    if (slot && this.#budget(slot.app)?.status?.disruptionsAllowed === 0)
+      return { status: 429, text: `The disruption budget ${slot.app.name} allows none` };
     if (slot !== undefined) slot.endsMs = Date.now() + TERMINATION_MS;
     this.did(`evict ${name}`);
-    return {};
+    return { status: 201 };
   }
 
   #node(name: string | undefined, { method, body, query }: ApiRequest): unknown {

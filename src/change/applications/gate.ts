@@ -10,6 +10,7 @@ import { objectProblems, type Rule, rulesInForce, waitsForApplications } from '.
 import { AWAITED, type Awaited, type Disturbed } from './record.ts';
 import { awaitApplications, awaitObjects, readAbsent } from './recovery.ts';
 import { baselineOf, keptCount, serves } from './replicas.ts';
+import { recordSpread } from './spread-record.ts';
 import { nameOf, readWorkloads, workloadsOf } from './workloads.ts';
 
 /** The steps of the other machines have their own timeouts. */
@@ -21,6 +22,8 @@ export interface Departure {
   readonly stops?: (pod: V1Pod) => boolean;
   /** An earlier run has taken the machine out, which may be why applications are degraded. */
   readonly isResumed: boolean;
+  /** Only some stateless pods leave, so storage and other objects do not matter. */
+  readonly staysInService?: true;
 }
 
 /**
@@ -34,21 +37,23 @@ export async function throughGate<T>(
   leave: (workloads: readonly Disturbed[]) => Promise<T>,
 ): Promise<T> {
   const { run, fleet } = tools;
-  const { machine } = departure;
+  const { machine, stops, staysInService } = departure;
   const { left } = await run.door.use(ctx, async () => {
-    const rules = await rulesInForce(await tools.kube(ctx), fleet.spec, departure.stops !== undefined);
+    const rules = staysInService ? [] : await rulesInForce(await tools.kube(ctx), fleet.spec, stops !== undefined);
     const entries = await AWAITED.read(await tools.kube(ctx));
-    const isResumed = departure.isResumed || entries.has(machine);
+    const earlier = entries.get(machine)?.isUndone ? undefined : entries.get(machine);
+    const isResumed = departure.isResumed || earlier !== undefined;
     for (const { workloads, excused } of entries.values()) {
       for (const workload of workloads) remember(tools, workload);
       run.excused ??= excused;
     }
     if (!isResumed) await finishEarlierRuns(ctx, tools, [...entries.keys()]);
-    const { entry, needsAllOthers } = await awaitTurn(ctx, tools, departure, rules, entries.get(machine));
+    const { entry, needsAllOthers } = await awaitTurn(ctx, tools, departure, rules, earlier);
     if (rules.length > 0) run.excused ??= await findBeyondRepair(ctx, await tools.kube(ctx), rules);
     const excused = rules.length === 0 ? undefined : [...(run.excused ?? [])];
     if (excused && !isResumed && othersOut(tools, machine).length === 0)
       await awaitObjects(ctx, tools, rules, { excused, when: `before ${machine}`, isAfter: false });
+    if (entry.workloads.length > 0 && !staysInService) await recordSpread(ctx, tools, machine);
     if (excused || entry.workloads.length + entry.daemons.length > 0)
       await AWAITED.write(await tools.kube(ctx), { [machine]: { ...entry, excused } });
     run.out.set(
@@ -76,7 +81,7 @@ function remember({ run }: Toolbox, found: Disturbed): Disturbed {
 }
 
 /** A run that timed out, or was interrupted, after its machine had returned. */
-async function finishEarlierRuns(ctx: Context, tools: Toolbox, machines: readonly string[]): Promise<void> {
+export async function finishEarlierRuns(ctx: Context, tools: Toolbox, machines: readonly string[]): Promise<void> {
   const earlier = machines.filter((name) => !tools.run.out.has(name));
   if (earlier.length === 0) return;
   const absent = await readAbsent(await tools.kube(ctx));

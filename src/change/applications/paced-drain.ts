@@ -2,12 +2,14 @@
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import { DRAIN_DEADLINE_MS, type DrainOptions, type DrainReport, drainNode } from '../../cluster/kube/drain.ts';
 import type { Context } from '../../core/context.ts';
-import { hasCode } from '../../core/errors.ts';
+import { amended, DeadlineError, hasCode } from '../../core/errors.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import { waitTimeout } from '../../spec/rolling-update.ts';
 import type { Toolbox } from '../toolbox.ts';
+import { evictionOrder } from './eviction-order.ts';
 import { notReady, type Problem } from './not-ready.ts';
+import { waitsForApplications } from './objects.ts';
 import type { Disturbed } from './record.ts';
 import { readAbsent } from './recovery.ts';
 import { isStuck, keptCount, safeCount, serves, troubleOf } from './replicas.ts';
@@ -25,6 +27,7 @@ export async function pacedDrain(
   const deadlineMs = options.deadlineMs ?? (scaled(timeout) > scaled(DRAIN_DEADLINE_MS) ? timeout : DRAIN_DEADLINE_MS);
   const condition = `the workloads of ${node} can spare their pods there`;
   const warned = new Set<string>();
+  const unavoidable = new Map<Disturbed, string>();
   let problems: Problem[] = [];
   let heldSinceMs = Date.now();
   const holdBack = async (candidates: readonly V1Pod[]): Promise<ReadonlyMap<V1Pod, string>> => {
@@ -32,25 +35,35 @@ export async function pacedDrain(
     const concerned = workloads.filter((workload) => ready.some((pod) => belongsTo(pod, workload)));
     const held = new Map<V1Pod, string>();
     const found: Problem[] = [];
+    unavoidable.clear();
     for (const [before, state] of await readWorkloads(await tools.kube(ctx), concerned)) {
       const own = ready.filter((pod) => belongsTo(pod, before));
       const { spare, left } = await sparePods(ctx, tools, node, before, state);
       const text = `${nameOf(before)} has only ${left} ready${troubleOf(state)}`;
       for (const pod of own.slice(spare)) held.set(pod, text);
       if (spare === 0) found.push({ object: before, text });
-      else if (left <= safeCount(before, state) && !state.isAccepted && !warned.has(before.uid)) {
-        warned.add(before.uid);
-        ctx.emit('warning', { text: `${node}: evicting a pod although ${text}, because waiting would not help` });
-      }
+      else if (left <= safeCount(before, state) && !state.isAccepted) unavoidable.set(before, text);
     }
     problems = found;
     if (found.length === 0) heldSinceMs = Date.now();
     if (Date.now() - heldSinceMs > scaled(timeout)) throw notReady(condition, timeout, found);
     return held;
   };
+  const inOrder = waitsForApplications(tools.fleet.spec) ? evictionOrder(() => tools.kube(ctx), workloads) : undefined;
+  const next: DrainOptions['next'] = async (pods, heldBack) => {
+    const due = (await inOrder?.(pods, heldBack)) ?? pods;
+    for (const [workload, text] of unavoidable) {
+      if (warned.has(workload.uid) || !due.some((pod) => belongsTo(pod, workload))) continue;
+      warned.add(workload.uid);
+      ctx.emit('warning', { text: `${node}: evicting a pod although ${text}, because waiting would not help` });
+    }
+    return due;
+  };
   try {
-    return await drainNode(ctx, await tools.kube(ctx), node, { ...options, deadlineMs, holdBack });
+    return await drainNode(ctx, await tools.kube(ctx), node, { ...options, deadlineMs, holdBack, next });
   } catch (error) {
+    if (ctx.signal.reason instanceof DeadlineError && hasCode(error, 'DRAIN_BLOCKED') && problems.length === 0)
+      throw amended(ctx.signal.reason, { hint: error.hint, data: error.data });
     throwIfAborted(ctx);
     throw hasCode(error, 'DRAIN_BLOCKED') && problems.length > 0 ? notReady(condition, deadlineMs, problems) : error;
   }

@@ -27,6 +27,8 @@ const entry = z.object({
   excused: z.array(z.string()).optional(),
   /** The machine is being replaced, so pods that find no node are not waited for. */
   isReplaced: z.boolean().optional(),
+  /** The drain failed and the node is back in service, so the next run starts afresh. */
+  isUndone: z.boolean().optional(),
 });
 
 /** A workload, with its pods before the change. */

@@ -12,6 +12,10 @@ export class RunState {
   readonly out = new Map<string, readonly string[]>();
   /** By UID. A workload that fails between two machines was not broken before the run. */
   readonly before = new Map<string, Disturbed>();
+  /** The nodes that are drained and not brought back, for the error of a run that fails. */
+  readonly cordons = new Map<string, { readonly cordoned: boolean; readonly notReady?: readonly string[] }>();
+  /** What was spread before the first drain. */
+  spreads: readonly { readonly id: string; readonly nodes: readonly string[] }[] | undefined;
   /** See Awaited. */
   excused: readonly string[] | undefined;
   /** A step has failed, so no further machine may go. */

@@ -24,6 +24,7 @@ import { returnToBalancers, takeOutOfBalancers } from '../machine/balancer-rotat
 import { awaitBalancer } from '../machine/external-balancer.ts';
 import { handOverLeadership, handOverLeases, handOverVirtualIp } from '../machine/hand-over.ts';
 import type { Disruption, Toolbox } from '../toolbox.ts';
+import { cleanUpDrain } from './failed-drain.ts';
 
 /** For MetalLB to announce its addresses from another node, and for neighbours to learn that. */
 const ANNOUNCEMENT_MS = 2_000;
@@ -67,14 +68,24 @@ export function isBroken(spec: ClusterSpec, observed: Observation, machine: Mach
   return !isPresent(observed.kube) || member?.isUp === false || server?.ready === false;
 }
 
-/** Throws APPLICATIONS_NOT_READY, DRAIN_BLOCKED, and the errors of the quorum gate. */
+/** Throws APPLICATIONS_NOT_READY, DRAIN_BLOCKED, and the errors of the quorum gate. It then lifts its own cordon. */
 export async function takeOut(ctx: Context, tools: Toolbox, outage: Outage): Promise<DrainReport> {
-  const drained = await movePods(ctx, tools, outage);
-  if (drained && outage.isOff) await leaveServiceBalancers(ctx, tools, outage);
-  // Another member may have failed while applications were waited for.
-  if (drained && outage.disruption) await tools.checkQuorumGate(ctx, outage.what, outage.disruption);
-  await handOverRoles(ctx, tools, outage);
-  return drained ?? { evicted: [], left: [] };
+  const { name } = outage.machine;
+  const movesPods = concernsApplications(tools, outage);
+  // A user may have cordoned the node since the plan was made.
+  const [node] = movesPods ? await readNodes(await tools.kube(ctx), named(name)) : [];
+  try {
+    const drained = movesPods ? await movePods(ctx, tools, outage, node) : undefined;
+    if (drained && outage.isOff) await leaveServiceBalancers(ctx, tools, outage);
+    // Another member may have failed while applications were waited for.
+    if (drained && outage.disruption) await tools.checkQuorumGate(ctx, outage.what, outage.disruption);
+    await handOverRoles(ctx, tools, outage);
+    return drained ?? { evicted: [], left: [] };
+  } catch (error) {
+    // Under the cordon of an earlier attempt, the machine may be half changed.
+    await cleanUpDrain(ctx, tools, name, error, node?.schedulable && !outage.drain?.isUsers ? returnNode : undefined);
+    throw error;
+  }
 }
 
 /** Undoes takeOut, and waits until applications have recovered. Throws APPLICATIONS_NOT_READY. */
@@ -97,15 +108,12 @@ function concernsApplications({ fleet }: Toolbox, { machine, drain, alsoStops, i
   return (isNode(machine) && (drain ?? alsoStops) !== undefined) || (hasRules && !isRepair);
 }
 
-/** Undefined if there was nothing to move or to wait for. */
-async function movePods(ctx: Context, tools: Toolbox, outage: Outage): Promise<DrainReport | undefined> {
-  if (!concernsApplications(tools, outage)) return undefined;
+async function movePods(ctx: Context, tools: Toolbox, outage: Outage, node?: ObservedNode): Promise<DrainReport> {
   const { machine, drain, alsoStops } = outage;
   const { name } = machine;
-  // A user may have cordoned the node since the plan was made.
-  const [node] = await readNodes(await tools.kube(ctx), named(name));
   const leave = async (workloads: readonly Disturbed[]): Promise<DrainReport> => {
     if (drain === undefined || node === undefined || !(node.ready || drain.isNeeded)) return { evicted: [], left: [] };
+    tools.run.cordons.set(name, { cordoned: true });
     if (node.schedulable && !drain.isUsers) await cordonNode(await tools.kube(ctx), name, CORDON_MARK);
     return pacedDrain(ctx, tools, name, workloads, drain);
   };
@@ -168,5 +176,6 @@ export async function returnNode(ctx: Context, tools: Toolbox, name: string): Pr
   const kube = await tools.kube(ctx);
   const [node] = await readNodes(kube, named(name));
   if (node?.cordonedFor === CORDON_MARK) await uncordonNode(kube, name);
+  tools.run.cordons.delete(name);
   if (node && isExcluded(node)) await patchNode(kube, name, { labels: { [EXCLUDE_FROM_LOAD_BALANCERS]: null } });
 }

@@ -118,4 +118,5 @@ export async function removeNode(ctx: Context, tools: Toolbox, name: string, isR
   const stop = ['systemctl', 'stop', 'kubelet.service'];
   if (isReachable) await tools.fleet.machine(name).exec(ctx, stop, { allowFailure: true, timeoutMs: 120_000 });
   await deleteNode(await tools.kube(ctx), name);
+  tools.run.cordons.delete(name);
 }

@@ -4,6 +4,7 @@ import { drainActionFor, isDaemonSetPod, podName, podsOnNode } from '../../clust
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
 import { explainObjects, waitsForApplications } from '../applications/objects.ts';
+import { explainRebalance } from '../applications/rebalance.ts';
 import type { StepDetail } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { incompletePlan } from './warn-of.ts';
@@ -24,13 +25,19 @@ export async function explainDrain(
   return [
     ...moving,
     ...blockers.slice(0, SHOWN),
+    ...blockerWarnings(node, blockers).map((warning) => ({ warning })),
     ...interrupts.map(({ service, text }, at) => ({ interrupts: service, ...(at < SHOWN && { text }) })),
     ...(more > 0 ? [`interrupts ${count(more, 'more Service')}`] : []),
     ...outages.slice(0, SHOWN).map((text) => ({ warning: `while ${node} is drained, ${text}` })),
     ...(outages.length > SHOWN ? [`stops ${count(outages.length - SHOWN, 'more workload')}`] : []),
     ...(await explainObjects(kube, tools.fleet.spec).catch(incompletePlan)),
+    ...explainRebalance(tools.fleet.spec),
     ...(unknown === undefined ? [] : [{ warning: unknown }]),
   ];
+}
+
+export function blockerWarnings(node: string, blockers: readonly string[]): readonly string[] {
+  return blockers.slice(0, SHOWN).map((text) => `the drain of ${node} ${text}`);
 }
 
 /** The plan's lines for the pods that a drain evicts, and the pods that would block the drain. */

@@ -15,6 +15,7 @@ import { joinControlPlanes } from './join-control-planes.ts';
 import { applyAddons, prepareAddons } from './listed-addons.ts';
 import { prepareHost } from './prepare-host.ts';
 import { prepareMachines } from './prepare-machines.ts';
+import { rebalanceWorkloads } from './rebalance-workloads.ts';
 import { recordCluster } from './record-cluster.ts';
 import { removeMachines } from './remove-machines.ts';
 import { awaitRecovery, returnMachines, returnNodes } from './return-nodes.ts';
@@ -85,6 +86,7 @@ export const PHASES: readonly Phase[] = [
   ...ADOPTION_PHASES.map(repeat),
   ...besideKubeadm(recordCluster),
   awaitRecovery,
+  rebalanceWorkloads,
 ];
 
 /** What `quorate up` does. */

@@ -12,6 +12,7 @@ import {
   loadBalancers,
   type MachineSpec,
 } from '../../spec/types.ts';
+import type { RebalanceReport } from '../applications/rebalance.ts';
 import { canDrain, componentsOf, isBroken } from '../lifecycle/out-of-service.ts';
 import { explainEarlyStop } from '../machine/external-balancer.ts';
 import { explainDrain } from '../machine/moving-pods.ts';
@@ -20,6 +21,7 @@ import { REBOOTS, type RebootProgress } from '../machine/reboot-progress.ts';
 import { incompletePlan } from '../machine/warn-of.ts';
 import { inWorkerLanes } from '../machine/worker-lanes.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
+import { rebalanceWorkloads } from './rebalance-workloads.ts';
 
 export interface RebootRequest extends RebootSettings {
   /** Empty: all machines. */
@@ -85,7 +87,7 @@ export function rebootPhases(
   progress: RebootProgress,
   settings: RebootSettings,
   seen: Observed,
-): readonly Phase<RebootResult | undefined>[] {
+): readonly Phase<RebootResult | RebalanceReport | undefined>[] {
   const of = (action: RebootChoice['action'], ...roles: readonly MachineSpec['role'][]) =>
     choices.filter((one) => one.action === action && roles.includes(one.machine.role)).map(({ machine }) => machine);
   const step = (spec: ClusterSpec, machine: MachineSpec, lane: string) =>
@@ -119,6 +121,7 @@ export function rebootPhases(
       title: 'Reboot the workers in batches',
       plan: (spec) => inWorkerLanes(spec, of('reboot', 'worker'), (machine, lane) => [step(spec, machine, lane)]),
     },
+    rebalanceWorkloads,
     endPhase(choices.map(({ machine }) => machine.name).filter((name) => fresh.includes(name) || progress.has(name))),
   ];
 }

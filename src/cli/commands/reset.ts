@@ -2,6 +2,7 @@ import { Argument } from 'commander';
 import { type ChangeOptions, type ChangeReport, changeCluster } from '../../change/change-cluster.ts';
 import { refuseForeignMachines } from '../../change/engine/guard.ts';
 import { machineNamed, openCluster } from '../../change/open-cluster.ts';
+import { rebalanceWorkloads } from '../../change/phases/rebalance-workloads.ts';
 import { retirePhase } from '../../change/phases/retire-machine.ts';
 import { wipeForeign } from '../../change/phases/wipe-foreign.ts';
 import type { Context } from '../../core/context.ts';
@@ -12,6 +13,7 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import { confirmPlan } from '../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { wipeForeignOption } from '../global-options.ts';
+import { rebalanceLines } from '../screens/rebalance.ts';
 import { volumeResults } from '../screens/volumes.ts';
 
 export const command: CommandDefinition = {
@@ -51,7 +53,7 @@ export function resetMachine(
       return (await apply(cluster, { phases: [wipeForeign], ignoresApi: true })).report;
     }
     const { report } = await apply(cluster, {
-      phases: [retirePhase(spec, observed, `Reset ${name}`, { machine, why: 'requested' })],
+      phases: [retirePhase(spec, observed, `Reset ${name}`, { machine, why: 'requested' }), rebalanceWorkloads],
     });
     if (fleet.provider) await forgetMachineFaults(ctx, spec.name, name);
     return report;
@@ -72,7 +74,7 @@ export async function run(
     const verdict = isUnresponsive
       ? `${style.yellow(glyphs.warning)} ${left}; it was unreachable, so its disk still has data`
       : `${style.green(glyphs.ok)} ${left} and is clean${hasVolumes ? ', except for its volumes' : ''}`;
-    return [verdict, ...volumeResults(report.volumes, theme)].join('\n');
+    return [verdict, ...volumeResults(report.volumes, theme), ...rebalanceLines(report, theme)].join('\n');
   };
   return { data: report, text, ...(isUnresponsive ? { exitCode: FAMILIES.incomplete } : {}) };
 }

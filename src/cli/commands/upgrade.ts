@@ -2,6 +2,7 @@ import { Option } from 'commander';
 import { knownArchitectures } from '../../artifacts/architectures.ts';
 import { lookUpReleases, type UpstreamReleases } from '../../artifacts/releases/upstream.ts';
 import { rehearseUpgrade } from '../../backup/rehearse-upgrade.ts';
+import { rebalanceReportOf } from '../../change/applications/rebalance.ts';
 import type { ChangeOptions, ChangeReport } from '../../change/change-cluster.ts';
 import { reachedVersion, rollbackVersion } from '../../change/engine/version-change.ts';
 import { climbTo } from '../../change/kubeadm/climb.ts';
@@ -70,6 +71,7 @@ export async function upgrade(ctx: Context, spec: ClusterSpec, options: UpgradeO
   const total = (field: 'changes' | 'durationMs') => reports.reduce((sum, one) => sum + one[field], last[field]);
   return {
     ...last,
+    ...rebalanceReportOf([...reports, last]),
     changes: total('changes'),
     durationMs: total('durationMs'),
     phases: [...reports, last].flatMap(({ phases }) => phases),

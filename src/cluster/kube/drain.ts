@@ -34,6 +34,8 @@ export interface DrainOptions {
   readonly only?: (pod: V1Pod) => boolean;
   /** Gets the pods that each poll is about to evict, and returns those that must wait, with the reason. */
   readonly holdBack?: (pods: readonly V1Pod[]) => Promise<ReadonlyMap<V1Pod, string>>;
+  /** Selects the pods whose turn it is, from those that are not evicted yet. Default: all. */
+  readonly next?: (pods: readonly V1Pod[], heldBack: readonly V1Pod[]) => Promise<readonly V1Pod[]>;
 }
 
 /** What became of the pods, each as `namespace/name`. */
@@ -52,6 +54,7 @@ interface Drain {
   readonly skipWait: boolean;
   readonly only: (pod: V1Pod) => boolean;
   readonly holdBack: DrainOptions['holdBack'];
+  readonly next: DrainOptions['next'];
   /** The UIDs of the pods that the node had at the start. */
   readonly original: Set<string | undefined>;
   /** Names of the pods whose eviction was accepted, by UID. */
@@ -80,6 +83,7 @@ export async function drainNode(
     skipWait,
     only,
     holdBack,
+    next: options.next,
     original: new Set(),
     evicted: new Map(),
     held: new Map(),
@@ -134,18 +138,21 @@ async function pollDrain(ctx: Context, drain: Drain): Promise<true | string> {
   const hasReturned = (pod: V1Pod) => !original.has(pod.metadata?.uid) && toleratesCordon(pod);
   const all = await podsOnNode(kube, node);
   const pods = all.filter((pod) => drainActionFor(pod) !== 'skip' && only(pod) && !hasReturned(pod));
-  const waiting = await drain.holdBack?.(pods.filter((pod) => !isEnding(pod, evicted)));
+  const running = pods.filter((pod) => !isEnding(pod, evicted));
+  const waiting = await drain.holdBack?.(running);
+  const next = (await drain.next?.(running, [...(waiting?.keys() ?? [])])) ?? running;
+  const due = [...next, ...pods.filter((pod) => !running.includes(pod))];
   const held = new Map<string, string>();
-  let refused = 0;
-  await mapLimit(pods, PARALLEL, async (pod) => {
+  let staying = running.length - next.length;
+  await mapLimit(due, PARALLEL, async (pod) => {
     const reason = isEnding(pod, evicted) ? undefined : (waiting?.get(pod) ?? (await evict(drain, pod)));
     if (reason === undefined) evicted.set(pod.metadata?.uid ?? podName(pod), podName(pod));
-    else refused += 1;
+    else staying += 1;
     held.set(podName(pod), reason ?? 'is still terminating');
   });
   drain.held = held;
-  if (held.size === 0) return true;
-  if (refused === 0 && (skipWait || !(await canEnd(ctx, drain)))) return true;
+  if (pods.length === 0) return true;
+  if (staying === 0 && (skipWait || !(await canEnd(ctx, drain)))) return true;
   return describe(held);
 }
 
@@ -176,8 +183,10 @@ function describe(held: ReadonlyMap<string, string>): string {
 
 function blocked({ node, held, evicted }: Drain, when: string, cause: unknown): QuorateError {
   const pods = [...held].map(([pod, reason]) => ({ pod, reason }));
+  const isRefused = pods.some(({ pod }) => ![...evicted.values()].includes(pod));
   const lines = pods.map(({ pod, reason }) => `  ${pod}: ${reason}`);
   return new QuorateError('DRAIN_BLOCKED', `node ${node} still has pods ${when}\n${lines.join('\n')}`, {
+    hint: isRefused ? undefined : 'the pods are still stopping; run the same command again to continue',
     data: { node, pods, evicted: [...evicted.values()] },
     cause,
   });

@@ -64,6 +64,7 @@ export const RESOURCES = {
   Lease: namespaced<k8s.V1Lease>('coordination.k8s.io/v1', 'leases'),
   EndpointSlice: namespaced<k8s.V1EndpointSlice>('discovery.k8s.io/v1', 'endpointslices'),
   NetworkPolicy: namespaced<k8s.V1NetworkPolicy>('networking.k8s.io/v1', 'networkpolicies'),
+  PodDisruptionBudget: namespaced<k8s.V1PodDisruptionBudget>('policy/v1', 'poddisruptionbudgets'),
   ClusterRole: clusterWide<k8s.V1ClusterRole>('rbac.authorization.k8s.io/v1', 'clusterroles'),
   ClusterRoleBinding: clusterWide<k8s.V1ClusterRoleBinding>('rbac.authorization.k8s.io/v1', 'clusterrolebindings'),
   Role: namespaced<k8s.V1Role>('rbac.authorization.k8s.io/v1', 'roles'),

@@ -7,6 +7,8 @@ import { mergePatch } from './resources.ts';
 
 /** What applications must get back. change/applications/record.ts has its entries. */
 export const AWAITED_MAP = 'quorate-awaited';
+/** Which workloads were spread. change/applications/spread-record.ts has its entries. */
+export const SPREAD_MAP = 'quorate-spread';
 
 /** An older entry is of a run that was given up, or came back with a restored backup. */
 const RESUMABLE_MS = 7 * 24 * 3_600_000;

@@ -8,7 +8,7 @@ import type { KubeClient } from './client.ts';
 import { CORDONED_BY_ANNOTATION } from './cordon.ts';
 import { componentOfLease, machineOfHolder } from './elections.ts';
 import { isReady, MIRROR_ANNOTATION } from './pods.ts';
-import { AWAITED_MAP } from './progress-map.ts';
+import { AWAITED_MAP, SPREAD_MAP } from './progress-map.ts';
 import type { KubeState, ObservedKube, ObservedNode, ObservedStaticPod } from './types.ts';
 import { readWorkloads } from './workloads.ts';
 
@@ -18,13 +18,14 @@ export const COMPONENT_LEASES = ['kube-controller-manager', 'kube-scheduler'] as
 
 /** Reads everything of ObservedKube. Throws API_UNREACHABLE or KUBE_FAILED. */
 export async function readKube(kube: KubeClient, spec?: ClusterSpec): Promise<ObservedKube> {
-  const [state, addons, config, recorded, apiUsers, awaited] = await Promise.all([
+  const [state, addons, config, recorded, apiUsers, awaited, spread] = await Promise.all([
     readKubeState(kube, spec),
     readAddons(kube),
     readConfigMap(kube, 'kubeadm-config'),
     readConfigMap(kube, RECORD_NAME),
     readApiUsers(kube),
     readConfigMap(kube, AWAITED_MAP),
+    readConfigMap(kube, SPREAD_MAP),
   ]);
   const record = parseRecord(recorded);
   const clusterConfiguration = config?.ClusterConfiguration;
@@ -33,6 +34,7 @@ export async function readKube(kube: KubeClient, spec?: ClusterSpec): Promise<Ob
     addons,
     ...(apiUsers.length === 0 ? {} : { apiUsers }),
     ...(awaited === undefined ? {} : { awaited: Object.keys(awaited) }),
+    ...(spread === undefined ? {} : { hasSpreadRecord: true }),
     ...(clusterConfiguration === undefined ? {} : { clusterConfiguration }),
     ...(record === undefined ? {} : { record }),
   };

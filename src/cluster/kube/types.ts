@@ -68,6 +68,8 @@ export interface ObservedKube extends KubeState {
   readonly apiUsers?: readonly ApiUser[];
   /** Machines whose applications a run has not seen recover. */
   readonly awaited?: readonly string[];
+  /** A run has drained nodes, and has not spread their workloads again. */
+  readonly hasSpreadRecord?: boolean;
   /** From kubeadm-config, as YAML. */
   readonly clusterConfiguration?: string;
 }

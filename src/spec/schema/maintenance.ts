@@ -48,6 +48,12 @@ const rollingUpdate = z.strictObject({
       'its workloads, Longhorn, Rook and CloudNativePG have recovered. Default: true. See docs/guides/applications.md.',
     false,
   ),
+  rebalance: fieldDocs(
+    z.boolean().optional(),
+    'At the end of a run, evicts one pod of each stateless workload that its drains have crowded onto one node or zone. ' +
+      'false: the result only names them. Default: true.',
+    false,
+  ),
   timeout: fieldDocs(
     duration().optional(),
     `How long a run waits for applications before it stops. Default: ${DEFAULTS.applicationTimeoutMinutes}m.`,

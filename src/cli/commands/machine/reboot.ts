@@ -1,4 +1,5 @@
 import { Argument, Option } from 'commander';
+import { type RebalanceReport, rebalanceReportOf } from '../../../change/applications/rebalance.ts';
 import { type ChangeOptions, changeCluster } from '../../../change/change-cluster.ts';
 import { REBOOT_VERB } from '../../../change/engine/operator-lock.ts';
 import { isOperatorHost } from '../../../change/machine/boot.ts';
@@ -25,6 +26,7 @@ import type { Fleet } from '../../../machines/fleet.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { confirmPlan } from '../../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { rebalanceLines } from '../../screens/rebalance.ts';
 
 export const command: CommandDefinition = {
   kind: 'MachineReboot',
@@ -43,7 +45,7 @@ export const command: CommandDefinition = {
   ],
 };
 
-export interface RebootReport {
+export interface RebootReport extends RebalanceReport {
   readonly cluster: string;
   /** `earlier`: an interrupted run had finished the machine. */
   readonly machines: readonly (RebootResult & { readonly earlier?: string })[];
@@ -70,16 +72,18 @@ export function rebootMachines(
     const choices = chooseReboots(fleet.spec, observed, progress, request);
     await refuseOwnHost(ctx, fleet, choices);
     const { report, results } = await apply(cluster, { phases: rebootPhases(choices, progress, request, observed) });
+    const reboots = results.flatMap((result) => (result && 'rebooted' in result ? result : []));
     return {
       cluster: spec.name,
       machines: choices.flatMap(({ machine: { name }, action, why }) => {
         if (action === 'skip') return [];
         const untouched = { name, rebooted: false, ...(action === 'done' ? { earlier: why } : {}) };
-        return [results.find((result) => result?.name === name) ?? untouched];
+        return [reboots.find((result) => result.name === name) ?? untouched];
       }),
       skipped: choices.flatMap(({ machine: { name }, action, why }) =>
         action === 'skip' ? [{ name, reason: why }] : [],
       ),
+      ...rebalanceReportOf(results),
       durationMs: report.durationMs,
     };
   });
@@ -118,10 +122,9 @@ export async function run(
   return { data: report, text: (theme) => renderReboots(report, theme), exitCode };
 }
 
-export function renderReboots(
-  { machines, skipped, durationMs }: RebootReport,
-  { style, glyphs, waitedMs }: Theme,
-): string {
+export function renderReboots(report: RebootReport, theme: Theme): string {
+  const { machines, skipped, durationMs } = report;
+  const { style, glyphs, waitedMs } = theme;
   const lines = machines.map(({ name, rebooted, upgraded, earlier }) => {
     const what = rebooted ? 'rebooted' : earlier === undefined ? 'needs no reboot' : `not rebooted again: ${earlier}`;
     const packages = upgraded === undefined ? '' : `, ${count(upgraded, 'package')} upgraded`;
@@ -130,6 +133,7 @@ export function renderReboots(
   return [
     ...lines,
     ...skipped.map(({ name, reason }) => style.yellow(`${glyphs.warning} ${name} was skipped: ${firstLine(reason)}`)),
+    ...rebalanceLines(report, theme),
     `  ${style.dim(formatDuration(waitedMs ?? durationMs))}`,
   ].join('\n');
 }

@@ -1,11 +1,14 @@
 import { Argument, Option } from 'commander';
 import { forecastDrain, interruptionWarning } from '../../../assess/drains.ts';
 import { waitsForApplications } from '../../../change/applications/objects.ts';
+import { explainRebalance, type RebalanceReport, rebalance } from '../../../change/applications/rebalance.ts';
 import { awaitApplications } from '../../../change/applications/recovery.ts';
 import { changeCluster } from '../../../change/change-cluster.ts';
 import { quorumRiskOfStopping } from '../../../change/engine/gate.ts';
 import { createToolbox } from '../../../change/engine/toolbox.ts';
+import { reportingCordons } from '../../../change/lifecycle/failed-drain.ts';
 import { takeOut } from '../../../change/lifecycle/out-of-service.ts';
+import { blockerWarnings } from '../../../change/machine/moving-pods.ts';
 import { openFleet } from '../../../change/open-cluster.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
@@ -20,12 +23,13 @@ import { formatDuration } from '../../../core/wait.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { rebalanceLines } from '../../screens/rebalance.ts';
 import { nodesNamed } from './scheduling.ts';
 
 export const command: CommandDefinition = {
   kind: 'NodeDrain',
   description:
-    'Cordons nodes and evicts their pods, one node at a time, as kubectl drain --ignore-daemonsets --delete-emptydir-data does. It keeps the last ready replica and the majority of a StatefulSet while waiting can help, and returns when the evicted pods that can run elsewhere are ready. When a PodDisruptionBudget blocks an eviction, quorate names it and tries again until the deadline (10m for each node, or --timeout for all). Pods without a controller are refused unless you pass --force. It asks first, names the Services that would lose all their endpoints, and warns if etcd could lose its quorum with one of the machines down.',
+    'Cordons nodes and evicts their pods, one node at a time, as kubectl drain --ignore-daemonsets --delete-emptydir-data does. It keeps the last ready replica and the majority of a StatefulSet while waiting can help, and returns when the evicted pods that can run elsewhere are ready, and spread again. When a PodDisruptionBudget blocks an eviction, quorate names it and tries again until the deadline (10m for each node, or --timeout for all). Pods without a controller are refused unless you pass --force. It asks first, names the Services that would lose all their endpoints, and warns if etcd could lose its quorum with one of the machines down.',
   examples: [
     ['quorate node drain worker1', 'ask first'],
     ['quorate node drain worker1 --yes --timeout 5m', 'in a script'],
@@ -54,7 +58,7 @@ export interface NodeDrainOptions {
   readonly deadlineMs?: Timeout;
 }
 
-export interface NodeDrainReport {
+export interface NodeDrainReport extends RebalanceReport {
   readonly nodes: readonly {
     readonly name: string;
     readonly evicted: readonly string[];
@@ -76,8 +80,8 @@ export async function drainNodes(
   const drained = await changeCluster(ctx, spec, { verb: 'node drain' }, async ({ alone }) => {
     const observed = await tools.observe();
     await confirm(nodes, quorumRiskOfStopping(spec, observed, nodes));
-    return alone({ fleet, observed }, async (own) => {
-      const steps = { ...createToolbox(fleet), kube: async () => kube };
+    const steps = { ...createToolbox(fleet), kube: async () => kube };
+    const drainAll = async (own: Context) => {
       const done: NodeDrainReport['nodes'][number][] = [];
       for (const name of nodes) {
         const drain = { force, deadlineMs, isNeeded: true, isUsers: true } as const;
@@ -87,10 +91,11 @@ export async function drainNodes(
         await cordonNode(kube, name);
         await awaitApplications(own, steps, name);
       }
-      return done;
-    });
+      return { nodes: done, ...(await rebalance(own, steps)) };
+    };
+    return alone({ fleet, observed }, (own) => reportingCordons(steps.run, () => drainAll(own)));
   });
-  return { nodes: drained, durationMs: Date.now() - start };
+  return { ...drained, durationMs: Date.now() - start };
 }
 
 export async function run(
@@ -107,9 +112,10 @@ export async function run(
     ...(timeoutMs === undefined ? {} : { deadlineMs: unscaled(timeoutMs) }),
     confirm: async (nodes, risk) => {
       const warnings = await outageWarnings(ctx, tools, nodes);
+      const details = () => ['cordons each node and evicts its pods', ...explainRebalance(spec)].join('\n');
       await (risk === undefined
-        ? session.confirm(`Evict all pods from ${nodes.join(', ')}?`, { warnings })
-        : session.confirm(`Drain ${nodes.join(', ')} anyway?`, { warnings: [...warnings, risk] }));
+        ? session.confirm(`Evict all pods from ${nodes.join(', ')}?`, { details, warnings })
+        : session.confirm(`Drain ${nodes.join(', ')} anyway?`, { details, warnings: [...warnings, risk] }));
     },
   });
   return { data: report, text: (theme) => renderDrain(report, theme) };
@@ -122,14 +128,21 @@ async function outageWarnings(ctx: Context, { spec, kube }: DrainTools, nodes: r
   );
   const services = forecasts.flatMap(({ interrupts }) => interrupts.map(({ service }) => service));
   const others = forecasts.flatMap(({ outages, unknown }) => [...outages, ...(unknown === undefined ? [] : [unknown])]);
-  return [...interruptionWarning(services), ...new Set(others)];
+  const blocked = nodes.flatMap((node, index) => blockerWarnings(node, forecasts[index]?.blockers ?? []));
+  return [...blocked, ...interruptionWarning(services), ...new Set(others)];
 }
 
-export function renderDrain({ nodes, durationMs }: NodeDrainReport, { style, glyphs, waitedMs }: Theme): string {
+export function renderDrain(report: NodeDrainReport, theme: Theme): string {
+  const { nodes, durationMs } = report;
+  const { style, glyphs, waitedMs } = theme;
   const lines = nodes.map(({ name, evicted, left }) => {
     const waiting = left.length === 0 ? '' : style.yellow(`, ${left.length} of them still running`);
     return `${style.green(glyphs.ok)} drained ${name}: ${count(evicted.length, 'pod')} evicted${waiting}`;
   });
   const undo = `quorate node uncordon ${nodes.map(({ name }) => name).join(' ')}`;
-  return [...lines, `  ${style.dim(formatDuration(waitedMs ?? durationMs))}  to uncordon: ${undo}`].join('\n');
+  return [
+    ...lines,
+    ...rebalanceLines(report, theme),
+    `  ${style.dim(formatDuration(waitedMs ?? durationMs))}  to uncordon: ${undo}`,
+  ].join('\n');
 }

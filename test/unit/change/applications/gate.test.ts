@@ -95,7 +95,7 @@ describe('a web server with two replicas', () => {
     const web: App = { name: 'web', nodes: ['w1', 'w1'], startMs: Infinity };
     const api = cluster(web);
     const { error, order } = await roll(api, WORKERS, SOON);
-    expect([error?.code, order, api.ready('web')]).toEqual(['APPLICATIONS_NOT_READY', 'w1-', 1]);
+    expect([error?.code, order, api.ready('web')]).toEqual(['APPLICATIONS_NOT_READY', 'w1- w1+', 1]);
     web.annotations = { 'quorate/accept-outage': 'true' };
     expect(await roll(api, WORKERS, SOON)).toMatchObject({ error: undefined, warnings: [] });
   });
@@ -142,7 +142,8 @@ describe('nothing is blocked by', () => {
     ['deleted', (api) => Object.assign(api, { apps: [] })],
     [
       'accepted in its namespace',
-      (api) => Object.assign(api.namespace, { metadata: { annotations: { 'quorate/accept-outage': '' } } }),
+      (api) =>
+        Object.assign(api.namespace, { metadata: { name: 'shop', annotations: { 'quorate/accept-outage': '' } } }),
     ],
   ])('a workload that is %s meanwhile', async (_what, change) => {
     const db = database(never);
@@ -175,7 +176,7 @@ it('a node that leaves for good waits for the pods that can move, and only for t
   const { ctx, tools } = toolsOn(api, SOON);
   await takeOut(ctx, tools, { machine: { name: 'w1', role: 'worker' }, what: 'drain', drain: { isUsers: true } });
   await awaitApplications(ctx, tools, 'w1');
-  expect([api.ready('web'), api.ready('db'), api.maps]).toEqual([2, 2, {}]);
+  expect([api.ready('web'), api.ready('db'), api.maps['quorate-awaited']]).toEqual([2, 2, undefined]);
 });
 
 it('the requests for a machine do not grow with the cluster', async () => {

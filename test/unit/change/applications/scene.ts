@@ -1,5 +1,8 @@
 // Runs that take workers out of service on a simulated API.
+
+import { type RebalanceReport, rebalance } from '../../../../src/change/applications/rebalance.ts';
 import { applyPhases } from '../../../../src/change/engine/apply.ts';
+import { reportingCordons } from '../../../../src/change/lifecycle/failed-drain.ts';
 import { bringBack, type Outage, takeOut } from '../../../../src/change/lifecycle/out-of-service.ts';
 import { inWorkerLanes } from '../../../../src/change/machine/worker-lanes.ts';
 import type { Step } from '../../../../src/change/step.ts';
@@ -17,7 +20,7 @@ import { makeSpec } from '../../../helpers/spec.ts';
 export const WORKERS = ['w1', 'w2', 'w3'];
 const SPEC = makeSpec({ workers: 3 });
 
-export interface Outcome {
+export interface Outcome extends RebalanceReport {
   readonly error?: QuorateError;
   readonly warnings: readonly string[];
   /** What the run has shown as its reasons to wait. */
@@ -52,12 +55,13 @@ export async function roll(
     };
     return [{ id: machine.name, lane, title: 'change', why: '', run }];
   });
-  const error = await applyPhases(ctx, tools, EMPTY_OBSERVATION, [{ id: 'roll', title: '', plan: () => steps }]).then(
-    () => undefined,
-    (thrown: QuorateError) => thrown,
-  );
+  const result = await reportingCordons(tools.run, async () => {
+    await applyPhases(ctx, tools, EMPTY_OBSERVATION, [{ id: 'roll', title: '', plan: () => steps }]);
+    return rebalance(ctx, tools);
+  }).catch((error: QuorateError) => ({ error }));
   return {
-    error,
+    error: undefined,
+    ...result,
     warnings: ctx.events.flatMap(({ code, data }) => (code === 'warning' ? data.text : [])),
     waits: ctx.events.flatMap(({ code, data }) => (code === 'condition.changed' ? (data.detail ?? []) : [])).join('\n'),
     order: api.log

@@ -136,6 +136,7 @@ export class World {
       kube: {
         ...kube,
         nodes: Object.values(this.api.nodes).map(toNode),
+        hasSpreadRecord: 'quorate-spread' in this.api.maps,
         awaited: awaited ? Object.keys(awaited) : undefined,
         clusterConfiguration: `kubernetesVersion: ${this.spec.kubernetesVersion}`,
       },

@@ -29,7 +29,7 @@ async function planDrains(lists?: Parameters<typeof smallApi>[0]) {
 it('names the Services that lose all their endpoints, and reads the cluster once', async () => {
   const { steps, warnings, requests } = await planDrains();
   expect(steps.map(({ interrupts }) => interrupts)).toEqual([['shop/web'], undefined]);
-  expect(steps[0]?.details?.at(-1)).toMatch(
+  expect(steps[0]?.details?.at(-2)).toMatch(
     /^interrupts Service shop\/web \(down \d+ to \d+ s\): its only pod is there$/,
   );
   expect(warnings).toEqual(['draining interrupts 1 Service: shop/web']);
@@ -43,20 +43,24 @@ it('shortens the text for many Services, but not the JSON', async () => {
     services: apps.map(serviceOf),
   });
   expect(steps[0]?.interrupts).toHaveLength(20);
-  expect(steps[0]?.details).toHaveLength(10);
-  expect(steps[0]?.details?.at(-1)).toBe('interrupts 12 more Services');
+  expect(steps[0]?.details).toHaveLength(11);
+  expect(steps[0]?.details?.at(-2)).toBe('interrupts 12 more Services');
   expect(warnings).toEqual([expect.stringMatching(/^draining interrupts 20 Services: .* and 13 more$/)]);
 });
 
 it('names a PodDisruptionBudget that allows no eviction', async () => {
   const budget = { ...serviceOf('web'), spec: { minAvailable: 1, selector: { matchLabels: { app: 'web' } } } };
-  const { steps } = await planDrains({ poddisruptionbudgets: [budget] });
-  expect(steps[0]?.details?.at(-1)).toMatch(/^is blocked by .*PodDisruptionBudget web allows no eviction/);
+  const { steps, warnings } = await planDrains({ poddisruptionbudgets: [budget] });
+  expect(warnings).toContainEqual(expect.stringMatching(/^the drain of w1 is blocked by /));
+  expect(steps[0]?.details?.at(-2)).toMatch(/^is blocked by .*PodDisruptionBudget web allows no eviction/);
 });
 
 it('says once that it does not know, if the Services cannot be listed', async () => {
   const { steps, warnings } = await planDrains({ services: 500 });
-  expect(steps[0]?.details).toEqual([expect.stringMatching(/^evicts 2 pods/)]);
+  expect(steps[0]?.details).toEqual([
+    expect.stringMatching(/^evicts 2 pods/),
+    expect.stringMatching(/^at the end, evicts/),
+  ]);
   expect(warnings).toEqual([expect.stringMatching(/^it is unknown which Services .*could not list services/)]);
 });
 
