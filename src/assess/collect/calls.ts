@@ -19,13 +19,13 @@ const candidates = new WeakMap<object, { settings: string[][]; start: StartNeeds
 
 function hostsIn(name: string, value: string): string[] {
   const isHost = NAMES_HOST.test(name);
-  if (value.length > LONGEST_VALUE || !(isHost || /:\/\/|:\d|\.svc|host=/i.test(value)) || IGNORED.test(name))
-    return [];
+  if (value.length > LONGEST_VALUE || !(isHost || /:\/\/|:\d|\.svc|=/.test(value)) || IGNORED.test(name)) return [];
   const withoutUsers = value.toLowerCase().replace(/\/\/\S*@/g, '//');
   return withoutUsers.split(/[\s,;"'()[\]]+/).flatMap((word) => {
     const [, key = '', rest = ''] = /^(?:([\w.-]+)=)*(?:[^/]*@)?(.*)$/s.exec(word) ?? [];
     const [, scheme, host, port = ''] = (!IGNORED.test(key) && ADDRESS.exec(rest)) || [];
-    const isNamed = key === '' ? isHost : NAMES_HOST.test(key);
+    // A flag such as --publish-service names an object, and no host.
+    const isNamed = key === '' ? isHost : NAMES_HOST.test(key) && !/service$/.test(key);
     return host !== undefined && (scheme || port || isNamed || host.includes('.svc')) ? host + port : [];
   });
 }

@@ -26,7 +26,7 @@ export function recordPod(pod: V1Pod): RecordedPod[] {
     node: spec.nodeName || undefined,
     ready: noStatus || readySince(pod) !== undefined,
     noStatus: noStatus || undefined,
-    address: spec.hostNetwork ? undefined : status?.podIP,
+    address: status?.podIP,
     terminating: metadata?.deletionTimestamp ? true : undefined,
     owner: isMirror && spec.nodeName ? { kind: 'Node', name: spec.nodeName } : controllerOf(metadata),
     requests: requestsOf(pod, spec),

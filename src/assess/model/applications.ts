@@ -145,7 +145,7 @@ class Harms {
     const unknown = entry.unserved
       ? `the controller of ${idOf(entry.unserved)} was not found`
       : empty && !down
-        ? `Service ${keyOf(empty.name)} has no pods: check its selector`
+        ? `Service ${keyOf(empty.name)} has no pods: check its selector and replicas`
         : isUnjudged
           ? 'no pod is behind it'
           : unread?.why;

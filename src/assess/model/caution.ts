@@ -19,6 +19,7 @@ import { DATA_IMAGE, DATA_PORTS, DATA_TOOL } from './known.ts';
 import { layoutOf } from './layout.ts';
 import { annotationOf, knownOf, mainImage, memberSetOf } from './patterns.ts';
 import { meets, requirementsOf } from './selectors.ts';
+import { volumesOf } from './volumes.ts';
 
 const SINGLETON_NAME =
   /(^|-)(scheduler|cron|beat|singleton|master|primary|leader|operator|controller|bot|migrat\w+)($|-)/;
@@ -31,6 +32,8 @@ export function databaseSign({ spec, workload }: Group): string | undefined {
   return port === undefined ? undefined : `listens on port ${port}`;
 }
 
+const hasVolume = ({ spec }: Group): boolean => !!(spec.claims?.length || spec.storage?.includes('inline'));
+
 export function isEmptied(group: Group): boolean {
   return (
     group.spec.storage?.some((one) => /Dir$/.test(one)) === true &&
@@ -39,11 +42,12 @@ export function isEmptied(group: Group): boolean {
   );
 }
 
-/** Completes "It …". Leader election and `independent` overrule what is likely. `isWary`: any emptyDir counts. */
+/** Completes "It …". Leader election and `independent` overrule what is likely. `isWary`: any volume counts. */
 export function stateSign(group: Group, isWary = true): string | undefined {
   const { spec, workload } = group;
   if (spec.storage?.includes('hostPath')) return 'keeps data in a hostPath, which stays on its node';
-  if (spec.claims?.length || spec.storage?.includes('inline')) return 'has a volume';
+  const isShared = !volumesOf(group).singleWriter && !spec.uses?.some((one) => /Disk|Volume/.test(one));
+  if (hasVolume(group) && (isWary || !isShared)) return 'has a volume';
   if (workload.controller === 'stateful' || memberSetOf(group))
     return databaseSign(group) ?? 'has pods with an identity';
   if (annotationOf(workload) === 'independent' || spec.electsLeader) return undefined;
@@ -85,12 +89,14 @@ export function singletonSign(group: Group): string | undefined {
   if (annotationOf(workload) === 'singleton') return 'is annotated as a singleton';
   if (replicasOf(workload) > 1 || annotationOf(workload) === 'independent' || spec.electsLeader) return undefined;
   if (workload.recorded?.strategy === 'Recreate') return 'has the strategy Recreate';
+  if (hasVolume(group)) return 'writes to a shared volume';
   if (spec.tunnel) return undefined;
   const workers = workersOf(group)?.workload.name.name;
   if (workers) return `may coordinate ${workers}, which runs the same image`;
   const isReached = subjects.some(({ service }) => service && isExposed(service));
   if (!isReached && SINGLETON_NAME.test(workload.name.name))
     return 'is named like a singleton, and no flag shows leader election';
+  if (!isSeen(group.cluster.recording, 'services', spec.namespace)) return 'may work by itself: Services were not seen';
   return subjects.some(({ service, isDetail }) => service && !isDetail)
     ? undefined
     : 'has no Service, so it works by itself';
@@ -136,8 +142,8 @@ export function replicaCautions(group: Group): string[] {
   const { cluster, spec } = group;
   const scaler = autoscalerOf(group);
   if (scaler !== undefined) {
-    const where = scaler.manager ? ` ${whereToChange(scaler.manager)}` : '';
-    return [`HorizontalPodAutoscaler ${scaler.name} sets the replicas: raise its minReplicas to 2.${where}`];
+    const where = scaler.manager ? [whereToChange(scaler.manager)] : [];
+    return [`HorizontalPodAutoscaler ${scaler.name} sets the replicas: raise its minReplicas to 2.`, ...where];
   }
   if (isDns(group) && cluster.groups.some((one) => /cluster-proportional-autoscaler/.test(mainImage(one.spec))))
     return ['The DNS autoscaler sets the replicas: set preventSinglePointFailure in its ConfigMap.'];

@@ -104,7 +104,7 @@ export function withoutPods(cluster: Cluster, entry: Entry): Subject | undefined
 const webhookServices = memo(
   ({ recording }: Cluster) => new Set(itemsOf(recording, 'webhooks').map(({ service }) => service)),
 );
-const CONTROLLER_NAME = /(^|[-/])(operator|controllers?|provisioner|controller-manager)$/;
+const CONTROLLER_NAME = /(^|[-/])(operator|controllers?|provisioner|autoscaler|controller-manager)$/;
 
 /** Only the API server calls it, or nobody. */
 function hasNoClients({ service, groups }: Subject, cluster: Cluster): boolean {

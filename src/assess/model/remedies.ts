@@ -59,7 +59,7 @@ export function advice(kind: string, { name }: Named, title: string, action: str
 function offer(remedy: Remedy, patch: NonNullable<Remedy['patch']>, edit: Edit, cautions: readonly string[]): Remedy {
   return cautions.length === 0
     ? { ...remedy, patch, edit }
-    : { ...remedy, draft: patch, edit, note: cautions.join(' ') };
+    : { ...remedy, draft: patch, edit, note: [...new Set(cautions)].join(' ') };
 }
 
 /** Advice without a patch still says where the change belongs. */

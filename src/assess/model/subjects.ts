@@ -47,8 +47,8 @@ export function describe(cluster: Cluster, subject: Subject): Description {
   });
 }
 
-/** With these causes, another replica could not be scheduled either. */
-const NEEDS_OWN_FIX = new Set(['insufficient-resources', 'taints', 'node-affinity', 'node-name']);
+/** With these causes, another replica could not be scheduled either, or would only hide a deadlock. */
+const NEEDS_OWN_FIX = /^(insufficient-resources|taints|node-affinity|node-name|spread|webhook.*)$/;
 
 function outage(subject: Subject, forecasts: Forecasts): Verdict {
   const { group, forecast } = forecasts.best(subject);
@@ -60,8 +60,8 @@ function outage(subject: Subject, forecasts: Forecasts): Verdict {
   }
   const spread = replicate(group, subject);
   if (forecast.outcome !== 'returns') {
-    const isOwn =
-      forecast.remedies.length > 0 && (forecast.remedies.some(({ edit }) => edit) || NEEDS_OWN_FIX.has(forecast.cause));
+    // Another replica ends the outage. The forecast's own fix only lets the pod return.
+    const isOwn = forecast.remedies.length > 0 && NEEDS_OWN_FIX.test(forecast.cause);
     const remedies = isOwn ? forecast.remedies : [...spread, ...forecast.remedies];
     return { ...forecast, ...stops, remedies };
   }

@@ -189,7 +189,9 @@ function remarks(screen: Screen): string[] {
     'and',
     5,
   );
-  const texts = report.unknowns.filter((each) => !folded.includes(each)).map(words.unknownWords);
+  const texts = report.unknowns
+    .filter((each) => !folded.includes(each) && (limits === ALL || !each.subject))
+    .map(words.unknownWords);
   const unknowns = [...(kinds ? [`Not seen, or only in part: ${kinds}`] : []), ...texts].map((text) =>
     signed('unknown', text, theme),
   );

@@ -132,6 +132,7 @@ describe('a recording', () => {
   it.each([
     ['DB_ADDR', 'db:5432', ['shop/db']],
     ['DB_HOST', 'db', ['shop/db']],
+    ['XDS_ADDRESS', 'db', ['shop/db']],
     ['DSN', `postgres://me:${SECRET}/x@db-0.db.shop.svc.cluster.local/shop?a=b`, ['shop/db']],
     ['DSN', `host=db password=${SECRET}`, ['shop/db']],
     ['UPSTREAMS', `http://api.pay/v1,${SECRET}:80`, ['pay/api']],

@@ -21,6 +21,7 @@ const ALL = ['w1', 'w2', 'w3'];
 const NODES = shop().filter(({ kind, metadata }) => kind === 'Node' && ALL.includes(metadata?.name ?? ''));
 const EXPOSED = { type: 'LoadBalancer' };
 const CLAIM = { volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }] };
+const NFS = { volumes: [{ name: 'maps', nfs: { server: '192.0.2.200' } }] };
 type Parts = (ApiObject | ApiObject[])[];
 
 const recorded = (...parts: Parts) => ({
@@ -165,6 +166,14 @@ describe('the first fix', () => {
     ['data', 'replicate', false, dir('a', '/data')],
     ['leader election', 'scale-over-zones', true, dir('a', '/data', { args: ['--leader-elect'] })],
     ["a database's console", 'scale-over-zones', true, web(['w1'], { image: 'redis-ui' })],
+    ['a shared volume', 'singleton', false, web(['w1'], {}, NFS)],
+    ['a shared volume and a leader', 'scale-over-zones', false, web(['w1'], { args: ['--election-id=a'] }, NFS)],
+    [
+      'an endless toleration',
+      'scale-over-zones',
+      true,
+      web(['w1'], {}, { tolerations: [{ operator: 'Exists', effect: 'NoExecute' }] }),
+    ],
     ['a coordinator', 'singleton', false, beside('query')],
     ['a web server beside workers', 'scale-over-zones', true, beside('query-web')],
     ['a tunnel', 'scale-over-zones', false, withoutService(app('edge', ['w1'], { args: ['tunnel', 'run'] }))],
