@@ -10,6 +10,7 @@ export const HOST_PACKAGES: readonly string[] = DISTRIBUTIONS.flatMap(({ package
 interface Duties {
   /** Absent if the machine is no load balancer. */
   readonly balancer?: 'haproxy' | 'nginx';
+  readonly hasNodeBalancer?: boolean;
   readonly isControlPlane: boolean;
   /** Backups are copied to a bucket. */
   readonly hasBucket: boolean;
@@ -18,10 +19,11 @@ interface Duties {
 /** Sorted. */
 export function missingPackages(
   facts: MachineFacts,
-  { balancer, isControlPlane, hasBucket }: Duties,
+  { balancer, hasNodeBalancer, isControlPlane, hasBucket }: Duties,
 ): readonly string[] {
   const purposes: Purpose[] = ['node'];
   if (balancer !== undefined) purposes.push(balancer, 'virtual-ip');
+  if (hasNodeBalancer && balancer !== 'haproxy') purposes.push('haproxy');
   if (isControlPlane) purposes.push('encryption');
   if (isControlPlane && hasBucket) purposes.push('bucket');
   const wanted = purposes.flatMap((purpose) => distributionOf(facts.os).packages?.names[purpose] ?? []);

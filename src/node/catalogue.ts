@@ -17,6 +17,7 @@ import { machineFiles } from './components/machine-files.ts';
 import { controllerManagerMetrics, schedulerMetrics } from './components/metrics-sockets.ts';
 import { network } from './components/network.ts';
 import { nginx } from './components/nginx.ts';
+import { nodeBalancer } from './components/node-balancer.ts';
 import { exporter } from './components/node-exporter.ts';
 import { localApiServerRouting } from './components/own-server.ts';
 import { podNetwork } from './components/pod-network.ts';
@@ -44,6 +45,7 @@ export const CATALOGUE: readonly Component[] = [
   machineFiles,
   defragmentation,
   etcdService,
+  nodeBalancer,
   staticPods,
   kubelet,
   haproxy,

@@ -7,6 +7,8 @@ export interface EndpointFacts {
   readonly served: readonly string[];
   /** The content of each file in ENDPOINT_PENDING_DIR, by name. */
   readonly pending: Readonly<Record<string, string>>;
+  /** Each API server's status in the node-local load balancer: UP, DOWN … Absent if none responds. */
+  readonly nodeBackends?: Readonly<Record<string, string>>;
 }
 
 /** `records`: the fields of each `endpoint` record after that word. */
@@ -15,7 +17,13 @@ export function parseEndpointFacts(records: readonly (readonly string[])[]): { r
   const of = (kind: string) =>
     records.flatMap(([first, key = '', value = '']) => (first === kind ? [[key, value]] : []));
   const served = Object.keys(Object.fromEntries(of('served')));
+  const backends = of('backend');
   return {
-    endpoint: { servers: Object.fromEntries(of('server')), served, pending: Object.fromEntries(of('pending')) },
+    endpoint: {
+      servers: Object.fromEntries(of('server')),
+      served,
+      pending: Object.fromEntries(of('pending')),
+      ...(backends.length === 0 ? {} : { nodeBackends: Object.fromEntries(backends) }),
+    },
   };
 }

@@ -20,7 +20,7 @@ export const KNOWN_DIRECTORY_ENTRIES: Readonly<Record<string, string>> = {
   '/etc/cni/net.d': '00-hold.conflist 05-cilium.conflist 10-flannel.conflist',
   '/etc/quorate':
     'cluster cluster.yaml machines formed proxy.env renewal.env stand-in nftables/firewall.nft nftables/masquerade.nft ' +
-    'stopped-*.yaml backup/config backup/recipients backup/identity.* backup/rclone.conf backup/s3-*',
+    'node-balancer.cfg stopped-*.yaml backup/config backup/recipients backup/identity.* backup/rclone.conf backup/s3-*',
   '/var/lib/quorate':
     'written last-good stand-in drills rehearsal restored.json kernel-settings* endpoint/pending endpoint/saved ' +
     'renewal/state.json* restore/snapshot.db restore/etcdutl snapshots/before-v*.db* ' +

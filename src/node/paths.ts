@@ -38,6 +38,8 @@ export const ENDPOINT_PENDING_DIR = '/var/lib/quorate/endpoint/pending';
 /** What an endpoint change has replaced. */
 export const ENDPOINT_SAVED_DIR = '/var/lib/quorate/endpoint/saved';
 export const HAPROXY_STATS_SOCKET = '/var/lib/haproxy/stats';
+export const NODE_BALANCER_CONFIG_PATH = '/etc/quorate/node-balancer.cfg';
+export const NODE_BALANCER_SOCKET = '/run/quorate-node-balancer/stats';
 /** The pod network's configuration for containerd. The node is Ready once it exists. */
 export const CONFLIST_PATH = '/etc/cni/net.d/10-flannel.conflist';
 /** Cilium's agent writes it when it is ready. containerd takes the first file. */

@@ -1,8 +1,4 @@
-// The one table of certificates: issuing, checking and listing all read it. Identities and alternative names are
-// kubeadm's (cmd/kubeadm/app/phases/certs/certlist.go, phases/kubeconfig/kubeconfig.go, util/pkiutil/pki_helpers.go).
-
-import { hostPort } from '../core/host-port.ts';
-import { API_SERVER_PORT } from '../spec/ports.ts';
+import { localApiServerUrl } from '../spec/node-api.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import type { Usage } from './certificate.ts';
 import {
@@ -30,11 +26,6 @@ export interface ExpectedCertificate {
   readonly usages: readonly Usage[];
   /** kubeconfig: the API server's URL in it. */
   readonly server?: string;
-}
-
-/** The API server on a control plane's own machine. */
-export function localApiServerUrl(machine: MachineSpec): string {
-  return `https://${hostPort(machine.address, API_SERVER_PORT)}`;
 }
 
 /**

@@ -1,9 +1,10 @@
 // Issues certificates of the table in expected.ts, as the files that a machine reads.
 import type { FileContent } from '../core/file.ts';
 import type { Redactor } from '../core/redact.ts';
+import { kubeletServer } from '../spec/node-api.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { type Issuer, type KeyPair, loadCa } from './certificate.ts';
-import { type ExpectedCertificate, localApiServerUrl } from './expected.ts';
+import type { ExpectedCertificate } from './expected.ts';
 import { kubeletConf, renderKubeconfig } from './kubeconfig.ts';
 import { type CaName, KUBELET_CLIENT_LINK, KUBELET_SERVER_LINK, PKI_DIR } from './names.ts';
 import { keyPairFiles, type SharedMaterial } from './shared.ts';
@@ -15,16 +16,17 @@ interface IssueOptions {
   readonly redactor?: Redactor;
 }
 
-/** A control plane's kubelet.conf. It contains no secret and never expires. */
-export function controlPlaneKubeletConf(
+/** A node's kubelet.conf. It contains no secret and never expires. */
+export function nodeKubeletConf(
   material: SharedMaterial,
   spec: ClusterSpec,
   machine: MachineSpec,
+  isNodeLocal?: boolean,
 ): FileContent {
   return kubeletConf({
     clusterName: spec.name,
     nodeName: machine.name,
-    server: localApiServerUrl(machine),
+    server: kubeletServer(spec, machine, isNodeLocal),
     caBundle: material.cas.ca.certificate,
   });
 }

@@ -32,6 +32,7 @@ export function clusterFileText(spec: ClusterSpec): string {
       networking: { podSubnet, serviceSubnet, dnsDomain, cni, cilium: cni === 'cilium' ? ciliumOf(cilium) : undefined },
       loadBalancer: {
         type: spec.loadBalancer.type,
+        nodeLocal: spec.loadBalancer.nodeLocal,
         virtualIP: name && vip,
         preferLocal: spec.loadBalancer.preferLocal,
         detectionSeconds: spec.loadBalancer.detectionSeconds,

@@ -115,6 +115,8 @@ ${isLocal ? `  # The machines are in its /24, on a bridge of this host, which ha
   # ${balancerComment(options)}
   loadBalancer:
     type: ${options.loadBalancer ?? 'haproxy'}
+    # Each node balances over the API servers itself, and stays Ready while the endpoint is down.
+    nodeLocal: true
   # An etcd member on each control plane.
   etcd:
     topology: stacked

@@ -1,6 +1,8 @@
 // Ports on the machines of a cluster: upstream's defaults (kubernetes.io, "Ports and Protocols").
 
 export const API_SERVER_PORT = 6443;
+/** On loopback. Talos uses the same port, so values for charts that were written for it fit. */
+export const NODE_BALANCER_PORT = 7445;
 export const ETCD_CLIENT_PORT = 2379;
 export const ETCD_PEER_PORT = 2380;
 /** Plain HTTP: metrics and /health without a client certificate. */

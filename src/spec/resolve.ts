@@ -7,6 +7,7 @@ import { formatCidr, nthAddress, parseCidr, parseIPv4, splitFamilies } from './c
 import { resolveSettings, stringifyArgs } from './component-settings.ts';
 import { DEFAULTS, defaultEndpointPort } from './defaults.ts';
 import { canonicalIPv6, localAddress6, parseCidr6 } from './dual-stack.ts';
+import { NODE_BALANCER } from './node-api.ts';
 import { resolvePreviousEndpoint, takenPortOf } from './previous-endpoints.ts';
 import type { ClusterFile, MachineFile } from './schema.ts';
 import { parseMemory, splitEndpoint } from './syntax.ts';
@@ -42,6 +43,7 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
       networking: resolveNetworking(spec.networking),
       loadBalancer: {
         type: endpoint.isDirect ? 'external' : spec.loadBalancer.type,
+        nodeLocal: spec.loadBalancer.nodeLocal || undefined,
         preferLocal: spec.loadBalancer.preferLocal || undefined,
         detectionSeconds: spec.loadBalancer.detectionSeconds,
       },
@@ -81,7 +83,11 @@ function resolveNames(
 ): Pick<ClusterSpec, 'previousEndpoints' | 'certSANs'> {
   const defaults = { type: spec.loadBalancer.type, machineAddresses, takenPort: takenPortOf(spec) };
   const previous = (spec.previousEndpoints ?? []).map((entry) => resolvePreviousEndpoint(entry, defaults));
-  const more = [...(name === undefined ? [] : [name]), ...previous.map(({ host }) => host)];
+  const more = [
+    ...(name === undefined ? [] : [name]),
+    ...previous.map(({ host }) => host),
+    ...(spec.loadBalancer.nodeLocal ? [NODE_BALANCER.host] : []),
+  ];
   return {
     previousEndpoints: previous.length === 0 ? undefined : previous,
     certSANs: more.length === 0 ? spec.certSANs : [...new Set([...spec.certSANs, ...more])],

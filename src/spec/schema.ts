@@ -6,6 +6,7 @@ import { MAX_TIME_FACTOR } from '../core/time-factor.ts';
 import { MIN_SHUTDOWN_DELAY_SECONDS } from './balancer-timing.ts';
 import { IPV4_PATTERN } from './cidr.ts';
 import { DEFAULTS } from './defaults.ts';
+import { NODE_BALANCER } from './node-api.ts';
 import { adopted } from './schema/adopted.ts';
 import { applications } from './schema/applications.ts';
 import { addon } from './schema/charts.ts';
@@ -75,6 +76,12 @@ const loadBalancer = z.strictObject({
       'checks whether every API server is ready. nginx: NGINX instead, which notices a dead API server only when connections ' +
       'fail. external: your own load balancer at controlPlaneEndpoint, which can then be a name.',
     'haproxy',
+  ),
+  nodeLocal: fieldDocs(
+    z.boolean().optional(),
+    `Each node runs HAProxy at ${NODE_BALANCER.authority} for its kubelet, kube-proxy and pod network, so nodes stay Ready ` +
+      'while the endpoint is down. Changing it drains no node. Default: false.',
+    true,
   ),
   virtualIP: fieldDocs(
     patternString(IPV4_PATTERN, 'is not an IPv4 address').optional(),

@@ -218,6 +218,8 @@ export interface ClusterSpec extends ComponentSettings, ApplicationSettings {
   readonly networking: Networking;
   readonly loadBalancer: {
     readonly type: BalancerType;
+    /** Each node runs HAProxy on loopback for its own components (node-api.ts). */
+    readonly nodeLocal?: boolean;
     /** Control planes prefer their own API server to an external load balancer. */
     readonly preferLocal?: boolean;
     /** Absent: the default. Read it through balancer-timing.ts. */

@@ -27,7 +27,7 @@ import { nodeLabels, nodeTaints } from '../../src/node/node-labels.ts';
 import { toYaml } from '../../src/node/object.ts';
 import { FORMED_PATH } from '../../src/node/paths.ts';
 import { expectedCertificates } from '../../src/pki/expected.ts';
-import { controlPlaneKubeletConf, issueCertificates } from '../../src/pki/issue.ts';
+import { issueCertificates, nodeKubeletConf } from '../../src/pki/issue.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../src/pki/names.ts';
 import { generateSharedMaterial, type SharedMaterial, sharedFiles, sharedPathsOf } from '../../src/pki/shared.ts';
 import {
@@ -255,7 +255,7 @@ async function secretsOf(
   return [
     ...sharedFiles(material).filter(({ path }) => shared.includes(path)),
     ...(await issueCertificates(material, spec, expectedCertificates(spec, machine), { nowMs: now })),
-    ...(machine.role === 'control-plane' ? [controlPlaneKubeletConf(material, spec, machine)] : []),
+    ...(machine.role === 'control-plane' ? [nodeKubeletConf(material, spec, machine)] : []),
   ];
 }
 

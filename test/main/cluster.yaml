@@ -5,6 +5,7 @@ metadata: { name: main }
 spec:
   kubernetesVersion: v1.37.3
   controlPlaneEndpoint: 10.88.0.10:6443
+  loadBalancer: { nodeLocal: true }
   security: { podSecurity: { enforce: baseline }, longLivedTokens: false }
   kubelet: { seccompDefault: true, podPidsLimit: 4096 }
   applicationFailover: fast

@@ -4,6 +4,7 @@ import { managedFilesStep } from '../../change/files/managed-files.ts';
 import { fileGroupInput, startupFileGroup } from '../../change/files/node-groups.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../../change/step.ts';
 import { balancerSteps } from '../../change/steps/load-balancers.ts';
+import { nodeBalancerSteps } from '../../change/steps/node-balancers.ts';
 import type { Toolbox } from '../../change/toolbox.ts';
 import { databaseDeadlineMs } from '../../cluster/etcd/deadline.ts';
 import { connectTo, readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
@@ -48,6 +49,7 @@ export function startApiServers({ meta, material }: RestoreSource): Phase {
     id: 'start-api-servers',
     title: 'Start the API servers',
     plan: (spec, observed) => [
+      ...nodeBalancerSteps(spec, observed),
       ...loadBalancers(spec)
         .filter(({ role }) => role !== 'control-plane')
         .flatMap((machine) => balancerSteps(spec, observed, machine)),

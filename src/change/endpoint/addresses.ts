@@ -6,6 +6,7 @@ import { hostPort } from '../../core/host-port.ts';
 import { findByName, memoizeByObject } from '../../core/per-object.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { apiPortOf, flagOf } from '../../node/layout.ts';
+import { NODE_BALANCER } from '../../spec/node-api.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { splitEndpoint } from '../../spec/syntax.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
@@ -66,6 +67,11 @@ export function oldAddresses(spec: ClusterSpec, observed: Observed): readonly st
     ...allControlPlanes(spec, observed).flatMap((machine) => apiServerAddresses(observed, machine)),
   ];
   return [...new Set(all.flat())].filter((address) => !isCurrent(spec, address));
+}
+
+/** True for the node-local address in a cluster that has switched it off. In an adopted cluster it is the owner's. */
+export function isNodeBalancerEnding(spec: ClusterSpec, address: string): boolean {
+  return address === NODE_BALANCER.authority && !spec.loadBalancer.nodeLocal && isOurs(spec, 'kubelet');
 }
 
 /** Where quorate's load balancer is configured to listen on any machine. */

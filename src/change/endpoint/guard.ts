@@ -2,6 +2,7 @@
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { parseIPv4 } from '../../spec/cidr.ts';
+import { NODE_BALANCER } from '../../spec/node-api.ts';
 import { hasLevel } from '../../spec/owners.ts';
 import { balancerHosts, servedAddresses } from '../../spec/previous-endpoints.ts';
 import { splitEndpoint } from '../../spec/syntax.ts';
@@ -29,6 +30,20 @@ export function refuseEndpointChange(spec: ClusterSpec, observed: Observed): voi
     refuseStartWithoutMachines(spec, observed);
   }
   for (const address of endingAddresses(spec, observed)) refuseEnding(spec, observed, address);
+  if (spec.loadBalancer.nodeLocal) refuseNodeLocalWithoutNodes(spec, observed);
+}
+
+/** A node that returns would get the new pods of kube-proxy and the pod network, but have no load balancer for them. */
+function refuseNodeLocalWithoutNodes(spec: ClusterSpec, observed: Observed): void {
+  const missing = spec.machines
+    .filter((machine) => observed.machines[machine.name]?.state === 'unreachable' && isJoined(observed, machine))
+    .map(({ name }) => name);
+  if (missing.length === 0 || coreClients(spec, observed).some(({ address }) => address === NODE_BALANCER.authority))
+    return;
+  const text = `loadBalancer.nodeLocal cannot be switched on while a node is unreachable: ${someOf(missing)}`;
+  throw new QuorateError('MACHINE_UNREACHABLE', text, {
+    hint: 'start the machine, or undo the edit and replace it first',
+  });
 }
 
 /** Addresses that quorate's load balancer will stop serving. At the endpoint, the owner's takes over. */

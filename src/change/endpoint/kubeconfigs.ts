@@ -9,12 +9,14 @@ import type { Machine } from '../../machines/machine.ts';
 import { apiPortOf } from '../../node/layout.ts';
 import { renderScript } from '../../node/script.ts';
 import setServerScript from '../../node/scripts/set-server.sh';
+import { NODE_BALANCER } from '../../spec/node-api.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import {
   apiServerAddresses,
   isJoined,
+  isNodeBalancerEnding,
   type Kubeconfig,
   type KubeconfigReader,
   kubeconfigsOf,
@@ -53,10 +55,15 @@ function stepsOf(
   return kubeconfigsOf(facts).flatMap((file) => {
     const { path, url, reader, movingFrom } = file;
     const address = addressOfUrl(url) ?? '';
-    const isOld = old.includes(address) && (reader === undefined || !own.includes(address));
+    const isNodeLocal = reader === 'kubelet' && spec.loadBalancer.nodeLocal;
+    const isOld = isNodeLocal
+      ? url !== NODE_BALANCER.url
+      : isNodeBalancerEnding(spec, address) ||
+        (old.includes(address) && (reader === undefined || !own.includes(address)));
     if (!isOld && movingFrom === undefined) return [];
     // A control plane's components use its own API server, which has their version during an upgrade.
-    const to = !isOld ? url : reader !== undefined && local !== undefined ? local : spec.endpoint.url;
+    const direct = reader !== undefined && local !== undefined ? local : spec.endpoint.url;
+    const to = !isOld ? url : isNodeLocal ? NODE_BALANCER.url : direct;
     const about = { id: `${machine.name}/${reader ?? path.split('/').at(-1)}`, machine: machine.name };
     return {
       ...about,

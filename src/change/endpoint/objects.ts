@@ -1,3 +1,4 @@
+import { addonKey } from '../../cluster/kube/addons.ts';
 import {
   type ApiUser,
   HOST_VARIABLE,
@@ -11,12 +12,13 @@ import { rolloutProblem } from '../../cluster/kube/stale-pods.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { waitFor } from '../../core/wait.ts';
+import { NODE_BALANCER } from '../../spec/node-api.ts';
 import { splitEndpoint } from '../../spec/syntax.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
 import { awaitRollouts } from '../steps/cilium-rollout.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { nameOf, oldAddresses, seenMachines, someOf } from './addresses.ts';
+import { isNodeBalancerEnding, nameOf, oldAddresses, seenMachines, someOf } from './addresses.ts';
 import { checkConnected } from './connections.ts';
 import { verifyOrRollBack } from './rollback.ts';
 
@@ -27,12 +29,17 @@ const CONNECT_DEADLINE_MS = 60_000;
 /** Helm or another manager would undo a change, so those objects are left to the owner. */
 export function objectSteps(spec: ClusterSpec, observed: Observed): Step[] {
   const old = oldAddresses(spec, observed);
+  const targetOf = (user: ApiUser): string => {
+    if (spec.loadBalancer.nodeLocal && isNodeAddon(observed, user)) return NODE_BALANCER.authority;
+    const isOld = old.includes(user.address) || isNodeBalancerEnding(spec, user.address);
+    return isOld ? spec.endpoint.authority : user.address;
+  };
   const users = (observed.kube?.apiUsers ?? []).filter(
-    ({ address, moving, manager }) => manager === undefined && (moving !== undefined || old.includes(address)),
+    (user) => user.manager === undefined && (user.moving !== undefined || targetOf(user) !== user.address),
   );
   return users.map((user) => {
-    const isOld = old.includes(user.address);
-    const to = isOld ? spec.endpoint.authority : user.address;
+    const to = targetOf(user);
+    const isOld = to !== user.address;
     const restarts =
       user.readers.length === 0 ? '' : `, restart the pods of ${someOf(user.readers.map(({ name }) => name))}`;
     return {
@@ -44,6 +51,11 @@ export function objectSteps(spec: ClusterSpec, observed: Observed): Step[] {
       run: (ctx, tools) => move(ctx, tools, observed, user, to),
     };
   });
+}
+
+/** Pods of the user's own pod network may be outside the host's network, and cluster-info is for new nodes. */
+function isNodeAddon({ kube }: Observed, { kind, namespace, name, readers }: ApiUser): boolean {
+  return readers.length > 0 && kube?.addons[addonKey({ kind, metadata: { namespace, name } })] !== undefined;
 }
 
 async function move(ctx: Context, tools: Toolbox, observed: Observed, user: ApiUser, to: string): Promise<void> {

@@ -6,17 +6,22 @@ import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { NODE_BALANCER } from '../../spec/node-api.ts';
 import { isOurs, type Part } from '../../spec/owners.ts';
+import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { balancerHosts } from '../../spec/previous-endpoints.ts';
-import { type ClusterSpec, isNode } from '../../spec/types.ts';
+import { type ClusterSpec, type Endpoint, isNode } from '../../spec/types.ts';
 import { reach } from '../kubeadm/check-peers.ts';
 import { type ApiPhase, type Phase, SERIAL_LANE, type Step } from '../step.ts';
+import { forwarderSteps } from '../steps/cluster-objects.ts';
 import {
   allControlPlanes,
   fixOf,
+  isCurrent,
   isJoined,
   nameOf,
   oldAddresses,
+  recordedEndpoint,
   type SeenMachine,
   seenMachines,
 } from './addresses.ts';
@@ -109,7 +114,10 @@ export const MOVE_TO_ENDPOINT: readonly Phase[] = [
   phase(MOVE_PHASE_ID, 'Move clients to the endpoint', (spec, observed) => {
     const objects = objectSteps(spec, observed);
     const count = objects.length + kubeconfigSteps(spec, observed).length + configSteps(spec, observed).length;
-    return count === 0 ? [] : [proofStep(spec, observed), ...objects];
+    return [
+      ...forwarderSteps(spec, observed).map((step) => ({ ...step, lane: SERIAL_LANE })),
+      ...(count === 0 ? [] : [...proofSteps(spec, observed), ...objects]),
+    ];
   }),
   phase('move-kubeconfigs', 'Move kubeconfigs to the endpoint', kubeconfigSteps),
   phase('record-endpoint', 'Record the endpoint', (spec, observed) => [
@@ -117,6 +125,20 @@ export const MOVE_TO_ENDPOINT: readonly Phase[] = [
     ...dnsSteps(spec, observed),
   ]),
 ];
+
+/** A move to the node-local load balancers alone does not need the endpoint, so it works while that is down. */
+function proofSteps(spec: ClusterSpec, observed: Observed): Step[] {
+  if (!spec.loadBalancer.nodeLocal) return [proofStep(spec, observed)];
+  const fix = `open port ${API_SERVER_PORT} of the control planes to all nodes`;
+  const local: Step = {
+    id: 'node-local-proof',
+    lane: SERIAL_LANE,
+    title: `check that every node reaches the API at ${NODE_BALANCER.authority}`,
+    why: 'before any client moves',
+    run: (ctx, { fleet }) => prove(ctx, fleet, observed, NODE_BALANCER, fix),
+  };
+  return isCurrent(spec, recordedEndpoint(observed)) ? [local] : [proofStep(spec, observed), local];
+}
 
 function proofStep(spec: ClusterSpec, observed: Observed): Step {
   const old = oldAddresses(spec, observed);
@@ -130,7 +152,7 @@ function proofStep(spec: ClusterSpec, observed: Observed): Step {
       ...(await unservedWarnings(ctx, fleet, observed)),
       ...left.map((user) => ({ warning: `${nameOf(user)} keeps ${user.address}: ${fixOf(spec, user)}` })),
     ],
-    run: (ctx, { fleet }) => prove(ctx, fleet, observed),
+    run: (ctx, { fleet }) => prove(ctx, fleet, observed, spec.endpoint, endpointFix(spec)),
   };
 }
 
@@ -143,8 +165,14 @@ async function unservedWarnings(ctx: Context, fleet: Fleet, observed: Observed):
   return [{ warning: `nothing serves ${endpoint.authority}, so the run will stop here: ${fix}` }];
 }
 
-async function prove(ctx: Context, fleet: Fleet, observed: Observed): Promise<void> {
-  const { endpoint, machines, loadBalancer } = fleet.spec;
+function endpointFix({ endpoint, loadBalancer }: ClusterSpec): string {
+  return loadBalancer.type === 'external'
+    ? 'make your load balancer pass TCP to the control planes'
+    : `open port ${endpoint.port} and VRRP in your firewalls, and check that the network allows a virtual IP`;
+}
+
+async function prove(ctx: Context, fleet: Fleet, observed: Observed, endpoint: Endpoint, fix: string): Promise<void> {
+  const { machines } = fleet.spec;
   const planes = seenMachines(observed, allControlPlanes(fleet.spec, observed));
   for (const plane of planes) await awaitOwnCertificate(ctx, fleet, plane);
   const ca = planes.map(({ facts }) => facts.certificates[facts.layout.caFile]).find((pem) => pem !== undefined);
@@ -157,10 +185,6 @@ async function prove(ctx: Context, fleet: Fleet, observed: Observed): Promise<vo
     ),
   ).catch((cause: unknown) => {
     if (!hasCode(cause, 'WAIT_TIMED_OUT')) throw cause;
-    const fix =
-      loadBalancer.type === 'external'
-        ? 'make your load balancer pass TCP to the control planes'
-        : `open port ${endpoint.port} and VRRP in your firewalls, and check that the network allows a virtual IP`;
     throw new QuorateError('WAIT_TIMED_OUT', messageOf(cause), { cause, hint: `${fix}; then run: quorate up` });
   });
 }

@@ -74,7 +74,10 @@ export async function requireUpgradedControlPlanes(ctx: Context, tools: Toolbox,
 
 /** Brings back the machines that an interrupted run has left out of service, unless their change will. Pure. */
 export function leftoverSteps(spec: ClusterSpec, observed: Observation, backend: Backend): readonly Step[] {
-  const balancers = loadBalancers(spec).map(({ name }) => observed.machines[name]?.facts?.backends ?? {});
+  const balancers = [
+    ...loadBalancers(spec).map(({ name }) => observed.machines[name]?.facts?.backends ?? {}),
+    ...Object.values(observed.machines).map(({ facts }) => facts?.endpoint?.nodeBackends ?? {}),
+  ];
   return spec.machines.filter(isNode).flatMap((machine): Step[] => {
     const { name } = machine;
     const { facts, node, member } = clusterView(spec, observed).machine(name);

@@ -1,7 +1,13 @@
 // Drains an API server in HAProxy before it stops, so that open connections can finish. NGINX has no such command.
 
+import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
+import { withLeavingMachines } from '../../machines/fleet.ts';
+import type { Machine } from '../../machines/machine.ts';
+import { runsThere } from '../../node/component.ts';
+import { nodeBalancer, otherServers } from '../../node/components/node-balancer.ts';
+import { HAPROXY_STATS_SOCKET, NODE_BALANCER_SOCKET } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import tellHaproxy from '../../node/scripts/tell-haproxy.sh';
 import { loadBalancers } from '../../spec/types.ts';
@@ -13,6 +19,7 @@ import type { Toolbox } from '../toolbox.ts';
  */
 const OUT = ['set server % state drain', 'disable health %'];
 const IN = ['enable health %', 'set server % state ready'];
+const MACHINES_AT_ONCE = 32;
 
 /** For work that slows an API server down, but does not restart it. */
 export async function withoutBalancerTraffic<T>(
@@ -37,25 +44,54 @@ export async function returnToBalancers(ctx: Context, tools: Toolbox, machine: s
   await tellBalancers(ctx, tools, machine, IN);
 }
 
+/** Keeps a control plane's kubelet away from other API servers during `work`: it must not be newer than they are. */
+export async function withOwnServerOnly<T>(
+  ctx: Context,
+  { fleet }: Toolbox,
+  machine: string,
+  work: () => Promise<T>,
+): Promise<T> {
+  const others = otherServers(withLeavingMachines(fleet.spec, fleet.leaving), machine);
+  const set = (state: string) =>
+    tell(ctx, fleet.machine(machine), [NODE_BALANCER_SOCKET], others, [`set server % state ${state}`]);
+  await set('drain');
+  try {
+    return await work();
+  } finally {
+    if (!ctx.signal.aborted) await set('ready');
+  }
+}
+
 async function tellBalancers(
   ctx: Context,
-  tools: Toolbox,
+  { fleet }: Toolbox,
   machine: string,
   commands: readonly string[],
 ): Promise<void> {
-  const { fleet } = tools;
-  await Promise.all(
-    loadBalancers(fleet.spec).map(async ({ name }) => {
-      try {
-        await fleet
-          .machine(name)
-          .exec(ctx, ['sh', '-c', renderScript(tellHaproxy), 'rotation', machine, ...commands], { timeoutMs: 10_000 });
-      } catch (error) {
-        if (ctx.signal.aborted) throw error;
-        ctx.emit('note', {
-          text: `cannot update backend ${machine} in the load balancer on ${name}: ${messageOf(error)}`,
-        });
-      }
-    }),
-  );
+  const { spec } = fleet;
+  await mapLimit(spec.machines, MACHINES_AT_ONCE, async (host) => {
+    const sockets = [
+      ...(runsThere(nodeBalancer, spec, host) ? [NODE_BALANCER_SOCKET] : []),
+      ...(loadBalancers(spec).includes(host) ? [HAPROXY_STATS_SOCKET] : []),
+    ];
+    if (sockets.length > 0) await tell(ctx, fleet.machine(host.name), sockets, [machine], commands);
+  });
+}
+
+async function tell(
+  ctx: Context,
+  host: Machine,
+  sockets: readonly string[],
+  servers: readonly string[],
+  commands: readonly string[],
+): Promise<void> {
+  const script = renderScript(tellHaproxy, { SOCKETS: sockets.join(' ') });
+  try {
+    await host.exec(ctx, ['sh', '-c', script, 'rotation', servers.join(' '), ...commands], { timeoutMs: 10_000 });
+  } catch (error) {
+    if (ctx.signal.aborted) throw error;
+    ctx.emit('note', {
+      text: `cannot update backend ${servers.join(', ')} in the load balancer on ${host.name}: ${messageOf(error)}`,
+    });
+  }
 }

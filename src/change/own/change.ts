@@ -8,11 +8,13 @@ import type { Context } from '../../core/context.ts';
 import { ifPresent } from '../../core/reading.ts';
 import { staticPodDigests } from '../../node/components/static-pods.ts';
 import { ADMISSION_CONFIG_PATH, API_SERVER_MANIFEST, ETCD_MANIFEST } from '../../node/paths.ts';
-import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
+import { type ClusterSpec, controlPlanes, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
+import { parseVersion } from '../../spec/versions.ts';
 import { explainFiles } from '../files/changed-lines.ts';
 import { type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
 import type { Attempt, Change } from '../lifecycle/backend.ts';
 import { type HealthyState, waitUntilHealthy } from '../machine/await-node.ts';
+import { withOwnServerOnly } from '../machine/balancer-rotation.ts';
 import { hasEtcdVersionSkew, prepareEtcdVersion } from '../machine/etcd-version.ts';
 import { explainEarlyStop } from '../machine/external-balancer.ts';
 import { incompletePlan } from '../machine/warn-of.ts';
@@ -107,8 +109,11 @@ async function begin(ctx: Context, tools: Toolbox, input: FileGroupInput, change
     apply: async () => {
       const wanted = wantedState(spec, machine, input);
       await allowEtcdVersion(ctx, tools, input, wanted);
-      await applyChange(ctx, tools, input, change, reset.files);
-      await waitUntilHealthy(ctx, tools, wanted);
+      const work = async () => {
+        await applyChange(ctx, tools, input, change, reset.files);
+        await waitUntilHealthy(ctx, tools, wanted);
+      };
+      await (couldReachOlderServer(input) ? withOwnServerOnly(ctx, tools, machine.name, work) : work());
     },
     diagnose: () => explainFailure(ctx, remote, machine, change),
     rollBack: async () => {
@@ -120,6 +125,16 @@ async function begin(ctx: Context, tools: Toolbox, input: FileGroupInput, change
     },
     finish: () => discardRollbackState(ctx, remote),
   };
+}
+
+/** True for a control plane with a node-local load balancer, while another one has a different minor version. */
+function couldReachOlderServer({ spec, observed, machine }: FileGroupInput): boolean {
+  if (!spec.loadBalancer.nodeLocal || machine.role !== 'control-plane') return false;
+  const { minor } = parseVersion(spec.kubernetesVersion) ?? {};
+  return controlPlanes(spec).some(({ name }) => {
+    const version = clusterView(spec, observed).machine(name).node?.version;
+    return name !== machine.name && version !== undefined && parseVersion(version)?.minor !== minor;
+  });
 }
 
 function wantedState(spec: ClusterSpec, machine: MachineSpec, input: FileGroupInput): HealthyState {

@@ -14,6 +14,7 @@ import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import { retireObjectSteps } from '../steps/cluster-objects.ts';
 import { unpinSteps } from '../steps/images.ts';
 import { balancerSteps } from '../steps/load-balancers.ts';
+import { nodeBalancerSteps, retireNodeBalancerSteps } from '../steps/node-balancers.ts';
 import { plainSnapshotSteps } from '../steps/plain-snapshots.ts';
 import { recordSteps } from '../steps/record.ts';
 import { networkSteps } from '../steps/software.ts';
@@ -34,6 +35,7 @@ export const finishChange: Phase = {
         const facts = observed.machines[machine.name]?.facts;
         return facts === undefined ? [] : unpinSteps(spec, machine, facts);
       }),
+      ...retireNodeBalancerSteps(spec, observed),
       ...plainSnapshotSteps(spec, observed),
       ...retireObjectSteps(spec, observed),
       ...recordSteps(spec, observed, before),
@@ -47,7 +49,11 @@ function closeSteps(spec: ClusterSpec, seen: Observed, machine: MachineSpec): St
   const observed = { ...seen, leaving: seen.leaving.filter((other) => !gone.includes(other)) };
   const input = gone.length === 0 ? undefined : fileGroupInput(spec, observed, machine);
   if (input === undefined || seen.machines[machine.name]?.facts === undefined) return [];
-  return [...networkSteps(input), ...balancerSteps(spec, observed, machine, SERIAL_LANE)];
+  return [
+    ...networkSteps(input),
+    ...nodeBalancerSteps(spec, observed, [machine]),
+    ...balancerSteps(spec, observed, machine, SERIAL_LANE),
+  ];
 }
 
 /**

@@ -3,6 +3,7 @@ import { finishEndpoint, MOVE_TO_ENDPOINT, serveEndpoint } from '../endpoint/pha
 import { JOIN_PHASES } from '../kubeadm/join.ts';
 import { UPGRADE_PHASES } from '../kubeadm/upgrade.ts';
 import type { Phase } from '../step.ts';
+import { updateNodeBalancers } from '../steps/node-balancers.ts';
 import { shareMachineFiles } from '../steps/share-files.ts';
 import { markMachines, requireManage, shareBackupKey, startTimers } from './adopt-machines.ts';
 import { announceChange } from './announce-change.ts';
@@ -73,6 +74,7 @@ export const PHASES: readonly Phase[] = [
   ...throughKubeadm(...UPGRADE_PHASES),
 
   ...ours('pki', prepareMachines),
+  ...ours('kubelet', updateNodeBalancers),
   ...ours('control-plane', startControlPlane, joinControlPlanes, rollControlPlanes, ...MOVE_TO_ENDPOINT),
   ...ours('cluster-objects', formCluster),
   // A machine that was out of service may have had no change to make.

@@ -8,6 +8,7 @@ import { type FileGroupInput, fileGroupInput, startupFileGroup } from '../files/
 import { firstStartStep } from '../own/first-start.ts';
 import type { Phase, Step } from '../step.ts';
 import { balancerSteps, isLoadBalancerReady } from '../steps/load-balancers.ts';
+import { nodeBalancerSteps } from '../steps/node-balancers.ts';
 
 /** Starts all control planes that are down or new at once. etcd members find each other through a static list. */
 export const startControlPlane: Phase = {
@@ -20,6 +21,7 @@ export const startControlPlane: Phase = {
     refuseLostMembers(spec, observed);
     refuseTotalLoss(spec, observed);
     return [
+      ...(clusterView(spec, observed).life === 'new' ? nodeBalancerSteps(spec, observed) : []),
       ...spec.machines.filter(({ role }) => role === 'etcd').flatMap((machine) => memberSteps(spec, observed, machine)),
       ...balancersAlone(spec).flatMap((machine) => newBalancerSteps(spec, observed, machine)),
       ...controlPlanes(spec).flatMap((machine) => planeSteps(spec, observed, machine)),

@@ -5,7 +5,7 @@ import { QuorateError } from '../../core/errors.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { caBundleDigest } from '../../pki/inspect.ts';
-import { controlPlaneKubeletConf, issueCertificates } from '../../pki/issue.ts';
+import { issueCertificates } from '../../pki/issue.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH, SHARED_PATHS } from '../../pki/names.ts';
 import { certificatesToIssue } from '../../pki/problems.ts';
 import { NEEDS_RESTART_TO_RELOAD } from '../../pki/serving.ts';
@@ -13,6 +13,7 @@ import { machinesWithSharedPki, sharedFiles, sharedPathsOf } from '../../pki/sha
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
+import { renderKubeletConf } from './kubelet-conf.ts';
 import { awaitReloaded } from './reloaded.ts';
 import { currentRotation, isRotationFileNeeded, unfinishedRotationError } from './rotation-state.ts';
 
@@ -159,7 +160,7 @@ export async function issueLeafCertificates(
   const material = await tools.shared(ctx);
   const files = await issueCertificates(material, spec, wanted, { redactor: ctx.redactor });
   const remote = tools.fleet.machine(machine.name);
-  const conf = machine.role === 'control-plane' ? [controlPlaneKubeletConf(material, spec, machine)] : [];
+  const conf = machine.role === 'control-plane' ? [await renderKubeletConf(ctx, tools, spec, machine)] : [];
   await remote.writeFiles(ctx, [...files, ...conf]);
   if (files.some(({ path }) => path === KUBELET_CLIENT_LINK.target)) {
     await remote.exec(ctx, ['ln', '-sfn', KUBELET_CLIENT_LINK.target, KUBELET_CLIENT_LINK.path]);

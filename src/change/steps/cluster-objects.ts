@@ -58,6 +58,11 @@ export function policySteps(spec: ClusterSpec, observed: Observed): Step[] {
   return stepsAfter('pod-network', spec, observed).flatMap(({ steps }) => steps);
 }
 
+/** What nodes that were joined by hand need before their pods move to the node-local address. */
+export function forwarderSteps(spec: ClusterSpec, observed: Observed): Step[] {
+  return stepsAfter('node-balancers', spec, observed).flatMap(({ steps }) => steps);
+}
+
 /** A step that add-ons share comes with the first of them. */
 function stepsAfter(
   after: Addon['step']['after'],

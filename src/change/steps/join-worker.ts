@@ -5,13 +5,13 @@ import { kubelet } from '../../node/components/kubelet.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { kubeletClientCertificate } from '../../pki/expected.ts';
 import { daysLeftByPath, describeExpiry } from '../../pki/inspect.ts';
-import { kubeletConf } from '../../pki/kubeconfig.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../pki/names.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { componentSteps, type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { issueLeafCertificates } from './certificates.ts';
+import { renderKubeletConf } from './kubelet-conf.ts';
 import { binarySteps, runsNodeOrMember } from './software.ts';
 
 /** Issues a worker's certificate and starts its kubelet. Joined workers are changed by roll-workers. */
@@ -67,13 +67,12 @@ function identitySteps(spec: ClusterSpec, machine: MachineSpec, facts: MachineFa
 async function writeIdentity(ctx: Context, tools: Toolbox, spec: ClusterSpec, machine: MachineSpec): Promise<void> {
   await issueLeafCertificates(ctx, tools, spec, machine, [kubeletClientCertificate(machine)]);
   const caBundle = (await tools.shared(ctx)).cas.ca.certificate;
+  const remote = tools.fleet.machine(machine.name);
+  const ca = { path: certificatePath('ca'), content: caBundle, mode: 0o644 };
+  // A newer file would make the next run reload the node-local load balancer.
+  const hasCa = Buffer.from((await remote.readFile(ctx, ca.path)) ?? '').toString() === caBundle;
   // kubelet.conf comes last, because it shows that the step is complete.
-  await tools.fleet
-    .machine(machine.name)
-    .writeFiles(ctx, [
-      { path: certificatePath('ca'), content: caBundle, mode: 0o644 },
-      kubeletConf({ clusterName: spec.name, nodeName: machine.name, server: spec.endpoint.url, caBundle }),
-    ]);
+  await remote.writeFiles(ctx, [...(hasCa ? [] : [ca]), await renderKubeletConf(ctx, tools, spec, machine)]);
   // The kubelet starts next, and needs a ready API server.
   await tools.kube(ctx);
 }

@@ -37,7 +37,7 @@ export function balancerSteps(
     // Remove unused components first, keepalived before the rest so that the virtual IP moves away. HAProxy and NGINX
     // would otherwise listen on the same address.
     ...[...BALANCERS].reverse().flatMap((component) => (runs(component) ? [] : componentSteps(input, [component]))),
-    ...caSteps(spec, observed, machine, input.facts),
+    ...(runsThere(haproxy, spec, machine) ? caSteps(spec, observed, machine, input.facts) : []),
     ...componentSteps(input, BALANCERS.filter(runs), about),
   ].map((step) => ({ ...step, lane }));
 }
@@ -49,9 +49,9 @@ export function isLoadBalancerReady(spec: ClusterSpec, observed: Observation, ma
   return wanted.every((unit = '') => units[unit]?.active);
 }
 
-/** HAProxy on a dedicated machine needs the CA certificate. Control planes have it, and NGINX does not inspect TLS. */
-function caSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec, facts: MachineFacts): Step[] {
-  if (!runsThere(haproxy, spec, machine) || machine.role === 'control-plane') return [];
+/** HAProxy needs the CA certificate for its checks. Control planes have it. */
+export function caSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec, facts: MachineFacts): Step[] {
+  if (machine.role === 'control-plane') return [];
   const seen = facts.files[CA_CERT_PATH]?.sha256;
   const holder = controlPlanes(spec)
     .map(({ name }) => {
@@ -71,7 +71,7 @@ function caSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec,
       run: async (ctx, tools) => {
         const copy =
           holder && !isOurs(spec, 'pki') && (await tools.fleet.machine(holder.name).readFile(ctx, holder.path));
-        await writeCa(ctx, tools, machine.name, copy || (await tools.shared(ctx)).cas.ca.certificate, seen);
+        await writeCa(ctx, tools, machine, copy || (await tools.shared(ctx)).cas.ca.certificate, seen);
       },
     },
   ];
@@ -80,7 +80,7 @@ function caSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec,
 async function writeCa(
   ctx: Context,
   tools: Toolbox,
-  name: string,
+  { name, role }: MachineSpec,
   content: string | Uint8Array,
   seen: string | undefined,
 ): Promise<void> {
@@ -88,5 +88,6 @@ async function writeCa(
   const machine = tools.fleet.machine(name);
   await machine.writeFiles(ctx, [{ path: CA_CERT_PATH, content, mode: 0o644 }]);
   // HAProxy reads the CA certificate only on start or reload. This is a no-op if HAProxy is not running yet.
-  if (seen !== undefined) await machine.exec(ctx, ['systemctl', 'try-reload-or-restart', 'haproxy.service']);
+  if (seen !== undefined && role === 'loadbalancer')
+    await machine.exec(ctx, ['systemctl', 'try-reload-or-restart', 'haproxy.service']);
 }

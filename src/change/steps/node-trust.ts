@@ -7,11 +7,11 @@ import type { MachineFacts } from '../../node/facts.ts';
 import { type ExpectedCertificate, kubeletCertificates } from '../../pki/expected.ts';
 import { caBundleDigest, isIssuedBy } from '../../pki/inspect.ts';
 import { issueCertificates } from '../../pki/issue.ts';
-import { kubeletConf } from '../../pki/kubeconfig.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH, KUBELET_SERVER_LINK } from '../../pki/names.ts';
 import { type ClusterSpec, controlPlanes, isNode, type MachineSpec } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
+import { renderKubeletConf } from './kubelet-conf.ts';
 
 const CA_PATH = certificatePath('ca');
 
@@ -68,12 +68,14 @@ async function writeTrust(
   const remote = tools.fleet.machine(machine.name);
   const caBundle = material.cas.ca.certificate;
   const pems = await issueCertificates(material, spec, leaves, { redactor: ctx.redactor });
-  const about = { clusterName: spec.name, nodeName: machine.name, server: spec.endpoint.url, caBundle };
   await remote.writeFiles(ctx, pems);
   for (const { path, target } of [KUBELET_CLIENT_LINK, KUBELET_SERVER_LINK]) {
     if (pems.some((file) => file.path === target)) await remote.exec(ctx, ['ln', '-sfn', target, path]);
   }
   // Control planes get these files with their other certificates. The CA bundle is last: it marks the step complete.
   if (machine.role !== 'worker') return;
-  await remote.writeFiles(ctx, [kubeletConf(about), { path: CA_PATH, content: caBundle, mode: 0o644 }]);
+  await remote.writeFiles(ctx, [
+    await renderKubeletConf(ctx, tools, spec, machine),
+    { path: CA_PATH, content: caBundle, mode: 0o644 },
+  ]);
 }

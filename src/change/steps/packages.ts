@@ -1,6 +1,8 @@
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { installPackages, missingPackages } from '../../machines/packages.ts';
+import { runsThere } from '../../node/component.ts';
+import { nodeBalancer } from '../../node/components/node-balancer.ts';
 import { proxyVariables } from '../../node/proxy.ts';
 import { balancerHosts, ownBalancerType } from '../../spec/previous-endpoints.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
@@ -14,6 +16,7 @@ export function packageSteps(spec: ClusterSpec, observed: Observation, machine: 
   const isBalancer = balancerHosts(spec).some(({ name }) => name === machine.name);
   const missing = missingPackages(facts, {
     ...(isBalancer ? { balancer: type } : {}),
+    hasNodeBalancer: runsThere(nodeBalancer, spec, machine),
     isControlPlane: machine.role === 'control-plane',
     hasBucket: spec.etcd.snapshots.s3 !== undefined,
   });

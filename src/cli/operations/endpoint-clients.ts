@@ -80,7 +80,9 @@ export async function withEndpointClients(
   const mayHaveMoved = report.changes > 0 && !isOurs(spec, 'control-plane') && !spec.endpoint.isDirect;
   if (!isMoving && !mayHaveMoved) return result;
   const found = await endpointClients(session, spec);
-  if (!isMoving && found.clients.length === 0) return result;
+  // The same phase moves nodes to their own load balancers, which leaves no address behind.
+  const isExpected = isOurs(spec, 'control-plane') ? spec.previousEndpoints !== undefined : isMoving;
+  if (!isExpected && found.clients.length === 0) return result;
   return {
     ...result,
     data: { ...report, endpointClients: found },

@@ -2,11 +2,12 @@
 
 import { count } from '../../core/terminal/format.ts';
 import type { RenewalState } from '../../node/facts.ts';
-import { leafCertificatesOf, localApiServerUrl } from '../../pki/expected.ts';
+import { leafCertificatesOf } from '../../pki/expected.ts';
 import { caBundleDigest } from '../../pki/inspect.ts';
 import type { CertificateRow, MissingCertificate, ServedPort } from '../../pki/inventory.ts';
 import { certificatePath, KUBELET_CONF_PATH, SHARED_PATHS } from '../../pki/names.ts';
 import { type CertificateProblem, RENEW_BELOW_DAYS } from '../../pki/problems.ts';
+import { kubeletServer } from '../../spec/node-api.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { KubeconfigFacts } from '../observe/served.ts';
 import {
@@ -183,13 +184,10 @@ function acceptedServer({ endpoint }: ClusterSpec, hosts: readonly string[], ser
   return URL.canParse(server) && hosts.includes(new URL(server).hostname) ? server : endpoint.url;
 }
 
-/** Control plane components use their local API server; every other client uses the endpoint. */
 function serverOf(spec: ClusterSpec, machine: MachineSpec, path: string): string {
   const leaf = leafCertificatesOf(spec, machine).find((candidate) => candidate.path === path);
   if (leaf?.server !== undefined) return leaf.server;
-  return machine.role === 'control-plane' && path === KUBELET_CONF_PATH
-    ? localApiServerUrl(machine)
-    : spec.endpoint.url;
+  return path === KUBELET_CONF_PATH ? kubeletServer(spec, machine) : spec.endpoint.url;
 }
 
 function renewalWorks({ machines }: ClusterCertificates): ConditionResult {

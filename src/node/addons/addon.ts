@@ -36,10 +36,14 @@ export interface Addon {
   readonly manifests?: AddonFiles['manifests'];
   readonly objects: (spec: ClusterSpec, input: AddonInput) => readonly KubeObject[];
   /**
-   * The step that applies the objects; add-ons can share one. `after`: the kubelets' serving certificates, or a change
-   * of the pod network. Default: as soon as the API responds.
+   * The step that applies the objects; add-ons can share one. `after`: the node-local load balancers, the kubelets'
+   * serving certificates, or a change of the pod network. Default: as soon as the API responds.
    */
-  readonly step: { readonly id: string; readonly lane: string; readonly after?: 'certificates' | 'pod-network' };
+  readonly step: {
+    readonly id: string;
+    readonly lane: string;
+    readonly after?: 'node-balancers' | 'certificates' | 'pod-network';
+  };
   /** In a new cluster it is applied once DNS has a ready pod, so that it takes no CPU time from the control plane. */
   readonly canWait?: true;
   /** Objects that are deleted unless `objects` has them. Namespaces and definitions stay: they hold users' objects. */

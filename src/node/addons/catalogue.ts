@@ -7,6 +7,7 @@ import { alertmanagerSecret } from '../monitoring/alertmanager.ts';
 import { monitoringObjects } from '../monitoring/index.ts';
 import { MONITORING_NAMESPACE } from '../monitoring/names.ts';
 import type { Addon } from './addon.ts';
+import { apiForwarder } from './api-forwarder.ts';
 import { awsObjects } from './aws/index.ts';
 import { bootstrapObjects } from './bootstrap.ts';
 import { DRILL_NAMESPACE, defaultDenyPolicy, deniesByDefault } from './cilium/default-deny.ts';
@@ -44,6 +45,17 @@ export const networking: Addon = {
     [ADMISSION, 'ValidatingAdmissionPolicy'],
     [ADMISSION, 'ValidatingAdmissionPolicyBinding'],
   ],
+};
+
+const forwarder: Addon = {
+  id: 'api-forwarder',
+  about: 'A forwarder to the endpoint, on nodes that were joined by hand',
+  setting: 'loadBalancer.nodeLocal',
+  part: 'pod-network',
+  isWanted: (spec) => spec.loadBalancer.nodeLocal === true,
+  objects: (spec, { guests = [] }) => (guests.length === 0 ? [] : [apiForwarder(spec, guests)]),
+  step: { id: 'forwarder-objects', lane: 'network', after: 'node-balancers' },
+  removable: (spec) => [apiForwarder(spec, [])],
 };
 
 const dns: Addon = {
@@ -114,6 +126,7 @@ const policies: Addon = {
 };
 
 export const ADDONS: readonly Addon[] = [
+  forwarder,
   networking,
   dns,
   access,

@@ -16,7 +16,7 @@ const FILES_DIR = '/etc/flannel-cni';
 const CNI_DIR = CONFLIST_PATH.slice(0, CONFLIST_PATH.lastIndexOf('/'));
 
 /** The image has no shell and no nft, so the machine's own programs run, as for kube-proxy. */
-const SYSTEM_DIRS = [{ name: 'usr', path: '/usr', mountPath: '/usr' }, ...LIBRARY_DIRS];
+export const SYSTEM_DIRS = [{ name: 'usr', path: '/usr', mountPath: '/usr' }, ...LIBRARY_DIRS];
 
 const COMMAND = `until [ -s ${FLANNEL_LEASE_PATH} ]; do sleep 1; done
 sh ${FILES_DIR}/write-cni-conflist && nft -f ${FILES_DIR}/masquerade.nft && exec sleep infinity`;
@@ -40,12 +40,16 @@ export function unmanagedNodeFlannelObjects(spec: ClusterSpec, nodes: readonly s
   ];
 }
 
-function podSpec(spec: ClusterSpec, nodes: readonly string[]): object {
+export function affinityTo(nodes: readonly string[]): object {
   const nodeSelectorTerms = nodes.map((name) => ({
     matchFields: [{ key: 'metadata.name', operator: 'In', values: [name] }],
   }));
+  return { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } } };
+}
+
+function podSpec(spec: ClusterSpec, nodes: readonly string[]): object {
   return {
-    affinity: { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } } },
+    affinity: affinityTo(nodes),
     automountServiceAccountToken: false,
     containers: [
       {

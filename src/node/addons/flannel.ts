@@ -1,6 +1,7 @@
 // flannel: flanneld leases each node's podCIDR and connects the nodes by VXLAN.
 import { imageReference } from '../../artifacts/catalog.ts';
 import { isDualStack } from '../../spec/dual-stack.ts';
+import { nodeEndpointEnv } from '../../spec/node-api.ts';
 import { VXLAN_PORT } from '../../spec/ports.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { http2KeepaliveEnv } from '../failover.ts';
@@ -106,9 +107,7 @@ function container(spec: ClusterSpec): object {
       { name: 'NODE_NAME', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } },
       { name: 'HOST_IP', valueFrom: { fieldRef: { fieldPath: 'status.hostIP' } } },
       ...(isDualStack(spec) ? [{ name: 'HOST_IPS', valueFrom: { fieldRef: { fieldPath: 'status.hostIPs' } } }] : []),
-      // The endpoint, because flanneld starts before kube-proxy makes the Service reachable.
-      { name: 'KUBERNETES_SERVICE_HOST', value: spec.endpoint.host },
-      { name: 'KUBERNETES_SERVICE_PORT', value: String(spec.endpoint.port) },
+      ...nodeEndpointEnv(spec),
       { name: 'PATH', value: `/usr/sbin:${CONFIG_DIR}` },
       { name: 'EVENT_QUEUE_DEPTH', value: '5000' },
       ...http2KeepaliveEnv(),

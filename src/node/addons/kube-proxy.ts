@@ -2,6 +2,7 @@
 import { imageReference } from '../../artifacts/catalog.ts';
 import type { ConfigFields } from '../../spec/component-settings.ts';
 import { podSubnets } from '../../spec/dual-stack.ts';
+import { nodeEndpoint } from '../../spec/node-api.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { deepMerge } from '../../spec/values.ts';
 import { http2KeepaliveEnv } from '../failover.ts';
@@ -69,14 +70,14 @@ function configMark(spec: ClusterSpec): object {
   return Object.keys(settings).length === 0 ? {} : { annotations: { 'quorate/config': sha256(toYaml(settings)) } };
 }
 
-/** Through the endpoint and not through the Service: kube-proxy is what makes the Service reachable. */
+/** Not through the Service: kube-proxy is what makes the Service reachable. */
 function proxyKubeconfig(spec: ClusterSpec): object {
   const account = '/var/run/secrets/kubernetes.io/serviceaccount';
   return {
     apiVersion: 'v1',
     kind: 'Config',
     clusters: [
-      { name: 'default', cluster: { 'certificate-authority': `${account}/ca.crt`, server: spec.endpoint.url } },
+      { name: 'default', cluster: { 'certificate-authority': `${account}/ca.crt`, server: nodeEndpoint(spec).url } },
     ],
     contexts: [{ name: 'default', context: { cluster: 'default', namespace: 'default', user: 'default' } }],
     'current-context': 'default',

@@ -1,5 +1,6 @@
 // MetalLB in layer 2 mode: one node answers ARP for each address of a Service of type LoadBalancer.
 import { ADDON_FILES } from '../../artifacts/catalog.ts';
+import { nodeEndpointEnv } from '../../spec/node-api.ts';
 import { MEMBERLIST_PORT, METALLB_METRICS_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, workloadMachines } from '../../spec/types.ts';
 import { http2KeepaliveEnv } from '../failover.ts';
@@ -95,12 +96,7 @@ function speakerPod(spec: ClusterSpec): object {
     taints.flatMap(({ key, effect }) => (effect === 'NoExecute' ? key : [])),
   );
   const args = [`--port=${METALLB_METRICS_PORT}`, '--log-level=info', ...(isAlone ? ['--ignore-exclude-lb'] : [])];
-  const env = [
-    // The endpoint, because a speaker can start before kube-proxy makes the Service reachable.
-    { name: 'KUBERNETES_SERVICE_HOST', value: spec.endpoint.host },
-    { name: 'KUBERNETES_SERVICE_PORT', value: String(spec.endpoint.port) },
-    ...http2KeepaliveEnv(),
-  ];
+  const env = [...nodeEndpointEnv(spec), ...http2KeepaliveEnv()];
   return {
     containers: [{ name: 'speaker', args, env, ...PROMPT_PROBES }],
     priorityClassName: 'system-node-critical',

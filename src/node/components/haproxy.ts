@@ -1,5 +1,6 @@
 // The load balancer for the API servers: TCP passthrough at the virtual IP.
 
+import { dirname } from 'node:path/posix';
 import { hostPort } from '../../core/host-port.ts';
 import { certificatePath } from '../../pki/names.ts';
 import { apiServerPortOf } from '../../spec/owners.ts';
@@ -16,6 +17,8 @@ import { renderScript } from '../script.ts';
 import checkHaproxy from '../scripts/check-haproxy.sh';
 
 const UNIT = 'haproxy.service';
+/** Without -q, which hides the reasons (HAProxy 2.6). */
+export const CHECK_CONFIG: readonly string[] = ['haproxy', '-c', '-f', '{}'];
 
 export const haproxy: Component = {
   id: 'haproxy',
@@ -27,8 +30,7 @@ export const haproxy: Component = {
     textFile(
       HAPROXY_CONFIG_PATH,
       ({ whole, machine, facts }) => `${haproxyConfig(whole, facts)}${haproxyMetrics(whole, machine)}`,
-      // Without -q, which hides the reasons (HAProxy 2.6).
-      { reloads: UNIT, check: ['haproxy', '-c', '-f', '{}'] },
+      { reloads: UNIT, check: CHECK_CONFIG },
     ),
     textFile(dropInPath(UNIT), balancerDropIn, { restarts: UNIT }),
     ...CHECK_HAPROXY_PATHS.map((path) =>
@@ -46,7 +48,7 @@ export const haproxy: Component = {
 /** Identical on all load balancers. Throws SPEC_UNSUPPORTED when the endpoint is a DNS name. */
 export function haproxyConfig(spec: ClusterSpec, facts: MachineFacts): string {
   const binds = boundAddresses(spec).map(({ authority }) => `    bind ${authority} transparent`);
-  return `${globalSection(facts)}
+  return `${globalSection(HAPROXY_STATS_SOCKET, maxConnections(facts.nofileHard))}
 ${defaultsSection(spec)}
 frontend virtual-ip
     # transparent: the address may be on another machine just now; this one is ready to take it over.
@@ -71,21 +73,21 @@ frontend metrics
 `;
 }
 
-function globalSection(facts: MachineFacts): string {
-  return `# Written by quorate. Which API servers are up: echo "show stat" | socat stdio ${HAPROXY_STATS_SOCKET}
+export function globalSection(socket: string, connections: number): string {
+  return `# Written by quorate. Which API servers are up: echo "show stat" | socat stdio ${socket}
 global
     # Changes of state only (notice); one line a connection would be level info.
     log stdout format short daemon notice
     user haproxy
     group haproxy
-    chroot /var/lib/haproxy
-    maxconn ${maxConnections(facts.nofileHard)}
+    chroot ${dirname(socket)}
+    maxconn ${connections}
     # expose-fd: a reload hands the listening socket over, and no connection is refused.
-    stats socket ${HAPROXY_STATS_SOCKET} mode 660 level admin expose-fd listeners
+    stats socket ${socket} mode 660 level admin expose-fd listeners
 `;
 }
 
-const hasOneServer = (spec: ClusterSpec): boolean => controlPlanes(spec).length === 1;
+export const hasOneServer = (spec: ClusterSpec): boolean => controlPlanes(spec).length === 1;
 
 /** With one API server, frequent checks cannot redirect clients and only add load. */
 function checkTimings(spec: ClusterSpec): { readonly readyzIntervalMs: number; readonly readyzTimeoutMs?: number } {
@@ -119,9 +121,19 @@ ${readyzTimeoutMs === undefined ? '' : `    timeout check ${readyzTimeoutMs}ms\n
 `;
 }
 
+export function httpCheck(spec: ClusterSpec, uri: string): string {
+  return `    option httpchk
+    http-check send meth GET uri ${uri} ver HTTP/1.1 hdr Host kubernetes
+    http-check expect status ${nodeBackend(spec).readyStatuses}`;
+}
+
+/** Options of a server that is checked, and must have a certificate of this cluster. */
+export function tlsCheck(spec: ClusterSpec, facts: MachineFacts): string {
+  const { caFile } = nodeBackend(spec).apiServer(facts.layout);
+  return `check check-ssl verify required ca-file ${caFile} check-sni kubernetes verifyhost kubernetes`;
+}
+
 function backendSection(spec: ClusterSpec, facts: MachineFacts): string {
-  const { readyStatuses, apiServer } = nodeBackend(spec);
-  const { caFile } = apiServer(facts.layout);
   const servers = controlPlanes(spec).map(
     ({ name, address }) => `    server ${name} ${hostPort(address, apiServerPortOf(spec))}`,
   );
@@ -137,11 +149,9 @@ function backendSection(spec: ClusterSpec, facts: MachineFacts): string {
     # busy, would otherwise get every client that comes (HAProxy's manual, random: "the hammering effect").
     balance random(2)
     # Ready, not merely alive: while a server starts or drains, /readyz says so.
-    option httpchk
-    http-check send meth GET uri /readyz ver HTTP/1.1 hdr Host kubernetes
-    http-check expect status ${readyStatuses}
+${httpCheck(spec, '/readyz')}
     # ${comment}
-    default-server check check-ssl verify required ca-file ${caFile} check-sni kubernetes verifyhost kubernetes inter ${readyzIntervalMs}ms fastinter 250ms downinter 1s fall 2 rise 2${action}
+    default-server ${tlsCheck(spec, facts)} inter ${readyzIntervalMs}ms fastinter 250ms downinter 1s fall 2 rise 2${action}
 ${servers.join('\n')}
 
 backend any-kube-apiserver

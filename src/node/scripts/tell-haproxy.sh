@@ -1,10 +1,15 @@
 #!/bin/sh
-# Arguments: a server's name, then commands of HAProxy's runtime API with % in its place. Machines without HAProxy have
-# nothing to do.
-[ -S "$HAPROXY_STATS_SOCKET" ] || exit 0
-server=$1
+# Arguments: names of servers as one argument, then commands of HAProxy's runtime API with % in place of a name.
+servers=$1
 shift
-for command in "$@"; do
-  answer=$(echo "$command" | sed "s/%/kube-apiserver\/$server/" | socat -t 2 stdio "$HAPROXY_STATS_SOCKET") || exit 1
-  case $answer in *[!\ ]*) echo "$answer" >&2 ;; esac
+status=0
+for socket in $SOCKETS; do
+  [ -S "$socket" ] || continue
+  for server in $servers; do
+    for command in "$@"; do
+      answer=$(echo "$command" | sed "s/%/kube-apiserver\/$server/" | socat -t 2 stdio "$socket") || status=1
+      case $answer in *[!\ ]*) echo "$answer" >&2 ;; esac
+    done
+  done
 done
+exit $status

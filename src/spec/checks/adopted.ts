@@ -117,6 +117,7 @@ const RENDERED: readonly RenderedSetting[] = [
   [['networking', 'cni'], 'the pod network stays yours', 'none'],
   [['networking', 'cilium'], 'the pod network stays yours'],
   [['loadBalancer', 'preferLocal'], "kubeadm's control planes use their own API server", false],
+  [['loadBalancer', 'nodeLocal'], 'how nodes reach the API stays yours', false],
   [['security'], 'list what to harden by hand: quorate security check'],
   [['monitoring', 'enabled'], 'monitoring stays yours', false],
   [['services', 'addresses'], 'install MetalLB from its chart'],

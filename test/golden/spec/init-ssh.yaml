@@ -19,6 +19,8 @@ spec:
   # HAProxy and keepalived on the control planes.
   loadBalancer:
     type: haproxy
+    # Each node balances over the API servers itself, and stays Ready while the endpoint is down.
+    nodeLocal: true
   # An etcd member on each control plane.
   etcd:
     topology: stacked
@@ -29,6 +31,8 @@ spec:
       # s3: { endpoint: "https://s3.example.com", bucket: backups, credentialsFile: ~/.aws/credentials }
   # default has upstream's timeouts; fast detects failures in less than half the time.
   failover: default
+  # Applications get over a dead node in seconds, not minutes (docs/guides/applications.md).
+  applicationFailover: fast
   # Prometheus and Alertmanager in the cluster, and a node exporter on every machine. Enable them for production.
   monitoring:
     enabled: false

@@ -21,6 +21,7 @@ const everything: ClusterSpec = {
   networking: ciliumNetworking(),
   monitoring: { enabled: true },
   cloud: { provider: 'aws' },
+  loadBalancer: { type: 'haproxy', nodeLocal: true },
   security: { networkPolicy: { default: 'deny', exemptNamespaces: [] } } as ClusterSpec['security'],
 };
 const textOf = (spec: ClusterSpec, kind: string, name: string) =>

@@ -1,6 +1,6 @@
 import type { FileContent } from '../../../src/core/file.ts';
 import { expectedCertificates } from '../../../src/pki/expected.ts';
-import { controlPlaneKubeletConf, issueCertificates } from '../../../src/pki/issue.ts';
+import { issueCertificates, nodeKubeletConf } from '../../../src/pki/issue.ts';
 import type { SharedMaterial } from '../../../src/pki/shared.ts';
 import type { ClusterSpec, MachineSpec } from '../../../src/spec/types.ts';
 
@@ -50,7 +50,7 @@ export async function filesOfCp1(
   options: Parameters<typeof issueCertificates>[3] = {},
 ): Promise<FileContent[]> {
   const files = await issueCertificates(material, SPEC, expectedCertificates(SPEC, CP1), options);
-  return [...files, controlPlaneKubeletConf(material, SPEC, CP1)];
+  return [...files, nodeKubeletConf(material, SPEC, CP1)];
 }
 
 /** Text content by path. */

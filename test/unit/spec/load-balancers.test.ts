@@ -133,9 +133,9 @@ describe('control planes that prefer their own API server', () => {
     const parse = (more: string) =>
       parseSpec(renderClusterYaml({ loadBalancer: 'external' }).replace('type: external', `type: external${more}`))
         .spec;
-    expect(parse('').loadBalancer).toEqual({ type: 'external' });
+    expect(parse('').loadBalancer).toEqual({ type: 'external', nodeLocal: true });
     const spec = parse('\n    preferLocal: true');
-    expect(spec.loadBalancer).toEqual({ type: 'external', preferLocal: true });
+    expect(spec.loadBalancer).toEqual({ type: 'external', nodeLocal: true, preferLocal: true });
     expect(parseSpec(clusterFileText(spec)).spec).toEqual(spec);
   });
 });
@@ -159,6 +159,10 @@ describe('the time that a load balancer needs to notice a change', () => {
   it('survives the export of cluster.yaml', () => {
     const text = renderClusterYaml({ loadBalancer: 'external' });
     const { spec } = parseSpec(text.replace('type: external', 'type: external\n    detectionSeconds: 60'));
-    expect(parseSpec(clusterFileText(spec)).spec.loadBalancer).toEqual({ type: 'external', detectionSeconds: 60 });
+    expect(parseSpec(clusterFileText(spec)).spec.loadBalancer).toEqual({
+      type: 'external',
+      nodeLocal: true,
+      detectionSeconds: 60,
+    });
   });
 });

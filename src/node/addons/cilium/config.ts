@@ -1,5 +1,6 @@
 // The settings of Cilium's agent and operator: one file for each key, which they read when they start.
 import { DEFAULTS } from '../../../spec/defaults.ts';
+import { nodeEndpointEnv } from '../../../spec/node-api.ts';
 import {
   CILIUM_AGENT_METRICS_PORT,
   CILIUM_HEALTH_PORT,
@@ -80,13 +81,12 @@ export function configChecksumAnnotation(spec: ClusterSpec): { readonly annotati
   return { annotations: { 'quorate/config': sha256(toYaml(ciliumConfig(spec))) } };
 }
 
-/** For agent and operator. They use the endpoint because they start before the `kubernetes` Service works. */
-export function environment({ endpoint }: ClusterSpec): readonly object[] {
+/** For agent and operator. */
+export function environment(spec: ClusterSpec): readonly object[] {
   return [
     { name: 'K8S_NODE_NAME', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } },
     { name: 'CILIUM_K8S_NAMESPACE', valueFrom: { fieldRef: { fieldPath: 'metadata.namespace' } } },
-    { name: 'KUBERNETES_SERVICE_HOST', value: endpoint.host },
-    { name: 'KUBERNETES_SERVICE_PORT', value: String(endpoint.port) },
+    ...nodeEndpointEnv(spec),
     ...http2KeepaliveEnv(),
   ];
 }

@@ -1,0 +1,75 @@
+// Starts, updates and removes the node-local load balancers. change/endpoint moves their clients.
+import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Context } from '../../core/context.ts';
+import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
+import { waitFor } from '../../core/wait.ts';
+import type { Machine } from '../../machines/machine.ts';
+import { runsThere } from '../../node/component.ts';
+import { nodeBalancer } from '../../node/components/node-balancer.ts';
+import { KUBELET_CONF_PATH } from '../../pki/names.ts';
+import { NODE_BALANCER } from '../../spec/node-api.ts';
+import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import { readUse } from '../endpoint/connections.ts';
+import { componentSteps, fileGroupInput } from '../files/node-groups.ts';
+import type { RepairPhase, Step } from '../step.ts';
+import { caSteps } from './load-balancers.ts';
+
+/** Pods of add-ons may still be rolling. */
+const UNUSED_DEADLINE_MS = 180_000;
+
+/** Before control planes join, so that no node's list is behind. A new cluster gets them with its control plane. */
+export const updateNodeBalancers: RepairPhase = {
+  id: 'node-balancers',
+  title: 'Update the node-local load balancers',
+  needs: 'what-answers',
+  needsRunningCluster: true,
+  plan: (spec, observed) => nodeBalancerSteps(spec, observed),
+};
+
+export function nodeBalancerSteps(
+  spec: ClusterSpec,
+  observed: Observation,
+  machines: readonly MachineSpec[] = spec.machines,
+): Step[] {
+  return machines.flatMap((machine) => {
+    const input = runsThere(nodeBalancer, spec, machine) ? fileGroupInput(spec, observed, machine) : undefined;
+    if (input === undefined) return [];
+    // nodeTrustSteps updates the CA of a node that has joined.
+    const isNew = input.facts.files[KUBELET_CONF_PATH] === undefined;
+    return [...(isNew ? caSteps(spec, observed, machine, input.facts) : []), ...componentSteps(input, [nodeBalancer])];
+  });
+}
+
+/** For the end of a change, when the clients have moved. */
+export function retireNodeBalancerSteps(spec: ClusterSpec, observed: Observation): Step[] {
+  return spec.machines.flatMap((machine) => {
+    const input = runsThere(nodeBalancer, spec, machine) ? undefined : fileGroupInput(spec, observed, machine);
+    return (input === undefined ? [] : componentSteps(input, [nodeBalancer])).map(
+      (step): Step => ({
+        ...step,
+        run: async (ctx, tools) => {
+          await awaitUnused(ctx, tools.fleet.machine(machine.name));
+          return step.run(ctx, tools);
+        },
+      }),
+    );
+  });
+}
+
+/** Throws ENDPOINT_IN_USE. */
+async function awaitUnused(ctx: Context, machine: Machine): Promise<void> {
+  const { authority } = NODE_BALANCER;
+  const condition = `nothing on ${machine.name} uses ${authority}`;
+  await waitFor(ctx, { condition, deadlineMs: UNUSED_DEADLINE_MS, intervalMs: 1_000 }, async () => {
+    const { sockets, files } = await readUse(ctx, machine, [authority]);
+    const users = [
+      ...sockets.filter(({ peer }) => peer === authority).map(({ program }) => program),
+      ...files.map(({ path }) => path).filter((path) => path === KUBELET_CONF_PATH),
+    ];
+    return users.length === 0 || `used by ${[...new Set(users)].join(', ')}`;
+  }).catch((cause: unknown) => {
+    if (!hasCode(cause, 'WAIT_TIMED_OUT')) throw cause;
+    const hint = 'point these clients to the endpoint, or keep loadBalancer.nodeLocal; then run: quorate up';
+    throw new QuorateError('ENDPOINT_IN_USE', messageOf(cause), { cause, hint, data: { address: authority } });
+  });
+}

@@ -1,0 +1,150 @@
+// HAProxy on each node's loopback, with its own unit and files: the host may run another HAProxy.
+
+import { createHash } from 'node:crypto';
+import { basename, dirname } from 'node:path/posix';
+import { hostPort } from '../../core/host-port.ts';
+import { certificatePath } from '../../pki/names.ts';
+import { NODE_BALANCER } from '../../spec/node-api.ts';
+import { API_SERVER_PORT } from '../../spec/ports.ts';
+import { type ClusterSpec, controlPlanes, isNode, type MachineSpec, machinesOf } from '../../spec/types.ts';
+import { maxConnections } from '../balancing.ts';
+import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
+import { textFile } from '../file.ts';
+import { NODE_BALANCER_CONFIG_PATH, NODE_BALANCER_SOCKET } from '../paths.ts';
+import { scaleTimeoutFor } from '../slow-machines.ts';
+import { CHECK_CONFIG, globalSection, hasOneServer, httpCheck, tlsCheck } from './haproxy.ts';
+
+export const NODE_BALANCER_UNIT = 'quorate-node-balancer.service';
+
+const MAX_CONNECTIONS = 1_000;
+/** For a check's TCP and TLS handshakes together, and again for its response. */
+const TIMEOUT_MS = 1_000;
+const RECHECK_MS = 500;
+/** The kernel ends a connection whose packets stay unacknowledged for this long. */
+const UNACKNOWLEDGED_MS = 3_000;
+/** Names of backup servers. No machine has an underscore in its name. */
+const UNCHECKED = 'any_';
+const ENDPOINT = '_endpoint';
+
+export const nodeBalancer: Component = {
+  id: 'node-balancer',
+  part: 'kubelet',
+  what: 'node-local load balancer',
+  about: `HAProxy at ${NODE_BALANCER.authority}. Connects the kubelet, kube-proxy and the pod network to a ready API server.`,
+  runsOn: {
+    name: `${PLACEMENTS.nodes.name}, with loadBalancer.nodeLocal`,
+    has: (spec, machine) => spec.loadBalancer.nodeLocal === true && isNode(machine),
+  },
+  files: [
+    textFile(NODE_BALANCER_CONFIG_PATH, nodeBalancerConfig, { reloads: NODE_BALANCER_UNIT, check: CHECK_CONFIG }),
+    textFile(unitPath(NODE_BALANCER_UNIT), unit),
+  ],
+  units: [NODE_BALANCER_UNIT],
+  watches: [{ path: certificatePath('ca'), reloads: NODE_BALANCER_UNIT }],
+  change: 'in place',
+  retires: true,
+};
+
+/** At most 100 checks a second reach an API server. In steps, so that a join rarely changes the other nodes. */
+export function checkIntervalMs(spec: ClusterSpec): number {
+  const nodes = controlPlanes(spec).length + machinesOf(spec, 'worker').length;
+  const intervalMs = nodes <= 200 ? 2_000 : Math.ceil(nodes / 500) * 5_000;
+  return hasOneServer(spec) ? Math.max(10_000, intervalMs) : intervalMs;
+}
+
+/** The longest time for which a node stays connected to an API server that hangs, or has lost etcd or its power. */
+export function nodeBalancerFailoverMs(spec: ClusterSpec): number {
+  return scaleTimeoutFor(spec, checkIntervalMs(spec) + 2 * TIMEOUT_MS + RECHECK_MS);
+}
+
+/** HAProxy's names of all servers that do not lead to this control plane alone. */
+export function otherServers(spec: ClusterSpec, own: string): readonly string[] {
+  return [...controlPlanes(spec).flatMap(({ name }) => (name === own ? [] : [name, `${UNCHECKED}${name}`])), ENDPOINT];
+}
+
+/** A control plane starts with itself. Workers start at different places, or all kubelets would use one server. */
+function serversInOrder(spec: ClusterSpec, { name }: MachineSpec): readonly MachineSpec[] {
+  const servers = controlPlanes(spec);
+  const own = servers.findIndex((server) => server.name === name);
+  const first = own >= 0 ? own : createHash('sha256').update(name).digest().readUInt32BE() % servers.length;
+  return [...servers.slice(first), ...servers.slice(0, first)];
+}
+
+export function nodeBalancerConfig({ spec, whole, machine, facts }: NodeInput): string {
+  const time = (ms: number): string => `${scaleTimeoutFor(spec, ms)}ms`;
+  // On each line, because HAProxy 2.6 ignores it in default-server.
+  const timeout = `tcp-ut ${time(UNACKNOWLEDGED_MS)}`;
+  const servers = serversInOrder(whole, machine).map(
+    ({ name, address }) => `${name} ${hostPort(address, API_SERVER_PORT)} ${timeout}`,
+  );
+  // With its own API server, a control plane does not notice the loss of another one.
+  const preference = machine.role === 'control-plane' ? ' weight 256' : '';
+  const isNamed = spec.endpoint.vip === undefined;
+  // The clients of the only API server have nowhere else to go.
+  const cuts = hasOneServer(whole) ? '' : ' on-marked-down shutdown-sessions on-marked-up shutdown-backup-sessions';
+  return `${globalSection(NODE_BALANCER_SOCKET, Math.min(MAX_CONNECTIONS, maxConnections(facts.nofileHard)))}    nbthread 1
+    # After a reload the old process checks nothing, so it must not keep its connections.
+    hard-stop-after 30s
+${isNamed ? RESOLVERS : ''}
+listen kube-apiserver
+    bind ${NODE_BALANCER.authority}
+    mode tcp
+    log global
+    option dontlognull
+    balance roundrobin
+    timeout connect ${time(TIMEOUT_MS)}
+    timeout check ${time(TIMEOUT_MS)}
+    retries ${servers.length}
+    option redispatch 1
+    timeout client 24h
+    timeout server 24h
+    # With tcp-ut, the kernel notices a machine without power, however rare the checks are.
+    option srvtcpka
+    srvtcpka-idle 1s
+    srvtcpka-intvl 1s
+
+    # Only while none is ready. A slow server still responds, and the endpoint helps if this list is out of date.
+    option allbackups
+${servers.map((server) => `    server ${UNCHECKED}${server} backup`).join('\n')}
+    server ${ENDPOINT} ${spec.endpoint.authority} ${timeout} backup${isNamed ? ' resolvers host resolve-prefer ipv4 init-addr none' : ''}
+
+    # A server that shuts down finishes its requests, and sends its clients away itself.
+${httpCheck(spec, '/readyz?exclude=shutdown')}
+    default-server ${tlsCheck(spec, facts)} inter ${time(checkIntervalMs(whole))} fastinter ${time(RECHECK_MS)} fall 2 rise 3${cuts}
+${servers.map((server, index) => `    server ${server}${index === 0 ? preference : ''}`).join('\n')}
+`;
+}
+
+const RESOLVERS = `
+# In the background: HAProxy starts and works without DNS.
+resolvers host
+    parse-resolv-conf
+    timeout resolve 30s
+    timeout retry 5s
+`;
+
+function unit(): string {
+  const haproxy = `/usr/sbin/haproxy -f ${NODE_BALANCER_CONFIG_PATH}`;
+  return `[Unit]
+Description=quorate: node-local load balancer for the API servers
+After=network.target
+Before=kubelet.service
+StartLimitIntervalSec=0
+
+[Service]
+Type=notify
+RuntimeDirectory=${basename(dirname(NODE_BALANCER_SOCKET))}
+ExecStart=${haproxy} -Ws
+ExecReload=${haproxy} -c
+ExecReload=/bin/kill -USR2 $MAINPID
+KillMode=mixed
+SuccessExitStatus=143
+OOMScoreAdjust=-999
+Restart=always
+RestartSec=500ms
+TimeoutStopSec=3
+
+[Install]
+WantedBy=multi-user.target
+`;
+}

@@ -1,0 +1,41 @@
+// The node-local HAProxy of each Debian release, in a network namespace without an uplink.
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { silentContext } from '../../src/core/context.ts';
+import { nodeBalancerConfig } from '../../src/node/components/node-balancer.ts';
+import { NODE_BALANCER_CONFIG_PATH } from '../../src/node/paths.ts';
+import { expectedCertificates } from '../../src/pki/expected.ts';
+import { issueCertificates } from '../../src/pki/issue.ts';
+import { generateSharedMaterial, sharedFiles } from '../../src/pki/shared.ts';
+import { demoSpec } from '../../src/spec/init.ts';
+import { ROOT } from '../support/cli.ts';
+import { Userland } from '../support/userland.ts';
+import { machineOf, makeFacts } from '../unit/node/helpers.ts';
+
+it.each(['bookworm', 'trixie'])('keeps a client on a working API server: %s', async (suite) => {
+  const userland = await Userland.of(suite);
+  onTestFinished(() => userland.remove());
+  const spec = demoSpec({ subnet: '10.88.0.0/24' });
+  const machine = machineOf(spec, 'cp1');
+  const material = await generateSharedMaterial(silentContext());
+  const content = nodeBalancerConfig({ spec, whole: spec, machine, facts: makeFacts({ nofileHard: 1_024 }) });
+  await userland.write([
+    ...sharedFiles(material),
+    ...(await issueCertificates(material, spec, expectedCertificates(spec, machine).slice(0, 1))),
+    { path: NODE_BALANCER_CONFIG_PATH, content, mode: 0o644 },
+  ]);
+  const checked = await userland.run(['haproxy', '-dW', '-c', '-f', NODE_BALANCER_CONFIG_PATH]);
+  expect(checked.exitCode, checked.said).toBe(0);
+  const { said } = await userland.run(['timeout', '120', 'node', join(ROOT, 'test/contract/node-balancer/faults.mjs')]);
+  process.stdout.write(`${said}\n`);
+  expect(said.replace(/ \(\d+ ms\)/g, '').split('\n')).toEqual([
+    'start: cp1',
+    'cp1 shuts down: kept',
+    'cp1 hangs: cp2',
+    'cp2 loses etcd: cp3',
+    'none is ready: cp1',
+    'cp2 is ready: cp2',
+    'cp2 loses power, unchecked: cp3',
+    'all have other addresses: endpoint',
+  ]);
+});
