@@ -36,12 +36,7 @@ function balancesOnEachNode({ machines, api }: Survey): boolean {
 
 /** quorate moves clients only at level manage. */
 export function* addressFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
-  const first = hasLevel(spec, 'manage') ? '' : 'set spec.adopted.level to manage; then ';
-  for (const finding of endpointFindings(survey))
-    yield finding.next.endsWith('quorate up') ? { ...finding, next: `${first}${finding.next}` } : finding;
-}
-
-function* endpointFindings(survey: Survey): Iterable<Finding> {
+  const level = hasLevel(spec, 'manage') ? '' : 'set spec.adopted.level to manage; then ';
   const endpoint = endpointOf(survey);
   const single = endpoint && planeAt(survey, endpoint);
   const hasEndpoint = endpoint !== undefined && single === undefined;
@@ -55,23 +50,23 @@ function* endpointFindings(survey: Survey): Iterable<Finding> {
     yield fault(
       'no-endpoint',
       text,
-      `set controlPlaneEndpoint${endpoint ? ` to a free address with port ${DEFAULTS.adoptedPort}, and loadBalancer.type to haproxy,` : ''} in cluster.yaml (docs/guides/one-to-three.md), then: quorate up`,
+      `${level}set controlPlaneEndpoint${endpoint ? ` to a free address with port ${DEFAULTS.adoptedPort}, and loadBalancer.type to haproxy,` : ''} in cluster.yaml (docs/guides/one-to-three.md), then: quorate up`,
     );
   }
-  if (hasEndpoint) yield* staleFindings(survey, endpoint.host, isLocal);
+  if (hasEndpoint) yield* staleFindings(survey, endpoint.host, isLocal, `${level}quorate up`);
   yield* podFindings(survey, hasEndpoint ? endpoint.host : undefined);
   yield* dnsFindings(survey);
 }
 
 /** A conversion that was begun by hand. A control plane's kubelet is meant to use its own API server. */
-function* staleFindings(survey: Survey, endpoint: string, isLocal: boolean): Iterable<Finding> {
+function* staleFindings(survey: Survey, endpoint: string, isLocal: boolean, next: string): Iterable<Finding> {
   const instead = (host: string) =>
     `${host}, the address of ${planeAt(survey, { host })}, not the endpoint ${endpoint}`;
   const cluster = survey.api && indexCluster(survey.api.recording);
   for (const key of isLocal ? [] : ['kube-public/cluster-info', 'kube-system/kube-proxy']) {
     const host = cluster && configMap(cluster, key)?.apiHost;
     if (host !== undefined && planeAt(survey, { host }) !== undefined)
-      yield fault(`stale-${key.replace(/.*\//, '')}`, `the ConfigMap ${key} has ${instead(host)}`, 'quorate up');
+      yield fault(`stale-${key.replace(/.*\//, '')}`, `the ConfigMap ${key} has ${instead(host)}`, next);
   }
   const users = new Map<string, string[]>();
   for (const { name, facts } of survey.machines) {
@@ -81,7 +76,7 @@ function* staleFindings(survey: Survey, endpoint: string, isLocal: boolean): Ite
       users.set(host, [...(users.get(host) ?? []), name]);
   }
   for (const [host, names] of users)
-    yield fault('stale-kubelet', `kubelet.conf on ${abbreviateNames(names)} has ${instead(host)}`, 'quorate up');
+    yield fault('stale-kubelet', `kubelet.conf on ${abbreviateNames(names)} has ${instead(host)}`, next);
 }
 
 /** Reported before there is an endpoint too: they are the clients that a conversion forgets. */

@@ -42,7 +42,7 @@ export async function kubeadmFindings(
 export function comparisonFindings({ machines }: Survey, { differences, obstacles }: Comparison): readonly Finding[] {
   // These have findings of their own.
   const paths = machines.flatMap(({ facts }) => (facts ? [caKeyPathOf(facts), ...facts.layout.strayManifests] : []));
-  const others = obstacles.filter(({ text }) => !paths.some((path) => text.includes(path)));
+  const others = obstacles.filter(({ path }) => path === undefined || !paths.includes(path));
   const shown = differences.slice(0, SHOWN_DIFFERENCES).map(describeDifference);
   const rest = differences.length - shown.length;
   const lines = [...shown, ...(rest > 0 ? [`${count(rest, 'more setting')} that kubeadm would change`] : [])];

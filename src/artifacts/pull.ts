@@ -7,7 +7,6 @@ import { count } from '../core/terminal/format.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import type { RegistriesSpec } from '../spec/types.ts';
 import { buildSource, fetchSourceCode, imageRecipeHash, missingHostTools, prepareImage } from './build/index.ts';
-import { CHECKSUMS_FILE } from './bundle/format.ts';
 import {
   type Bundle,
   type BundleOpener,
@@ -35,7 +34,7 @@ import { cachedArtifact, listArtifacts, lookUpArtifact } from './list.ts';
 import { fetchManifest, manifestUrls } from './manifests.ts';
 import type { BinaryRecipe } from './recipe-types.ts';
 import { binariesFor, recipeOfBinary, recipesOfImage, unknownArtifactError } from './recipes.ts';
-import { type BinarySource, groupBy } from './source.ts';
+import { type BinarySource, groupBy, type SourceFailure } from './source.ts';
 import type { Artifact, CachedArtifact, ImageArtifact } from './types.ts';
 
 export interface PullOptions {
@@ -230,11 +229,12 @@ export async function fetchBinaries(
     if (found.state === 'corrupt') warnOfCorrupt(ctx, recipe, found.reason);
     if (found.state !== 'cached') missing.push(recipe);
   }
-  const attempts = new Map<BinaryRecipe, string[]>(missing.map((recipe) => [recipe, []]));
+  const attempts = new Map<BinaryRecipe, SourceFailure[]>(missing.map((recipe) => [recipe, []]));
   for (const source of sources) {
     if (missing.length === 0) return;
     const failures = await source.obtain(ctx, missing);
-    for (const [recipe, reason] of failures) attempts.get(recipe)?.push(`${source.name}: ${reason}`);
+    for (const [recipe, failure] of failures)
+      attempts.get(recipe)?.push({ ...failure, reason: `${source.name}: ${failure.reason}` });
     missing = missing.filter((recipe) => failures.has(recipe));
   }
   if (missing.length > 0) throw unavailable(missing, attempts);
@@ -245,28 +245,28 @@ function warnOfCorrupt(ctx: Context, { name, version }: { name: string; version:
 }
 
 /** One error for all binaries. Binaries that failed for the same reasons share a line. */
-function unavailable(missing: readonly BinaryRecipe[], attempts: ReadonlyMap<BinaryRecipe, string[]>): QuorateError {
-  const reasonsOf = (recipe: BinaryRecipe) => (attempts.get(recipe) ?? []).map((line) => `\n    ${line}`).join('');
+function unavailable(
+  missing: readonly BinaryRecipe[],
+  attempts: ReadonlyMap<BinaryRecipe, SourceFailure[]>,
+): QuorateError {
+  const reasonsOf = (recipe: BinaryRecipe) =>
+    (attempts.get(recipe) ?? []).map(({ reason }) => `\n    ${reason}`).join('');
   const groups = groupBy(missing, (recipe) => `${recipe.project.id}${reasonsOf(recipe)}`);
   const lines = groups.map((group) => {
     const [first] = group;
     return first ? `  ${group.map(({ name }) => name).join(', ')} ${first.version}${reasonsOf(first)}` : '';
   });
   return new QuorateError('ARTIFACT_UNAVAILABLE', `no source provides:\n${lines.join('\n')}`, {
-    hint: nextStep([...attempts.values()].flat().join('\n')),
+    hint: nextStep([...attempts.values()].flat()),
     data: { missing: missing.map(({ name, version }) => ({ name, version })) },
   });
 }
 
 /** Network access alone may not be enough: some projects publish no binaries. */
-function nextStep(reasons: string): string {
-  const install = /on Debian: (.+)$/m.exec(reasons)?.[1];
-  const steps = [
-    ...(reasons.includes('go is not installed') ? ['install Go (https://go.dev/dl)'] : []),
-    ...(install === undefined ? [] : [`run: ${install}`]),
-  ];
+function nextStep(failures: readonly SourceFailure[]): string {
+  const steps = [...new Set(failures.flatMap(({ remedy }) => remedy ?? []))];
   const first = steps.length > 0 ? steps.join(' and ') : 'check the network and GOPROXY';
-  const isIncomplete = reasons.includes(`${CHECKSUMS_FILE} does not list`);
+  const isIncomplete = failures.some(({ isUnlisted }) => isUnlisted);
   const other = isIncomplete
     ? "make the bundle again beside this cluster's cluster.yaml"
     : 'pass --bundle DIR made on another host';

@@ -3,8 +3,16 @@ import type { Context } from '../core/context.ts';
 import { hasCode } from '../core/errors.ts';
 import type { BinaryRecipe } from './recipe-types.ts';
 
+export interface SourceFailure {
+  readonly reason: string;
+  /** What would let this host build the binary. */
+  readonly remedy?: string;
+  /** The bundle was made without it. */
+  readonly isUnlisted?: boolean;
+}
+
 /** The reason for each binary that a source could not provide. All others are cached. */
-export type SourceFailures = ReadonlyMap<BinaryRecipe, string>;
+export type SourceFailures = ReadonlyMap<BinaryRecipe, SourceFailure>;
 
 export interface BinarySource {
   readonly name: 'bundle' | 'download' | 'build';
@@ -28,8 +36,12 @@ export function isFatal(error: unknown): boolean {
 }
 
 /** One reason for several binaries. */
-export function failAll(wanted: readonly BinaryRecipe[], reason: string): [BinaryRecipe, string][] {
-  return wanted.map((recipe) => [recipe, reason]);
+export function failAll(
+  wanted: readonly BinaryRecipe[],
+  reason: string,
+  remedy?: string,
+): [BinaryRecipe, SourceFailure][] {
+  return wanted.map((recipe) => [recipe, { reason, remedy }]);
 }
 
 /** Groups items by a key, in order of first appearance. */

@@ -55,8 +55,8 @@ export function removedSettings(
   version: string,
 ): string[] {
   const gone = (entries: Parameters<typeof findEntry>[0], name: string, title: string) => {
-    const { absence } = findEntry(entries, name, minorOf(version));
-    return absence?.startsWith('was removed') ? [`${component}: ${title} ${absence}`] : [];
+    const { absence, isRemoved } = findEntry(entries, name, minorOf(version));
+    return isRemoved ? [`${component}: ${title} ${absence}`] : [];
   };
   return settings.flatMap(([flag, value]) => {
     if (flag !== 'feature-gates') return gone(UPSTREAM.flags[component], flag, `--${flag}`);

@@ -6,6 +6,7 @@ import { workDir } from '../core/paths.ts';
 import { removeStaleScratchDirs } from '../core/scratch.ts';
 import type { Theme } from '../core/terminal/theme.ts';
 import { withTimeFactor } from '../core/time-factor.ts';
+import { isTimeout } from '../core/timeout-error.ts';
 import { abortError } from '../core/wait.ts';
 import { reportError, warningEvents } from './error-report.ts';
 import { addGlobalOptions, type GlobalOptions, globalOptionsOf, type OptionSet } from './global-options.ts';
@@ -177,6 +178,8 @@ async function runModule(
     const theme = { ...session.theme, waitedMs: waitedMs() };
     if (typeof result === 'object') writeResult({ ...session, theme }, options, command.kind, result, warnings());
   } catch (error) {
+    // An error that lists unreachable machines does not know that they were only slow.
+    if (!session.ctx.signal.aborted && !isTimeout(error)) warnOfTimeouts(argv);
     await close();
     // After --timeout or Ctrl-C, machines that were cut off look slow.
     const { signal } = session.ctx;

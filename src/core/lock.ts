@@ -16,7 +16,6 @@ export type LockBusyPolicy = 'wait' | 'fail';
 
 /** Longer than a cold build of everything on a slow machine. */
 const DEADLINE_MS = 2 * 60 * 60_000;
-const OWNER_GONE = 'its last owner has exited';
 
 /**
  * Runs `work` while holding the lock file. Replaces the lock of a dead process. If a live process holds it: waits and
@@ -46,9 +45,7 @@ export async function withLock<T>(
 }
 
 async function take(ctx: Context, claim: string, path: string, what: string, busy: LockBusyPolicy): Promise<void> {
-  let reason = await tryLock(claim, path);
-  // The first attempt removed the lock of a dead process.
-  if (reason === OWNER_GONE) reason = await tryLock(claim, path);
+  const reason = await tryLock(claim, path);
   if (reason === true) return;
   if (busy === 'fail') throw new QuorateError('LOCKED', `${what} is in use: ${reason}`);
   await waitFor(ctx, { condition: `${what} is free`, deadlineMs: DEADLINE_MS, intervalMs: 300 }, () =>
@@ -57,7 +54,7 @@ async function take(ctx: Context, claim: string, path: string, what: string, bus
 }
 
 /** link(2) creates name and content at once, and fails if the name exists. */
-async function tryLock(claim: string, path: string): Promise<true | string> {
+async function tryLock(claim: string, path: string, isRetry = false): Promise<true | string> {
   try {
     await link(claim, path);
     return true;
@@ -73,7 +70,7 @@ async function tryLock(claim: string, path: string): Promise<true | string> {
     return `process ${owner.pid} has held the lock for ${since}`;
   }
   await removeStale(path, text);
-  return OWNER_GONE;
+  return isRetry ? 'its last owner has exited' : tryLock(claim, path, true);
 }
 
 /** Moves the lock aside and checks what was moved: a live process may have replaced the dead lock meanwhile. */

@@ -1,6 +1,7 @@
 // What was looked for is present, absent (undefined), or unknown.
-import { toQuorateError } from './errors.ts';
+import { errorData, toQuorateError } from './errors.ts';
 import type { ErrorData } from './events.ts';
+import { isTimeout } from './timeout-error.ts';
 
 /** It may or may not exist. It has no field of the value, so no reader can mistake it for an empty one. */
 export interface Unread {
@@ -26,5 +27,7 @@ export function ifPresent<T>(reading: Reading<T>): T | undefined {
 export function unread(thrown: unknown): Unread {
   const error = toQuorateError(thrown);
   if (error.code === 'ABORTED') throw error;
-  return { unread: { code: error.code, message: error.message, hint: error.hint, family: error.family } };
+  // Other data may hold the output of a command, and readings reach support bundles.
+  const flags = Object.entries({ ...error.data, timedOut: isTimeout(error) }).filter(([, value]) => value === true);
+  return { unread: { ...errorData(error), ...(flags.length > 0 && { data: Object.fromEntries(flags) }) } };
 }

@@ -1,9 +1,9 @@
 // Distinguishes timeouts from other failures.
 import { hasCode, QuorateError } from './errors.ts';
 
-/** Many errors quote their cause only as text: these are the phrases of quorate, ssh, etcdctl and Go. */
-const TIMEOUT_WORDS =
-  /did not finish within|gave up after|process for \d|no login within|no answer|timed out|deadline exceeded/;
+/** ssh, etcdctl and Go report a timeout only as text. */
+const TIMEOUT_WORDS = /timed out|deadline exceeded/;
+const GATEWAY_TIMEOUT = 504;
 
 /** True if the error, or one of its causes, is a timeout that the time factor scales. */
 export function isTimeout(error: unknown): boolean {
@@ -12,6 +12,7 @@ export function isTimeout(error: unknown): boolean {
   return chain.some(
     (one) =>
       hasCode(one, 'WAIT_TIMED_OUT', 'COMMAND_TIMED_OUT') ||
+      (one instanceof QuorateError && (one.data.timedOut === true || one.data.status === GATEWAY_TIMEOUT)) ||
       // Timeout signals abort with TimeoutError; node:http reports that as AbortError.
       ['TimeoutError', 'AbortError'].includes(one.name) ||
       TIMEOUT_WORDS.test(one.message),

@@ -17,7 +17,9 @@ export function abortError(signal: AbortSignal): QuorateError {
   if (signal.reason instanceof QuorateError) return signal.reason;
   // An AbortSignal.timeout is a timeout, not a cancellation by the user.
   const isLate = signal.reason instanceof DOMException && signal.reason.name === 'TimeoutError';
-  return new QuorateError('ABORTED', isLate ? 'no answer in time' : 'stopped on request');
+  return isLate
+    ? new QuorateError('ABORTED', 'no answer in time', { cause: signal.reason })
+    : new QuorateError('ABORTED', 'stopped on request');
 }
 
 /** Throws ABORTED as soon as the signal fires. */

@@ -177,7 +177,7 @@ function judgeControl(control: Control, seen: CollectedFacts, names: readonly st
     state,
     expects,
     evidence: grouped(shown),
-    fixes: [...new Set(bad.map(({ fix }) => fixFor(seen.spec, control, fix ?? control.fix)))],
+    fixes: [...new Set(bad.map((finding) => fixFor(seen.spec, control, finding)))],
   };
 }
 

@@ -16,6 +16,8 @@ export interface ControlFinding {
   readonly found: string;
   /** Default: the control's fix. */
   readonly fix?: string;
+  /** For an adopted cluster. Default: the control's. */
+  readonly adoptedFix?: string;
 }
 
 interface Described {
@@ -29,6 +31,10 @@ interface Described {
   readonly expects: string;
   /** A command, or a line for cluster.yaml. */
   readonly fix: string;
+  /** The fix needs cluster.yaml or `quorate up`, as it does for every control with a `program`. */
+  readonly isSetting?: true;
+  /** For an adopted cluster. Default: for a setting, where its owner changes it. */
+  readonly adoptedFix?: string;
   /** The component whose flags or configuration it checks. */
   readonly program?: ProgramName;
 }

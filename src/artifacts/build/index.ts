@@ -10,13 +10,13 @@ import { binaryKey, makeStagingDir, mapDiskFullError, storeInCache } from '../ca
 import type { ReleaseNetwork } from '../download/http.ts';
 import { withProgress } from '../progress.ts';
 import type { BinaryRecipe, SourceProject } from '../recipe-types.ts';
-import { type BinarySource, failAll, isFatal, type SourceFailures } from '../source.ts';
+import { type BinarySource, failAll, isFatal, type SourceFailure, type SourceFailures } from '../source.ts';
 import { type Compiler, outputFileName, prepareBuild } from './compile.ts';
 import { CompileMeter } from './compile-meter.ts';
 import { ensureGo } from './go-toolchain.ts';
 import { downloadModules } from './modules.ts';
 import { planBuilds, type SourceBuild } from './projects.ts';
-import { describeMissing, missingTools } from './tools.ts';
+import { describeMissing, installCommand, missingTools } from './tools.ts';
 
 export { GO_VERSION, moduleProxies, toolchainUrls } from './go-toolchain.ts';
 export { missingHostTools } from './host-tools.ts';
@@ -49,15 +49,21 @@ async function buildAll(
     ctx,
     builds.flatMap((build) => build.projects),
   );
-  if (missing.length > 0) return new Map(failAll(wanted, describeMissing(missing)));
+  if (missing.length > 0) return new Map(failAll(wanted, describeMissing(missing), `run: ${installCommand(missing)}`));
   let go: string;
   try {
     go = await ensureGo(ctx, { network });
   } catch (error) {
     if (isFatal(error)) throw error;
-    return new Map(failAll(wanted, `go is not installed and could not be downloaded: ${messageOf(error)}`));
+    return new Map(
+      failAll(
+        wanted,
+        `go is not installed and could not be downloaded: ${messageOf(error)}`,
+        'install Go (https://go.dev/dl)',
+      ),
+    );
   }
-  const failures = new Map<BinaryRecipe, string>();
+  const failures = new Map<BinaryRecipe, SourceFailure>();
   const stop = new AbortController();
   const stoppable = { ...ctx, signal: AbortSignal.any([ctx.signal, stop.signal]) };
   await withProgress(ctx, label(wanted), 'build', { detail: 'downloading source code' }, async (update) => {

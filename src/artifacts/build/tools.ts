@@ -89,6 +89,9 @@ async function hasTool(ctx: Context, tool: BuildTool): Promise<boolean> {
 }
 
 export function describeMissing(tools: readonly BuildTool[]): string {
-  const packages = tools.flatMap((tool) => tool.debianPackage.split(' '));
-  return `${tools.map((tool) => tool.name).join(', ')} not found on this host; on Debian: ${aptInstall(packages)}`;
+  return `${tools.map((tool) => tool.name).join(', ')} not found on this host; on Debian: ${installCommand(tools)}`;
+}
+
+export function installCommand(tools: readonly BuildTool[]): string {
+  return aptInstall(tools.flatMap((tool) => tool.debianPackage.split(' ')));
 }

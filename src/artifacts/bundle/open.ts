@@ -20,7 +20,7 @@ import { parseSums } from '../download/releases.ts';
 import { goArch } from '../platform.ts';
 import { withProgress } from '../progress.ts';
 import type { BinaryRecipe } from '../recipe-types.ts';
-import { type BinarySource, isFatal } from '../source.ts';
+import { type BinarySource, isFatal, type SourceFailure } from '../source.ts';
 import type { Artifact } from '../types.ts';
 import { CHECKSUMS_FILE, SBOM, SIGNATURE } from './format.ts';
 import { fingerprintOf, isSignedBy, readVerificationKey } from './signature.ts';
@@ -213,10 +213,12 @@ export async function bundledSize(bundle: Bundle, artifacts: readonly Artifact[]
   return files.reduce((sum, { size }) => sum + size, 0);
 }
 
+class UnlistedError extends Error {}
+
 /** Copies a file from a bundle to this host. Throws ARTIFACT_CORRUPT if it is damaged, DISK_FULL. */
 export async function copyFromBundle({ dir, sums }: Bundle, path: string, target: string): Promise<string> {
   const sum = sums.get(path);
-  if (sum === undefined) throw new Error(`${join(dir, CHECKSUMS_FILE)} does not list ${path}`);
+  if (sum === undefined) throw new UnlistedError(`${join(dir, CHECKSUMS_FILE)} does not list ${path}`);
   const source = join(dir, path);
   await mapDiskFullError(target, () => copyFile(source, target, constants.COPYFILE_FICLONE));
   const sha256 = await sha256File(target);
@@ -243,13 +245,13 @@ export function bundleSource(bundle: Bundle): BinarySource {
   return {
     name: 'bundle',
     async obtain(_ctx, wanted) {
-      const failures = new Map<BinaryRecipe, string>();
+      const failures = new Map<BinaryRecipe, SourceFailure>();
       for (const recipe of wanted) {
         try {
           await cacheFromBundle(bundle, binaryKey(recipe));
         } catch (error) {
           if (isFatal(error)) throw error;
-          failures.set(recipe, messageOf(error));
+          failures.set(recipe, { reason: messageOf(error), isUnlisted: error instanceof UnlistedError });
         }
       }
       return failures;

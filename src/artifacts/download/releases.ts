@@ -27,7 +27,7 @@ export function downloadSource(network = releaseNetwork(), concurrency = CONCURR
       const failed = [...errors].flatMap(([group, error]) => group.map((recipe) => [recipe, error] as const));
       refuseInterrupted(failed);
       const failures = new Map(failAll(unpublished, 'upstream publishes no binary with a checksum'));
-      for (const [recipe, error] of failed) failures.set(recipe, messageOf(error));
+      for (const [recipe, error] of failed) failures.set(recipe, { reason: messageOf(error) });
       return failures;
     },
   };

@@ -82,7 +82,7 @@ async function askObtained(
   const reasons: string[] = [];
   const obtain = async (source: BinarySource) => {
     const failures = await source.obtain(ctx, [kubeadm]);
-    reasons.push(...failures.values());
+    reasons.push(...[...failures.values()].map(({ reason }) => reason));
     return failures.size === 0;
   };
   const isThere = await withCacheLock(ctx, async () => {

@@ -24,6 +24,8 @@ export interface PlannedObject extends Selected {
   /** Of a claim. */
   readonly data?: Fate['data'];
   readonly note?: string;
+  /** A Service's former address, which another Service has taken. */
+  readonly lostAddress?: string;
 }
 
 export interface Planning {
@@ -142,7 +144,8 @@ async function withAddresses(kube: KubeClient, planned: readonly PlannedObject[]
     if (!hadAddress(one)) return one;
     const [addresses, request] = [addressesOf(one.object), addressRequest(one.object)];
     const taken = addresses.find((address) => users.has(address));
-    if (taken !== undefined) return { ...one, note: `its address ${taken} has gone to ${users.get(taken)}` };
+    if (taken !== undefined)
+      return { ...one, lostAddress: taken, note: `its address ${taken} has gone to ${users.get(taken)}` };
     if (request === undefined) return { ...one, note: `its address was ${addresses.join(', ')}` };
     const body = withAnnotations(one.body, { ...one.body.metadata.annotations, ...request });
     return { ...one, body, note: `it asks for its address ${addresses.join(', ')}` };

@@ -13,7 +13,7 @@ import { prepared, rankOf } from './prepare.ts';
 import { requireSelection, selectObjects, type Wanted } from './select.ts';
 import { writeObjects } from './write.ts';
 
-export interface ObjectResult extends Pick<PlannedObject, 'action' | 'fields' | 'data' | 'note'> {
+export interface ObjectResult extends Pick<PlannedObject, 'action' | 'fields' | 'data' | 'note' | 'lostAddress'> {
   readonly kind: string;
   readonly namespace?: string;
   readonly name: string;
@@ -78,7 +78,7 @@ export async function restoreObjects(
 }
 
 function resultOf(
-  { object: { kind, metadata }, action, fields, data, note }: PlannedObject,
+  { object: { kind, metadata }, action, fields, data, note, lostAddress }: PlannedObject,
   error?: string,
 ): ObjectResult {
   return {
@@ -89,6 +89,7 @@ function resultOf(
     fields: fields?.length ? fields : undefined,
     data,
     note,
+    lostAddress,
     error,
   };
 }

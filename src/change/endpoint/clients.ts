@@ -23,6 +23,8 @@ export interface EndpointClient {
   /** cluster: a component of the cluster. outside: a connection from another host. */
   readonly kind: 'cluster' | 'file' | 'connection' | 'outside' | 'pod' | 'configmap';
   readonly fix: string;
+  /** For a file or a process outside pods. */
+  readonly machine?: string;
 }
 
 export interface EndpointClients {
@@ -206,7 +208,15 @@ function machineClients(
     const isLocal = LOCAL_PROGRAMS.test(program) && apiServerAddresses(observed, machine).includes(peer);
     if (isLocal || (servers.includes(peer) && (BALANCERS.test(program) || (hasCilium && pod !== undefined)))) return [];
     const name = pod === undefined ? `${program} on ${machine.name}` : podTitle(pod);
-    return [{ address, name, kind: 'connection', fix: `${changeTo(spec)}, and restart it` }];
+    return [
+      {
+        address,
+        name,
+        machine: pod ? undefined : machine.name,
+        kind: 'connection',
+        fix: `${changeTo(spec)}, and restart it`,
+      },
+    ];
   });
   return [
     ...files
@@ -214,6 +224,7 @@ function machineClients(
       .map(({ address, path }) => ({
         address,
         name: `${path} on ${machine.name}`,
+        machine: machine.name,
         kind: 'file' as const,
         fix: changeTo(spec),
       })),

@@ -41,7 +41,7 @@ export function beforeRetiring(spec: ClusterSpec, observed: Observed, machine: M
       const found = await findClients(ctx, tools, observed, addresses);
       return clientWarnings({
         ...found,
-        clients: found.clients.filter(({ name }) => !name.endsWith(` on ${machine.name}`)),
+        clients: found.clients.filter((client) => client.machine !== machine.name),
       });
     },
     run: (ctx, { fleet }) => refuseNameOfMachine(ctx, fleet, observed, machine),

@@ -28,19 +28,20 @@ export function stepsNotRun(
 ): { readonly notRun: readonly NotRun[]; readonly missed: PlanReport['skipped'] } {
   const all = passes.flatMap(({ agreed, missed }) =>
     agreed.phases.flatMap((phase) =>
-      phase.steps.flatMap((step): [string, NotRun][] => {
+      phase.steps.flatMap((step): [string, readonly [NotRun, isMissed: boolean]][] => {
         const { id, machine, title } = step;
         const key = stepKey(phase, step);
         const reason = firstLine(missed.get(machine ?? '') ?? NOT_NEEDED);
-        return passes.some(({ ran }) => ran.has(key)) ? [] : [[key, { phase: phase.id, id, machine, title, reason }]];
+        return passes.some(({ ran }) => ran.has(key))
+          ? []
+          : [[key, [{ phase: phase.id, id, machine, title, reason }, missed.has(machine ?? '')]]];
       }),
     ),
   );
-  const notRun = [...new Map(all).values()];
-  const [needless, lost] = [
-    notRun.filter(({ reason }) => reason === NOT_NEEDED),
-    notRun.filter(({ reason }) => reason !== NOT_NEEDED),
-  ];
+  const unique = [...new Map(all).values()];
+  const notRun = unique.map(([step]) => step);
+  const lost = unique.flatMap(([step, isMissed]) => (isMissed ? step : []));
+  const needless = notRun.filter((step) => !lost.includes(step));
   if (needless.length > 0) ctx.emit('note', { text: `${describe(needless, NOT_NEEDED)}` });
   if (lost.length > 0) ctx.emit('warning', { text: describe(lost, 'not run, because a machine did not answer') });
   return { notRun, missed: lost.map(({ machine = '', reason }) => ({ name: machine, reason })) };

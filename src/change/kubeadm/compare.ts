@@ -103,10 +103,10 @@ export async function surveyCluster(ctx: Context, fleet: Fleet, observed: Observ
 async function obstaclesOn(ctx: Context, node: NodeState, { cluster }: KubeadmConfig): Promise<readonly Obstacle[]> {
   const { host, layout } = node;
   const found: Obstacle[] = [];
-  const add = (text: string, hint: string) => found.push({ text: `${host.name}: ${text}`, hint });
+  const add = (text: string, hint: string, path?: string) => found.push({ text: `${host.name}: ${text}`, hint, path });
   if (layout.programs.kubeadm === undefined) add('kubeadm is not installed', `install kubeadm on ${host.name}`);
   for (const path of layout.strayManifests)
-    add(`the kubelet also reads ${path}, and may run it instead of the real manifest`, moveHint(host.name, path));
+    add(`the kubelet also reads ${path}, and may run it instead of the real manifest`, moveHint(host.name, path), path);
   if (layout.apiServer === undefined) return found;
   if (!node.isControlPlane || layout.manifestsDir !== MANIFESTS_DIR)
     add(`its API server does not run from ${MANIFESTS_DIR}/kube-apiserver.yaml`, 'keep this cluster at level operate');
@@ -122,7 +122,7 @@ async function obstaclesOn(ctx: Context, node: NodeState, { cluster }: KubeadmCo
     ...names.map((name) => `${layout.pkiDir}/${name}`),
   ]);
   for (const path of stdout.split('\n').filter(Boolean))
-    add(`${path} is missing, so kubeadm cannot sign certificates`, `copy the key to ${path} on ${host.name}`);
+    add(`${path} is missing, so kubeadm cannot sign certificates`, `copy the key to ${path} on ${host.name}`, path);
   return found;
 }
 

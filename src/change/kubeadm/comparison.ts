@@ -16,6 +16,8 @@ export interface Difference {
 export interface Obstacle {
   readonly text: string;
   readonly hint: string;
+  /** The file that is missing or in the way. */
+  readonly path?: string;
 }
 
 export interface Comparison {

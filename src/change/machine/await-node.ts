@@ -61,7 +61,11 @@ export async function waitUntilHealthy(ctx: Context, tools: Toolbox, wanted: Hea
       if (probe.ready || (await isRunning(ctx, remote, 'kube-apiserver'))) lastSeenMs = Date.now();
       if (Date.now() - lastSeenMs > scaled(NOT_THERE_MS)) {
         const seconds = scaled(NOT_THERE_MS) / 1000;
-        throw new QuorateError('NODE_NOT_GOOD', `${wanted.machine} has had no kube-apiserver process for ${seconds} s`);
+        throw new QuorateError(
+          'NODE_NOT_GOOD',
+          `${wanted.machine} has had no kube-apiserver process for ${seconds} s`,
+          { data: { timedOut: true } },
+        );
       }
       if (!probe.ready) return whyNotReady(probe);
     }

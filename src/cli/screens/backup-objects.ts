@@ -65,8 +65,8 @@ function noteOf({ action, fields, note, data, error }: ObjectResult): string {
 
 export function objectWarnings(report: ObjectsReport): string[] {
   const { objects, unreadable } = escapeControlCharacters(report);
-  const doubtful = objects.filter(({ data, note, action }) =>
-    data ? data !== 'survived' : note && (action === 'keep' || note.includes('has gone')),
+  const doubtful = objects.filter(({ data, note, action, lostAddress }) =>
+    data ? data !== 'survived' : note && (action === 'keep' || lostAddress !== undefined),
   );
   return [...doubtful.map((one) => `${one.kind} ${nameOf(one)}: ${noteOf(one)}`), ...unreadable.map(unreadableText)];
 }

@@ -6,6 +6,7 @@ import { messageOf, QuorateError } from '../../core/errors.ts';
 import type { Unread } from '../../core/reading.ts';
 import { lastLine } from '../../core/text.ts';
 import { scaled, scaledFlags } from '../../core/time-factor.ts';
+import { isTimeout } from '../../core/timeout-error.ts';
 import { BUILT_ENDPOINT, BUILT_ETCDCTL } from '../../machines/etcdctl.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { renderScript } from '../../node/script.ts';
@@ -15,7 +16,6 @@ import type { ObservedEtcd, ObservedMember } from './types.ts';
 const COMMAND_TIMEOUT_MS = 15_000;
 const CONNECT_TIMEOUT_MS = 1_500;
 const NOT_INSTALLED = 127;
-const NO_ETCDCTL = 'etcdctl is not installed';
 
 /** argv of etcdctl against the machine's own member, for Machine.exec. Inside a script, use PORTABLE_ETCDCTL. */
 export function etcdctl(...args: readonly string[]): readonly string[] {
@@ -33,7 +33,7 @@ export function readEtcd(
 
 /** Where etcd is a service, hosts may have no etcdctl before the adoption. A retry cannot help then. */
 export function lacksEtcdctl({ unread }: Unread): boolean {
-  return unread.message === NO_ETCDCTL;
+  return unread.data?.lacksEtcdctl === true;
 }
 
 /** Asks one machine after another until one answers. Throws ETCD_UNAVAILABLE with every reason. */
@@ -43,6 +43,7 @@ export async function queryAnyMember<T>(
   ask: (machine: Machine) => Promise<T>,
 ): Promise<T> {
   const reasons: string[] = [];
+  let timedOut = false;
   let isAnyInstalled = machines.length === 0;
   for (const machine of machines) {
     try {
@@ -50,11 +51,18 @@ export async function queryAnyMember<T>(
     } catch (error) {
       if (ctx.signal.aborted) throw error;
       reasons.push(`${machine.name}: ${lastLine(messageOf(error))}`);
+      timedOut ||= isTimeout(error);
       isAnyInstalled ||= !(error instanceof QuorateError && error.data.exitCode === NOT_INSTALLED);
     }
   }
-  if (!isAnyInstalled) throw new QuorateError('ETCD_UNAVAILABLE', NO_ETCDCTL, { hint: 'to install it: quorate up' });
-  throw new QuorateError('ETCD_UNAVAILABLE', `no etcd member answers\n${reasons.map((r) => `  ${r}`).join('\n')}`);
+  if (!isAnyInstalled)
+    throw new QuorateError('ETCD_UNAVAILABLE', 'etcdctl is not installed', {
+      hint: 'to install it: quorate up',
+      data: { lacksEtcdctl: true },
+    });
+  throw new QuorateError('ETCD_UNAVAILABLE', `no etcd member answers\n${reasons.map((r) => `  ${r}`).join('\n')}`, {
+    data: { timedOut },
+  });
 }
 
 /** argv that prints the status of each reachable member at `urls`, like `etcdctl endpoint status -w json`. */

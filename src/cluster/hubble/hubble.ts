@@ -79,7 +79,9 @@ export function hubbleOf(nodes: readonly string[], connect: () => Promise<KubeCl
       const place = { namespace: NAMESPACE, pod, container: CONTAINER };
       const { exitCode, stderr } = await execInPod(ctx, await connected(), place, argv, run);
       if (exitCode !== 0) {
-        throw new QuorateError('COMMAND_FAILED', `hubble on ${node}: ${stderr || `exit code ${exitCode}`}`, {
+        const reason = stderr || `exit code ${exitCode}`;
+        throw new QuorateError('COMMAND_FAILED', `hubble on ${node}: ${reason}`, {
+          data: { reason },
           hint: 'see quorate hubble observe --help',
         });
       }

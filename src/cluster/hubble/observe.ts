@@ -236,6 +236,7 @@ class Following {
 /** The error message without the node and pod names. */
 function reasonOf(error: unknown): string {
   if (hasCode(error, 'API_UNREACHABLE')) return 'the connection broke';
-  if (hasCode(error, 'KUBE_FAILED') && typeof error.data.reason === 'string') return error.data.reason;
-  return messageOf(error).replace(/^hubble on [^:]+: /, '');
+  if (hasCode(error, 'KUBE_FAILED', 'COMMAND_FAILED') && typeof error.data.reason === 'string')
+    return error.data.reason;
+  return messageOf(error);
 }

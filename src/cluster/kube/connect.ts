@@ -79,7 +79,9 @@ export async function findApi(
   if (target) return target;
   const answers = await Promise.all(probes);
   const reasons = targets.map(({ host }, i) => `  ${host}: ${answers[i]?.detail ?? 'no answer'}`);
-  throw new QuorateError('API_UNREACHABLE', `no API server is ready\n${reasons.join('\n')}`);
+  throw new QuorateError('API_UNREACHABLE', `no API server is ready\n${reasons.join('\n')}`, {
+    data: { timedOut: answers.some(({ timedOut }) => timedOut) },
+  });
 }
 
 /** Index of the first ready probe in list order, or -1. Later probes are not awaited. */

@@ -3,6 +3,7 @@
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { once } from '../../core/sharing.ts';
+import { isTimeout } from '../../core/timeout-error.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { daysLeftByPath, describeExpiry, hasCaHash } from '../../pki/inspect.ts';
 import { identityOf } from '../../spec/owners.ts';
@@ -21,32 +22,35 @@ async function readFromAny(ctx: Context, fleet: Fleet, path?: string): Promise<s
   const { spec } = fleet;
   const paths = path === undefined ? clusterBackend(spec).adminKubeconfigs : [path];
   const reasons: string[] = [];
+  let [isExpired, timedOut] = [false, false];
   for (const machine of fleet.controlPlanes) {
     try {
       for (const candidate of paths) {
         const text = Buffer.from((await machine.readFile(ctx, candidate)) ?? '').toString();
         const problem = whyUnusable(spec, candidate, text);
         if (problem === undefined) return text;
-        reasons.push(`${machine.name}: ${problem}`);
+        reasons.push(`${machine.name}: ${problem.text}`);
+        isExpired ||= problem.isExpired === true;
       }
     } catch (error) {
       reasons.push(`${machine.name}: ${messageOf(error)}`);
+      timedOut ||= isTimeout(error);
     }
   }
   throw new QuorateError(
     'API_UNREACHABLE',
     `no control plane of ${spec.name} has a usable ${paths.at(-1)}\n${reasons.map((reason) => `  ${reason}`).join('\n')}`,
-    reasons.some((reason) => reason.includes(' expired ')) ? { hint: 'run: quorate certs renew' } : {},
+    { hint: isExpired ? 'run: quorate certs renew' : undefined, data: { timedOut } },
   );
 }
 
-function whyUnusable(spec: ClusterSpec, path: string, text: string): string | undefined {
-  if (text === '') return `has no ${path}`;
+function whyUnusable(spec: ClusterSpec, path: string, text: string): { text: string; isExpired?: true } | undefined {
+  if (text === '') return { text: `has no ${path}` };
   const identity = identityOf(spec);
   if (identity !== undefined && !hasCaHash(caOf(text), identity.ca))
-    return `its ${path} does not embed the cluster's CA`;
+    return { text: `its ${path} does not embed the cluster's CA` };
   const days = clientDaysLeft(text);
-  return days < 0 ? `its ${path} ${describeExpiry(days)}` : undefined;
+  return days < 0 ? { text: `its ${path} ${describeExpiry(days)}`, isExpired: true } : undefined;
 }
 
 /** Whole days until the kubeconfig's client certificate expires; 0 for a kubeconfig with a token. */

@@ -16,28 +16,27 @@ export interface ApiProbe {
   readonly starting?: true;
   /** Why not: the failed checks, the HTTP status or the connection's error. */
   readonly detail?: string;
+  /** Of a response other than 200. */
+  readonly status?: number;
+  readonly failedChecks?: readonly string[];
+  readonly timedOut?: true;
 }
 
-const NOT_READY = 'not ready: ';
 const NO_ANSWER = 'no answer';
 
 /** For a wait on one machine: `its API server is not ready: etcd`. */
-export function whyNotReady({ detail = NO_ANSWER }: Pick<ApiProbe, 'detail'>): string {
-  return `its API server is ${NOT_READY}${detail.replace(NOT_READY, '')}`;
+export function whyNotReady({ detail = NO_ANSWER, failedChecks }: Omit<ApiProbe, 'ready'>): string {
+  return `its API server is not ready: ${failedChecks?.join(', ') ?? detail}`;
 }
 
 /** True for an API server that is not ready only because it is about to stop. It still serves. */
 export function isShuttingDown(probe: ApiProbe): boolean {
-  return failedChecks(probe).join() === 'shutdown';
+  return probe.failedChecks?.join() === 'shutdown';
 }
 
 /** Without etcd's leader, /readyz fails its etcd checks, or waits for them longer than the probe does. */
 export function mayLackEtcd(probe: ApiProbe): boolean {
-  return probe.detail === NO_ANSWER || failedChecks(probe).some((name) => name.startsWith('etcd'));
-}
-
-function failedChecks({ detail = '' }: ApiProbe): readonly string[] {
-  return detail.startsWith(NOT_READY) ? detail.slice(NOT_READY.length).split(', ') : [];
+  return probe.timedOut === true || (probe.failedChecks ?? []).some((name) => name.startsWith('etcd'));
 }
 
 /** Twice HAProxy's own check time-out leaves room for a busy machine; longer would hold up `status`. */
@@ -53,7 +52,7 @@ export async function probeApiServer(ctx: Context, fleet: Fleet, address: Addres
   try {
     const route = await apiRouteTo(ctx, fleet, address);
     const probe = await ask(ctx, route, await anonymous({ ...routedTarget(route), ca }));
-    if (probe.detail !== 'HTTP 401' || isOurs(fleet.spec, 'control-plane')) return probe;
+    if (probe.status !== 401 || isOurs(fleet.spec, 'control-plane')) return probe;
     // The owner has disabled anonymous requests.
     const target = { ...targetOf(await readOperatorKubeconfig(ctx, fleet)), ...routedTarget(route) };
     return await ask(ctx, route, await createTransport(target, 'new'));
@@ -69,7 +68,8 @@ async function ask({ signal }: Context, { servername, failure }: ApiRoute, trans
     return readAnswer(status, text);
   } catch (error) {
     const isLate = signal.aborted || (error as Error).name === 'TimeoutError';
-    return { ready: false, detail: isLate ? NO_ANSWER : (failure?.() ?? messageOf(error)) };
+    if (isLate) return { ready: false, timedOut: true, detail: NO_ANSWER };
+    return { ready: false, detail: failure?.() ?? messageOf(error) };
   }
 }
 
@@ -88,6 +88,12 @@ function readAnswer(status: number, body: string): ApiProbe {
   const failed = body.split('\n').flatMap((line) => /^\[-\](\S+)/.exec(line)?.[1] ?? []);
   // Until the default roles exist, an anonymous client may not read /readyz.
   const isStarting = failed.length > 0 ? failed.every((name) => name.startsWith('poststarthook/')) : status === 403;
-  const detail = failed.length > 0 ? `${NOT_READY}${failed.join(', ')}` : `HTTP ${status}`;
-  return { ready: false, ...(isStarting ? { starting: true } : {}), detail };
+  const detail = failed.length > 0 ? `not ready: ${failed.join(', ')}` : `HTTP ${status}`;
+  return {
+    ready: false,
+    ...(isStarting ? { starting: true } : {}),
+    detail,
+    status,
+    ...(failed.length > 0 && { failedChecks: failed }),
+  };
 }

@@ -95,7 +95,10 @@ export function whyUnread({ kube, etcd }: Observation, what: 'api' | 'cluster'):
 /** `what`: what cannot be done without the API. Throws API_UNREACHABLE. */
 export function requireApi(observed: Observation, what: string, hint = 'find the cause: quorate diagnose'): Observed {
   if (hasReadApi(observed)) return observed;
-  throw new QuorateError('API_UNREACHABLE', `${what}: ${whyUnread(observed, 'api')}`, { hint });
+  throw new QuorateError('API_UNREACHABLE', `${what}: ${whyUnread(observed, 'api')}`, {
+    hint,
+    data: isUnread(observed.kube) ? observed.kube.unread.data : undefined,
+  });
 }
 
 /** True if the program runs on a machine, so that it may answer in a moment. */

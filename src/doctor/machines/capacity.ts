@@ -122,7 +122,7 @@ export const machineClockCheck = eachHost(
       return {
         state: 'warning',
         what: `has a clock that is ${Math.abs(skew / 1000).toFixed(1)} s ${skew < 0 ? 'behind' : 'ahead of'} ${offsetMs === 0 ? "this host's" : "the other machines'"}`,
-        fix: `on ${machine.name}: ${distributionOf(facts.os).installHint(['chrony'])} && chronyc makestep`,
+        fix: { command: `${distributionOf(facts.os).installHint(['chrony'])} && chronyc makestep` },
       };
     const own = hostClockProblem(observed);
     return own === undefined

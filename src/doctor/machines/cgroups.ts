@@ -21,7 +21,7 @@ export const machineCgroupCheck: MachineCheck = {
       const problem = cgroupProblem(facts, isNew ? undefined : `run here: quorate machine reboot ${machine.name}`);
       if (problem === undefined) return [];
       const state = isNew && !hasReadyPeer(question, seen) ? 'failed' : 'warning';
-      return [{ machine: machine.name, state, what: `has ${problem.what}`, fix: `on ${machine.name}, ${problem.fix}` }];
+      return [{ machine: machine.name, state, what: `has ${problem.what}`, fix: { action: problem.fix } }];
     }),
 };
 

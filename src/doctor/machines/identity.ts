@@ -41,7 +41,7 @@ function describeTwins({ machine, facts }: ReachableMachine, twin: ReachableMach
     ...base,
     state: 'warning',
     what: `is a clone of ${twin.machine.name}: both have the machine-id ${facts.machineId}, which DHCP uses`,
-    fix: `on ${machine.name}: rm -f /etc/machine-id /var/lib/dbus/machine-id && systemd-machine-id-setup && reboot`,
+    fix: { command: 'rm -f /etc/machine-id /var/lib/dbus/machine-id && systemd-machine-id-setup && reboot' },
   };
 }
 

@@ -17,7 +17,7 @@ import { nativeRoutingCheck, serviceAddressesCheck, virtualIpNetworkCheck } from
 import { egressCheck } from './outside.ts';
 import { servicesCheck, virtualIpCheck } from './owner.ts';
 import { unattendedRebootCheck } from './reboots.ts';
-import type { MachineCheck, MachineCheckInput, MachineProblem } from './types.ts';
+import type { LocalFix, MachineCheck, MachineCheckInput, MachineProblem } from './types.ts';
 import { ufwClientsCheck } from './ufw.ts';
 import { uncheckedMachines } from './unchecked.ts';
 
@@ -51,6 +51,8 @@ export const MACHINE_CHECKS: readonly MachineCheck[] = [
 
 export interface MachineResult extends HostResult {
   readonly machines: readonly string[];
+  /** `fix` without the machines, if it is done on each of them. */
+  readonly localFix?: LocalFix;
 }
 
 /** Merges identical problems of several machines into one result. */
@@ -80,7 +82,7 @@ export function runMachineChecks(question: MachineCheckInput): readonly MachineR
 function groupAlike(problems: readonly MachineProblem[]): (readonly MachineProblem[])[] {
   const groups = new Map<string, MachineProblem[]>();
   for (const problem of problems) {
-    const key = `${problem.state} ${problem.what} ${localPart(problem.fix, [problem.machine])}`;
+    const key = `${problem.state} ${problem.what} ${typeof problem.fix === 'string' ? '' : afterPlace(problem.fix)}`;
     groups.set(key, [...(groups.get(key) ?? []), problem]);
   }
   return [...groups.values()];
@@ -90,25 +92,26 @@ function resultOf(id: string, title: string, group: readonly MachineProblem[]): 
   const [first] = group as readonly [MachineProblem, ...MachineProblem[]];
   const machines = group.map(({ machine }) => machine);
   const subject = subjectOf(machines);
-  const local = localPart(first.fix, [first.machine]);
-  const fix = local === undefined ? first.fix : `on ${subject}${local}`;
-  return { id, title, state: first.state, evidence: `${subject} ${first.what}`, fix, machines };
+  const fix =
+    typeof first.fix === 'string'
+      ? { fix: first.fix }
+      : { fix: `on ${subject}${afterPlace(first.fix)}`, localFix: first.fix };
+  return { id, title, state: first.state, evidence: `${subject} ${first.what}`, ...fix, machines };
 }
 
 const subjectOf = (machines: readonly string[]): string =>
   `${machines.length > 1 ? 'each of ' : ''}${machines.join(', ')}`;
 
 /** What follows `on NAME` in a fix for the machines themselves. */
-function localPart(fix: string, machines: readonly string[]): string | undefined {
-  const place = `on ${subjectOf(machines)}`;
-  return [',', ':'].some((mark) => fix.startsWith(place + mark)) ? fix.slice(place.length) : undefined;
+function afterPlace(fix: LocalFix): string {
+  return 'command' in fix ? `: ${fix.command}` : `, ${fix.action}`;
 }
 
 /** Each fix once, with all machines that need it. */
 export function distinctFixes(results: readonly MachineResult[]): readonly string[] {
   const places = new Map<string, readonly string[]>();
-  for (const { fix = 'run: quorate doctor', machines } of results) {
-    const local = localPart(fix, machines);
+  for (const { fix = 'run: quorate doctor', localFix, machines } of results) {
+    const local = localFix && afterPlace(localFix);
     places.set(local ?? fix, local === undefined ? [] : [...new Set([...(places.get(local) ?? []), ...machines])]);
   }
   return [...places].map(([text, machines]) => (machines.length === 0 ? text : `on ${subjectOf(machines)}${text}`));

@@ -31,7 +31,7 @@ export const dnsServerCheck: MachineCheck = {
       const where = isResolved
         ? 'DNS= in /etc/systemd/resolved.conf, then: systemctl restart systemd-resolved'
         : '/etc/resolv.conf';
-      const fix = `on ${machine.name}, add a DNS server that pods can reach to ${where}`;
+      const fix = { action: `add a DNS server that pods can reach to ${where}` };
       const base = { machine: machine.name, fix };
       if (servers.length === 0)
         return [{ ...base, state: unlessJoined(seen), what: `has no nameserver in ${path}: CoreDNS would exit there` }];
@@ -54,7 +54,7 @@ export const portsCheck: MachineCheck = {
           // Without these ports, the cluster only lacks metrics.
           state: METRICS_PORTS.includes(port) ? ('warning' as const) : ('failed' as const),
           what: `already uses port ${port}${owner === '' ? '' : ` for ${owner}`}`,
-          fix: `on ${name}, find and stop the program: ss -lnp 'sport = :${port.split('/')[0]}'`,
+          fix: { action: `find and stop the program: ss -lnp 'sport = :${port.split('/')[0]}'` },
         })),
     ),
 };
@@ -99,7 +99,7 @@ export const forwardingCheck: MachineCheck = {
       if (cause === undefined) return [];
       const command = cause === 'ufw' ? ufwCommand(question.spec) : 'iptables -P FORWARD ACCEPT';
       const what = `drops forwarded packets (${cause}): pods may not reach other machines`;
-      return [{ machine: machine.name, state: 'warning', what, fix: `on ${machine.name}: ${command}` }];
+      return [{ machine: machine.name, state: 'warning', what, fix: { command } }];
     }),
 };
 
@@ -113,15 +113,19 @@ function firewallOf(inspection: HostInspection | undefined, hook: 'input' | 'for
 }
 
 /** The command that accepts packets of the other machines. */
-function letIn({ spec }: MachineCheckInput, { name }: MachineSpec, inspection: HostInspection | undefined): string {
+function letIn(
+  { spec }: MachineCheckInput,
+  { name }: MachineSpec,
+  inspection: HostInspection | undefined,
+): MachineProblem['fix'] {
   // With its own address, so that the same command works on every machine.
   const sources = [spec.networking.podSubnet, ...spec.machines.map(({ address }) => address)].join(' ');
   const firewall = firewallOf(inspection, 'input');
-  if (firewall === 'ufw') return `on ${name}: ${ufwCommand(spec)}`;
+  if (firewall === 'ufw') return { command: ufwCommand(spec) };
   if (firewall === 'firewalld') {
     const add = 'firewall-cmd --permanent --zone=trusted --add-source=$from';
-    return `on ${name}: for from in ${sources}; do ${add}; done; firewall-cmd --reload`;
+    return { command: `for from in ${sources}; do ${add}; done; firewall-cmd --reload` };
   }
-  if (firewall !== undefined) return `on ${name}, accept packets from ${sources} in ${firewall}: nft list ruleset`;
+  if (firewall !== undefined) return { action: `accept packets from ${sources} in ${firewall}: nft list ruleset` };
   return `open the ports in the firewall or security group between the machines; to see the routes: quorate machine exec ${name} -- ip route`;
 }

@@ -9,7 +9,7 @@ import { type MachineCheck, type MachineProblem, reachableMachines } from './typ
 
 interface Outside {
   /** `the proxy`, `the mirror` */
-  readonly what: string;
+  readonly kind: 'proxy' | 'registry';
   /** `proxy.example.com:3128` */
   readonly target: string;
 }
@@ -22,14 +22,14 @@ export function egressTargets(spec: ClusterSpec, machine: MachineSpec): readonly
   const variables = proxyVariables(spec) ?? {};
   const direct = roots.map((url) => new URL(url)).filter((url) => proxyFor(url, variables) === undefined);
   const found = [
-    ...[proxy.http, proxy.https].flatMap((url) => (url === undefined ? [] : outside('the proxy', new URL(url)))),
-    ...(isNode(machine) ? direct.flatMap((url) => outside('the registry', url)) : []),
+    ...[proxy.http, proxy.https].flatMap((url) => (url === undefined ? [] : outside('proxy', new URL(url)))),
+    ...(isNode(machine) ? direct.flatMap((url) => outside('registry', url)) : []),
   ];
   return [...new Map(found.map((each) => [each.target, each])).values()];
 }
 
-function outside(what: string, { protocol, hostname, port }: URL): readonly Outside[] {
-  return [{ what, target: hostPort(hostname, port || (protocol === 'https:' ? 443 : 80)) }];
+function outside(kind: Outside['kind'], { protocol, hostname, port }: URL): readonly Outside[] {
+  return [{ kind, target: hostPort(hostname, port || (protocol === 'https:' ? 443 : 80)) }];
 }
 
 const WHY: Readonly<Record<ConnectFailure, string>> = {
@@ -45,16 +45,16 @@ export const egressCheck: MachineCheck = {
   title: 'every machine reaches its proxies and registries',
   find: (question) =>
     reachableMachines(question).flatMap(({ machine, inspection }): MachineProblem[] =>
-      egressTargets(question.spec, machine).flatMap(({ what, target }) => {
+      egressTargets(question.spec, machine).flatMap(({ kind, target }) => {
         const failure = inspection?.connectFailures[target];
         if (failure === undefined) return [];
-        const where = what === 'the proxy' ? 'spec.proxy' : 'spec.registries';
+        const where = kind === 'proxy' ? 'spec.proxy' : 'spec.registries';
         const fix =
           failure === 'unresolved'
             ? `add the name to the DNS of ${machine.name}, or correct ${where} in cluster.yaml`
             : `allow the connection in the firewalls, or correct ${where} in cluster.yaml`;
         return [
-          { machine: machine.name, state: 'warning', what: `cannot reach ${what} ${target}: ${WHY[failure]}`, fix },
+          { machine: machine.name, state: 'warning', what: `cannot reach the ${kind} ${target}: ${WHY[failure]}`, fix },
         ];
       }),
     ),

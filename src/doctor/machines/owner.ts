@@ -34,7 +34,7 @@ export const servicesCheck: MachineCheck = {
           machine: machine.name,
           state: 'warning',
           what,
-          fix: `on ${machine.name}, keep a copy: cp -a ${paths} /root/`,
+          fix: { action: `keep a copy: cp -a ${paths} /root/` },
         },
       ];
     }),

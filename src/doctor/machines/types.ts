@@ -14,9 +14,12 @@ export interface MachineProblem {
   readonly state: 'warning' | 'failed';
   /** The problem, printed after the machine's name. */
   readonly what: string;
-  /** A command or a change to cluster.yaml. One that begins with `on NAME` is merged with its like. */
-  readonly fix: string;
+  /** A command or a change to cluster.yaml. */
+  readonly fix: string | LocalFix;
 }
+
+/** What to run or do on the machine itself. It is printed once for all machines that need it. */
+export type LocalFix = { readonly command: string } | { readonly action: string };
 
 export interface MachineCheck {
   /** kebab-case, and different from those of this host's checks. Scripts depend on it. */

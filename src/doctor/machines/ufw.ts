@@ -90,7 +90,7 @@ export function droppedInput(question: MachineCheckInput, seen: ReachableMachine
     machine: machine.name,
     state: blocked.some(({ isNew }) => isNew) ? 'failed' : unlessJoined(seen),
     what: `is unreachable from ${blocked.map(({ from }) => from).join(', ')}: ufw drops ${[...new Set(names)].join(', ')}`,
-    fix: `on ${machine.name}: ${ufwCommand(spec)}`,
+    fix: { command: ufwCommand(spec) },
   };
 }
 
@@ -104,7 +104,7 @@ export function droppedForwarding(spec: ClusterSpec, seen: ReachableMachine): Ma
     // Other pod networks may add rules of their own when they start.
     state: FLANNEL_NODES.has(spec, machine) ? unlessJoined(seen) : 'warning',
     what: 'drops the forwarded packets of pods (ufw)',
-    fix: `on ${machine.name}: ${ufwCommand(spec)}`,
+    fix: { command: ufwCommand(spec) },
   };
 }
 
@@ -127,7 +127,7 @@ export const ufwClientsCheck: MachineCheck = {
         machine: machine.name,
         state: 'warning',
         what: `drops all connections from outside the cluster to ${what} (ufw)`,
-        fix: `on ${machine.name}: sudo ufw ${rule}`,
+        fix: { command: `sudo ufw ${rule}` },
       });
       const hasBalancers = loadBalancers(spec).length > 0;
       const serves = hasBalancers ? isBalancer(spec, machine) : machine.role === 'control-plane';

@@ -25,12 +25,19 @@ export function loginError(login: Login, stderr: string): QuorateError {
     return new QuorateError('SSH_HOST_KEY_UNKNOWN', message, { data, hint });
   }
   const denied = DENIED.exec(stderr)?.[0];
-  if (denied === undefined) return unreachableError(target, causeIn(stderr));
-  const message = isClosedByProxy(login, stderr)
+  if (denied === undefined) {
+    const cause = causeIn(stderr);
+    return unreachableError(target, cause, { beforeAuthentication: NO_CONNECTION.test(cause) });
+  }
+  const beforeAuthentication = isClosedByProxy(login, stderr);
+  const message = beforeAuthentication
     ? `the jump host of ${machine} (${host}) rejected the SSH login`
     : `${machine} (${host}) rejected the SSH login of ${user}`;
   const hint = `the login must work without a prompt; test the connection: ${sshCommand(target, ['-o', 'BatchMode=yes'])}`;
-  return new QuorateError('SSH_AUTH_FAILED', `${message}: ${denied}`, { data, hint });
+  return new QuorateError('SSH_AUTH_FAILED', `${message}: ${denied}`, {
+    data: { ...data, beforeAuthentication },
+    hint,
+  });
 }
 
 function causeIn(stderr: string): string {
@@ -48,10 +55,8 @@ export function isClosedByProxy({ settings }: Login, stderr: string): boolean {
 }
 
 /** True if the machine has not seen the user's name, so another user would fail too. */
-export function isBeforeAuthentication({ code, message }: QuorateError): boolean {
-  return (
-    code.startsWith('SSH_HOST_KEY') || NO_CONNECTION.test(message) || /no login within|^the jump host/.test(message)
-  );
+export function isBeforeAuthentication({ code, data }: QuorateError): boolean {
+  return code.startsWith('SSH_HOST_KEY') || data.beforeAuthentication === true;
 }
 
 /** ssh names the entry and its file, which depend on HostName, Port, HostKeyAlias and the jump hosts. */
@@ -65,11 +70,15 @@ function changedKeyError({ machine, host }: SshTarget, stderr: string): QuorateE
   });
 }
 
-export function unreachableError(target: SshTarget, reason: string): QuorateError {
+export function unreachableError(
+  target: SshTarget,
+  reason: string,
+  how: { readonly beforeAuthentication?: boolean; readonly timedOut?: true } = {},
+): QuorateError {
   const { machine, host } = target;
   return new QuorateError('MACHINE_UNREACHABLE', `${machine} (${host}) is unreachable over SSH: ${reason}`, {
     hint: `test the connection: ${sshCommand(target)}`,
-    data: { machine, host },
+    data: { machine, host, ...how },
   });
 }
 

@@ -18,7 +18,10 @@ export async function runSsh(ctx: Context, target: SshTarget, argv: readonly str
     return await runCommand(quiet, argv, { allowFailure: true, timeoutMs: DEADLINE_MS, env: { LC_ALL: 'C' } });
   } catch (cause) {
     if (hasCode(cause, 'COMMAND_TIMED_OUT'))
-      throw unreachableError(target, `no login within ${scaled(DEADLINE_MS) / 1000} s`);
+      throw unreachableError(target, `no login within ${scaled(DEADLINE_MS) / 1000} s`, {
+        beforeAuthentication: true,
+        timedOut: true,
+      });
     if (!hasCode(cause, 'COMMAND_NOT_FOUND')) throw cause;
     throw new QuorateError('HOST_TOOL_MISSING', 'ssh is not installed on this host', {
       hint: `install it with: ${hostInstall(['openssh-client'])}`,

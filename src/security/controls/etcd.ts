@@ -12,6 +12,7 @@ const separateCa: MachineControl = {
   owner: 'quorate',
   expects: "a CA other than the API server's",
   fix: 'quorate certs rotate-ca',
+  adoptedFix: 'issue the certificates of etcd and its clients from a separate CA',
   on: (machine, spec) => machine.role === 'control-plane' || ETCD_MACHINES(machine, spec),
   check: ({ name, caDigests }, spec) => {
     const [cluster, etcd] = [caDigests[certificatePath('ca')], caDigests[certificatePath('etcd/ca')]];

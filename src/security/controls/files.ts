@@ -51,6 +51,7 @@ function ownerControl({ id, cis, what, on, paths, needed }: FileQuestion, wanted
     isCompliant: ({ owner }) => owner === wanted,
     shown: ({ owner }) => owner,
     repair: ['chown', wanted],
+    user: wanted === ROOT ? undefined : wanted.split(':')[0],
   });
 }
 
@@ -60,12 +61,14 @@ interface FileRule {
   readonly isCompliant: (file: FileFacts) => boolean;
   readonly shown: (file: FileFacts) => string;
   readonly repair: readonly string[];
+  /** The repair needs this account, which kubeadm does not create. */
+  readonly user?: string;
 }
 
 function fileControl(
   { id, cis, on, paths, needed = on }: Omit<FileQuestion, 'what'>,
   title: string,
-  { expects, concerns, isCompliant, shown, repair }: FileRule,
+  { expects, concerns, isCompliant, shown, repair, user }: FileRule,
 ): MachineControl {
   return {
     id,
@@ -75,6 +78,7 @@ function fileControl(
     owner: 'quorate',
     expects,
     fix: FIX_RUN_UP,
+    isSetting: true,
     check: ({ name, files }: SecurityFacts, spec) => {
       const found = files.filter((file) => paths.test(file.path) && concerns(file));
       const isNeeded = spec.machines.some((machine) => machine.name === name && needed(machine, spec));
@@ -90,7 +94,12 @@ function fileControl(
         ...repair,
         ...wrong.map(({ path }) => path),
       ]);
-      return toFinding(false, abbreviateNames(wrong.map((file) => `${file.path} has ${shown(file)}`)), command);
+      const adoptedFix =
+        user === undefined ? command : `create the user ${user} if it is missing, then run: ${command}`;
+      return {
+        adoptedFix,
+        ...toFinding(false, abbreviateNames(wrong.map((file) => `${file.path} has ${shown(file)}`)), command),
+      };
     },
   };
 }

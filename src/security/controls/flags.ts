@@ -31,6 +31,7 @@ interface ProgramQuestion {
   /** Default: quorate. */
   readonly owner?: 'you';
   readonly fix?: string;
+  readonly adoptedFix?: string;
   /** The flag that names a configuration file which `check` reads. */
   readonly reads?: string;
   readonly check: (program: Program, machine: SecurityFacts, spec: ClusterSpec) => ControlFinding;
@@ -40,7 +41,7 @@ interface ProgramQuestion {
 export function programControl(
   [cis, id, title]: ControlHeader,
   name: ProgramName,
-  { expects, owner, fix = FIX_RUN_UP, reads, check }: ProgramQuestion,
+  { expects, owner, fix = FIX_RUN_UP, adoptedFix, reads, check }: ProgramQuestion,
 ): MachineControl {
   return {
     id,
@@ -49,6 +50,7 @@ export function programControl(
     owner: owner ?? 'quorate',
     expects,
     fix,
+    adoptedFix,
     program: name,
     on: PROGRAM_MACHINES[name],
     check: (machine, spec) => {

@@ -41,6 +41,9 @@ function differingFlags(running: Program['flags'], written: Program['flags']): r
     .map((flag) => `--${flag}`);
 }
 
+const removeCopies = (name: string): string =>
+  `remove copies of the manifest, which the kubelet may run instead: quorate machine exec ${name} -- ls ${MANIFESTS_DIR}`;
+
 function asWritten(program: ProgramName, on: MachineControl['on']): MachineControl {
   return {
     id: `${program}-as-written`,
@@ -49,18 +52,17 @@ function asWritten(program: ProgramName, on: MachineControl['on']): MachineContr
     owner: 'quorate',
     expects: `the flags in ${MANIFESTS_DIR}/${program}.yaml`,
     fix: FIX_RUN_UP,
+    adoptedFix: removeCopies('NAME'),
     on,
     check: ({ name, programs, manifests }) => {
       const [running, written] = [programs[program]?.flags, manifests?.[program]];
       if (running === undefined) return unknownFinding(`${program} is not running`);
       if (written === undefined) return unknownFinding(`${MANIFESTS_DIR}/${program}.yaml cannot be read`);
       const different = differingFlags(running, written);
-      const fix = `remove copies of the manifest, which the kubelet may run instead: quorate machine exec ${name} -- ls ${MANIFESTS_DIR}; then run: ${FIX_RUN_UP}`;
-      return toFinding(
-        different.length === 0,
-        different.length === 0 ? 'the flags match' : `the flags differ: ${abbreviateNames(different)}`,
-        fix,
-      );
+      if (different.length === 0) return toFinding(true, 'the flags match');
+      const adoptedFix = removeCopies(name);
+      const found = `the flags differ: ${abbreviateNames(different)}`;
+      return { ...toFinding(false, found, `${adoptedFix}; then run: ${FIX_RUN_UP}`), adoptedFix };
     },
   };
 }

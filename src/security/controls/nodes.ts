@@ -29,6 +29,7 @@ interface KubeletQuestion {
   readonly expects: string;
   readonly owner?: 'you';
   readonly fix?: string;
+  readonly adoptedFix?: string;
   readonly check: (program: Program, machine: SecurityFacts, spec: ClusterSpec) => ControlFinding;
 }
 
@@ -41,7 +42,8 @@ function kubeletControl(head: ControlHeader, question: KubeletQuestion): Machine
       const file = program.files.config;
       if (file === undefined) return { state: 'unknown', found: 'the kubelet has no configuration file' };
       const restart = `quorate machine exec ${machine.name} -- systemctl restart kubelet`;
-      return pendingRestartFinding(program, 'config', restart) ?? question.check(program, machine, spec);
+      const pending = pendingRestartFinding(program, 'config', restart);
+      return pending ? { ...pending, adoptedFix: restart } : question.check(program, machine, spec);
     },
   });
 }
@@ -77,6 +79,8 @@ const hostname = kubeletControl(['4.2.7', 'kubelet-hostname', 'Nodes have the na
   owner: 'you',
   expects: "no --hostname-override, or the machine's own name",
   fix: 'hostnamectl set-hostname NAME',
+  // kubeadm leaves the host name alone, and other software on the host may depend on it.
+  adoptedFix: 'join the node again under its host name, or accept the difference',
   check: (program, { name, hostname: own }) => {
     const override = flagValue(program, 'hostname-override');
     if (override === undefined) return toFinding(true, '--hostname-override is not set');

@@ -10,6 +10,7 @@ import type { ControlHeader } from './flags.ts';
 interface ClusterQuestion {
   readonly expects: string;
   readonly fix: string;
+  readonly adoptedFix?: string;
   /** The evidence if nothing is found: `no account`. */
   readonly none: string;
   /** Returns the violations. */
@@ -19,7 +20,7 @@ interface ClusterQuestion {
 /** A control that passes if nothing is found. */
 export function expectNoneControl(
   [cis, id, title]: ControlHeader,
-  { expects, fix, none, find }: ClusterQuestion,
+  { expects, fix, adoptedFix, none, find }: ClusterQuestion,
 ): ClusterControl {
   return {
     id,
@@ -28,6 +29,7 @@ export function expectNoneControl(
     owner: 'you',
     expects,
     fix,
+    adoptedFix,
     check: (cluster) => {
       const found = find(cluster);
       return toFinding(found.length === 0, found.length === 0 ? none : abbreviateNames(found));

@@ -5,6 +5,8 @@ import { type Pod, userNamespaces, userPods } from '../objects.ts';
 import { flagControl, flagList } from './flags.ts';
 import { expectNoneControl } from './rbac.ts';
 
+const ENFORCE_POLICIES = 'use a pod network that enforces NetworkPolicies, and give each namespace one';
+
 const networkPolicies: ClusterControl = {
   id: 'policy-enforcement',
   cis: '5.3.1',
@@ -12,6 +14,7 @@ const networkPolicies: ClusterControl = {
   owner: 'you',
   expects: 'networking.cni: cilium, or another network that enforces them',
   fix: 'in cluster.yaml: networking: { cni: cilium }, as in docs/guides/pod-networks.md',
+  adoptedFix: ENFORCE_POLICIES,
   check: ({ spec, objects }) => {
     const enforcer = objects.daemons.find((name) => POLICY_ENFORCERS.includes(name));
     if (enforcer !== undefined) return toFinding(true, `${enforcer} enforces them`);
@@ -66,6 +69,7 @@ export const WORKLOAD_CONTROLS: readonly Control[] = [
     expects: 'no namespace without one',
     none: 'every namespace has one',
     fix: 'in cluster.yaml: security: { networkPolicy: { default: deny } }, as in docs/guides/network-policies.md',
+    adoptedFix: ENFORCE_POLICIES,
     find: ({ spec, objects }) =>
       userNamespaces(spec, objects)
         .map(({ metadata }) => metadata?.name ?? '')
@@ -112,6 +116,7 @@ export const WORKLOAD_CONTROLS: readonly Control[] = [
   },
   {
     reads: ['kubelet', 'config'],
+    isSetting: true,
     ...expectNoneControl(['5.6.2', 'seccomp-profiles', 'Pods have a seccomp profile'], {
       expects: 'no pod without one',
       none: 'no pod',

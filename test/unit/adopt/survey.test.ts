@@ -210,10 +210,10 @@ describe('findings', () => {
 
   it('name what kubeadm would drop, and repeat no obstacle', async () => {
     const differences = [{ machines: ['cp1'], component: 'kube-apiserver', what: '--audit-log-path', running: '/a' }];
-    const obstacles = ['/etc/kubernetes/pki/ca.key is missing', 'kubeadm is not installed'].map((text) => ({
-      text,
-      hint: '',
-    }));
+    const obstacles = [
+      { text: 'a key is missing', hint: '', path: '/etc/kubernetes/pki/ca.key' },
+      { text: 'kubeadm is not installed', hint: '' },
+    ];
     expect(comparisonFindings((await inspect(ONE)).found, { differences, obstacles, notes: [] })).toMatchObject([
       { id: 'kubeadm-refuses', text: 'kubeadm is not installed' },
       { id: 'kubeadm-differs', text: expect.stringContaining('--audit-log-path'), next: 'quorate import kubeadm' },

@@ -69,7 +69,7 @@ describe('download', () => {
   async function obtain(...wanted: BinaryRecipe[]) {
     const { ctx, events } = recordingContext();
     const failures = await downloadSource().obtain(ctx, wanted);
-    return { reasons: [...failures.values()], events };
+    return { reasons: [...failures.values()].map(({ reason }) => reason), events };
   }
 
   it('checks the published sum, then stores the file', async () => {
@@ -179,7 +179,7 @@ describe('download', () => {
     await new Promise((resolve) => server.close(resolve));
     const { ctx } = recordingContext();
     const failures = await downloadSource(undefined, 1).obtain(ctx, wanted);
-    expect([...failures.values()]).toEqual(Array(3).fill('127.0.0.1: ECONNREFUSED'));
+    expect([...failures.values()].map(({ reason }) => reason)).toEqual(Array(3).fill('127.0.0.1: ECONNREFUSED'));
   });
 
   it('fails at once for names that do not resolve', async () => {
@@ -187,7 +187,9 @@ describe('download', () => {
     const runc = { ...recipe('runc', 'runc'), release: { url, checksumUrl: `${url}.sha256` } };
     const resolve = () => Promise.reject(new Error('does-not-exist.invalid cannot be resolved (ENOTFOUND)'));
     const failures = await downloadSource(releaseNetwork({ resolve }), 1).obtain(recordingContext().ctx, [runc]);
-    expect([...failures.values()]).toEqual(['does-not-exist.invalid cannot be resolved (ENOTFOUND)']);
+    expect([...failures.values()].map(({ reason }) => reason)).toEqual([
+      'does-not-exist.invalid cannot be resolved (ENOTFOUND)',
+    ]);
   });
 
   it('says so where upstream publishes no binary', async () => {

@@ -70,7 +70,7 @@ describe('pull', () => {
     const { ctx } = recordingContext();
     const sources = [
       fakeSource('download', [], { reason: 'dl.k8s.io cannot be resolved (EAI_AGAIN)' }),
-      fakeSource('build', [], { reason: 'go is not installed (https://go.dev/dl)' }),
+      fakeSource('build', [], { reason: 'go is not installed (https://go.dev/dl)', remedy: 'install Go' }),
     ];
     const error = await pullArtifacts(ctx, BINARIES, { sources }).catch((thrown: unknown) => thrown);
     expect(error).toBeInstanceOf(QuorateError);
@@ -90,8 +90,8 @@ describe('pull', () => {
 
   it('names the Debian packages when only a compiler or library is missing', async () => {
     const { ctx } = recordingContext();
-    const reason = 'gcc not found on this host; on Debian: apt-get install gcc libc6-dev';
-    await expect(pullArtifacts(ctx, BINARIES, { sources: [fakeSource('build', [], { reason })] })).rejects.toThrow(
+    const remedy = 'run: apt-get install gcc libc6-dev';
+    await expect(pullArtifacts(ctx, BINARIES, { sources: [fakeSource('build', [], { remedy })] })).rejects.toThrow(
       expect.objectContaining({
         hint: 'run: apt-get install gcc libc6-dev, or pass --bundle DIR made on another host',
       }),

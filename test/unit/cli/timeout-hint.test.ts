@@ -37,7 +37,12 @@ describe('the hint of a timeout', () => {
 
   it.each([
     [true, new QuorateError('ETCD_UNAVAILABLE', 'cp1: Error: context deadline exceeded')],
-    [true, new QuorateError('MACHINE_UNREACHABLE', 'cp1 is unreachable over SSH: no login within 35 s')],
+    [
+      true,
+      new QuorateError('MACHINE_UNREACHABLE', 'cp1 is unreachable over SSH: no login within 35 s', {
+        data: { timedOut: true },
+      }),
+    ],
     [true, new QuorateError('API_UNREACHABLE', 'list nodes', { cause: new DOMException('', 'AbortError') })],
     [false, new QuorateError('MACHINE_UNREACHABLE', 'cp1 is unreachable over SSH: Connection refused')],
     [false, new QuorateError('ABORTED', 'stopped on request')],

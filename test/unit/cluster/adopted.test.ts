@@ -196,9 +196,9 @@ describe('advice', () => {
   });
 
   it('of the security check needs neither up nor cluster.yaml', () => {
-    const fixes = CONTROLS.map((control) => fixFor(spec, control, control.fix));
+    const fixes = CONTROLS.map((control) => fixFor(spec, control));
     expect(fixes.filter((fix) => /quorate up|cluster\.yaml|certs rotate/.test(fix))).toEqual([]);
-    expect(CONTROLS.filter((control) => fixFor(built, control, control.fix) !== control.fix)).toEqual([]);
+    expect(CONTROLS.filter((control) => fixFor(built, control) !== control.fix)).toEqual([]);
   });
 });
 

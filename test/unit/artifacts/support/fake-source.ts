@@ -7,7 +7,7 @@ import type { BinarySource } from '../../../../src/artifacts/source.ts';
 export function fakeSource(
   name: BinarySource['name'],
   has: readonly string[] | 'everything',
-  options: { reason?: string; until?: Promise<void> } = {},
+  options: { reason?: string; remedy?: string; until?: Promise<void> } = {},
 ): BinarySource & { asked: string[] } {
   const asked: string[] = [];
   return {
@@ -19,7 +19,7 @@ export function fakeSource(
       const failures = new Map();
       for (const recipe of wanted) {
         if (has !== 'everything' && !has.includes(recipe.name)) {
-          failures.set(recipe, options.reason ?? 'not there');
+          failures.set(recipe, { reason: options.reason ?? 'not there', remedy: options.remedy });
           continue;
         }
         const path = join(await makeStagingDir(`${name}-${recipe.name}`), recipe.name);

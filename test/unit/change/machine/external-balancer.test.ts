@@ -27,12 +27,12 @@ const slow = external({ loadBalancer: { type: 'external', detectionSeconds: 200 
 const flagged = (value: string) => ({ apiServer: { extraArgs: { 'shutdown-delay-duration': value } } });
 
 /** `server`: what the machine prints about its API server at that moment. */
-function toolsFor(spec: ClusterSpec, server: (log: readonly string[]) => string, detail?: string) {
+function toolsFor(spec: ClusterSpec, server: (log: readonly string[]) => string, failed?: string) {
   const recorded = recordingTools(spec, (argv) => {
     if (argv[3] === 'running-api-server') return server(recorded.log);
     return argv[0] === 'pgrep' ? (server(recorded.log).split(' ')[0] ?? '') : '';
   });
-  const probe = async () => (detail === undefined ? { ready: true } : { ready: false, detail });
+  const probe = async () => (failed === undefined ? { ready: true } : { ready: false, failedChecks: [failed] });
   return { log: recorded.log, tools: { ...recorded.tools, probe } satisfies Toolbox };
 }
 
@@ -109,10 +109,10 @@ describe('a change of the API server and the kubelet', () => {
 describe('the removal of an API server', () => {
   it.each([
     ['that is ready', undefined],
-    ['that an interrupted run has left in its delay', 'not ready: shutdown'],
-  ])('%s outwaits a long delay and kills nothing', async (_what, detail) => {
+    ['that an interrupted run has left in its delay', 'shutdown'],
+  ])('%s outwaits a long delay and kills nothing', async (_what, failed) => {
     const endMs = Date.now() + 200_000;
-    const { tools, log } = toolsFor(slow, () => (Date.now() < endMs ? '7 200s' : ''), detail);
+    const { tools, log } = toolsFor(slow, () => (Date.now() < endMs ? '7 200s' : ''), failed);
     await stopApi(ctx, tools, 'cp1', 'aside');
     expect(Date.now()).toBeGreaterThanOrEqual(endMs);
     expect(log.filter((line) => line.includes('pkill'))).toEqual([]);
