@@ -140,7 +140,7 @@ function chosenLeaves(
 ): readonly ExpectedCertificate[] {
   return leafCertificatesOf(spec, machine).filter((leaf) => {
     const days = daysOf(facts, leaf, nowMs);
-    const hasJoined = facts.files[KUBELET_CONF_PATH] !== undefined && facts.certificates[leaf.path] !== undefined;
+    const hasJoined = facts.files[KUBELET_CONF_PATH] !== undefined;
     if (machine.role === 'worker' && !hasJoined) return false;
     if (names !== undefined && !names.includes(leaf.name)) return false;
     // Kubelets renew their own certificates, so the key never leaves the machine. quorate steps in only if that failed.

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { architecturesOf } from '../artifacts/architectures.ts';
 import { refuseBadBundle } from '../artifacts/bundle/open.ts';
 import { refuseSplit } from '../cluster/etcd/split.ts';
-import { awaitHealthy, type Health } from '../cluster/health/await-healthy.ts';
+import { awaitHealthy, confirmHealth, type Health } from '../cluster/health/await-healthy.ts';
 import type { CheckedCondition } from '../cluster/health/condition.ts';
 import { withoutPreviousNetwork } from '../cluster/observe/former-network.ts';
 import { type ObserveOptions, observe } from '../cluster/observe/observe.ts';
@@ -345,6 +345,11 @@ async function settle(
   const rest = fleet.leaving.length === 0 && spec === fleet.spec ? fleet : openFleet(ctx, spec, settings);
   const wait = { mayMissMachines: true, ...(hasChanged ? {} : { seen: observed }) };
   const health = await awaitHealthy(ctx, rest, wait);
-  if (health.problem !== undefined) throw health.problem;
-  return health;
+  const { problem } = health;
+  if (problem?.code === 'WAIT_TIMED_OUT') {
+    const hint = 'find the cause: quorate diagnose; or run the same command again to continue';
+    throw new QuorateError(problem.code, problem.message, { data: problem.data, hint });
+  }
+  if (problem !== undefined) throw problem;
+  return confirmHealth(ctx, rest, health, hasChanged);
 }

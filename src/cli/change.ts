@@ -4,7 +4,6 @@ import type { ComponentOrigins } from '../artifacts/stock.ts';
 import type { UncopiedKey } from '../backup-archive/keys.ts';
 import type { ChangeReport } from '../change/change-cluster.ts';
 import type { PlanReport } from '../change/engine/plan.ts';
-import { NOT_CHECKED } from '../cluster/health/condition.ts';
 import { FAMILIES } from '../core/error-codes.ts';
 import { count } from '../core/terminal/format.ts';
 import type { Theme } from '../core/terminal/theme.ts';
@@ -49,7 +48,7 @@ function renderChange(
   const { cluster, changes, conditions, skipped, backupKey, components } = report;
   const took = style.dim(formatDuration(theme.waitedMs ?? report.durationMs));
   const failed = conditions.filter(({ state }) => state === 'failed');
-  const open = conditions.filter(({ unchecked, detail }) => unchecked && detail !== NOT_CHECKED && failed.length === 0);
+  const open = conditions.filter(({ unchecked }) => unchecked && failed.length === 0);
   const verdict =
     failed.length === 0
       ? `is up${open.length === 0 ? ' and healthy' : ''}`
@@ -58,7 +57,7 @@ function renderChange(
         : 'is up, but unhealthy';
   const done =
     changes === 0
-      ? `${cluster} matches cluster.yaml; nothing to do  ${took}`
+      ? `${cluster} matches cluster.yaml${failed.length > 0 && skipped.length === 0 ? ', but is unhealthy' : ''}; nothing to do  ${took}`
       : `cluster ${cluster} ${verdict} at ${report.endpoint}  ${count(changes, 'step')}, ${took}`;
   const next = [
     '',
@@ -71,6 +70,7 @@ function renderChange(
     `${failed.length === 0 ? style.green(glyphs.ok) : style.yellow(glyphs.warning)} ${done}`,
     ...skipped.map(({ name, reason }) => style.yellow(`${glyphs.warning} ${name} was skipped: ${reason}`)),
     ...failed.map(({ title, detail }) => style.yellow(`${glyphs.warning} failed: ${title} (${detail})`)),
+    ...(failed.length === 0 ? [] : [`find the cause: ${style.bold('quorate diagnose')}`]),
     ...open.map(({ title, detail }) => style.yellow(`${glyphs.unknown} unknown: ${title} (${detail})`)),
     ...volumeResults(report.volumes, theme),
     ...rebalanceLines(report, theme),

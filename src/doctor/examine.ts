@@ -1,5 +1,6 @@
 // Diagnoses a cluster, including the checks of `doctor` and `plan`. `status`, `health` and `diagnose` show the result.
 import { refuseImpossibleChanges } from '../change/engine/guard.ts';
+import { refusePkiConflicts } from '../change/steps/certificates.ts';
 import { lostVolumes } from '../change/volumes/situation.ts';
 import { type Situation, situationsOf } from '../cluster/health/situations.ts';
 import { inspectWith } from '../cluster/next-step.ts';
@@ -11,6 +12,7 @@ import { messageOf, QuorateError } from '../core/errors.ts';
 import { firstLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
+import { isOurs } from '../spec/owners.ts';
 import { ETCD_PEER_PORT } from '../spec/ports.ts';
 import { type ClusterSpec, etcdMachines } from '../spec/types.ts';
 import { attemptsByMachine } from './machines/connections.ts';
@@ -55,11 +57,11 @@ export function evaluateExamination(
   if (clusterView(spec, observed).life === 'new') return { situations: [], checks: [] };
   const checks = machineProblems({ spec, observed: probed });
   const found = situationsOf(spec, observed, blockedMembers(spec, observed, probed, checks));
-  // An address change already has its own situation.
+  // These have situations of their own.
   const isKnown = ({ id }: MachineResult) =>
-    id === 'machine-address' && found.some((one) => one.id === 'address-changed');
+    id === 'machine-manifests' || (id === 'machine-address' && found.some((one) => one.id === 'address-changed'));
   const unfit = checks.filter((check) => check.state === 'failed' && !isKnown(check)).map(unfitMachine);
-  const refused = found.length === 0 ? [] : refusal(spec, observed, found);
+  const refused = refusal(spec, observed, found);
   // The other repairs would treat data as lost when its disk is just not mounted.
   if (refused.length > 0 && Object.values(observed.machines).some(({ facts }) => facts?.isEtcdDiskAway))
     return { situations: refused, checks };
@@ -117,7 +119,9 @@ function unfitMachine({ title, evidence, fix = '' }: MachineResult): Situation {
 /** What would stop every repair, such as a rejected SSH key or an unsupported change to cluster.yaml. */
 function refusal(spec: ClusterSpec, observed: Observation, found: readonly Situation[]): readonly Situation[] {
   try {
-    refuseImpossibleChanges(spec, observed);
+    if (found.length > 0) refuseImpossibleChanges(spec, observed);
+    // With different keys, one API server rejects the tokens of another.
+    if (isOurs(spec, 'pki')) refusePkiConflicts(spec, observed);
     return [];
   } catch (error) {
     if (!(error instanceof QuorateError)) throw error;

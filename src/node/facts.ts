@@ -17,6 +17,9 @@ export interface FileState {
   readonly mtimeMs: number;
 }
 
+/** A unit that has restarted counts as running once it has stayed up this long. */
+export const STABLE_MS = 10_000;
+
 /** A systemd unit on a machine. */
 export interface UnitState {
   readonly active: boolean;
@@ -25,6 +28,10 @@ export interface UnitState {
   readonly activeSinceMs: number;
   /** systemd's word: active, inactive, failed, activating … */
   readonly state: string;
+  /** How often systemd has restarted it, if it keeps exiting. Between two exits such a unit is active. */
+  readonly crashes?: number;
+  /** systemd is about to start it, as during a boot. */
+  readonly isQueued?: true;
 }
 
 /** The last backup of a control plane, written by scripts/backup.sh. Times are ISO 8601. */
@@ -166,8 +173,14 @@ export interface MachineFacts extends CgroupFacts {
   readonly isEtcdDiskAway?: boolean;
   /** `etcd` and `kube-apiserver`, if they run. */
   readonly running: readonly string[];
-  /** When its scheduler, controller-manager and kube-proxy started, by its clock: milliseconds since the Unix epoch. */
+  /** When its scheduler, controller-manager, kube-proxy and flanneld started, in epoch ms by its clock. */
   readonly startedMs?: Readonly<Record<string, number>>;
+  /** When a static pod's manifest was last added or removed, in epoch ms. */
+  readonly manifestsChangedMs?: number;
+  /** The pod subnets that it routes through flannel. */
+  readonly flannelRoutes?: readonly string[];
+  /** How many IPv4 pod addresses are reserved, and how many of them no pod has. */
+  readonly podAddresses?: { readonly reserved: number; readonly unused: number };
   /** Whether the image that its Cilium agent runs from has Envoy. Absent while no agent runs. */
   readonly hasEnvoy?: boolean;
   /** Absent on a machine without kubeconfigs and load balancer. */

@@ -18,6 +18,10 @@ export interface ComponentLayout {
   /** The manifest's image. */
   readonly image?: string;
   readonly unit?: string;
+  /** Other files that define the same static pod. The kubelet runs only one of them. */
+  readonly copies?: readonly string[];
+  /** Names of the flags in which the process differs from its manifest. */
+  readonly differingFlags?: readonly string[];
 }
 
 /** A kubelet. One without a kubeconfig is standalone: it runs static pods and has no Node. */
@@ -137,7 +141,7 @@ type Values = Readonly<Record<string, string | undefined>>;
 export function parseLayout(records: Records): Layout {
   const of = (kind: string) => records.filter(([first]) => first === kind).map((fields) => fields.slice(1));
   const values: Values = Object.fromEntries(of('value'));
-  const components = parseComponents(of('component'), of('flag'));
+  const components = parseComponents(of);
   const caFile = values.ca ?? certificatePath('ca');
   const socket = values['runtime.socket'];
   return {
@@ -167,14 +171,19 @@ export function parseLayoutText(text: string): Layout {
 /** The layout of a machine without Kubernetes and etcd. */
 export const EMPTY_LAYOUT: Layout = parseLayout([]);
 
-function parseComponents(components: Records, flagRecords: Records): Layout['components'] {
-  const entries = components.map(([component, pid, manifest, unit, image]) => {
+function parseComponents(of: (kind: string) => Records): Layout['components'] {
+  const entries = of('component').map(([component, pid, manifest, unit, image]) => {
     const flags = new Map<string, readonly string[]>();
-    for (const [owner, name = '', value = ''] of flagRecords) {
+    for (const [owner, name = '', value = ''] of of('flag')) {
       if (owner === component) flags.set(name, [...(flags.get(name) ?? []), value]);
     }
     const found = { manifest: manifest || undefined, unit: unit || undefined, image: image || undefined };
-    return [component, { pid: pid ? Number(pid) : undefined, flags, ...found }];
+    const copies = of('stray').flatMap(([path = '', pod]) => (pod === component ? path : []));
+    const differingFlags = of('differs')
+      .flatMap(([owner, name = '']) => (owner === component ? name : []))
+      .sort();
+    const faults = { ...(copies.length > 0 && { copies }), ...(differingFlags.length > 0 && { differingFlags }) };
+    return [component, { pid: pid ? Number(pid) : undefined, flags, ...found, ...faults }];
   });
   return Object.fromEntries(entries);
 }

@@ -123,3 +123,6 @@ export const FORMER_DATA_PREFIX = '/var/lib/etcd/before-restore-';
 export const UNPROVED_MARK = '/var/lib/etcd/restore-unproved';
 /** A decrypted backup, while it is rehearsed on a control plane. */
 export const REHEARSAL_DIR = '/var/lib/quorate/rehearsal';
+
+/** Where the CNI plugin host-local reserves pod addresses: a directory for each network, a file for each address. */
+export const IPAM_DIR = '/run/cni-ipam-state';

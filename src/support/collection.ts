@@ -1,12 +1,13 @@
 // The files of a support bundle while they are collected, and what could not be read.
+
+import { logWithoutSpecs, SpecTexts, withoutSpec } from '../cluster/kube/pod-specs.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf } from '../core/errors.ts';
+import { masked, type Range, secretRanges } from '../core/secret-patterns.ts';
 import { firstLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import { writeYaml } from '../core/yaml.ts';
 import { KnownSecrets } from './known-secrets.ts';
-import { masked, type Range, secretRanges } from './patterns.ts';
-import { logWithoutSpecs, SpecTexts, withoutSpec } from './pod-specs.ts';
 
 /** Files with messages of the kubelet, the runtime or a controller. */
 const REPEATS_PODS =

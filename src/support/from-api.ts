@@ -9,11 +9,11 @@ import { paginate } from '../cluster/kube/pages.ts';
 import type { Api } from '../cluster/kube/resources.ts';
 import { listAt } from '../cluster/kube/resources.ts';
 import type { Query } from '../cluster/kube/transport.ts';
+import { isSecretName } from '../core/secret-patterns.ts';
 import { STATIC_PODS } from '../machines/log.ts';
 import { ADDONS } from '../node/addons/catalogue.ts';
 import type { Collection } from './collection.ts';
 import type { KnownSecrets } from './known-secrets.ts';
-import { isSecretName } from './patterns.ts';
 
 /** Pods, events and logs are taken only from these. */
 export const SYSTEM_NAMESPACES: readonly string[] = [

@@ -5,6 +5,7 @@ import type { V1Pod } from '../cluster/kube/api-types.ts';
 import { describeExit } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode } from '../core/errors.ts';
+import { isSecretName } from '../core/secret-patterns.ts';
 import { fromBase64 } from '../core/text.ts';
 import { STATIC_PODS } from '../machines/log.ts';
 import type { Machine } from '../machines/machine.ts';
@@ -14,7 +15,6 @@ import { renderScript } from '../node/script.ts';
 import type { Collection } from './collection.ts';
 import { learnPod, podSummary, SYSTEM_CONTAINERS, SYSTEM_NAMESPACES } from './from-api.ts';
 import type { KnownSecrets } from './known-secrets.ts';
-import { isSecretName } from './patterns.ts';
 import collect from './scripts/collect.sh';
 import sections from './scripts/lib/sections.sh';
 import secretFiles from './scripts/secret-files.sh';
@@ -63,12 +63,9 @@ export async function collectFromMachine(
   const directory = `machines/${machine.name}`;
   const layout = facts?.layout ?? EMPTY_LAYOUT;
   await collection.attempt(directory, async () => {
-    const named = layout.files.filter(({ kind }) => kind === 'file').map(({ path }) => path);
-    const files = await readSections(ctx, machine, secretFiles, [root, layout.pkiDir, layout.manifestsDir, ...named]);
-    for (const [path, content] of files) learnFile(collection.secrets, layout, path, content);
+    const pods = await learnFromMachine(ctx, collection, machine, layout, root);
     if (facts !== undefined) addFacts(collection, directory, facts);
-    for (const [name, pod] of staticPods(collection, layout, files))
-      collection.add(`${directory}/static-pods/${name}.yaml`, podSummary(pod, true));
+    for (const [name, pod] of pods) collection.add(`${directory}/static-pods/${name}.yaml`, podSummary(pod, true));
     const configs = [...CONFIG_FILES, layout.node?.configFile ?? '/var/lib/kubelet/config.yaml'];
     for (const [name, content] of await readSections(ctx, machine, collect, [root, String(lines), ...configs])) {
       const text = content.toString();
@@ -77,6 +74,23 @@ export async function collectFromMachine(
       collection.add(`${directory}/${name}`, text);
     }
   });
+}
+
+/** Learns the machine's secrets, and returns the static pods of the control plane. */
+export async function learnFromMachine(
+  ctx: Context,
+  collection: Collection,
+  machine: Machine,
+  layout: Layout,
+  root = '',
+): Promise<[string, V1Pod][]> {
+  const named = layout.files.filter(({ kind }) => kind === 'file').map(({ path }) => path);
+  const files = await readSections(ctx, machine, secretFiles, [root, layout.pkiDir, layout.manifestsDir, ...named]);
+  for (const [path, content] of files) learnFile(collection.secrets, layout, path, content);
+  for (const { flags } of Object.values(layout.components))
+    for (const [name, values] of flags)
+      if (isSecretName(name)) for (const value of values) collection.secrets.add(value);
+  return staticPods(collection, layout, files);
 }
 
 function learnFile(secrets: KnownSecrets, layout: Layout, path: string, content: Buffer): void {
@@ -119,7 +133,6 @@ function addFacts(collection: Collection, directory: string, facts: MachineFacts
   const flags = Object.entries(facts.layout.components).flatMap(([component, { flags: all }]) =>
     [...all].flatMap(([name, values]) => values.map((value) => ({ component, name, value }))),
   );
-  for (const { name, value } of flags) if (isSecretName(name)) collection.secrets.add(value);
   collection.add(
     `${directory}/flags.txt`,
     flags.map((one) => `${one.component} --${one.name}=${one.value}\n`).join(''),

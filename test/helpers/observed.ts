@@ -26,7 +26,7 @@ import { alertmanagerSecret, configDigest } from '../../src/node/monitoring/aler
 import { nodeLabels, nodeTaints } from '../../src/node/node-labels.ts';
 import { toYaml } from '../../src/node/object.ts';
 import { FORMED_PATH } from '../../src/node/paths.ts';
-import { expectedCertificates } from '../../src/pki/expected.ts';
+import { expectedCertificates, kubeletClientCertificate } from '../../src/pki/expected.ts';
 import { issueCertificates, nodeKubeletConf } from '../../src/pki/issue.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../src/pki/names.ts';
 import { generateSharedMaterial, type SharedMaterial, sharedFiles, sharedPathsOf } from '../../src/pki/shared.ts';
@@ -250,7 +250,12 @@ async function secretsOf(
 ): Promise<FileContent[]> {
   const ca = { path: certificatePath('ca'), content: material.cas.ca.certificate, mode: 0o644 };
   if (machine.role === 'loadbalancer') return [ca];
-  if (machine.role === 'worker') return [ca, { path: KUBELET_CONF_PATH, content: 'kubelet.conf', mode: 0o600 }];
+  if (machine.role === 'worker')
+    return [
+      ca,
+      { path: KUBELET_CONF_PATH, content: 'kubelet.conf', mode: 0o600 },
+      ...(await issueCertificates(material, spec, [kubeletClientCertificate(machine)], { nowMs: now })),
+    ];
   const shared = sharedPathsOf(spec, machine);
   return [
     ...sharedFiles(material).filter(({ path }) => shared.includes(path)),

@@ -29,11 +29,12 @@ export function untilFailing(id: string): Promise<string> {
 }
 
 /** Runs the command of a situation word by word; where it asks, it is agreed to. */
-export async function takeWayOut({ command }: Situation): Promise<void> {
+export async function takeWayOut({ command, kind }: Situation): Promise<void> {
+  expect(kind).toBe('repair');
   for (const part of command.split(' && ')) {
     const [program, ...words] = part.split(' ');
     expect(program).toBe('quorate');
-    const isKubectl = words[0] === 'kubectl';
-    await mustRun(['-f', CLUSTER_FILE, ...words, ...(isKubectl ? [] : ['--yes'])]);
+    const passesArguments = words[0] === 'kubectl' || words[1] === 'exec';
+    await mustRun(['-f', CLUSTER_FILE, ...words, ...(passesArguments ? [] : ['--yes'])]);
   }
 }

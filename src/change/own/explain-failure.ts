@@ -1,5 +1,6 @@
 // Explains why a machine is unhealthy after a change: its components' fatal log lines, and the changed settings.
 import type { Context } from '../../core/context.ts';
+import { FATAL } from '../../machines/last-error.ts';
 import { COMPONENTS, type LogComponent, logArguments, stripCriPrefix } from '../../machines/log.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { LAST_GOOD_DIR, MANIFESTS_DIR } from '../../node/paths.ts';
@@ -10,9 +11,6 @@ import { parseFailureReason } from './try-api-server.ts';
 
 const READ = 200;
 const SHOWN = 8;
-/** How Kubernetes' components, etcd and Go itself say why they exit. */
-const FATAL =
-  /"(?:command failed|Failed to start ContainerManager)" err=|^F\d{4} |"level":"(?:fatal|panic)"|^panic: |^Error: |^invalid argument /;
 
 /** Call it before the rollback. Never throws. */
 export async function explainFailure(

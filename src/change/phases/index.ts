@@ -19,6 +19,7 @@ import { prepareMachines } from './prepare-machines.ts';
 import { rebalanceWorkloads } from './rebalance-workloads.ts';
 import { recordCluster } from './record-cluster.ts';
 import { removeMachines } from './remove-machines.ts';
+import { repairPodNetwork } from './repair-pod-network.ts';
 import { awaitRecovery, returnMachines, returnNodes } from './return-nodes.ts';
 import { rollControlPlanes } from './roll-control-planes.ts';
 import { rollWorkers } from './roll-workers.ts';
@@ -76,6 +77,8 @@ export const PHASES: readonly Phase[] = [
   ...ours('pki', prepareMachines),
   ...ours('kubelet', updateNodeBalancers),
   ...ours('control-plane', startControlPlane, joinControlPlanes, rollControlPlanes, ...MOVE_TO_ENDPOINT),
+  // Before new taints evict pods, whose replacements need the network.
+  ...ours('pod-network', repairPodNetwork),
   ...ours('cluster-objects', formCluster),
   // A machine that was out of service may have had no change to make.
   repeat(returnMachines),

@@ -4,7 +4,7 @@ import { findByName } from '../../core/per-object.ts';
 import { kubelet } from '../../node/components/kubelet.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { kubeletClientCertificate } from '../../pki/expected.ts';
-import { daysLeftByPath, describeExpiry } from '../../pki/inspect.ts';
+import { daysLeft, describeExpiry, tryParseCertificate } from '../../pki/inspect.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../pki/names.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { componentSteps, type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
@@ -40,16 +40,17 @@ export function hasJoined(observed: Observed, { name }: Pick<MachineSpec, 'name'
 
 function identitySteps(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts, nowMs: number): Step[] {
   const isNew = facts.files[KUBELET_CONF_PATH] === undefined;
-  const client = daysLeftByPath(facts.certificates, nowMs).find(({ path }) => path === KUBELET_CLIENT_LINK.path);
-  const days = client?.days ?? 0;
-  if (!isNew && days >= 0) return [];
+  const client = tryParseCertificate(facts.certificates[KUBELET_CLIENT_LINK.path]);
+  if (!isNew && client !== undefined && daysLeft(client, nowMs) >= 0) return [];
   return [
     {
       id: `${machine.name}/identity`,
       lane: machine.name,
       machine: machine.name,
       title: "issue the kubelet's client certificate",
-      why: isNew ? 'the node has not joined yet' : `the certificate ${describeExpiry(days)}`,
+      why: isNew
+        ? 'the node has not joined yet'
+        : `the certificate ${client ? describeExpiry(daysLeft(client, nowMs)) : 'is missing or unreadable'}`,
       run: async (ctx, tools) => {
         await writeIdentity(ctx, tools, spec, machine);
         // The kubelet reads its kubeconfig only when it starts, and cannot renew an expired certificate.

@@ -11,6 +11,7 @@ import { podNetwork } from '../../node/components/pod-network.ts';
 import { serviceRetry } from '../../node/components/service-retry.ts';
 import { BINARIES_STAMP, isUnitUnread, type MachineFacts } from '../../node/facts.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import { isNode } from '../../spec/types.ts';
 import { componentSteps, type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
@@ -31,6 +32,7 @@ export function softwareSteps(spec: ClusterSpec, observed: Observation, machine:
   return [
     ...(isNew || isRunning ? [] : binarySteps(spec, machine, facts)),
     ...registrySteps(input),
+    ...(isRunning ? runtimeRepairSteps(input) : []),
     ...(isRunning
       ? [...networkSteps(input), ...componentSteps(input, [etcdFiles])]
       : componentSteps(input, [network, podNetwork, serviceRetry, etcdFiles, containerd], {
@@ -39,6 +41,18 @@ export function softwareSteps(spec: ClusterSpec, observed: Observation, machine:
         })),
     ...(isNew ? [] : imageSteps(spec, machine, facts)),
   ];
+}
+
+/** A node without a working runtime cannot be drained, so this cannot wait for the roll. Containers keep running. */
+function runtimeRepairSteps(input: FileGroupInput): readonly Step[] {
+  const { spec, machine, facts } = input;
+  const unit = facts.units['containerd.service'];
+  // Another version of the kubelet or etcd needs the order of an upgrade.
+  const deleted = missingBinaries(spec, machine, facts).filter(
+    ({ name, installPath }) => facts.deletedBinaries?.includes(installPath) && !/^(kube|etcd)/.test(name),
+  );
+  const isDown = isNode(machine) && !isUnitUnread(unit) && !unit?.active;
+  return [...binarySteps(spec, machine, facts, deleted), ...(isDown ? componentSteps(input, [containerd]) : [])];
 }
 
 export function networkSteps(input: FileGroupInput, lane?: string): readonly Step[] {
@@ -85,8 +99,12 @@ function needsBinary({ role }: MachineSpec, name: string): boolean {
   return role !== 'loadbalancer' && name !== 'etcd';
 }
 
-export function binarySteps(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): Step[] {
-  const missing = missingBinaries(spec, machine, facts);
+export function binarySteps(
+  spec: ClusterSpec,
+  machine: MachineSpec,
+  facts: MachineFacts,
+  missing: readonly BinaryArtifact[] = missingBinaries(spec, machine, facts),
+): Step[] {
   if (missing.length === 0) return [];
   return [
     {

@@ -18,6 +18,7 @@ import type { Theme } from '../../core/terminal/theme.ts';
 import { examineMachines, type MachineExamination } from '../../doctor/examine.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
+import { withLastErrors } from '../../support/last-errors.ts';
 import type { CommandDefinition, Result, Session } from '../command.ts';
 import { noteLines } from '../render/notes.ts';
 import { renderConditions } from '../screens/conditions.ts';
@@ -25,7 +26,7 @@ import { renderConditions } from '../screens/conditions.ts';
 export const command: CommandDefinition = {
   kind: 'Diagnosis',
   description:
-    'Observes machines, etcd members and data, and shows what has failed, the evidence, and the command that repairs it. Changes nothing. Exits with 6 if it knows the repair, and with 7 if the cluster is unhealthy for another reason; with 12 if that could not be decided.',
+    'Shows what has failed, and the command that repairs or inspects it. For each node it names the lowest broken layer (machine, runtime, kubelet, static pods, pod network, add-ons), and quotes the last error of that component, with secrets masked. Changes nothing. Exits with 6 if it finds a cause, and with 7 if the cluster is unhealthy for another reason; with 12 if that could not be decided.',
   examples: [
     ['quorate diagnose', ''],
     ['quorate diagnose -o json', 'for a script that alerts someone'],
@@ -54,9 +55,11 @@ export async function diagnose(ctx: Context, spec: ClusterSpec, options: DriverO
   const conditions = evaluate(HEALTH_CONDITIONS, spec, observed);
   const problems = conditions.filter(({ state }) => state === 'failed');
   const undecided = problems.length > 0 ? [] : conditions.filter(({ unchecked }) => unchecked);
+  const { situations, checks } = await examineMachines(ctx, fleet, observed);
   return {
     cluster: spec.name,
-    ...(await examineMachines(ctx, fleet, observed)),
+    situations: await withLastErrors(ctx, fleet, observed, situations),
+    checks,
     problems,
     ...(undecided.length === 0 ? {} : { undecided }),
     notes: healthNotes(spec, observed),
@@ -115,14 +118,17 @@ function renderVerdict({ cluster, situations, checks, problems, undecided }: Dia
     ...problems.map(({ title, detail }) => `  ${glyphs.bullet} failed: ${title}: ${detail}`),
     ...checks.map(({ evidence, fix }) => `  ${glyphs.bullet} possible cause: ${evidence}; ${fix}`),
     `  wait for it to recover: ${style.cyan('quorate health --wait')}`,
-    `  apply the cluster file again: ${style.cyan('quorate up')}`,
+    `  compare it with the cluster file: ${style.cyan('quorate plan')}`,
   ].join('\n');
 }
 
-function renderSituation({ title, found, kind, does, command, id }: Situation, { style, glyphs }: Theme): string {
+function renderSituation(situation: Situation, { style, glyphs }: Theme): string {
+  const { title, found, lastError, consequences = [], kind, does, command, id } = situation;
   return [
     `${style.red(glyphs.failed)} ${style.bold(title)}`,
     ...found.map((text) => `  ${glyphs.bullet} ${text}`),
+    ...(lastError ? [`  ${glyphs.bullet} ${lastError.component} says: ${lastError.text}`] : []),
+    ...consequences.map((text) => style.dim(`  ${glyphs.bullet} likely consequence: ${text}`)),
     `  ${STEP_LABELS[kind]}: ${style.cyan(command)}`,
     `    ${does}`,
     `    ${style.dim(`more: docs/runbooks/${id}.md`)}`,

@@ -4,6 +4,7 @@ import { awaitHealthy, type Health } from '../../cluster/health/await-healthy.ts
 import { type CheckedCondition, evaluate } from '../../cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
 import { healthNotes } from '../../cluster/health/notes.ts';
+import type { Situation } from '../../cluster/health/situations.ts';
 import { refuseForeignCluster } from '../../cluster/observe/foreign.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
@@ -13,6 +14,7 @@ import { FAMILIES } from '../../core/error-codes.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { unscaled } from '../../core/time-factor.ts';
+import { examineMachines } from '../../doctor/examine.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
@@ -73,7 +75,18 @@ export async function health(ctx: Context, spec: ClusterSpec, options: HealthOpt
           needsAnswers: true,
         });
   const healthy = EXIT_CODES[worstOf(conditions.map(stateOf))] === undefined;
-  return { cluster: spec.name, healthy, conditions, notes: healthNotes(spec, observed) };
+  const { situations = [] } = healthy ? await examineMachines(ctx, fleet, observed) : {};
+  return {
+    cluster: spec.name,
+    healthy,
+    conditions,
+    notes: [...situations.map(noteOf), ...healthNotes(spec, observed)],
+  };
+}
+
+/** What `diagnose` reports although every condition holds, such as a missing label or volume. */
+function noteOf({ id, title, kind, command }: Situation): Note {
+  return { id: 'diagnosed', text: title, fix: command, fixKind: kind, more: `docs/runbooks/${id}.md` };
 }
 
 async function checkOnce(ctx: Context, fleet: Fleet): Promise<Pick<Health, 'conditions' | 'observed'>> {

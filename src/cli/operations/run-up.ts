@@ -1,5 +1,6 @@
 // The options and the handler that `up` and `apply` share.
 import { Option } from 'commander';
+import { FAMILIES } from '../../core/error-codes.ts';
 import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../bundle/options.ts';
 import { changeResult, confirmPlan } from '../change.ts';
 import type { Invocation, Result, Session } from '../command.ts';
@@ -8,8 +9,11 @@ import { withEndpointClients } from './endpoint-clients.ts';
 import { showPlan } from './plan.ts';
 import { up } from './up.ts';
 
+/** Conditions that no change waits for. Others of that kind, such as a failed backup, are only printed. */
+const OF_NODES = ['pod-starts', 'manifests', 'kubelets', 'pod-network'];
+
 export const UP_DESCRIPTION =
-  'Compares the cluster with its file, shows the plan, asks for confirmation, applies it, and waits until the cluster is healthy. If nothing has changed, it leaves the cluster alone; after an interruption it continues where it stopped. It also caches on this host the binaries that a restore or rehearsal needs.';
+  'Compares the cluster with its file, shows the plan, asks for confirmation, applies it, and waits until the cluster is healthy. It exits with 7 if a node then starts no pods or is cut off. If nothing has changed, it leaves the cluster alone; after an interruption it continues where it stopped. It also caches on this host the binaries that a restore or rehearsal needs.';
 
 export const UP_OPTIONS = [
   new Option('--dry-run', 'show the plan and change nothing'),
@@ -32,5 +36,7 @@ export async function runUp(session: Session, { options }: Invocation<UpFlags>):
     wipeForeign,
     confirm: confirmPlan(session),
   });
-  return withEndpointClients(session, spec, report, changeResult(report));
+  const hasBrokenNode = report.conditions.some(({ id, state }) => state === 'failed' && OF_NODES.includes(id));
+  const result = { ...(hasBrokenNode && { exitCode: FAMILIES.kube }), ...changeResult(report) };
+  return withEndpointClients(session, spec, report, result);
 }

@@ -5,7 +5,7 @@ import { hasCode, QuorateError } from '../../core/errors.ts';
 import type { Emit } from '../../core/events.ts';
 import { ifPresent } from '../../core/reading.ts';
 import { scaled, type Timeout, unscaled } from '../../core/time-factor.ts';
-import { throwIfAborted, waitFor } from '../../core/wait.ts';
+import { sleep, throwIfAborted, waitFor } from '../../core/wait.ts';
 import { type Fleet, pauseFor, withLeavingMachines } from '../../machines/fleet.ts';
 import { CILIUM_START_MS } from '../../node/addons/cilium/start-time.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
@@ -31,6 +31,9 @@ const API_WAIT_MS = 15_000;
 /** Conditions that must hold even while machines are missing. */
 const SERVES = ['etcd-quorum', 'etcd-leader', 'endpoint', 'leases'];
 const PRESENT = CURRENT_STATE_CONDITIONS.map(({ id }) => id);
+const REPORTED_ONLY = HEALTH_CONDITIONS.flatMap(({ id, isReportedOnly }) => (isReportedOnly ? id : []));
+/** After a repair, the kubelet retries a sandbox within 15 s, and metrics-server scrapes as often. */
+const CONFIRM_MS = 60_000;
 
 /** What is waited for, and how. */
 export interface HealthWaitOptions {
@@ -126,6 +129,24 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
   return health ?? observeAll();
 }
 
+/**
+ * Adds the checks of `quorate health` that a change does not wait for, so that its verdict is the same. What they find
+ * gets a moment to recover, and is then a result, not an error. Throws ABORTED.
+ */
+export async function confirmHealth(ctx: Context, fleet: Fleet, health: Health, mayWait: boolean): Promise<Health> {
+  if (health.conditions.some((one) => isFailed(one) && PRESENT.includes(one.id) && !REPORTED_ONLY.includes(one.id)))
+    return health;
+  const endMs = Date.now() + (mayWait ? scaled(CONFIRM_MS) : 0);
+  for (let seen = health.observed; ; seen = await observe(ctx, fleet)) {
+    const observed = await inspectCluster(ctx, fleet, seen);
+    const conditions = evaluate(HEALTH_CONDITIONS, fleet.spec, observed);
+    const failed = conditions.filter((one) => isFailed(one) && PRESENT.includes(one.id));
+    if (failed.length === 0 || Date.now() >= endMs) return { observed, conditions, failed };
+    if (seen === health.observed) ctx.emit('note', { text: `waiting for: ${describeConditions(failed)}` });
+    await sleep(pauseFor(fleet, 3_000), ctx);
+  }
+}
+
 /** Services are tested only once nothing else fails. `isLate`: also report why pods do not run. */
 async function judge(
   ctx: Context,
@@ -156,7 +177,9 @@ function failing(
   observed: Observation,
   { mayMissMachines }: HealthWaitOptions,
 ): readonly CheckedCondition[] {
-  return conditions.filter((one) => isFailed(one) && !(mayMissMachines && isForOwner(spec, one, observed)));
+  return conditions.filter(
+    (one) => isFailed(one) && !(mayMissMachines && (REPORTED_ONLY.includes(one.id) || isForOwner(spec, one, observed))),
+  );
 }
 
 /** The wait can end while conditions still fail, such as a stopped machine. That must not be shown as healthy. */

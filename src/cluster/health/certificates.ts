@@ -106,7 +106,9 @@ function problemsOf(
   const all = machines.flatMap(({ rows, missing }) => [...rows, ...missing]);
   if (all.length === 0) return unknown('no machine answers');
   const found = all.flatMap(({ machine, name, problems }) =>
-    problems.filter(({ kind }) => kinds.includes(kind)).map(({ detail }) => `${name} of ${machine} ${is(detail)}`),
+    problems
+      .filter(({ kind }) => kinds.includes(kind))
+      .map((problem) => `${name} of ${machine} ${predicateOf(problem)}`),
   );
   const dated = machines
     .flatMap(({ rows }) => rows)
@@ -115,9 +117,12 @@ function problemsOf(
   return expectNoProblems([...found, ...dated], `${all.length} checked`);
 }
 
-/** `expires in 3 days` can follow a name directly; `not a certificate` needs "is" before it. */
-function is(detail: string): string {
-  return /^(expire|issued)/.test(detail) ? detail : `is ${detail}`;
+/** Their details begin with a verb: `expires in 3 days`. */
+const WITH_VERB: readonly CertificateProblem['kind'][] = ['expired', 'expiring', 'wrong-subject'];
+
+function predicateOf({ kind, detail }: CertificateProblem): string {
+  if (kind === 'missing') return 'is missing (to issue it: quorate certs renew)';
+  return WITH_VERB.includes(kind) ? detail : `is ${detail}`;
 }
 
 function servedIsOnDisk({ machines }: ClusterCertificates): ConditionResult {

@@ -23,6 +23,8 @@ export interface Condition extends OfPart {
   readonly needsKubeOnly?: boolean;
   /** True if the condition is about a past event. No run can fix it, so no run waits for it. */
   readonly isAboutPast?: boolean;
+  /** A change that succeeded reports a failure of this condition, and does not fail because of it. */
+  readonly isReportedOnly?: boolean;
   /** A cluster that it is false for does not list the condition. */
   readonly appliesTo?: (spec: ClusterSpec) => boolean;
   check(spec: ClusterSpec, observed: Observation): ConditionResult;

@@ -8,15 +8,16 @@ import { type NextStep, repairWithUp } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
 import { type Note, unsetPodRestrictions } from '../policies/notes.ts';
 import { adoptedNotes } from './adopted-notes.ts';
-import { foreignHosts, idleOwnersUnits, ownersDrift, startOwnersMembers } from './owners-parts.ts';
+import { foreignHosts, ownersDrift, ownersUnits, startOwnersMembers, startUnits } from './owners-parts.ts';
 import type { SituationRule } from './situations.ts';
 
 interface Diagnosis {
   readonly foreignHosts: SituationRule;
   readonly ownersDrift: SituationRule;
-  idleOwnersUnits(facts: MachineFacts): readonly string[];
+  ownersUnits(facts: MachineFacts): readonly string[];
   isMemberStopped(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): boolean;
   startMembers(observed: Observation, machines: readonly string[]): NextStep;
+  startUnits(machine: string, units: readonly string[]): NextStep;
   healthNotes(spec: ClusterSpec, observed: Observation): readonly Note[];
   planNotes(spec: ClusterSpec, observed: Observation): readonly Note[];
 }
@@ -25,21 +26,23 @@ export const diagnosisFor = byBackend<Diagnosis>({
   own: {
     foreignHosts: () => [],
     ownersDrift: () => [],
-    idleOwnersUnits: () => [],
+    ownersUnits: () => [],
     isMemberStopped: (spec, machine, facts) =>
       inactiveUnitsOn(spec, machine, facts).length > 0 ||
       (machine.role === 'control-plane' && facts.files[ETCD_MANIFEST] === undefined),
     startMembers: () => repairWithUp('restores the files of etcd, and starts stopped services'),
+    startUnits: () => repairWithUp('enables and starts it'),
     healthNotes: () => [],
     planNotes: unsetPodRestrictions,
   },
   kubeadm: {
     foreignHosts,
     ownersDrift,
-    idleOwnersUnits,
+    ownersUnits,
     isMemberStopped: (_spec, _machine, facts) =>
-      facts.layout.member === undefined || idleOwnersUnits(facts).some((unit) => !facts.units[unit]?.active),
+      facts.layout.member === undefined || ownersUnits(facts).some((unit) => !facts.units[unit]?.active),
     startMembers: startOwnersMembers,
+    startUnits,
     healthNotes: adoptedNotes,
     planNotes: adoptedNotes,
   },

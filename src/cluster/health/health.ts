@@ -3,8 +3,8 @@
 import { findByName } from '../../core/per-object.ts';
 import { ifPresent, isPresent } from '../../core/reading.ts';
 import { count } from '../../core/terminal/format.ts';
-import { driftOn, inactiveUnitsOn } from '../../node/catalogue.ts';
-import { isUnitUnread } from '../../node/facts.ts';
+import { componentsOn, driftOn, inactiveUnitsOn } from '../../node/catalogue.ts';
+import { isUnitUnread, type UnitState } from '../../node/facts.ts';
 import { daysLeftByPath, describeExpiry } from '../../pki/inspect.ts';
 import { RENEW_BELOW_DAYS } from '../../pki/problems.ts';
 import { cronPeriodMs } from '../../spec/cron.ts';
@@ -37,6 +37,7 @@ import { diagnosisFor } from './diagnosis.ts';
 import { diskSpaceAvailable } from './disks.ts';
 import { noSplitBrain } from './history.ts';
 import { JOB_CONDITIONS } from './jobs.ts';
+import { manifestsInEffect, podsStart } from './layers/conditions.ts';
 import { objectsPresent, podsAdmitted } from './objects.ts';
 import { kubeletsReachable, podsReachable } from './paths.ts';
 import { servicesUsable } from './service-access.ts';
@@ -102,11 +103,7 @@ const unitsRun: Condition = {
   id: 'services',
   title: 'every service runs',
   check: (spec, observed) => {
-    const { idleOwnersUnits } = diagnosisFor(spec);
-    const owners = Object.values(observed.machines).flatMap(({ name, facts }) =>
-      facts ? idleOwnersUnits(facts).map((unit) => describeUnit(name, unit, facts.units[unit]?.state)) : [],
-    );
-    const problems = [...owners, ...inactiveUnits(spec, observed)];
+    const problems = inactiveUnits(spec, observed).map(describeUnit);
     const unchecked = spec.machines.filter(({ name }) => {
       const facts = observed.machines[name]?.facts;
       return facts === undefined || Object.values(facts.units).some(isUnitUnread);
@@ -118,23 +115,37 @@ const unitsRun: Condition = {
   },
 };
 
-/** Units that should run on a reachable machine but are stopped or disabled: `kubelet is failed on w1`. */
-export function inactiveUnits(spec: ClusterSpec, { machines }: Observation): readonly string[] {
+interface InactiveUnit {
+  readonly machine: string;
+  readonly unit: string;
+  readonly seen?: UnitState;
+}
+
+/** Units that should run on a reachable machine, and are stopped, disabled or keep exiting. */
+export function inactiveUnits(spec: ClusterSpec, { machines }: Observation): readonly InactiveUnit[] {
   return spec.machines.flatMap((machine) => {
     const facts = machines[machine.name]?.facts;
-    return facts
-      ? inactiveUnitsOn(spec, machine, facts)
-          .filter((unit) => !isUnitUnread(facts.units[unit]))
-          .map((unit) => describeUnit(machine.name, unit, facts.units[unit]?.state))
-      : [];
+    if (facts === undefined) return [];
+    const owners = diagnosisFor(spec).ownersUnits(facts);
+    const wanted = [...owners, ...componentsOn(spec, machine).flatMap(({ units = [] }) => units)];
+    const units = new Set([
+      ...owners.filter((unit) => !(facts.units[unit]?.active && facts.units[unit].enabled)),
+      ...inactiveUnitsOn(spec, machine, facts),
+      ...wanted.filter((unit) => facts.units[unit]?.crashes !== undefined),
+    ]);
+    return [...units]
+      .map((unit) => ({ machine: machine.name, unit, seen: facts.units[unit] }))
+      .filter(({ seen }) => !isUnitUnread(seen));
   });
 }
 
-function describeUnit(machine: string, unit: string, state = 'not installed'): string {
+/** `kubelet is failed on w1` */
+export function describeUnit({ machine, unit, seen }: InactiveUnit): string {
   const name = unit.replace(/\.service$/, '');
-  return state === 'active'
+  if (seen?.crashes !== undefined) return `${name} keeps exiting on ${machine}`;
+  return seen?.active
     ? `${name} would not start at the next boot of ${machine}`
-    : `${name} is ${state} on ${machine}`;
+    : `${name} is ${seen?.state ?? 'not installed'} on ${machine}`;
 }
 
 const rulesLoaded: Condition = {
@@ -364,11 +375,13 @@ export const HEALTH_CONDITIONS: readonly Condition[] = [
   endpointAnswers,
   leasesHeld,
   nodesReady,
+  podsStart,
   kubeletsReachable,
   podsReachable,
   objectsPresent,
   podsAdmitted,
   controlPlanePods,
+  manifestsInEffect,
   workloadsReady,
   monitoringRunning,
   dnsSpread,

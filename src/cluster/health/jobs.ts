@@ -3,6 +3,7 @@ import { ifPresent, isUnread } from '../../core/reading.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { firstLine } from '../../core/text.ts';
 import { ADDON_JOBS, hasJob } from '../jobs/index.ts';
+import { collectUsage, scrapeTargets } from '../jobs/metrics.ts';
 import type { Observation } from '../observe/observed.ts';
 import type { Note } from '../policies/notes.ts';
 import { type Condition, expectNoProblems, notApplicable, unchecked, unknown } from './condition.ts';
@@ -35,10 +36,13 @@ function resultsOf({ inspection }: Observation) {
 
 export const idleAddons: SituationRule = (_spec, observed) =>
   resultsOf(observed).flatMap(({ job, problems }) =>
-    problems.map(({ found, isCertain: _, ...step }) => ({
+    problems.map(({ found, isCertain, ...step }) => ({
       id: 'addon-broken' as const,
       title: `${job.name} runs, but does not do its job`,
       found: [found],
+      // These ask every node.
+      ...(!isCertain &&
+        [collectUsage, scrapeTargets].includes(job) && { layer: 'add-ons' as const, on: 'any' as const }),
       ...step,
     })),
   );

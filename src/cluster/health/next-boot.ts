@@ -5,11 +5,11 @@ import { shellJoin, shellQuote } from '../../core/text.ts';
 import { componentsOn, pathsOf } from '../../node/catalogue.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { kernelModules, SYSCTL_PATH, wantedSysctls } from '../../node/kernel-settings.ts';
-import { WRITTEN_DIR } from '../../node/paths.ts';
 import { appliesIn, type OfPart } from '../../spec/owners.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import type { NextStep } from '../next-step.ts';
 import type { ConfigLine, FstabEntry, Mount, NextBoot } from '../observe/next-boot.ts';
+import { alteredFiles } from './layers/machine.ts';
 
 export interface BootRisk {
   readonly what: string;
@@ -30,10 +30,9 @@ type Check = (machine: BootRiskInput) => readonly BootRisk[];
 const commentOut = ({ file, number }: ConfigLine) => ['sed', '-i', '--follow-symlinks', `${number}s/^/#/`, file];
 
 /** Components read their files only at startup, so a change takes effect at the next boot. */
-const changedFiles: Check = ({ spec, machine, facts: { files, deletedBinaries = [] } }) => {
-  const changed = componentsOn(spec, machine)
-    .flatMap(pathsOf)
-    .filter((path) => files[WRITTEN_DIR + path] && files[WRITTEN_DIR + path]?.sha256 !== files[path]?.sha256);
+const changedFiles: Check = ({ spec, machine, facts }) => {
+  const { files, deletedBinaries = [] } = facts;
+  const changed = alteredFiles(facts, componentsOn(spec, machine).flatMap(pathsOf));
   return [...deletedBinaries, ...changed].map((path) =>
     path in files
       ? { what: `${path} was changed by hand, and the next boot uses it`, fix: 'quorate plan', fixKind: 'inspect' }

@@ -9,22 +9,17 @@ import { inspectWith, type NextStep } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
 import type { Situation, SituationRule } from './situations.ts';
 
-/** The owner's units that should run on a machine, and do not or would not after a boot. In starting order. */
-export function idleOwnersUnits({ layout, units, files }: MachineFacts): readonly string[] {
+/** The owner's units that should run on a machine, in starting order. */
+export function ownersUnits({ layout, units, files }: MachineFacts): readonly string[] {
   const { kubelet, etcd } = layout.components;
   // The packaged kubelet crashes until its machine has joined.
   const hasJoined = files[layout.node?.kubeconfig ?? ''] !== undefined || Object.keys(layout.staticPods).length > 0;
-  const isIdle = (unit: string) =>
-    units[unit] !== undefined && !isUnitUnread(units[unit]) && !(units[unit].active && units[unit].enabled);
-  const runtime = units['containerd.service'];
-  const isRuntimeDown = hasJoined && layout.runtime?.name === 'containerd' && runtime?.enabled && !runtime.active;
-  return [
-    ...(isRuntimeDown ? ['containerd.service'] : []),
-    ...[etcd?.unit, hasJoined ? kubelet?.unit : undefined].flatMap((unit) => (unit && isIdle(unit) ? unit : [])),
-  ];
+  const hasContainerd = hasJoined && layout.runtime?.name === 'containerd' && units['containerd.service']?.enabled;
+  const all = [hasContainerd && 'containerd.service', etcd?.unit, hasJoined && kubelet?.unit];
+  return all.flatMap((unit) => (unit && units[unit] !== undefined && !isUnitUnread(units[unit]) ? unit : []));
 }
 
-function startUnits(machine: string, units: readonly string[]): NextStep {
+export function startUnits(machine: string, units: readonly string[]): NextStep {
   return {
     kind: 'repair',
     does: `enables and starts ${units.join(' and ')}`,
@@ -34,7 +29,7 @@ function startUnits(machine: string, units: readonly string[]): NextStep {
 
 /** What starts a machine's etcd member, or shows why it does not start. */
 function adviseOnMember(machine: string, facts: MachineFacts): NextStep {
-  const stopped = idleOwnersUnits(facts).filter((unit) => !facts.units[unit]?.active);
+  const stopped = ownersUnits(facts).filter((unit) => !facts.units[unit]?.active);
   if (stopped.length > 0) return startUnits(machine, stopped);
   const { components, manifestsDir } = facts.layout;
   const exec = `quorate machine exec ${machine} --`;
@@ -56,25 +51,26 @@ export const foreignHosts: SituationRule = (spec, { machines }) =>
     return [{ id: 'up-refused', ...about, kind: 'inspect', does, command: 'quorate plan', machine: name }];
   });
 
-/** Stopped services of the owner, and nodes whose Node was deleted. */
+/** Disabled services of the owner, and nodes whose Node was deleted. */
 export const ownersDrift: SituationRule = (spec, { machines, kube }) =>
   spec.machines.flatMap((machine): Situation[] => {
     const { name } = machine;
     const facts = machines[name]?.facts;
     if (facts === undefined) return [];
-    const idle = idleOwnersUnits(facts);
+    const idle = ownersUnits(facts).filter((unit) => facts.units[unit]?.active && !facts.units[unit].enabled);
     const about = { id: 'changed-by-hand', machine: name } as const;
     if (idle.length > 0) {
-      const found = idle.map(
-        (unit) => `${unit} is ${facts.units[unit]?.active ? 'disabled' : facts.units[unit]?.state}`,
-      );
-      return [{ ...about, title: `services of ${name} do not run`, found, ...startUnits(name, idle) }];
+      const found = idle.map((unit) => `${unit} is disabled`);
+      return [
+        { ...about, title: `services of ${name} would not start at its next boot`, found, ...startUnits(name, idle) },
+      ];
     }
     const isRunning = isNode(machine) && facts.layout.components.kubelet?.pid !== undefined;
     if (!isRunning || !isPresent(kube) || findByName(kube.nodes, name) !== undefined) return [];
     return [
       {
         ...about,
+        layer: 'kubelet',
         title: `${name} is missing in Kubernetes`,
         found: [`the kubelet of ${name} runs, but there is no such Node`],
         kind: 'repair',

@@ -70,6 +70,7 @@ export function unreachablePeers(machine: string, unanswered: readonly ProbedCon
 /** Why machines do not reach each other's pods, and the command that comes next. */
 export interface ConnectivityDiagnosis extends NextStep {
   readonly why: string;
+  readonly isStarting?: true;
 }
 
 /** Uses the first failure with a known cause. If there is none, a firewall is the likely cause. */
@@ -88,6 +89,7 @@ export function diagnoseConnectivity(
   if (starting !== undefined && (cause === 'agent' || cause === 'entry'))
     return {
       why: `${starting} is starting`,
+      isStarting: true,
       kind: 'inspect',
       does: 'waits for its pod network',
       command: 'quorate health --wait',

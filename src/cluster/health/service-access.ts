@@ -1,7 +1,9 @@
 // Whether workloads can use the cluster: Services and DNS, from every node.
 
+import { ifPresent } from '../../core/reading.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import { adviceFor } from '../advice.ts';
+import { inspectWith, type NextStep, onMachine } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
 import { isAttemptSuccessful, type NodeAccess, type ServiceAttempt } from '../observe/service-access.ts';
 import type { PolicyCoverage } from '../policies/reach.ts';
@@ -15,6 +17,10 @@ import {
   unknown,
   unknownIfUnchecked,
 } from './condition.ts';
+import type { Finding } from './layers/fold.ts';
+import { missingObjects } from './objects.ts';
+import type { SituationRule } from './situations.ts';
+import { hasJustStarted } from './starting.ts';
 
 /** no-source: neither a pod nor the machine has a route to try. doubtful: it failed, and a policy may intend that. */
 type Verdict =
@@ -43,12 +49,15 @@ function verdictsOf({ inspection }: Observation): readonly (NodeAccess & { reado
   return nodes.map((node) => ({ ...node, verdict: judge(node, policies) }));
 }
 
-/** What fails, and the next command to run for the first affected node. */
-function explain(
-  spec: ClusterSpec,
-  attempt: ServiceAttempt,
-  isPodsOnly = false,
-): readonly [string, (node: string) => string] {
+interface AccessFailure {
+  readonly what: string;
+  /** For the first affected node. */
+  readonly step?: NextStep;
+  /** Advice that is no command. */
+  readonly hint?: string;
+}
+
+function explain(spec: ClusterSpec, node: string, attempt: ServiceAttempt, isPodsOnly = false): AccessFailure {
   const { apiServiceIP, dnsServiceIP } = spec.networking;
   const { service, dns, servers } = attempt;
   const what =
@@ -56,32 +65,68 @@ function explain(
       ? `cannot connect to the Service kubernetes at ${apiServiceIP} (${service})`
       : `cannot resolve kubernetes.default with ${servers.join(', ') || 'no DNS server'} (${dns})`;
   if (isPodsOnly)
-    return [
-      `pods ${what}, although the machine can`,
-      (node) => `next: quorate machine exec ${node} -- nft list ruleset`,
-    ];
+    return {
+      what: `pods ${what}, although the machine can`,
+      step: inspectWith(onMachine(node, 'nft', 'list', 'ruleset'), 'shows what may drop forwarded packets'),
+    };
   if (service !== 'ok')
-    return [what, (node) => `next: quorate kubectl get pods -A -o wide --field-selector spec.nodeName=${node}`];
-  const other = servers.includes(dnsServiceIP) ? undefined : adviceFor(spec).otherDnsServer?.(dnsServiceIP);
-  return [what, () => other ?? 'next: quorate kubectl -n kube-system logs -l k8s-app=kube-dns'];
+    return {
+      what,
+      step: inspectWith(
+        `quorate kubectl get pods -A -o wide --field-selector spec.nodeName=${node}`,
+        'shows whether the Service proxy runs there',
+      ),
+    };
+  const hint = servers.includes(dnsServiceIP) ? undefined : adviceFor(spec).otherDnsServer?.(dnsServiceIP);
+  return {
+    what,
+    hint,
+    step: inspectWith('quorate kubectl -n kube-system logs -l k8s-app=kube-dns', 'shows the errors of CoreDNS'),
+  };
 }
 
-/** One line per kind of failure: `w1, w2: cannot resolve …`. */
-export function serviceProblems(spec: ClusterSpec, observed: Observation): readonly string[] {
-  const groups = new Map<string, { readonly nodes: string[]; readonly next?: (node: string) => string }>();
+/** One entry per kind of failure. */
+function accessFailures(spec: ClusterSpec, observed: Observation): readonly (AccessFailure & { nodes: string[] })[] {
+  const groups = new Map<string, AccessFailure & { nodes: string[] }>();
   for (const { node, error, verdict } of verdictsOf(observed)) {
     if (verdict.state !== 'failed') continue;
-    const [what, next] = verdict.attempt
-      ? explain(spec, verdict.attempt, verdict.isPodsOnly)
-      : [`cannot check: ${error}`];
-    const group = groups.get(what) ?? { nodes: [], ...(next && { next }) };
+    const failure = verdict.attempt
+      ? explain(spec, node, verdict.attempt, verdict.isPodsOnly)
+      : { what: `cannot check: ${error}` };
+    const group = groups.get(failure.what) ?? { ...failure, nodes: [] as string[] };
     group.nodes.push(node);
-    groups.set(what, group);
+    groups.set(failure.what, group);
   }
-  return [...groups].map(
-    ([what, { nodes, next }]) => `${abbreviateNames(nodes)}: ${what}${next ? `; ${next(nodes[0] ?? '')}` : ''}`,
+  return [...groups.values()];
+}
+
+/** `w1, w2: cannot resolve …` */
+export function serviceProblems(spec: ClusterSpec, observed: Observation): readonly string[] {
+  return accessFailures(spec, observed).map(
+    ({ what, nodes, step, hint }) =>
+      `${abbreviateNames(nodes)}: ${what}${step ? `; ${hint ?? `next: ${step.command}`}` : ''}`,
   );
 }
+
+/** A broken node with a CoreDNS pod or an API server makes requests from all others fail. */
+export const unusableServices: SituationRule = (spec, observed) => {
+  const isDnsDown = ifPresent(observed.kube)?.dnsNodes.length === 0;
+  if (isDnsDown || missingObjects(spec, observed).length > 0) return [];
+  return accessFailures(spec, observed).flatMap(({ what, nodes, step, hint }): Finding[] => {
+    if (step === undefined || nodes.every((node) => hasJustStarted(observed, node))) return [];
+    const title = `Services or DNS do not work on ${abbreviateNames(nodes)}`;
+    return [
+      {
+        id: 'services-unreachable',
+        layer: 'add-ons',
+        on: hint === undefined ? 'any' : nodes,
+        title,
+        found: [what, ...(hint ? [hint] : [])],
+        ...step,
+      },
+    ];
+  });
+};
 
 /** True if all that fails is a node-local DNS cache, which the cluster's owner can install only after `quorate up`. */
 export function lacksOnlyDnsCache(observed: Observation): boolean {

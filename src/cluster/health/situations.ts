@@ -2,6 +2,7 @@
 
 import { findByName } from '../../core/per-object.ts';
 import { ifPresent } from '../../core/reading.ts';
+import type { LogSource } from '../../machines/last-error.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import { adviceFor, ifManaged } from '../advice.ts';
@@ -13,7 +14,14 @@ import { changedAddresses } from './address.ts';
 import { observedDeadVoters } from './dead-voters.ts';
 import { diagnosisFor } from './diagnosis.ts';
 import { idleAddons } from './jobs.ts';
+import { lostCredentials } from './layers/credentials.ts';
+import { type Finding, foldByLayer, type Layer } from './layers/fold.ts';
+import { nodesUnderPressure, unreadyNodes } from './layers/kubelet.ts';
+import { failedSandboxes, lostFlannelState } from './layers/pod-network.ts';
+import { brokenServices } from './layers/services.ts';
+import { brokenEtcdPods, brokenStaticPods, overriddenManifests } from './layers/static-pods.ts';
 import { lostQuorum, splitEtcd, unfinishedRecovery } from './quorum-situations.ts';
+import { unusableServices } from './service-access.ts';
 import { hasJustStarted } from './starting.ts';
 import {
   brokenAddons,
@@ -35,6 +43,13 @@ export interface Situation extends NextStep {
   readonly found: readonly string[];
   /** Set if the situation concerns a single machine. */
   readonly machine?: string;
+  readonly layer?: Layer;
+  /** What else is broken in higher layers of the same machines. */
+  readonly consequences?: readonly string[];
+  /** The log on `machine` that tells why. */
+  readonly log?: LogSource;
+  /** From that log, masked. Only `diagnose` reads it. */
+  readonly lastError?: { readonly component: string; readonly text: string };
 }
 
 /** All situations, the most serious first. */
@@ -56,7 +71,9 @@ export type SituationId =
   | 'certificates-expired'
   | 'disk-nearly-full'
   | 'pods-refused'
+  | 'node-broken'
   | 'node-cut-off'
+  | 'services-unreachable'
   | 'changed-by-hand'
   | 'no-pod-network'
   | 'addon-broken'
@@ -65,7 +82,7 @@ export type SituationId =
   | 'no-leader-elected'
   | 'volume-lost';
 
-export type SituationRule = (spec: ClusterSpec, observed: Observation) => readonly Situation[];
+export type SituationRule = (spec: ClusterSpec, observed: Observation) => readonly Finding[];
 
 /**
  * All current situations, the most serious first. `known`: causes that other checks have found. A known cause hides its
@@ -76,50 +93,65 @@ export function situationsOf(
   observed: Observation,
   known: readonly Situation[] = [],
 ): readonly Situation[] {
-  const found = findSituations(spec, observed, known);
-  // A stopped unit of the owner is also the reason for a stopped member.
-  const isRepeated = ({ id, machine }: Situation) =>
-    id === 'changed-by-hand' &&
-    machine !== undefined &&
-    found.some((one) => one.id === 'etcd-member-lost' && one.machine === machine);
-  return found.filter((one) => !isRepeated(one));
+  return foldByLayer(findSituations(spec, observed, known));
 }
 
-function findSituations(spec: ClusterSpec, observed: Observation, known: readonly Situation[]): readonly Situation[] {
+function findSituations(spec: ClusterSpec, observed: Observation, known: readonly Situation[]): readonly Finding[] {
   const { life, leader } = clusterView(spec, observed);
   if (life === 'new') return [];
   const { foreignHosts, ownersDrift } = diagnosisFor(spec);
   const apply = (rules: readonly SituationRule[]) => rules.flatMap((rule) => rule(spec, observed));
   const grave = apply([unfinishedRecovery, splitEtcd]);
   if (grave.length > 0) return grave.slice(0, 1);
-  const causes = [...apply([foreignHosts, changedAddresses, expiredCertificates, machinesWithFullDisks]), ...known];
+  const causes = [...apply([foreignHosts, changedAddresses, expiredCertificates, machinesWithFullDisks]), ...known].map(
+    (cause): Finding => ({ ...cause, layer: 'machine' }),
+  );
   if (leader === undefined) {
     if (causes.some(({ id }) => id === 'up-refused') && !isOurs(spec, 'etcd')) return causes;
     const lost = lostQuorum(spec, observed);
     // Starting members does not help if a known cause keeps them down.
-    return causes.length > 0 && lost.every(({ id }) => id === 'etcd-silent') ? causes : [...lost, ...causes];
+    if (lost.some(({ id }) => id !== 'etcd-silent')) return [...lost, ...causes];
+    if (causes.length > 0) return causes;
+    const below = apply([brokenServices, overriddenManifests, brokenEtcdPods]);
+    const isExplained = below.some(
+      ({ machine, isContained }) => !isContained && etcdMachines(spec).some(({ name }) => name === machine),
+    );
+    const down =
+      etcdMachines(spec).find(({ name }) => observed.machines[name]?.facts?.running.includes('etcd') === false) ??
+      etcdMachines(spec)[0];
+    return isExplained ? below : [...lost.map((one) => ({ ...one, ...(down && memberLog(observed, down)) })), ...below];
   }
   const rules = [
     observedDeadVoters,
+    brokenServices,
+    overriddenManifests,
+    brokenEtcdPods,
     lostMembers,
     removedMembers,
     stuckLearners,
     noSpace,
     lostPlanes,
     lostOthers,
+    nodesUnderPressure,
     forbiddenHealthProbes,
+    brokenStaticPods,
+    lostCredentials,
     inactiveComponents,
     refusedPods,
-    isolatedNodes,
     noPodNetwork,
     ownersDrift,
     drift,
     brokenAddons,
+    lostFlannelState,
+    unreadyNodes,
+    failedSandboxes,
+    isolatedNodes,
+    unusableServices,
     idleAddons,
     failedBackups,
   ];
-  const isExplained = ({ machine }: Situation) =>
-    machine !== undefined && causes.some((one) => one.machine === machine);
+  const isExplained = ({ machine, layer }: Situation) =>
+    layer === undefined && machine !== undefined && causes.some((one) => one.machine === machine);
   return [...causes, ...apply(rules).filter((situation) => !isExplained(situation))];
 }
 
@@ -152,14 +184,22 @@ const lostMembers: SituationRule = (spec, observed) =>
         ],
         ...ifManaged(spec, machine.role, adviceFor(spec).replaceMember(machine.name)),
         machine: machine.name,
+        // Lost data is no consequence of a stopped service.
+        ...(isCorrupt || isEmpty ? {} : { layer: 'static-pods' as const, ...memberLog(observed, machine) }),
       },
     ];
   });
+
+function memberLog({ machines }: Observation, { name }: MachineSpec): Pick<Situation, 'machine' | 'log'> {
+  const unit = machines[name]?.facts?.layout.components.etcd?.unit;
+  return { machine: name, log: unit === undefined ? { pod: 'etcd' } : { unit } };
+}
 
 function stoppedMember(spec: ClusterSpec, observed: Observation, name: string): Situation {
   return {
     id: 'etcd-member-lost',
     title: `the etcd member of ${name} is stopped`,
+    layer: 'static-pods',
     found: [`nothing on ${name} starts etcd`],
     ...diagnosisFor(spec).startMembers(observed, [name]),
     machine: name,
@@ -244,6 +284,8 @@ const lostPlanes: SituationRule = (spec, observed) =>
     return [
       {
         id: 'control-plane-lost',
+        layer: 'machine',
+        machine: name,
         title: `${role === 'etcd' ? 'the etcd machine' : 'control plane'} ${name} is down; the others are serving`,
         found,
         ...(state === 'stopped' ? start : ifManaged(spec, role, replace)),
@@ -261,6 +303,8 @@ const lostOthers: SituationRule = (spec, observed) => {
       if (state === 'running' || state === undefined) return [];
       const about = {
         id: 'machine-down',
+        layer: 'machine',
+        machine: name,
         title: `${role === 'worker' ? 'worker' : 'load balancer'} ${name} is down`,
       } as const;
       if (state === 'stopped')

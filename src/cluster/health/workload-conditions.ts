@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { findByName } from '../../core/per-object.ts';
 import { ifPresent, isPresent } from '../../core/reading.ts';
 import { shellQuote } from '../../core/text.ts';
+import { driftOn } from '../../node/catalogue.ts';
 import { machineList } from '../../node/components/approval.ts';
 import { MACHINES_PATH } from '../../node/paths.ts';
 import { daysLeftByPath } from '../../pki/inspect.ts';
@@ -14,18 +15,22 @@ import { admissionWorkaround } from '../kube/admission.ts';
 import { CORDON_MARK } from '../kube/cordon.ts';
 import { describeLabelTaintDrift, labelTaintDrift } from '../kube/nodes.ts';
 import { lacksReadyReplicas, workloadKey } from '../kube/pod-trouble.ts';
-import type { KubeState } from '../kube/types.ts';
 import { nodesWithoutNetwork } from '../kube/without-network.ts';
 import { repairWith, repairWithUp } from '../next-step.ts';
 import { withPreviousNetwork } from '../observe/former-network.ts';
 import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
 import type { ProbedConnection } from '../observe/network.ts';
 import type { Observation } from '../observe/observed.ts';
+import { abbreviateNames } from './condition.ts';
+import { diagnosisFor } from './diagnosis.ts';
 import { fullDisks } from './disks.ts';
-import { inactiveUnits, runtimeDrift, staleLeases } from './health.ts';
+import { describeUnit, inactiveUnits, runtimeDrift, staleLeases } from './health.ts';
+import type { Finding } from './layers/fold.ts';
+import { machineInputs } from './layers/machine.ts';
 import { missingObjects } from './objects.ts';
 import { diagnoseConnectivity, isolatedMachines } from './paths.ts';
-import type { Situation, SituationRule } from './situations.ts';
+import type { SituationRule } from './situations.ts';
+import { hasJustStarted, isRecent } from './starting.ts';
 
 /** CAs are replaced, not renewed. */
 const CA_FILE = /(^|\/)(front-proxy-)?ca\.crt$/;
@@ -87,7 +92,7 @@ export const machinesWithFullDisks: SituationRule = (_spec, observed) =>
  */
 export const forbiddenHealthProbes: SituationRule = (_spec, { apiServers }) => {
   const [first] = apiServers;
-  if (first === undefined || apiServers.some(({ detail }) => detail !== 'HTTP 403')) return [];
+  if (first === undefined || apiServers.some(({ status }) => status !== 403)) return [];
   return [
     {
       id: 'api-server-trouble',
@@ -111,6 +116,8 @@ export const inactiveComponents: SituationRule = (_spec, observed) => {
       id: 'no-leader-elected',
       title: `${component} has no leader`,
       found: [found],
+      machine: server.machine,
+      log: { pod: component },
       kind: 'inspect',
       does: 'shows why leader election fails; deleted RBAC permissions are restored when an API server restarts',
       command: `quorate machine logs ${server.machine} --component ${component}`,
@@ -127,12 +134,14 @@ export const refusedPods: SituationRule = (_spec, { inspection }) => {
 
 /** Nodes behind a firewall, or whose pod network is broken. Their kubelets still report that all is well. */
 export const isolatedNodes: SituationRule = (spec, observed) =>
-  isolatedMachines(observed.inspection?.network ?? []).map((found) => {
+  isolatedMachines(observed.inspection?.network ?? []).flatMap((found): Finding | [] => {
     const { machine, other, unanswered } = found;
-    const { why, ...step } = diagnoseConnectivity(withPreviousNetwork(spec, observed), observed, found);
+    const { why, isStarting, ...step } = diagnoseConnectivity(withPreviousNetwork(spec, observed), observed, found);
+    if (isStarting) return [];
     const isKnown = unanswered.some(({ cause }) => cause !== undefined && cause !== 'blocked');
     return {
       id: 'node-cut-off',
+      layer: 'pod-network',
       title:
         other === undefined
           ? `${machine} is cut off from other nodes`
@@ -176,21 +185,33 @@ export const drift: SituationRule = (spec, observed) => {
     return role === 'control-plane' && !takesWorkloads && node?.taints.length === 0;
   });
   const cordoned = kube.nodes.filter(({ cordonedFor }) => cordonedFor === CORDON_MARK).map(({ name }) => name);
-  const kinds: readonly (Pick<Situation, 'title' | 'found' | 'does'> & OfPart)[] = [
+  // Services that are down, and the owner's, have rules of their own.
+  const idle = inactiveUnits(spec, observed).filter(({ machine, unit, seen }) => {
+    const facts = observed.machines[machine]?.facts;
+    if (seen?.isQueued || (facts && diagnosisFor(spec).ownersUnits(facts).includes(unit))) return false;
+    return !unit.endsWith('.service') || (seen?.active && !seen.enabled);
+  });
+  const kinds: readonly (Pick<Finding, 'title' | 'found' | 'does' | 'layer' | 'on'> & OfPart)[] = [
     {
       part: 'node-labels',
       title: 'nodes are missing in Kubernetes',
+      layer: 'kubelet',
+      on: gone.map(({ name }) => name),
       found: gone.map(({ name }) => `${name} is running, but its Node was deleted`),
       does: 'registers the nodes again, and replaces pods that lost their addresses',
     },
     {
       title: 'services do not run',
-      found: inactiveUnits(spec, observed),
-      does: 'enables and starts the services, and reports why any of them fails',
+      found: idle.map(describeUnit),
+      does: 'enables and starts the services',
     },
     {
       title: 'network rules or kernel settings are not applied',
       found: runtimeDrift(spec, observed),
+      layer: 'pod-network',
+      on: machineInputs(spec, observed).flatMap(({ machine, facts }) =>
+        driftOn(spec, machine, facts).length > 0 ? machine.name : [],
+      ),
       does: 'loads them again',
     },
     { title: 'objects of the cluster were deleted', found: missingObjects(spec, observed), does: 'applies them again' },
@@ -215,7 +236,7 @@ export const drift: SituationRule = (spec, observed) => {
   return kinds
     .filter(appliesIn(spec))
     .filter(({ found }) => found.length > 0)
-    .map(({ title, found, does }) => ({ id: 'changed-by-hand', title, found, ...repairWithUp(does) }));
+    .map(({ part: _part, does, ...about }) => ({ id: 'changed-by-hand', ...about, ...repairWithUp(does) }));
 };
 
 /** Applies with `cni: none` until the owner installs a pod network. */
@@ -226,31 +247,36 @@ export const noPodNetwork: SituationRule = (spec, { kube }) => {
   return [{ id: 'no-pod-network', ...about, ...adviceFor(spec).noPodNetwork(spec, nodes[0]) }];
 };
 
+const NETWORK_AGENT = /^(kube-proxy|kube-flannel|cilium|calico-node)/;
+
+function isNodeStarting(observed: Observation, name: string): boolean {
+  const kubelet = observed.machines[name]?.facts?.units['kubelet.service'];
+  return kubelet?.isQueued || (kubelet?.crashes === undefined && hasJustStarted(observed, name));
+}
+
 /** Add-ons whose pods do not run although all their objects exist. */
 export const brokenAddons: SituationRule = (spec, observed) => {
   const { kube, inspection } = observed;
   if (nodesWithoutNetwork(spec, ifPresent(kube)?.nodes).length > 0) return [];
   if (!isPresent(kube) || missingObjects(spec, observed).length > 0) return [];
   const cordoned = kube.nodes.filter(({ schedulable }) => !schedulable).map(({ name }) => name);
-  // A machine that is down is reported separately, so its pods do not count here.
-  const down = spec.machines.filter(
-    (machine) => isNode(machine) && observed.machines[machine.name]?.state !== 'running',
-  );
-  const isExplained = ({ kind, ready, desired }: KubeState['workloads'][number]) =>
-    kind === 'DaemonSet' && desired - ready <= down.length;
-  const short = kube.workloads.filter(
-    (workload) => lacksReadyReplicas(workload) && !(down.length > 0 && isExplained(workload)),
-  );
-  return short.flatMap((workload): Situation[] => {
+  return kube.workloads.filter(lacksReadyReplicas).flatMap((workload): Finding[] => {
     const trouble = inspection?.workloads?.[workloadKey(workload)];
     if (trouble === undefined) return [];
     const { name, namespace, kind, ready, desired } = workload;
-    const isOnDownMachines = trouble.nodes.every((node) => down.some((machine) => machine.name === node));
-    if (isOnDownMachines && trouble.nodes.length >= Math.max(1, desired - ready)) return [];
+    const nodes = trouble.nodes.flatMap((node) => node ?? []);
+    const isPlaced = nodes.length === trouble.nodes.length && nodes.length >= Math.max(1, desired - ready);
+    const isStarting =
+      isRecent(observed, trouble.startingSinceMs) ||
+      (isPlaced && nodes.every((node) => isNodeStarting(observed, node)));
+    if (isStarting && trouble.edited.length === 0) return [];
+    const isNetwork = kind === 'DaemonSet' && NETWORK_AGENT.test(name);
     const about = {
       id: 'addon-broken' as const,
+      layer: isNetwork ? ('pod-network' as const) : ('add-ons' as const),
+      on: isPlaced ? nodes : [],
       title: `${name} does not run (${ready} of ${desired})`,
-      found: [trouble.reason],
+      found: [trouble.reason, ...(nodes.length === 0 ? [] : [`not ready on ${abbreviateNames([...new Set(nodes)])}`])],
     };
     const [edited] = trouble.edited.toSorted(
       (a, b) => Number(b.startsWith('configmap/')) - Number(a.startsWith('configmap/')),

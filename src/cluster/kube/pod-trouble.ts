@@ -1,11 +1,13 @@
 // Why the pods of a workload do not run, according to the scheduler, the kubelet or the container's log.
 
 import { hasCode } from '../../core/errors.ts';
+import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { MANAGED_SELECTOR } from './addons.ts';
 import type { CoreV1Event, V1ContainerStatus, V1Pod } from './api-types.ts';
 import type { KubeClient } from './client.ts';
 import { RESOURCES } from './kinds.ts';
-import { isReady, podName } from './pods.ts';
+import { maskMessage } from './pod-specs.ts';
+import { isReady, podName, unreadySinceMs } from './pods.ts';
 import { objectPath } from './resources.ts';
 import type { KubeState } from './types.ts';
 
@@ -19,6 +21,8 @@ export interface WorkloadProblem {
   readonly edited: readonly string[];
   /** The node of each unready pod; undefined for a pod that is not scheduled. */
   readonly nodes: readonly (string | undefined)[];
+  /** Since when its pods have been starting, in epoch milliseconds. Absent if one of them has crashed. */
+  readonly startingSinceMs?: number;
 }
 
 /** Longer reasons are truncated, because they are shown in a list. */
@@ -52,7 +56,12 @@ export async function workloadProblems(
       ]);
       return [
         workloadKey(workload),
-        { reason: oneLine(reason), edited, nodes: unready.map(({ spec }) => spec?.nodeName) },
+        {
+          reason: oneLine(reason),
+          edited,
+          nodes: unready.map(({ spec }) => spec?.nodeName),
+          startingSinceMs: startingSince(unready),
+        },
       ];
     }),
   );
@@ -168,7 +177,7 @@ export async function lastWarning(
   return [...events.items].sort((a, b) => timeOf(b) - timeOf(a))[0]?.message;
 }
 
-function timeOf({ lastTimestamp, eventTime, metadata }: CoreV1Event): number {
+export function timeOf({ lastTimestamp, eventTime, metadata }: CoreV1Event): number {
   return new Date(lastTimestamp ?? eventTime ?? metadata.creationTimestamp ?? 0).getTime();
 }
 
@@ -205,7 +214,17 @@ function restartsOf({ status }: V1Pod): number {
   return Math.max(0, ...(status?.containerStatuses ?? []).map(({ restartCount }) => restartCount));
 }
 
-function oneLine(text: string): string {
-  const line = text.replace(/\s+/g, ' ').trim();
+function startingSince(pods: readonly V1Pod[]): number | undefined {
+  const hasCrashed = ({ status }: V1Pod) =>
+    status?.containerStatuses?.some(
+      ({ state }) => state?.waiting?.reason === 'CrashLoopBackOff' || state?.terminated?.exitCode,
+    );
+  const times = pods.flatMap((pod) => unreadySinceMs(pod) ?? []);
+  return times.length === 0 || pods.some(hasCrashed) ? undefined : Math.min(...times);
+}
+
+/** Masked, and safe to print. */
+export function oneLine(text: string): string {
+  const line = escapeControlCharacters(maskMessage(text).replace(/\s+/g, ' ').trim());
   return line.length > LONGEST ? `${line.slice(0, LONGEST)}…` : line;
 }

@@ -42,6 +42,13 @@ export function isReady({ status }: V1Pod): boolean {
   return status?.conditions?.some(({ type, status: is }) => type === 'Ready' && is === 'True') ?? false;
 }
 
+/** Epoch milliseconds; undefined for a ready pod. */
+export function unreadySinceMs(pod: V1Pod): number | undefined {
+  const since =
+    pod.status?.conditions?.find(({ type }) => type === 'Ready')?.lastTransitionTime ?? pod.metadata?.creationTimestamp;
+  return since === undefined || isReady(pod) ? undefined : new Date(since).getTime();
+}
+
 /** True for a pod that runs with an address of its node's subnet. */
 export function hasPodNetworkIp(pod: V1Pod): boolean {
   return pod.spec?.hostNetwork !== true && pod.status?.podIP !== undefined && !hasEnded(pod);

@@ -7,7 +7,7 @@ import { readApiUsers } from './api-users.ts';
 import type { KubeClient } from './client.ts';
 import { CORDONED_BY_ANNOTATION } from './cordon.ts';
 import { componentOfLease, machineOfHolder } from './elections.ts';
-import { isReady, MIRROR_ANNOTATION } from './pods.ts';
+import { isReady, MIRROR_ANNOTATION, unreadySinceMs } from './pods.ts';
 import { AWAITED_MAP, SPREAD_MAP } from './progress-map.ts';
 import type { KubeState, ObservedKube, ObservedNode, ObservedStaticPod } from './types.ts';
 import { readWorkloads } from './workloads.ts';
@@ -139,6 +139,7 @@ function toStaticPod(pod: V1Pod): ObservedStaticPod {
   return {
     ready: isReady(pod),
     digest: pod.metadata?.annotations?.[POD_DIGEST_ANNOTATION] ?? '',
+    unreadySinceMs: unreadySinceMs(pod),
     restarts: container?.restartCount ?? 0,
     ...(waiting === undefined ? {} : { waiting }),
   };
@@ -165,6 +166,9 @@ export function toNode(node: V1Node): ObservedNode {
     address: node.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address ?? '',
     ...(node.status?.nodeInfo?.bootID ? { bootId: node.status.nodeInfo.bootID } : {}),
     ...(node.spec?.providerID ? { providerID: node.spec.providerID } : {}),
+    ...(node.spec?.podCIDR ? { podSubnet: node.spec.podCIDR } : {}),
+    ...(node.metadata?.annotations?.['flannel.alpha.coreos.com/backend-data'] ? { hasFlannelTunnel: true } : {}),
+    ...(node.metadata?.creationTimestamp ? { createdMs: new Date(node.metadata.creationTimestamp).getTime() } : {}),
     labels,
     taints: (node.spec?.taints ?? []).map(({ key, value, effect }) => ({
       key,

@@ -13,6 +13,11 @@ export interface ObservedNode {
   readonly address: string;
   /** The boot ID in the last report of its kubelet. */
   readonly bootId?: string;
+  readonly podSubnet?: string;
+  /** flannel has published the node's tunnel in its annotations. */
+  readonly hasFlannelTunnel?: true;
+  /** Epoch milliseconds. */
+  readonly createdMs?: number;
   /** The cloud's ID of the machine. */
   readonly providerID?: string;
   readonly labels: Readonly<Record<string, string>>;
@@ -25,6 +30,8 @@ export interface ObservedNode {
 export interface ObservedApiServer {
   readonly machine: string;
   readonly ready: boolean;
+  /** The HTTP status of a failed /readyz. */
+  readonly status?: number;
   readonly detail?: string;
 }
 
@@ -33,6 +40,8 @@ export interface ObservedStaticPod {
   /** Digest of the manifest's input (node/static-pod.ts); empty if quorate did not write the manifest. */
   readonly digest: string;
   readonly restarts: number;
+  /** Epoch milliseconds. */
+  readonly unreadySinceMs?: number;
   /** Why its container does not run: CrashLoopBackOff, ImagePullBackOff. */
   readonly waiting?: string;
 }

@@ -6,7 +6,10 @@ import { hasCode, messageOf } from '../../core/errors.ts';
 import { isPresent } from '../../core/reading.ts';
 import { sharing } from '../../core/sharing.ts';
 import { firstLine } from '../../core/text.ts';
+import { scaled } from '../../core/time-factor.ts';
+import { sleep } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { STABLE_MS } from '../../node/facts.ts';
 import { etcdMachines } from '../../spec/types.ts';
 import { clusterBackend } from '../backend.ts';
 import { readSurvivors } from '../etcd/survivors.ts';
@@ -16,6 +19,7 @@ import { readUnavailableApis, type UnavailableApi } from '../kube/api-services.t
 import type { KubeClient } from '../kube/client.ts';
 import { connectKube } from '../kube/connect.ts';
 import { type WorkloadProblem, workloadProblems } from '../kube/pod-trouble.ts';
+import { readSandboxFailures, type SandboxFailure } from '../kube/sandbox-failures.ts';
 import { readUnenforcedPolicies } from '../policies/unenforced.ts';
 import { inspectNetwork, type ProbedConnection } from './network.ts';
 import { type ObserveOptions, observe } from './observe.ts';
@@ -32,6 +36,7 @@ export interface ClusterInspection {
   readonly network?: readonly ProbedConnection[];
   /** NetworkPolicies that have no effect: how many, by namespace. */
   readonly unenforcedPolicies?: Readonly<Record<string, number>>;
+  readonly sandboxes?: readonly SandboxFailure[];
   readonly services?: ServiceAccess;
   readonly unavailableApis?: readonly UnavailableApi[];
   /** Whether the built-in add-ons do their jobs. */
@@ -51,7 +56,7 @@ export function inspect(ctx: Context, fleet: Fleet, onMachine?: ObserveOptions['
 }
 
 async function inspectAll(ctx: Context, fleet: Fleet, options: ObserveOptions): Promise<Observation> {
-  const observed = await inspectCluster(ctx, fleet, await observe(ctx, fleet, options));
+  const observed = await inspectCluster(ctx, fleet, await observeStable(ctx, fleet, options));
   if (isPresent(observed.etcd)) return observed;
   const carriers = etcdMachines(fleet.spec).filter(({ name }) => observed.machines[name]?.facts?.hasEtcdData);
   const etcd = await readSurvivors(
@@ -63,9 +68,19 @@ async function inspectAll(ctx: Context, fleet: Fleet, options: ObserveOptions): 
     : { ...observed, etcd: clusterBackend(fleet.spec).placeMembers(fleet.spec, etcd, observed.machines) };
 }
 
+/** A unit that has just restarted is either repaired or about to exit again. Only waiting tells which. */
+async function observeStable(ctx: Context, fleet: Fleet, options: ObserveOptions): Promise<Observation> {
+  const observed = await observe(ctx, fleet, options);
+  const units = Object.values(observed.machines).flatMap(({ facts }) => Object.values(facts?.units ?? {}));
+  if (!units.some(({ active, crashes }) => active && crashes !== undefined)) return observed;
+  await sleep(scaled(STABLE_MS), ctx);
+  return observe(ctx, fleet, { ...options, onMachine: undefined });
+}
+
 const PARTS: readonly InspectionPart[] = [
   'workloads',
   'refusal',
+  'sandboxes',
   'network',
   'services',
   'unavailableApis',
@@ -78,7 +93,7 @@ export async function inspectCluster<O extends Observation>(
   ctx: Context,
   fleet: Fleet,
   observed: O,
-  parts: readonly InspectionPart[] = PARTS,
+  parts: readonly InspectionPart[] = PARTS.filter((part) => observed.inspection?.[part] === undefined),
 ): Promise<O> {
   const { kube: seen } = observed;
   if (!isPresent(seen)) return observed;
@@ -89,6 +104,7 @@ export async function inspectCluster<O extends Observation>(
   };
   const read: { readonly [Part in InspectionPart]: () => Promise<ClusterInspection[Part]> } = {
     workloads: async () => workloadProblems(await connect(), seen.workloads),
+    sandboxes: async () => readSandboxFailures(await connect(), observed.takenAtMs),
     refusal: async () => dryRunPod(await connect()),
     network: async () => inspectNetwork(ctx, fleet, observed, await connect()),
     services: () => probeServicesFromNodes(ctx, fleet, observed, connect),

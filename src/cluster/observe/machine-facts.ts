@@ -3,6 +3,7 @@ import { archOfUname } from '../../artifacts/platform.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { firstLine, fromBase64, parseJson } from '../../core/text.ts';
+import { scaled } from '../../core/time-factor.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { HOST_PACKAGES } from '../../machines/packages.ts';
 import { parseTimestamp } from '../../machines/systemd.ts';
@@ -17,6 +18,7 @@ import type {
   RenewalState,
   UnitState,
 } from '../../node/facts.ts';
+import { STABLE_MS } from '../../node/facts.ts';
 import { OBSERVED_MODULES, OBSERVED_SYSCTLS } from '../../node/kernel-settings.ts';
 import { parseAdoptedMark, parseLayout } from '../../node/layout.ts';
 import { renderScript } from '../../node/script.ts';
@@ -141,7 +143,12 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     ...(clockSkewMs === 0 ? {} : { clockSlackMs: at.toMs - at.fromMs }),
     ...etcdUserOf(of('etcd-user')[0]),
     files: parseFiles(of('stat'), of('sum')),
-    units: parseUnits(of('unit').map(([line = '']) => line)),
+    units: parseUnits(
+      of('unit').map(([line = '']) => line),
+      number('now') / 1e6,
+    ),
+    ...parsePodNetwork(lines),
+    ...(facts['manifests-changed'] ? { manifestsChangedMs: Math.round(number('manifests-changed') * 1000) } : {}),
     certificates: { ...certificateFiles(of('certificate')), ...decoded(of('pem')) },
     embeddedCas: decoded(of('authority')),
     images: lines('image'),
@@ -255,7 +262,7 @@ function parseFiles(stats: string[][], sums: string[][]): Record<string, FileSta
 }
 
 /** `systemctl show` prints a block of Key=value lines per unit; Id may stand anywhere in it. */
-function parseUnits(lines: readonly string[]): Record<string, UnitState> {
+function parseUnits(lines: readonly string[], nowMs: number): Record<string, UnitState> {
   const blocks = lines.join('\n').split(/\n\n+/);
   const units: Record<string, UnitState> = {};
   for (const block of blocks) {
@@ -268,9 +275,29 @@ function parseUnits(lines: readonly string[]): Record<string, UnitState> {
       enabled: values.UnitFileState === 'enabled',
       activeSinceMs: parseTimestamp(values[readingTime(values)]),
       state: values.ActiveState ?? 'unknown',
+      ...startOf(values, nowMs),
     };
   }
   return units;
+}
+
+/** Fewer restarts are usual while a machine boots. */
+const CRASH_LOOP = 3;
+
+function startOf(values: Readonly<Record<string, string>>, nowMs: number): Pick<UnitState, 'crashes' | 'isQueued'> {
+  const { ActiveState: state, NRestarts, Job } = values;
+  const isNew = state === 'active' && nowMs - parseTimestamp(values.ActiveEnterTimestamp) < scaled(STABLE_MS);
+  if (Number(NRestarts) >= CRASH_LOOP && (isNew || state === 'activating')) return { crashes: Number(NRestarts) };
+  return Job && state !== 'active' ? { isQueued: true } : {};
+}
+
+function parsePodNetwork(lines: (kind: string) => string[]): Pick<MachineFacts, 'flannelRoutes' | 'podAddresses'> {
+  const [routes, reserved, used] = [lines('flannel-route'), lines('reserved'), new Set(lines('pod-address'))];
+  const unused = reserved.filter((address) => !used.has(address)).length;
+  return {
+    ...(routes.length === 0 ? {} : { flannelRoutes: routes }),
+    ...(reserved.length === 0 ? {} : { podAddresses: { reserved: reserved.length, unused } }),
+  };
 }
 
 /**

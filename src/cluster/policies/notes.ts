@@ -8,6 +8,7 @@ import type { Observation } from '../observe/observed.ts';
 export interface Note {
   /** For scripts. */
   readonly id:
+    | 'diagnosed'
     | 'host-clock'
     | 'service-retry'
     | 'application-unserved'

@@ -12,6 +12,7 @@ import {
 } from './capacity.ts';
 import { machineCgroupCheck } from './cgroups.ts';
 import { addressCheck, foreignClusterCheck, identityCheck } from './identity.ts';
+import { manifestsCheck } from './manifests.ts';
 import { dnsServerCheck, forwardingCheck, portsCheck, reachabilityCheck } from './network.ts';
 import { nativeRoutingCheck, serviceAddressesCheck, virtualIpNetworkCheck } from './on-link.ts';
 import { egressCheck } from './outside.ts';
@@ -40,6 +41,7 @@ export const MACHINE_CHECKS: readonly MachineCheck[] = [
   machineDiskLatencyCheck,
   machineClockCheck,
   servicesCheck,
+  manifestsCheck,
   unattendedRebootCheck,
   portsCheck,
   reachabilityCheck,

@@ -92,7 +92,7 @@ for file in /proc/[0-9]*/comm; do
     etcd | kube-apiserver) printf 'running\t%s\n' "$program" ;;
     kube-scheduler) started kube-scheduler "${file%comm}stat" ;;
     # Containers on the machine may run processes with the same names.
-    kube-proxy) [ "${file%comm}ns/net" -ef /proc/self/ns/net ] && started kube-proxy "${file%comm}stat" ;;
+    kube-proxy | flanneld) [ "${file%comm}ns/net" -ef /proc/self/ns/net ] && started "$program" "${file%comm}stat" ;;
     # The kernel cuts names after 15 characters.
     kube-controller) started kube-controller-manager "${file%comm}stat" ;;
     cilium-agent)
@@ -134,7 +134,7 @@ show_units() {
   done
   # shellcheck disable=SC2086 # a list
   [ -z "$known" ] || systemd_show \
-    -p Id,ActiveState,UnitFileState,ActiveEnterTimestamp,StateChangeTimestamp,CanReload $known 2>/dev/null ||
+    -p Id,ActiveState,UnitFileState,ActiveEnterTimestamp,StateChangeTimestamp,CanReload,NRestarts,Job $known 2>/dev/null ||
     printf '\nId=%s\nActiveState=unknown\n' $known
 }
 
@@ -147,7 +147,8 @@ backup_disk() {
 }
 
 # shellcheck disable=SC2086 # a list
-[ -n "$paths" ] && find $paths -xdev -path $skipped -prune -o -type f -printf 'stat\t%m\t%T@\t%p\n'
+[ -n "$paths" ] && find $paths -xdev -path $skipped -prune -o -type f -printf 'stat\t%m\t%T@\t%p\n' \
+  -o -path "$MANIFESTS_DIR" -printf 'fact\tmanifests-changed\t%T@\n'
 on_named -printf 'stat\t%m\t%T@\t%p\n'
 # No checksums here: these files may be gigabytes in size.
 for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 'stat\t%m\t%T@\t%p\n'; done
@@ -200,6 +201,8 @@ for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 
   kind == "address" && $3 == "inet6" && / scope global/ && !/ dadfailed/ { print "address6\t" $2 "\t" $4 }
   kind == "address" && $3 == "inet" { print "address\t" $2 "\t" $4 }
   kind == "route" && $2 == "dev" && !/ scope host/ { print "on-link\t" $3 "\t" $1 }
+  kind == "route" && $2 == "via" && $5 == "flannel.1" { print "flannel-route\t" $1 }
+  kind == "route" && $2 == "dev" && $3 ~ /^veth/ { print "pod-address\t" $1 }
   kind == "sum" { print "sum\t" $1 "\t" substr($0, 67) }
   kind ~ /^(unit|image|pinned|table|haproxy|setting|advertised)$/ { print kind "\t" $0 }
   END { print "etcd-user" owner }'
@@ -223,6 +226,7 @@ EOT
 # shellcheck disable=SC2086 # a list
 command -v dpkg-query >/dev/null &&
   dpkg-query -W -f='package\t${Package}\t${db:Status-Status}\n' $HOST_PACKAGES 2>/dev/null
+for file in "$IPAM_DIR"/flannel/[0-9]*.*; do [ -f "$file" ] && printf 'reserved\t%s\n' "${file##*/}"; done
 endpoint_facts
 encoded 'backup\tstate' "$BACKUP_STATE_DIR/state.json"
 encoded 'backup\trehearsal' "$BACKUP_STATE_DIR/rehearsal.json"

@@ -78,6 +78,7 @@ function read_manifest(path,   lines, count, i, j, line, items, n, section, dept
       depth = match(line, /[^ -]/); line = after(line, ":")
     }
     if (section == "") {
+      if (line ~ /^[ -]*"?image"?:/) containers[path]++
       if (line ~ /^[ -]*"?image"?:/ && !(path in image)) { sub(/,$/, "", line); image[path] = scalar(after(line, ":")) }
     } else if (section == "command" || section == "args") {
       if (sub(/^ *- /, "", line)) argument[path, ++arguments[path]] = scalar(line)
@@ -122,7 +123,7 @@ function read_manifests(directory,   paths, count, i, path, name) {
   }
   for (i = 1; i <= count; i++) {
     path = paths[i]; name = pod[path]
-    if (name != "" && manifest[name] == path) put("pod\t" name "\t" path); else put("stray\t" path)
+    if (name != "" && manifest[name] == path) put("pod\t" name "\t" path); else put("stray\t" path (name == "" ? "" : "\t" name))
   }
 }
 
@@ -180,6 +181,20 @@ function is_the_process(c, pid,   service, i, directory) {
   if (service ~ /etcd/ && !(c in unit)) unit[c] = service
   return c in unit && (service == unit[c] || service !~ /etcd/)
 }
+# Flags in which a process differs from its manifest. Values that YAML or the kubelet may rewrite are not compared.
+function put_differences(c, words, count,   path, i, name, wanted, running, all) {
+  path = manifest[c]
+  if (containers[path] != 1 || base(argument[path, 1]) != c) return
+  for (i = 2; i <= arguments[path]; i++) {
+    name = argument[path, i]
+    if (name !~ /^--[a-z0-9-]+(=|$)/) return
+    sub(/=.*/, "", name); wanted[name] = argument[path, i]; all[name] = 1
+  }
+  for (i = 2; i <= count; i++) { name = words[i]; sub(/=.*/, "", name); running[name] = words[i]; all[name] = 1 }
+  for (name in all) {
+    if (name ~ /^--[a-z0-9-]+$/ && wanted[name] != running[name] && (wanted[name] running[name]) !~ /[$\\"\047 ]/) put("differs\t" c "\t" name)
+  }
+}
 function read_component(c,   n, i, pids, words, count) {
   n = split(candidates[c], pids, " ")
   for (i = 1; i <= n; i++) if ((!(c in pid) || pids[i] + 0 < pid[c] + 0) && is_the_process(c, pids[i])) pid[c] = pids[i]
@@ -188,6 +203,7 @@ function read_component(c,   n, i, pids, words, count) {
   if (count > 0) { program[c] = words[1]; set_flags(c, words, count) } else delete pid[c]
   if (c in manifest) {
     delete unit[c]
+    if (c in pid) put_differences(c, words, count)
     if (!(c in pid)) { count = arguments[manifest[c]]; for (i = 1; i <= count; i++) words[i] = argument[manifest[c], i]; set_flags(c, words, count) }
   } else if (c in unit) read_unit(c, !(c in pid))
   if (c == "etcd") read_etcd_file(path_flag(c, "config-file"))

@@ -58,8 +58,8 @@ describe(`${MACHINES} machines that are as they should be`, () => {
     await perform(verb, spec, counted.driver, directory);
     const workers = spec.machines.filter(({ role }) => role === 'worker');
     const counts = new Set(workers.map(({ name }) => driver.inside(spec, name).commands.length));
-    // Facts; then Services are tried; and only for people who ask how the cluster is do its nodes dial each other.
-    expect([...counts]).toEqual([{ plan: 1, up: 2, status: 3 }[verb]]);
+    // Facts; and for a verdict on health, Services and the connections between nodes.
+    expect([...counts]).toEqual([{ plan: 1, up: 3, status: 3 }[verb]]);
     expect(counted.mostAtOnce()).toBeGreaterThan(MACHINES / 2);
   });
 

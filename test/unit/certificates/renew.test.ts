@@ -63,7 +63,7 @@ describe('the plan of a renewal', () => {
 
   it('needs neither an API nor etcd, and waits for them at the end', () => {
     const steps = plan({ withinDays: 0 }, dead());
-    expect(steps.map(({ id }) => id)).toEqual(['cp1/renew', 'cp2/renew', 'cp3/renew', 'api']);
+    expect(steps.map(({ id }) => id)).toEqual(['cp1/renew', 'cp2/renew', 'cp3/renew', 'w1/renew', 'w2/renew', 'api']);
     expect(steps[0]?.why).toBe('a certificate has expired or is unreadable');
   });
 

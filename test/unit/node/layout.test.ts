@@ -153,6 +153,10 @@ describe('the layout of a host of kubeadm', () => {
     ]);
     expect(layout).toMatchObject({ apiServer: { port: 6443 }, strayManifests: [stray] });
     expect(layout.components['kube-apiserver']?.pid).toBe(102);
+    expect(layout.components['kube-apiserver']).toMatchObject({
+      copies: [stray],
+      differingFlags: expect.arrayContaining(['--x-token']),
+    });
     expect(JSON.stringify(layout)).not.toContain('hunter2');
   });
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { HEALTH_CONDITIONS } from '../../../../src/cluster/health/health.ts';
-import { idleOwnersUnits } from '../../../../src/cluster/health/owners-parts.ts';
+import { ownersUnits } from '../../../../src/cluster/health/owners-parts.ts';
 import type { MachineFacts } from '../../../../src/node/facts.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
@@ -25,5 +25,5 @@ it.each([
   ['unknown', []],
 ])("an owner's kubelet whose state is %s needs a start of %j", (state, idle) => {
   const layout = { components: { kubelet: { unit: 'kubelet.service' } }, staticPods: { etcd: {} } };
-  expect(idleOwnersUnits({ layout, units: units(state), files: {} } as unknown as MachineFacts)).toEqual(idle);
+  expect(ownersUnits({ layout, units: units(state), files: {} } as unknown as MachineFacts)).toEqual(idle);
 });

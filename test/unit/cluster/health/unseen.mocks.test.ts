@@ -48,7 +48,17 @@ it('no condition about all machines holds while one is unreachable', () => {
   const machines = { ...healthy.machines, cp3: { name: 'cp3', state: 'unreachable' as const } };
   const left = idsOf({ ...healthy, machines }, 'ok');
   const lost = idsOf(healthy, 'ok').filter((id) => !left.includes(id));
-  expect(lost).toEqual(['machines', 'clocks', 'disks', 'services', 'network-rules', 'vip', 'backends', 'certificates']);
+  expect(lost).toEqual([
+    'machines',
+    'clocks',
+    'disks',
+    'services',
+    'network-rules',
+    'vip',
+    'backends',
+    'manifests',
+    'certificates',
+  ]);
 });
 
 it('checks fail when scripts print nothing', async () => {
@@ -58,7 +68,7 @@ it('checks fail when scripts print nothing', async () => {
 
 it('checks fail when the API refuses lists', async () => {
   const observed = await inspectionWith(() => ({ status: 403, body: { kind: 'Status', message: 'forbidden' } }));
-  expect(idsOf(observed, 'failed')).toEqual(['kubelets', 'pod-network', 'admission', 'service-access']);
+  expect(idsOf(observed, 'failed')).toEqual(['pod-starts', 'kubelets', 'pod-network', 'admission', 'service-access']);
   expect(healthNotes(spec, observed)).toMatchObject([{ text: expect.stringMatching(/^cannot check APIServices: /) }]);
 });
 

@@ -56,9 +56,9 @@ describe('what `quorate up` restores', () => {
   });
 
   it('a service that does not run, and a cordon that an interrupted change left', () => {
-    const down = { active: false, enabled: true, activeSinceMs: 0, state: 'failed' };
+    const down = { active: false, enabled: true, activeSinceMs: 0, state: 'inactive' };
     const idle = withFacts(healthy, 'w1', ({ units }) => ({ units: { ...units, 'kubelet.service': down } }));
-    expect(commands(idle)).toEqual([['changed-by-hand', 'quorate up']]);
+    expect(commands(idle)).toEqual([['node-broken', 'quorate up']]);
     expect(commands(withNode(healthy, 'w1', { schedulable: false, cordonedFor: 'change' }))).toEqual([
       ['changed-by-hand', 'quorate up'],
     ]);
@@ -112,7 +112,7 @@ it('an API that refuses pods', () => {
 
 describe('deleted RBAC permissions', () => {
   it('are detected for anonymous readiness checks', () => {
-    const apiServers = healthy.apiServers.map((server) => ({ ...server, ready: false, detail: 'HTTP 403' }));
+    const apiServers = healthy.apiServers.map((server) => ({ ...server, ready: false, status: 403 }));
     expect(commands({ ...healthy, apiServers })).toEqual([
       ['api-server-trouble', 'quorate machine exec cp1 -- pkill -x kube-apiserver'],
     ]);

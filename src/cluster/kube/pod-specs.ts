@@ -1,6 +1,7 @@
 // Logs and events repeat parts of applications' pod specifications. They are found by their message, and by value.
-import type { V1Pod } from '../cluster/kube/api-types.ts';
-import { MASK, type Range } from './patterns.ts';
+
+import { MASK, masked, type Range, secretRanges } from '../../core/secret-patterns.ts';
+import type { V1Pod } from './api-types.ts';
 
 /** After each of these come commands, their output, URLs of probes, or a whole container. */
 const REPEATS_SPEC = new RegExp(
@@ -34,6 +35,12 @@ export function withoutSpec(message: string): string {
   const end = found.index + found[0].length;
   const stays = new Set(STAYS.flatMap((pattern) => message.slice(end).match(pattern) ?? []));
   return [message.slice(0, end).trimEnd(), MASK, ...stays].join(' ');
+}
+
+/** For a message that is shown without a search for the cluster's own secrets. */
+export function maskMessage(message: string): string {
+  const text = withoutSpec(message);
+  return masked(text, secretRanges(text));
 }
 
 /** klog and logrus begin a record with its time. Other lines continue the record before them. */

@@ -1,0 +1,36 @@
+// Health conditions that fail whenever their rules find something, so that `health` agrees with `diagnose`.
+import { controlPlanes, isNode } from '../../../spec/types.ts';
+import { type Condition, expectNoProblems, requireAllMachines, unchecked } from '../condition.ts';
+import type { Situation } from '../situations.ts';
+import { nodesUnderPressure } from './kubelet.ts';
+import { failedSandboxes, lostFlannelState } from './pod-network.ts';
+import { overriddenManifests } from './static-pods.ts';
+
+const describe = ({ title, found }: Situation): string => `${title}: ${found.join('; ')}`;
+
+export const manifestsInEffect: Condition = {
+  id: 'manifests',
+  title: 'static pods run as their manifests say',
+  isReportedOnly: true,
+  check: (spec, observed) =>
+    requireAllMachines(
+      controlPlanes(spec),
+      observed,
+      expectNoProblems(overriddenManifests(spec, observed).map(describe), 'on every control plane'),
+    ),
+};
+
+export const podsStart: Condition = {
+  id: 'pod-starts',
+  title: 'no node fails to start pods',
+  isReportedOnly: true,
+  check: (spec, observed) => {
+    const found = [nodesUnderPressure, lostFlannelState, failedSandboxes].flatMap((rule) => rule(spec, observed));
+    if (found.length === 0 && observed.inspection?.sandboxes === undefined) return unchecked(observed, 'sandboxes');
+    return requireAllMachines(
+      spec.machines.filter(isNode),
+      observed,
+      expectNoProblems(found.map(describe), 'no repeated sandbox failures'),
+    );
+  },
+};

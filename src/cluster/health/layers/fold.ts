@@ -1,0 +1,41 @@
+// Keeps the lowest broken layer of each machine, and lists what is broken above it as its consequences.
+import type { Situation } from '../situations.ts';
+
+/** Each layer needs those before it. */
+const LAYERS = ['machine', 'runtime', 'kubelet', 'static-pods', 'pod-network', 'add-ons'] as const;
+export type Layer = (typeof LAYERS)[number];
+
+/** What a rule finds. Without a layer, it is neither a cause nor a consequence of another finding. */
+export interface Finding extends Situation {
+  /** Where it shows, if not only on `machine`. `any`: one broken node is enough to cause it. */
+  readonly on?: readonly string[] | 'any';
+  /** Nothing else on the machine depends on what is broken. */
+  readonly isContained?: boolean;
+  /** It breaks others, so it is not listed as their consequence. */
+  readonly isEvidence?: true;
+}
+
+const rankOf = ({ layer = 'machine' }: Finding): number => LAYERS.indexOf(layer);
+
+/** Within a layer, the earlier finding is the cause. The order of the others is kept. */
+export function foldByLayer(findings: readonly Finding[]): readonly Situation[] {
+  const lowest = new Map<string, Finding>();
+  const causesOf = new Map<Finding, readonly Finding[]>();
+  for (const finding of findings.filter(({ layer }) => layer).sort((a, b) => rankOf(a) - rankOf(b))) {
+    const { machine, on = machine === undefined ? [] : [machine], isContained, layer } = finding;
+    const names = on === 'any' ? [...lowest.keys()] : on;
+    const causes = names.flatMap((name) => lowest.get(name) ?? []);
+    if (layer !== 'machine' && causes.length > 0 && causes.length === names.length) causesOf.set(finding, causes);
+    else if (!isContained && layer !== 'add-ons')
+      for (const name of names) lowest.set(name, lowest.get(name) ?? finding);
+  }
+  return findings
+    .filter((finding) => !causesOf.has(finding))
+    .map((finding) => {
+      const { on: _on, isContained: _isContained, isEvidence: _isEvidence, ...situation } = finding;
+      const titles = [...causesOf].flatMap(([{ title, isEvidence }, causes]) =>
+        causes.includes(finding) && !isEvidence ? title : [],
+      );
+      return titles.length === 0 ? situation : { ...situation, consequences: [...new Set(titles)] };
+    });
+}

@@ -1,0 +1,99 @@
+// Nodes whose pods get no sandbox, no address or no routes. `up` plans its repairs from the same functions.
+import { ifPresent } from '../../../core/reading.ts';
+import { runsThere } from '../../../node/component.ts';
+import { containerd } from '../../../node/components/containerd.ts';
+import { podNetwork } from '../../../node/components/pod-network.ts';
+import { CONFLIST_PATH, IPAM_DIR } from '../../../node/paths.ts';
+import { repairWithUp } from '../../next-step.ts';
+import { abbreviateNames } from '../condition.ts';
+import type { SituationRule } from '../situations.ts';
+import { isRecent } from '../starting.ts';
+import {
+  damageTo,
+  describeAltered,
+  type MachineFinding,
+  type MachineInput,
+  onEachMachine,
+  RESTORE_FILES,
+  showJournal,
+} from './machine.ts';
+
+function hasOwnFlannel({ spec, machine }: MachineInput): boolean {
+  return (
+    spec.networking.cni === 'flannel' && spec.networking.former === undefined && runsThere(podNetwork, spec, machine)
+  );
+}
+
+/** What flannel sets up only when it starts, and is gone since. */
+export function flannelLoss(input: MachineInput): string | undefined {
+  const { observed, facts, node } = input;
+  const startedMs = facts.startedMs?.flanneld;
+  if (!hasOwnFlannel(input) || node === undefined || startedMs === undefined) return undefined;
+  const isSettled = !isRecent(observed, startedMs);
+  if (!node.hasFlannelTunnel && (isSettled || startedMs < (node.createdMs ?? 0)))
+    return "its Node lacks flannel's annotations, so other nodes have no route to its pods";
+  if (!isSettled) return undefined;
+  if (!(CONFLIST_PATH in facts.files)) return `${CONFLIST_PATH} was deleted`;
+  const routes = new Set(facts.flannelRoutes);
+  const unrouted = (ifPresent(observed.kube)?.nodes ?? []).filter(
+    ({ name, hasFlannelTunnel, podSubnet = '', createdMs }) =>
+      name !== node.name &&
+      hasFlannelTunnel &&
+      !routes.has(podSubnet) &&
+      !isRecent(observed, observed.machines[name]?.facts?.startedMs?.flanneld ?? createdMs),
+  );
+  if (unrouted.length === 0) return undefined;
+  return `it has no route to the pods of ${abbreviateNames(unrouted.map(({ name }) => name))}`;
+}
+
+/** host-local leaves out the network, gateway and broadcast addresses. */
+const UNUSABLE_ADDRESSES = 3;
+
+/** Set if reservations without a pod have used up the node's subnet. */
+export function addressLeak(input: MachineInput): string | undefined {
+  const { reserved = 0, unused = 0 } = input.facts.podAddresses ?? {};
+  const subnet = input.node?.podSubnet;
+  if (!hasOwnFlannel(input) || subnet === undefined || unused === 0) return undefined;
+  if (reserved < 2 ** (32 - Number(subnet.split('/')[1])) - UNUSABLE_ADDRESSES) return undefined;
+  return `all addresses of ${subnet} are reserved in ${IPAM_DIR}, ${unused} of them without a pod`;
+}
+
+export const lostFlannelState: SituationRule = onEachMachine((input): MachineFinding[] => {
+  const [{ name }, loss] = [input.machine, flannelLoss(input)];
+  if (loss === undefined) return [];
+  const repair = repairWithUp(`restarts flannel on ${name}, and replaces pods with an address outside its subnet`);
+  return [{ layer: 'pod-network', title: `the pod network of ${name} is not set up`, found: [loss], ...repair }];
+});
+
+export const failedSandboxes: SituationRule = onEachMachine((input): MachineFinding[] => {
+  const {
+    observed,
+    machine: { name },
+    facts,
+    node,
+  } = input;
+  const failure = observed.inspection?.sandboxes?.find((one) => one.node === name && node?.ready);
+  const title = `${name} cannot start pods`;
+  const found = failure ? [`${failure.pod} got no sandbox in ${failure.attempts} attempts: ${failure.error}`] : [];
+  const leak = addressLeak(input);
+  if (leak !== undefined)
+    return [
+      {
+        layer: 'pod-network',
+        title,
+        found: [...found, leak],
+        ...repairWithUp('releases the addresses that no pod has'),
+      },
+    ];
+  if (failure === undefined || isRecent(observed, facts.units['containerd.service']?.activeSinceMs)) return [];
+  const deleted = (facts.deletedBinaries ?? []).map((path) => describeAltered(facts, path));
+  const damage = [...new Set([...deleted, ...damageTo(input, containerd)])];
+  return [
+    {
+      layer: failure.isNetwork ? 'pod-network' : 'runtime',
+      title,
+      found: [...found, ...damage],
+      ...(damage.length > 0 ? RESTORE_FILES : showJournal(name, 'kubelet.service')),
+    },
+  ];
+});

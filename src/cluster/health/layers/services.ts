@@ -1,0 +1,68 @@
+// systemd services that do not run: the runtime, the kubelet, and every other service in the catalogue.
+import { componentsOn } from '../../../node/catalogue.ts';
+import { kubelet } from '../../../node/components/kubelet.ts';
+import { isUnitUnread } from '../../../node/facts.ts';
+import { WRITTEN_DIR } from '../../../node/paths.ts';
+import { diagnosisFor } from '../diagnosis.ts';
+import type { SituationRule } from '../situations.ts';
+import { missingCredentials } from './kubelet.ts';
+import {
+  damageTo,
+  type MachineFinding,
+  type MachineInput,
+  onEachMachine,
+  RESTORE_FILES,
+  showJournal,
+} from './machine.ts';
+
+/** In starting order. */
+function wantedServices({ spec, machine, facts }: MachineInput): readonly string[] {
+  const own = componentsOn(spec, machine).flatMap(({ units = [] }) => units);
+  return [...diagnosisFor(spec).ownersUnits(facts), ...own].filter((unit) => unit.endsWith('.service'));
+}
+
+export const brokenServices: SituationRule = onEachMachine((input) =>
+  wantedServices(input).flatMap((unit, index, all): MachineFinding[] => {
+    const seen = input.facts.units[unit];
+    const isUp = (seen?.active || seen?.state === 'reloading') && seen.crashes === undefined;
+    if (isUp || isUnitUnread(seen) || seen?.isQueued) return [];
+    const kubeletAt = all.indexOf('kubelet.service');
+    const layer = index === kubeletAt ? 'kubelet' : unit === 'containerd.service' ? 'runtime' : 'machine';
+    // The kubelet does not need a service that starts after it.
+    return [{ layer, isContained: kubeletAt >= 0 && index > kubeletAt, ...explain(input, unit) }];
+  }),
+);
+
+function explain(input: MachineInput, unit: string): MachineFinding {
+  const { spec, machine, facts } = input;
+  const { state = 'inactive', crashes } = facts.units[unit] ?? {};
+  const name = unit.replace(/\.service$/, '');
+  if (state === 'inactive' || state === 'deactivating')
+    return {
+      title: `${name} is stopped on ${machine.name}`,
+      found: [`${unit} is ${state}`],
+      ...diagnosisFor(spec).startUnits(machine.name, [unit]),
+    };
+  const component = componentsOn(spec, machine).find(({ units }) => units?.includes(unit));
+  const damage = [...damageTo(input, component), ...(component === kubelet ? missingCredentials(input) : [])];
+  const isExiting = state !== 'failed' || crashes !== undefined;
+  const start = diagnosisFor(spec).startUnits(machine.name, [unit]);
+  const journal = showJournal(machine.name, unit);
+  return {
+    title: `${name} ${isExiting ? 'keeps exiting' : 'has failed'} on ${machine.name}`,
+    found: [...damage, ...(component === undefined ? [] : usersFiles(input, name))],
+    log: { unit },
+    ...(damage.length > 0
+      ? RESTORE_FILES
+      : isExiting
+        ? journal
+        : { ...journal, does: `shows its log; to start it again: ${start.command}` }),
+  };
+}
+
+/** Drop-ins and environment files, which `up` leaves alone. */
+function usersFiles({ facts: { layout, files } }: MachineInput, name: string): readonly string[] {
+  return layout.files
+    .filter(({ path, namedBy }) => namedBy === `${name} unit` && files[WRITTEN_DIR + path] === undefined)
+    .map(({ path }) => `${name} also reads ${path}, which quorate does not manage`);
+}

@@ -1,0 +1,96 @@
+// Nodes that are Ready, and repeatedly fail to create pod sandboxes.
+import { mapLimit } from '../../core/concurrency.ts';
+import { scaled } from '../../core/time-factor.ts';
+import type { V1Pod } from './api-types.ts';
+import type { KubeClient } from './client.ts';
+import { oneLine, timeOf } from './pod-trouble.ts';
+import { podName, podsOnNode } from './pods.ts';
+
+export interface SandboxFailure {
+  readonly node: string;
+  /** `namespace/name` of a pod that waits. */
+  readonly pod: string;
+  readonly attempts: number;
+  /** The runtime's last error, masked. */
+  readonly error: string;
+  /** The CNI plugin has failed, not the runtime itself. */
+  readonly isNetwork: boolean;
+}
+
+/** The kubelet retries every 10 to 15 s. A first failure is usual while the pod network starts. */
+const ATTEMPTS = 3;
+const WAITED_MS = 20_000;
+const PODS_PER_NODE = 3;
+const NODES_AT_ONCE = 8;
+
+const sandboxOf = ({ status }: V1Pod) => status?.conditions?.find(({ type }) => type === 'PodReadyToStartContainers');
+const sandboxChangedMs = (pod: V1Pod): number => new Date(sandboxOf(pod)?.lastTransitionTime ?? 0).getTime();
+
+/** One request, unless pods wait for a sandbox. Throws API_UNREACHABLE, KUBE_FAILED. */
+export async function readSandboxFailures(kube: KubeClient, nowMs: number): Promise<readonly SandboxFailure[]> {
+  const { items } = await kube.list('Pod', { fieldSelector: 'status.phase=Pending' });
+  const waiting = items.filter(
+    (pod) =>
+      sandboxOf(pod)?.status === 'False' &&
+      nowMs - sandboxChangedMs(pod) > scaled(WAITED_MS) &&
+      pod.metadata?.deletionTimestamp === undefined &&
+      !hasSpecialSandbox(pod),
+  );
+  const nodes = [...new Set(waiting.flatMap(({ spec }) => spec?.nodeName ?? []))];
+  const found = await mapLimit(nodes, NODES_AT_ONCE, (node) =>
+    failureOn(
+      kube,
+      node,
+      waiting.filter(({ spec }) => spec?.nodeName === node),
+    ),
+  );
+  return found.flatMap((failure) => failure ?? []);
+}
+
+/** Such a pod can fail on a healthy node. */
+function hasSpecialSandbox({ metadata, spec }: V1Pod): boolean {
+  const { sysctls = [], seccompProfile } = spec?.securityContext ?? {};
+  return (
+    spec?.runtimeClassName !== undefined ||
+    spec?.hostUsers === false ||
+    sysctls.length > 0 ||
+    seccompProfile?.type === 'Localhost' ||
+    Object.keys(metadata?.annotations ?? {}).some((key) =>
+      /cni\.cncf\.io\/networks$|\/ip(Addrs|v[46]pools)$/.test(key),
+    ) ||
+    // `memory: 128m` is less than a byte.
+    (spec?.containers ?? []).some(({ resources }) => /^(\d+m|\d{1,6}|[1-4]Mi?)$/.test(resources?.limits?.memory ?? ''))
+  );
+}
+
+async function failureOn(kube: KubeClient, node: string, pods: readonly V1Pod[]): Promise<SandboxFailure | undefined> {
+  for (const pod of pods.toSorted((a, b) => sandboxChangedMs(b) - sandboxChangedMs(a)).filter(isSampled)) {
+    const { namespace, uid } = pod.metadata ?? {};
+    const { items } = await kube.list('Event', { namespace, fieldSelector: `involvedObject.uid=${uid}` });
+    const failures = items
+      .filter(({ reason }) => reason === 'FailedCreatePodSandBox')
+      .sort((a, b) => timeOf(b) - timeOf(a));
+    const [last] = failures;
+    const attempts = failures.reduce((sum, { count = 1 }) => sum + count, 0);
+    if (last === undefined || attempts < ATTEMPTS) continue;
+    // The pod's condition lags while its image is pulled.
+    if (items.some((event) => event.reason === 'Pulling' && timeOf(event) >= timeOf(last))) continue;
+    if (await hasStartedPod(kube, node, timeOf(last))) return undefined;
+    const { message = '' } = last;
+    const error = oneLine(message.replace(/^.*?desc = /, '').replace(/ "[0-9a-f]{64}"/g, ''));
+    return { node, pod: podName(pod), attempts, error, isNetwork: /setup network|network sandbox/.test(message) };
+  }
+  return undefined;
+}
+
+/** The newest and the oldest: pods that wait for a volume have no sandbox either. */
+function isSampled(_pod: V1Pod, index: number, all: readonly V1Pod[]): boolean {
+  return index < PODS_PER_NODE || index >= all.length - PODS_PER_NODE;
+}
+
+async function hasStartedPod(kube: KubeClient, node: string, sinceMs: number): Promise<boolean> {
+  const pods = await podsOnNode(kube, node);
+  return pods.some(
+    (pod) => !pod.spec?.hostNetwork && sandboxOf(pod)?.status === 'True' && sandboxChangedMs(pod) > sinceMs,
+  );
+}

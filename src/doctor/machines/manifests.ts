@@ -1,0 +1,22 @@
+import { manifestCopies, moveCopies } from '../../cluster/health/layers/static-pods.ts';
+import { isOurs } from '../../spec/owners.ts';
+import { type MachineCheck, type MachineProblem, reachableMachines } from './types.ts';
+
+/** A copy can win over the manifest that a change writes. In adopted clusters, upgrades check that themselves. */
+export const manifestsCheck: MachineCheck = {
+  id: 'machine-manifests',
+  title: 'each static pod has one manifest',
+  find: (input) =>
+    reachableMachines(input).flatMap(({ machine: { name }, facts, isNew }): MachineProblem[] => {
+      const copies = manifestCopies(facts);
+      if (isNew || copies.length === 0) return [];
+      return [
+        {
+          machine: name,
+          state: isOurs(input.spec, 'control-plane') ? 'failed' : 'warning',
+          what: `has ${copies.join(', ')}, which the kubelet may run instead of the real manifest`,
+          fix: `run: ${moveCopies(name, copies).command}`,
+        },
+      ];
+    }),
+};

@@ -1,0 +1,71 @@
+// Finds the line of a log that tells why a component fails. It knows log formats, not errors.
+import { parseJson } from '../core/text.ts';
+import { stripCriPrefix } from './log.ts';
+
+/** The journal of a systemd unit, or the log of a static pod. */
+export type LogSource = { readonly unit: string } | { readonly pod: string };
+
+/** How Kubernetes' components, etcd, containerd and Go itself say why they exit. */
+export const FATAL: RegExp =
+  /"(?:command failed|Failed to start ContainerManager)" err=|^F\d{4} |"level":"(?:fatal|panic)"|level=fatal|^panic: |^Error: |^invalid argument |^flag provided but|^containerd: /;
+const ERROR = /^E\d{4} |"level":"error"|level=error|\[(?:ALERT|emerg)\]/;
+const WARNING = /^W\d{4} |"level":"warn"|level=warn/;
+const INFO = /^I\d{4} |"level":"info"|level=info|^Flag --|^\s|^$/;
+/** HAProxy ends with summaries, after the line with the reason. */
+const SUMMARY = /Fatal errors found|Error\(s\) found in|Some protocols failed|Exiting\.|exit-on-failure/;
+
+/** `journalctl -o short-iso` */
+const JOURNAL_PREFIX = /^\S+ \S+ \S+: /;
+const bySystemd = (line: string): boolean => /^\S+ \S+ systemd\[1\]: /.test(line);
+
+/** `hasExited`: looks at the last run that ended, because the current one may not have failed yet. */
+export function lastErrorOfUnit(journal: string, hasExited: boolean): string | undefined {
+  const lines = journal.trimEnd().split('\n');
+  const ends = lines.flatMap((line, at) =>
+    bySystemd(line) && /Failed with result|Deactivated succ/.test(line) ? at : [],
+  );
+  const runs = [-1, ...ends].map((end, at) => lines.slice(end + 1, ends[at]));
+  const messages = (run: readonly string[]) => run.map((line) => line.replace(JOURNAL_PREFIX, ''));
+  const own = (run: readonly string[] = []) => messages(run.filter((line) => !bySystemd(line)));
+  if (!hasExited || ends.length === 0) return lastError(own(runs.at(-1)));
+  // A start that systemd refuses has no output.
+  const run = runs.slice(0, -1).findLast((one) => !one.some((line) => line.includes('repeated too quickly'))) ?? [];
+  const found = lastError(own(run));
+  const isKilled = run.some((line) => bySystemd(line) && line.includes('code=killed'));
+  const plain = own(run).findLast((line) => !INFO.test(line));
+  return (isKilled ? undefined : (found ?? plain)) ?? messages(run.filter(bySystemd)).at(-1);
+}
+
+export function lastErrorOfPod(log: string): string | undefined {
+  return lastError(log.split('\n').map(stripCriPrefix));
+}
+
+/** Why the kubelet does not start a static pod. Such a pod has no log. */
+export function lastErrorAbout(journal: string, pod: string): string | undefined {
+  const isAbout = (line: string) =>
+    line.includes(pod) &&
+    /manifest file|config file|syncing pod|MountVolume/.test(line) &&
+    !line.includes('CrashLoopBackOff');
+  return lastErrorOfUnit(journal.split('\n').filter(isAbout).join('\n'), false);
+}
+
+function lastError(lines: readonly string[]): string | undefined {
+  for (const level of [FATAL, ERROR, WARNING]) {
+    const at = lines.findLastIndex((line) => level.test(line) && !SUMMARY.test(line));
+    const line = lines[at];
+    if (line === undefined) continue;
+    // klog continues a value of several lines after `=<`.
+    const rest = line.endsWith('=<') ? lines.slice(at + 1, at + 5).filter((next) => /^\s/.test(next)) : [];
+    return [withoutHeader(line), ...rest].join(' ').replace(/\s+/g, ' ');
+  }
+  return undefined;
+}
+
+function withoutHeader(line: string): string {
+  const { msg, error, err = error } = (line.startsWith('{') ? (parseJson(line) ?? {}) : {}) as Record<string, unknown>;
+  if (typeof msg === 'string') return typeof err === 'string' ? `${msg}: ${err}` : msg;
+  return line
+    .replace(/^[EFW]\d{4} [^\]]*\] |^time="[^"]*" level=\w+ msg=/, '')
+    .replace(/^"command failed" err="(.*)"$/, '$1')
+    .replace(/\\+"/g, '"');
+}

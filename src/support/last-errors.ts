@@ -1,0 +1,98 @@
+// Quotes each broken component's last error. Logs pass through the same redaction as those of a support bundle.
+import type { Situation } from '../cluster/health/situations.ts';
+import { apiOf } from '../cluster/kube/client.ts';
+import { connectKube } from '../cluster/kube/connect.ts';
+import type { Observation } from '../cluster/observe/observed.ts';
+import { mapLimit } from '../core/concurrency.ts';
+import type { Context } from '../core/context.ts';
+import { isPresent } from '../core/reading.ts';
+import { masked } from '../core/secret-patterns.ts';
+import { escapeControlCharacters } from '../core/terminal/escape.ts';
+import type { Fleet } from '../machines/fleet.ts';
+import { type LogSource, lastErrorAbout, lastErrorOfPod, lastErrorOfUnit } from '../machines/last-error.ts';
+import { logArguments, STATIC_PODS } from '../machines/log.ts';
+import type { MachineFacts } from '../node/facts.ts';
+import { Collection } from './collection.ts';
+import { API_SECRETS, learnFromApi } from './from-api.ts';
+import { learnFromHost } from './from-host.ts';
+import { learnFromMachine } from './from-machine.ts';
+
+/** A component that rejects a flag prints several hundred lines of usage. */
+const LINES = 1_000;
+const LONGEST = 600;
+const MACHINES_AT_ONCE = 8;
+
+/** A log that cannot be read is a warning. Throws only ABORTED. */
+export async function withLastErrors(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observation,
+  situations: readonly Situation[],
+): Promise<readonly Situation[]> {
+  const logs = situations.flatMap(({ machine = '', log }, index) => {
+    const facts = observed.machines[machine]?.facts;
+    return log && facts ? { index, machine, log, facts } : [];
+  });
+  if (logs.length === 0 && !situations.some(quotesApi)) return situations;
+  const collection = new Collection(ctx);
+  await learnFromHost(collection, fleet.spec);
+  await mapLimit(logs, MACHINES_AT_ONCE, ({ index, machine, log, facts }) =>
+    collection.attempt(`the logs of ${machine}`, async () => {
+      const remote = fleet.machine(machine);
+      await learnFromMachine(ctx, collection, remote, facts.layout);
+      for (const [name, argv] of Object.entries(commandsFor(log)))
+        collection.add(`${index}/${name}.log`, (await remote.exec(ctx, argv, { timeoutMs: 30_000 })).stdout);
+    }),
+  );
+  const kube = isPresent(observed.kube) && (await collection.attempt(API_SECRETS, () => connectKube(ctx, fleet)));
+  if (kube)
+    await learnFromApi(
+      collection,
+      apiOf(ctx, () => kube),
+    );
+  const { files, unread } = collection.clean();
+  for (const { what, why } of unread) ctx.emit('warning', { text: `cannot read ${what}: ${why}` });
+  return situations.map((situation, index) => {
+    const own = logs.find((one) => one.index === index);
+    const lastError = own && quote(own.log, own.facts, (name) => files.get(`${index}/${name}.log`) ?? '');
+    const found = situation.found.map((text) =>
+      quotesApi(situation) ? masked(text, collection.secrets.find(text)) : text,
+    );
+    return { ...situation, found, ...(lastError && { lastError }) };
+  });
+}
+
+/** Their evidence has messages of events and pods. */
+const quotesApi = ({ id }: Situation): boolean => id === 'addon-broken' || id === 'node-broken';
+
+function commandsFor(log: LogSource): Readonly<Record<string, readonly string[]>> {
+  const journal = (unit: string) => [
+    'journalctl',
+    `--unit=${unit}`,
+    `--lines=${LINES}`,
+    '--output=short-iso',
+    '--quiet',
+  ];
+  if ('unit' in log) return { journal: journal(log.unit) };
+  const component = STATIC_PODS.find((name) => name === log.pod);
+  return {
+    pod: logArguments({ role: 'control-plane' }, { component, lines: LINES, follow: false }),
+    // The kubelet repeats an error that still holds.
+    journal: [...journal('kubelet.service'), '--since=-150s'],
+  };
+}
+
+function quote(log: LogSource, { units }: MachineFacts, read: (name: string) => string): Situation['lastError'] {
+  if ('unit' in log) {
+    const hasExited = !units[log.unit]?.active || units[log.unit]?.crashes !== undefined;
+    return quoted(log.unit.replace(/\.service$/, ''), lastErrorOfUnit(read('journal'), hasExited));
+  }
+  return quoted('kubelet', lastErrorAbout(read('journal'), log.pod)) ?? quoted(log.pod, lastErrorOfPod(read('pod')));
+}
+
+/** Go wraps errors, so the cause is at the end. */
+function quoted(component: string, text: string | undefined): Situation['lastError'] {
+  if (text === undefined) return undefined;
+  const short = text.length > LONGEST ? `${text.slice(0, LONGEST / 2)} … ${text.slice(-LONGEST / 2)}` : text;
+  return { component, text: escapeControlCharacters(short) };
+}
