@@ -107,7 +107,7 @@ class Harms {
     return [...outcomes].flatMap(([failure, outcome]) => (outcome === 'keeps-serving' ? [] : { ...failure, outcome }));
   }
 
-  /** Settings that were not read matter if they may name what stops: a Service nearby, or a database without clients. */
+  /** Unread settings matter if they may name what stops: a Service nearby, or a database without clients. */
   private unreadBy({ backends }: Entry): { why: string; link?: Link } | undefined {
     const { cluster } = this;
     this.suspects ??= [...cluster.services.values()].filter((one) =>

@@ -256,6 +256,12 @@ describe('what is missing', () => {
     expect(screen(new Builder().controlPlane('a').recording)).toContain('This cluster has one node'));
 });
 
+it('a database with one instance is named by its Service for writes', () => {
+  const cluster = threeZones().app('db-rw', ['w1'], { labels: { app: 'db', role: 'primary' } });
+  cluster.add('services', { namespace: 'shop', name: 'db-r', selector: { app: 'db' } });
+  expect(assess(cluster.recording).applications.map(({ name }) => name)).toEqual(['shop/db-rw']);
+});
+
 describe('timings', () => {
   it('cover every controller manager, and name an old toleration', () => {
     const cluster = new Builder().node('w1').node('w2').app('web', ['w1']);

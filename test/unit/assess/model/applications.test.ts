@@ -136,11 +136,6 @@ describe('a primary with standbys', () => {
     expect(alarms(database(['w1', 'w2']))).toBe(0);
   });
 
-  it('is named by its Service for writes', () => {
-    const cluster = database(['w1']).add('services', { namespace: 'shop', name: 'r', selector: { app: 'db' } });
-    expect(assess(cluster.recording).applications.map(({ name }) => name)).toEqual(['shop/primary']);
-  });
-
   it('stops if all instances share a node', () => {
     expect(lose(database(['w1', 'w1']))).toEqual(['primary unknown controller']);
   });
