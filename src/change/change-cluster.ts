@@ -21,7 +21,7 @@ import { refuseCordoned, refuseQuorumRisk, requirePodAdmission } from './engine/
 import { refuseUnfinishedRecovery } from './engine/guard.ts';
 import { refuseOtherCluster } from './engine/guard-adopted.ts';
 import { refuseVersionJumps } from './engine/guard-versions.ts';
-import { withHistory } from './engine/history.ts';
+import { parseHistory, refuseOlderQuorate, withHistory } from './engine/history.ts';
 import { type NotRun, type Pass, stepsNotRun } from './engine/not-run.ts';
 import { withOperatorLock } from './engine/operator-lock.ts';
 import {
@@ -289,8 +289,10 @@ export async function runPrechecks(
 ): Promise<void> {
   const tools = createToolbox(fleet, options);
   if (!ignoresApi) await refuseOtherCluster(ctx, tools, observed);
-  if (!(isRepair ?? ignoresApi) && planned.length > 0 && isPresent(observed.kube))
-    await refuseVersionJumps(fleet.spec, await tools.kube(ctx));
+  if (!(isRepair ?? ignoresApi) && planned.length > 0) {
+    if (isPresent(observed.kube)) await refuseVersionJumps(fleet.spec, await tools.kube(ctx));
+    else refuseOlderQuorate(parseHistory(observed.stored?.runs));
+  }
   for (const { phase } of planned)
     await withObserved(phase, phases.includes(phase) ? observed : (expected?.(observed) ?? observed))?.precheck(
       ctx,

@@ -11,6 +11,8 @@ import type { KubeObject } from './object.ts';
 /** ConfigMap kube-system/quorate-cluster. It contains no secrets. */
 export const RECORD_NAME = 'quorate-cluster';
 export const RECORD_ETCD_KEY: string = `/registry/configmaps/kube-system/${RECORD_NAME}`;
+/** The ConfigMap with the history of runs. */
+export const RUNS_NAME = 'quorate-runs';
 const RECORD_KEY = 'record.json';
 
 const machine = z.looseObject({

@@ -129,6 +129,7 @@ function observedOf(
     hostPrepared: true,
     missingArtifacts: [],
     endpoint: { ready: true },
+    stored: { copies: [spec] },
     apiServers: controlPlanes(spec).map(({ name }) => ({ machine: name, ready: true })),
     vipHolders: loadBalancers(spec)
       .slice(0, 1)

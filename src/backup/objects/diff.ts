@@ -1,8 +1,8 @@
 // What was deleted, changed or created since a backup. Memory holds one page, and a digest of each object of one kind.
 import { createHash } from 'node:crypto';
-import { RUNS_NAME } from '../../change/engine/history.ts';
 import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
 import { objectPath } from '../../cluster/kube/resources.ts';
+import { RUNS_NAME } from '../../node/cluster-record.ts';
 import { objectsOf, type Served, type StoredObject, servedKinds, type Unreadable, unreadableOf } from './catalogue.ts';
 import { changedFields, contentOf, isDerived, isPassing } from './content.ts';
 

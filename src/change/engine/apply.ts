@@ -1,16 +1,17 @@
 // Runs phase after phase. Each is planned again from fresh observations just before it runs.
+
 import { withPreviousNetwork } from '../../cluster/observe/former-network.ts';
 import { hasReadApi, isStarting, type Observation, whyUnread } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { errorData, failureOutcome, messageOf, QuorateError, toQuorateError } from '../../core/errors.ts';
-import { isPresent } from '../../core/reading.ts';
 import { sleep, throwIfAborted } from '../../core/wait.ts';
 import { API_SERVER_MANIFEST } from '../../node/paths.ts';
 import { isPhaseDue, type Phase, type Step, whyUnplanned, withObserved } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { checkQuorumGate } from './gate.ts';
 import { refuseImpossibleChanges } from './guard.ts';
+import { knownState } from './known-state.ts';
 import { Sight } from './sight.ts';
 
 export interface ApplyResult {
@@ -68,12 +69,11 @@ export async function applyPhases(
   const results: unknown[] = [];
   const end = (isUnfinished: boolean) => ({ steps: sum(done), phases: done, results, ran, missed, isUnfinished });
   let [hasPassedOver, hasStarted] = [false, false];
-  const guard = () => isPresent(sight.observed.kube) && refuseImpossibleChanges(spec, sight.observed, phases);
+  let guarded = initial;
   const plan = (phase: Phase) =>
     withObserved(phase, sight.observed)?.plan(withPreviousNetwork(spec, sight.observed), results) ?? [];
   for (const [index, phase] of phases.entries()) {
     throwIfAborted(ctx);
-    const before = sight.observed;
     await sight.refresh(ctx, phase.needs === undefined ? 'machines' : 'all');
     const mayRepair = () => sight.isDown && !first.includes(phase) && phases.slice(index).some((one) => one.startsApi);
     const isHeld = unconfirmed.includes(phase) || whyUnplanned(phase, sight.observed) !== undefined;
@@ -90,8 +90,10 @@ export async function applyPhases(
       return end(true);
     }
     await sight.require(ctx, (observed) => whyUnplanned(phase, observed) ?? whyBlind(phase, sight));
-    // The API may have been down when the plan was made.
-    if (sight.observed !== before) guard();
+    // Machines may have been off, or the API down, when the plan was made.
+    if (sight.observed !== guarded && knownState(spec, sight.observed)?.kube)
+      refuseImpossibleChanges(spec, sight.observed, phases);
+    guarded = sight.observed;
     for (const { name, error } of Object.values(sight.observed.machines)) if (error) missed.set(name, error.message);
     const steps = plan(phase);
     if (steps.length === 0) continue;

@@ -9,7 +9,7 @@ import { afterAction, mayDisrupt, type QuorumDecision } from '../../cluster/quor
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { ifPresent, isPresent } from '../../core/reading.ts';
+import { isPresent } from '../../core/reading.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { sleep } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -92,8 +92,10 @@ export function refuseQuorumRisk(spec: ClusterSpec, observed: Observation, steps
  * as planned down, and no step of the plan uncordons it.
  */
 export function refuseCordoned(spec: ClusterSpec, observed: Observation, steps: readonly Step[]): void {
+  // Nobody can uncordon while the API is down, so a cordon must not block its repair.
+  if (!isPresent(observed.kube)) return;
   const voters = new Set(etcdMachines(spec).map(({ name }) => name));
-  const cordoned = (ifPresent(observed.kube)?.nodes ?? []).flatMap(({ name, schedulable, cordonedFor }) =>
+  const cordoned = observed.kube.nodes.flatMap(({ name, schedulable, cordonedFor }) =>
     voters.has(name) && !schedulable && cordonedFor !== CORDON_MARK ? [name] : [],
   );
   if (cordoned.length === 0) return;

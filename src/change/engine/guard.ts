@@ -6,11 +6,11 @@ import { isMemberAt, peerAddress } from '../../cluster/etcd/members.ts';
 import { refuseSplit } from '../../cluster/etcd/split.ts';
 import { rejoinCommand } from '../../cluster/health/address.ts';
 import { hasReadApi, type Observation, type Observed } from '../../cluster/observe/observed.ts';
-import { clusterView, standInHost } from '../../cluster/view.ts';
+import { clusterView, runsEtcd, standInHost } from '../../cluster/view.ts';
 import type { ErrorCode } from '../../core/error-codes.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
-import { ifPresent } from '../../core/reading.ts';
+import { isPresent, isUnread } from '../../core/reading.ts';
 import { describeForeign } from '../../machines/foreign.ts';
 import { ETCD_DATA_DIR } from '../../node/paths.ts';
 import { splitFamilies } from '../../spec/cidr.ts';
@@ -24,20 +24,23 @@ import type { Phase } from '../step.ts';
 import type { FieldChange } from './field-change.ts';
 import { adoptedNameChange, changesVersion } from './guard-adopted.ts';
 import { networkChanges } from './guard-network.ts';
+import { refuseChangesWithoutApi, refuseUncheckedFile } from './guard-repair.ts';
+import { knownRecord, knownState } from './known-state.ts';
 import { versionChange } from './version-change.ts';
 
 /**
- * Throws IMMUTABLE_CHANGE with every immutable field, VERSION_SKEW, FOREIGN_MACHINE, ETCD_SPLIT, or a machine's login
- * error. `phases`: all phases of the change.
+ * Throws IMMUTABLE_CHANGE with every immutable field, VERSION_SKEW, FOREIGN_MACHINE, ETCD_SPLIT, API_UNREACHABLE, or a
+ * machine's login error. `phases`: all phases of the change.
  */
 export function refuseImpossibleChanges(spec: ClusterSpec, observed: Observation, phases: readonly Phase[] = []): void {
   refuseFailedLogins(spec, observed);
   refuseSplit(observed);
   refuseUnmounted(spec, observed);
+  const known = knownState(spec, observed);
   const changes = [
-    ...(hasReadApi(observed) ? builtChanges(spec, observed) : []),
+    ...(known ? builtChanges(spec, known) : []),
     ...adoptedNameChange(spec, observed),
-    ...(hasReadApi(observed) ? recordedChanges(spec, observed, phases) : []),
+    ...(known ? recordedChanges(spec, known, phases) : []),
     ...totalChange(spec, observed),
   ];
   if (changes.length > 0) {
@@ -49,10 +52,15 @@ export function refuseImpossibleChanges(spec: ClusterSpec, observed: Observation
     });
   }
   refuseForeignMachines(spec, observed);
-  // The engine checks again once it has read the API.
-  if (!hasReadApi(observed)) return;
-  refuseEndpointChange(spec, observed);
-  refuseSkew(spec, observed);
+  if (known === undefined) return;
+  refuseEndpointChange(spec, known);
+  refuseSkew(spec, known);
+  if (hasReadApi(observed)) return;
+  // Other commands, such as `certs renew`, install no version, pod network or endpoint.
+  const installs = phases.some(({ startsApi }) => startsApi);
+  if (installs && clusterView(spec, observed).hasFormed) refuseUncheckedFile(spec, known);
+  // `diagnose` passes no phases, and asks on behalf of `up`.
+  if (installs || phases.length === 0) refuseChangesWithoutApi(spec, observed, known);
 }
 
 function recordedChanges(spec: ClusterSpec, observed: Observed, phases: readonly Phase[]): FieldChange[] {
@@ -176,7 +184,7 @@ function machineChanges(spec: ClusterSpec, observed: Observed, phases: readonly 
   const why = 'remove the machine (apply the file without it), then add it again';
   const machines = record.machines.flatMap((old): FieldChange[] => {
     const now = findByName(spec.machines, old.name);
-    if (now === undefined || hasLeft(observed, old)) return [];
+    if (now === undefined || hasLeft(spec, observed, old)) return [];
     const isPromoted = old.role === 'worker' && now.role === 'control-plane';
     if (isPromoted && !phases.some(({ retires }) => retires === old.name)) refuseTaintedPromotions([now]);
     const isRetired = phases.some(({ retires }) => retires === old.name);
@@ -199,16 +207,21 @@ function machineChanges(spec: ClusterSpec, observed: Observed, phases: readonly 
 }
 
 /** Another machine may take the name of a node that `quorate reset` has removed. */
-function hasLeft({ kube, etcd }: Observed, { name, role, address }: MachineSpec): boolean {
+function hasLeft(spec: ClusterSpec, { kube, etcd }: Observed, machine: MachineSpec): boolean {
+  const { name, role, address } = machine;
   if (kube === undefined || !isNode({ role })) return false;
-  // Nothing is refused for a member that may have left: the phases that join wait for etcd, and check again.
-  const isMember = ifPresent(etcd)?.members.some((member) => member.name === name || isMemberAt(member, address));
+  const isMember = isUnread(etcd)
+    ? runsEtcd(spec, machine)
+    : etcd?.members.some((member) => member.name === name || isMemberAt(member, address));
   return !isMember && findByName(kube.nodes, name) === undefined;
 }
 
 /** At least one etcd member must stay while the others are replaced. */
 function totalChange(spec: ClusterSpec, observed: Observation): FieldChange[] {
-  const members = ifPresent(observed.etcd)?.members ?? [];
+  const recorded = (knownRecord(observed)?.machines ?? []).filter((machine) => runsEtcd(spec, machine));
+  const members = isPresent(observed.etcd)
+    ? observed.etcd.members
+    : recorded.map(({ address }) => ({ address, peerURLs: [address] }));
   const machines = etcdMachines(spec);
   const stays = members.some((member) => machines.some(({ address }) => isMemberAt(member, address)));
   if (members.length === 0 || stays) return [];

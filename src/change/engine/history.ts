@@ -1,4 +1,5 @@
 // Who changed the cluster, when, and with which quorate. It is in the cluster, so that every operator sees it.
+
 import { hostname, userInfo } from 'node:os';
 import * as z from 'zod';
 import manifest from '../../../package.json' with { type: 'json' };
@@ -9,9 +10,9 @@ import { failureOutcome, messageOf, QuorateError } from '../../core/errors.ts';
 import { firstLine, parseJson } from '../../core/text.ts';
 import { timeoutSignal } from '../../core/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { RUNS_NAME } from '../../node/cluster-record.ts';
 import { isOlder } from '../../spec/versions.ts';
 
-export const RUNS_NAME = 'quorate-runs';
 const PLACE = { namespace: 'kube-system', name: RUNS_NAME };
 export const KEPT_RUNS = 100;
 const LONGEST_TEXT = 300;
@@ -38,7 +39,7 @@ export interface History {
 
 export const operatorName = (): string => `${userInfo().username}@${hostname()}`;
 
-function parseHistory(data: Readonly<Record<string, string>> = {}): History {
+export function parseHistory(data: Readonly<Record<string, string>> = {}): History {
   const runs = (data.runs ?? '').split('\n').flatMap((line) => entry.safeParse(parseJson(line)).data ?? []);
   return { version: data.version, runs };
 }

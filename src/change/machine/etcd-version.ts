@@ -12,7 +12,7 @@ import {
 import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
-import { ifPresent } from '../../core/reading.ts';
+import { isUnread } from '../../core/reading.ts';
 import { type ProbeResult, waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { parseVersion } from '../../spec/versions.ts';
@@ -23,9 +23,10 @@ const TIMEOUT = { timeoutMs: 20_000 };
 
 type Status = EndpointStatus['Status'];
 
-/** True if an etcd member runs a different minor version than the given version. */
+/** True if an etcd member may run a different minor version than the given version. */
 export function hasEtcdVersionSkew({ etcd }: Observation, version: string): boolean {
-  return (ifPresent(etcd)?.members ?? []).some(
+  if (isUnread(etcd)) return true;
+  return (etcd?.members ?? []).some(
     ({ status }) => status !== undefined && minorOf(status.version) !== minorOf(version),
   );
 }

@@ -5,7 +5,7 @@ import { removeMember } from '../../cluster/etcd/membership.ts';
 import type { ObservedEtcd, ObservedMember } from '../../cluster/etcd/types.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { ifPresent, isUnread } from '../../core/reading.ts';
+import { isUnread } from '../../core/reading.ts';
 import { firstLine } from '../../core/text.ts';
 import { throwIfAborted, waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -87,8 +87,9 @@ async function awaitEtcd(ctx: Context, tools: Toolbox): Promise<ObservedEtcd> {
   let seen: ObservedEtcd | undefined;
   await waitFor(ctx, { condition: 'etcd answers', deadlineMs: ANSWER_DEADLINE_MS, intervalMs: 1_000 }, async () => {
     const { etcd } = await tools.observe(ctx, ['etcd']);
-    seen = ifPresent(etcd);
-    return isUnread(etcd) ? firstLine(etcd.unread.message) : seen !== undefined || 'no member answers';
+    if (isUnread(etcd)) return firstLine(etcd.unread.message);
+    seen = etcd;
+    return seen !== undefined || 'no member answers';
   });
   return seen ?? { members: [], alarms: [] };
 }

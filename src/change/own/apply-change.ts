@@ -5,8 +5,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { parse } from 'yaml';
 import { memberDeadlineMs, readMemberStatus } from '../../cluster/etcd/membership.ts';
 import type { Context } from '../../core/context.ts';
-import { findByName } from '../../core/per-object.ts';
-import { ifPresent } from '../../core/reading.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { filesOf } from '../../node/component.ts';
@@ -16,6 +14,7 @@ import { staticPods } from '../../node/components/static-pods.ts';
 import type { RenderedFile } from '../../node/file.ts';
 import { API_SERVER_MANIFEST, ETCD_MANIFEST, MANIFESTS_DIR } from '../../node/paths.ts';
 import { parseVersion } from '../../spec/versions.ts';
+import { nodeVersion } from '../engine/known-state.ts';
 import { applyFileGroupDiff, type FileGroupDiff } from '../files/managed-files.ts';
 import type { FileGroupInput } from '../files/node-groups.ts';
 import { writeManagedFiles } from '../files/written.ts';
@@ -110,7 +109,7 @@ async function replacedManifests(
 ): Promise<readonly RenderedFile[]> {
   const isManifest = ({ path }: RenderedFile) => dirname(path) === MANIFESTS_DIR;
   const to = input.spec.kubernetesVersion;
-  const from = findByName(ifPresent(input.observed.kube)?.nodes, remote.name)?.version ?? to;
+  const from = nodeVersion(input.observed, remote.name) ?? to;
   if (restartsKubelet && parseVersion(from)?.minor !== parseVersion(to)?.minor)
     return filesOf(staticPods, input).filter(isManifest);
   const manifests = changed.filter(isManifest);

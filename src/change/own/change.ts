@@ -5,11 +5,12 @@ import type { Observation } from '../../cluster/observe/observed.ts';
 import { hasReadApi } from '../../cluster/observe/observed.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
-import { ifPresent } from '../../core/reading.ts';
+import { isPresent } from '../../core/reading.ts';
 import { staticPodDigests } from '../../node/components/static-pods.ts';
 import { ADMISSION_CONFIG_PATH, API_SERVER_MANIFEST, ETCD_MANIFEST } from '../../node/paths.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { parseVersion } from '../../spec/versions.ts';
+import { nodeVersion } from '../engine/known-state.ts';
 import { explainFiles } from '../files/changed-lines.ts';
 import { type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
 import type { Attempt, Change } from '../lifecycle/backend.ts';
@@ -87,7 +88,7 @@ function resetLines(name: string, reset: KubeletReset, isDrained: boolean): read
 }
 
 function titleOf({ spec, observed, machine }: FileGroupInput, change: MachineChange): string {
-  const from = ifPresent(observed.kube)?.nodes.find(({ name }) => name === machine.name)?.version;
+  const from = nodeVersion(observed, machine.name);
   const isUpgrade = change.binaries.some(({ name }) => name === 'kubelet') && from !== undefined;
   if (isUpgrade && from !== spec.kubernetesVersion)
     return `change Kubernetes from ${from} to ${spec.kubernetesVersion}`;
@@ -149,12 +150,13 @@ function wantedState(spec: ClusterSpec, machine: MachineSpec, input: FileGroupIn
 }
 
 function formerState({ spec, observed, machine }: FileGroupInput): HealthyState {
-  const pods = Object.entries(ifPresent(observed.kube)?.staticPods ?? {}).flatMap(
-    ([name, { digest }]): [string, string][] =>
-      name.endsWith(`-${machine.name}`) ? [[name.slice(0, -machine.name.length - 1), digest]] : [],
-  );
-  const kubelet = ifPresent(observed.kube)?.nodes.find(({ name }) => name === machine.name)?.version;
   const etcd = clusterView(spec, observed).machine(machine.name).member?.status?.version;
+  // A rollback cannot wait for an API that was down before the change.
+  if (!isPresent(observed.kube)) return { machine: machine.name, etcd };
+  const pods = Object.entries(observed.kube.staticPods).flatMap(([name, { digest }]): [string, string][] =>
+    name.endsWith(`-${machine.name}`) ? [[name.slice(0, -machine.name.length - 1), digest]] : [],
+  );
+  const kubelet = nodeVersion(observed, machine.name);
   return {
     machine: machine.name,
     etcd,

@@ -4,7 +4,6 @@ import { isMemberAt } from '../../cluster/etcd/members.ts';
 import type { ObservedMember } from '../../cluster/etcd/types.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
-import { ifPresent } from '../../core/reading.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { type EtcdBootstrap, firstStartFlags, initialCluster } from '../../node/etcd.ts';
 import { FIRST_START_DONE_PATH } from '../../node/paths.ts';
@@ -34,7 +33,9 @@ export async function allowFirstStart(
 /** For a member that is about to start and has never had data. */
 export function firstStartStep(input: FileGroupInput): Step {
   const { spec, observed, machine } = input;
-  const members = ifPresent(observed.etcd)?.members;
+  const view = clusterView(spec, observed);
+  // Without etcd, only a cluster that has never formed has a member at this stage.
+  const members = view.life === 'running' ? view.members : undefined;
   return {
     id: `${machine.name}/first-start`,
     lane: machine.name,

@@ -7,9 +7,9 @@ import { describeRemovedApis, readRemovedApis } from '../../cluster/kube/removed
 import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
-import { ifPresent } from '../../core/reading.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
+import { controlPlaneVersions, knownRecord } from '../engine/known-state.ts';
 import { rollbackVersion } from '../engine/version-change.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
 import { refreshMachineFiles } from './share-files.ts';
@@ -17,10 +17,10 @@ import { refreshMachineFiles } from './share-files.ts';
 const KUBELET = '/usr/local/bin/kubelet';
 
 export function upgradeBackupSteps(spec: ClusterSpec, observed: Observation): Step[] {
-  const record = ifPresent(observed.kube)?.record;
+  const record = knownRecord(observed);
   const to = spec.kubernetesVersion;
-  if (record === undefined || record.kubernetesVersion === to) return [];
-  const from = record.kubernetesVersion;
+  const from = record?.kubernetesVersion ?? controlPlaneVersions(spec.machines, observed)[0];
+  if (from === undefined || from === to) return [];
   const kubeletOf = (name: string) => observed.machines[name]?.facts?.binaries[KUBELET]?.version;
   const healthy = healthyMachines(spec, observed);
   // A backup is labelled with the version of the machine that makes it.
@@ -28,7 +28,7 @@ export function upgradeBackupSteps(spec: ClusterSpec, observed: Observation): St
   const hasBegun = healthy.some((name) => kubeletOf(name) === to);
   const run: Step['run'] = async (ctx, { fleet }) => {
     try {
-      const earlier = hasBegun ? await firstSince(ctx, fleet, record.upgradingSince) : undefined;
+      const earlier = hasBegun ? await firstSince(ctx, fleet, record?.upgradingSince) : undefined;
       if (earlier === undefined) await refreshMachineFiles(ctx, fleet, observed);
       const name = earlier ?? (await backUp(ctx, fleet, makers));
       ctx.emit('note', { text: `the backup from before ${to} is ${name}` });

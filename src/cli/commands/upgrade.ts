@@ -4,6 +4,7 @@ import { lookUpReleases, type UpstreamReleases } from '../../artifacts/releases/
 import { rehearseUpgrade } from '../../backup/rehearse-upgrade.ts';
 import { rebalanceReportOf } from '../../change/applications/rebalance.ts';
 import type { ChangeOptions, ChangeReport } from '../../change/change-cluster.ts';
+import { knownRecord } from '../../change/engine/known-state.ts';
 import { reachedVersion, rollbackVersion } from '../../change/engine/version-change.ts';
 import { climbTo } from '../../change/kubeadm/climb.ts';
 import { type DriverOptions, openCluster } from '../../change/open-cluster.ts';
@@ -98,10 +99,10 @@ async function changeVersion(ctx: Context, spec: ClusterSpec, options: UpgradeOp
 
 async function previousVersion(ctx: Context, spec: ClusterSpec, options: DriverOptions): Promise<string> {
   const { observed } = await openCluster(ctx, spec, options);
-  if (!isPresent(observed.kube))
-    throw new QuorateError('API_UNREACHABLE', 'no API server responds, so the previous version is unknown');
-  const previous = rollbackVersion(observed.kube.record);
+  const previous = rollbackVersion(knownRecord(observed));
   if (previous !== undefined) return previous;
+  if (!isPresent(observed.kube) && observed.stored?.record === undefined)
+    throw new QuorateError('API_UNREACHABLE', 'no API server responds, so the previous version is unknown');
   throw new QuorateError('VERSION_SKEW', `cluster ${spec.name} has no upgrade to roll back`, {
     hint: 'see its versions: quorate upgrade',
   });

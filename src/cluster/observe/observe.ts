@@ -37,6 +37,7 @@ import type { InspectionRequest } from './inspect-host.ts';
 import { withMachineNames } from './lease-holders.ts';
 import { inspectMachine } from './machine-facts.ts';
 import type { Observation, ObservedMachine } from './observed.ts';
+import { observeStored } from './stored.ts';
 
 /** An election takes a second or two. */
 const ETCD_ATTEMPTS = 3;
@@ -93,7 +94,9 @@ async function observeAll(ctx: Context, fleet: Fleet, options: ObserveOptions): 
     ...(fleet.spec.addons && { chartFiles: await observeChartFiles(ctx, fleet.spec) }),
     vipHolders: vipHolders(fleet, machines),
   };
-  return { ...base, ...(await observeParts(ctx, fleet, machines, options)) };
+  const observed = { ...base, ...(await observeParts(ctx, fleet, machines, options)) };
+  if (observed.kube === NOT_ASKED || options.isForming) return observed;
+  return { ...observed, ...(await observeStored(ctx, fleet, observed)) };
 }
 
 type ApiPart = Pick<Observation, 'apiServers' | 'endpoint' | 'kube' | 'charts'>;

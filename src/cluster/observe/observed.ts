@@ -16,6 +16,7 @@ import type { ObservedApiServer, ObservedKube } from '../kube/types.ts';
 import type { ClusterInspection } from './inspect-cluster.ts';
 import type { HostInspection } from './inspect-host.ts';
 import type { NextBoot } from './next-boot.ts';
+import type { StoredSettings } from './stored.ts';
 
 export interface ObservedMachine {
   readonly name: string;
@@ -68,6 +69,8 @@ export interface Observation {
   readonly endpoint?: ApiProbe;
   readonly apiServers: readonly ObservedApiServer[];
   readonly kube?: Reading<ObservedKube>;
+  /** Present if the API was asked, and did not give the cluster's settings. */
+  readonly stored?: StoredSettings;
   /** spec.addons in the cluster. Present with `kube`, if cluster.yaml has the field. */
   readonly charts?: InstalledCharts;
   /** spec.addons on this host. */

@@ -70,6 +70,11 @@ describe('house rules', () => {
     expect(offenders(/driver [!=]== '/, files)).toEqual([]);
   });
 
+  it('planners and guards do not take an unread source for an empty one', () => {
+    const planners = ['change', 'backup', 'certificates', 'charts'].flatMap((folder) => sourcesBelow(`src/${folder}`));
+    expect(offenders(/\bifPresent\b/, planners)).toEqual([]);
+  });
+
   it('commands that install packages are spelt by core/package-hints.ts only', () => {
     const code = sourcesBelow('src').filter(({ path }) => path.endsWith('.ts'));
     expect(offenders(/(apt-get|apt|dnf|brew) install\b/, code)).toEqual([]);

@@ -1,0 +1,104 @@
+// What etcd and the control planes' disks say of the cluster's settings, for when the API does not say it.
+import type { Context } from '../../core/context.ts';
+import { isPresent, isUnread } from '../../core/reading.ts';
+import { parseJson } from '../../core/text.ts';
+import { throwIfAborted } from '../../core/wait.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import type { Machine } from '../../machines/machine.ts';
+import { type ClusterRecord, parseRecord, RECORD_NAME, RUNS_NAME } from '../../node/cluster-record.ts';
+import { CLUSTER_FILE_PATH, LAST_GOOD_DIR, LAST_GOOD_MARK, UPGRADING_PATH, WRITTEN_DIR } from '../../node/paths.ts';
+import { loadCel } from '../../spec/cel.ts';
+import { parseSpec } from '../../spec/load.ts';
+import { identityOf } from '../../spec/owners.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import { type ConfigMapData, readStoredConfigMap } from '../etcd/config-map.ts';
+import { clusterView } from '../view.ts';
+import type { Observation } from './observed.ts';
+
+/** A source that could not be read is left out. */
+export interface StoredSettings {
+  /** These three come from etcd. */
+  readonly record?: ClusterRecord;
+  readonly clusterConfiguration?: string;
+  readonly runs?: ConfigMapData;
+  /** Each control plane's copy of cluster.yaml, newest first. */
+  readonly copies: readonly ClusterSpec[];
+  /** By control plane: its Kubernetes version before a change that has not finished there. */
+  readonly formerVersions?: Readonly<Record<string, string>>;
+}
+
+/** Reads nothing while the API has the settings. Throws only ABORTED. */
+export async function observeStored(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observation,
+): Promise<Pick<Observation, 'stored'>> {
+  const { kube } = observed;
+  if (kube === undefined || (isPresent(kube) && kube.record && kube.clusterConfiguration)) return {};
+  const [inEtcd, copies, formerVersions] = await Promise.all([
+    isUnread(kube) ? readFromEtcd(ctx, fleet, observed) : {},
+    readCopies(ctx, fleet, observed),
+    readFormerVersions(ctx, fleet, observed),
+  ]);
+  throwIfAborted(ctx);
+  return { stored: { ...inEtcd, copies, formerVersions } };
+}
+
+async function readFromEtcd(ctx: Context, fleet: Fleet, observed: Observation): Promise<Partial<StoredSettings>> {
+  const members = clusterView(fleet.spec, observed).members.flatMap(({ machine, follows }) =>
+    machine && follows && observed.machines[machine.name]?.facts ? fleet.machine(machine.name) : [],
+  );
+  const [record, config, runs] = await Promise.all(
+    [RECORD_NAME, 'kubeadm-config', RUNS_NAME].map((name) =>
+      readStoredConfigMap(ctx, members, name).catch(() => undefined),
+    ),
+  );
+  return { record: parseRecord(record), clusterConfiguration: config?.ClusterConfiguration, runs };
+}
+
+async function readCopies(ctx: Context, fleet: Fleet, { machines }: Observation): Promise<readonly ClusterSpec[]> {
+  // Any machine may have one: cluster.yaml can be wrong about roles too.
+  const places = Object.values(machines).flatMap(({ name, facts }) => {
+    const path = [CLUSTER_FILE_PATH, WRITTEN_DIR + CLUSTER_FILE_PATH].find((one) => facts?.files[one]);
+    const isForeign = facts?.cluster !== undefined && facts.cluster !== fleet.spec.name;
+    return path === undefined || isForeign ? [] : { name, path, mtimeMs: facts?.files[path]?.mtimeMs ?? 0 };
+  });
+  places.sort((a, b) => b.mtimeMs - a.mtimeMs);
+  const texts = await Promise.all(places.map(({ name, path }) => readText(ctx, fleet.machine(name), path)));
+  if (texts.some((text) => text.includes('waitFor'))) await loadCel();
+  return [...new Set(texts)].flatMap(parseCopy).filter((copy) => identityOf(copy)?.id === identityOf(fleet.spec)?.id);
+}
+
+function parseCopy(text: string): readonly ClusterSpec[] {
+  try {
+    return [parseSpec(text, CLUSTER_FILE_PATH, { unsupported: 'allow' }).spec];
+  } catch {
+    return [];
+  }
+}
+
+/** The mark of an unfinished change, and the file with the state before it, for each backend. */
+const ROLLBACK_STATES = [
+  { mark: LAST_GOOD_MARK, path: `${LAST_GOOD_DIR}/state` },
+  { mark: UPGRADING_PATH, path: UPGRADING_PATH },
+] as const;
+
+async function readFormerVersions(
+  ctx: Context,
+  fleet: Fleet,
+  { machines }: Observation,
+): Promise<Readonly<Record<string, string>>> {
+  const versions: Record<string, string> = {};
+  for (const { name } of fleet.controlPlanes) {
+    const saved = ROLLBACK_STATES.find(({ mark }) => machines[name]?.facts?.files[mark]);
+    if (saved === undefined) continue;
+    const text = await readText(ctx, fleet.machine(name), saved.path);
+    const { kubelet, apiServer = kubelet } = (parseJson(text) ?? {}) as { kubelet?: unknown; apiServer?: unknown };
+    if (typeof apiServer === 'string') versions[name] = apiServer;
+  }
+  return versions;
+}
+
+async function readText(ctx: Context, machine: Machine, path: string): Promise<string> {
+  return Buffer.from((await machine.readFile(ctx, path).catch(() => undefined)) ?? '').toString();
+}
