@@ -54,7 +54,7 @@ export const PARTS: Readonly<Record<string, readonly string[]>> = {
   basics: ['main/main', 'look/access', 'look/drain', 'look/kubeadm', 'change/etcd'],
   machines: ['change/scale', 'change/endpoint'],
   keys: ['change/rotate'],
-  repairs: ['change/certificates', 'usage/changed-by-hand', 'usage/node-broken'],
+  repairs: ['change/guards', 'change/certificates', 'usage/changed-by-hand', 'usage/node-broken'],
   disasters: ['loss/backups', 'loss/snapshots', 'loss/cold-start', 'loss/quorum', 'reports/split-brain'],
   faults: ['drills/heal', 'monitoring/alerts'],
   reboots: ['clusters/reboot'],

@@ -17,7 +17,7 @@ import { isPresent, isUnread } from '../core/reading.ts';
 import { type ClusterSpec, publicUrl } from '../spec/types.ts';
 import { type RebalanceReport, rebalanceReportOf } from './applications/rebalance.ts';
 import { type ApplyResult, applyPhases, stepKey } from './engine/apply.ts';
-import { refuseCordoned, refuseQuorumRisk, requirePodAdmission } from './engine/gate.ts';
+import { refuseCordoned, refuseFailoverRisk, refuseQuorumRisk, requirePodAdmission } from './engine/gate.ts';
 import { refuseUnfinishedRecovery } from './engine/guard.ts';
 import { refuseOtherCluster } from './engine/guard-adopted.ts';
 import { refuseVersionJumps } from './engine/guard-versions.ts';
@@ -274,6 +274,8 @@ async function refuseEarly(
   const first = planned.filter(({ phase }) => phases.includes(phase)).flatMap(({ steps }) => steps);
   refuseQuorumRisk(fleet.spec, observed, first);
   if (ignoresApi) return;
+  // These phases repair firewalls and load balancers before they disrupt anything.
+  if (!phases.some(({ startsApi }) => startsApi)) await refuseFailoverRisk(ctx, fleet, observed, first);
   const all = planned.flatMap(({ steps }) => steps);
   refuseCordoned(fleet.spec, observed, all);
   await requirePodAdmission(ctx, fleet, observed, all);

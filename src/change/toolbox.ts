@@ -15,6 +15,8 @@ export interface Disruption {
   readonly machine: string;
   /** restart: the step returns only when the member is back. */
   readonly kind: 'restart' | 'remove' | 'promote';
+  /** The whole machine stops, with its load balancer. */
+  readonly isOff?: boolean;
 }
 
 /** What the steps of a run share. Each part is made on first use. */

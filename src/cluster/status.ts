@@ -4,6 +4,7 @@ import type { PowerState } from '../machines/machine.ts';
 import type { RehearsalState } from '../node/facts.ts';
 import { daysLeftByPath } from '../pki/inspect.ts';
 import { type ClusterSpec, controlPlanes, isNode, loadBalancers, type Role } from '../spec/types.ts';
+import { type Tolerance, toleranceOf } from './failover/tolerance.ts';
 import { type CheckedCondition, evaluate } from './health/condition.ts';
 import { HEALTH_CONDITIONS } from './health/health.ts';
 import { healthNotes } from './health/notes.ts';
@@ -27,7 +28,10 @@ export interface StatusReport {
     /** Empty with an external load balancer. */
     readonly vipHolders: readonly string[];
   };
+  /** `survives` counts machines, whichever fail. `failover` says why it is less than the votes allow. */
   readonly quorum: Quorum;
+  /** Absent in recordings of older releases. */
+  readonly failover?: Omit<Tolerance, 'survives'>;
   readonly etcd: readonly EtcdRow[];
   readonly apiServers: readonly {
     readonly machine: string;
@@ -103,6 +107,7 @@ export interface EtcdRow {
 
 export function statusReport(spec: ClusterSpec, observed: Observation): StatusReport {
   const { quorum, members } = clusterView(spec, observed);
+  const { survives, ...failover } = toleranceOf(spec, observed);
   const guests = manuallyJoinedNodes(spec, observed).map(({ name, address }) => ({
     name,
     address,
@@ -119,7 +124,8 @@ export function statusReport(spec: ClusterSpec, observed: Observation): StatusRe
       ...(observed.endpoint?.detail === undefined ? {} : { detail: observed.endpoint.detail }),
       vipHolders: spec.loadBalancer.type === 'external' ? [] : observed.vipHolders,
     },
-    quorum,
+    quorum: { ...quorum, survives },
+    failover,
     etcd: members.map(etcdRow),
     apiServers: observed.apiServers.map((server) => ({ ...server, ...balancersOf(spec, observed, server.machine) })),
     leases: Object.entries(ifPresent(observed.kube)?.leases ?? {}).map(

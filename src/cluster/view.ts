@@ -44,8 +44,6 @@ export interface MachineView {
   readonly node?: ObservedNode;
   /** Stage of the machine's etcd member, or of its API server if etcd runs elsewhere. */
   readonly stage: Stage;
-  /** etcd keeps its quorum when this machine fails next. */
-  readonly mayFail: boolean;
 }
 
 /** The cluster at one moment. */
@@ -101,9 +99,8 @@ function makeView(spec: ClusterSpec, observed: Partial<Observation>): ClusterVie
     const member = memberOf(members, machine);
     const node = findByName(kube?.nodes, machine.name);
     const about = { state, facts, planningFacts, member, node };
-    const hasVote = member !== undefined && !member.isLearner && member.isUp;
     const stage = runsEtcd(spec, machine) ? memberStage(about, life, hasFormed) : serverStage(about);
-    return { ...about, stage, mayFail: quorum.survives >= (hasVote ? 1 : 0) };
+    return { ...about, stage };
   };
   const views = new Map(machines.map((machine) => [machine.name, view(machine)]));
   const leads = ({ name }: { readonly name: string }) =>
@@ -140,7 +137,7 @@ export function runsEtcd({ etcd }: ClusterSpec, machine: Pick<MachineSpec, 'role
   return machine.etcd === true || machine.role === (etcd.topology === 'external' ? 'etcd' : 'control-plane');
 }
 
-type Seen = Omit<MachineView, 'stage' | 'mayFail'>;
+type Seen = Omit<MachineView, 'stage'>;
 
 function memberStage({ state, facts, member }: Seen, life: ClusterLifecycle, hasFormed: boolean): Stage {
   if (facts === undefined && state !== 'absent') return 'waiting';

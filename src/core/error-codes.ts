@@ -251,7 +251,7 @@ export const ERRORS = {
   },
   API_SERVERS_AT_RISK: {
     family: 'etcd',
-    meaning: 'this step would stop the only available API server',
+    meaning: 'this step would leave clients without an API server',
     hint: 'bring another API server back first; quorate status shows which are down',
   },
   ETCD_MEMBER_LOST: {

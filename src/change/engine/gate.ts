@@ -1,6 +1,8 @@
 // The quorum gate: every step that takes a control plane down for a moment has to pass it, one at a time.
 
 import { refuseSplit } from '../../cluster/etcd/split.ts';
+import { describeRisk } from '../../cluster/failover/describe.ts';
+import { probeFailoverPaths } from '../../cluster/failover/probe.ts';
 import { admissionWorkaround, podRefusal } from '../../cluster/kube/admission.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { CORDON_MARK } from '../../cluster/kube/cordon.ts';
@@ -16,6 +18,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
 import type { Disruption, Toolbox } from '../toolbox.ts';
+import { addedOutage, failoverRefusal } from './gate-failover.ts';
 
 /** An election takes a second or two; etcdctl gives up after five. */
 const ETCD_ATTEMPTS = 5;
@@ -32,7 +35,7 @@ export async function checkQuorumGate(
   disruption: Disruption,
 ): Promise<void> {
   const { spec } = tools.fleet;
-  const observed = await observeLeader(ctx, tools);
+  const observed = await observeSettled(ctx, tools, disruption);
   refuseSplit(observed);
   const { leader, votes } = clusterView(spec, observed);
   if (leader === undefined) {
@@ -44,16 +47,25 @@ export async function checkQuorumGate(
   const decision = mayDisrupt(votes, { ...disruption, outageAccepted: true });
   if (!decision.allowed) throw refusal(what, disruption, decision);
   refuseLastApiServer(spec, observed, what, disruption);
+  const refused = failoverRefusal(spec, observed, what, disruption);
+  if (refused !== undefined) throw refused;
   ctx.emit('note', { text: `${disruption.machine}: ${decision.reason}` });
 }
 
-async function observeLeader(ctx: Context, tools: Pick<Toolbox, 'fleet' | 'observe'>): Promise<Observation> {
+/** Waits for an election, and for load balancers to notice the machine that has just come back. */
+async function observeSettled(
+  ctx: Context,
+  tools: Pick<Toolbox, 'fleet' | 'observe'>,
+  disruption: Disruption,
+): Promise<Observation> {
   // Workers have no part in the quorum, and there may be hundreds.
   const servers = tools.fleet.machines.filter(({ role, etcd }) => role !== 'worker' || etcd);
   for (let attempt = 1; ; attempt++) {
-    const observed = await tools.observe(ctx, ['etcd', 'kube'], servers);
-    const { leader } = clusterView(tools.fleet.spec, observed);
-    if (leader !== undefined || attempt >= scaled(ETCD_ATTEMPTS)) return observed;
+    const observed = await tools.observe(ctx, ['etcd', 'kube', 'paths'], servers);
+    const { leader, votes } = clusterView(tools.fleet.spec, observed);
+    const mayPass =
+      mayDisrupt(votes, disruption).allowed && failoverRefusal(tools.fleet.spec, observed, '', disruption);
+    if ((leader !== undefined && !mayPass) || attempt >= scaled(ETCD_ATTEMPTS)) return observed;
     await sleep(ETCD_PAUSE_MS, ctx);
   }
 }
@@ -85,6 +97,21 @@ export function refuseQuorumRisk(spec: ClusterSpec, observed: Observation, steps
     if (!decision.allowed) throw refusal(title, disruption, decision);
     votes = afterAction(votes, disruption);
   }
+}
+
+/** Throws what the gate would throw for the first disruption. A later one may pass because of it. */
+export async function refuseFailoverRisk(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observation,
+  steps: readonly Step[],
+): Promise<void> {
+  const step = steps.find(({ disruption }) => disruption !== undefined);
+  if (step?.disruption === undefined) return;
+  // The gate probes again what cannot be probed here.
+  const paths = (await probeFailoverPaths(ctx, fleet, observed)).filter(({ state }) => state !== 'unchecked');
+  const refused = failoverRefusal(fleet.spec, { ...observed, inspection: { paths } }, step.title, step.disruption);
+  if (refused !== undefined) throw refused;
 }
 
 /**
@@ -138,14 +165,16 @@ export async function requirePodAdmission(
   );
 }
 
-/** Why etcd could lose its quorum if these machines go down one after the other; undefined when it keeps it. */
+/** Why writes could stop if these machines go down one after the other; undefined if they continue. */
 export function quorumRiskOfStopping(
   spec: ClusterSpec,
   observed: Observation,
   machines: readonly string[],
 ): string | undefined {
   const voters = etcdMachines(spec).filter(({ name }) => machines.includes(name));
-  if (voters.length === 0) return undefined;
+  const outage = addedOutage(spec, observed, { machines });
+  const risk = outage && describeRisk({ machines, ...outage });
+  if (voters.length === 0) return risk;
   const { leader, votes } = clusterView(spec, observed);
   if (leader === undefined) return `${unreachableReason(observed)}, so quorum may be lost`;
   const down: string[] = [...votes.plannedDown];
@@ -154,5 +183,5 @@ export function quorumRiskOfStopping(
     if (!decision.allowed) return decision.reason;
     down.push(name);
   }
-  return undefined;
+  return risk;
 }

@@ -142,7 +142,8 @@ function rebootStep(
   const isUp = own?.facts !== undefined;
   const isDrained = canDrain(seen, machine);
   const components = componentsOf(spec, machine);
-  const disruption = components.length > 0 ? ({ machine: name, kind: 'restart' } as const) : undefined;
+  const isGated = components.length > 0 || machine.role === 'loadbalancer';
+  const disruption = isGated ? ({ machine: name, kind: 'restart', isOff: true } as const) : undefined;
   const stops = { drain: isDrained ? {} : undefined, alsoStops: () => true, components, isOff: true };
   const outage = { ...stops, machine, what: 'reboot', disruption, isRepair: isBroken(spec, seen, machine) };
   return {

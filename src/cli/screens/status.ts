@@ -2,6 +2,7 @@
 
 import type { AssessmentSummary } from '../../assess/summary.ts';
 import type { UncopiedKey } from '../../backup-archive/keys.ts';
+import { toleranceCaveats } from '../../cluster/failover/describe.ts';
 import type { Situation } from '../../cluster/health/situations.ts';
 import { STEP_LABELS } from '../../cluster/next-step.ts';
 import { describePendingJoins } from '../../cluster/pending-joins.ts';
@@ -42,7 +43,11 @@ type ShownStatus = StatusReport & Partial<ClusterStatus> & { readonly news?: rea
 export function renderStatus(report: ShownStatus, theme: Theme): string {
   const sections = [
     headline(report, theme),
-    section('Quorum', [quorumLine(report, theme)], theme),
+    section(
+      'Quorum',
+      [quorumLine(report, theme), ...(report.failover ? toleranceCaveats(report.failover) : [])],
+      theme,
+    ),
     section('Workloads', workloadLines(report, theme), theme),
     section('To fix', wayOutLines(report, theme), theme),
     ...(report.news ?? []).map(({ title, lines }) => section(title, lines, theme)),
@@ -77,18 +82,22 @@ function section(title: string, lines: readonly string[], { style }: Theme): str
   return lines.map((line, index) => (index === 0 ? `${label}${line}` : `${' '.repeat(13)}${line}`)).join('\n');
 }
 
-function quorumLine({ quorum, machines }: StatusReport, { style }: Theme): string {
+function quorumLine({ quorum, failover, machines }: StatusReport, { style }: Theme): string {
   const off = poweredOffText(machines);
   if (off !== undefined) return `${style.red(off.headline)}: ${off.detail}`;
   const have = `${quorum.up} of ${count(quorum.voters, 'voter')} up, ${quorum.needed} needed`;
   if (quorum.survives < 0) return `${style.red('quorum lost')}: ${have}; writes are refused until it is back`;
   if (quorum.survives === 0) {
+    if (failover?.risks.length) return `${style.yellow('survives no failure')}: ${have}, but`;
     const toCome = describePendingJoins(quorum.voters, machines);
     const isMeant = quorum.designed === 0 && toCome === undefined;
     const why = isMeant ? 'by design: one more failure stops writes' : 'the next failure stops writes';
     return `${style.yellow('survives no failure')}: ${[have, toCome, why].filter(Boolean).join('; ')}`;
   }
-  return `${style.green(`survives ${count(quorum.survives, 'more failure')}`)}: ${have}`;
+  const failures = count(quorum.survives, 'more failure');
+  const verdict =
+    failover?.verified === false ? style.yellow(`may survive ${failures}`) : style.green(`survives ${failures}`);
+  return `${verdict}: ${have}`;
 }
 
 function workloadLines({ assessment, endpoint }: ShownStatus, { style }: Theme): string[] {

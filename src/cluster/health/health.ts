@@ -35,6 +35,7 @@ import {
 import { controlPlanePods } from './control-plane-pods.ts';
 import { diagnosisFor } from './diagnosis.ts';
 import { diskSpaceAvailable } from './disks.ts';
+import { failoverWorks } from './failover.ts';
 import { noSplitBrain } from './history.ts';
 import { JOB_CONDITIONS } from './jobs.ts';
 import { manifestsInEffect, podsStart } from './layers/conditions.ts';
@@ -373,6 +374,7 @@ export const HEALTH_CONDITIONS: readonly Condition[] = [
   oneVipHolder,
   backendsUp,
   endpointAnswers,
+  failoverWorks,
   leasesHeld,
   nodesReady,
   podsStart,

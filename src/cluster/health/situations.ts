@@ -13,6 +13,7 @@ import { clusterView } from '../view.ts';
 import { changedAddresses } from './address.ts';
 import { observedDeadVoters } from './dead-voters.ts';
 import { diagnosisFor } from './diagnosis.ts';
+import { blockedFailoverPaths } from './failover.ts';
 import { idleAddons } from './jobs.ts';
 import { lostCredentials } from './layers/credentials.ts';
 import { type Finding, foldByLayer, type Layer } from './layers/fold.ts';
@@ -141,6 +142,7 @@ function findSituations(spec: ClusterSpec, observed: Observation, known: readonl
     noPodNetwork,
     ownersDrift,
     drift,
+    blockedFailoverPaths,
     brokenAddons,
     lostFlannelState,
     unreadyNodes,

@@ -29,7 +29,8 @@ export function firstLook(
     const machines = Object.fromEntries(all.map((machine) => [machine.name, machine]));
     const observed = await observe(ctx, fleet, { parts: ['etcd'], machines }).catch(() => undefined);
     // Without an answer the quorum may be lost, or its members late.
-    if (observed !== undefined && isPresent(observed.etcd) && !ctx.signal.aborted) show(observed);
+    if (observed !== undefined && isPresent(observed.etcd) && !ctx.signal.aborted)
+      show({ ...observed, apiServers: [] });
   };
   return (machine) => {
     seen.set(machine.name, machine);

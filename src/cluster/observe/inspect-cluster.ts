@@ -13,6 +13,8 @@ import { STABLE_MS } from '../../node/facts.ts';
 import { etcdMachines } from '../../spec/types.ts';
 import { clusterBackend } from '../backend.ts';
 import { readSurvivors } from '../etcd/survivors.ts';
+import { probeFailoverPaths } from '../failover/probe.ts';
+import type { ProbedPath } from '../failover/topology.ts';
 import { checkJobs, type JobResults } from '../jobs/index.ts';
 import { dryRunPod, type PodRefusal } from '../kube/admission.ts';
 import { readUnavailableApis, type UnavailableApi } from '../kube/api-services.ts';
@@ -34,6 +36,8 @@ export interface ClusterInspection {
   readonly refusal?: PodRefusal | null;
   /** Connections between nodes. */
   readonly network?: readonly ProbedConnection[];
+  /** Connections that a failover of the control plane needs. */
+  readonly paths?: readonly ProbedPath[];
   /** NetworkPolicies that have no effect: how many, by namespace. */
   readonly unenforcedPolicies?: Readonly<Record<string, number>>;
   readonly sandboxes?: readonly SandboxFailure[];
@@ -82,13 +86,14 @@ const PARTS: readonly InspectionPart[] = [
   'refusal',
   'sandboxes',
   'network',
+  'paths',
   'services',
   'unavailableApis',
   'unenforcedPolicies',
   'jobs',
 ];
 
-/** Adds the requested inspection results, if the API is available. Throws only ABORTED. */
+/** Adds the requested inspection results. All but `paths` need the API. Throws only ABORTED. */
 export async function inspectCluster<O extends Observation>(
   ctx: Context,
   fleet: Fleet,
@@ -96,7 +101,13 @@ export async function inspectCluster<O extends Observation>(
   parts: readonly InspectionPart[] = PARTS.filter((part) => observed.inspection?.[part] === undefined),
 ): Promise<O> {
   const { kube: seen } = observed;
-  if (!isPresent(seen)) return observed;
+  if (!isPresent(seen)) {
+    if (!parts.includes('paths') || !isPresent(observed.etcd)) return observed;
+    return {
+      ...observed,
+      inspection: { ...observed.inspection, paths: await probeFailoverPaths(ctx, fleet, observed) },
+    };
+  }
   let connection: Promise<KubeClient> | undefined;
   const connect = () => {
     connection ??= connectKube(ctx, fleet);
@@ -107,6 +118,7 @@ export async function inspectCluster<O extends Observation>(
     sandboxes: async () => readSandboxFailures(await connect(), observed.takenAtMs),
     refusal: async () => dryRunPod(await connect()),
     network: async () => inspectNetwork(ctx, fleet, observed, await connect()),
+    paths: () => probeFailoverPaths(ctx, fleet, observed),
     services: () => probeServicesFromNodes(ctx, fleet, observed, connect),
     unavailableApis: async () => readUnavailableApis(await connect()),
     unenforcedPolicies: async () => readUnenforcedPolicies(await connect(), fleet.spec),

@@ -23,6 +23,7 @@ import { observeChartFiles, observeCharts } from '../charts/observe.ts';
 import { lacksEtcdctl, readEtcd } from '../etcd/etcdctl.ts';
 import { detectSplitBrain } from '../etcd/split.ts';
 import type { ObservedEtcd } from '../etcd/types.ts';
+import { probeFailoverPaths } from '../failover/probe.ts';
 import { overFewConnections } from '../kube/client.ts';
 import { connectKube } from '../kube/connect.ts';
 import { type ApiProbe, probeApiServer } from '../kube/probe.ts';
@@ -49,10 +50,10 @@ const KUBE_PAUSE_MS = 1_000;
 const MACHINES_AT_ONCE = 64;
 
 /** What can be observed besides the machines. */
-export type ObservedPart = 'etcd' | 'kube';
+export type ObservedPart = 'etcd' | 'kube' | 'paths';
 
 export interface ObserveOptions {
-  /** Default: all. Phases name only the parts they need, because observing is slow while a cluster starts. */
+  /** Default: etcd and kube. Phases name only what they need, because observing is slow while a cluster starts. */
   readonly parts?: readonly ObservedPart[];
   /** true: etcd is asked only once the cluster has formed. Until then it is slow, and holds nothing. */
   readonly isForming?: boolean;
@@ -95,8 +96,11 @@ async function observeAll(ctx: Context, fleet: Fleet, options: ObserveOptions): 
     vipHolders: vipHolders(fleet, machines),
   };
   const observed = { ...base, ...(await observeParts(ctx, fleet, machines, options)) };
-  if (observed.kube === NOT_ASKED || options.isForming) return observed;
-  return { ...observed, ...(await observeStored(ctx, fleet, observed)) };
+  const [stored, paths] = await Promise.all([
+    observed.kube === NOT_ASKED || options.isForming ? {} : observeStored(ctx, fleet, observed),
+    options.parts?.includes('paths') ? probeFailoverPaths(ctx, fleet, observed) : undefined,
+  ]);
+  return { ...observed, ...stored, ...(paths && { inspection: { paths } }) };
 }
 
 type ApiPart = Pick<Observation, 'apiServers' | 'endpoint' | 'kube' | 'charts'>;

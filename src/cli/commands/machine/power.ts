@@ -47,7 +47,7 @@ export function powerMachines(
   return changeCluster(ctx, spec, settings, async () => {
     if (verb !== 'start' && machines.some(({ role, etcd }) => role !== 'worker' || etcd)) {
       ctx.emit('note', { text: 'checking whether etcd keeps its quorum' });
-      const observed = await observe(ctx, fleet);
+      const observed = await observe(ctx, fleet, { parts: ['etcd', 'kube', 'paths'] });
       const risk = quorumRiskOfStopping(spec, observed, taken);
       if (risk !== undefined) await options.confirm(risk);
       if (verb === 'stop') await leaveBalancer(ctx, fleet, observed, taken);

@@ -1,4 +1,5 @@
 // The answer to the main question: does this cluster survive the next failure?
+import { toleranceCaveats } from '../../../cluster/failover/describe.ts';
 import type { Situation } from '../../../cluster/health/situations.ts';
 import { describePendingJoins } from '../../../cluster/pending-joins.ts';
 import { poweredOffText } from '../../../cluster/powered-off.ts';
@@ -24,7 +25,7 @@ export function verdictOf({ status, situations }: ClusterState): HealthVerdict {
   };
 }
 
-function words({ quorum, endpoint, machines }: ClusterState['status']): Omit<HealthVerdict, 'way'> {
+function words({ quorum, failover, endpoint, machines }: ClusterState['status']): Omit<HealthVerdict, 'way'> {
   const off = poweredOffText(machines);
   if (off !== undefined)
     return { tone: 'bad', headline: capitalised(off.headline), detail: formatSentence(off.detail) };
@@ -43,6 +44,15 @@ function words({ quorum, endpoint, machines }: ClusterState['status']): Omit<Hea
       tone: 'bad',
       headline: 'The API is unreachable',
       detail: `${endpoint.url} is unreachable${why}. etcd has its quorum: ${have}`,
+    };
+  }
+  const caveats = failover === undefined ? [] : toleranceCaveats(failover);
+  if (caveats.length > 0) {
+    const failures = survives === 0 ? 'no failure' : count(survives, 'more failure');
+    return {
+      tone: survives > 0 && failover?.verified ? 'good' : 'warning',
+      headline: `${failover?.verified ? 'Survives' : 'May survive'} ${failures}`,
+      detail: [have, ...caveats.map(formatSentence)].join(' '),
     };
   }
   const whole = survives === designed ? '' : ` With all voters up, the cluster survives ${designed}.`;

@@ -1,0 +1,83 @@
+// Probes the paths that a failover needs, with one process on each machine of the control plane.
+import { randomBytes } from 'node:crypto';
+import type { Context } from '../../core/context.ts';
+import { scaled } from '../../core/time-factor.ts';
+import { throwIfAborted } from '../../core/wait.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import probeScript from '../../node/scripts/probe-paths.pl';
+import type { Observation } from '../observe/observed.ts';
+import { failoverPaths, type Path, type ProbedPath } from './topology.ts';
+
+export const PROBE_PATHS_SCRIPT: string = probeScript;
+/** Enough for a lost SYN, which is repeated after a second (RFC 6298). */
+const TIMEOUT_MS = 3_000;
+
+interface Answer extends Path {
+  /** reached, refused or silent; absent if the path was not probed. */
+  readonly answer?: string;
+  readonly endedMs: number;
+}
+
+/** Throws only ABORTED. */
+export async function probeFailoverPaths(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observation,
+): Promise<readonly ProbedPath[]> {
+  const paths = failoverPaths(fleet.spec, observed);
+  const token = randomBytes(8).toString('hex');
+  // VRRP has no response, so the receiver reports it.
+  const proberOf = ({ kind, from, to }: Path) => (kind === 'vrrp' ? to : from);
+  const targetOf = ({ kind, from, host, port }: Path) =>
+    kind === 'vrrp' ? `${fleet.machine(from).address} vrrp` : `${host} ${port}`;
+  const probe = async (name: string): Promise<readonly Answer[]> => {
+    const own = paths.filter((path) => proberOf(path) === name);
+    const lines = observed.machines[name]?.facts ? await run(ctx, fleet, name, token, own.map(targetOf)) : [];
+    const answerTo = (path: Path) => lines.find(([, target]) => target === targetOf(path))?.[0];
+    return own.map((path) => ({ ...path, answer: answerTo(path), endedMs: Date.now() }));
+  };
+  const answers = (await Promise.all([...new Set(paths.map(proberOf))].map(probe))).flat();
+  return answers.map((one) => {
+    const { answer: _answer, endedMs: _ended, ...path } = one;
+    return { ...path, state: stateOf(one, answers, observed.vipHolders) };
+  });
+}
+
+async function run(
+  ctx: Context,
+  fleet: Fleet,
+  name: string,
+  token: string,
+  targets: readonly string[],
+): Promise<readonly (readonly string[])[]> {
+  const machine = fleet.machine(name);
+  const argv = [
+    'perl',
+    '-e',
+    probeScript,
+    '--',
+    `${scaled(TIMEOUT_MS) / 1000}`,
+    machine.address,
+    token,
+    ...new Set(targets),
+  ];
+  const result = await machine.exec(ctx, argv, { timeoutMs: 20_000 }).catch(() => throwIfAborted(ctx));
+  return result ? result.stdout.split('\n').map((line) => line.split('\t')) : [];
+}
+
+function stateOf(path: Answer, all: readonly Answer[], vipHolders: readonly string[]): ProbedPath['state'] {
+  const { kind, from, to, answer, endedMs } = path;
+  if (answer === undefined) return 'unchecked';
+  if (answer === 'reached') return 'open';
+  const others = all.filter((other) => other.kind === kind && other.answer !== undefined);
+  if (kind === 'endpoint') {
+    // Nothing listens on a load balancer's own address, and a firewall may admit only the virtual IP.
+    const isHolderOpen = others.some((other) => vipHolders.includes(other.to) && other.answer !== 'silent');
+    return answer === 'silent' && isHolderOpen ? 'blocked' : 'open';
+  }
+  if (kind !== 'vrrp') return 'blocked';
+  // Silence only counts if the sender ran at the same time.
+  const back = others.find((other) => other.from === to && other.to === from);
+  const overlaps = back && (back.answer === 'reached' || Math.abs(back.endedMs - endedMs) < scaled(TIMEOUT_MS) / 2);
+  return overlaps ? 'blocked' : 'unchecked';
+}

@@ -1,0 +1,50 @@
+// Whether the control plane would fail over, as a health condition and as a situation.
+import { count } from '../../core/terminal/format.ts';
+import { toleranceCaveats } from '../failover/describe.ts';
+import { describePath } from '../failover/outage.ts';
+import { type Tolerance, toleranceOf } from '../failover/tolerance.ts';
+import { type Condition, failed, notApplicable, ok, unchecked, unknown } from './condition.ts';
+import type { SituationRule } from './situations.ts';
+
+/** Other conditions report an outage that has begun. */
+function problemsOf({ risks: all, paths }: Tolerance): readonly string[] {
+  const risks = all.filter(({ byDesign, machines }) => !byDesign && machines.length > 0);
+  if (risks.length > 0) return toleranceCaveats({ risks, paths, verified: true });
+  return paths.filter(({ state }) => state === 'blocked').map(describePath);
+}
+
+export const failoverWorks: Condition = {
+  id: 'failover',
+  title: 'the control plane can fail over',
+  check: (spec, observed) => {
+    if (observed.inspection?.paths === undefined) return unchecked(observed, 'paths');
+    const tolerance = toleranceOf(spec, observed);
+    const [problems, caveats] = [problemsOf(tolerance), toleranceCaveats(tolerance).join('; ')];
+    if (problems.length > 0) return failed(problems.join('; '));
+    if (!tolerance.verified) return unknown(caveats);
+    if (tolerance.survives > 0) return ok(`survives ${count(tolerance.survives, 'more failure')}`);
+    return notApplicable(caveats || 'etcd has no vote to spare');
+  },
+};
+
+export const blockedFailoverPaths: SituationRule = (spec, observed) => {
+  const tolerance = toleranceOf(spec, observed);
+  const blocked = tolerance.paths.filter(({ state }) => state === 'blocked');
+  const ends = blocked.flatMap(({ from, to }) => [to, from]).filter((name) => observed.machines[name]?.facts);
+  const share = (name: string) => ends.filter((end) => end === name).length;
+  const names = [...new Set(ends)].sort((a, b) => share(b) - share(a));
+  if (names.length === 0) return [];
+  const ports = new Set(
+    blocked.map(({ port }) => (port === undefined ? 'VRRP (IP protocol 112)' : `TCP port ${port}`)),
+  );
+  const what = [...ports].join(' and ');
+  return [
+    {
+      id: 'node-cut-off',
+      title: `${what} ${ports.size === 1 ? 'is' : 'are'} blocked between ${names.toSorted().join(' and ')}`,
+      found: problemsOf(tolerance),
+      does: `shows the firewall of ${names[0]}; allow ${what} on each of these machines, and in the network between them`,
+      command: `quorate machine exec ${names[0]} -- nft list ruleset`,
+    },
+  ];
+};
