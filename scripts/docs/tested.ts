@@ -77,6 +77,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   },
   '`node drain`': { local: 'look/drain' },
   '`node fence`': { local: 'clusters/reboot', ssh: SSH, never: 'a real `powerOffCommand`' },
+  'refusals with the API down, or a blocked etcd port': { local: 'change/guards' },
   'etcd maintenance': { local: 'change/etcd', adopted: 'adopt/operate' },
   'external etcd and load balancers': { local: 'clusters/external', adopted: 'adopt/restore-layouts' },
   'certificate renewal': { local: 'change/certificates', adopted: 'adopt/restore' },

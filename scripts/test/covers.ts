@@ -24,6 +24,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/change/applications': 'clusters/failover clusters/reboot look/drain upgrades/minor adopt/life',
   'src/change/by-hand': 'usage/changed-by-hand reports/kubelet-settings',
   'src/change/endpoint': 'change/endpoint clusters/ssh adopt/life adopt/half-converted',
+  'src/change/engine': `${ROLLS} ${JOINS} adopt/life clusters/interrupted histories change/guards`,
   'src/change/kubeadm':
     'adopt/life adopt/joins adopt/upgrade adopt/restore adopt/half-converted adopt/old adopt/oldest',
   'src/change/lifecycle': `${ROLLS} ${JOINS} clusters/reboot look/drain change/pod-network adopt/life adopt/joins adopt/upgrade`,
@@ -39,6 +40,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/cluster/charts': 'clusters/addons',
   'src/cluster/jobs': 'clusters/jobs',
   'src/cluster/etcd': `${JOINS} loss/quorum`,
+  'src/cluster/failover': 'main change/guards clusters/external adopt/operate',
   'src/cluster/hubble': 'clusters/cilium-alone policies/guide',
   'src/cluster/kube': 'main assess/client look/drain clusters/ssh manual/manual vm/laptop',
   'src/cluster/policies': 'policies',

@@ -46,7 +46,7 @@ it('with the API down, up refuses a stale file before it writes, and removes the
   for (const name of CONTROL_PLANES)
     await until(
       `${name} has no API server`,
-      async () => (await onMachine(name, 'pgrep -x kube-apiserver')).stdout === '',
+      async () => (await onMachine(name, 'pgrep -x kube-apiserver')).stdout === '' || undefined,
     );
   const digests = () => onControlPlanes(`sha256sum ${MANIFEST} /etc/quorate/cluster.yaml /etc/kubernetes/pki/*.crt`);
   const before = await digests();

@@ -45,7 +45,7 @@ export function refuseImpossibleChanges(spec: ClusterSpec, observed: Observation
   ];
   if (changes.length > 0) {
     const texts = changes.map(({ field, was, is, why }) => `  ${field}: ${was} to ${is}: ${why}`);
-    const [moved] = changes.flatMap(({ field }) => spec.machines.filter(({ name }) => field === `address of ${name}`));
+    const [moved] = changes.flatMap(({ addressOf }) => spec.machines.filter(({ name }) => name === addressOf));
     throw new QuorateError('IMMUTABLE_CHANGE', `these fields cannot change in a running cluster\n${texts.join('\n')}`, {
       data: { changes },
       hint: moved && `undo the edit; or join it at the new address: ${rejoinCommand(spec, moved).command}`,
@@ -193,7 +193,15 @@ function machineChanges(spec: ClusterSpec, observed: Observed, phases: readonly 
       if (!was || !is || was === is || (field.startsWith('address') ? isRetired : field === 'role' && isPromoted))
         return [];
       const reason = field === 'address' ? 'certificates, firewalls and etcd members contain it' : why;
-      return [{ field: `${field} of ${old.name}`, was, is, why: reason }];
+      return [
+        {
+          field: `${field} of ${old.name}`,
+          was,
+          is,
+          why: reason,
+          addressOf: field === 'address' ? old.name : undefined,
+        },
+      ];
     });
   });
   if (record.etcdTopology === spec.etcd.topology) return machines;
