@@ -41,6 +41,7 @@ export const blockedFailoverPaths: SituationRule = (spec, observed) => {
   return [
     {
       id: 'node-cut-off',
+      kind: 'inspect',
       title: `${what} ${ports.size === 1 ? 'is' : 'are'} blocked between ${names.toSorted().join(' and ')}`,
       found: problemsOf(tolerance),
       does: `shows the firewall of ${names[0]}; allow ${what} on each of these machines, and in the network between them`,
