@@ -1,8 +1,10 @@
 // The machines on the stage, for the process that looks at them: the fake driver, answering what lies in the directory.
+
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ObservedEtcd } from '../../src/cluster/etcd/types.ts';
+import { PROBE_PATHS_SCRIPT } from '../../src/cluster/failover/probe.ts';
 import { FACTS_SCRIPT } from '../../src/cluster/observe/machine-facts.ts';
 import { SERVICES_SCRIPT } from '../../src/cluster/observe/service-access.ts';
 import type { Context } from '../../src/core/context.ts';
@@ -50,6 +52,15 @@ function factsRule(spec: ClusterSpec, directory: string): FakeRule {
 function networkRules(spec: ClusterSpec): FakeRule[] {
   const kubelets = spec.machines.map(({ address }) => `kubelet\thttp://${address}:${KUBELET_PORT}/\t0.001\n`).join('');
   return [
+    {
+      when: ({ argv }) => argv[2] === PROBE_PATHS_SCRIPT,
+      answer: ({ argv }) => ({
+        stdout: argv
+          .slice(7)
+          .map((target) => `reached\t${target}\n`)
+          .join(''),
+      }),
+    },
     {
       when: ({ argv }) => argv[2] === SERVICES_SCRIPT,
       answer: { stdout: `used\tpod\tok\tok\t${spec.networking.dnsServiceIP}\n` },

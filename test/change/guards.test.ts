@@ -12,7 +12,6 @@ import {
   json,
   mustOnMachine,
   onCluster,
-  onMachine,
   PREVIOUS_MINOR,
   quorate,
 } from '../support/cli.ts';
@@ -21,7 +20,7 @@ import { until } from '../support/wait.ts';
 
 useSharedCluster();
 
-const MANIFEST = '/etc/kubernetes/manifests/kube-apiserver.yaml';
+const MANIFESTS = '/etc/kubernetes/manifests';
 const onControlPlanes = (command: string) => Promise.all(CONTROL_PLANES.map((name) => mustOnMachine(name, command)));
 
 it('with port 2380 blocked between the followers, status names the leader and its reboot is refused', async () => {
@@ -39,26 +38,29 @@ it('with port 2380 blocked between the followers, status names the leader and it
   expect(stderr).toContain(risk);
 });
 
-it('with the API down, up refuses a stale file before it writes, and removes the bad flag', async () => {
+it('with the API down, up refuses a stale file before it writes, and removes a bad flag', async () => {
   const dir = await mkdtemp(join(tmpdir(), 'quorate-guards-'));
   onTestFinished(() => rm(dir, { recursive: true }));
-  await onControlPlanes(`sed -i 's/^\\( *- \\)--secure-port=.*/&\\n\\1--no-such-flag/' ${MANIFEST}`);
-  for (const name of CONTROL_PLANES)
-    await until(
-      `${name} has no API server`,
-      async () => (await onMachine(name, 'pgrep -x kube-apiserver')).stdout === '' || undefined,
-    );
-  const digests = () => onControlPlanes(`sha256sum ${MANIFEST} /etc/quorate/cluster.yaml /etc/kubernetes/pki/*.crt`);
-  const before = await digests();
-  for (const [path, value, code] of [
-    [['spec', 'networking', 'serviceSubnet'], '10.99.0.0/16', 'IMMUTABLE_CHANGE'],
-    [['spec', 'kubernetesVersion'], PREVIOUS_MINOR, 'VERSION_SKEW'],
-  ] as const) {
+  const upWith = async (value: string, ...path: readonly string[]) => {
     const file = join(dir, 'cluster.yaml');
-    await writeFile(file, withValues(await readFile(CLUSTER_FILE, 'utf8'), [{ path, value }]));
-    expect((await quorate(['up', '--yes', '-f', file])).stderr).toContain(code);
-  }
+    await writeFile(file, withValues(await readFile(CLUSTER_FILE, 'utf8'), [{ path: ['spec', ...path], value }]));
+    return (await quorate(['up', '--yes', '-f', file])).stderr;
+  };
+  const stop = (program: string) =>
+    onControlPlanes(`mv ${MANIFESTS}/${program}.yaml /root/ && while pgrep -x ${program}; do sleep 2; done`);
+  const digests = () =>
+    onControlPlanes(`ls ${MANIFESTS}/kube-*; sha256sum /etc/quorate/cluster.yaml /etc/kubernetes/pki/*.crt`);
+
+  await stop('kube-apiserver');
+  const before = await digests();
+  expect(await upWith('10.99.0.0/16', 'networking', 'serviceSubnet')).toContain('IMMUTABLE_CHANGE');
+  await stop('etcd');
+  expect(await upWith(PREVIOUS_MINOR, 'kubernetesVersion')).toContain('VERSION_SKEW');
   expect(await digests()).toEqual(before);
+
+  await onControlPlanes(`cd /root && sed -i 's/--secure-port=/--no-such-flag=/' kube-apiserver.yaml &&
+    mv kube-apiserver.yaml etcd.yaml ${MANIFESTS}/`);
+  await until('etcd answers', () => onCluster('etcd', 'status'), { everyMs: 5_000 });
   await onCluster('up', '--yes');
   expect(await json<StatusReport>('status')).toMatchObject({ quorum: { survives: 1 }, failover: { risks: [] } });
 });
