@@ -4,6 +4,7 @@ import { applyPhases } from '../../../../src/change/engine/apply.ts';
 import { JOIN_PHASES } from '../../../../src/change/kubeadm/join.ts';
 import { UPGRADE_PHASES } from '../../../../src/change/kubeadm/upgrade.ts';
 import { joinControlPlanes } from '../../../../src/change/phases/join-control-planes.ts';
+import { rebalanceWorkloads } from '../../../../src/change/phases/rebalance-workloads.ts';
 import { retireMachine } from '../../../../src/change/phases/retire-machine.ts';
 import { awaitRecovery, returnMachines } from '../../../../src/change/phases/return-nodes.ts';
 import { rollControlPlanes } from '../../../../src/change/phases/roll-control-planes.ts';
@@ -128,13 +129,22 @@ vi.mock('../../../../src/change/kubeadm/reset-node.ts', () => ({
 
 const pick = (phases: readonly Phase[], ...ids: readonly string[]) => phases.filter(({ id }) => ids.includes(id));
 const UP: Readonly<Record<BackendId, readonly Phase[]>> = {
-  own: [returnMachines, joinControlPlanes, rollControlPlanes, returnMachines, rollWorkers, awaitRecovery],
+  own: [
+    returnMachines,
+    joinControlPlanes,
+    rollControlPlanes,
+    returnMachines,
+    rollWorkers,
+    awaitRecovery,
+    rebalanceWorkloads,
+  ],
   kubeadm: [
     returnMachines,
     ...pick(JOIN_PHASES, 'kubeadm-join-control-planes'),
     ...pick(UPGRADE_PHASES, 'kubeadm-upgrade-control-planes', 'kubeadm-upgrade-workers'),
     returnMachines,
     awaitRecovery,
+    rebalanceWorkloads,
   ],
 };
 
@@ -269,7 +279,7 @@ describe.each(['own', 'kubeadm'] as const)('the backend %s', { timeout: 600_000 
     expect(world.api.log.filter((line) => line.endsWith('install kubelet'))).toHaveLength(1);
   });
 
-  const reset = [retireMachine('cp1', 'Reset', 'requested')];
+  const reset = [retireMachine('cp1', 'Reset', 'requested'), rebalanceWorkloads];
 
   it('finishes a removal', async () => {
     await killEverywhere(
