@@ -3,8 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { reportingCordons } from '../../../../src/change/lifecycle/failed-drain.ts';
 import { takeOut } from '../../../../src/change/lifecycle/out-of-service.ts';
 import { DeadlineError, QuorateError } from '../../../../src/core/errors.ts';
+import { startApi } from '../../../helpers/kube-server.ts';
 import { skipPauses } from '../../../helpers/pauses.ts';
-import { type App, SimulatedApi } from '../../../helpers/simulated-api.ts';
+import { type App, mergePatch, SimulatedApi } from '../../../helpers/simulated-api.ts';
 import { roll, toolsOn, WORKERS } from './scene.ts';
 
 skipPauses();
@@ -68,6 +69,32 @@ describe('a drain that cannot end', () => {
     expect(error?.message).toContain('w1 stays cordoned; still short of ready pods: StatefulSet shop/db');
     expect(error?.hint).toContain('quorate node uncordon w1');
   });
+});
+
+it('the real client lifts the cordon although --timeout has aborted its signal', async () => {
+  const { ctx, tools } = toolsOn(cluster());
+  const node = { metadata: { name: 'w1' }, spec: {}, status: { conditions: [{ type: 'Ready', status: 'True' }] } };
+  const owner = { kind: 'Job', controller: true };
+  const pod = {
+    metadata: { namespace: 'shop', name: 'a', ownerReferences: [owner] },
+    spec: { restartPolicy: 'Never' },
+  };
+  let refusals = 0;
+  const { kube, close } = await startApi(ctx, ({ method, path, body }) => {
+    if (method === 'PATCH') mergePatch(node, body as Record<string, unknown>);
+    if (path.includes('/nodes')) return { body: { ...node, items: [node] } };
+    if (!path.endsWith('/eviction')) return path.endsWith('/pods') ? { body: { items: [pod] } } : undefined;
+    if (++refusals === 2) ctx.abort.abort(new DeadlineError('--timeout has passed'));
+    return { status: 429, body: {} };
+  });
+  const run = reportingCordons(tools.run, () =>
+    takeOut(ctx, { ...tools, kube: async () => kube }, { ...OUTAGE, drain: {} }),
+  );
+  await expect(run.finally(close)).rejects.toMatchObject({
+    message: '--timeout has passed\nw1 is schedulable',
+    hint: expect.stringContaining('PodDisruptionBudget'),
+  });
+  expect(node.spec).toEqual({});
 });
 
 it('a node returns when the quorum gate refuses after its drain', async () => {
