@@ -64,6 +64,7 @@ export const FIRED_BY: Readonly<Record<string, FiredBy>> = {
   LoadBalancerDown: drill('haproxy-down', 4),
   // Not network-etcd-blocked: the kubelet restarts an API server without etcd before this alert fires.
   LoadBalancerBackendDown: none('block port 6443 of a control plane for one load balancer'),
+  NodeBalancerDegraded: none('block port 6443 of a control plane for one node'),
   VirtualIpLost: drill('haproxy-down-everywhere', 3),
   VirtualIpHeldTwice: drill('vip-conflict', 3),
   VirtualIpFlaps: drills(5, 'haproxy-hang'),

@@ -23,7 +23,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/change': `${ROLLS} ${JOINS} adopt/life clusters/interrupted histories`,
   'src/change/applications': 'clusters/failover clusters/reboot look/drain upgrades/minor adopt/life',
   'src/change/by-hand': 'usage/changed-by-hand reports/kubelet-settings',
-  'src/change/endpoint': 'change/endpoint clusters/ssh adopt/life adopt/half-converted',
+  'src/change/endpoint': 'change/endpoint clusters/node-local clusters/ssh adopt/life adopt/half-converted',
   'src/change/engine': `${ROLLS} ${JOINS} adopt/life clusters/interrupted histories change/guards`,
   'src/change/kubeadm':
     'adopt/life adopt/joins adopt/upgrade adopt/restore adopt/half-converted adopt/old adopt/oldest',
@@ -53,7 +53,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/machines/local': 'main contract loss/cold-start clusters/reboot systems/main vm/laptop vm/laptop-docker',
   'src/machines/ssh': OVER_SSH,
   'src/node':
-    'main look conformance systems clusters/settings clusters/external clusters/external-balancer clusters/dual-stack clusters/failover vm/service-retry',
+    'main look conformance systems clusters/settings clusters/external clusters/external-balancer clusters/subnets clusters/node-local contract/node-balancer clusters/dual-stack clusters/failover vm/service-retry',
   'src/node/addons': `main manual/applications clusters/reboot clusters/failover clusters/jobs ${CILIUM}`,
   'src/node/addons/aws': 'aws/cloud-controller',
   'src/node/monitoring': 'monitoring alerts',

@@ -14,8 +14,8 @@ const inline = (value: unknown): string => writeYaml(value, { flow: true }).trim
 export function initialClusterYaml({ name = DEFAULT_NAME, endpoint, machines }: TerraformOutputs): string {
   const has = (wanted: string) => machines.some(({ role }) => role === wanted);
   const balancer = has('loadbalancer')
-    ? '# HAProxy and keepalived on dedicated machines.\n  loadBalancer: { type: haproxy }'
-    : '# Your own load balancer. With haproxy, the control planes hold the endpoint as a virtual IP.\n  loadBalancer: { type: external }';
+    ? '# HAProxy and keepalived on dedicated machines.\n  loadBalancer: { type: haproxy, nodeLocal: true }'
+    : '# Your own load balancer. With haproxy, the control planes hold the endpoint as a virtual IP.\n  loadBalancer: { type: external, nodeLocal: true }';
   const more = [
     ...(has('etcd') ? ['  etcd: { topology: external }\n'] : []),
     ...(has('worker')

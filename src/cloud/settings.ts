@@ -38,6 +38,7 @@ const MANUAL: Readonly<Record<string, string>> = {
   'metadata.name': IMMUTABLE,
   'spec.fips': IMMUTABLE,
   'spec.kubernetesVersion': 'quorate upgrade changes the version',
+  'spec.loadBalancer.nodeLocal': 'it restarts every kubelet: docs/concepts/load-balancers.md',
   'spec.networking.cni': 'it replaces the pod network: docs/guides/pod-networks.md',
   'spec.networking.dnsDomain': IMMUTABLE,
   'spec.networking.podSubnet': IMMUTABLE,

@@ -37,7 +37,7 @@ function virtualIpNote(spec: ClusterSpec): Note | undefined {
       : `which would be ${formatCidr(cidrOf(vip, length))} or larger`;
   return {
     id: 'virtual-ip-network',
-    text: `the virtual IP ${spec.endpoint.vip} must share a network with ${names.join(', ')}, ${doubt}; run quorate doctor`,
+    text: `the virtual IP ${spec.endpoint.vip} must share a network with ${names.join(', ')}, ${doubt}; for several subnets, set loadBalancer.type: none; run quorate doctor`,
     fix: 'quorate doctor',
     fixKind: 'inspect',
     more: 'docs/concepts/load-balancers.md',

@@ -9,6 +9,8 @@ export interface EndpointFacts {
   readonly pending: Readonly<Record<string, string>>;
   /** Each API server's status in the node-local load balancer: UP, DOWN … Absent if none responds. */
   readonly nodeBackends?: Readonly<Record<string, string>>;
+  /** Their IP addresses there. */
+  readonly nodeServers?: Readonly<Record<string, string>>;
 }
 
 /** `records`: the fields of each `endpoint` record after that word. */
@@ -23,7 +25,9 @@ export function parseEndpointFacts(records: readonly (readonly string[])[]): { r
       servers: Object.fromEntries(of('server')),
       served,
       pending: Object.fromEntries(of('pending')),
-      ...(backends.length === 0 ? {} : { nodeBackends: Object.fromEntries(backends) }),
+      ...(backends.length === 0
+        ? {}
+        : { nodeBackends: Object.fromEntries(backends), nodeServers: Object.fromEntries(of('listed')) }),
     },
   };
 }

@@ -7,10 +7,12 @@ export const SHUTDOWN_DELAY_FLAG = 'shutdown-delay-duration';
 /** quorate's HAProxy needs 1.5 s to notice (node/failover.ts), kube-proxies about 2 s more. */
 export const MIN_SHUTDOWN_DELAY_SECONDS = 5;
 
-/** Undefined for quorate's own load balancers, and for a single API server, whose clients have nowhere else to go. */
+/** Undefined without an external load balancer, and for a single API server, whose clients have nowhere else to go. */
 export function externalDetectionSeconds(spec: ClusterSpec): number | undefined {
   const { type, detectionSeconds = DEFAULTS.detectionSeconds } = spec.loadBalancer;
-  return type === 'external' && controlPlanes(spec).length > 1 ? detectionSeconds : undefined;
+  return type === 'external' && !spec.endpoint.isRoundRobin && controlPlanes(spec).length > 1
+    ? detectionSeconds
+    : undefined;
 }
 
 /** The flag in apiServer.extraArgs takes precedence, as every flag there does. */

@@ -31,8 +31,8 @@ export function clusterFileText(spec: ClusterSpec): string {
       certSANs: [...spec.certSANs],
       networking: { podSubnet, serviceSubnet, dnsDomain, cni, cilium: cni === 'cilium' ? ciliumOf(cilium) : undefined },
       loadBalancer: {
-        type: spec.loadBalancer.type,
-        nodeLocal: spec.loadBalancer.nodeLocal,
+        type: spec.endpoint.isRoundRobin ? 'none' : spec.loadBalancer.type,
+        nodeLocal: spec.loadBalancer.nodeLocal ?? (spec.applicationFailover === 'fast' ? false : undefined),
         virtualIP: name && vip,
         preferLocal: spec.loadBalancer.preferLocal,
         detectionSeconds: spec.loadBalancer.detectionSeconds,

@@ -22,7 +22,7 @@ export interface InitOptions {
   readonly single?: boolean;
   /** Machines of role loadbalancer, default 0. */
   readonly loadBalancers?: number;
-  readonly loadBalancer?: ClusterSpec['loadBalancer']['type'];
+  readonly loadBalancer?: ClusterSpec['loadBalancer']['type'] | 'none';
   /** Default flannel. */
   readonly cni?: ClusterSpec['networking']['cni'];
   /** Default local. ssh writes example addresses of 192.0.2.0/24 (TEST-NET-1). */
@@ -36,10 +36,16 @@ const ZONES = ['a', 'b', 'c'];
 /** The first and last address for Services in the machines' /24. */
 const SERVICE_OFFSETS = [200, 249] as const;
 const LOGIN_COMMENT = 'quorate logs in as `ssh HOST` does: set User in ~/.ssh/config, or add user: NAME beside host.';
+const EXAMPLE_NAME = 'api.example.com';
 const EXAMPLE_SUBNET = '192.0.2.0/24';
 
 /** All addresses are written, so that removing a machine changes no other. Throws USAGE for an invalid cluster. */
 export function renderClusterYaml(options: InitOptions = {}): string {
+  if (options.loadBalancer === 'none' && options.driver !== 'ssh') {
+    throw new QuorateError('USAGE', '--load-balancer none is for machines over SSH', {
+      hint: 'run: quorate init --driver ssh --load-balancer none',
+    });
+  }
   const text = render(options.single ? { ...options, controlPlanes: 1, workers: 0 } : options);
   try {
     parseSpec(text, 'cluster.yaml', { unsupported: 'allow' });
@@ -91,7 +97,7 @@ function subnetOf({ driver, subnet }: InitOptions) {
 
 function render(options: InitOptions): string {
   const network = subnetOf(options);
-  const vip = nthAddress(network, VIP_OFFSET) ?? '';
+  const host = options.loadBalancer === 'none' ? EXAMPLE_NAME : (nthAddress(network, VIP_OFFSET) ?? '');
   const isLocal = options.driver !== 'ssh';
   const sans = DEFAULTS.certSANs.join(', ');
   return `# A cluster for quorate. Preview changes: quorate plan. Apply them: quorate up
@@ -103,7 +109,7 @@ spec:
   # Version of all machines. Upgrade one minor version at a time.
   kubernetesVersion: ${scalar(options.kubernetesVersion ?? DEFAULT_KUBERNETES_VERSION)}
   # ${endpointComment(options)}
-${isLocal ? `  # The machines are in its /24, on a bridge of this host, which has the .1.\n` : ''}  controlPlaneEndpoint: ${hostPort(vip, DEFAULTS.port)}
+${isLocal ? `  # The machines are in its /24, on a bridge of this host, which has the .1.\n` : ''}  controlPlaneEndpoint: ${hostPort(host, DEFAULTS.port)}
   # More names and addresses for the API servers' certificates.
   certSANs: [${sans}]
   # These must not overlap networks that the machines use. Pod networks: docs/guides/pod-networks.md
@@ -160,12 +166,14 @@ function applicationLines({ driver, single, workers = DEMO.workers }: InitOption
 }
 
 function endpointComment({ loadBalancer, loadBalancers = 0 }: InitOptions): string {
+  if (loadBalancer === 'none') return 'A DNS name of yours, with an A record for each control plane.';
   if (loadBalancer === 'external') return 'The address of your load balancer. With machines over SSH it can be a name.';
   const holder = loadBalancers > 0 ? 'load balancer' : 'control plane';
   return `The virtual IP for all clients. If the ${holder} that holds it fails, another takes it.`;
 }
 
 function balancerComment({ loadBalancer, loadBalancers = 0 }: InitOptions): string {
+  if (loadBalancer === 'none') return 'No virtual IP, so the machines can be in different subnets.';
   if (loadBalancer === 'external') {
     return 'Your own: forward TCP to port 6443 of control planes whose https://ADDRESS:6443/readyz answers 200, and keep idle connections.';
   }

@@ -12,6 +12,7 @@ import { resolvePreviousEndpoint, takenPortOf } from './previous-endpoints.ts';
 import type { ClusterFile, MachineFile } from './schema.ts';
 import { parseMemory, splitEndpoint } from './syntax.ts';
 import {
+  balancerTypeOf,
   type CiliumSettings,
   type ClusterSpec,
   type DriverKind,
@@ -42,8 +43,8 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
       ...resolveNames(spec, endpoint, addresses),
       networking: resolveNetworking(spec.networking),
       loadBalancer: {
-        type: endpoint.isDirect ? 'external' : spec.loadBalancer.type,
-        nodeLocal: spec.loadBalancer.nodeLocal || undefined,
+        type: endpoint.isDirect ? 'external' : balancerTypeOf(spec.loadBalancer.type),
+        nodeLocal: isNodeLocal(spec) || undefined,
         preferLocal: spec.loadBalancer.preferLocal || undefined,
         detectionSeconds: spec.loadBalancer.detectionSeconds,
       },
@@ -76,17 +77,21 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
   );
 }
 
+function isNodeLocal({ loadBalancer, applicationFailover }: ClusterFile['spec']): boolean {
+  return loadBalancer.nodeLocal ?? (loadBalancer.type === 'none' || applicationFailover === 'fast');
+}
+
 function resolveNames(
   spec: ClusterFile['spec'],
   { name }: Endpoint,
   machineAddresses: readonly (string | undefined)[],
 ): Pick<ClusterSpec, 'previousEndpoints' | 'certSANs'> {
-  const defaults = { type: spec.loadBalancer.type, machineAddresses, takenPort: takenPortOf(spec) };
+  const defaults = { type: balancerTypeOf(spec.loadBalancer.type), machineAddresses, takenPort: takenPortOf(spec) };
   const previous = (spec.previousEndpoints ?? []).map((entry) => resolvePreviousEndpoint(entry, defaults));
   const more = [
     ...(name === undefined ? [] : [name]),
     ...previous.map(({ host }) => host),
-    ...(spec.loadBalancer.nodeLocal ? [NODE_BALANCER.host] : []),
+    ...(isNodeLocal(spec) ? [NODE_BALANCER.host] : []),
   ];
   return {
     previousEndpoints: previous.length === 0 ? undefined : previous,
@@ -141,7 +146,15 @@ function resolveEndpoint(spec: ClusterFile['spec']): Endpoint | undefined {
   const host = vip ?? written;
   const authority = hostPort(host, port);
   const name = host === written ? undefined : written;
-  return { host, port, authority, url: `https://${authority}`, vip, name };
+  return {
+    host,
+    port,
+    authority,
+    url: `https://${authority}`,
+    vip,
+    name,
+    isRoundRobin: spec.loadBalancer.type === 'none' || undefined,
+  };
 }
 
 function resolveAddress6(spec: ClusterFile['spec'], machine: MachineFile, address: string): string | undefined {

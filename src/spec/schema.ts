@@ -71,16 +71,17 @@ const monitoring = z.strictObject({
 
 const loadBalancer = z.strictObject({
   type: fieldDocs(
-    z.enum(['haproxy', 'nginx', 'external']).default('haproxy'),
+    z.enum(['haproxy', 'nginx', 'external', 'none']).default('haproxy'),
     'haproxy: HAProxy, and keepalived for the virtual IP, on machines of role loadbalancer or else on the control planes. It ' +
       'checks whether every API server is ready. nginx: NGINX instead, which notices a dead API server only when connections ' +
-      'fail. external: your own load balancer at controlPlaneEndpoint, which can then be a name.',
+      'fail. external: your own load balancer at controlPlaneEndpoint, which can then be a name. none: ' +
+      'controlPlaneEndpoint is a DNS name with the addresses of all control planes, and nodes balance for themselves.',
     'haproxy',
   ),
   nodeLocal: fieldDocs(
     z.boolean().optional(),
     `Each node runs HAProxy at ${NODE_BALANCER.authority} for its kubelet, kube-proxy and pod network, so nodes stay Ready ` +
-      'while the endpoint is down. Changing it drains no node. Default: false.',
+      'while the endpoint is down. Changing it drains no node. Default: true with type none or applicationFailover fast, else false.',
     true,
   ),
   virtualIP: fieldDocs(
@@ -113,7 +114,7 @@ const spec = z.strictObject({
   controlPlaneEndpoint: fieldDocs(
     patternString(syntax.ENDPOINT, 'is not host:port'),
     'The address for all clients, as host:port: the virtual IP, the name of your own load balancer, or a DNS name for ' +
-      'loadBalancer.virtualIP. Default port: ' +
+      'loadBalancer.virtualIP or for all control planes. Default port: ' +
       `${DEFAULTS.port}. Local machines are in the /24 of the virtual IP, and this host is its .1.`,
     '10.87.0.10:6443',
   ),

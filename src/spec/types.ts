@@ -61,9 +61,16 @@ export interface Endpoint {
   readonly name?: string;
   /** An adopted cluster has no load balancer: host and port are those of one control plane's API server. */
   readonly isDirect?: true;
+  /** `type: none`: host is a DNS name with the addresses of all control planes. */
+  readonly isRoundRobin?: true;
 }
 
 export type BalancerType = 'haproxy' | 'nginx' | 'external';
+
+/** quorate runs nothing for an endpoint of type none, as for an external one. */
+export function balancerTypeOf(written: BalancerType | 'none'): BalancerType {
+  return written === 'none' ? 'external' : written;
+}
 
 /** An old endpoint that still works. `host` is an IPv4 address or a DNS name. */
 export interface PreviousEndpoint extends Pick<Endpoint, 'host' | 'port' | 'authority'> {

@@ -11,6 +11,7 @@ import { STATIC_PODS } from '../machines/log.ts';
 import type { Machine } from '../machines/machine.ts';
 import type { MachineFacts } from '../node/facts.ts';
 import { EMPTY_LAYOUT, flagOf, type Layout } from '../node/layout.ts';
+import { NODE_BALANCER_CONFIG_PATH } from '../node/paths.ts';
 import { renderScript } from '../node/script.ts';
 import type { Collection } from './collection.ts';
 import { learnPod, podSummary, SYSTEM_CONTAINERS, SYSTEM_NAMESPACES } from './from-api.ts';
@@ -20,7 +21,12 @@ import sections from './scripts/lib/sections.sh';
 import secretFiles from './scripts/secret-files.sh';
 
 const CONFIG_FILES = [
-  ...['/etc/containerd/config.toml', '/etc/haproxy/haproxy.cfg', '/etc/keepalived/keepalived.conf'],
+  ...[
+    '/etc/containerd/config.toml',
+    '/etc/haproxy/haproxy.cfg',
+    NODE_BALANCER_CONFIG_PATH,
+    '/etc/keepalived/keepalived.conf',
+  ],
   ...['/etc/quorate/nftables/firewall.nft', '/etc/resolv.conf', '/etc/os-release'],
 ];
 const FAILED = 'quorate could not read this:';

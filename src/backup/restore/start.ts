@@ -10,7 +10,7 @@ import { databaseDeadlineMs } from '../../cluster/etcd/deadline.ts';
 import { connectTo, readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
 import { deleteNode } from '../../cluster/kube/cordon.ts';
 import { applyObject } from '../../cluster/kube/objects.ts';
-import { probeApiServer } from '../../cluster/kube/probe.ts';
+import { probeEndpoint } from '../../cluster/kube/probe-endpoint.ts';
 import { readKube } from '../../cluster/kube/read.ts';
 import {
   forceDeletePodsOn,
@@ -69,7 +69,7 @@ export function startApiServers({ meta, material }: RestoreSource): Phase {
           // API servers read all objects into their caches first.
           const deadlineMs = API_DEADLINE_MS + databaseDeadlineMs(meta.snapshotBytes);
           await waitFor(ctx, { condition: `${url} answers`, deadlineMs, intervalMs: 200 }, async () => {
-            const probe = await probeApiServer(ctx, fleet, spec.endpoint, material.cas.ca.certificate);
+            const probe = await probeEndpoint(ctx, fleet, material.cas.ca.certificate);
             return probe.ready ? true : (probe.detail ?? 'no answer');
           });
           return { apiReadyAtMs: Date.now() };

@@ -161,11 +161,14 @@ async function unservedWarnings(ctx: Context, fleet: Fleet, observed: Observed):
   const [first] = loadBalancer.type === 'external' ? seenMachines(observed, machines) : [];
   if (first === undefined || (await reach(ctx, fleet.machine(first.machine.name), [endpoint.authority])).size === 0)
     return [];
-  const fix = 'start your load balancer, or let quorate run one with loadBalancer: { type: haproxy }';
+  const fix = endpoint.isRoundRobin
+    ? endpointFix(fleet.spec)
+    : 'start your load balancer, or let quorate run one with loadBalancer: { type: haproxy }';
   return [{ warning: `nothing serves ${endpoint.authority}, so the run will stop here: ${fix}` }];
 }
 
 function endpointFix({ endpoint, loadBalancer }: ClusterSpec): string {
+  if (endpoint.isRoundRobin) return `give ${endpoint.host} an A record for each control plane`;
   return loadBalancer.type === 'external'
     ? 'make your load balancer pass TCP to the control planes'
     : `open port ${endpoint.port} and VRRP in your firewalls, and check that the network allows a virtual IP`;

@@ -19,6 +19,7 @@ export const command: CommandDefinition = {
     ['quorate init --load-balancers 2', 'HAProxy and keepalived on dedicated machines'],
     ['quorate init --cni cilium', 'a pod network that enforces NetworkPolicy'],
     ['quorate init --driver ssh --subnet 192.168.7.0/24 -f prod.yaml', 'for machines that you reach over SSH'],
+    ['quorate init --driver ssh --load-balancer none', 'for machines in several subnets'],
   ],
   options: [
     new Option('--name <name>', 'name of the cluster (default: demo)'),
@@ -29,11 +30,10 @@ export const command: CommandDefinition = {
       '--load-balancers <count>',
       'machines that only run load balancers, at least two (default: none, control planes run them)',
     ).argParser(wholeNumber),
-    new Option('--load-balancer <type>', 'external means that you provide it (default: haproxy)').choices([
-      'haproxy',
-      'nginx',
-      'external',
-    ]),
+    new Option(
+      '--load-balancer <type>',
+      'external means that you provide it; none needs only a DNS name (default: haproxy)',
+    ).choices(['haproxy', 'nginx', 'external', 'none']),
     new Option(
       '--cni <network>',
       'cilium enforces NetworkPolicy; none means that you install your own (default: flannel)',

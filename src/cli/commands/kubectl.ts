@@ -30,10 +30,10 @@ export async function kubectl(ctx: Context, spec: ClusterSpec, args: readonly st
   return runKubectl(ctx, spec, await kubeconfigText(ctx, spec, `https://${hostPort(host, port)}`, servername), args);
 }
 
-/** Without an endpoint, any control plane will do. */
+/** Without a load balancer, any control plane will do. */
 async function routeOf(ctx: Context, fleet: Fleet): Promise<ApiRoute> {
   const { endpoint } = fleet.spec;
-  const mayChoose = endpoint.isDirect && fleet.controlPlanes.length > 1;
+  const mayChoose = endpoint.isRoundRobin || (endpoint.isDirect && fleet.controlPlanes.length > 1);
   return apiRouteTo(
     ctx,
     fleet,

@@ -39,6 +39,7 @@ import { failoverWorks } from './failover.ts';
 import { noSplitBrain } from './history.ts';
 import { JOB_CONDITIONS } from './jobs.ts';
 import { manifestsInEffect, podsStart } from './layers/conditions.ts';
+import { endpointRecordsMatch, nodeBalancersWork } from './node-balancers.ts';
 import { objectsPresent, podsAdmitted } from './objects.ts';
 import { kubeletsReachable, podsReachable } from './paths.ts';
 import { servicesUsable } from './service-access.ts';
@@ -249,6 +250,7 @@ const backendsUp: Condition = {
   id: 'backends',
   title: 'every load balancer sees every API server',
   check: (spec, observed) => {
+    if (spec.endpoint.isRoundRobin) return notApplicable('the endpoint has no load balancer');
     if (spec.loadBalancer.type === 'external') return notApplicable('the load balancer is external');
     if (spec.loadBalancer.type === 'nginx') return notApplicable('NGINX has no active health checks');
     const problems = loadBalancers(spec).flatMap(({ name }) => {
@@ -373,8 +375,10 @@ export const HEALTH_CONDITIONS: readonly Condition[] = [
   apiServersReady,
   oneVipHolder,
   backendsUp,
+  nodeBalancersWork,
   endpointAnswers,
   failoverWorks,
+  endpointRecordsMatch,
   leasesHeld,
   nodesReady,
   podsStart,

@@ -21,6 +21,7 @@ import { nodesUnderPressure, unreadyNodes } from './layers/kubelet.ts';
 import { failedSandboxes, lostFlannelState } from './layers/pod-network.ts';
 import { brokenServices } from './layers/services.ts';
 import { brokenEtcdPods, brokenStaticPods, overriddenManifests } from './layers/static-pods.ts';
+import { brokenApiPaths } from './node-balancers.ts';
 import { lostQuorum, splitEtcd, unfinishedRecovery } from './quorum-situations.ts';
 import { unusableServices } from './service-access.ts';
 import { hasJustStarted } from './starting.ts';
@@ -80,6 +81,7 @@ export type SituationId =
   | 'addon-broken'
   | 'backups-failing'
   | 'api-server-trouble'
+  | 'load-balancer-trouble'
   | 'no-leader-elected'
   | 'volume-lost';
 
@@ -139,6 +141,7 @@ function findSituations(spec: ClusterSpec, observed: Observation, known: readonl
     lostCredentials,
     inactiveComponents,
     refusedPods,
+    brokenApiPaths,
     noPodNetwork,
     ownersDrift,
     drift,

@@ -69,12 +69,12 @@ export async function findApi(
 ): Promise<Address> {
   const { endpoint } = fleet.spec;
   const targets = [
-    { host: endpoint.host, port: endpoint.port },
+    ...(endpoint.isRoundRobin ? [] : [{ host: endpoint.host, port: endpoint.port }]),
     ...fleet.controlPlanes.map(({ address }) => ({ host: address, port: apiServerPortOf(fleet.spec) })),
   ];
   const ca = caOf(kubeconfig);
   const probes = targets.map((target) => probeApiServer(ctx, fleet, target, ca));
-  const index = await (state === 'ready' ? firstReady(probes) : soonestStarted(probes));
+  const index = await (state === 'ready' && !endpoint.isRoundRobin ? firstReady(probes) : soonest(probes, state));
   const target = targets[index];
   if (target) return target;
   const answers = await Promise.all(probes);
@@ -90,11 +90,11 @@ async function firstReady(probes: readonly Promise<ApiProbe>[]): Promise<number>
   return -1;
 }
 
-/** Index of the fastest probe whose server accepts requests, or -1. */
-async function soonestStarted(probes: readonly Promise<ApiProbe>[]): Promise<number> {
+/** Index of the fastest probe whose server has reached the state, or -1. */
+export async function soonest(probes: readonly Promise<ApiProbe>[], state: 'ready' | 'starting'): Promise<number> {
   const started = probes.map(async (probe, index) => {
     const { ready, starting, detail } = await probe;
-    if (ready || starting) return index;
+    if (ready || (starting && state === 'starting')) return index;
     throw new Error(detail);
   });
   return Promise.any(started).catch(() => -1);

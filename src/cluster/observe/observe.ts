@@ -26,7 +26,8 @@ import type { ObservedEtcd } from '../etcd/types.ts';
 import { probeFailoverPaths } from '../failover/probe.ts';
 import { overFewConnections } from '../kube/client.ts';
 import { connectKube } from '../kube/connect.ts';
-import { type ApiProbe, probeApiServer } from '../kube/probe.ts';
+import { probeApiServer } from '../kube/probe.ts';
+import { type EndpointProbe, probeEndpoint } from '../kube/probe-endpoint.ts';
 import { readKube } from '../kube/read.ts';
 import type { ObservedApiServer } from '../kube/types.ts';
 import { clusterView } from '../view.ts';
@@ -292,10 +293,10 @@ async function observeEndpoint(
   ctx: Context,
   fleet: Fleet,
   machines: Record<string, ObservedMachine>,
-): Promise<ApiProbe | undefined> {
+): Promise<EndpointProbe | undefined> {
   const holders = fleet.controlPlanes.map(({ name }) => caOn(fleet.spec, machines[name]));
   const ca = holders.find((candidate) => candidate !== undefined);
-  return ca === undefined ? undefined : probeApiServer(ctx, fleet, fleet.spec.endpoint, ca);
+  return ca === undefined ? undefined : probeEndpoint(ctx, fleet, ca);
 }
 
 async function observeKube(

@@ -11,7 +11,8 @@ import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/typ
 import { quorum } from '../../spec/voters.ts';
 import type { ChartFiles, InstalledCharts } from '../charts/observe.ts';
 import type { ObservedEtcd } from '../etcd/types.ts';
-import { type ApiProbe, mayLackEtcd } from '../kube/probe.ts';
+import { mayLackEtcd } from '../kube/probe.ts';
+import type { EndpointProbe } from '../kube/probe-endpoint.ts';
 import type { ObservedApiServer, ObservedKube } from '../kube/types.ts';
 import type { ClusterInspection } from './inspect-cluster.ts';
 import type { HostInspection } from './inspect-host.ts';
@@ -66,7 +67,7 @@ export interface Observation {
   readonly cachedEnvoy?: boolean;
   readonly etcd?: Reading<ObservedEtcd>;
   /** Probed from this host; absent before the cluster has a CA. */
-  readonly endpoint?: ApiProbe;
+  readonly endpoint?: EndpointProbe;
   readonly apiServers: readonly ObservedApiServer[];
   readonly kube?: Reading<ObservedKube>;
   /** Present if the API was asked, and did not give the cluster's settings. */

@@ -108,7 +108,7 @@ function virtualIpFix(
   return [
     ...(canMove ? [`set the address of each load balancer in cluster.yaml to the one in ${network.cidr}`] : []),
     shared === undefined
-      ? 'put the load balancers into one layer 2 network, or use your own: loadBalancer: { type: external }'
+      ? 'put the load balancers into one layer 2 network, or use your own: loadBalancer: { type: external }, or only DNS: { type: none }'
       : `write a free address of ${shared} as ${field}`,
     ...(network === undefined
       ? [`if your network delivers ${vip} to ${facts.interface}, run on each load balancer: ${route}`]

@@ -63,7 +63,7 @@ export type MetricQuery =
   | { readonly name: 'leader' | 'vip' | 'backend' | 'node' | 'pods' }
   | { readonly name: 'holder'; readonly lease: LeaderElectedComponent; readonly on?: Side }
   /** How often a role moved in the whole history. */
-  | { readonly name: 'changes'; readonly what: 'etcd-leader' | 'lease' | 'vip' };
+  | { readonly name: 'changes'; readonly what: 'etcd-leader' | 'lease' | 'vip' | 'node' };
 
 export type MetricUnit = 'ms' | 'count';
 

@@ -59,8 +59,11 @@ function succession(reports: readonly { readonly witness: string; readonly holde
 }
 
 /** How often a role moved; undefined if no machine was ever seen in it. */
-export function countRoleChanges(history: History, what: 'etcd-leader' | 'lease' | 'vip'): number | undefined {
+export function countRoleChanges(history: History, what: 'etcd-leader' | 'lease' | 'vip' | 'node'): number | undefined {
   const records = history.states.filter((record) => record.what === what);
+  // A state is recorded once for each node, and then whenever it changes.
+  if (what === 'node')
+    return records.length === 0 ? undefined : records.length - new Set(records.map(({ subject }) => subject)).size;
   const terms = records.flatMap(({ term }) => term ?? []);
   if (terms.length > 0) return electionsIn(terms);
   const seen = successionsOf(records, what).filter(({ length }) => length > 0);

@@ -97,6 +97,7 @@ export function missingPrerequisite(scenario: Scenario, spec: ClusterSpec): stri
     needs.quorumLoss ? lackOfLoss(scenario, spec) : undefined,
     needs.vip === undefined ? undefined : lackOfVip(needs.vip, spec),
     needs.balancer === undefined ? undefined : lackOfHaproxy(spec),
+    needs.nodeLocal && !spec.loadBalancer.nodeLocal ? 'needs spec.loadBalancer.nodeLocal in cluster.yaml' : undefined,
     needs.podNetwork === undefined || spec.networking.cni === needs.podNetwork
       ? undefined
       : `needs ${needs.podNetwork} as the pod network, the cluster has ${spec.networking.cni}`,
@@ -124,7 +125,8 @@ function lackOfVip(vip: true | 'control-plane', spec: ClusterSpec): string | und
     : undefined;
 }
 
-function lackOfHaproxy({ loadBalancer: { type } }: ClusterSpec): string | undefined {
+function lackOfHaproxy({ endpoint, loadBalancer: { type } }: ClusterSpec): string | undefined {
+  if (endpoint.isRoundRobin) return 'needs HAProxy, the endpoint has no load balancer';
   if (type === 'haproxy') return undefined;
   return `needs HAProxy, ${type === 'external' ? 'the load balancer is outside the cluster' : 'the cluster has NGINX'}`;
 }

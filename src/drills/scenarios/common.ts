@@ -155,6 +155,7 @@ const IN_CHARGE = {
   'etcd-leader': 'the etcd leader',
   lease: 'lease holders',
   vip: 'the holder of the virtual IP',
+  node: 'the readiness of nodes',
 } as const;
 
 export const changes = (what: keyof typeof IN_CHARGE, atMost: number, source: string): Expectation => ({

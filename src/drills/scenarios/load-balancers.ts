@@ -114,6 +114,24 @@ export const LOAD_BALANCER_SCENARIOS: readonly Scenario[] = [
   },
   {
     ...base,
+    name: 'haproxy-down-nodes-ready',
+    title: 'All load balancers are stopped for over a minute',
+    description:
+      'HAProxy is stopped on every load balancer, for 70 s. Outside clients are cut off. Nodes reach the API servers through their own load balancers, and stay Ready.',
+    needs: { ...HAPROXY, nodeLocal: true },
+    proves: ['without load balancers, nodes stay Ready'],
+    beyondTolerance: true,
+    lightProbes: true,
+    faults: [stop({ pick: 'all', of: 'loadbalancer' }, 'haproxy', 70_000)],
+    expects: [
+      changes('node', 0, 'kubelets do not use the endpoint'),
+      outage('nodeport-new', 1_500, 'running pods are not affected'),
+      writesRecover(10_000, 'quorate: HAProxy starts, keepalived checks it twice and takes the address'),
+      healthy(60_000),
+    ],
+  },
+  {
+    ...base,
     name: 'keepalived-kill',
     title: 'keepalived on the machine with the virtual IP is killed',
     description:

@@ -97,6 +97,7 @@ export interface Prerequisites {
   /** A virtual IP that at least two machines can hold. control-plane: the holders must be control planes. */
   readonly vip?: true | 'control-plane';
   readonly balancer?: 'haproxy';
+  readonly nodeLocal?: true;
   readonly podNetwork?: 'cilium';
   /** A machine with its own clock: local machines share the host's. */
   readonly ownClock?: true;

@@ -1,6 +1,7 @@
 // Kubernetes signs the CSRs for kubelet serving certificates but never approves them. A control plane timer does.
 import { parseIPv4 } from '../../spec/cidr.ts';
 import { groupsOf } from '../../spec/dual-stack.ts';
+import { NODE_BALANCER } from '../../spec/node-api.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { type Component, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
@@ -59,7 +60,10 @@ export const csrApproval: Component = {
   runsOn: PLACEMENTS.controlPlanes,
   files: [
     textFile(MACHINES_PATH, ({ spec, guests }) => machineList(spec, guests)),
-    scriptFile(APPROVE_PATH, () => renderScript(approve)),
+    // admin.conf has the endpoint, on which a cluster with node-local load balancers must not depend.
+    scriptFile(APPROVE_PATH, ({ spec }) =>
+      renderScript(approve, spec.loadBalancer.nodeLocal ? { API_SERVER: NODE_BALANCER.url } : {}),
+    ),
     textFile(unitPath('quorate-approve-kubelet-serving.service'), approveUnit),
     textFile(unitPath(TIMER), approveTimer),
   ],

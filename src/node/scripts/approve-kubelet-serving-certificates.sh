@@ -42,8 +42,8 @@ if [ "${1:-}" = judge ]; then
   judge
   exit
 fi
-requests=$(kubectl get certificatesigningrequests --field-selector spec.signerName=kubernetes.io/kubelet-serving \
+requests=$(kubectl ${API_SERVER:+"--server=$API_SERVER"} get certificatesigningrequests --field-selector spec.signerName=kubernetes.io/kubelet-serving \
   -o json --request-timeout=$((10 * TIME_FACTOR))s) || exit 1
 good=$(printf '%s\n' "$requests" | judge)
 # shellcheck disable=SC2086 # a list
-[ -z "$good" ] || kubectl certificate approve $good --request-timeout=$((10 * TIME_FACTOR))s
+[ -z "$good" ] || kubectl ${API_SERVER:+"--server=$API_SERVER"} certificate approve $good --request-timeout=$((10 * TIME_FACTOR))s

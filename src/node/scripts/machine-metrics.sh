@@ -22,6 +22,15 @@ if [ -n "${VIRTUAL_IP:-}" ]; then
   [ -f "$MACHINE_METRICS_DIR/taken.prom" ] || write_taken 0
 fi
 
+if [ -f "$NODE_BALANCER_CONFIG_PATH" ]; then
+  up=$(echo 'show stat -1 4 -1' | timeout 5 socat -t 4 stdio "UNIX-CONNECT:$NODE_BALANCER_SOCKET" 2>/dev/null |
+    awk -F , '$18 ~ /^UP/ { up++ } END { print up + 0 }')
+  printf '# TYPE quorate_node_balancer_servers_up gauge\nquorate_node_balancer_servers_up %s\n' "$up" > "$new"
+  publish node-balancer
+elif [ -f "$MACHINE_METRICS_DIR/node-balancer.prom" ]; then
+  rm -f "$MACHINE_METRICS_DIR/node-balancer.prom"
+fi
+
 set --
 for file in /etc/kubernetes/pki/*.crt /etc/kubernetes/pki/etcd/*.crt /etc/kubernetes/*.conf \
   /var/lib/kubelet/pki/kubelet-client-current.pem /var/lib/kubelet/pki/kubelet-server-current.pem \

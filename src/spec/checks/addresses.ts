@@ -6,6 +6,7 @@ import { type Finding, invalid } from '../problem.ts';
 import { hasIPv6 } from '../syntax.ts';
 import { isHostName } from './names.ts';
 import { containingNetwork } from './networks.ts';
+import { hasNoBalancer } from './no-balancer.ts';
 import { isExternalLoadBalancer } from './roles.ts';
 import { type CheckedMachine, ENDPOINT_FIELD, type SpecView, VIRTUAL_IP_FIELD } from './view.ts';
 
@@ -23,6 +24,7 @@ export function* checkEndpoint(view: SpecView): Iterable<Finding> {
     const message = `port ${port} in spec.controlPlaneEndpoint is used by another control plane component`;
     yield invalid(ENDPOINT_FIELD, message, `write: controlPlaneEndpoint: ${hostPort(host, 6443)}`);
   }
+  if (hasNoBalancer(view)) return;
   yield* checkVirtualIP(view, host);
   if (vip !== undefined) {
     yield* checkVip(view, vip);

@@ -2,7 +2,7 @@ import { cidrContains, formatCidr, parseIPv4 } from '../cidr.ts';
 import { PORTS_IN_USE } from '../ports.ts';
 import { type PreviousEndpointEntry, resolvePreviousEndpoint, takenPortOf } from '../previous-endpoints.ts';
 import { type Finding, invalid } from '../problem.ts';
-import type { PreviousEndpoint } from '../types.ts';
+import { balancerTypeOf, type PreviousEndpoint } from '../types.ts';
 import { isHostName } from './names.ts';
 import { containingNetwork } from './networks.ts';
 import type { SpecView } from './view.ts';
@@ -12,7 +12,7 @@ const FIELD = ['spec', 'previousEndpoints'];
 /** By index; undefined for an entry of the wrong shape. */
 export function previousEndpointsOf({ spec, machines }: SpecView): readonly (PreviousEndpoint | undefined)[] {
   const defaults = {
-    type: spec.loadBalancer?.type ?? 'haproxy',
+    type: balancerTypeOf(spec.loadBalancer?.type ?? 'haproxy'),
     machineAddresses: machines.map(({ address }) => address),
     takenPort: takenPortOf(spec),
   };

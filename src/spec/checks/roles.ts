@@ -4,8 +4,10 @@ import { count as counted } from '../../core/terminal/format.ts';
 import { SHUTDOWN_DELAY_FLAG } from '../balancer-timing.ts';
 import { DEFAULTS } from '../defaults.ts';
 import { type Finding, invalid, warning } from '../problem.ts';
+import { balancerTypeOf } from '../types.ts';
 import { durationMs } from '../upstream/kinds.ts';
 import { failureTolerance, MAX_VOTERS, quorum } from '../voters.ts';
+import { checkNoBalancer, hasNoBalancer } from './no-balancer.ts';
 import { previousEndpointsOf } from './previous-endpoints.ts';
 import { type CheckedMachine, groupBy, listNames, MACHINES_FIELD, PREFER_LOCAL_FIELD, type SpecView } from './view.ts';
 
@@ -127,13 +129,19 @@ export function* checkLoadBalancers(view: SpecView): Iterable<Finding> {
       "loadBalancer.preferLocal has no effect: quorate's own load balancers send every client to any API server";
     yield invalid(PREFER_LOCAL_FIELD, message, 'remove it, or write: type: external', { at: 'key' });
   }
-  yield* checkDetection(view);
+  if (view.spec.loadBalancer?.nodeLocal === false && view.spec.applicationFailover === 'fast') {
+    const message =
+      "with applicationFailover fast and without nodeLocal, a load balancer outage evicts workers' pods within a minute";
+    yield warning(['spec', 'loadBalancer', 'nodeLocal'], message, 'write: nodeLocal: true');
+  }
+  yield* hasNoBalancer(view) ? checkNoBalancer(view) : checkDetection(view);
   const balancers = view.machines.filter(({ role }) => role === 'loadbalancer');
   const [first] = balancers;
   if (first === undefined) return;
   const names = listNames(balancers.map(({ title }) => title));
   if (isExternalLoadBalancer(view) && !previousEndpointsOf(view).some((one) => one && one.type !== 'external')) {
-    const message = `spec.loadBalancer.type external means your own load balancer, so the machines of role loadbalancer (${names}) have nothing to run`;
+    const means = hasNoBalancer(view) ? 'none means no' : 'external means your own';
+    const message = `spec.loadBalancer.type ${means} load balancer, so the machines of role loadbalancer (${names}) have nothing to run`;
     yield invalid([...first.path, 'role'], message, 'remove them, or write: type: haproxy');
   } else if (balancers.length === 1) {
     const message = `${names} is the only load balancer: while it is down, no client reaches the API`;
@@ -174,7 +182,7 @@ function* checkBalancerZones(balancers: readonly CheckedMachine[], { machines }:
 
 export function isExternalLoadBalancer({ spec }: SpecView): boolean {
   const hasNoEndpoint = spec.adopted !== undefined && spec.controlPlaneEndpoint === undefined;
-  return spec.loadBalancer?.type === 'external' || hasNoEndpoint;
+  return balancerTypeOf(spec.loadBalancer?.type ?? 'haproxy') === 'external' || hasNoEndpoint;
 }
 
 /** kubeadm could neither join nor upgrade such a member. */

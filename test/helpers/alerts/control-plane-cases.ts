@@ -78,6 +78,10 @@ const backend = (value: string): Series => ({
 });
 const taken = (value: string): Series => ({ [series(MACHINE_METRICS.virtualIpTaken, node('cp2'))]: value });
 
+const usableServers = (instance: string, value: ReturnType<typeof turns>) => ({
+  [series(MACHINE_METRICS.nodeBalancerServers, node(instance))]: value,
+});
+
 /** What stands between clients and API servers. */
 export const LOAD_BALANCER_CASES: readonly AlertCase[] = [
   {
@@ -89,6 +93,15 @@ export const LOAD_BALANCER_CASES: readonly AlertCase[] = [
       { labels: { job: JOBS.haproxy, instance: 'cp1' }, summary: 'HAProxy on cp1 is down, but its machine is up' },
     ],
     quietWhen: powerOff('cp1'),
+  },
+  {
+    alert: 'NodeBalancerDegraded',
+    when: { ...usableServers('cp1', turns(3, 3)), ...usableServers('cp2', turns(3, 2)) },
+    firesAt: '4m',
+    fires: [
+      { labels: node('cp2'), summary: 'The load balancer of node cp2 reaches fewer API servers than other nodes do' },
+    ],
+    quietWhen: { ...usableServers('cp1', turns(3, 2)), ...usableServers('cp2', turns(3, 2)) },
   },
   {
     alert: 'LoadBalancerBackendDown',

@@ -1,4 +1,4 @@
-// Alerts about load balancers and the virtual IP. None with an external load balancer; NGINX has no metrics.
+// Alerts about load balancers and the virtual IP. An external load balancer and NGINX have no metrics.
 import { type ClusterSpec, loadBalancers } from '../../../spec/types.ts';
 import { JOBS, MACHINE_METRICS } from '../names.ts';
 import type { AlertRule } from '../rules.ts';
@@ -8,11 +8,27 @@ import { UNLESS_MACHINE_DOWN } from './machines.ts';
 const RUNBOOK = 'load-balancer-trouble';
 
 export function loadBalancerRules(spec: ClusterSpec): readonly AlertRule[] {
-  if (loadBalancers(spec).length === 0) return [];
+  const ofNodes = spec.loadBalancer.nodeLocal ? [nodeBalancerRule()] : [];
+  if (loadBalancers(spec).length === 0) return ofNodes;
   return [
+    ...ofNodes,
     ...(spec.loadBalancer.type === 'haproxy' ? haproxyRules() : []),
     ...(spec.endpoint.vip === undefined ? [] : virtualIpRules(spec.endpoint.vip)),
   ];
+}
+
+function nodeBalancerRule(): AlertRule {
+  const usable = MACHINE_METRICS.nodeBalancerServers;
+  return alert('NodeBalancerDegraded', {
+    severity: 'warning',
+    for: '3m',
+    // Compared with the best node, so that one dead API server does not fire it for every node.
+    expr: `${usable} < scalar(max(${usable}))`,
+    summary: 'The load balancer of node {{ $labels.instance }} reaches fewer API servers than other nodes do',
+    description:
+      'It can use {{ $value }}. It is down, has a stale list, or port 6443 is blocked. Start with: quorate diagnose.',
+    runbook: RUNBOOK,
+  });
 }
 
 function haproxyRules(): readonly AlertRule[] {

@@ -1,0 +1,111 @@
+// The paths to the API that need no shared load balancer: each node's own, and DNS records for other clients.
+import { NODE_BALANCER_UNIT } from '../../node/components/node-balancer.ts';
+import { type ClusterSpec, controlPlanes, isNode } from '../../spec/types.ts';
+import { inspectWith, type NextStep, onMachine, repairWith, repairWithUp } from '../next-step.ts';
+import type { Observation } from '../observe/observed.ts';
+import {
+  abbreviateNames,
+  type Condition,
+  expectNoProblems,
+  failed,
+  NOT_CHECKED,
+  requireAllMachines,
+  unknown,
+} from './condition.ts';
+import type { Situation } from './situations.ts';
+
+interface Problem {
+  /** Reads after "the load balancer on w1". */
+  readonly what: string;
+  /** Absent if another diagnosis has the cause. */
+  readonly next?: NextStep;
+}
+
+function problemOn(spec: ClusterSpec, observed: Observation, name: string): Problem | undefined {
+  const facts = observed.machines[name]?.facts;
+  if (facts === undefined) return undefined;
+  if (!facts.units[NODE_BALANCER_UNIT]?.active) return { what: 'is not running' };
+  const backends = facts.endpoint?.nodeBackends;
+  if (backends === undefined) {
+    const restart = onMachine(name, 'systemctl', 'restart', NODE_BALANCER_UNIT);
+    return { what: 'does not respond', next: repairWith(restart, 'restarts it') };
+  }
+  const listed = facts.endpoint?.nodeServers ?? {};
+  const missing = controlPlanes(spec).filter(({ name, address }) => listed[name] !== address);
+  if (missing.length > 0) {
+    const what = `has a stale list, without ${missing.map(({ name, address }) => `${name} at ${address}`).join(', ')}`;
+    return { what, next: repairWithUp('updates the list') };
+  }
+  const unused = observed.apiServers
+    .filter(({ machine, ready }) => ready && backends[machine]?.startsWith('UP') === false)
+    .map(({ machine }) => machine);
+  if (unused.length === 0) return undefined;
+  if (!unused.some((server) => backends[server]?.startsWith('DOWN')))
+    return { what: `has drained ${unused.join(', ')}`, next: repairWithUp('finishes the interrupted change') };
+  const log = onMachine(name, 'journalctl', '-u', NODE_BALANCER_UNIT, '-n', '20');
+  return {
+    what: `cannot use the ready API server of ${unused.join(', ')}`,
+    next: inspectWith(log, 'shows why its checks fail, such as a firewall that blocks port 6443'),
+  };
+}
+
+/** Nodes with the same problem share one entry. */
+function problemsOf(spec: ClusterSpec, observed: Observation): readonly Problem[] {
+  const groups = new Map<string, Problem & { readonly nodes: string[] }>();
+  for (const { name } of spec.loadBalancer.nodeLocal ? spec.machines.filter(isNode) : []) {
+    const problem = problemOn(spec, observed, name);
+    if (problem === undefined) continue;
+    const group = groups.get(problem.what) ?? { ...problem, nodes: [] };
+    group.nodes.push(name);
+    groups.set(problem.what, group);
+  }
+  return [...groups.values()].map(({ what, next, nodes }) => ({
+    what: `the load balancer on ${abbreviateNames(nodes)} ${what}`,
+    next,
+  }));
+}
+
+export const nodeBalancersWork: Condition = {
+  id: 'node-balancers',
+  title: "every node's load balancer sees every ready API server",
+  appliesTo: ({ loadBalancer }) => loadBalancer.nodeLocal === true,
+  check: (spec, observed) => {
+    const problems = problemsOf(spec, observed).map(({ what }) => what);
+    return requireAllMachines(spec.machines.filter(isNode), observed, expectNoProblems(problems, 'all up'));
+  },
+};
+
+export const endpointRecordsMatch: Condition = {
+  id: 'endpoint-records',
+  title: "the endpoint's name resolves to the control planes",
+  // Only the owner can change DNS, so no run waits for it.
+  isAboutPast: true,
+  appliesTo: ({ endpoint }) => endpoint.isRoundRobin === true,
+  check: (spec, { endpoint }) => {
+    if (endpoint === undefined) return unknown(NOT_CHECKED);
+    const { host } = spec.endpoint;
+    const all = controlPlanes(spec)
+      .map(({ address }) => address)
+      .join(', ');
+    if (endpoint.records === undefined)
+      return failed(`${host} does not resolve on this host; it needs A records for ${all}`);
+    const { missing, stale } = endpoint.records;
+    const changes = [
+      ...missing.map((address) => `add the record ${host}. A ${address}`),
+      ...stale.map((address) => `delete the record ${host}. A ${address}`),
+    ];
+    return expectNoProblems(changes, host);
+  },
+};
+
+export function brokenApiPaths(spec: ClusterSpec, observed: Observation): readonly Situation[] {
+  const id = 'load-balancer-trouble';
+  const ofNodes = problemsOf(spec, observed).flatMap(({ what, next }): Situation[] =>
+    next === undefined ? [] : [{ id, title: 'a node cannot use every API server', found: [what], ...next }],
+  );
+  const records = spec.endpoint.isRoundRobin && endpointRecordsMatch.check(spec, observed);
+  if (records?.state !== 'failed') return ofNodes;
+  const next = inspectWith(`getent ahostsv4 ${spec.endpoint.host}`, 'shows the records; correct them in your DNS zone');
+  const found = [records.detail, 'nodes do not depend on these records'];
+  return [...ofNodes, { id, title: "the endpoint's DNS records do not match the control planes", found, ...next }];
+}
