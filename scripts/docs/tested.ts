@@ -57,6 +57,13 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     never: "adopted: cri-dockerd, joins with external etcd, copies of a load balancer's static pods",
   },
   '`machine replace`': { local: 'clusters/settings', adopted: 'adopt/joins adopt/restore' },
+  'node-local load balancers': {
+    local: 'clusters/node-local',
+    ssh: 'clusters/subnets',
+    adopted: NO,
+    never: 'more than five nodes; a minor upgrade; a node that was joined by hand',
+  },
+  'several subnets without a load balancer': { local: NO, ssh: 'clusters/subnets', adopted: NO },
   'a changed endpoint': {
     local: 'change/endpoint',
     ssh: SSH,

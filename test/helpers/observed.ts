@@ -319,12 +319,19 @@ function factsOf(
     ),
     certificates: certificatesOf(files, material.cas.ca.certificate),
     backends: asksApiServers ? Object.fromEntries(controlPlanes(spec).map(({ name }) => [name, 'UP'])) : {},
+    ...(spec.loadBalancer.nodeLocal && isNode(machine) ? { endpoint: nodeBalancerFacts(spec) } : {}),
     hasEtcdData: isMember,
     running: [...(isMember ? ['etcd'] : []), ...(machine.role === 'control-plane' ? ['kube-apiserver'] : [])],
     ...(machine.role === 'control-plane'
       ? { startedMs: { 'kube-controller-manager': now - 60_000, 'kube-scheduler': now - 60_000 } }
       : {}),
   };
+}
+
+function nodeBalancerFacts(spec: ClusterSpec): MachineFacts['endpoint'] {
+  const nodeBackends = Object.fromEntries(controlPlanes(spec).map(({ name }) => [name, 'UP']));
+  const nodeServers = Object.fromEntries(controlPlanes(spec).map(({ name, address }) => [name, address]));
+  return { servers: {}, served: [], pending: {}, nodeBackends, nodeServers };
 }
 
 function stateOf({ content, mode }: FileContent, now: number) {

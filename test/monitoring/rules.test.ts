@@ -66,7 +66,11 @@ describe('alert rules', () => {
   });
 
   it('fire when they should, say what is the matter, and stay quiet else', async () => {
-    const files = Object.entries(ruleTestFiles(makeSpec({ overrides: { networking: ciliumNetworking() } })));
+    const files = Object.entries(
+      ruleTestFiles(
+        makeSpec({ overrides: { networking: ciliumNetworking(), loadBalancer: { type: 'haproxy', nodeLocal: true } } }),
+      ),
+    );
     for (const [name, content] of files) writeFileSync(join(scratch, name), toYaml(content));
     const tests = files.map(([name]) => join(scratch, name)).filter((path) => path.endsWith('.test.yaml'));
     expect(await promtoolSays('test', 'rules', ...tests)).toBe('ok');

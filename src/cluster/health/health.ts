@@ -240,9 +240,11 @@ const oneVipHolder: Condition = {
 const endpointAnswers: Condition = {
   id: 'endpoint',
   title: 'the endpoint answers',
-  check: (spec, { endpoint }) => {
+  check: (spec, { endpoint, apiServers }) => {
     if (!endpoint) return failed('no reachable control plane has an API server');
-    return endpoint.ready ? ok(spec.endpoint.url) : failed(`${spec.endpoint.url}: ${endpoint.detail ?? 'no answer'}`);
+    if (endpoint.ready) return ok(spec.endpoint.isRoundRobin ? "at a control plane's address" : spec.endpoint.url);
+    const spared = spec.loadBalancer.nodeLocal && apiServers.some(({ ready }) => ready) ? '; nodes do not use it' : '';
+    return failed(`${spec.endpoint.url}: ${endpoint.detail ?? 'no answer'}${spared}`);
   },
 };
 

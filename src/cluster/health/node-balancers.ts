@@ -12,7 +12,7 @@ import {
   requireAllMachines,
   unknown,
 } from './condition.ts';
-import type { Situation } from './situations.ts';
+import type { Finding } from './layers/fold.ts';
 
 interface Problem {
   /** Reads after "the load balancer on w1". */
@@ -49,9 +49,12 @@ function problemOn(spec: ClusterSpec, observed: Observation, name: string): Prob
   };
 }
 
-/** Nodes with the same problem share one entry. */
-function problemsOf(spec: ClusterSpec, observed: Observation): readonly Problem[] {
-  const groups = new Map<string, Problem & { readonly nodes: string[] }>();
+interface SharedProblem extends Problem {
+  readonly nodes: string[];
+}
+
+function problemsOf(spec: ClusterSpec, observed: Observation): readonly SharedProblem[] {
+  const groups = new Map<string, SharedProblem>();
   for (const { name } of spec.loadBalancer.nodeLocal ? spec.machines.filter(isNode) : []) {
     const problem = problemOn(spec, observed, name);
     if (problem === undefined) continue;
@@ -62,6 +65,7 @@ function problemsOf(spec: ClusterSpec, observed: Observation): readonly Problem[
   return [...groups.values()].map(({ what, next, nodes }) => ({
     what: `the load balancer on ${abbreviateNames(nodes)} ${what}`,
     next,
+    nodes,
   }));
 }
 
@@ -98,10 +102,24 @@ export const endpointRecordsMatch: Condition = {
   },
 };
 
-export function brokenApiPaths(spec: ClusterSpec, observed: Observation): readonly Situation[] {
+export function brokenApiPaths(spec: ClusterSpec, observed: Observation): readonly Finding[] {
   const id = 'load-balancer-trouble';
-  const ofNodes = problemsOf(spec, observed).flatMap(({ what, next }): Situation[] =>
-    next === undefined ? [] : [{ id, title: 'a node cannot use every API server', found: [what], ...next }],
+  const hasServer = (name: string): boolean =>
+    Object.values(observed.machines[name]?.facts?.endpoint?.nodeBackends ?? {}).some((state) => state.startsWith('UP'));
+  const ofNodes = problemsOf(spec, observed).flatMap(({ what, next, nodes }): Finding[] =>
+    next === undefined
+      ? []
+      : [
+          {
+            id,
+            title: 'a node cannot use every API server',
+            found: [what],
+            layer: 'kubelet',
+            on: nodes,
+            isContained: nodes.every(hasServer),
+            ...next,
+          },
+        ],
   );
   const records = spec.endpoint.isRoundRobin && endpointRecordsMatch.check(spec, observed);
   if (records?.state !== 'failed') return ofNodes;

@@ -11,7 +11,6 @@ import { maxConnections } from '../balancing.ts';
 import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
 import { textFile } from '../file.ts';
 import { NODE_BALANCER_CONFIG_PATH, NODE_BALANCER_SOCKET } from '../paths.ts';
-import { scaleTimeoutFor } from '../slow-machines.ts';
 import { CHECK_CONFIG, globalSection, hasOneServer, httpCheck, tlsCheck } from './haproxy.ts';
 
 export const NODE_BALANCER_UNIT = 'quorate-node-balancer.service';
@@ -48,13 +47,12 @@ export const nodeBalancer: Component = {
 /** At most 100 checks a second reach an API server. In steps, so that a join rarely changes the other nodes. */
 export function checkIntervalMs(spec: ClusterSpec): number {
   const nodes = controlPlanes(spec).length + machinesOf(spec, 'worker').length;
-  const intervalMs = nodes <= 200 ? 2_000 : Math.ceil(nodes / 500) * 5_000;
-  return hasOneServer(spec) ? Math.max(10_000, intervalMs) : intervalMs;
+  return nodes <= 200 ? 2_000 : Math.ceil(nodes / 500) * 5_000;
 }
 
 /** The longest time for which a node stays connected to an API server that hangs, or has lost etcd or its power. */
 export function nodeBalancerFailoverMs(spec: ClusterSpec): number {
-  return scaleTimeoutFor(spec, checkIntervalMs(spec) + 2 * TIMEOUT_MS + RECHECK_MS);
+  return checkIntervalMs(spec) + 2 * TIMEOUT_MS + RECHECK_MS;
 }
 
 /** HAProxy's names of all servers that do not lead to this control plane alone. */
@@ -71,17 +69,19 @@ function serversInOrder(spec: ClusterSpec, { name }: MachineSpec): readonly Mach
 }
 
 export function nodeBalancerConfig({ spec, whole, machine, facts }: NodeInput): string {
-  const time = (ms: number): string => `${scaleTimeoutFor(spec, ms)}ms`;
   // On each line, because HAProxy 2.6 ignores it in default-server.
-  const timeout = `tcp-ut ${time(UNACKNOWLEDGED_MS)}`;
+  const timeout = `tcp-ut ${UNACKNOWLEDGED_MS}ms`;
   const servers = serversInOrder(whole, machine).map(
     ({ name, address }) => `${name} ${hostPort(address, API_SERVER_PORT)} ${timeout}`,
   );
   // With its own API server, a control plane does not notice the loss of another one.
   const preference = machine.role === 'control-plane' ? ' weight 256' : '';
+  const intervalMs = checkIntervalMs(whole);
   const isNamed = spec.endpoint.vip === undefined;
-  // The clients of the only API server have nowhere else to go.
-  const cuts = hasOneServer(whole) ? '' : ' on-marked-down shutdown-sessions on-marked-up shutdown-backup-sessions';
+  // The clients of the only API server have nowhere else to go, so a check may take its whole, longer interval.
+  const checks = hasOneServer(whole)
+    ? `inter ${5 * intervalMs}ms downinter ${intervalMs}ms`
+    : `inter ${intervalMs}ms on-marked-down shutdown-sessions on-marked-up shutdown-backup-sessions`;
   return `${globalSection(NODE_BALANCER_SOCKET, Math.min(MAX_CONNECTIONS, maxConnections(facts.nofileHard)))}    nbthread 1
     # After a reload the old process checks nothing, so it must not keep its connections.
     hard-stop-after 30s
@@ -92,9 +92,8 @@ listen kube-apiserver
     log global
     option dontlognull
     balance roundrobin
-    timeout connect ${time(TIMEOUT_MS)}
-    timeout check ${time(TIMEOUT_MS)}
-    retries ${servers.length}
+    timeout connect ${TIMEOUT_MS}ms
+${hasOneServer(whole) ? '' : `    timeout check ${TIMEOUT_MS}ms\n`}    retries ${servers.length}
     option redispatch 1
     timeout client 24h
     timeout server 24h
@@ -110,7 +109,7 @@ ${servers.map((server) => `    server ${UNCHECKED}${server} backup`).join('\n')}
 
     # A server that shuts down finishes its requests, and sends its clients away itself.
 ${httpCheck(spec, '/readyz?exclude=shutdown')}
-    default-server ${tlsCheck(spec, facts)} inter ${time(checkIntervalMs(whole))} fastinter ${time(RECHECK_MS)} fall 2 rise 3${cuts}
+    default-server ${tlsCheck(spec, facts)} fastinter ${RECHECK_MS}ms fall 2 rise 3 ${checks}
 ${servers.map((server, index) => `    server ${server}${index === 0 ? preference : ''}`).join('\n')}
 `;
 }

@@ -16,6 +16,9 @@ if [ ! -e $policy ] || grep -q 'quorate: nothing starts' $policy; then
   printf '#!/bin/sh\n# quorate: nothing starts while packages are installed\nexit 101\n' > $policy
   chmod 755 $policy
 fi
+# The owner may run an HAProxy that is not from the package, beside the node-local one.
+owners=
+! systemctl is-active --quiet haproxy.service || owners=haproxy
 # shellcheck disable=SC2086 # a list
 if [ "$mode" = fetch ]; then
   apt update || true
@@ -27,5 +30,5 @@ else
 fi
 # quorate enables the services after it has configured them.
 for package in $packages; do
-  case $package in haproxy|nginx|keepalived) systemctl disable --quiet "$package.service" ;; esac
+  case $package in "$owners") ;; haproxy|nginx|keepalived) systemctl disable --quiet "$package.service" ;; esac
 done

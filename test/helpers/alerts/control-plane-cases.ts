@@ -96,12 +96,16 @@ export const LOAD_BALANCER_CASES: readonly AlertCase[] = [
   },
   {
     alert: 'NodeBalancerDegraded',
-    when: { ...usableServers('cp1', turns(3, 3)), ...usableServers('cp2', turns(3, 2)) },
+    when: usableServers('cp2', turns(3, 2)),
     firesAt: '4m',
     fires: [
       { labels: node('cp2'), summary: 'The load balancer of node cp2 reaches fewer API servers than other nodes do' },
     ],
-    quietWhen: { ...usableServers('cp1', turns(3, 2)), ...usableServers('cp2', turns(3, 2)) },
+    quietWhen: {
+      ...usableServers('cp3', turns(3, 2)),
+      ...usableServers('cp1', turns(3, 2)),
+      ...usableServers('cp2', turns(3, 2)),
+    },
   },
   {
     alert: 'LoadBalancerBackendDown',

@@ -90,6 +90,7 @@ function controlPlane(instance: string): Series {
     ...histogram('apiserver_request_duration_seconds', { ...api, verb: 'GET', subresource: '' }, 0.005, 0.025),
     ...histogram('apiserver_request_duration_seconds', { ...api, verb: 'WATCH', subresource: '' }, 45, 60),
     ...care(instance),
+    [series(MACHINE_METRICS.nodeBalancerServers, { job: JOBS.node, instance })]: always(3),
     [series(MACHINE_METRICS.virtualIpHeld, { job: JOBS.node, instance })]: always(leads),
     [series(MACHINE_METRICS.virtualIpTaken, { job: JOBS.node, instance })]: always(leads),
   };

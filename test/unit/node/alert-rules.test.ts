@@ -15,7 +15,9 @@ import { ciliumNetworking, makeSpec } from '../../helpers/spec.ts';
 import { ROOT } from '../repo/sources.ts';
 
 /** It has all alerts. */
-const spec = makeSpec({ overrides: { networking: ciliumNetworking() } });
+const spec = makeSpec({
+  overrides: { networking: ciliumNetworking(), loadBalancer: { type: 'haproxy', nodeLocal: true } },
+});
 const alerts = alertsOf(spec);
 const names = alerts.map(({ alert }) => alert);
 
