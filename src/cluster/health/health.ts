@@ -8,7 +8,7 @@ import { isUnitUnread, type UnitState } from '../../node/facts.ts';
 import { daysLeftByPath, describeExpiry } from '../../pki/inspect.ts';
 import { RENEW_BELOW_DAYS } from '../../pki/problems.ts';
 import { cronPeriodMs } from '../../spec/cron.ts';
-import { type ClusterSpec, controlPlanes, etcdMachines, isNode, loadBalancers } from '../../spec/types.ts';
+import { type ClusterSpec, controlPlanes, etcdMachines, isNode } from '../../spec/types.ts';
 import { adviceFor } from '../advice.ts';
 import { listedAddonsRun } from '../charts/condition.ts';
 import { COMPONENT_LEASES } from '../kube/read.ts';
@@ -35,6 +35,7 @@ import {
 import { controlPlanePods } from './control-plane-pods.ts';
 import { diagnosisFor } from './diagnosis.ts';
 import { diskSpaceAvailable } from './disks.ts';
+import { backendsUp, endpointAnswers, oneVipHolder } from './endpoint.ts';
 import { failoverWorks } from './failover.ts';
 import { noSplitBrain } from './history.ts';
 import { JOB_CONDITIONS } from './jobs.ts';
@@ -221,47 +222,6 @@ const apiServersReady: Condition = {
       .map(({ machine, detail }) => `${machine}: ${detail ?? 'not ready'}`);
     if (apiServers.length === 0) return unknown(NOT_CHECKED);
     return expectNoProblems(problems, `${apiServers.length} of ${apiServers.length}`);
-  },
-};
-
-const oneVipHolder: Condition = {
-  id: 'vip',
-  title: 'exactly one machine holds the virtual IP',
-  check: (spec, observed) => {
-    const [{ endpoint, loadBalancer }, { vipHolders }] = [spec, observed];
-    if (endpoint.vip === undefined || loadBalancer.type === 'external')
-      return notApplicable('quorate manages no virtual IP');
-    if (vipHolders.length === 1)
-      return requireAllMachines(loadBalancers(spec), observed, ok(`${vipHolders[0]} holds ${endpoint.vip}`));
-    return failed(vipHolders.length === 0 ? `no machine holds ${endpoint.vip}` : `${vipHolders.join(' and ')} hold it`);
-  },
-};
-
-const endpointAnswers: Condition = {
-  id: 'endpoint',
-  title: 'the endpoint answers',
-  check: (spec, { endpoint, apiServers }) => {
-    if (!endpoint) return failed('no reachable control plane has an API server');
-    if (endpoint.ready) return ok(spec.endpoint.isRoundRobin ? "at a control plane's address" : spec.endpoint.url);
-    const spared = spec.loadBalancer.nodeLocal && apiServers.some(({ ready }) => ready) ? '; nodes do not use it' : '';
-    return failed(`${spec.endpoint.url}: ${endpoint.detail ?? 'no answer'}${spared}`);
-  },
-};
-
-const backendsUp: Condition = {
-  id: 'backends',
-  title: 'every load balancer sees every API server',
-  check: (spec, observed) => {
-    if (spec.endpoint.isRoundRobin) return notApplicable('the endpoint has no load balancer');
-    if (spec.loadBalancer.type === 'external') return notApplicable('the load balancer is external');
-    if (spec.loadBalancer.type === 'nginx') return notApplicable('NGINX has no active health checks');
-    const problems = loadBalancers(spec).flatMap(({ name }) => {
-      const facts = observed.machines[name]?.facts;
-      if (!facts) return [];
-      const down = controlPlanes(spec).filter((backend) => !facts.backends[backend.name]?.startsWith('UP'));
-      return down.map((backend) => `${name} sees ${backend.name} as ${facts.backends[backend.name] ?? 'unknown'}`);
-    });
-    return requireAllMachines(loadBalancers(spec), observed, expectNoProblems(problems, 'all up'));
   },
 };
 

@@ -1,0 +1,44 @@
+// The endpoint, and the load balancers that serve it.
+import { controlPlanes, loadBalancers } from '../../spec/types.ts';
+import { type Condition, expectNoProblems, failed, notApplicable, ok, requireAllMachines } from './condition.ts';
+
+export const oneVipHolder: Condition = {
+  id: 'vip',
+  title: 'exactly one machine holds the virtual IP',
+  check: (spec, observed) => {
+    const [{ endpoint, loadBalancer }, { vipHolders }] = [spec, observed];
+    if (endpoint.vip === undefined || loadBalancer.type === 'external')
+      return notApplicable('quorate manages no virtual IP');
+    if (vipHolders.length === 1)
+      return requireAllMachines(loadBalancers(spec), observed, ok(`${vipHolders[0]} holds ${endpoint.vip}`));
+    return failed(vipHolders.length === 0 ? `no machine holds ${endpoint.vip}` : `${vipHolders.join(' and ')} hold it`);
+  },
+};
+
+export const endpointAnswers: Condition = {
+  id: 'endpoint',
+  title: 'the endpoint answers',
+  check: (spec, { endpoint, apiServers }) => {
+    if (!endpoint) return failed('no reachable control plane has an API server');
+    if (endpoint.ready) return ok(spec.endpoint.isRoundRobin ? "at a control plane's address" : spec.endpoint.url);
+    const spared = spec.loadBalancer.nodeLocal && apiServers.some(({ ready }) => ready) ? '; nodes do not use it' : '';
+    return failed(`${spec.endpoint.url}: ${endpoint.detail ?? 'no answer'}${spared}`);
+  },
+};
+
+export const backendsUp: Condition = {
+  id: 'backends',
+  title: 'every load balancer sees every API server',
+  check: (spec, observed) => {
+    if (spec.endpoint.isRoundRobin) return notApplicable('the endpoint has no load balancer');
+    if (spec.loadBalancer.type === 'external') return notApplicable('the load balancer is external');
+    if (spec.loadBalancer.type === 'nginx') return notApplicable('NGINX has no active health checks');
+    const problems = loadBalancers(spec).flatMap(({ name }) => {
+      const facts = observed.machines[name]?.facts;
+      if (!facts) return [];
+      const down = controlPlanes(spec).filter((backend) => !facts.backends[backend.name]?.startsWith('UP'));
+      return down.map((backend) => `${name} sees ${backend.name} as ${facts.backends[backend.name] ?? 'unknown'}`);
+    });
+    return requireAllMachines(loadBalancers(spec), observed, expectNoProblems(problems, 'all up'));
+  },
+};
