@@ -65,7 +65,7 @@ export function isRetryUnsupported(spec: ClusterSpec, machine: MachineSpec, fact
   return tables !== undefined && ![...tables, ...alteredTables].includes(TABLE);
 }
 
-/** From the fifth SYN on the entry lasts longer, or an endpoint that needs more than a second would never be reached. */
+/** From the fifth SYN on the entry lasts longer, or a slow endpoint would never be reached. */
 export function retryRules(spec: Pick<ClusterSpec, 'kubeProxy'>): string {
   const timeout = (name: string, seconds: number) => `    ct timeout ${name} {
         protocol tcp

@@ -11,7 +11,7 @@ import { until } from '../wait.ts';
 import { NAMESPACE } from './applications.ts';
 import type { Attempt, Clients } from './clients.ts';
 
-/** Attempts that start in this time after the loss are counted. Kubernetes' defaults need less to drop the endpoints. */
+/** Attempts are counted for this long after the loss. Kubernetes drops the endpoints sooner. */
 const WINDOW_MS = 70_000;
 /** Longer than any attempt. */
 const SETTLE_MS = 21_000;
