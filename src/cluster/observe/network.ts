@@ -95,14 +95,16 @@ export function readyNodes(spec: ClusterSpec, { kube, machines }: Observation): 
   return spec.machines.filter((one) => isNode(one) && ready.has(one.name) && machines[one.name]?.facts !== undefined);
 }
 
-/** CoreDNS pods, ready or not: a crashing pod still has a network. */
+/** One CoreDNS pod of each node, ready or not: a crashing pod still has a network. */
 async function readDnsPods(kube: KubeClient): Promise<readonly DnsPod[]> {
   const pods = await kube.list('Pod', { namespace: 'kube-system', labelSelector: 'k8s-app=kube-dns' });
+  const seen = new Set<string>();
   return pods.items.flatMap((pod) => {
     const { metadata, spec, status } = pod;
     const isThere = status?.phase === 'Running' && metadata?.deletionTimestamp === undefined;
     const node = spec?.nodeName;
-    if (!isThere || !node || !status?.podIP) return [];
+    if (!isThere || !node || !status?.podIP || seen.has(node)) return [];
+    seen.add(node);
     return (status.podIPs ?? [{ ip: status.podIP }]).map(({ ip }) => ({ node, ip, isReady: isReady(pod) }));
   });
 }

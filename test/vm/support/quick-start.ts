@@ -11,8 +11,8 @@ import { startVm, type Vm } from './vm.ts';
 import { busyboxArchive, expectWeb, type Kubectl, startWeb } from './web.ts';
 
 const README = shellLines(section(page('README.md'), 'Quick start')).map((line) => line.replace(/\s+#.*/, ''));
-/** The dashboard does not end, and one machine has no quorum while it is off. The first and last have own tests. */
-export const TYPED = README.filter((line) => !/dashboard|still-up|make (up|down)/.test(line));
+/** The dashboard does not end, and one machine has nothing to fail over to. The first and last have own tests. */
+export const TYPED = README.filter((line) => !/dashboard|still-up|hello|worker1|curl|make (up|down)/.test(line));
 const HEALTHY = 'cluster demo is healthy';
 
 interface Laptop {
