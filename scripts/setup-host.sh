@@ -13,6 +13,7 @@ nft                  nftables
 nsenter              util-linux
 modprobe             kmod
 age                  age
+curl                 curl
 gcc                  gcc
 /usr/include/stdio.h libc6-dev
 /usr/include/seccomp.h libseccomp-dev

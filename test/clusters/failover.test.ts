@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { renderColumns } from '../../bench/report.ts';
+import type { Findings } from '../../src/assess/findings.ts';
 import { openFleet } from '../../src/change/open-cluster.ts';
 import { isReady } from '../../src/cluster/kube/pods.ts';
 import { silentContext } from '../../src/core/context.ts';
@@ -14,7 +15,7 @@ import { mustRun, quorate } from '../support/cli.ts';
 import { deployApplications, NAMESPACE, podsOf } from '../support/dead-worker/applications.ts';
 import { type Clients, startClients } from '../support/dead-worker/clients.ts';
 import { measurePowerLoss } from '../support/dead-worker/power-loss.ts';
-import { awaitDatabase } from '../support/postgres.ts';
+import { awaitDatabase, OPERATOR_NAMESPACE } from '../support/postgres.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 import { postgresImages } from '../support/upstream/postgres-images.ts';
 
@@ -96,4 +97,37 @@ it('has the retry rules after the reboot, and up restores them after a flush', a
   await run('up', '--yes');
   expect(await admin.run('worker1', RETRY_TABLE)).toContain('first_attempts');
   expect((await run('plan')).stdout).toContain('nothing to change');
+});
+
+it('fails over with the first fix of assess, a second operator', async () => {
+  const { kubectl } = admin;
+  const primary = await awaitDatabase(admin, NAMESPACE);
+  const node = await kubectl('-n', NAMESPACE, 'get', 'pod', primary, '-o', 'jsonpath={.spec.nodeName}');
+  const other = WORKERS.filter((name) => name !== node);
+  const operator = (...args: readonly string[]) =>
+    kubectl('-n', OPERATOR_NAMESPACE, ...args, 'deployment/cnpg-controller-manager');
+  const assess = async () => {
+    await operator('rollout', 'status');
+    const { stdout } = await quorate(['assess', '--lose', `node=${node}`, '-o', 'json', '-f', FILE]);
+    const { fixes, applications } = JSON.parse(stdout) as Findings;
+    const { outcome, seconds } = applications.find(({ name }) => name === 'shop/db-rw')?.weakest ?? {};
+    process.stdout.write(
+      `predicted: ${outcome}, ${seconds?.min} to ${seconds?.max} s; fixes: ${fixes.map(({ id }) => id)}\n`,
+    );
+    return { outcome, patch: fixes[0]?.patch };
+  };
+  await kubectl('-n', NAMESPACE, 'delete', 'deployment/single', 'statefulset/member');
+  await kubectl('cordon', ...other);
+  await operator('rollout', 'restart');
+  await operator('rollout', 'status');
+  await kubectl('uncordon', ...other);
+  const { patch } = await assess();
+  expect(patch?.target.namespace).toBe(OPERATOR_NAMESPACE);
+  await operator('patch', `--type=${patch?.type}`, `--patch=${JSON.stringify(patch?.body)}`);
+  expect((await assess()).outcome).toBe('keeps-serving');
+
+  await run('machine', 'kill', node, '--yes');
+  const offMs = Date.now();
+  const { endMs } = await clients.firstWriteAfter(offMs);
+  process.stdout.write(`measured: ${((endMs - offMs) / 1000).toFixed(1)} s without writes\n`);
 });

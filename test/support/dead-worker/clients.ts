@@ -18,6 +18,8 @@ export interface Attempt {
 
 export interface Clients {
   attempts(): Promise<readonly Attempt[]>;
+  /** Waits for an acknowledged write that started after this time. */
+  firstWriteAfter(ms: number): Promise<Attempt>;
   /** Acknowledged rows that the primary lacks. */
   lostRows(): Promise<readonly Attempt[]>;
   stop(): Promise<void>;
@@ -48,6 +50,11 @@ export async function startClients(admin: Admin, nodeName = 'cp3'): Promise<Clie
   await until('all clients succeed', async () => work(await attempts()) || undefined, { everyMs: 2000 });
   return {
     attempts,
+    firstWriteAfter: (ms) => {
+      const first = async () =>
+        (await attempts()).find(({ kind, isOk, startMs }) => kind === 'write' && isOk && startMs > ms);
+      return until('the database takes writes', first, { everyMs: 5000 });
+    },
     lostRows: async () => {
       const acknowledged = (await attempts()).filter(({ kind, isOk }) => kind === 'write' && isOk);
       const rows = new Set((await query(admin, NAMESPACE, 'select ms from writes')).map(Number));

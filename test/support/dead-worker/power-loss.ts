@@ -32,8 +32,6 @@ export async function measurePowerLoss(admin: Admin, clients: Clients, victim: s
   const since = (ms: number) => (ms - lostMs) / 1000;
   const secondsUntil = (what: string, holds: () => Promise<boolean>) =>
     until(what, async () => ((await holds()) ? since(Date.now()) : undefined), { everyMs: 500 });
-  const firstWrite = async () =>
-    (await clients.attempts()).find(({ kind, isOk, startMs }) => kind === 'write' && isOk && startMs > offMs);
 
   const endpoints = await secondsUntil('its pods have left their Services', async () =>
     (await list<Slice>('/apis/discovery.k8s.io/v1', 'endpointslices'))
@@ -45,7 +43,7 @@ export async function measurePowerLoss(admin: Admin, clients: Clients, victim: s
       (pod) => isReady(pod) && pod.spec?.nodeName !== victim,
     ),
   );
-  const write = await until('the database takes writes', firstWrite, { everyMs: 5000 });
+  const write = await clients.firstWriteAfter(offMs);
   await sleep(Math.max(0, lostMs + WINDOW_MS + SETTLE_MS - Date.now()));
 
   const counted = (await clients.attempts()).filter(({ startMs }) => startMs >= lostMs && startMs < lostMs + WINDOW_MS);
