@@ -27,7 +27,7 @@ export function lastErrorOfUnit(journal: string, hasExited: boolean): string | u
   const runs = [-1, ...ends].map((end, at) => lines.slice(end + 1, ends[at]));
   const messages = (run: readonly string[]) => run.map((line) => line.replace(JOURNAL_PREFIX, ''));
   const own = (run: readonly string[] = []) => messages(run.filter((line) => !bySystemd(line)));
-  if (!hasExited || ends.length === 0) return lastError(own(runs.at(-1)));
+  if (!hasExited || ends.length === 0) return lastingError(own(runs.at(-1)));
   // A start that systemd refuses has no output.
   const run = runs.slice(0, -1).findLast((one) => !one.some((line) => line.includes('repeated too quickly'))) ?? [];
   const found = lastError(own(run));
@@ -36,8 +36,15 @@ export function lastErrorOfUnit(journal: string, hasExited: boolean): string | u
   return (isKilled ? undefined : (found ?? plain)) ?? messages(run.filter(bySystemd)).at(-1);
 }
 
-export function lastErrorOfPod(log: string): string | undefined {
-  return lastError(log.split('\n').map(stripCriPrefix));
+/** The kubelet restarts a container after five minutes at the latest, so older lines are about something else. */
+const POD_LOG_MS = 360_000;
+
+export function lastErrorOfPod(log: string, nowMs: number): string | undefined {
+  const lines = log
+    .split('\n')
+    .filter((line) => nowMs - Date.parse(line.split(' ')[0] ?? '') < POD_LOG_MS)
+    .map(stripCriPrefix);
+  return lines.some((line) => FATAL.test(line)) ? lastError(lines) : lastingError(lines);
 }
 
 /** Why the kubelet does not start a static pod. Such a pod has no log. */
@@ -46,7 +53,25 @@ export function lastErrorAbout(journal: string, pod: string): string | undefined
     line.includes(pod) &&
     /manifest file|config file|syncing pod|MountVolume/.test(line) &&
     !line.includes('CrashLoopBackOff');
-  return lastErrorOfUnit(journal.split('\n').filter(isAbout).join('\n'), false);
+  return lastError(
+    journal
+      .split('\n')
+      .filter(isAbout)
+      .map((line) => line.replace(JOURNAL_PREFIX, '')),
+  );
+}
+
+/** Errors of the system, TLS and the API. Most other lines only report what follows from one of these. */
+const ROOT_CAUSE =
+  /connection refused|no route to|unreachable|i\/o timeout|no such host|x509:|tls:|Unauthorized|forbidden|no space left|too many open files|read-only file|address already in use/;
+const RECENT_ERRORS = 50;
+
+/** For a component that keeps running. Healthy ones log single errors too. */
+function lastingError(lines: readonly string[]): string | undefined {
+  const errors = lines.filter((line) => ERROR.test(line) || WARNING.test(line)).slice(-RECENT_ERRORS);
+  const starts = errors.map((line) => withoutHeader(line).slice(0, 24));
+  const repeated = errors.filter((_, at) => starts.indexOf(starts[at] ?? '') < at);
+  return lastError(errors.filter((line) => ROOT_CAUSE.test(line))) ?? lastError(repeated);
 }
 
 function lastError(lines: readonly string[]): string | undefined {
@@ -61,11 +86,17 @@ function lastError(lines: readonly string[]): string | undefined {
   return undefined;
 }
 
-function withoutHeader(line: string): string {
+/** The message of a log line, without time, level and source. */
+export function withoutHeader(line: string): string {
   const { msg, error, err = error } = (line.startsWith('{') ? (parseJson(line) ?? {}) : {}) as Record<string, unknown>;
   if (typeof msg === 'string') return typeof err === 'string' ? `${msg}: ${err}` : msg;
   return line
     .replace(/^[EFW]\d{4} [^\]]*\] |^time="[^"]*" level=\w+ msg=/, '')
     .replace(/^"command failed" err="(.*)"$/, '$1')
     .replace(/\\+"/g, '"');
+}
+
+/** Keeps both ends: Go wraps errors, so the cause comes last. */
+export function shortenError(text: string, longest: number): string {
+  return text.length > longest ? `${text.slice(0, longest / 2)}…${text.slice(-longest / 2)}` : text;
 }

@@ -139,6 +139,8 @@ export interface MachineFacts extends CgroupFacts {
   readonly embeddedCas: Readonly<Record<string, string>>;
   /** References in containerd's k8s.io namespace. Empty while containerd is down. */
   readonly images: readonly string[];
+  /** Why containerd did not list its images. */
+  readonly runtimeFault?: 'timeout' | 'error';
   /** Images that the kubelet's garbage collection does not delete. */
   readonly pinnedImages: readonly string[];
   /** nftables tables, such as `inet quorate`. Absent if nft cannot list them. */
@@ -173,7 +175,7 @@ export interface MachineFacts extends CgroupFacts {
   readonly isEtcdDiskAway?: boolean;
   /** `etcd` and `kube-apiserver`, if they run. */
   readonly running: readonly string[];
-  /** When its scheduler, controller-manager, kube-proxy and flanneld started, in epoch ms by its clock. */
+  /** When its control plane components, kube-proxy and flanneld started, in epoch ms by its clock. */
   readonly startedMs?: Readonly<Record<string, number>>;
   /** When a static pod's manifest was last added or removed, in epoch ms. */
   readonly manifestsChangedMs?: number;

@@ -9,7 +9,13 @@ import { isPresent } from '../core/reading.ts';
 import { masked } from '../core/secret-patterns.ts';
 import { escapeControlCharacters } from '../core/terminal/escape.ts';
 import type { Fleet } from '../machines/fleet.ts';
-import { type LogSource, lastErrorAbout, lastErrorOfPod, lastErrorOfUnit } from '../machines/last-error.ts';
+import {
+  type LogSource,
+  lastErrorAbout,
+  lastErrorOfPod,
+  lastErrorOfUnit,
+  shortenError,
+} from '../machines/last-error.ts';
 import { logArguments, STATIC_PODS } from '../machines/log.ts';
 import type { MachineFacts } from '../node/facts.ts';
 import { Collection } from './collection.ts';
@@ -19,7 +25,6 @@ import { learnFromMachine } from './from-machine.ts';
 
 /** A component that rejects a flag prints several hundred lines of usage. */
 const LINES = 1_000;
-const LONGEST = 600;
 const MACHINES_AT_ONCE = 8;
 
 /** A log that cannot be read is a warning. Throws only ABORTED. */
@@ -54,7 +59,8 @@ export async function withLastErrors(
   for (const { what, why } of unread) ctx.emit('warning', { text: `cannot read ${what}: ${why}` });
   return situations.map((situation, index) => {
     const own = logs.find((one) => one.index === index);
-    const lastError = own && quote(own.log, own.facts, (name) => files.get(`${index}/${name}.log`) ?? '');
+    const lastError =
+      own && quote(own.log, own.facts, observed.takenAtMs, (name) => files.get(`${index}/${name}.log`) ?? '');
     const found = situation.found.map((text) =>
       quotesApi(situation) ? masked(text, collection.secrets.find(text)) : text,
     );
@@ -82,17 +88,21 @@ function commandsFor(log: LogSource): Readonly<Record<string, readonly string[]>
   };
 }
 
-function quote(log: LogSource, { units }: MachineFacts, read: (name: string) => string): Situation['lastError'] {
+function quote(
+  log: LogSource,
+  { units }: MachineFacts,
+  nowMs: number,
+  read: (name: string) => string,
+): Situation['lastError'] {
   if ('unit' in log) {
     const hasExited = !units[log.unit]?.active || units[log.unit]?.crashes !== undefined;
     return quoted(log.unit.replace(/\.service$/, ''), lastErrorOfUnit(read('journal'), hasExited));
   }
-  return quoted('kubelet', lastErrorAbout(read('journal'), log.pod)) ?? quoted(log.pod, lastErrorOfPod(read('pod')));
+  return (
+    quoted('kubelet', lastErrorAbout(read('journal'), log.pod)) ?? quoted(log.pod, lastErrorOfPod(read('pod'), nowMs))
+  );
 }
 
-/** Go wraps errors, so the cause is at the end. */
 function quoted(component: string, text: string | undefined): Situation['lastError'] {
-  if (text === undefined) return undefined;
-  const short = text.length > LONGEST ? `${text.slice(0, LONGEST / 2)} … ${text.slice(-LONGEST / 2)}` : text;
-  return { component, text: escapeControlCharacters(short) };
+  return text === undefined ? undefined : { component, text: escapeControlCharacters(shortenError(text, 600)) };
 }

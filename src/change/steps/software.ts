@@ -1,9 +1,12 @@
 import { nodeExporter, requiredArtifacts, withFips } from '../../artifacts/catalog.ts';
 import { forArch } from '../../artifacts/platform.ts';
 import type { Artifact, BinaryArtifact } from '../../artifacts/types.ts';
+import { alteredFiles } from '../../cluster/health/layers/machine.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
+import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
+import { pathsOf } from '../../node/catalogue.ts';
 import { containerd } from '../../node/components/containerd.ts';
 import { etcdFiles } from '../../node/components/etcd-files.ts';
 import { network } from '../../node/components/network.ts';
@@ -45,13 +48,18 @@ export function softwareSteps(spec: ClusterSpec, observed: Observation, machine:
 
 /** A node without a working runtime cannot be drained, so this cannot wait for the roll. Containers keep running. */
 function runtimeRepairSteps(input: FileGroupInput): readonly Step[] {
-  const { spec, machine, facts } = input;
+  const { spec, observed, machine, facts } = input;
   const unit = facts.units['containerd.service'];
   // Another version of the kubelet or etcd needs the order of an upgrade.
   const deleted = missingBinaries(spec, machine, facts).filter(
     ({ name, installPath }) => facts.deletedBinaries?.includes(installPath) && !/^(kube|etcd)/.test(name),
   );
-  const isDown = isNode(machine) && !isUnitUnread(unit) && !unit?.active;
+  const isEdited = alteredFiles(facts, pathsOf(containerd)).length > 0;
+  const isNodeDown =
+    facts.runtimeFault !== undefined ||
+    facts.units['kubelet.service']?.crashes !== undefined ||
+    clusterView(spec, observed).machine(machine.name).node?.ready === false;
+  const isDown = isNode(machine) && !isUnitUnread(unit) && (!unit?.active || (isEdited && isNodeDown));
   return [...binarySteps(spec, machine, facts, deleted), ...(isDown ? componentSteps(input, [containerd]) : [])];
 }
 

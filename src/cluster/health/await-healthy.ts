@@ -33,7 +33,7 @@ const SERVES = ['etcd-quorum', 'etcd-leader', 'endpoint', 'leases'];
 const PRESENT = CURRENT_STATE_CONDITIONS.map(({ id }) => id);
 const REPORTED_ONLY = HEALTH_CONDITIONS.flatMap(({ id, isReportedOnly }) => (isReportedOnly ? id : []));
 /** After a repair, the kubelet retries a sandbox within 15 s, and metrics-server scrapes as often. */
-const CONFIRM_MS = 60_000;
+const CONFIRM_PAUSES_MS = [2_000, 4_000, 8_000, 15_000, 25_000];
 
 /** What is waited for, and how. */
 export interface HealthWaitOptions {
@@ -136,14 +136,15 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
 export async function confirmHealth(ctx: Context, fleet: Fleet, health: Health, mayWait: boolean): Promise<Health> {
   if (health.conditions.some((one) => isFailed(one) && PRESENT.includes(one.id) && !REPORTED_ONLY.includes(one.id)))
     return health;
-  const endMs = Date.now() + (mayWait ? scaled(CONFIRM_MS) : 0);
+  const pauses = mayWait ? [...CONFIRM_PAUSES_MS] : [];
   for (let seen = health.observed; ; seen = await observe(ctx, fleet)) {
     const observed = await inspectCluster(ctx, fleet, seen);
     const conditions = evaluate(HEALTH_CONDITIONS, fleet.spec, observed);
     const failed = conditions.filter((one) => isFailed(one) && PRESENT.includes(one.id));
-    if (failed.length === 0 || Date.now() >= endMs) return { observed, conditions, failed };
+    const pauseMs = pauses.shift();
+    if (failed.length === 0 || pauseMs === undefined) return { observed, conditions, failed };
     if (seen === health.observed) ctx.emit('note', { text: `waiting for: ${describeConditions(failed)}` });
-    await sleep(pauseFor(fleet, 3_000), ctx);
+    await sleep(scaled(pauseMs), ctx);
   }
 }
 

@@ -6,7 +6,7 @@ import type { LogSource } from '../../machines/last-error.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import { adviceFor, ifManaged } from '../advice.ts';
-import { type NextStep, repairWith, repairWithUp } from '../next-step.ts';
+import { inspectWith, type NextStep, onMachine, repairWith, repairWithUp } from '../next-step.ts';
 import { clusterBackups } from '../observe/backup-attempts.ts';
 import type { Observation } from '../observe/observed.ts';
 import { clusterView } from '../view.ts';
@@ -19,12 +19,12 @@ import { lostCredentials } from './layers/credentials.ts';
 import { type Finding, foldByLayer, type Layer } from './layers/fold.ts';
 import { nodesUnderPressure, unreadyNodes } from './layers/kubelet.ts';
 import { failedSandboxes, lostFlannelState } from './layers/pod-network.ts';
-import { brokenServices } from './layers/services.ts';
+import { brokenServices, unresponsiveRuntimes } from './layers/services.ts';
 import { brokenEtcdPods, brokenStaticPods, overriddenManifests } from './layers/static-pods.ts';
 import { brokenApiPaths } from './node-balancers.ts';
 import { lostQuorum, splitEtcd, unfinishedRecovery } from './quorum-situations.ts';
 import { unusableServices } from './service-access.ts';
-import { hasJustStarted } from './starting.ts';
+import { hasJustStarted, isRecent } from './starting.ts';
 import {
   brokenAddons,
   drift,
@@ -115,7 +115,7 @@ function findSituations(spec: ClusterSpec, observed: Observation, known: readonl
     // Starting members does not help if a known cause keeps them down.
     if (lost.some(({ id }) => id !== 'etcd-silent')) return [...lost, ...causes];
     if (causes.length > 0) return causes;
-    const below = apply([brokenServices, overriddenManifests, brokenEtcdPods]);
+    const below = apply([brokenServices, unresponsiveRuntimes, overriddenManifests, brokenEtcdPods]);
     const isExplained = below.some(
       ({ machine, isContained }) => !isContained && etcdMachines(spec).some(({ name }) => name === machine),
     );
@@ -127,6 +127,7 @@ function findSituations(spec: ClusterSpec, observed: Observation, known: readonl
   const rules = [
     observedDeadVoters,
     brokenServices,
+    unresponsiveRuntimes,
     overriddenManifests,
     brokenEtcdPods,
     lostMembers,
@@ -174,6 +175,9 @@ const lostMembers: SituationRule = (spec, observed) =>
       return [stoppedMember(spec, observed, machine.name)];
     const unit = machine.role === 'etcd' ? 'quorate-network.service' : undefined;
     if (!isCorrupt && !isEmpty && hasJustStarted(observed, machine.name, unit)) return [];
+    const startedMs = facts.startedMs?.etcd;
+    if (!isCorrupt && !isEmpty && startedMs !== undefined && !isRecent(observed, startedMs))
+      return [hangingMember(spec, observed, machine)];
     const why = isCorrupt
       ? 'has data that differs from the other members (alarm CORRUPT)'
       : isEmpty
@@ -194,6 +198,23 @@ const lostMembers: SituationRule = (spec, observed) =>
       },
     ];
   });
+
+/** Damaged data makes etcd exit. A member that stays up may be defragmenting, or waiting for its disk. */
+function hangingMember(spec: ClusterSpec, observed: Observation, machine: MachineSpec): Situation {
+  const { name, role } = machine;
+  const { command } = ifManaged(spec, role, adviceFor(spec).replaceMember(name));
+  return {
+    id: 'etcd-member-lost',
+    layer: 'static-pods',
+    title: `etcd hangs on ${name}`,
+    found: ['its process runs and has its data, but does not respond'],
+    ...memberLog(observed, machine),
+    ...inspectWith(
+      onMachine(name, 'ps', '-C', 'etcd', '-o', 'pid,stat,pcpu,rss,etime'),
+      `shows whether it is busy, waits for its disk (D) or is stopped (T); if a restart does not help: ${command}`,
+    ),
+  };
+}
 
 function memberLog({ machines }: Observation, { name }: MachineSpec): Pick<Situation, 'machine' | 'log'> {
   const unit = machines[name]?.facts?.layout.components.etcd?.unit;

@@ -2,6 +2,7 @@
 
 import { hasCode } from '../../core/errors.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
+import { shortenError, withoutHeader } from '../../machines/last-error.ts';
 import { MANAGED_SELECTOR } from './addons.ts';
 import type { CoreV1Event, V1ContainerStatus, V1Pod } from './api-types.ts';
 import type { KubeClient } from './client.ts';
@@ -132,7 +133,9 @@ export async function podNotReadyReason(kube: KubeClient, pod: V1Pod): Promise<s
   if (container !== undefined && hasRun(container)) {
     const said = await lastWords(kube, pod, container);
     const how = waiting?.reason ?? (container.state?.running ? 'not ready' : 'terminated');
-    return said === undefined ? `${how}${exitOf(container)}` : `${how}: ${said}`;
+    return said === undefined
+      ? `${how}${exitOf(container)}`
+      : `${how}: ${said.startsWith('{') ? withoutHeader(said) : said}`;
   }
   if (waiting?.message) return `${waiting.reason}: ${waiting.message}`;
   const warning = await lastWarning(kube, 'Pod', metadata);
@@ -226,5 +229,5 @@ function startingSince(pods: readonly V1Pod[]): number | undefined {
 /** Masked, and safe to print. */
 export function oneLine(text: string): string {
   const line = escapeControlCharacters(maskMessage(text).replace(/\s+/g, ' ').trim());
-  return line.length > LONGEST ? `${line.slice(0, LONGEST)}…` : line;
+  return shortenError(line, LONGEST);
 }

@@ -151,6 +151,8 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     ...(facts['manifests-changed'] ? { manifestsChangedMs: Math.round(number('manifests-changed') * 1000) } : {}),
     certificates: { ...certificateFiles(of('certificate')), ...decoded(of('pem')) },
     embeddedCas: decoded(of('authority')),
+    // 124 is the exit code of timeout(1).
+    ...(lines('ctr-exit').length > 0 && { runtimeFault: lines('ctr-exit')[0] === '124' ? 'timeout' : 'error' }),
     images: lines('image'),
     pinnedImages: lines('pinned'),
     ...parseBinaries(of('binaries')[0]?.[0] ?? '', lines('deleted')),
@@ -287,7 +289,8 @@ const CRASH_LOOP = 3;
 function startOf(values: Readonly<Record<string, string>>, nowMs: number): Pick<UnitState, 'crashes' | 'isQueued'> {
   const { ActiveState: state, NRestarts, Job } = values;
   const isNew = state === 'active' && nowMs - parseTimestamp(values.ActiveEnterTimestamp) < scaled(STABLE_MS);
-  if (Number(NRestarts) >= CRASH_LOOP && (isNew || state === 'activating')) return { crashes: Number(NRestarts) };
+  if (Number(NRestarts) >= CRASH_LOOP && (isNew || state === 'activating' || state === 'deactivating'))
+    return { crashes: Number(NRestarts) };
   return Job && state !== 'active' ? { isQueued: true } : {};
 }
 

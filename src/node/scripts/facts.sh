@@ -89,7 +89,9 @@ is_etcd_disk_away && fact etcd-disk away
 for file in /proc/[0-9]*/comm; do
   read -r program < "$file"
   case $program in
-    etcd | kube-apiserver) printf 'running\t%s\n' "$program" ;;
+    etcd | kube-apiserver)
+      printf 'running\t%s\n' "$program"
+      [ "${file%comm}ns/net" -ef /proc/self/ns/net ] && started "$program" "${file%comm}stat" ;;
     kube-scheduler) started kube-scheduler "${file%comm}stat" ;;
     # Containers on the machine may run processes with the same names.
     kube-proxy | flanneld) [ "${file%comm}ns/net" -ef /proc/self/ns/net ] && started "$program" "${file%comm}stat" ;;
@@ -181,7 +183,8 @@ for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 
   echo @unit
   show_units "$@"
   [ -S /run/containerd/containerd.sock ] && command -v ctr >/dev/null && echo @image &&
-    timeout $((10 * TIME_FACTOR)) ctr -n k8s.io images ls -q 2>/dev/null && echo @pinned &&
+    { timeout $((10 * TIME_FACTOR)) ctr -n k8s.io images ls -q 2>/dev/null || { printf '@ctr-exit\n%s\n' $?; false; }; } &&
+    echo @pinned &&
     timeout $((10 * TIME_FACTOR)) ctr -n k8s.io images ls -q "labels.\"$PINNED_LABEL\"==pinned" 2>/dev/null
   [ -S "$HAPROXY_STATS_SOCKET" ] && command -v socat >/dev/null && echo @haproxy &&
     echo 'show stat' | timeout $((3 * TIME_FACTOR)) socat -t $((2 * TIME_FACTOR)) stdio "$HAPROXY_STATS_SOCKET" 2>/dev/null
@@ -204,7 +207,7 @@ for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 
   kind == "route" && $2 == "via" && $5 == "flannel.1" { print "flannel-route\t" $1 }
   kind == "route" && $2 == "dev" && $3 ~ /^veth/ { print "pod-address\t" $1 }
   kind == "sum" { print "sum\t" $1 "\t" substr($0, 67) }
-  kind ~ /^(unit|image|pinned|table|haproxy|setting|advertised)$/ { print kind "\t" $0 }
+  kind ~ /^(unit|image|ctr-exit|pinned|table|haproxy|setting|advertised)$/ { print kind "\t" $0 }
   END { print "etcd-user" owner }'
 
 set --

@@ -26,6 +26,11 @@ import { skipPauses } from '../../helpers/pauses.ts';
 skipPauses(60);
 // Nothing on these hosts restarts.
 vi.mock('../../../src/change/machine/await-node.ts', () => ({ waitUntilHealthy: async () => {} }));
+// The last checks of a change decide no step, and the case `health` loses each of their reads.
+vi.mock(import('../../../src/cluster/health/await-healthy.ts'), async (original) => ({
+  ...(await original()),
+  confirmHealth: async (_ctx, _fleet, health) => health,
+}));
 
 const SEED = 59;
 const LOST = 'the read was lost';

@@ -4,6 +4,7 @@ import { type Condition, expectNoProblems, requireAllMachines, unchecked } from 
 import type { Situation } from '../situations.ts';
 import { nodesUnderPressure } from './kubelet.ts';
 import { failedSandboxes, lostFlannelState } from './pod-network.ts';
+import { unresponsiveRuntimes } from './services.ts';
 import { overriddenManifests } from './static-pods.ts';
 
 const describe = ({ title, found }: Situation): string => `${title}: ${found.join('; ')}`;
@@ -25,7 +26,9 @@ export const podsStart: Condition = {
   title: 'no node fails to start pods',
   isReportedOnly: true,
   check: (spec, observed) => {
-    const found = [nodesUnderPressure, lostFlannelState, failedSandboxes].flatMap((rule) => rule(spec, observed));
+    const found = [nodesUnderPressure, unresponsiveRuntimes, lostFlannelState, failedSandboxes].flatMap((rule) =>
+      rule(spec, observed),
+    );
     if (found.length === 0 && observed.inspection?.sandboxes === undefined) return unchecked(observed, 'sandboxes');
     return requireAllMachines(
       spec.machines.filter(isNode),

@@ -1,10 +1,13 @@
 // systemd services that do not run: the runtime, the kubelet, and every other service in the catalogue.
 import { componentsOn } from '../../../node/catalogue.ts';
+import { containerd } from '../../../node/components/containerd.ts';
 import { kubelet } from '../../../node/components/kubelet.ts';
 import { isUnitUnread } from '../../../node/facts.ts';
 import { WRITTEN_DIR } from '../../../node/paths.ts';
+import { onMachine, repairWith } from '../../next-step.ts';
 import { diagnosisFor } from '../diagnosis.ts';
 import type { SituationRule } from '../situations.ts';
+import { isRecent } from '../starting.ts';
 import { missingCredentials } from './kubelet.ts';
 import {
   damageTo,
@@ -37,14 +40,16 @@ function explain(input: MachineInput, unit: string): MachineFinding {
   const { spec, machine, facts } = input;
   const { state = 'inactive', crashes } = facts.units[unit] ?? {};
   const name = unit.replace(/\.service$/, '');
-  if (state === 'inactive' || state === 'deactivating')
+  if (state === 'inactive' || (state === 'deactivating' && crashes === undefined))
     return {
       title: `${name} is stopped on ${machine.name}`,
       found: [`${unit} is ${state}`],
       ...diagnosisFor(spec).startUnits(machine.name, [unit]),
     };
   const component = componentsOn(spec, machine).find(({ units }) => units?.includes(unit));
-  const damage = [...damageTo(input, component), ...(component === kubelet ? missingCredentials(input) : [])];
+  // The kubelet also exits if containerd runs without its CRI plugin.
+  const needs = component === kubelet ? [...missingCredentials(input), ...damageTo(input, containerd)] : [];
+  const damage = [...damageTo(input, component), ...needs];
   const isExiting = state !== 'failed' || crashes !== undefined;
   const start = diagnosisFor(spec).startUnits(machine.name, [unit]);
   const journal = showJournal(machine.name, unit);
@@ -66,3 +71,45 @@ function usersFiles({ facts: { layout, files } }: MachineInput, name: string): r
     .filter(({ path, namedBy }) => namedBy === `${name} unit` && files[WRITTEN_DIR + path] === undefined)
     .map(({ path }) => `${name} also reads ${path}, which quorate does not manage`);
 }
+
+/** The kubelet reports a runtime that hangs only after minutes. */
+export const unresponsiveRuntimes: SituationRule = onEachMachine((input): MachineFinding[] => {
+  const {
+    observed,
+    machine: { name },
+    facts,
+  } = input;
+  const unit = 'containerd.service';
+  const { active, activeSinceMs } = facts.units[unit] ?? {};
+  if (
+    facts.runtimeFault === undefined ||
+    !active ||
+    isRecent(observed, activeSinceMs) ||
+    !wantedServices(input).includes(unit)
+  )
+    return [];
+  if (facts.runtimeFault === 'timeout') {
+    const restart = repairWith(
+      onMachine(name, 'systemctl', 'restart', unit),
+      'restarts it; containers keep running. If it hangs again, check the load and the disk',
+    );
+    return [
+      {
+        layer: 'runtime',
+        title: `containerd hangs on ${name}`,
+        found: ['a request for its images timed out'],
+        ...restart,
+      },
+    ];
+  }
+  const damage = damageTo(input, containerd);
+  return [
+    {
+      layer: 'runtime',
+      title: `containerd runs on ${name}, but does not work`,
+      found: ['a request for its images failed', ...damage],
+      log: { unit },
+      ...(damage.length > 0 ? RESTORE_FILES : showJournal(name, unit)),
+    },
+  ];
+});

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
-import { awaitHealthy, type Health } from '../../../../src/cluster/health/await-healthy.ts';
+import { awaitHealthy, confirmHealth, type Health } from '../../../../src/cluster/health/await-healthy.ts';
 import { awaitKube, connectKube } from '../../../../src/cluster/kube/connect.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { sleep } from '../../../../src/core/wait.ts';
@@ -151,4 +151,12 @@ it('waits until every node can use Services, and not for a DNS cache that the ow
   // Five nodes, three times.
   expect(attempts).toBe(15);
   expect(stateIn(await wait(() => 'timeout\t169.254.20.10'))).toEqual(['failed', undefined]);
+});
+
+it('ends a change with the checks of health that it did not wait for', async () => {
+  vi.mocked(connectKube).mockResolvedValue(api.kube);
+  const waited = await awaitHealthy(ctx, fleet, { seen: healthy, mayMissMachines: true });
+  expect(waited.failed).toEqual([]);
+  // These machines answer no probe.
+  expect((await confirmHealth(ctx, fleet, waited, false)).failed.map(({ id }) => id)).toContain('pod-network');
 });

@@ -59,6 +59,11 @@ describe('layers', () => {
     expect(titles(seen)).toHaveLength(3);
   });
 
+  it('see a runtime that hangs on a Ready node', () => {
+    const seen = withFacts(healthy, 'w1', () => ({ runtimeFault: 'timeout' }));
+    expect([titles(seen), failing(seen)]).toEqual([['containerd hangs on w1'], ['pod-starts']]);
+  });
+
   it('see a crash loop between two exits', () => {
     const seen = withUnit(healthy, 'kubelet', { crashes: 9 });
     expect([titles(seen), failing(seen)]).toEqual([['kubelet keeps exiting on w1'], ['services']]);
@@ -144,10 +149,19 @@ describe('the last error', () => {
     );
   });
 
-  it('of etcd has its message and cause', () => {
-    expect(lastErrorOfPod('t stderr F {"level":"fatal","msg":"cannot open","error":"bad crc"}\n')).toBe(
-      'cannot open: bad crc',
+  it('of a running component is the one with a cause, and no single line', () => {
+    const journal = (...texts: string[]) => texts.map((text) => own(`E0101 0 7 a.go:1] ${text}`)).join('');
+    expect(lastErrorOfUnit(journal('dial: connection refused', 'not found', 'not found'), false)).toBe(
+      'dial: connection refused',
     );
+    expect(lastErrorOfUnit(journal('unheard of', 'unheard of', 'once'), false)).toBe('unheard of');
+    expect(lastErrorOfUnit(journal('once'), false)).toBeUndefined();
+  });
+
+  it('of etcd has its message and cause', () => {
+    expect(
+      lastErrorOfPod('1970-01-01T00:00:00Z stderr F {"level":"fatal","msg":"cannot open","error":"bad crc"}\n', 0),
+    ).toBe('cannot open: bad crc');
   });
 
   it("hides the machine's secrets, and is left out if they cannot be read", async () => {
