@@ -169,7 +169,7 @@ async function judge(
   if (whole.inspection !== undefined) return health;
   if (health.failed.length > 0)
     return isLate ? healthOf(await inspectCluster(ctx, fleet, whole, ['workloads'])) : health;
-  return wanted === PRESENT ? healthOf(await inspectCluster(ctx, fleet, whole, ['paths', 'services'])) : health;
+  return wanted === PRESENT ? healthOf(await inspectCluster(ctx, fleet, whole, ['services'])) : health;
 }
 
 function failing(
