@@ -51,12 +51,12 @@ function droppedEndpoints(spec: ClusterSpec, known: Observed): readonly FieldCha
 }
 
 /** With nothing to compare it with, any cluster.yaml would pass. Throws MACHINE_UNREACHABLE, API_UNREACHABLE. */
-export function refuseUncheckedFile(spec: ClusterSpec, { kube, machines }: Observed): void {
+export function refuseUncheckedFile(spec: ClusterSpec, observed: Observation, { kube, machines }: Observed): void {
   if (kube?.record !== undefined && kube.clusterConfiguration !== undefined) return;
   const planes = controlPlanes(spec).flatMap(({ name }) => machines[name] ?? []);
   // The run boots these first, and then checks again.
   if (planes.some(({ state }) => state === 'stopped')) return;
-  const text = 'cannot check cluster.yaml against the cluster: neither the API nor etcd has answered with its settings';
+  const text = `cannot check cluster.yaml: ${whyUnread(observed, 'api')}; etcd did not give the settings`;
   const unreachable = planes.flatMap(({ name, state }) => (state === 'unreachable' ? name : []));
   if (unreachable.length > 0) {
     throw new QuorateError('MACHINE_UNREACHABLE', `${text}, and ${unreachable.join(', ')} did not respond`, {

@@ -58,7 +58,7 @@ export function refuseImpossibleChanges(spec: ClusterSpec, observed: Observation
   if (hasReadApi(observed)) return;
   // Other commands, such as `certs renew`, install no version, pod network or endpoint.
   const installs = phases.some(({ startsApi }) => startsApi);
-  if (installs && clusterView(spec, observed).hasFormed) refuseUncheckedFile(spec, known);
+  if (installs && clusterView(spec, observed).hasFormed) refuseUncheckedFile(spec, observed, known);
   // `diagnose` passes no phases, and asks on behalf of `up`.
   if (installs || phases.length === 0) refuseChangesWithoutApi(spec, observed, known);
 }
