@@ -20,6 +20,7 @@ spec:
   # HAProxy and keepalived on the control planes.
   loadBalancer:
     type: haproxy
+    nodeLocal: true
   # An etcd member on each control plane.
   etcd:
     topology: stacked
@@ -30,6 +31,7 @@ spec:
       # s3: { endpoint: "https://s3.example.com", bucket: backups, credentialsFile: ~/.aws/credentials }
   # default has upstream's timeouts; fast detects failures in less than half the time.
   failover: default
+  applicationFailover: fast
   # Prometheus and Alertmanager in the cluster, and a node exporter on every machine. Enable them for production.
   monitoring:
     enabled: false

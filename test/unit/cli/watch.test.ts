@@ -54,7 +54,7 @@ describe('quorate status --watch', () => {
     expect(written).toHaveLength(2);
     expect(written.join('')).not.toContain('\u001b');
     expect(written[1]).toContain(
-      'To fix       control plane cp1 is down; the others are serving\n             quorate machine start cp1',
+      'To fix       control plane cp1 is down; the others are serving\n             to repair it: quorate machine start cp1',
     );
   });
 

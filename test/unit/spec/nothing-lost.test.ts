@@ -45,5 +45,6 @@ it('render rke2 uses or names every field, but the sizes of local machines', () 
     return JSON.stringify([machines.map((machine) => rke2Config(spec, machine)), steps, unrenderedSettings(spec)]);
   };
   const ignored = CHANGED.filter(([, spec]) => rendered(spec) === rendered(plain)).map(([name]) => name);
-  expect(ignored.filter((name) => !name.startsWith('machines[].local'))).toEqual([]);
+  // RKE2's agents always balance on their node.
+  expect(ignored.filter((name) => !name.startsWith('machines[].local'))).toEqual(['loadBalancer.nodeLocal']);
 });

@@ -23,7 +23,11 @@ const POD = {
 
 it.each([
   ['stay on the only node', 0, []],
-  ['leave a node that has others', 1, ['evicts 1 pod, respecting PodDisruptionBudgets: default/web-1']],
+  [
+    'leave a node that has others',
+    1,
+    ['evicts 1 pod, respecting PodDisruptionBudgets: default/web-1', expect.stringContaining('crowded')],
+  ],
 ])('pods %s', async (_what, workers, lines) => {
   const spec = makeSpec({ controlPlanes: 1, workers });
   const ctx = recordingContext();

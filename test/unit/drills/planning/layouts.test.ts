@@ -72,9 +72,9 @@ describe.each(LAYOUTS)('%s', (_name, spec) => {
   });
 });
 
-it('the usual cluster on this host runs all but what needs clocks, a third worker, add-ons or Cilium', () => {
-  const ofAddons = ['service-announcer-power-off', 'gateway-replica-kill'];
-  const others = ['workers-majority-power-off', ...ofAddons, 'clock-forward', 'clock-back', 'clock-drift'];
+it('the usual cluster on this host runs all but what needs clocks, a third worker, a setting or Cilium', () => {
+  const ofSettings = ['haproxy-down-nodes-ready', 'service-announcer-power-off', 'gateway-replica-kill'];
+  const others = ['workers-majority-power-off', ...ofSettings, 'clock-forward', 'clock-back', 'clock-drift'];
   const ofCilium = ['cilium-agent-kill', 'cilium-agent-policy', 'cilium-operator-pause'];
   expect(skippedOn(MAIN).sort()).toEqual([...others, ...ofCilium].sort());
   expect(lackOn(MAIN, 'cilium-agent-kill')).toBe('needs cilium as the pod network, the cluster has flannel');

@@ -15,6 +15,7 @@ import { makeScenario } from '../../../helpers/drill.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 vi.mock('../../../../src/cluster/health/await-healthy.ts', () => ({ awaitHealthy: vi.fn() }));
+vi.mock('../../../../src/cluster/kube/node-timings.ts', () => ({ readNodeLossTimings: vi.fn() }));
 vi.mock('../../../../src/drills/probes/workload.ts', async (original) => ({
   ...(await original<object>()),
   prepareWorkload: async () => {},
@@ -38,7 +39,11 @@ async function endOf(problem?: QuorateError) {
     .mockResolvedValueOnce(health)
     .mockResolvedValueOnce(problem === undefined ? health : { ...health, problem });
   const spec = makeSpec();
-  const tools = { fleet: { spec, machines: spec.machines }, store: { list: async () => [] } } as unknown as DrillTools;
+  const tools = {
+    fleet: { spec, machines: spec.machines },
+    kube: vi.fn(),
+    store: { list: async () => [] },
+  } as unknown as DrillTools;
   const historyPath = join(directory, 'history.ndjson');
   const scenario = makeScenario({ name: 'soak', faults: [] });
   try {
