@@ -75,10 +75,10 @@ export const PHASES: readonly Phase[] = [
   ...throughKubeadm(...UPGRADE_PHASES),
 
   ...ours('pki', prepareMachines),
+  // Before the rolls, which wait for Ready nodes and evict pods.
+  ...ours('pod-network', repairPodNetwork),
   ...ours('kubelet', updateNodeBalancers),
   ...ours('control-plane', startControlPlane, joinControlPlanes, rollControlPlanes, ...MOVE_TO_ENDPOINT),
-  // Before new taints evict pods, whose replacements need the network.
-  ...ours('pod-network', repairPodNetwork),
   ...ours('cluster-objects', formCluster),
   // A machine that was out of service may have had no change to make.
   repeat(returnMachines),

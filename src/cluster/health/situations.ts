@@ -109,21 +109,7 @@ function findSituations(spec: ClusterSpec, observed: Observation, known: readonl
   const causes = [...apply([foreignHosts, changedAddresses, expiredCertificates, machinesWithFullDisks]), ...known].map(
     (cause): Finding => ({ ...cause, layer: 'machine' }),
   );
-  if (leader === undefined) {
-    if (causes.some(({ id }) => id === 'up-refused') && !isOurs(spec, 'etcd')) return causes;
-    const lost = lostQuorum(spec, observed);
-    // Starting members does not help if a known cause keeps them down.
-    if (lost.some(({ id }) => id !== 'etcd-silent')) return [...lost, ...causes];
-    if (causes.length > 0) return causes;
-    const below = apply([brokenServices, unresponsiveRuntimes, overriddenManifests, brokenEtcdPods]);
-    const isExplained = below.some(
-      ({ machine, isContained }) => !isContained && etcdMachines(spec).some(({ name }) => name === machine),
-    );
-    const down =
-      etcdMachines(spec).find(({ name }) => observed.machines[name]?.facts?.running.includes('etcd') === false) ??
-      etcdMachines(spec)[0];
-    return isExplained ? below : [...lost.map((one) => ({ ...one, ...(down && memberLog(observed, down)) })), ...below];
-  }
+  if (leader === undefined) return withoutLeader(spec, observed, causes);
   const rules = [
     observedDeadVoters,
     brokenServices,
@@ -159,6 +145,24 @@ function findSituations(spec: ClusterSpec, observed: Observation, known: readonl
   const isExplained = ({ machine, layer }: Situation) =>
     layer === undefined && machine !== undefined && causes.some((one) => one.machine === machine);
   return [...causes, ...apply(rules).filter((situation) => !isExplained(situation))];
+}
+
+function withoutLeader(spec: ClusterSpec, observed: Observation, causes: readonly Finding[]): readonly Finding[] {
+  if (causes.some(({ id }) => id === 'up-refused') && !isOurs(spec, 'etcd')) return causes;
+  const lost = lostQuorum(spec, observed);
+  // Starting members does not help if a known cause keeps them down.
+  if (lost.some(({ id }) => id !== 'etcd-silent')) return [...lost, ...causes];
+  if (causes.length > 0) return causes;
+  const below = [brokenServices, unresponsiveRuntimes, overriddenManifests, brokenEtcdPods].flatMap((rule) =>
+    rule(spec, observed),
+  );
+  const isExplained = below.some(
+    ({ machine, isContained }) => !isContained && etcdMachines(spec).some(({ name }) => name === machine),
+  );
+  const down =
+    etcdMachines(spec).find(({ name }) => observed.machines[name]?.facts?.running.includes('etcd') === false) ??
+    etcdMachines(spec)[0];
+  return isExplained ? below : [...lost.map((one) => ({ ...one, ...(down && memberLog(observed, down)) })), ...below];
 }
 
 /** A member that is down while its machine is up, or whose data differs from the others. */

@@ -166,6 +166,22 @@ function newGuests(spec: ClusterSpec, observed: Observation): readonly string[] 
   return guests.map(({ name, address }) => `${name} (${address}) is not in cluster.yaml`);
 }
 
+function idleUnits(spec: ClusterSpec, observed: Observation): readonly string[] {
+  // Services that are down, and the owner's, have rules of their own.
+  const idle = inactiveUnits(spec, observed).filter(({ machine, unit, seen }) => {
+    const facts = observed.machines[machine]?.facts;
+    if (seen?.isQueued || (facts && diagnosisFor(spec).ownersUnits(facts).includes(unit))) return false;
+    return !unit.endsWith('.service') || (seen?.active && !seen.enabled);
+  });
+  return idle.map(describeUnit);
+}
+
+function driftedMachines(spec: ClusterSpec, observed: Observation): readonly string[] {
+  return machineInputs(spec, observed).flatMap(({ machine, facts }) =>
+    driftOn(spec, machine, facts).length > 0 ? machine.name : [],
+  );
+}
+
 /** For people who removed the taints on purpose. */
 const KEEP_OPEN = '; to keep workloads on control planes, write allowSchedulingOnControlPlanes: true into cluster.yaml';
 
@@ -185,12 +201,6 @@ export const drift: SituationRule = (spec, observed) => {
     return role === 'control-plane' && !takesWorkloads && node?.taints.length === 0;
   });
   const cordoned = kube.nodes.filter(({ cordonedFor }) => cordonedFor === CORDON_MARK).map(({ name }) => name);
-  // Services that are down, and the owner's, have rules of their own.
-  const idle = inactiveUnits(spec, observed).filter(({ machine, unit, seen }) => {
-    const facts = observed.machines[machine]?.facts;
-    if (seen?.isQueued || (facts && diagnosisFor(spec).ownersUnits(facts).includes(unit))) return false;
-    return !unit.endsWith('.service') || (seen?.active && !seen.enabled);
-  });
   const kinds: readonly (Pick<Finding, 'title' | 'found' | 'does' | 'layer' | 'on'> & OfPart)[] = [
     {
       part: 'node-labels',
@@ -202,16 +212,14 @@ export const drift: SituationRule = (spec, observed) => {
     },
     {
       title: 'services do not run',
-      found: idle.map(describeUnit),
+      found: idleUnits(spec, observed),
       does: 'enables and starts the services',
     },
     {
       title: 'network rules or kernel settings are not applied',
       found: runtimeDrift(spec, observed),
       layer: 'pod-network',
-      on: machineInputs(spec, observed).flatMap(({ machine, facts }) =>
-        driftOn(spec, machine, facts).length > 0 ? machine.name : [],
-      ),
+      on: driftedMachines(spec, observed),
       does: 'loads them again',
     },
     { title: 'objects of the cluster were deleted', found: missingObjects(spec, observed), does: 'applies them again' },

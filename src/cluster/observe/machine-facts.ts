@@ -151,10 +151,7 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     ...(facts['manifests-changed'] ? { manifestsChangedMs: Math.round(number('manifests-changed') * 1000) } : {}),
     certificates: { ...certificateFiles(of('certificate')), ...decoded(of('pem')) },
     embeddedCas: decoded(of('authority')),
-    // 124 is the exit code of timeout(1).
-    ...(lines('ctr-exit').length > 0 && { runtimeFault: lines('ctr-exit')[0] === '124' ? 'timeout' : 'error' }),
-    images: lines('image'),
-    pinnedImages: lines('pinned'),
+    ...parseImages(lines),
     ...parseBinaries(of('binaries')[0]?.[0] ?? '', lines('deleted')),
     backends: parseBackends(of('haproxy').map(([line = '']) => line)),
     packages: of('package').flatMap(([name = '', status]) => (status === 'installed' ? [name] : [])),
@@ -292,6 +289,17 @@ function startOf(values: Readonly<Record<string, string>>, nowMs: number): Pick<
   if (Number(NRestarts) >= CRASH_LOOP && (isNew || state === 'activating' || state === 'deactivating'))
     return { crashes: Number(NRestarts) };
   return Job && state !== 'active' ? { isQueued: true } : {};
+}
+
+function parseImages(
+  lines: (kind: string) => string[],
+): Pick<MachineFacts, 'images' | 'pinnedImages' | 'runtimeFault'> {
+  return {
+    // 124 is the exit code of timeout(1).
+    ...(lines('ctr-exit').length > 0 && { runtimeFault: lines('ctr-exit')[0] === '124' ? 'timeout' : 'error' }),
+    images: lines('image'),
+    pinnedImages: lines('pinned'),
+  };
 }
 
 function parsePodNetwork(lines: (kind: string) => string[]): Pick<MachineFacts, 'flannelRoutes' | 'podAddresses'> {

@@ -1,13 +1,14 @@
 // A kubelet that runs, and whose node takes no pods.
 import { containerd } from '../../../node/components/containerd.ts';
 import { kubelet } from '../../../node/components/kubelet.ts';
+import { CONFLIST_PATH } from '../../../node/paths.ts';
 import { tryParseCertificate } from '../../../pki/inspect.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../../pki/names.ts';
 import { isOurs } from '../../../spec/owners.ts';
 import { isNode } from '../../../spec/types.ts';
 import { oneLine } from '../../kube/pod-trouble.ts';
 import { awaitsNetwork, lacksNetwork } from '../../kube/without-network.ts';
-import { inspectWith } from '../../next-step.ts';
+import { inspectWith, type NextStep, onMachine } from '../../next-step.ts';
 import type { SituationRule } from '../situations.ts';
 import { hasJustStarted, isRecent } from '../starting.ts';
 import {
@@ -53,10 +54,21 @@ export const unreadyNodes: SituationRule = onEachMachine((input): MachineFinding
       title: `${name} is NotReady`,
       found: [oneLine(node.reason ?? 'the kubelet gives no reason'), ...damage],
       log: { unit },
-      ...(damage.length > 0 ? RESTORE_FILES : showJournal(name, unit)),
+      ...(damage.length > 0 ? RESTORE_FILES : (reloadCni(input) ?? showJournal(name, unit))),
     },
   ];
 });
+
+/** containerd misses a configuration that is moved into its directory. */
+function reloadCni({ spec, machine, facts, node }: MachineInput): NextStep | undefined {
+  if (node === undefined || !lacksNetwork(node) || !isOurs(spec, 'pod-network') || !(CONFLIST_PATH in facts.files))
+    return undefined;
+  const restart = onMachine(machine.name, 'systemctl', 'restart', 'containerd.service');
+  return inspectWith(
+    onMachine(machine.name, 'cat', CONFLIST_PATH),
+    `shows the file that containerd has not loaded; if it is intact: ${restart}`,
+  );
+}
 
 /** DiskPressure counts as a full disk. */
 export const nodesUnderPressure: SituationRule = onEachMachine((input): MachineFinding[] => {

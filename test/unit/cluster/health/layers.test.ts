@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest';
+import { PHASES } from '../../../../src/change/phases/index.ts';
 import { evaluate } from '../../../../src/cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../../src/cluster/health/health.ts';
 import { situationsOf } from '../../../../src/cluster/health/situations.ts';
@@ -108,6 +109,11 @@ describe('up has a step where diagnose offers it', () => {
     expect(situationsOf(spec, broken())).toMatchObject([{ machine: 'w1', kind: 'repair', command: 'quorate up' }]);
     expect(steps(broken())).toContain(id);
     expect(failing(broken())).not.toEqual([]);
+  });
+
+  it('before a roll, which would wait for that node', () => {
+    const order = PHASES.map(({ id }) => id);
+    expect(order.slice(0, order.indexOf('roll-control-planes'))).toContain('repair-pod-network');
   });
 
   it('and none while flannel starts, or pods have the addresses', () => {
