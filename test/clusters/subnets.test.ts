@@ -129,6 +129,8 @@ it('replaces it at another address while a worker is off, and that worker return
   await sh(HOSTS.w2, 'hostname w2; systemctl start ssh');
   await untilReady('w2', 'True');
 
+  const fallback = 'echo show stat | socat stdio /run/quorate-node-balancer/stats | grep _endpoint | grep :6443';
+  await until('w2 has resolved the endpoint', () => sh(HOSTS.w2, fallback), { ...SLOWLY, deadlineMs: 90_000 });
   const plan = await run('plan');
   expect.soft(plan).toContain('w2: write node-local load balancer');
   expect.soft(plan).toContain(`- server cp3 ${HOSTS.cp3.address}`);

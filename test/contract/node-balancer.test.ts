@@ -26,6 +26,11 @@ it.each(['bookworm', 'trixie'])('keeps a client on a working API server: %s', as
   ]);
   const checked = await userland.run(['haproxy', '-dW', '-c', '-f', NODE_BALANCER_CONFIG_PATH]);
   expect(checked.exitCode, checked.said).toBe(0);
+  const named = demoSpec({ driver: 'ssh', loadBalancer: 'none', controlPlanes: 1 });
+  const config = nodeBalancerConfig({ spec: named, whole: named, machine, facts: makeFacts({ nofileHard: 1_024 }) });
+  const start =
+    'cat > /named; rm -f /etc/resolv.conf; mkdir /run/quorate-node-balancer; haproxy -D -f /named && ss -Hltn';
+  expect((await userland.run(['sh', '-c', start], config)).said, 'without DNS').toMatch(/LISTEN.*127.0.0.1:7445/);
   const { said } = await userland.run(['timeout', '120', 'node', join(ROOT, 'test/contract/node-balancer/faults.mjs')]);
   process.stdout.write(`${said}\n`);
   expect(said.replace(/ \(\d+ ms\)/g, '').split('\n')).toEqual([

@@ -1,5 +1,6 @@
 // The paths to the API that need no shared load balancer: each node's own, and DNS records for other clients.
 import { NODE_BALANCER_UNIT } from '../../node/components/node-balancer.ts';
+import { NODE_BALANCER } from '../../spec/node-api.ts';
 import { type ClusterSpec, controlPlanes, isNode } from '../../spec/types.ts';
 import { inspectWith, type NextStep, onMachine, repairWith, repairWithUp } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
@@ -75,7 +76,11 @@ export const nodeBalancersWork: Condition = {
   appliesTo: ({ loadBalancer }) => loadBalancer.nodeLocal === true,
   check: (spec, observed) => {
     const problems = problemsOf(spec, observed).map(({ what }) => what);
-    return requireAllMachines(spec.machines.filter(isNode), observed, expectNoProblems(problems, 'all up'));
+    return requireAllMachines(
+      spec.machines.filter(isNode),
+      observed,
+      expectNoProblems(problems, `at ${NODE_BALANCER.authority}`),
+    );
   },
 };
 

@@ -117,7 +117,9 @@ ${servers.map((server, index) => `    server ${server}${index === 0 ? preference
 const RESOLVERS = `
 # In the background: HAProxy starts and works without DNS.
 resolvers host
+.if defined(HAS_RESOLV_CONF)
     parse-resolv-conf
+.endif
     timeout resolve 30s
     timeout retry 5s
 `;
@@ -126,14 +128,16 @@ function unit(): string {
   const haproxy = `/usr/sbin/haproxy -f ${NODE_BALANCER_CONFIG_PATH}`;
   return `[Unit]
 Description=quorate: node-local load balancer for the API servers
-After=network.target
+After=network-online.target
 Before=kubelet.service
 StartLimitIntervalSec=0
 
 [Service]
 Type=notify
 RuntimeDirectory=${basename(dirname(NODE_BALANCER_SOCKET))}
-ExecStart=${haproxy} -Ws
+# HAProxy would exit if it could not read that file, as when systemd-resolved has not started.
+ExecStart=/bin/sh -c '[ ! -r /etc/resolv.conf ] || export HAS_RESOLV_CONF=1; exec ${haproxy} -Ws'
+SyslogIdentifier=haproxy
 ExecReload=${haproxy} -c
 ExecReload=/bin/kill -USR2 $MAINPID
 KillMode=mixed
