@@ -66,7 +66,7 @@ function settingsOf({ featureGates, kubeProxy }: ClusterSpec): ConfigFields {
 
 /** kube-proxy reads its configuration once, so a change has to roll the pods. */
 function configMark(spec: ClusterSpec): object {
-  const settings = settingsOf(spec);
+  const settings = { ...settingsOf(spec), ...(spec.loadBalancer.nodeLocal ? { server: nodeEndpoint(spec).url } : {}) };
   return Object.keys(settings).length === 0 ? {} : { annotations: { 'quorate/config': sha256(toYaml(settings)) } };
 }
 

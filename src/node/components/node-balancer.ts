@@ -95,6 +95,11 @@ listen kube-apiserver
     timeout connect ${TIMEOUT_MS}ms
 ${hasOneServer(whole) ? '' : `    timeout check ${TIMEOUT_MS}ms\n`}    retries ${servers.length}
     option redispatch 1
+    # Both end a session at once that is cut while it connects. Without any filter, HAProxy 3.0 leaves it open.
+    option abortonclose
+.if version_atleast(2.7)
+    filter trace quiet
+.endif
     timeout client 24h
     timeout server 24h
     # With tcp-ut, the kernel notices a machine without power, however rare the checks are.
