@@ -19,7 +19,7 @@ export interface MachineInput {
   readonly node?: ObservedNode;
 }
 
-export type MachineFinding = Omit<Finding, 'id' | 'machine'>;
+export type MachineFinding = Omit<Finding, 'id' | 'machine'> & Partial<Pick<Finding, 'id'>>;
 
 /** The reachable machines of a cluster that has formed. */
 export function machineInputs(spec: ClusterSpec, observed: Observation): readonly MachineInput[] {

@@ -42,6 +42,7 @@ function explain(input: MachineInput, unit: string): MachineFinding {
   const name = unit.replace(/\.service$/, '');
   if (state === 'inactive' || (state === 'deactivating' && crashes === undefined))
     return {
+      id: 'changed-by-hand',
       title: `${name} is stopped on ${machine.name}`,
       found: [`${unit} is ${state}`],
       ...diagnosisFor(spec).startUnits(machine.name, [unit]),
