@@ -1,7 +1,7 @@
 // The quorum gate's second question: would the machines that stay up work together? Pure.
 import { describeRisk } from '../../cluster/failover/describe.ts';
 import { isByDesign, type Loss, type Outage, outageAfter } from '../../cluster/failover/outage.ts';
-import { type ProbedPath, topologyOf } from '../../cluster/failover/topology.ts';
+import { canProbe, type ProbedPath, topologyOf } from '../../cluster/failover/topology.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -11,7 +11,7 @@ import type { Disruption } from '../toolbox.ts';
 export function addedOutage(spec: ClusterSpec, observed: Observation, loss: Loss, leaves = false): Outage | undefined {
   const now = topologyOf(spec, observed);
   const voters = now.voters.filter(({ name }) => !(leaves && loss.machines.includes(name)));
-  const paths = observed.inspection?.paths ?? [];
+  const paths = observed.inspection?.paths?.filter((path) => canProbe(spec, path)) ?? [];
   const blocked = paths.filter(({ state }) => state === 'blocked');
   const after = (closed: readonly ProbedPath[]) => outageAfter({ ...now, voters }, closed, loss);
   const outage = after(blocked);

@@ -28,7 +28,9 @@ function newVersion({ machines, kubernetesVersion: is }: ClusterSpec, known: Obs
   const was = installed.at(-1) ?? record?.kubernetesVersion;
   // The backup is taken before the first machine changes.
   const hasBegun = Object.keys(known.stored?.formerVersions ?? {}).length > 0;
-  const allowed = [was, ...installed, rollbackVersion(record), hasBegun ? record?.upgradingTo : undefined];
+  // After a finished upgrade, the previous version is what a stale checkout has.
+  const back = (record?.upgradingTo ?? record?.rollingBackTo) && rollbackVersion(record);
+  const allowed = [was, ...installed, back, hasBegun ? record?.upgradingTo : undefined];
   if (was === undefined || allowed.includes(is)) return [];
   return [{ field: 'spec.kubernetesVersion', was, is, why: 'it needs a backup, drains and a check of every node' }];
 }

@@ -61,11 +61,16 @@ async function restartFlannel(ctx: Context, tools: Toolbox, name: string, subnet
   const stranded = await podsOutside(kube, name, subnet);
   if (stranded.length > 0) await machine.exec(ctx, ['rm', '-f', CONFLIST_PATH]);
   for (const pod of stranded) await deletePod(kube, pod);
-  await machine.exec(ctx, ['pkill', '-TERM', '-x', 'flanneld'], { allowFailure: true });
+  const flanneld = async (program: 'pgrep' | 'pkill') =>
+    (await machine.exec(ctx, [program, '-x', '--ns', '1', '--nslist', 'net', 'flanneld'], { allowFailure: true }))
+      .stdout;
+  const former = await flanneld('pgrep');
+  await flanneld('pkill');
   await waitFor(
     ctx,
     { condition: `pods on ${name} get addresses from ${subnet}`, deadlineMs: 330_000, intervalMs: 1_000 },
     async () => {
+      if (['', former].includes(await flanneld('pgrep'))) return 'flannel has not started again';
       const conflist = Buffer.from((await machine.readFile(ctx, CONFLIST_PATH)) ?? '').toString();
       return conflist.includes(`"${subnet}"`) || 'flannel has not written its lease';
     },

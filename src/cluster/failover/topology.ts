@@ -117,3 +117,8 @@ export function failoverPaths(spec: ClusterSpec, observed: Observation): readonl
     ...between('vrrp', standbys, standbys),
   ].filter(({ from, to }) => from !== to);
 }
+
+/** An adopted cluster.yaml may omit etcd members. No retry would probe their paths. */
+export function canProbe({ machines }: ClusterSpec, { from }: Path): boolean {
+  return machines.some(({ name }) => name === from);
+}

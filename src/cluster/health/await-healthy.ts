@@ -136,7 +136,8 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
 export async function confirmHealth(ctx: Context, fleet: Fleet, health: Health, mayWait: boolean): Promise<Health> {
   if (health.conditions.some((one) => isFailed(one) && PRESENT.includes(one.id) && !REPORTED_ONLY.includes(one.id)))
     return health;
-  const pauses = mayWait ? [...CONFIRM_PAUSES_MS] : [];
+  // One failed request must not decide the exit code.
+  const pauses = mayWait ? [...CONFIRM_PAUSES_MS] : [0];
   for (let seen = health.observed; ; seen = await observe(ctx, fleet)) {
     const observed = await inspectCluster(ctx, fleet, seen);
     const conditions = evaluate(HEALTH_CONDITIONS, fleet.spec, observed);

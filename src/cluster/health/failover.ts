@@ -3,6 +3,7 @@ import { count } from '../../core/terminal/format.ts';
 import { toleranceCaveats } from '../failover/describe.ts';
 import { describePath } from '../failover/outage.ts';
 import { type Tolerance, toleranceOf } from '../failover/tolerance.ts';
+import { canProbe } from '../failover/topology.ts';
 import { type Condition, failed, notApplicable, ok, unchecked, unknown } from './condition.ts';
 import type { SituationRule } from './situations.ts';
 
@@ -21,7 +22,8 @@ export const failoverWorks: Condition = {
     const tolerance = toleranceOf(spec, observed);
     const [problems, caveats] = [problemsOf(tolerance), toleranceCaveats(tolerance).join('; ')];
     if (problems.length > 0) return failed(problems.join('; '));
-    if (!tolerance.verified) return unknown(caveats);
+    if (!tolerance.verified)
+      return tolerance.paths.some((path) => canProbe(spec, path)) ? unknown(caveats) : notApplicable(caveats);
     if (tolerance.survives > 0) return ok(`survives ${count(tolerance.survives, 'more failure')}`);
     return notApplicable(caveats || 'etcd has no vote to spare');
   },

@@ -53,6 +53,7 @@ function hasSpecialSandbox({ metadata, spec }: V1Pod): boolean {
   return (
     spec?.runtimeClassName !== undefined ||
     spec?.hostUsers === false ||
+    spec?.setHostnameAsFQDN === true ||
     sysctls.length > 0 ||
     seccompProfile?.type === 'Localhost' ||
     Object.keys(metadata?.annotations ?? {}).some((key) =>
@@ -75,7 +76,8 @@ async function failureOn(kube: KubeClient, node: string, pods: readonly V1Pod[])
     if (last === undefined || attempts < ATTEMPTS) continue;
     // The pod's condition lags while its image is pulled.
     if (items.some((event) => event.reason === 'Pulling' && timeOf(event) >= timeOf(last))) continue;
-    if (await hasStartedPod(kube, node, timeOf(last))) return undefined;
+    const firstMs = Math.min(...failures.map((event) => Date.parse(event.firstTimestamp ?? '') || timeOf(event)));
+    if (await hasStartedPod(kube, node, firstMs)) return undefined;
     const { message = '' } = last;
     const error = oneLine(message.replace(/^.*?desc = /, '').replace(/ "[0-9a-f]{64}"/g, ''));
     return { node, pod: podName(pod), attempts, error, isNetwork: /setup network|network sandbox/.test(message) };

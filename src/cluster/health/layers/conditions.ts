@@ -33,7 +33,11 @@ export const podsStart: Condition = {
     return requireAllMachines(
       spec.machines.filter(isNode),
       observed,
-      expectNoProblems(found.map(describe), 'no repeated sandbox failures'),
+      // Only `diagnose` masks the cluster's Secrets in the runtime's error.
+      expectNoProblems(
+        found.map(({ title }) => title),
+        'no repeated sandbox failures',
+      ),
     );
   },
 };
