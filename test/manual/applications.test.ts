@@ -210,6 +210,7 @@ describe('switching off', () => {
         .split('\n')
         .sort(),
     ).toEqual([
+      'daemonset/coredns-node',
       ...['daemonset/kube-flannel-ds', 'daemonset/kube-proxy', 'deployment/coredns', 'deployment/echo'],
       ...['deployment/metrics-server', 'deployment/web', 'gateway/traefik', 'httproute/echo', 'httproute/web'],
       ...['ingress/web', 'storageclass/local-path'],

@@ -106,6 +106,23 @@ function freeAddressSteps(spec: ClusterSpec, observed: Observed): Step[] {
   ];
 }
 
+/** With a short grace period, a kubelet that has only its own API server would be NotReady while that restarts. */
+function kubeconfigsAt(when: 'before-roll' | 'after-roll'): Planner {
+  return (spec, observed) => {
+    const isEarly =
+      spec.applicationFailover && spec.loadBalancer.nodeLocal && isCurrent(spec, recordedEndpoint(observed));
+    return when === (isEarly ? 'before-roll' : 'after-roll') ? kubeconfigSteps(spec, observed) : [];
+  };
+}
+const [earlyKubeconfigs, lateKubeconfigs] = [kubeconfigsAt('before-roll'), kubeconfigsAt('after-roll')];
+
+export const MOVE_BEFORE_ROLL: readonly Phase[] = [
+  phase('check-node-balancers', 'Check the node-local load balancers', (spec, observed) =>
+    earlyKubeconfigs(spec, observed).length === 0 ? [] : proofSteps(spec, observed),
+  ),
+  phase('move-kubelets', 'Move kubelets to the node-local load balancers', earlyKubeconfigs),
+];
+
 /** The first phase that moves clients. `up` lists the remaining clients after a run that had it. */
 export const MOVE_PHASE_ID = 'move-to-endpoint';
 
@@ -113,13 +130,13 @@ export const MOVE_PHASE_ID = 'move-to-endpoint';
 export const MOVE_TO_ENDPOINT: readonly Phase[] = [
   phase(MOVE_PHASE_ID, 'Move clients to the endpoint', (spec, observed) => {
     const objects = objectSteps(spec, observed);
-    const count = objects.length + kubeconfigSteps(spec, observed).length + configSteps(spec, observed).length;
+    const count = objects.length + lateKubeconfigs(spec, observed).length + configSteps(spec, observed).length;
     return [
       ...forwarderSteps(spec, observed).map((step) => ({ ...step, lane: SERIAL_LANE })),
       ...(count === 0 ? [] : [...proofSteps(spec, observed), ...objects]),
     ];
   }),
-  phase('move-kubeconfigs', 'Move kubeconfigs to the endpoint', kubeconfigSteps),
+  phase('move-kubeconfigs', 'Move kubeconfigs to the endpoint', lateKubeconfigs),
   phase('record-endpoint', 'Record the endpoint', (spec, observed) => [
     ...configSteps(spec, observed),
     ...dnsSteps(spec, observed),

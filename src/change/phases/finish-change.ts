@@ -14,7 +14,7 @@ import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import { retireObjectSteps } from '../steps/cluster-objects.ts';
 import { unpinSteps } from '../steps/images.ts';
 import { balancerSteps } from '../steps/load-balancers.ts';
-import { nodeBalancerSteps, retireNodeBalancerSteps } from '../steps/node-balancers.ts';
+import { nodeBalancerSteps } from '../steps/node-balancers.ts';
 import { plainSnapshotSteps } from '../steps/plain-snapshots.ts';
 import { recordSteps } from '../steps/record.ts';
 import { networkSteps } from '../steps/software.ts';
@@ -35,7 +35,6 @@ export const finishChange: Phase = {
         const facts = observed.machines[machine.name]?.facts;
         return facts === undefined ? [] : unpinSteps(spec, machine, facts);
       }),
-      ...retireNodeBalancerSteps(spec, observed),
       ...plainSnapshotSteps(spec, observed),
       ...retireObjectSteps(spec, observed),
       ...recordSteps(spec, observed, before),

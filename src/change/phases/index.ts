@@ -1,9 +1,9 @@
 import { hasLevel, type Level, type Owner, ownerOf, type Part } from '../../spec/owners.ts';
-import { finishEndpoint, MOVE_TO_ENDPOINT, serveEndpoint } from '../endpoint/phases.ts';
+import { finishEndpoint, MOVE_BEFORE_ROLL, MOVE_TO_ENDPOINT, serveEndpoint } from '../endpoint/phases.ts';
 import { JOIN_PHASES } from '../kubeadm/join.ts';
 import { UPGRADE_PHASES } from '../kubeadm/upgrade.ts';
 import type { Phase } from '../step.ts';
-import { updateNodeBalancers } from '../steps/node-balancers.ts';
+import { retireNodeBalancers, updateNodeBalancers } from '../steps/node-balancers.ts';
 import { shareMachineFiles } from '../steps/share-files.ts';
 import { markMachines, requireManage, shareBackupKey, startTimers } from './adopt-machines.ts';
 import { announceChange } from './announce-change.ts';
@@ -78,7 +78,8 @@ export const PHASES: readonly Phase[] = [
   // Before the rolls, which wait for Ready nodes and evict pods.
   ...ours('pod-network', repairPodNetwork),
   ...ours('kubelet', updateNodeBalancers),
-  ...ours('control-plane', startControlPlane, joinControlPlanes, rollControlPlanes, ...MOVE_TO_ENDPOINT),
+  ...ours('control-plane', startControlPlane, joinControlPlanes),
+  ...ours('control-plane', ...MOVE_BEFORE_ROLL, rollControlPlanes, ...MOVE_TO_ENDPOINT),
   ...ours('cluster-objects', formCluster),
   // A machine that was out of service may have had no change to make.
   repeat(returnMachines),
@@ -86,6 +87,7 @@ export const PHASES: readonly Phase[] = [
   ...ours('kubelet', rollWorkers),
   ...ours('host', removeMachines),
   ...ours('pod-network', changePodNetwork, denyByDefault),
+  ...ours('kubelet', retireNodeBalancers),
   ...ours('cluster-objects', finishChange),
   // Machines have joined, or have another version of etcd.
   ...ADOPTION_PHASES.map(repeat),

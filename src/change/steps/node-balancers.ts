@@ -11,7 +11,7 @@ import { NODE_BALANCER } from '../../spec/node-api.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { readUse } from '../endpoint/connections.ts';
 import { componentSteps, fileGroupInput } from '../files/node-groups.ts';
-import type { RepairPhase, Step } from '../step.ts';
+import type { ApiPhase, RepairPhase, Step } from '../step.ts';
 import { caSteps } from './load-balancers.ts';
 
 /** Pods of add-ons may still be rolling. */
@@ -40,8 +40,16 @@ export function nodeBalancerSteps(
   });
 }
 
-/** For the end of a change, when the clients have moved. */
-export function retireNodeBalancerSteps(spec: ClusterSpec, observed: Observation): Step[] {
+/** After the clients have moved. A restore moves none, and leaves this to the next `up`. */
+export const retireNodeBalancers: ApiPhase = {
+  id: 'retire-node-balancers',
+  title: 'Remove the node-local load balancers',
+  needs: 'api',
+  needsRunningCluster: true,
+  plan: retireNodeBalancerSteps,
+};
+
+function retireNodeBalancerSteps(spec: ClusterSpec, observed: Observation): Step[] {
   return spec.machines.flatMap((machine) => {
     const input = runsThere(nodeBalancer, spec, machine) ? undefined : fileGroupInput(spec, observed, machine);
     return (input === undefined ? [] : componentSteps(input, [nodeBalancer])).map(

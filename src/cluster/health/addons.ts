@@ -2,6 +2,7 @@
 
 import { findByName } from '../../core/per-object.ts';
 import { ifPresent, isPresent } from '../../core/reading.ts';
+import { NODE_DNS } from '../../node/addons/coredns.ts';
 import { MONITORING_NAMESPACE } from '../../node/monitoring/names.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import { lacksReadyReplicas, workloadKey } from '../kube/pod-trouble.ts';
@@ -40,8 +41,12 @@ function allReady(
 const NEEDS_NETWORK = 'needs the pod network';
 
 /** Only DaemonSets on the host network start without a pod network. */
-function canRun(spec: ClusterSpec, { nodes }: ObservedKube, { kind }: ObservedKube['workloads'][number]): boolean {
-  return kind === 'DaemonSet' || nodesWithoutNetwork(spec, nodes).length === 0;
+function canRun(
+  spec: ClusterSpec,
+  { nodes }: ObservedKube,
+  { kind, name }: ObservedKube['workloads'][number],
+): boolean {
+  return (kind === 'DaemonSet' && name !== NODE_DNS.metadata.name) || nodesWithoutNetwork(spec, nodes).length === 0;
 }
 
 export const workloadsReady: Condition = {

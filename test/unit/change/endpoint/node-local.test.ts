@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { refuseEndpointChange } from '../../../../src/change/endpoint/guard.ts';
-import { MOVE_TO_ENDPOINT } from '../../../../src/change/endpoint/phases.ts';
+import { MOVE_BEFORE_ROLL, MOVE_TO_ENDPOINT } from '../../../../src/change/endpoint/phases.ts';
 import { brokenApiPaths, nodeBalancersWork } from '../../../../src/cluster/health/node-balancers.ts';
 import { compareRecords } from '../../../../src/cluster/kube/probe-endpoint.ts';
 import { EMPTY_OBSERVATION } from '../../../../src/cluster/observe/observed.ts';
@@ -35,14 +35,14 @@ describe('a running cluster', () => {
     users: [apiUser('kube-proxy', LOCAL)],
   };
 
-  async function moves(spec: ClusterSpec, scene: Scene) {
+  async function moves(spec: ClusterSpec, scene: Scene, phases = MOVE_TO_ENDPOINT) {
     const seen = await observedAs({ joined: ALL, recorded: VIP, clients: VIP, ...scene });
     const addons = { 'ConfigMap/kube-system/kube-proxy': '', 'ConfigMap/kube-system/cluster-info': '' };
     const observed = { ...seen, kube: seen.kube && { ...seen.kube, addons } };
     refuseEndpointChange(spec, observed);
-    return MOVE_TO_ENDPOINT.flatMap((phase) => phase.plan(spec, observed)).map(
-      ({ id, title }) => `${id} ${/[\d.]+:\d+/.exec(title)}`,
-    );
+    return phases
+      .flatMap((phase) => phase.plan(spec, observed))
+      .map(({ id, title }) => `${id} ${/[\d.]+:\d+/.exec(title)}`);
   }
 
   it("moves kube-proxy and all kubelets, but neither cluster-info nor the user's pod network", async () => {
@@ -50,6 +50,13 @@ describe('a running cluster', () => {
     const ids = ['node-local-proof', 'ConfigMap/kube-system/kube-proxy', ...ALL.map((name) => `${name}/kubelet`)];
     expect(await moves(on, { users })).toEqual(ids.map((id) => `${id} ${LOCAL}`));
     expect(await moves(on, SWITCHED)).toEqual([]);
+  });
+
+  it('moves the kubelets before an API server restarts, if the grace period gets short', async () => {
+    const fast = specWith(ENDPOINT, 'applicationFailover: fast');
+    const ids = ['node-local-proof', ...ALL.map((name) => `${name}/kubelet`)];
+    expect(await moves(fast, {}, MOVE_BEFORE_ROLL)).toEqual(ids.map((id) => `${id} ${LOCAL}`));
+    expect((await moves(fast, {})).join()).not.toContain('kubelet');
   });
 
   it('moves back, control planes to their own API server', async () => {
