@@ -6,7 +6,7 @@ import { MIRROR_ANNOTATION } from '../../src/cluster/kube/pods.ts';
 import type { Context } from '../../src/core/context.ts';
 import { sleep } from '../../src/core/wait.ts';
 import type { Fleet } from '../../src/machines/fleet.ts';
-import { nodeLossOf, secondsToEviction } from '../../src/spec/node-timings.ts';
+import { nodeLossOf } from '../../src/spec/node-timings.ts';
 import { type MachineSpec, machinesOf } from '../../src/spec/types.ts';
 import { adminOf } from '../../test/support/admin.ts';
 import { type Api, endpointClient, openApi, read } from '../api.ts';
@@ -36,8 +36,9 @@ async function disturb(ctx: Context, fleet: Fleet): Promise<Figures> {
       await event();
       if (lost === undefined) await watchFinish(ctx, fleet);
       // A new controller manager needs its lease first.
-      await sleep((20 + secondsToEviction(nodeLossOf(spec))) * 1000, ctx);
+      await sleep((20 + nodeLossOf(spec).graceSeconds) * 1000, ctx);
     });
+    say(`    ${Object.values(rows).join(', ')}`);
     for (const [row, value] of Object.entries(rows)) figures[`${title}: ${row}`] = value;
   };
   // Pods with the default toleration.

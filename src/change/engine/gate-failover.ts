@@ -11,7 +11,7 @@ import type { Disruption } from '../toolbox.ts';
 export function addedOutage(spec: ClusterSpec, observed: Observation, loss: Loss, leaves = false): Outage | undefined {
   const now = topologyOf(spec, observed);
   const voters = now.voters.filter(({ name }) => !(leaves && loss.machines.includes(name)));
-  const paths = observed.inspection?.paths?.filter((path) => canProbe(spec, path)) ?? [];
+  const paths = observed.inspection?.paths?.filter((path) => path.state === 'blocked' || canProbe(spec, path)) ?? [];
   const blocked = paths.filter(({ state }) => state === 'blocked');
   const after = (closed: readonly ProbedPath[]) => outageAfter({ ...now, voters }, closed, loss);
   const outage = after(blocked);
