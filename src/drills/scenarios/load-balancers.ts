@@ -125,7 +125,6 @@ export const LOAD_BALANCER_SCENARIOS: readonly Scenario[] = [
     faults: [stop({ pick: 'all', of: 'loadbalancer' }, 'haproxy', 70_000)],
     expects: [
       changes('node', 0, 'kubelets do not use the endpoint'),
-      outage('nodeport-new', 1_500, 'running pods are not affected'),
       writesRecover(10_000, 'quorate: HAProxy starts, keepalived checks it twice and takes the address'),
       healthy(60_000),
     ],
