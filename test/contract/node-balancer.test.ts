@@ -42,5 +42,6 @@ it.each(['bookworm', 'trixie'])('keeps a client on a working API server: %s', as
     'cp2 is ready: cp2',
     'cp2 loses power, unchecked: cp3',
     'all have other addresses: endpoint',
+    'nothing listens: not TLS',
   ]);
 });

@@ -74,10 +74,16 @@ export function nodeBalancerConfig({ spec, whole, machine, facts }: NodeInput): 
   const servers = serversInOrder(whole, machine).map(
     ({ name, address }) => `${name} ${hostPort(address, API_SERVER_PORT)} ${timeout}`,
   );
+  const isControlPlane = machine.role === 'control-plane';
   // With its own API server, a control plane does not notice the loss of another one.
-  const preference = machine.role === 'control-plane' ? ' weight 256' : '';
+  const preference = isControlPlane ? ' weight 256' : '';
   const intervalMs = checkIntervalMs(whole);
   const isNamed = spec.endpoint.vip === undefined;
+  const resolved = isNamed ? ' resolvers host resolve-prefer ipv4 init-addr none' : '';
+  const backups = [
+    ...servers.map((server) => UNCHECKED + server),
+    `${ENDPOINT} ${spec.endpoint.authority} ${timeout}${resolved}`,
+  ];
   // The clients of the only API server have nowhere else to go, so a check may take its whole, longer interval.
   const checks = hasOneServer(whole)
     ? `inter ${5 * intervalMs}ms downinter ${intervalMs}ms`
@@ -109,13 +115,33 @@ ${hasOneServer(whole) ? '' : `    timeout check ${TIMEOUT_MS}ms\n`}    retries $
 
     # Only while none is ready. A slow server still responds, and the endpoint helps if this list is out of date.
     option allbackups
-${servers.map((server) => `    server ${UNCHECKED}${server} backup`).join('\n')}
-    server ${ENDPOINT} ${spec.endpoint.authority} ${timeout} backup${isNamed ? ' resolvers host resolve-prefer ipv4 init-addr none' : ''}
+${backups.map((server) => `    server ${server} backup${isControlPlane ? ` track listening/${server.split(' ')[0]}` : ''}`).join('\n')}
 
     # A server that shuts down finishes its requests, and sends its clients away itself.
 ${httpCheck(spec, '/readyz?exclude=shutdown')}
     default-server ${tlsCheck(spec, facts)} fastinter ${RECHECK_MS}ms fall 2 rise 3 ${checks}
 ${servers.map((server, index) => `    server ${server}${index === 0 ? preference : ''}`).join('\n')}
+${isControlPlane ? refusal(backups) : ''}`;
+}
+
+/** client-go retries a closed connection ten times, and a restarted kubelet starts no static pod meanwhile. */
+function refusal(backups: readonly string[]): string {
+  // A load balancer accepts connections even without a server.
+  const check = (server: string) => (server.startsWith(ENDPOINT) ? 'check check-ssl verify none' : 'check');
+  return `
+    # While nothing listens, clients get an HTTP error in place of TLS, which they do not retry.
+    use_backend refuse if { nbsrv(kube-apiserver) eq 0 }
+
+backend refuse
+    mode http
+    timeout connect ${TIMEOUT_MS}ms
+    timeout server ${TIMEOUT_MS}ms
+
+backend listening
+    timeout connect ${TIMEOUT_MS}ms
+    timeout server ${TIMEOUT_MS}ms
+    default-server inter 2s fastinter 1s downinter ${RECHECK_MS}ms fall 2 rise 1
+${backups.map((server) => `    server ${server} ${check(server)}`).join('\n')}
 `;
 }
 

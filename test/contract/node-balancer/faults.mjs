@@ -44,8 +44,8 @@ async function watch() {
   }
 }
 
-async function until(states) {
-  const show = `echo 'show stat' | socat stdio /run/quorate-node-balancer/stats | grep ,cp | cut -d , -f 18 | xargs`;
+async function until(states, rows = ',cp') {
+  const show = `echo 'show stat' | socat stdio /run/quorate-node-balancer/stats | grep ${rows} | cut -d , -f 18 | xargs`;
   while (sh(show).trim() !== states) await sleep(200);
 }
 
@@ -78,4 +78,8 @@ sh(`echo 'disable health kube-apiserver/cp2' | socat stdio /run/quorate-node-bal
 await step('cp2 loses power, unchecked', () => cutPower('cp2'));
 sh(`echo 'enable health kube-apiserver/cp2' | socat stdio /run/quorate-node-balancer/stats`);
 await step('all have other addresses', () => cutPower(...PLANES));
+cutPower('endpoint');
+await until('DOWN', '^listening,BACKEND');
+const [{ code }] = await once(connect({ host: '127.0.0.1', port: 7445 }), 'error');
+print(`nothing listens: ${code.startsWith('ERR_SSL') ? 'not TLS' : code}`);
 process.exit(0);

@@ -99,7 +99,11 @@ describe('the configuration', () => {
   });
 
   it('has no way to another API server that an upgrade leaves open', () => {
-    const servers = [...configOf(on, 'cp2').matchAll(/^ +server (\S+) (\S+)/gm)];
+    const servers = [
+      ...configOf(on, 'cp2')
+        .replace(/^backend .*/ms, '')
+        .matchAll(/^ +server (\S+) (\S+)/gm),
+    ];
     const left = servers.filter(([, name = '']) => !otherServers(on, 'cp2').includes(name));
     expect(left.map(([, , address]) => address)).toEqual(['10.0.0.12:6443', '10.0.0.12:6443']);
   });
