@@ -136,13 +136,14 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
 export async function confirmHealth(ctx: Context, fleet: Fleet, health: Health, mayWait: boolean): Promise<Health> {
   if (health.conditions.some((one) => isFailed(one) && PRESENT.includes(one.id) && !REPORTED_ONLY.includes(one.id)))
     return health;
-  // One failed request must not decide the exit code.
-  const pauses = mayWait ? [...CONFIRM_PAUSES_MS] : [0];
-  for (let seen = health.observed; ; seen = await observe(ctx, fleet)) {
+  const pauses = mayWait ? [...CONFIRM_PAUSES_MS] : [];
+  for (let seen = health.observed, attempt = 1; ; seen = await observe(ctx, fleet), attempt++) {
     const observed = await inspectCluster(ctx, fleet, seen);
     const conditions = evaluate(HEALTH_CONDITIONS, fleet.spec, observed);
     const failed = conditions.filter((one) => isFailed(one) && PRESENT.includes(one.id));
-    const pauseMs = pauses.shift();
+    // One failed request must not decide the exit code.
+    const mayRepeat = attempt === 1 && Object.keys(observed.inspection?.errors ?? {}).length > 0;
+    const pauseMs = pauses.shift() ?? (mayRepeat ? 0 : undefined);
     if (failed.length === 0 || pauseMs === undefined) return { observed, conditions, failed };
     if (seen === health.observed) ctx.emit('note', { text: `waiting for: ${describeConditions(failed)}` });
     await sleep(scaled(pauseMs), ctx);
