@@ -72,6 +72,8 @@ export async function agnhostStandIn(): Promise<StandIn> {
       await copyOf(cachePath(binaryKey({ name: 'agnhost', version: AGNHOST_VERSION })), 'agnhost'),
       linkEntry('agnhost-2', 'agnhost'),
       linkEntry('usr/bin/nc', 'nc.openbsd'),
+      // Debian's BusyBox shell would run its own nc, which lacks -v.
+      linkEntry('usr/bin/sh', 'bash'),
       { type: 'directory', path: 'uploads', mode: 0o755 },
       textEntry('etc/passwd', 'root:x:0:0::/root:/bin/sh\nuser-defined-in-image:x:1000:1000::/:/bin/sh\n'),
       textEntry(
