@@ -56,7 +56,7 @@ export class Cluster {
   argv(words: readonly string[]): readonly string[] {
     const typed = words.join(' ');
     if (/^(restore|recover (quorum|split))/.test(typed)) return ['-f', this.file, ...words, '--confirm', this.name];
-    const asks = /^(up|down|certs renew|etcd member|machine (replace|kill|stop))/.test(typed);
+    const asks = /^(up|down|certs renew|etcd (member|alarms clear)|machine (replace|kill|stop))/.test(typed);
     return ['-f', this.file, ...words, ...(asks ? ['--yes'] : [])];
   }
 

@@ -1,5 +1,6 @@
-// An operator who runs commands, and does what `quorate recover` says afterwards.
+// An operator who runs commands, and does what `quorate diagnose` says afterwards.
 import { expect } from 'vitest';
+import { splitCommandLine } from '../../src/change/by-hand/translate.ts';
 import type { Diagnosis } from '../../src/cli/commands/diagnose.ts';
 import type { Situation } from '../../src/cluster/health/situations.ts';
 import { interrupt } from '../support/interrupt.ts';
@@ -29,7 +30,7 @@ export async function operate(cluster: Cluster, ledger: Ledger, step: OperationS
 /** Without writes in between, so that the backup has all that were acknowledged. */
 async function restore(cluster: Cluster, ledger: Ledger): Promise<void> {
   await ledger.pause();
-  await cluster.must('etcd', 'snapshot', 'save');
+  await cluster.must('backup', 'save');
   await cluster.must('restore', 'latest');
   ledger.resume();
 }
@@ -43,24 +44,23 @@ async function loseQuorum(cluster: Cluster, ledger: Ledger, lost: readonly strin
 }
 
 async function diagnose(cluster: Cluster): Promise<Diagnosis> {
-  const { stdout, stderr, exitCode } = await cluster.run('recover', '-o', 'json');
-  expect([0, 6, 7], stderr).toContain(exitCode);
+  const { stdout, stderr, exitCode } = await cluster.run('diagnose', '-o', 'json');
+  expect([0, 6, 7, 12], stderr).toContain(exitCode);
   return JSON.parse(stdout) as Diagnosis;
 }
 
-/** Waits until `recover` knows what to do. */
+/** Waits until `diagnose` knows what to do. */
 export function firstAdvice(cluster: Cluster): Promise<Situation> {
-  return until('recover names a situation', async () => (await diagnose(cluster)).situations[0], { everyMs: 3_000 });
+  return until('diagnose names a situation', async () => (await diagnose(cluster)).situations[0], { everyMs: 3_000 });
 }
 
-/** Such a command shows something, and leaves the repair to the machine's owner. */
-export const onlyShows = ({ command }: Situation): boolean =>
-  /^quorate (machine (exec|logs)|doctor|plan|kubectl .*\b(get|describe|logs) )/.test(command);
+/** Without `quorate`. */
+const wordsOf = (command: string): readonly string[] => splitCommandLine(command).slice(1);
 
 /** A machine that is still booting may not respond, but no command may be wrong. */
 export async function show(cluster: Cluster, { title, command }: Situation): Promise<void> {
   say(`${title}: ${command}`);
-  const { stderr } = await cluster.run(...command.split(' ').slice(1));
+  const { stderr } = await cluster.run(...wordsOf(command));
   expect(stderr, command).not.toMatch(/unknown (flag|option|command)|code: USAGE/);
 }
 
@@ -68,19 +68,19 @@ export async function show(cluster: Cluster, { title, command }: Situation): Pro
 export async function followAdvice(cluster: Cluster): Promise<void> {
   let deadline = Date.now() + DEADLINE_MS;
   for (let commands = 0; ; ) {
-    const { situations, problems } = await diagnose(cluster);
+    const { situations, problems, undecided } = await diagnose(cluster);
     const [first] = situations;
-    if (first === undefined && problems.length === 0) return;
-    const state = JSON.stringify({ situations, problems }, null, 1);
+    if (first === undefined && problems.length === 0 && undecided === undefined) return;
+    const state = JSON.stringify({ situations, problems, undecided }, null, 1);
     expect(commands, `the advice goes in a circle: ${state}`).toBeLessThan(6);
-    if (Date.now() > deadline) expect.fail(`recover has no repair: ${state}`);
-    if (first === undefined || onlyShows(first)) {
+    if (Date.now() > deadline) expect.fail(`diagnose has no repair: ${state}`);
+    if (first === undefined || first.kind === 'inspect') {
       if (first !== undefined) await show(cluster, first);
       await cluster.run('health', '--wait', '30s');
       continue;
     }
     say(`${first.title}: ${first.command}`);
-    for (const part of first.command.split(' && ')) await cluster.must(...part.split(' ').slice(1));
+    for (const part of first.command.split(' && ')) await cluster.must(...wordsOf(part));
     commands += 1;
     deadline = Date.now() + DEADLINE_MS;
   }

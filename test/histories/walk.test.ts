@@ -6,7 +6,7 @@ import { Cluster } from './cluster.ts';
 import { expectMembersAgree, expectOneHistory, expectTruthfulHealth, readOrigin } from './invariants.ts';
 import { Ledger } from './ledger.ts';
 import { MISHAPS } from './mishaps.ts';
-import { firstAdvice, followAdvice, onlyShows, operate, say, show } from './operator.ts';
+import { firstAdvice, followAdvice, operate, say, show } from './operator.ts';
 import { describeStep, type MishapStep, planWalk, SPLIT_BRAIN_SEED } from './plan.ts';
 
 const SEEDS = process.env.SEED ? process.env.SEED.split(',').map(Number) : [SPLIT_BRAIN_SEED, randomInt(1_000_000)];
@@ -44,9 +44,10 @@ describe.each(SEEDS)('seed %i', (seed) => {
     const repairs = mishaps.flatMap((mishap) => MISHAPS[mishap].repair ?? []);
     if (repairs.length === 0) return;
     const advice = await firstAdvice(cluster);
-    if (onlyShows(advice)) await show(cluster, advice);
+    if (advice.kind === 'inspect') await show(cluster, advice);
     // The data is intact, so no advice may give it up without a word.
-    else if (!mishaps.includes('empty-disk')) expect(advice.does, advice.command).toContain('just not mounted');
+    else if (!mishaps.includes('empty-disk'))
+      expect([...advice.found, advice.does].join('\n'), advice.command).toContain('just not mounted');
     await expectOneHistory(cluster, origin);
     for (const repair of repairs) for (const machine of machines) await repair(cluster, machine);
   }
