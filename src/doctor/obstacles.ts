@@ -7,7 +7,7 @@ import { UP_PHASES } from '../change/phases/index.ts';
 import type { Context } from '../core/context.ts';
 import type { ErrorCode } from '../core/error-codes.ts';
 import { QuorateError } from '../core/errors.ts';
-import { collectObstacles } from '../core/obstacles.ts';
+import { collectObstacles, throwObstacles } from '../core/obstacles.ts';
 import { byBackend } from '../spec/owners.ts';
 import { growthOf } from './machines/growth.ts';
 import { distinctFixes, type MachineResult } from './machines/index.ts';
@@ -32,14 +32,41 @@ export async function checkPlan(ctx: Context, cluster: OpenCluster, options: Too
 }
 
 /** Scripts know this refusal of an adopted cluster by the code of kubeadm's other obstacles. */
-const blockedPromotionCode = byBackend<ErrorCode>({ own: 'MACHINE_UNFIT', kubeadm: 'KUBEADM_UNFIT' });
+const blockedJoinCode = byBackend<ErrorCode>({ own: 'MACHINE_UNFIT', kubeadm: 'KUBEADM_UNFIT' });
+
+const isFailed = ({ state }: MachineResult): boolean => state === 'failed';
+const isUnreachable = ({ id }: MachineResult): boolean => id === reachabilityCheck.id;
 
 /** One error with all failed checks, if there is one. */
 export function unfitMachines(question: MachineCheckInput, results: readonly MachineResult[]): readonly QuorateError[] {
-  const failures = results.filter(({ state }) => state === 'failed');
+  const failures = results.filter(isFailed);
+  const isBlocked = growthOf(question).isPromoting && failures.every(isUnreachable);
+  return asError(isBlocked ? blockedJoinCode(question.spec) : 'MACHINE_UNFIT', failures);
+}
+
+/** Throws what `plan` reports as an error, after the warnings. Other failed checks are part of the plan. */
+export function refusePlan(
+  ctx: Context,
+  question: MachineCheckInput,
+  results: readonly MachineResult[],
+  refusals: readonly QuorateError[],
+): void {
+  // FOREIGN_MACHINE says the same.
+  const failures = results.filter(isFailed).filter(({ id }) => id !== 'machine-foreign');
+  const isBlocked = growthOf(question).isJoining && failures.some(isUnreachable);
+  const code = isBlocked ? blockedJoinCode(question.spec) : 'MACHINE_UNFIT';
+  if (refusals.length === 0 && code === 'MACHINE_UNFIT') return;
+  emitWarnings(ctx, results);
+  throwObstacles([...refusals, ...asError(code, failures)]);
+}
+
+export function emitWarnings(ctx: Context, results: readonly MachineResult[]): void {
+  for (const { state, evidence, fix } of results)
+    if (state !== 'failed') ctx.emit('warning', { text: `${evidence}; ${fix}` });
+}
+
+function asError(code: ErrorCode, failures: readonly MachineResult[]): readonly QuorateError[] {
   if (failures.length === 0) return [];
-  const isBlocked = growthOf(question).isPromoting && failures.every(({ id }) => id === reachabilityCheck.id);
-  const code = isBlocked ? blockedPromotionCode(question.spec) : 'MACHINE_UNFIT';
   return [
     new QuorateError(code, failures.map(({ evidence }) => evidence).join('\n'), {
       hint: distinctFixes(failures).join('\n'),

@@ -17,7 +17,7 @@ import { type MachineResult, machineProblems } from './machines/index.ts';
 import { probeMachines } from './machines/probes.ts';
 import { isNewMachine, reachableMachines } from './machines/types.ts';
 import { NOT_INSPECTED } from './machines/unchecked.ts';
-import { checkPlan, unfitMachines } from './obstacles.ts';
+import { checkPlan, emitWarnings, unfitMachines } from './obstacles.ts';
 
 /** Checks that preflight skips: they are slow, and can only warn. */
 const LEFT_TO_DOCTOR = ['disk-latency'];
@@ -58,7 +58,7 @@ export async function preflight(ctx: Context, cluster: OpenCluster, options: Too
   const newcomers = seen.flatMap(({ name, facts }) => (facts !== undefined && isNewMachine(facts) ? [name] : []));
   const isNews = ({ id, machines }: MachineResult) =>
     machines.some((name) => newcomers.includes(name)) || (growthOf(question).isGrowing && OF_CONNECTIONS.includes(id));
-  for (const { evidence, fix } of problems.filter(isNews)) ctx.emit('warning', { text: `${evidence}; ${fix}` });
+  emitWarnings(ctx, problems.filter(isNews));
 }
 
 async function checkThisHost(

@@ -89,8 +89,9 @@ describe('one control plane', () => {
     const rules = `ip saddr ${PREFIX}.21 tcp dport 2380 drop; ip protocol 112 drop;`;
     await hosts.run('w2', 'nft -f -', `table ip other { chain in { type filter hook input priority 0; ${rules} }; }\n`);
     const { all } = await run('plan', 3).finally(() => hosts.run('w2', 'nft delete table ip other'));
-    for (const [, fix = ''] of all.matchAll(/fix: (on .*sudo ufw .*)/g)) await paste(fix);
+    for (const [, fix = ''] of all.matchAll(/^warning: .*?; (on .*sudo ufw .*)/gm)) await paste(fix);
     expect(all).toMatch(/k8sworker2 is unreachable from .*k8sworker1.* on port 2380 and by VRRP\n/);
+    expect(all).toContain('code: KUBEADM_UNFIT');
   });
 });
 

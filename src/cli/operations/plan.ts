@@ -9,10 +9,9 @@ import { diagnosisFor } from '../../cluster/health/diagnosis.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
-import { throwObstacles } from '../../core/obstacles.ts';
 import { inspectionRequests, type MachineResult, machineProblems } from '../../doctor/machines/index.ts';
 import { probeMachines } from '../../doctor/machines/probes.ts';
-import { checkPlan, unfitMachines } from '../../doctor/obstacles.ts';
+import { checkPlan, refusePlan } from '../../doctor/obstacles.ts';
 import { QUICK_DISK_TEST_MS } from '../../doctor/preflight.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Result, Session } from '../command.ts';
@@ -33,9 +32,7 @@ export async function plan(ctx: Context, spec: ClusterSpec, options: FleetOption
   const question = await probeMachines(ctx, { fleet, observed });
   const checks = machineProblems(question);
   const { planned, refusals } = await checkPlan(ctx, { fleet, observed }, options);
-  // FOREIGN_MACHINE says the same.
-  const others = checks.filter(({ id }) => id !== 'machine-foreign');
-  if (refusals.length > 0) throwObstacles([...refusals, ...unfitMachines(question, others)]);
+  refusePlan(ctx, question, checks, refusals);
   const report = await describePlan(ctx, { fleet, observed }, UP_PHASES, planned);
   const notes = diagnosisFor(spec).planNotes(spec, observed);
   return { ...report, checks, notes };

@@ -14,6 +14,8 @@ import { type MachineCheckInput, type MachineProblem, reachableMachines } from '
 interface Growth {
   /** False if the change adds no connection. */
   readonly isGrowing: boolean;
+  /** A new host, or a worker as a control plane. */
+  readonly isJoining: boolean;
   readonly isPromoting: boolean;
   readonly isEndpointNew: boolean;
   isAdded(connection: Connection): boolean;
@@ -39,6 +41,7 @@ export const growthOf: (question: MachineCheckInput) => Growth = memoizeByObject
     isOurs(spec, 'host') && !fresh.has(name) && !hasLoadedFirewall(spec, observed.machines[name]?.facts);
   return {
     isGrowing: fresh.size + promoted.size > 0 || isEndpointNew,
+    isJoining: fresh.size + promoted.size > 0,
     isPromoting: promoted.size > 0,
     isEndpointNew,
     isAdded,

@@ -3,10 +3,11 @@ import { expect, it } from 'vitest';
 import { endpointMachineOf } from '../../../src/cluster/failover/topology.ts';
 import type { Observation } from '../../../src/cluster/observe/observed.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
-import { checkAll } from '../../../src/core/obstacles.ts';
+import { checkAll, collectObstacles } from '../../../src/core/obstacles.ts';
 import { machineProblems } from '../../../src/doctor/machines/index.ts';
-import { unfitMachines } from '../../../src/doctor/obstacles.ts';
+import { refusePlan, unfitMachines } from '../../../src/doctor/obstacles.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
+import { recordingContext } from '../../helpers/context.ts';
 import { API_DOWN } from '../../helpers/observed.ts';
 import { clusterFile, HOSTS, observedAs, type Scene } from '../change/endpoint/scene.ts';
 
@@ -17,7 +18,7 @@ const joined = Object.keys(HOSTS);
 const SERVED = { clients: VIP, served: [VIP] };
 const ufwRules = ['-P INPUT DROP', '-A INPUT -p tcp -m multiport --dports 6443,10250 -j ACCEPT'];
 
-async function onCp1(file: string, scene: Scene, more: Partial<Observation> = {}, down = '') {
+async function behindUfw(file: string, scene: Scene, more: Partial<Observation> = {}, down = '') {
   const seen = await observedAs({ joined, ...scene });
   const members = (['cp1', 'cp2', 'cp3'] as const).map((name) => ({
     ...{ id: name, name, isLearner: false, clientURLs: [], peerURLs: [`https://${HOSTS[name]}:2380`] },
@@ -25,7 +26,11 @@ async function onCp1(file: string, scene: Scene, more: Partial<Observation> = {}
   }));
   const machines = { ...seen.machines, cp1: { ...seen.machines.cp1, ufwRules } };
   const observed = { ...seen, machines, vipHolders: ['cp1'], etcd: { members, alarms: [] }, ...more } as Observation;
-  const question = { spec: parseSpec(file).spec, observed };
+  return { spec: parseSpec(file).spec, observed };
+}
+
+async function onCp1(...args: Parameters<typeof behindUfw>) {
+  const question = await behindUfw(...args);
   const found = machineProblems(question).filter(({ id }) => id === 'machine-reachability');
   return { ...found[0], code: unfitMachines(question, found)[0]?.code };
 }
@@ -33,6 +38,26 @@ async function onCp1(file: string, scene: Scene, more: Partial<Observation> = {}
 it('keeps the released error codes of a blocked promotion and a blocked new host', async () => {
   expect((await onCp1(PROMOTED, SERVED)).code).toBe('KUBEADM_UNFIT');
   expect((await onCp1(FILE, { ...SERVED, joined: ['cp1', 'cp2', 'cp3'] })).code).toBe('MACHINE_UNFIT');
+});
+
+it.each<[string, readonly string[], Parameters<typeof behindUfw>, QuorateError['code']?]>([
+  ['a blocked promotion', ['KUBEADM_UNFIT'], [PROMOTED, SERVED]],
+  ['a blocked new host', ['KUBEADM_UNFIT'], [FILE, { ...SERVED, joined: ['cp1', 'cp2', 'cp3'] }]],
+  ['a blocked promotion beside a refusal', ['VIP_TAKEN', 'KUBEADM_UNFIT'], [PROMOTED, SERVED], 'VIP_TAKEN'],
+  ['a refusal alone', ['VIP_TAKEN'], [FILE, SERVED], 'VIP_TAKEN'],
+  ['a blocked new endpoint', [], [FILE, {}]],
+  ['a promotion that repairs', [], [PROMOTED, SERVED, {}, 'cp3']],
+])('the plan for %s has the errors %j, and no error hides a warning', async (_what, codes, args, refusal) => {
+  const question = await behindUfw(...args);
+  const ctx = recordingContext();
+  const checks = machineProblems(question).filter(({ id }) => ['machine-reachability', 'machine-clients'].includes(id));
+  const refusals = refusal ? [new QuorateError(refusal, 'refused')] : [];
+  const errors = await collectObstacles([() => refusePlan(ctx, question, checks, refusals)]);
+  expect(errors.map(({ code }) => code)).toEqual(codes);
+  const warnings = ctx.events.flatMap((event) => (event.code === 'warning' ? event.data.text : []));
+  if (codes.length === 0) expect(warnings).toEqual([]);
+  else expect(warnings).toContainEqual(expect.stringMatching(/; on cp1: sudo ufw allow 8443\/tcp$/));
+  for (const { message } of errors) expect(warnings.join()).not.toContain(message);
 });
 
 it.each<[string, string, Parameters<typeof onCp1>]>([
