@@ -5,8 +5,10 @@ metadata: { name: debian-13 }
 spec:
   kubernetesVersion: v1.37.3
   controlPlaneEndpoint: 10.88.13.10:6443
+  loadBalancer: { nodeLocal: true }
   security: { podSecurity: { enforce: baseline }, longLivedTokens: false }
   kubelet: { seccompDefault: true, podPidsLimit: 4096 }
+  applicationFailover: fast
   services: { addresses: [10.88.13.200-10.88.13.249] }
   storage: { local: true }
   machines:

@@ -8,5 +8,5 @@ describe('the quick start beside Docker', () =>
     tree: dockerTree,
     prefix: '172.29.78',
     firewall: 'br_netfilter\n-P FORWARD DROP',
-    lines: TYPED.filter((line) => line.endsWith('snapshot save')),
+    lines: TYPED.filter((line) => line.endsWith('backup save')),
   }));

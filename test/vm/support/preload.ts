@@ -48,5 +48,7 @@ export async function addClone(clone: string): Promise<void> {
   const files = await execa('git', ['ls-files', '--cached', '--others', '--exclude-standard', '-z'], { cwd: ROOT });
   const tar = ['--create', '--ignore-failed-read', '--null', '--files-from=-', 'node_modules'];
   await execa('tar', tar, { cwd: ROOT, input: files.stdout, buffer: false }).pipe('tar', ['--extract', '-C', clone]);
+  // After a checkout the lock file can be newer, and make would run npm ci without a network.
+  await execa('touch', [join(clone, 'node_modules/.ready')]);
   await execa(join(clone, 'quorate'), ['version']);
 }

@@ -2,9 +2,13 @@
 import { copyFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
+import { imageReference } from '../../../src/artifacts/catalog.ts';
 import { shellQuote } from '../../../src/core/text.ts';
+import { renderScript } from '../../../src/node/script.ts';
+import tryRuntime from '../../../src/node/scripts/try-runtime.sh';
 import { makeLab } from '../../contract/ssh-subject.ts';
 import { page, section, shellLines } from '../../helpers/pages.ts';
+import { VERSION } from '../../support/cli.ts';
 import { hostState } from './host-state.ts';
 import { addCloneAndCache, CLONE } from './preload.ts';
 import { startVm, type Vm } from './vm.ts';
@@ -78,6 +82,11 @@ export function testQuickStart({ name, tree, prefix, firewall, lines }: Laptop):
     await type('make up');
     expect(await type('./quorate health --wait')).toContain(HEALTHY);
     await expectWeb(kubectl, vm.gateway);
+  });
+
+  it('starts the container that checks a new runtime', async () => {
+    const argv = ['sh', '-c', renderScript(tryRuntime), 'try-runtime', imageReference('pause', VERSION)];
+    expect(await type(`./quorate machine exec cp1 -- ${argv.map(shellQuote).join(' ')}`)).toContain('pause.c');
   });
 
   it('is as it was after make down', async () => {
