@@ -24,7 +24,7 @@ export interface BenchClusterOptions {
   /** With MetalLB and local volumes, as the demo has. */
   readonly isDemo?: boolean;
   readonly hasGateway?: boolean;
-  /** The tool that builds it. kubeadm and an older quorate lack `applicationFailover`. */
+  /** The tool that builds it. kubeadm and an older quorate lack `nodeLocal` and `applicationFailover`. */
   readonly name?: Tool['name'];
   /** With a key, machines are reached over SSH. */
   readonly keyPath?: string;
@@ -42,7 +42,7 @@ export function benchCluster(options: BenchClusterOptions = {}): BenchCluster {
     name = 'quorate',
   } = options;
   const addons = `  services: { addresses: [${NETWORK}.200-${NETWORK}.249] }\n  storage: { local: true }\n  gateway: ${hasGateway}\n`;
-  const failover = name === 'quorate' ? '  applicationFailover: fast\n' : '';
+  const failover = name === 'quorate' ? '  loadBalancer: { nodeLocal: true }\n  applicationFailover: fast\n' : '';
   const lines = Array.from({ length: machines }, (_, i) => {
     const address = `${NETWORK}.${11 + i}`;
     const who = i < 3 ? { name: `cp${i + 1}`, role: 'control-plane' } : { name: `worker${i - 2}`, role: 'worker' };
