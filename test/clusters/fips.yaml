@@ -5,6 +5,7 @@ spec:
   kubernetesVersion: v1.37.3
   controlPlaneEndpoint: 10.140.0.10:6443
   fips: true
+  loadBalancer: { nodeLocal: true }
   security: { podSecurity: { enforce: baseline }, longLivedTokens: false }
   kubelet: { seccompDefault: true, podPidsLimit: 4096 }
   machines:

@@ -1,12 +1,13 @@
 // Hosts whose only routes lead to each other become a cluster, are upgraded and restored, all from bundles. One of them
 // is the operator's: it has an operating system, and runs the quorate of the bundle.
-import { chmod, mkdtemp, readFile, rm } from 'node:fs/promises';
+import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { HOST_PACKAGES } from '../../src/machines/packages.ts';
 import { mustRun, PREVIOUS_MINOR, VERSION } from '../support/cli.ts';
+import { FAILOVER } from '../support/limits.ts';
 import { useSshHosts } from '../support/ssh-hosts.ts';
 
 const NAME = 'e2e-offline';
@@ -32,10 +33,12 @@ async function operate(version: string, ...args: readonly string[]): Promise<str
   return stdout;
 }
 
+const bundleFlags = (version: string) => ['--bundle', `/srv/${version}`, '--bundle-key', '/root/bundle.pub'];
+
 /** What decides that nothing came from elsewhere: an empty cache, and a bundle with a verified signature. */
 async function withBundle(version: string, ...args: readonly string[]): Promise<string> {
   await inside(OPERATOR, 'rm', '-rf', '/var/cache/quorate');
-  return await operate(version, ...args, '--bundle', `/srv/${version}`, '--bundle-key', '/root/bundle.pub');
+  return await operate(version, ...args, ...bundleFlags(version));
 }
 
 async function put(path: string, content: string | Uint8Array): Promise<void> {
@@ -45,8 +48,8 @@ async function put(path: string, content: string | Uint8Array): Promise<void> {
 /** The bundle as a person would carry it over. */
 async function carry(version: string): Promise<void> {
   const [bundle, archive] = [join(directory, version), join(directory, 'bundle.tar')];
-  const signing = ['--sign-key', join(directory, 'bundle.key')];
-  await mustRun(['artifacts', 'bundle', bundle, '--kubernetes-version', version, ...signing]);
+  const flags = ['-f', join(directory, 'cluster.yaml'), '--sign-key', join(directory, 'bundle.key')];
+  await mustRun(['artifacts', 'bundle', bundle, '--kubernetes-version', version, ...flags]);
   await execa('tar', ['-C', bundle, '-cf', archive, '.']);
   await inside(OPERATOR, 'mkdir', '-p', `/srv/${version}`);
   const unpack = ['tar', '-xf', '-', '-C', `/srv/${version}`];
@@ -58,8 +61,10 @@ beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'quorate-offline-'));
   await chmod(directory, 0o700);
   await mustRun(['artifacts', 'create-key', join(directory, 'bundle.key')]);
+  const text = clusterFile(NAME, { spec: { kubernetesVersion: OLD, ...FAILOVER, storage: { local: true } } });
+  await writeFile(join(directory, 'cluster.yaml'), text);
   for (const version of [OLD, NEW]) await carry(version);
-  const cluster = JSON.parse(clusterFile(NAME, { spec: { kubernetesVersion: OLD } }));
+  const cluster = JSON.parse(text);
   cluster.spec.machines = cluster.spec.machines
     .filter(({ name }: { name: string }) => name !== OPERATOR)
     .map((machine: { ssh: object }) => ({ ...machine, ssh: { ...machine.ssh, keyPath: '/root/key' } }));
@@ -97,7 +102,8 @@ describe('hosts without a network', () => {
     await withBundle(OLD, 'up', '--yes');
     await operate(OLD, 'health', '--wait', '10m');
     expect(await nodeVersions()).toEqual([OLD, OLD]);
-    for (const name of MEMBERS) expect((await inside(name, 'dpkg', '-s', 'socat')).stdout).toContain('ok installed');
+    for (const name of MEMBERS)
+      expect((await inside(name, 'dpkg', '-s', 'socat', 'haproxy')).stdout).toContain('ok installed');
   });
 
   it('serve APIs of pods, which API servers reach without a default route', async () => {
@@ -112,7 +118,12 @@ describe('hosts without a network', () => {
     expect(components.length).toBeGreaterThan(20);
   });
 
-  it('are upgraded from another bundle', async () => {
+  it('rehearse an upgrade with another bundle', async () => {
+    const report = await operate(NEW, 'upgrade', '--to', NEW, '--rehearse', ...bundleFlags(NEW), '-o', 'json');
+    expect(JSON.parse(report)).toMatchObject({ from: OLD, to: NEW, outcome: 'ok' });
+  });
+
+  it('are upgraded from that bundle', async () => {
     await withBundle(NEW, 'upgrade', '--to', NEW, '--yes');
     await operate(NEW, 'health', '--wait', '10m');
     expect(await nodeVersions()).toEqual([NEW, NEW]);

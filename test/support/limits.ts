@@ -9,3 +9,6 @@ export const LIMITS_ON_SHARED_DISK = {
   ...LIMITS,
   kubelet: { ...LIMITS.kubelet, evictionHard: { 'nodefs.available': '1Gi', 'imagefs.available': '1Gi' } },
 } as const;
+
+/** What `quorate init` writes for failover. */
+export const FAILOVER = { loadBalancer: { nodeLocal: true }, applicationFailover: 'fast' } as const;

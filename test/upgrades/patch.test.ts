@@ -1,9 +1,11 @@
 // A cluster goes to the next patch release while a client reads and writes. First with an API server that crashes.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { StoredArchive } from '../../src/backup-archive/store.ts';
-import { CONTROL_PLANES, mustOnMachine, mustRun, PREVIOUS_MINOR, quorate } from '../support/cli.ts';
+import { NODE_BALANCER_SOCKET } from '../../src/node/paths.ts';
+import { ADDRESSES, CONTROL_PLANES, mustOnMachine, mustRun, PREVIOUS_MINOR, quorate, VERSION } from '../support/cli.ts';
 import { expectHealthy } from '../support/health.ts';
 import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
+import { FAILOVER } from '../support/limits.ts';
 import { underLoad } from '../support/load.ts';
 import { firstToRoll, runningVersions, upgradeState } from '../support/upgrade.ts';
 import { variant } from '../support/variant.ts';
@@ -11,11 +13,15 @@ import { variant } from '../support/variant.ts';
 const BEFORE = 'v1.36.1';
 const AFTER = PREVIOUS_MINOR;
 const API_SERVER = `registry.k8s.io/kube-apiserver:${AFTER}`;
-const fileWith = (version: string) => variant((document) => document.setIn(['spec', 'kubernetesVersion'], version));
+const fileWith = (version: string) =>
+  variant((document) => {
+    for (const [field, value] of Object.entries({ ...FAILOVER, kubernetesVersion: version }))
+      document.setIn(['spec', field], value);
+  });
 const file = await fileWith(AFTER);
 
 beforeAll(async () => {
-  for (const version of [BEFORE, AFTER]) await mustRun(['artifacts', 'pull', '--kubernetes-version', version]);
+  for (const version of [BEFORE, AFTER, VERSION]) await mustRun(['artifacts', 'pull', '--kubernetes-version', version]);
   await mustRun(['down', '--yes', '-f', file]);
   await mustRun(['up', '--yes', '-f', await fileWith(BEFORE)]);
 });
@@ -53,5 +59,16 @@ describe('the upgrade', () => {
     expect(archives.map(({ label }: StoredArchive) => label.kubernetesVersion)).toContain(BEFORE);
     for (const name of CONTROL_PLANES) await mustOnMachine(name, 'test ! -e /var/lib/quorate/snapshots');
     expect((await mustRun(['up', '--yes', '-f', file])).stdout).toContain('nothing to do');
+  });
+
+  // The cluster of minor.test.ts has no node-local load balancers.
+  it('continues to the next minor version, and leaves no API server drained on any node', async () => {
+    await underLoad('minor', async () => void (await mustRun(['upgrade', '--to', VERSION, '--yes', '-f', file])));
+    expect(await runningVersions(file)).toEqual([VERSION]);
+    for (const name of Object.keys(ADDRESSES)) {
+      const servers = await mustOnMachine(name, `echo 'show stat' | socat stdio ${NODE_BALANCER_SOCKET}`);
+      expect(servers).toContain('kube-apiserver,cp1,');
+      expect(servers).not.toContain('DRAIN');
+    }
   });
 });
