@@ -10,7 +10,7 @@ import { hostNameOf } from '../machines/ssh/driver.ts';
 import type { MachineFacts } from '../node/facts.ts';
 import { DEFAULTS } from '../spec/defaults.ts';
 import { demoSpec } from '../spec/init.ts';
-import type { MachineSpec } from '../spec/types.ts';
+import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 
 export type SshSpec = NonNullable<MachineSpec['ssh']>;
 
@@ -53,6 +53,9 @@ export function parseHostChoice(text: string): HostChoice | undefined {
   return { name, user, host, port: port === undefined ? undefined : Number(port) };
 }
 
+/** The driver needs some cluster, and there is none yet. */
+let placeholder: ClusterSpec | undefined;
+
 /** Never throws, except ABORTED. `name`: for messages. */
 export async function reachHost(
   ctx: Context,
@@ -64,7 +67,8 @@ export async function reachHost(
   const user = choice.user ?? access.user;
   const ssh = { host, user, port, keyPath: access.keyPath ?? choice.keyPath };
   const machine = { name, address: host, role: 'worker', labels: {}, taints: [], driver: 'ssh', ssh } as const;
-  const remote = access.drivers('ssh').machine(demoSpec(), machine);
+  placeholder ??= demoSpec();
+  const remote = access.drivers('ssh').machine(placeholder, machine);
   try {
     return { ssh, remote, facts: await (access.readFacts ?? readMachineFacts)(ctx, remote) };
   } catch (error) {

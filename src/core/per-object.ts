@@ -11,6 +11,21 @@ export function memoizeByObject<K extends object, V>(compute: (key: K) => V): (k
   };
 }
 
+const MAX_TEXTS = 200;
+
+/** Caches a value for each recent text, for parsers that are slow. Callers must not change the value. */
+export function memoizeByText<V extends object>(compute: (text: string) => V): (text: string) => V {
+  const values = new Map<string, V>();
+  return (text) => {
+    const known = values.get(text);
+    if (known !== undefined) return known;
+    const value = compute(text);
+    if (values.size >= MAX_TEXTS) values.clear();
+    values.set(text, value);
+    return value;
+  };
+}
+
 const indexByName = memoizeByObject((items: readonly { readonly name: string }[]) => {
   // From the back: the first of two equal names wins, as with find().
   return new Map([...items].reverse().map((item) => [item.name, item]));

@@ -2,7 +2,7 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import { isIPv6 } from 'node:net';
 import { messageOf, QuorateError } from '../core/errors.ts';
-import { memoizeByObject } from '../core/per-object.ts';
+import { memoizeByObject, memoizeByText } from '../core/per-object.ts';
 import { count } from '../core/terminal/format.ts';
 
 export interface CertificateInfo {
@@ -52,18 +52,12 @@ export function tryParseCertificate(pem: string | undefined): CertificateInfo | 
 }
 
 /** Cache by PEM. Parsing is slow, and a CA is read again for every certificate that it issued. */
-const parsed = new Map<string, X509Certificate>();
-const MAX_PARSED = 200;
+const parseOnce = memoizeByText((pem) => new X509Certificate(pem));
 
 /** Throws PKI_INVALID for anything that is not a certificate. */
 export function parseCertificate(pem: string): X509Certificate {
-  const known = parsed.get(pem);
-  if (known !== undefined) return known;
   try {
-    const certificate = new X509Certificate(pem);
-    if (parsed.size >= MAX_PARSED) parsed.clear();
-    parsed.set(pem, certificate);
-    return certificate;
+    return parseOnce(pem);
   } catch (cause) {
     throw new QuorateError('PKI_INVALID', `not a certificate in PEM form: ${messageOf(cause)}`, { cause });
   }

@@ -127,8 +127,9 @@ function documentsOf(text: string): readonly Fields[] {
 
 /** Undefined for a cluster.yaml, even an invalid one, and for an unrecognised file. */
 export function detectOtherToolFile(text: string): OtherToolFile | undefined {
+  if (/^\W*apiVersion\W+quorate/m.test(text)) return undefined;
   const documents = documentsOf(text);
-  if (documents.some(isOurs) || /^\W*apiVersion\W+quorate/m.test(text)) return undefined;
+  if (documents.some(isOurs)) return undefined;
   const isIni = text.split('\n').some((line) => /^\[[\w:-]+\]\s*$/.test(line) && KUBESPRAY_GROUPS.test(line));
   return isIni ? INVENTORY : FORMATS.find(({ matches }) => documents.some(matches));
 }

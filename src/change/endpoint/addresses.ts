@@ -1,6 +1,7 @@
 // Which addresses of the API are old, and which of the cluster's own components still use one. Pure.
-import { parse } from 'yaml';
+
 import { type ApiUser, addressOfUrl } from '../../cluster/kube/api-users.ts';
+import { parseClusterConfiguration } from '../../cluster/kube/cluster-configuration.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { hostPort } from '../../core/host-port.ts';
 import { findByName, memoizeByObject } from '../../core/per-object.ts';
@@ -14,7 +15,7 @@ import { isJoining } from '../kubeadm/machines.ts';
 
 /** controlPlaneEndpoint of kubeadm-config, as host:port. It is changed last, so it names the endpoint being left. */
 export const recordedEndpoint: (observed: Observed) => string | undefined = memoizeByObject(({ kube, machines }) => {
-  const { controlPlaneEndpoint } = (parse(kube?.clusterConfiguration ?? '') ?? {}) as { controlPlaneEndpoint?: string };
+  const { controlPlaneEndpoint } = parseClusterConfiguration(kube?.clusterConfiguration);
   if (!controlPlaneEndpoint) return undefined;
   const server = Object.values(machines).find(({ facts }) => facts?.layout.apiServer !== undefined);
   const { host, port = apiPortOf(server?.facts?.layout) } = splitEndpoint(controlPlaneEndpoint.toLowerCase());

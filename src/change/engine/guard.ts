@@ -1,10 +1,10 @@
 // Refuses changes of cluster.yaml that a running cluster cannot make, before anything runs.
 
-import { parse } from 'yaml';
 import { adviceFor } from '../../cluster/advice.ts';
 import { isMemberAt, peerAddress } from '../../cluster/etcd/members.ts';
 import { refuseSplit } from '../../cluster/etcd/split.ts';
 import { rejoinCommand } from '../../cluster/health/address.ts';
+import { parseClusterConfiguration } from '../../cluster/kube/cluster-configuration.ts';
 import { hasReadApi, type Observation, type Observed } from '../../cluster/observe/observed.ts';
 import { clusterView, runsEtcd, standInHost } from '../../cluster/view.ts';
 import type { ErrorCode } from '../../core/error-codes.ts';
@@ -119,12 +119,6 @@ function refuseFailedLogins(spec: ClusterSpec, observed: Observation): void {
   }
 }
 
-/** The fields of kubeadm's ClusterConfiguration that are compared. */
-interface Built {
-  readonly clusterName?: string;
-  readonly networking?: { readonly podSubnet?: string; readonly serviceSubnet?: string; readonly dnsDomain?: string };
-}
-
 /** kubeadm also accepts IPv6 first, and every spelling of it. */
 function asResolved(subnets = ''): string | undefined {
   const { v4, v6 } = splitFamilies(subnets);
@@ -134,7 +128,7 @@ function asResolved(subnets = ''): string | undefined {
 function builtChanges(spec: ClusterSpec, observed: Observed): FieldChange[] {
   const text = observed.kube?.clusterConfiguration;
   if (text === undefined) return [];
-  const { clusterName, networking: built } = (parse(text) ?? {}) as Built;
+  const { clusterName, networking: built } = parseClusterConfiguration(text);
   const { networking } = spec;
   const fields: readonly (Omit<FieldChange, 'was'> & OfPart & { readonly was: string | undefined })[] = [
     {

@@ -1,6 +1,6 @@
 // Whether the cluster can go to the version in cluster.yaml: forward within the skew policy, back only while nothing
 // irreversible has happened.
-import { parse } from 'yaml';
+import { parseClusterConfiguration } from '../../cluster/kube/cluster-configuration.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { ClusterRecord } from '../../node/cluster-record.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
@@ -17,8 +17,7 @@ import {
 export function reachedVersion(observed: Observed): string | undefined {
   const { record, clusterConfiguration } = observed.kube ?? {};
   if (record !== undefined) return record.kubernetesVersion;
-  if (clusterConfiguration === undefined) return undefined;
-  return (parse(clusterConfiguration) as { kubernetesVersion?: string } | null)?.kubernetesVersion;
+  return parseClusterConfiguration(clusterConfiguration).kubernetesVersion;
 }
 
 /** The target of `upgrade --rollback`. */

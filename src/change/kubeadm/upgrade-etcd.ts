@@ -1,8 +1,10 @@
 // kubeadm's etcd is older than the next minor version of etcd allows, so its members get a patch release first.
 import { parse } from 'yaml';
+
 import { componentVersions } from '../../artifacts/components.ts';
 import { type EtcdStop, etcdRelease, etcdStopBefore, etcdUpgrades } from '../../artifacts/etcd-upgrades.ts';
 import { memberDeadlineMs, readMemberStatus } from '../../cluster/etcd/membership.ts';
+import { parseClusterConfiguration } from '../../cluster/kube/cluster-configuration.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
@@ -42,7 +44,7 @@ interface FormerEtcd extends MemberImage {
 
 /** A release with the minor version that kubeadm installs with `to`. Undefined for external etcd. Pure. */
 export function kubeadmEtcd({ kube }: Observed, to: string): string | undefined {
-  const { etcd } = (parse(kube?.clusterConfiguration ?? '') ?? {}) as Partial<ClusterConfiguration>;
+  const { etcd } = parseClusterConfiguration(kube?.clusterConfiguration);
   return etcd?.external ? undefined : etcdRelease(etcd?.local?.imageTag || componentVersions(to).etcd);
 }
 

@@ -1,6 +1,6 @@
 // Brings a kubeadm cluster to the version in cluster.yaml.
 
-import { parse } from 'yaml';
+import { parseClusterConfiguration } from '../../cluster/kube/cluster-configuration.ts';
 import { hasReadApi, type Observation, type Observed } from '../../cluster/observe/observed.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
@@ -178,8 +178,7 @@ const upgradeControlPlanes: ApiPhase = {
   plan: (spec, observed) => {
     const to = spec.kubernetesVersion;
     const machines = outdatedMachines(spec, observed, 'control-plane');
-    const configured = (parse(observed.kube?.clusterConfiguration ?? '') as { kubernetesVersion?: string } | null)
-      ?.kubernetesVersion;
+    const configured = parseClusterConfiguration(observed.kube?.clusterConfiguration).kubernetesVersion;
     const hasOldAddons = configured !== to && (machines.length > 0 || isChangingVersion(observed));
     if (machines.length > 0 || hasOldAddons) refuseUpgrade(spec, observed);
     const isFirstRun =

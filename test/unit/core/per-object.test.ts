@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { findByName, memoizeByObject } from '../../../src/core/per-object.ts';
+import { findByName, memoizeByObject, memoizeByText } from '../../../src/core/per-object.ts';
 
 describe('memoizeByObject', () => {
   it('computes once for each object, undefined too', () => {
@@ -35,4 +35,13 @@ describe('findByName', () => {
     expect(findByName(machines, 'cp3')).toBeUndefined();
     expect(findByName(undefined, 'cp1')).toBeUndefined();
   });
+});
+
+it('memoizeByText computes once for each text, and forgets old texts', () => {
+  const wrap = memoizeByText((text) => ({ text }));
+  const first = wrap('a');
+  expect(wrap('b')).toEqual({ text: 'b' });
+  expect(wrap('a')).toBe(first);
+  for (let index = 0; index < 1000; index++) wrap(String(index));
+  expect(wrap('a')).not.toBe(first);
 });

@@ -171,9 +171,10 @@ const RULES: readonly Rule[] = [
       ([signal, limit]) =>
         SIGNALS.includes(signal) && !/^(?:0|100)%$/.test(String(limit)) && ownValue(periods, [signal]) === undefined,
     );
+    if (lacking.length === 0 || isScalar(periods)) return false;
     const fix = add({ evictionSoftGracePeriod: Object.fromEntries(lacking.map(([signal]) => [signal, '1m30s'])) });
     const message = 'each signal of evictionSoft needs a grace period';
-    return lacking.length > 0 && !isScalar(periods) && { fields: ['evictionSoft'], message, fix };
+    return { fields: ['evictionSoft'], message, fix };
   },
   needsCgroup('system'),
   needsCgroup('kube'),
