@@ -1,4 +1,5 @@
 // What vitest prints in `make test`: failures at once, with their reason; slow tests a line each, as progress.
+import { existsSync, readFileSync } from 'node:fs';
 import { relative } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import type { SerializedError, TestError, UserConsoleLog } from 'vitest';
@@ -16,6 +17,11 @@ type Failure = SerializedError | TestError;
 
 export default class LiveReporter implements Reporter {
   readonly #recorder = new Recorder();
+
+  onInit(): void {
+    // Workers count only once they have ended.
+    process.once('exit', printCpuTime);
+  }
 
   onTestCaseResult(test: TestCase): void {
     const { state, errors = [] } = test.result();
@@ -72,6 +78,19 @@ export default class LiveReporter implements Reporter {
     if (state === 'failed') console.log(`✗ ${file}: ${name}\n${reason}`);
     else if (durationMs >= SLOW_MS) console.log(`✓ ${name}  ${formatTime(durationMs)}`);
   }
+}
+
+/** User and system time of vitest, its workers and the programs that they waited for. Only Linux tells. */
+function printCpuTime(): void {
+  const path = '/proc/self/stat';
+  if (!existsSync(path)) return;
+  // proc_pid_stat(5): utime, stime, cutime and cstime, in hundredths of a second.
+  const times = readFileSync(path, 'utf8')
+    .replace(/^.*\) /, '')
+    .split(' ')
+    .slice(11, 15);
+  const seconds = times.reduce((sum, ticks) => sum + Number(ticks), 0) / 100;
+  console.log(`${STAGE ?? 'vitest'}: ${seconds.toFixed(1)} s of CPU time`);
 }
 
 /** Message, difference and place of each error, indented. */
