@@ -37,7 +37,10 @@ const SLOW = [
   'node/defragmentation',
   'node/renew-script',
 ].map((name) => `test/unit/${name}.test.ts`);
+const SLOW_MOCKS = SLOW.filter((path) => path.endsWith('.mocks.test.ts'));
 const UNIT = { env: WITHOUT_FACTOR, testTimeout: WAIT_MS, hookTimeout: WAIT_MS };
+/** The files share what they import, which takes longer than the tests. Those that replace modules cannot. */
+const SHARING = { ...UNIT, setupFiles: ['test/unit/setup.ts'], isolate: false };
 
 const SHARED_CLUSTER = 'test/support/shared-cluster.ts';
 const onCluster = (file: string) => ({ env: { QUORATE_TEST_CLUSTER: file } });
@@ -64,17 +67,10 @@ const filesAsText = {
 };
 
 const PROJECTS: readonly TestProjectInlineConfiguration['test'][] = [
-  // The files share what they import, which takes longer than the tests. Those that replace modules cannot.
-  {
-    name: 'unit',
-    include: ['test/unit/**/*.test.ts'],
-    exclude: [REPLACES_MODULES, ...SLOW],
-    setupFiles: ['test/unit/setup.ts'],
-    isolate: false,
-    ...UNIT,
-  },
+  { name: 'unit', include: ['test/unit/**/*.test.ts'], exclude: [REPLACES_MODULES, ...SLOW], ...SHARING },
   { name: 'unit-mocks', include: [REPLACES_MODULES], exclude: SLOW, ...UNIT },
-  { name: 'unit-slow', include: SLOW, setupFiles: ['test/unit/setup.ts'], ...UNIT },
+  { name: 'unit-mocks-slow', include: SLOW_MOCKS, ...UNIT },
+  { name: 'unit-slow', include: SLOW, exclude: SLOW_MOCKS, ...SHARING },
   {
     name: 'browser',
     include: ['test/browser/**/*.test.ts'],

@@ -6,7 +6,7 @@ const projects = (...names: readonly string[]) => names.map((name) => `--project
 
 export const UNRECORDED: Readonly<Record<string, () => Promise<unknown>>> = {
   check: () => Promise.all([vitest('unit', projects('unit', 'unit-mocks')), checkSources()]),
-  slow: () => vitest('slow', projects('unit-slow')),
+  slow: () => vitest('slow', projects('unit-slow', 'unit-mocks-slow')),
   browser: () => vitest('browser', projects('browser')),
   balancers: () => vitest('balancers', projects('balancers')),
 };
