@@ -6,6 +6,7 @@ import type { ApiRequest } from '../../src/cluster/kube/transport.ts';
 import type { Context } from '../../src/core/context.ts';
 import { QuorateError } from '../../src/core/errors.ts';
 import { throwIfAborted } from '../../src/core/wait.ts';
+import { copyJson } from './copy-json.ts';
 
 type Json = Record<string, unknown>;
 
@@ -134,7 +135,7 @@ export class SimulatedApi {
       this.#reconcile();
       const answer = this.#answer(path, sent);
       if (answer === undefined) throw new QuorateError('KUBE_FAILED', `${what}: not found`, { data: { status: 404 } });
-      return structuredClone(answer);
+      return copyJson(answer);
     }) as Api;
     const connection = { server: 'https://api.test', notAfter: () => undefined, isBroken: () => false };
     return { ...resourceCalls(request), request, attempt: request, ...connection } as unknown as KubeClient;
@@ -303,7 +304,7 @@ export class SimulatedApi {
 
   #map(named: string | undefined, { method, body }: ApiRequest): unknown {
     const name = named ?? String(((body as Json | undefined)?.metadata as Json | undefined)?.name);
-    if (method === 'POST') this.maps[name] = structuredClone(body as Json);
+    if (method === 'POST') this.maps[name] = copyJson(body as Json);
     const map = this.maps[name];
     if (map === undefined || method === undefined) return map;
     if (method === 'PATCH') mergePatch(map, body as Json);

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { armor, Encrypter } from 'age-encryption';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import {
   decryptIdentity,
@@ -69,10 +70,20 @@ const unlock = (locked: string | Uint8Array, passphrases: string[]) =>
   decryptIdentity(silentContext(), locked, passphrases);
 
 describe('a locked key', () => {
-  it('opens with its passphrase, and with no other', async () => {
+  it('opens with its passphrase', async () => {
     const { identity } = await ensureIdentity('demo', 'age');
     const locked = await encryptIdentity(identity, 'correct horse');
     expect(locked).toMatch(/^-----BEGIN AGE ENCRYPTED FILE-----\n/);
+    expect(await unlock(locked, ['correct horse'])).toBe(identity);
+  });
+
+  it('opens in every encoding, and with no other passphrase', async () => {
+    const { identity } = await ensureIdentity('demo', 'age');
+    const encrypter = new Encrypter();
+    encrypter.setPassphrase('correct horse');
+    // With the default, each attempt takes seconds.
+    encrypter.setScryptWorkFactor(8);
+    const locked = armor.encode(await encrypter.encrypt(`${identity}\n`));
     expect(await unlock(`\n${locked}\n\n`, ['correct horse'])).toBe(identity);
     expect(await unlock(Buffer.from(locked.replaceAll('\n', '\r\n')), ['correct horse'])).toBe(identity);
     const encrypted = Buffer.from(locked.replace(/-----.*-----/g, ''), 'base64');

@@ -1,9 +1,9 @@
 // Backups that the script seals with the real openssl, and how quorate opens them.
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { cms } from '../../../src/backup-archive/cms.ts';
 import { type OpenArchiveOptions, openArchive } from '../../../src/backup-archive/open.ts';
 import { LIST_SCRIPT, mergeListings, parseListing } from '../../../src/backup-archive/store.ts';
@@ -42,6 +42,21 @@ describe.skipIf(missing.length > 0)('a backup of a cluster with fips', () => {
     return join(directory, String(state().archive));
   }
 
+  let kept: { readonly dir: string; readonly identities: string[] } | undefined;
+  afterAll(() => kept && rmSync(kept.dir, { recursive: true }));
+
+  /** The script takes seconds for such a backup, so it runs once. Later tests get links to its files. */
+  async function madeInThreeParts(): Promise<string> {
+    if (kept === undefined) {
+      await setUpFips(THREE_PARTS);
+      made();
+      kept = { dir: `${dir}-kept`, identities };
+      execFileSync('cp', ['-al', dir, kept.dir]);
+    } else execFileSync('cp', ['-al', `${kept.dir}/.`, dir]);
+    identities = kept.identities;
+    return join(directory, String(state().archive));
+  }
+
   const shell = (command: string) => execFileSync('sh', ['-ec', command], { cwd: dir, encoding: 'utf8' });
   const open = (path: string, keys: Partial<OpenArchiveOptions> = {}) =>
     openArchive(recordingContext(), path, {
@@ -77,8 +92,7 @@ a=part-000000.cms b=part-000001.cms c=part-000002.cms; ${change}; tar -b 1 -cf .
   });
 
   it('can be decrypted by quorate and by the documented command when it has several parts', async () => {
-    await setUpFips(THREE_PARTS);
-    const path = made();
+    const path = await madeInThreeParts();
     expect(shell(`tar -tf ${path}`)).toBe('part-000000.cms\npart-000001.cms\npart-000002.cms\n');
     const { snapshotPath } = await open(path);
     expect(names(dirname(snapshotPath))).toEqual(['snapshot.db']);
@@ -154,8 +168,7 @@ a=part-000000.cms b=part-000001.cms c=part-000002.cms; ${change}; tar -b 1 -cf .
     ['with parts in another order', 'mv $b x; mv $c $b; mv x $c', /snapshot/],
     ['with a part twice', 'cp $a $b', /snapshot/],
   ])('is refused %s', async (_what, change, why) => {
-    await setUpFips(THREE_PARTS);
-    await expectDamaged(repacked(made(), change), why);
+    await expectDamaged(repacked(await madeInThreeParts(), change), why);
   });
 
   it('is refused with a cipher that detects no changes, which openssl would open', async () => {

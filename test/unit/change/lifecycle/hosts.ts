@@ -17,6 +17,7 @@ import { EMPTY_LAYOUT } from '../../../../src/node/layout.ts';
 import * as paths from '../../../../src/node/paths.ts';
 import type { BackendId } from '../../../../src/spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../../../src/spec/types.ts';
+import { copyJson } from '../../../helpers/copy-json.ts';
 import type { Seen } from '../../../helpers/observed.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
 import { SimulatedApi } from '../../../helpers/simulated-api.ts';
@@ -67,7 +68,7 @@ export class World {
     this.spec = spec;
     this.#start = start;
     for (const { name, role } of spec.machines) {
-      const { files, binaries } = structuredClone(start.machines[name]?.facts) ?? expect.fail(name);
+      const { files, binaries } = copyJson(start.machines[name]?.facts) ?? expect.fail(name);
       const [isEmpty, isPlane] = [empty.includes(name), role === 'control-plane'];
       for (const path of Object.keys(files))
         if (isEmpty && path.includes(paths.MANIFESTS_DIR)) Reflect.deleteProperty(files, path);
@@ -146,26 +147,25 @@ export class World {
   #facts({ name, address, role }: MachineSpec): MachineFacts {
     const { api, member, saved, marks, hasKeys, pods, ...host } = this.host(name);
     const start = this.#start.machines[name]?.facts ?? expect.fail(name);
-    const isLive = ([path]: readonly [string, unknown]) => api !== 'aside' || !/manifests\/kube-/.test(path);
     const present = [
       ...Object.keys(marks),
       ...(api === 'aside' ? STOPPED_MANIFESTS : []),
       ...(saved && this.backend === 'own' ? [paths.LAST_GOOD_MARK] : []),
     ];
+    const files = hasKeys ? { ...host.files } : {};
+    if (api === 'aside') for (const path of Object.keys(files)) if (/manifests\/kube-/.test(path)) delete files[path];
+    for (const path of present) files[path] = fileOf();
     const server = this.spec.endpoint.url;
-    const layout =
+    const layout = () =>
       role === 'worker'
         ? kubeadmWorker({ name, server, version: host.kubelet })
         : kubeadmControlPlane({ name, server, address, version: pods });
     const out = Object.keys(this.hosts).filter((other) => !this.host(other).isInBalancer);
     return {
       ...start,
-      files: Object.fromEntries([
-        ...Object.entries(hasKeys ? host.files : {}).filter(isLive),
-        ...present.map((path) => [path, fileOf()]),
-      ]),
+      files,
       binaries: host.binaries,
-      layout: this.backend === 'kubeadm' && hasKeys ? layout : EMPTY_LAYOUT,
+      layout: this.backend === 'kubeadm' && hasKeys ? layout() : EMPTY_LAYOUT,
       backends: Object.fromEntries(out.map((other) => [other, 'DRAIN'])),
       hasEtcdData: member !== undefined,
       running: [...(member ? ['etcd'] : []), ...(api === 'running' ? ['kube-apiserver'] : [])],
@@ -260,5 +260,5 @@ export class World {
 }
 
 function softwareOf({ kubelet, pods, files, binaries }: Software): Software {
-  return structuredClone({ kubelet, pods, files, binaries });
+  return copyJson({ kubelet, pods, files, binaries });
 }
