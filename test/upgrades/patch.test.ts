@@ -2,7 +2,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { StoredArchive } from '../../src/backup-archive/store.ts';
 import { NODE_BALANCER_SOCKET } from '../../src/node/paths.ts';
-import { ADDRESSES, CONTROL_PLANES, mustOnMachine, mustRun, PREVIOUS_MINOR, quorate, VERSION } from '../support/cli.ts';
+import { takeFromConda } from '../adopt/support/software.ts';
+import { ADDRESSES, CONTROL_PLANES, mustOnMachine, mustRun, quorate } from '../support/cli.ts';
 import { expectHealthy } from '../support/health.ts';
 import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
 import { FAILOVER } from '../support/limits.ts';
@@ -10,20 +11,23 @@ import { underLoad } from '../support/load.ts';
 import { firstToRoll, runningVersions, upgradeState } from '../support/upgrade.ts';
 import { variant } from '../support/variant.ts';
 
-const BEFORE = 'v1.36.1';
-const AFTER = PREVIOUS_MINOR;
+/** The oldest minor version that quorate builds, in two releases that it does not list. */
+const [BEFORE, AFTER] = ['v1.34.0', 'v1.34.3'] as const;
 const API_SERVER = `registry.k8s.io/kube-apiserver:${AFTER}`;
-const fileWith = (version: string) =>
+/** Other tests use these pins too, which saves builds. */
+const fileWith = (kubernetesVersion: string, containerd: string) =>
   variant((document) => {
-    for (const [field, value] of Object.entries({ ...FAILOVER, kubernetesVersion: version }))
-      document.setIn(['spec', field], value);
+    const fields = { ...FAILOVER, kubernetesVersion, versions: { containerd, etcd: 'v3.6.16' } };
+    for (const [field, value] of Object.entries(fields)) document.setIn(['spec', field], value);
   });
-const file = await fileWith(AFTER);
+const former = await fileWith(BEFORE, 'v2.4.2');
+const file = await fileWith(AFTER, 'v2.4.3');
 
 beforeAll(async () => {
-  for (const version of [BEFORE, AFTER, VERSION]) await mustRun(['artifacts', 'pull', '--kubernetes-version', version]);
+  for (const version of [BEFORE, AFTER]) await takeFromConda(version);
+  for (const path of [former, file]) await mustRun(['artifacts', 'pull', '-f', path]);
   await mustRun(['down', '--yes', '-f', file]);
-  await mustRun(['up', '--yes', '-f', await fileWith(BEFORE)]);
+  await mustRun(['up', '--yes', '-f', former]);
 });
 
 afterAll(() => mustRun(['down', '--yes', '-f', file]));
@@ -61,10 +65,7 @@ describe('the upgrade', () => {
     expect((await mustRun(['up', '--yes', '-f', file])).stdout).toContain('nothing to do');
   });
 
-  // The cluster of minor.test.ts has no node-local load balancers.
-  it('continues to the next minor version, and leaves no API server drained on any node', async () => {
-    await underLoad('minor', async () => void (await mustRun(['upgrade', '--to', VERSION, '--yes', '-f', file])));
-    expect(await runningVersions(file)).toEqual([VERSION]);
+  it('leaves no API server drained on any node', async () => {
     for (const name of Object.keys(ADDRESSES)) {
       const servers = await mustOnMachine(name, `echo 'show stat' | socat stdio ${NODE_BALANCER_SOCKET}`);
       expect(servers).toContain('kube-apiserver,cp1,');

@@ -4,7 +4,7 @@ import { existsSync, linkSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { ensureGo } from '../../../src/artifacts/build/go-toolchain.ts';
-import { binaryKey, storeInCache } from '../../../src/artifacts/cache.ts';
+import { binaryKey, lookUpCache, storeInCache } from '../../../src/artifacts/cache.ts';
 import { requiredArtifacts } from '../../../src/artifacts/catalog.ts';
 import { type ListedArtifact, listArtifacts } from '../../../src/artifacts/list.ts';
 import { pullArtifacts } from '../../../src/artifacts/pull.ts';
@@ -76,13 +76,15 @@ export async function isCached(version: string): Promise<boolean> {
 
 export async function pullSoftware(version: string): Promise<void> {
   if (await isCached(version)) return;
-  if (isOld(version) && (await execa('micromamba', ['--version'], { reject: false })).exitCode === 0)
-    await takeFromConda(version);
+  if (isOld(version)) await takeFromConda(version);
   await pullArtifacts(silentContext(), wantedOf(version));
 }
 
 /** Without upstream's downloads, quorate would compile each release for a quarter of an hour. */
-async function takeFromConda(version: string): Promise<void> {
+export async function takeFromConda(version: string): Promise<void> {
+  const found = await Promise.all(PROGRAMS.map((name) => lookUpCache(binaryKey({ name, version }))));
+  if (found.every(({ state }) => state === 'cached')) return;
+  if ((await execa('micromamba', ['--version'], { reject: false })).exitCode !== 0) return;
   const prefix = join(cacheDir(), `conda-${version}`);
   const packages = ['server', 'node', 'client'].map((part) => `kubernetes-${part}=${version.slice(1)}`);
   await execa('micromamba', [
