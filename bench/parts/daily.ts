@@ -7,7 +7,7 @@ import type { Context } from '../../src/core/context.ts';
 import { sleep } from '../../src/core/wait.ts';
 import type { Fleet } from '../../src/machines/fleet.ts';
 import { onMachines, providerOf } from '../machines.ts';
-import { CLUSTER_FILE } from '../quorate.ts';
+import { CLUSTER_FILE, runQuorate } from '../quorate.ts';
 import type { Figures } from '../report.ts';
 import { benchCluster } from '../spec.ts';
 import { median } from '../statistics.ts';
@@ -37,11 +37,16 @@ export function measureDaily(ctx: Context, tool: Tool): Promise<Figures> {
         '`quorate kubectl get nodes`, s': quorate('kubectl', 'get', 'nodes'),
         'plain `kubectl get nodes`, s': [await kubectlOf(fleet), '--kubeconfig', KUBECONFIG, 'get', 'nodes'],
       });
+      await runQuorate(ctx, ['backup', 'save'], [0], tool.program);
+      const restore = await runQuorate(ctx, ['restore', 'latest', '--confirm', fleet.spec.name], [0], tool.program);
+      await sleep(SETTLE_MS, ctx);
       for (const machine of fleet.spec.machines.slice(0, 1)) await providerOf(fleet).kill(ctx, fleet.spec, machine);
+      const degraded = await inTurn(ctx, { '`status` with a control plane off, s': quorate('status') }, 1);
       return {
         'first `up`, s': returnedMs / 1000,
         ...healthy,
-        ...(await inTurn(ctx, { '`status` with a control plane off, s': quorate('status') }, 1)),
+        ...degraded,
+        '`restore` of the whole cluster, until it is healthy, s': restore.totalMs / 1000,
       };
     } finally {
       rmSync(KUBECONFIG, { force: true });
