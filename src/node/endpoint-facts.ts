@@ -1,4 +1,4 @@
-// What a machine has to do with the endpoint. scripts/lib/endpoint.sh prints it.
+// What a machine has to do with the endpoint. scripts/facts.sh and scripts/lib/endpoint.sh print it.
 
 export interface EndpointFacts {
   /** The server's URL in each kubeconfig of /etc/kubernetes, by path. */

@@ -23,6 +23,7 @@ import { OBSERVED_MODULES, OBSERVED_SYSCTLS } from '../../node/kernel-settings.t
 import { parseAdoptedMark, parseLayout } from '../../node/layout.ts';
 import { renderScript } from '../../node/script.ts';
 import factsScript from '../../node/scripts/facts.sh';
+import listTables from '../../node/scripts/list-tables.sh';
 import { type InspectionRequest, inspectionEnvironment, parseInspection } from './inspect-host.ts';
 import { DATA_DIRECTORIES, parseKernelFacts } from './kernel-facts.ts';
 import { parseNetworkFacts } from './network-facts.ts';
@@ -30,6 +31,7 @@ import { NEXT_BOOT_SCRIPT, parseNextBoot } from './next-boot.ts';
 import type { ObservedMachine } from './observed.ts';
 
 export const FACTS_SCRIPT: string = renderScript(factsScript, {
+  LIST_TABLES: renderScript(listTables),
   HOST_PACKAGES: HOST_PACKAGES.join(' '),
   DATA_DIRECTORIES: DATA_DIRECTORIES.join(' '),
   KERNEL_SETTINGS: OBSERVED_SYSCTLS.join(' ').replaceAll('.', '/'),

@@ -8,7 +8,8 @@ export LC_ALL=C
 from=$1
 shift
 # bash can open a connection without sending data.
-dial='for target; do printf "reached\t%s\t%s\n" "$0" "$target" 2>&1 3<>"/dev/tcp/$target" & done; wait'
+try='printf "reached\t%s\t%s\n" "$0" "$1" 2>&1 3<>"/dev/tcp/$1"'
+dial="while [ \$# -gt 1 ]; do $try & shift; done; [ \$# = 0 ] || $try; wait"
 if [ "$from" = pods ] && find_pod_networks; then
   printf 'from\tpod\n'
   for space in $spaces; do nsenter "--net=$space" bash -c "$dial" pod "$@" & done

@@ -112,16 +112,6 @@ done 2>/dev/null
 
 modules=
 [ -e /run/systemd/container ] || for name in $KERNEL_MODULES; do [ -d "/sys/module/$name" ] || modules="$modules $name"; done
-for file in "$LOADED_TABLES_DIR"/*; do
-  [ -s "$file" ] || continue
-  table=${file##*/}
-  # The set of the retry table changes with every connection.
-  case $table in *_retry) listing=-st ;; *) listing=-s ;; esac
-  timeout $((10 * TIME_FACTOR)) nft "$listing" list table "${table%%-*}" "${table#*-}" 2>/dev/null | cmp -s - "$file" ||
-    printf 'altered\t%s %s\n' "${table%%-*}" "${table#*-}"
-done
-rules=$(timeout $((10 * TIME_FACTOR)) nft -t list chain ip kube-proxy services 2>/dev/null) &&
-  case $rules in *vmap*) ;; *) printf 'altered\tip kube-proxy\n' ;; esac
 for path in $(installed_programs); do [ -x "$path" ] || printf 'deleted\t%s\n' "$path"; done
 
 # systemd takes as long for a unit that does not exist as for any other, and a worker has few of them.
@@ -149,6 +139,11 @@ backup_disk() {
   case $row in *'/ '*) printf '%s %s\n' "$1" "${row#*/ }" ;; *) printf 'df: %s: no answer\n' "$1" ;; esac
 }
 
+haproxy_stats() {
+  [ ! -S "$1" ] || echo 'show stat' |
+    socat -T $((2 * TIME_FACTOR)) -t $((2 * TIME_FACTOR)) stdio "UNIX-CONNECT:$1,nonblock" 2>/dev/null
+}
+
 # No checksums here: these files may be gigabytes in size.
 for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf "$STAT"; done
 # One awk marks the lines of several programs.
@@ -164,7 +159,7 @@ for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 
   echo @setting; for path in $KERNEL_SETTINGS; do [ -w "$PROC_SYS/$path" ] && echo "$path"; done
   # shellcheck disable=SC2086 # a list
   [ -n "$modules" ] && echo @module && modprobe --dry-run --verbose --use-blacklist --all $modules 2>/dev/null
-  echo @table; timeout $((10 * TIME_FACTOR)) nft list tables 2>/dev/null && echo listed
+  if timeout $((10 * TIME_FACTOR)) sh -c "$LIST_TABLES" 2>/dev/null; then echo listed; else echo; fi
   echo @owner; getent passwd etcd && getent group etcd
   echo @address; ip -o addr show 2>/dev/null
   echo @route; ip -o -4 route show table all 2>/dev/null
@@ -180,13 +175,20 @@ for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 
     { timeout $((10 * TIME_FACTOR)) ctr -n k8s.io images ls -q 2>/dev/null || { printf '@ctr-exit\n%s\n' $?; false; }; } &&
     echo @pinned &&
     timeout $((10 * TIME_FACTOR)) ctr -n k8s.io images ls -q "labels.\"$PINNED_LABEL\"==pinned" 2>/dev/null
-  [ -S "$HAPROXY_STATS_SOCKET" ] && command -v socat >/dev/null && echo @haproxy &&
-    echo 'show stat' | timeout $((3 * TIME_FACTOR)) socat -t $((2 * TIME_FACTOR)) stdio "$HAPROXY_STATS_SOCKET" 2>/dev/null
+  echo @haproxy; haproxy_stats "$HAPROXY_STATS_SOCKET"
+  echo @balancer; haproxy_stats "$NODE_BALANCER_SOCKET"
 } | awk -v sysctls="$PROC_SYS/" '
   function sysctl(path,   value) { path = sysctls path; getline value < path; close(path); return value }
   # The last mount on a path hides earlier mounts. After an error, ext4 reports emergency_ro.
   BEGIN { while ((getline < "/proc/mounts") > 0) { mode[$2] = $4 ~ /(^|,)(emergency_)?ro(,|$)/ ? "ro" : "rw" } }
-  /^@/ { kind = substr($0, 2); next }
+  # Newer nft counts the elements of a set beside its size.
+  function rule(line) { sub(/[ \t]*# count [0-9]+$/, "", line); return line "\n" }
+  function loaded(path,   line, all) { while ((getline line < path) > 0) all = all rule(line); return all }
+  /^@/ { kind = substr($1, 2) }
+  /^@compare / { if (rules != loaded($2)) print "altered\t" $3 " " $4; rules = "" }
+  /^@/ { next }
+  kind == "rules" { rules = rules rule($0) }
+  kind == "proxy" { proxy = proxy $0 }
   kind == "disk" && /^\// {
     target = listed = $6
     for (i = 7; i <= NF; i++) { target = target " " $i; listed = listed "\\040" $i }
@@ -204,9 +206,13 @@ for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 
   kind == "setting" && (value = sysctl($0)) != "" { print "setting\t" $0 ":" value }
   # With 0, a network manager handles the advertisements itself.
   kind == "advertised" && sub(/.* dev /, "") && sysctl("net/ipv6/conf/" $1 "/accept_ra") + 0 { print "advertised\t" $1 }
+  kind == "balancer" && split($0, field, ",") && field[1] == "kube-apiserver" && field[2] !~ /_|END$/ {
+    print "endpoint\tbackend\t" field[2] "\t" field[18]
+    if (match($0, /,[0-9.]+:[0-9]+,/) && split(substr($0, RSTART + 1), at, ":")) print "endpoint\tlisted\t" field[2] "\t" at[1]
+  }
   kind == "file" { print (/^(stat|fact)\t/ ? $0 : "sum\t" $1 "\t" substr($0, 67)) }
   kind ~ /^(unit|image|ctr-exit|pinned|table|haproxy)$/ { print kind "\t" $0 }
-  END { print "etcd-user" owner }' || exit
+  END { if (proxy != "" && proxy !~ /vmap/) print "altered\tip kube-proxy"; print "etcd-user" owner }' || exit
 
 set --
 for path in /etc/kubernetes/pki/*.crt /etc/kubernetes/pki/etcd/*.crt /etc/kubernetes/*.conf \

@@ -7,14 +7,13 @@ export LC_ALL=C
 wanted=$1 subnet=$2
 shift 2
 device=flannel.1
-perl -e "$ASK_BY_ARP" "$device" "$@" &
 
 # Include this node's own line, so that all nodes have the same digest.
 entries=$({
   ip -d -o link show dev $device
   ip route show dev $device
   ip neigh show dev $device nud permanent
-  bridge fdb show dev $device
+  exec bridge fdb show dev $device
 } 2>/dev/null | awk -v subnet="$subnet" '
   / link\/ether / {
     for (i = 1; i < NF; i++) about[$i] = $(i + 1)
@@ -29,4 +28,4 @@ if [ "$(echo "$entries" | sha256sum)" = "$wanted  -" ]; then
 else
   echo "$entries" | awk -v OFS='\t' '{ print "entry", $1, $2, $3 }'
 fi
-wait
+exec perl -e "$ASK_BY_ARP" "$device" "$@"

@@ -27,8 +27,13 @@ function exists(path,   line, status) {
   status = (getline line < (root path)); close(root path)
   return status >= 0
 }
-function words_of(pid, file, words) {
-  return output("exec tr \047\\0\\n\\t\047 \047\\n  \047 2>/dev/null < " quoted(root "/proc/" pid "/" file), words)
+function words_of(pid, file, words,   count, i) {
+  file = "/proc/" pid "/" file
+  # The strings of BusyBox and of old mawk end at a NUL.
+  if (length(NUL) != 1) return output("exec tr \047\\0\\n\\t\047 \047\\n  \047 2>/dev/null < " quoted(root file), words)
+  RS = NUL; count = read(file, words); RS = "\n"
+  for (i = 1; i <= count; i++) gsub(/[\n\t]/, " ", words[i])
+  return count
 }
 # The first value of a key at any depth of a YAML file, or of JSON with one key on each line.
 function setting(path, key,   lines, count, i) {
@@ -325,7 +330,7 @@ function put_member(   c, name, urls, ca, directory) {
   use_client(path_flag(c, "cert-file"), path_flag(c, "key-file"))
 }
 
-BEGIN { FS = "\t" }
+BEGIN { FS = "\t"; NUL = "\000" }
 $1 == "process" { candidates[$2] = candidates[$2] " " $3 }
 $1 == "unit" && (!($2 in unit) || unit[$2] == $3) { unit[$2] = $3; unit_file[$2, ++unit_files[$2]] = $4 }
 END {

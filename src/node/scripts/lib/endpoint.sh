@@ -1,9 +1,5 @@
 # Prints the records that endpoint-facts.ts reads.
 endpoint_facts() {
-  [ ! -S "$NODE_BALANCER_SOCKET" ] || echo 'show stat' |
-    socat -T $((2 * TIME_FACTOR)) -t $((2 * TIME_FACTOR)) stdio "UNIX-CONNECT:$NODE_BALANCER_SOCKET,nonblock" 2>/dev/null |
-    awk -F , '$1 == "kube-apiserver" && $2 !~ /_|END$/ { print "endpoint\tbackend\t" $2 "\t" $18
-      if (match($0, /,[0-9.]+:[0-9]+,/)) { split(substr($0, RSTART + 1), at, ":"); print "endpoint\tlisted\t" $2 "\t" at[1] } }'
   endpoint_addresses /etc/kubernetes/admin.conf || endpoint_addresses /etc/kubernetes/kubelet.conf || true
   set --
   for file in /etc/kubernetes/*.conf "$HAPROXY_CONFIG_PATH" "$NGINX_CONFIG_PATH" "$ENDPOINT_PENDING_DIR"/*; do

@@ -134,6 +134,8 @@ describe.skipIf(!canRun('nft add table inet trial'))('nftables', () => {
 
   it.each([
     ['nft add table inet filter', undefined],
+    [`sed -i '2s/$/\t# count 3/' ${LOADED_TABLES_DIR}/*`, undefined],
+    ['nft delete table inet quorate', ['inet quorate']],
     ['nft flush chain inet quorate input', ['inet quorate']],
     ['nft insert rule inet quorate input accept', ['inet quorate']],
     ['nft flush set inet quorate machines', ['inet quorate']],
