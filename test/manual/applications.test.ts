@@ -192,7 +192,7 @@ describe('DNS zones and runtimes', () => {
 });
 
 describe('switching off', () => {
-  const KEYS = ['storage', 'services', 'gateway', 'containerd'];
+  const KEYS = ['storage', 'services', 'gateway', 'traefik', 'containerd'];
   const isDefault = () => reader.run(`kubectl get storageclass local-path -o jsonpath='{.metadata.annotations.*}'`);
 
   it("removes the add-ons, and keeps the user's volume, objects and changes", async () => {
