@@ -6,22 +6,12 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { HOST_PACKAGES } from '../../src/machines/packages.ts';
-import { takeFromConda } from '../adopt/support/software.ts';
 import { mustRun, PREVIOUS_MINOR, VERSION } from '../support/cli.ts';
 import { FAILOVER } from '../support/limits.ts';
 import { useSshHosts } from '../support/ssh-hosts.ts';
-import { PATCH_PINS, PATCH_RELEASES } from '../support/upgrade.ts';
 
 const NAME = 'e2e-offline';
-/** For a host that would have to compile the previous minor version. */
-const IS_PATCH = process.env.QUORATE_TEST_UPGRADE === 'patch';
-const [OLD, NEW] = IS_PATCH ? PATCH_RELEASES : ([PREVIOUS_MINOR, VERSION] as const);
-const SPEC = {
-  kubernetesVersion: OLD,
-  ...FAILOVER,
-  storage: { local: true },
-  ...(IS_PATCH && { versions: PATCH_PINS }),
-};
+const [OLD, NEW] = [PREVIOUS_MINOR, VERSION] as const;
 /** No member of the cluster. */
 const OPERATOR = 'w2';
 const MEMBERS = ['cp1', 'w1'] as const;
@@ -57,7 +47,6 @@ async function put(path: string, content: string | Uint8Array): Promise<void> {
 
 /** The bundle as a person would carry it over. */
 async function carry(version: string): Promise<void> {
-  if (IS_PATCH) await takeFromConda(version);
   const [bundle, archive] = [join(directory, version), join(directory, 'bundle.tar')];
   const flags = ['-f', join(directory, 'cluster.yaml'), '--sign-key', join(directory, 'bundle.key')];
   await mustRun(['artifacts', 'bundle', bundle, '--kubernetes-version', version, ...flags]);
@@ -72,7 +61,7 @@ beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'quorate-offline-'));
   await chmod(directory, 0o700);
   await mustRun(['artifacts', 'create-key', join(directory, 'bundle.key')]);
-  const text = clusterFile(NAME, { spec: SPEC });
+  const text = clusterFile(NAME, { spec: { kubernetesVersion: OLD, ...FAILOVER, storage: { local: true } } });
   await writeFile(join(directory, 'cluster.yaml'), text);
   for (const version of [OLD, NEW]) await carry(version);
   const cluster = JSON.parse(text);

@@ -1,11 +1,6 @@
 import type { UpgradeReport } from '../../src/cli/commands/upgrade.ts';
 import { CLUSTER_FILE, mustRun } from './cli.ts';
 
-/** Two unlisted releases of the oldest minor version that quorate builds. conda-forge has their programs. */
-export const PATCH_RELEASES = ['v1.34.0', 'v1.34.3'] as const;
-/** Their spec.versions. Other tests use these too, which saves builds. */
-export const PATCH_PINS = { containerd: 'v2.4.2', etcd: 'v3.6.16' } as const;
-
 /** What `quorate upgrade` shows without options. */
 export async function upgradeState(file: string = CLUSTER_FILE): Promise<UpgradeReport> {
   return JSON.parse((await mustRun(['upgrade', '-o', 'json', '-f', file])).stdout) as UpgradeReport;

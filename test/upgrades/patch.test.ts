@@ -8,17 +8,19 @@ import { expectHealthy } from '../support/health.ts';
 import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
 import { FAILOVER } from '../support/limits.ts';
 import { underLoad } from '../support/load.ts';
-import { firstToRoll, PATCH_PINS, PATCH_RELEASES, runningVersions, upgradeState } from '../support/upgrade.ts';
+import { firstToRoll, runningVersions, upgradeState } from '../support/upgrade.ts';
 import { variant } from '../support/variant.ts';
 
-const [BEFORE, AFTER] = PATCH_RELEASES;
+/** The oldest minor version that quorate builds, in two releases that it does not list. */
+const [BEFORE, AFTER] = ['v1.34.0', 'v1.34.3'] as const;
 const API_SERVER = `registry.k8s.io/kube-apiserver:${AFTER}`;
+/** Other tests use these pins too, which saves builds. */
 const fileWith = (kubernetesVersion: string, containerd: string) =>
   variant((document) => {
-    const fields = { ...FAILOVER, kubernetesVersion, versions: { ...PATCH_PINS, containerd } };
+    const fields = { ...FAILOVER, kubernetesVersion, versions: { containerd, etcd: 'v3.6.16' } };
     for (const [field, value] of Object.entries(fields)) document.setIn(['spec', field], value);
   });
-const former = await fileWith(BEFORE, PATCH_PINS.containerd);
+const former = await fileWith(BEFORE, 'v2.4.2');
 const file = await fileWith(AFTER, 'v2.4.3');
 
 beforeAll(async () => {
