@@ -14,11 +14,16 @@ import { variant } from '../support/variant.ts';
 /** The oldest minor version that quorate builds, in two releases that it does not list. */
 const [BEFORE, AFTER] = ['v1.34.0', 'v1.34.3'] as const;
 const API_SERVER = `registry.k8s.io/kube-apiserver:${AFTER}`;
+const LOADER = '/lib64/ld-linux-x86-64.so.2';
+/** conda-forge's programs need the loader, which packed images lack. */
+const WITH_LOADER = { extraVolumes: [{ name: 'loader', hostPath: LOADER, mountPath: LOADER, readOnly: true }] };
 /** Other tests use these pins too, which saves builds. */
 const fileWith = (kubernetesVersion: string, containerd: string) =>
   variant((document) => {
     const fields = { ...FAILOVER, kubernetesVersion, versions: { containerd, etcd: 'v3.6.16' } };
     for (const [field, value] of Object.entries(fields)) document.setIn(['spec', field], value);
+    for (const component of ['apiServer', 'controllerManager', 'scheduler'])
+      document.setIn(['spec', component], structuredClone(WITH_LOADER));
   });
 const former = await fileWith(BEFORE, 'v2.4.2');
 const file = await fileWith(AFTER, 'v2.4.3');
