@@ -62,6 +62,8 @@ it('describes the cluster', async () => {
 it.each([...linesOf('3. Build it'), ...linesOf('4. Secure the backups')])('%s', type);
 
 it.each(linesOf('5. Test a failure'))('%s', async (line) => {
+  // A drill refuses to start while an API server on a busy host misses health checks.
+  await type('quorate health --wait 10m');
   const drill = typeLine(line, { cwd, env, exitCodes: VERDICTS });
   await hosts.asFirmware(drill);
   await drill;
