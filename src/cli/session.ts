@@ -26,13 +26,20 @@ export interface Session {
    * The cluster of -f, --cluster, ./cluster.yaml, or the demo, with `single` on one machine. Throws SPEC_NOT_FOUND,
    * SPEC_INVALID, USAGE.
    */
-  spec(settings?: { readonly showWarnings?: boolean; readonly single?: boolean }): Promise<ClusterSpec>;
+  spec(settings?: SpecSettings): Promise<ClusterSpec>;
   /** Asks before a change, unless --yes was given. Throws CONFIRMATION_NEEDED, ABORTED. */
   confirm(question: string, briefing?: ConfirmationPrompt): Promise<void>;
   /** Asks for a name before data is destroyed; `given` is the value of --confirm. Throws like confirm. */
   confirmName(question: string, name: string, given?: string, briefing?: ConfirmationPrompt): Promise<void>;
   /** Writes text to standard error, above the progress. */
   show(text: (theme: Theme) => string): void;
+}
+
+interface SpecSettings {
+  readonly showWarnings?: boolean;
+  /** For commands that compare the cluster with what quorate builds. Default: showWarnings. */
+  readonly warnIfLab?: boolean;
+  readonly single?: boolean;
 }
 
 export interface OpenSession {
@@ -142,7 +149,7 @@ function questions(
 
 async function readSpec(
   { ctx, options }: Session,
-  { showWarnings, single = false }: Parameters<Session['spec']>[0] = {},
+  { showWarnings, warnIfLab = showWarnings, single = false }: SpecSettings = {},
 ): Promise<ClusterSpec> {
   const { findSpec } = await import('./cluster-file.ts');
   const { spec, warnings } = await findSpec({ ...options, single });
@@ -150,6 +157,10 @@ async function readSpec(
   const { http: HTTP_PROXY, https: HTTPS_PROXY } = spec.proxy ?? {};
   for (const password of proxyPasswords({ HTTP_PROXY, HTTPS_PROXY })) ctx.redactor.add(password);
   for (const { path, message } of showWarnings ? warnings : []) ctx.emit('warning', { text: `${path}: ${message}` });
+  if (warnIfLab && options.cluster && (await (await import('../lab/record-path.ts')).isLab(spec.name))) {
+    const text = `${spec.name} is a lab that kubeadm builds, so this command takes its normal state for faults; use: quorate lab check`;
+    ctx.emit('warning', { text });
+  }
   return spec;
 }
 

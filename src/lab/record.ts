@@ -1,6 +1,5 @@
 // The labs on this host. The record of a lab is in the directory of its cluster, and is removed with it.
 import { mkdir } from 'node:fs/promises';
-import { join } from 'node:path';
 import { writeAtomic } from '../core/atomic-file.ts';
 import { QuorateError } from '../core/errors.ts';
 import { readTextOrUndefined } from '../core/file.ts';
@@ -8,6 +7,7 @@ import { parseJson } from '../core/text.ts';
 import { clusterDir, readClusterRecord } from '../machines/local/index.ts';
 import type { Exercise, InitialFacts, LabContext } from './exercise.ts';
 import { EXERCISES } from './exercises/index.ts';
+import { labRecordPath } from './record-path.ts';
 import { labClusterName } from './scene.ts';
 
 /** lab.json */
@@ -27,7 +27,7 @@ export interface Lab extends LabContext {
   readonly record: LabRecord;
 }
 
-const recordPath = (exercise: Exercise) => join(clusterDir(labClusterName(exercise)), 'lab.json');
+const recordPath = (exercise: Exercise) => labRecordPath(labClusterName(exercise));
 
 /** Throws FOREIGN_MACHINE if the user has a cluster of this name that is not a lab. */
 export async function findLab(exercise: Exercise): Promise<Lab | undefined> {

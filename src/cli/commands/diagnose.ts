@@ -96,7 +96,7 @@ function noCluster({ name }: ClusterSpec): Situation {
 }
 
 export async function run(session: Session): Promise<Result> {
-  const diagnosis = await diagnose(session.ctx, await session.spec());
+  const diagnosis = await diagnose(session.ctx, await session.spec({ warnIfLab: true }));
   const { situations, problems, undecided } = diagnosis;
   const otherwise = undecided === undefined ? 0 : FAMILIES.incomplete;
   const exitCode = situations.length > 0 ? FAMILIES.etcd : problems.length > 0 ? FAMILIES.kube : otherwise;

@@ -100,7 +100,7 @@ const DEFAULT_WAIT_MS = 300_000;
 
 export async function run(session: Session, { options }: Invocation<HealthFlags>): Promise<Result> {
   const waitMs = options.wait === true ? DEFAULT_WAIT_MS : options.wait;
-  const report = await health(session.ctx, await session.spec(), {
+  const report = await health(session.ctx, await session.spec({ warnIfLab: true }), {
     waitMs,
     successes: Math.max(1, Number(options.count) || 1),
   });

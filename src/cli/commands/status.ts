@@ -67,7 +67,7 @@ export async function run(session: Session, { options }: Invocation<StatusFlags>
   if (options.watch) return watch(session);
   const isWatched = session.io.stdout.isTTY && session.options.output !== 'json';
   const onFirstLook = (first: StatusReport) => session.show((theme) => renderFirstLook(first, theme));
-  const report = await status(session.ctx, await session.spec(), isWatched ? { onFirstLook } : {});
+  const report = await status(session.ctx, await session.spec({ warnIfLab: true }), isWatched ? { onFirstLook } : {});
   return { data: report, text: (theme) => renderStatus(report, theme) };
 }
 

@@ -90,6 +90,14 @@ describe('quorate lab', () => {
     expect(await json('stop')).toMatchObject({ error: { code: 'CLUSTER_NOT_FOUND' } });
   });
 
+  it.each(['diagnose', 'health', 'status'])('makes %s warn in a lab, and in no other cluster', async (verb) => {
+    const progress = async () => (await cli([verb, '--cluster', `lab-${first.name}`])).stderr;
+    await haveCluster(first);
+    expect(await progress()).not.toContain('quorate lab check');
+    await haveLab(first);
+    expect(await progress()).toContain('quorate lab check');
+  });
+
   it('refuses an unknown exercise, and completes the known names', async () => {
     expect(await json('start', 'nonsense')).toMatchObject({ exitCode: 2, error: { code: 'USAGE' } });
     const { stdout } = await cli(['__complete', '--', 'lab', 'start', 'e']);
