@@ -32,10 +32,10 @@ Restore etcd from the snapshot. Afterwards the cluster has three healthy etcd me
   ],
   solution: ({ spec }) => [
     {
-      does: 'Stop the API servers and etcd everywhere.',
+      does: 'Kill the API servers and etcd everywhere. Without etcd, an API server can hang in a graceful shutdown.',
       on: ALL,
       run: `systemctl stop kubelet
-pkill -x 'kube-apiserver|etcd' || true
+pkill -KILL -x 'kube-apiserver|etcd' || true
 while pgrep -x 'kube-apiserver|etcd' > /dev/null; do sleep 1; done`,
     },
     {
