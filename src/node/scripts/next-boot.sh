@@ -56,6 +56,5 @@ if has /etc/nftables.conf '^[^#]*(drop|reject|include)' && systemctl -q is-enabl
 fi
 reason=$(reboot_reason)
 [ -z "$reason" ] || say required "$reason"
-grep -Rqsi Automatic-Reboot /etc/apt/apt.conf* &&
-  case $(apt-config shell on Unattended-Upgrade::Automatic-Reboot/b) in *true*) say unattended ;; esac
+case $(apt-config shell on Unattended-Upgrade::Automatic-Reboot/b) in *true*) say unattended ;; esac
 say complete
