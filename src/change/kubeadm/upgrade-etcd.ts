@@ -1,6 +1,5 @@
 // kubeadm's etcd is older than the next minor version of etcd allows, so its members get a patch release first.
 import { parse } from 'yaml';
-
 import { componentVersions } from '../../artifacts/components.ts';
 import { type EtcdStop, etcdRelease, etcdStopBefore, etcdUpgrades } from '../../artifacts/etcd-upgrades.ts';
 import { memberDeadlineMs, readMemberStatus } from '../../cluster/etcd/membership.ts';
