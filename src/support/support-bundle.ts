@@ -61,7 +61,7 @@ export async function writeSupportBundle(ctx: Context, fleet: Fleet, options: Su
   collection.add('version.yaml', options.version);
   await learnFromHost(collection, spec);
   await collectFromHost(collection, spec);
-  const observed = await collection.attempt('status.yaml', () => inspect(ctx, fleet));
+  const observed = await collection.attempt('status.yaml', () => inspect(ctx, fleet, { skipPins: false }));
   if (observed !== undefined) await collectStatus(ctx, collection, fleet, observed);
   const machines = options.machines ?? defaultMachines(fleet, observed);
   await mapLimit(machines, MACHINES_AT_ONCE, async (name) => {

@@ -52,7 +52,7 @@ async function readStatus(ctx: Context, spec: ClusterSpec, options: StatusOption
   const fleet = openFleet(ctx, spec, options);
   const { onFirstLook } = options;
   const onMachine = onFirstLook && firstLook(ctx, fleet, (first) => onFirstLook(statusReport(spec, first)));
-  const observing = inspect(ctx, fleet, onMachine);
+  const observing = inspect(ctx, fleet, { onMachine });
   const assessing =
     spec.machines.length > ASSESSED_MACHINES ? TOO_LARGE : assessBeside(ctx, fleet, observing, ASSESSMENT_LIMITS);
   const observed = await observing;

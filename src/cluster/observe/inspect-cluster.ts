@@ -59,8 +59,12 @@ export type InspectionPart = Exclude<keyof ClusterInspection, 'errors'>;
  * Observes and inspects everything, for status commands. Without a quorum, `etcd` lists the members that still respond,
  * and has no leader. Throws only ABORTED.
  */
-export function inspect(ctx: Context, fleet: Fleet, onMachine?: ObserveOptions['onMachine']): Promise<Observation> {
-  return sharing(ctx, (own) => inspectAll(own, fleet, { nextBoot: true, onMachine }));
+export function inspect(
+  ctx: Context,
+  fleet: Fleet,
+  options: Pick<ObserveOptions, 'onMachine' | 'skipPins'> = {},
+): Promise<Observation> {
+  return sharing(ctx, (own) => inspectAll(own, fleet, { nextBoot: true, skipPins: true, ...options }));
 }
 
 async function inspectAll(ctx: Context, fleet: Fleet, options: ObserveOptions): Promise<Observation> {

@@ -73,13 +73,14 @@ export interface ExtraFactsRequest {
   readonly request?: InspectionRequest | undefined;
   readonly backupDirectory?: string | undefined;
   readonly nextBoot?: boolean | undefined;
+  readonly skipPins?: boolean | undefined;
 }
 
 /** The facts, and the response to `request`. */
 export async function inspectMachine(
   ctx: Context,
   machine: Machine,
-  { request, backupDirectory, nextBoot }: ExtraFactsRequest = {},
+  { request, backupDirectory, nextBoot, skipPins }: ExtraFactsRequest = {},
 ): Promise<{ readonly facts: MachineFacts } & Pick<ObservedMachine, 'inspection' | 'ufwRules' | 'boot'>> {
   const before = Date.now();
   const argv = ['sh', '-c', FACTS_SCRIPT, 'facts', ...MANAGED_PATHS, '--', ...OBSERVED_UNITS];
@@ -87,6 +88,7 @@ export async function inspectMachine(
     ...(request === undefined ? {} : inspectionEnvironment(request)),
     ...(backupDirectory === undefined ? {} : { BACKUP_DIRECTORY: backupDirectory }),
     ...(nextBoot ? { NEXT_BOOT: NEXT_BOOT_SCRIPT } : {}),
+    ...(skipPins ? { SKIP_PINS: 'yes' } : {}),
   };
   const { stdout } = await machine.exec(ctx, argv, { timeoutMs: 30_000, env }).catch(withoutRecords);
   // Anything not listed counts as absent, so truncated output would give wrong facts.

@@ -64,6 +64,8 @@ export interface ObserveOptions {
   readonly inspections?: Readonly<Record<string, InspectionRequest>>;
   /** true: also read what machines will boot with. */
   readonly nextBoot?: boolean;
+  /** true: `pinnedImages` stays empty, which saves a call of containerd. Only plans need it. */
+  readonly skipPins?: boolean;
   /** The machines of an observation that has just been made, so that they are not inspected again. */
   readonly machines?: Observation['machines'];
   /** Called with each machine as soon as it has been inspected. */
@@ -226,7 +228,7 @@ async function observeAlertmanagerFile(path: string | undefined): Promise<Observ
 async function observeMachines(
   ctx: Context,
   fleet: Fleet,
-  { inspections = {}, nextBoot, onMachine }: ObserveOptions,
+  { inspections = {}, nextBoot, skipPins, onMachine }: ObserveOptions,
 ): Promise<Record<string, ObservedMachine>> {
   const statuses = (await fleet.provider?.status(ctx, withLeavingMachines(fleet.spec, fleet.leaving))) ?? [];
   const states = new Map(statuses.map(({ name, state }) => [name, state]));
@@ -235,7 +237,7 @@ async function observeMachines(
     if (state !== 'running') return { name, state };
     try {
       const backupDirectory = role === 'control-plane' ? fleet.spec.etcd.snapshots.directory : undefined;
-      const more = { request: inspections[name], backupDirectory, nextBoot };
+      const more = { request: inspections[name], backupDirectory, nextBoot, skipPins };
       const { facts, ...inspection } = await inspectMachine(ctx, fleet.machine(name), more);
       // A local machine sees all memory of this host, and may use less.
       const memoryBytes = Math.min(facts.memoryBytes, local?.memoryBytes ?? Number.POSITIVE_INFINITY);

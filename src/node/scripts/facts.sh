@@ -1,7 +1,7 @@
 #!/bin/sh
 # Prints what quorate wants to know of a machine, in records separated by tabs (machine-facts.ts reads them). Arguments:
 # paths to look below, --, systemd units. The environment can name a BACKUP_DIRECTORY to measure, and more to run:
-# LOOK (look.pl) and NEXT_BOOT (next-boot.sh).
+# LOOK (look.pl) and NEXT_BOOT (next-boot.sh). SKIP_PINS leaves out which images are pinned.
 # Every quorate command runs this on every machine, so it uses shell builtins where it can.
 . lib/cgroups.sh
 . lib/endpoint.sh
@@ -173,7 +173,7 @@ for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 
   show_units "$@"
   [ -S /run/containerd/containerd.sock ] && command -v ctr >/dev/null && echo @image &&
     { timeout $((10 * TIME_FACTOR)) ctr -n k8s.io images ls -q 2>/dev/null || { printf '@ctr-exit\n%s\n' $?; false; }; } &&
-    echo @pinned &&
+    [ -z "${SKIP_PINS-}" ] && echo @pinned &&
     timeout $((10 * TIME_FACTOR)) ctr -n k8s.io images ls -q "labels.\"$PINNED_LABEL\"==pinned" 2>/dev/null
   echo @haproxy; haproxy_stats "$HAPROXY_STATS_SOCKET"
   echo @balancer; haproxy_stats "$NODE_BALANCER_SOCKET"

@@ -11,6 +11,10 @@ function bare(text) {
 }
 function scalar(text) { sub(/[ \t]+#.*/, "", text); return bare(text) }
 function after(text, mark) { return substr(text, index(text, mark) + 1) }
+function insert_sorted(list, last, text) {
+  for (; last > 1 && list[last - 1] > text; last--) list[last] = list[last - 1]
+  list[last] = text
+}
 function output(command, lines,   count, line) {
   split("", lines)
   while ((command | getline line) > 0) lines[++count] = line
@@ -119,7 +123,8 @@ function path_flag(c, name) { return on_host(c, flag[c, name]) }
 
 # The kubelet reads every file whose name does not begin with a dot.
 function read_manifests(directory,   paths, count, i, path, name) {
-  count = output("find -L " quoted(root directory) " -maxdepth 1 -type f ! -name \047.*\047 -size -1000k 2>/dev/null | LC_ALL=C sort", paths)
+  count = output("exec find -L " quoted(root directory) " -maxdepth 1 -type f ! -name \047.*\047 -size -1000k 2>/dev/null", paths)
+  for (i = 1; i <= count; i++) insert_sorted(paths, i, paths[i])
   for (i = 1; i <= count; i++) {
     path = paths[i] = substr(paths[i], length(root) + 1)
     read_manifest(path)
@@ -136,7 +141,7 @@ function read_manifests(directory,   paths, count, i, path, name) {
 function read_unit(c, is_down,   n, i, j, k, at, files, lines, count, line, words, start, name, settings) {
   for (i = 1; i <= unit_files[c]; i++) {
     name = unit_file[c, i] ~ /\.conf$/ ? base(unit_file[c, i]) : "!"
-    if (!(name in files)) { for (j = ++n; j > 1 && order[j - 1] > name; j--) order[j] = order[j - 1]; order[j] = name }
+    if (!(name in files)) insert_sorted(order, ++n, name)
     files[name] = unit_file[c, i]
   }
   for (i = 1; i <= n; i++) {
