@@ -29,6 +29,7 @@ const SLOW = [
   'cluster/health/service-access',
   'cluster/hubble/hubble',
   'cluster/observe/flannel-tunnels',
+  'cluster/observe/from-pods',
   'drills/faults/script-fault',
   'drills/judging/judge-many',
   'machines/ssh/remote-command',

@@ -9,7 +9,6 @@ import { FACTS_SCRIPT } from '../../src/cluster/observe/machine-facts.ts';
 import { SERVICES_SCRIPT } from '../../src/cluster/observe/service-access.ts';
 import type { Context } from '../../src/core/context.ts';
 import { SYSCTL_PATH, wantedSysctls } from '../../src/node/kernel-settings.ts';
-import { KUBELET_PORT } from '../../src/spec/ports.ts';
 import { type ClusterSpec, controlPlanes } from '../../src/spec/types.ts';
 import { clockText } from '../../test/helpers/facts-text.ts';
 import { createFakeDriver, type FakeDriver } from '../../test/helpers/fake-machines/driver.ts';
@@ -50,7 +49,6 @@ function factsRule(spec: ClusterSpec, directory: string): FakeRule {
 
 /** Every connection succeeds. On the stage, all nodes have the first subnet for pods. */
 function networkRules(spec: ClusterSpec): FakeRule[] {
-  const kubelets = spec.machines.map(({ address }) => `kubelet\thttp://${address}:${KUBELET_PORT}/\t0.001\n`).join('');
   return [
     {
       when: ({ argv }) => argv[2] === PROBE_PATHS_SCRIPT,
@@ -66,10 +64,10 @@ function networkRules(spec: ClusterSpec): FakeRule[] {
       answer: { stdout: `used\tpod\tok\tok\t${spec.networking.dnsServiceIP}\n` },
     },
     {
-      when: ({ argv }) => argv[2]?.includes(' dial pods') === true,
-      answer: ({ argv }, { spec: { role } }) => {
-        const pods = (argv[2]?.match(/[\d.]+\/53\b/g) ?? []).map((target) => `reached\tmachine\t${target}\n`).join('');
-        return { stdout: `from\tmachine\ntunnel\t10.42.0.0\treached\n${pods}${role === 'worker' ? '' : kubelets}` };
+      when: ({ argv }) => argv[3] === 'dial',
+      answer: ({ argv }) => {
+        const answers = (argv[2]?.match(/(?<=')[\d.]+ \d+(?=')/g) ?? []).map((target) => `reached\t${target}\n`);
+        return { stdout: `tunnel\t10.42.0.0\treached\n${answers.join('')}` };
       },
     },
   ];

@@ -26,7 +26,6 @@ import lock from './scripts/lib/lock.sh';
 import machineFiles from './scripts/lib/machine-files.sh';
 import metrics from './scripts/lib/metrics.sh';
 import ownHost from './scripts/lib/own-host.sh';
-import podNetworks from './scripts/lib/pod-networks.sh';
 import programs from './scripts/lib/programs.sh';
 import reboot from './scripts/lib/reboot.sh';
 import removeCilium from './scripts/lib/remove-cilium.sh';
@@ -73,7 +72,6 @@ const LIBRARY: Readonly<Record<string, string>> = {
   'machine-files': machineFiles,
   metrics,
   'own-host': ownHost,
-  'pod-networks': podNetworks,
   programs,
   reboot,
   'remove-cilium': removeCilium,

@@ -5,11 +5,12 @@ import { scaled } from '../../core/time-factor.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
+import podNetworks from '../../node/scripts/lib/pod-networks.pl';
 import probeScript from '../../node/scripts/probe-paths.pl';
 import type { Observation } from '../observe/observed.ts';
 import { failoverPaths, type Path, type ProbedPath } from './topology.ts';
 
-export const PROBE_PATHS_SCRIPT: string = probeScript;
+export const PROBE_PATHS_SCRIPT: string = podNetworks + probeScript;
 /** Enough for a lost SYN, which is repeated after a second (RFC 6298). */
 const TIMEOUT_MS = 3_000;
 
@@ -50,26 +51,25 @@ export async function probeFailoverPaths(
   });
 }
 
-/** The script's answers by target; none if it did not run. Throws only ABORTED. */
+export function probeArgv(
+  { address }: Pick<Machine, 'address'>,
+  targets: readonly string[],
+  { script = PROBE_PATHS_SCRIPT, token = '-', durationMs = TIMEOUT_MS }: ProbeOptions = {},
+): readonly string[] {
+  return ['perl', '-e', script, '--', `${scaled(durationMs) / 1000}`, address, token, ...new Set(targets)];
+}
+
+/** The script's answers by target; none if it did not run. What a firewall rejects is silent. Throws only ABORTED. */
 export async function runProbe(
   ctx: Context,
   machine: Machine,
   targets: readonly string[],
-  { script = probeScript, token = '-', durationMs = TIMEOUT_MS }: ProbeOptions = {},
+  options: ProbeOptions = {},
 ): Promise<ReadonlyMap<string, string>> {
-  const argv = [
-    'perl',
-    '-e',
-    script,
-    '--',
-    `${scaled(durationMs) / 1000}`,
-    machine.address,
-    token,
-    ...new Set(targets),
-  ];
+  const argv = probeArgv(machine, targets, options);
   const result = await machine.exec(ctx, argv, { timeoutMs: 20_000 }).catch(() => throwIfAborted(ctx));
   const lines = result ? result.stdout.split('\n').map((line) => line.split('\t')) : [];
-  return new Map(lines.map(([answer = '', target = '']) => [target, answer]));
+  return new Map(lines.map(([answer = '', target = '']) => [target, answer === 'rejected' ? 'silent' : answer]));
 }
 
 function stateOf(path: Answer, all: readonly Answer[], vipHolders: readonly string[]): ProbedPath['state'] {

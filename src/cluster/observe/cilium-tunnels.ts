@@ -5,7 +5,9 @@ import { CILIUM_HEALTH_PORT, KUBELET_PORT } from '../../spec/ports.ts';
 import { withoutCluster } from '../hubble/flow.ts';
 import type { KubeClient } from '../kube/client.ts';
 import type { CiliumNode } from '../kube/kinds.ts';
-import type { TunnelCheckFactory, TunnelRecords } from './tunnels.ts';
+import { answersOf } from './dial.ts';
+import type { ProbedConnection } from './network.ts';
+import type { TunnelCheckFactory } from './tunnels.ts';
 
 /** Most suspects that an agent reports per check. A few are enough to show that it reaches no other node. */
 const SUSPECTS_EACH = 8;
@@ -26,10 +28,13 @@ export async function ciliumChecks(kube: KubeClient): Promise<TunnelCheckFactory
       targets: known.flatMap((name) => targets.get(name) ?? []),
       command: ['sh', '-c', ASK_AGENT],
       read: (records) =>
-        known.map((to) => {
-          const hasAnswered = targets.get(to)?.some((target) => answers(records, target));
+        known.flatMap((to): ProbedConnection[] => {
+          const answers = (targets.get(to) ?? []).flatMap((target) => answersOf(records, target));
+          if (answers.length === 0) return [];
           const about = { from, to, what: 'tunnel' } as const;
-          return hasAnswered ? { ...about, answer: 'reached' } : { ...about, answer: 'silent', cause: 'blocked' };
+          // A refused connection proves that the host is reachable.
+          const hasAnswered = answers.some((answer) => answer !== 'silent');
+          return [hasAnswered ? { ...about, answer: 'reached' } : { ...about, answer: 'silent', cause: 'blocked' }];
         }),
       suspects: (records) => records.flatMap(([kind, name = '']) => (kind === 'suspect' ? [withoutCluster(name)] : [])),
     };
@@ -43,10 +48,5 @@ export async function ciliumChecks(kube: KubeClient): Promise<TunnelCheckFactory
 function targetsOf({ spec }: CiliumNode): readonly string[] {
   const health = spec?.health?.ipv4;
   const internal = spec?.addresses?.find(({ type }) => type === 'CiliumInternalIP')?.ip;
-  return [...(health ? [`${health}/${CILIUM_HEALTH_PORT}`] : []), ...(internal ? [`${internal}/${KUBELET_PORT}`] : [])];
-}
-
-/** A refused connection proves that the host is reachable. */
-function answers(records: TunnelRecords, target: string): boolean {
-  return records.some(([answer, , to]) => to === target && (answer === 'reached' || answer === 'refused'));
+  return [...(health ? [`${health} ${CILIUM_HEALTH_PORT}`] : []), ...(internal ? [`${internal} ${KUBELET_PORT}`] : [])];
 }

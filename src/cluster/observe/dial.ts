@@ -1,14 +1,11 @@
 // The connections that one node tries, in one command.
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
-import { hostPort } from '../../core/host-port.ts';
 import { shellJoin } from '../../core/text.ts';
-import { scaled } from '../../core/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { renderScript } from '../../node/script.ts';
-import dialScript from '../../node/scripts/dial.sh';
 import { KUBELET_PORT } from '../../spec/ports.ts';
 import type { MachineSpec } from '../../spec/types.ts';
+import { probeArgv } from '../failover/probe.ts';
 import type { ProbedConnection } from './network.ts';
 import type { TunnelCheck, TunnelRecords } from './tunnels.ts';
 
@@ -36,9 +33,8 @@ export interface DialResults {
   readonly suspects: readonly string[];
 }
 
-export const DIAL_SCRIPT = renderScript(dialScript);
 const DNS_PORT = 53;
-const CONNECT_SECONDS = 5;
+const CONNECT_MS = 5_000;
 
 /** Returns a result for every connection in the errand, `unchecked` if it was not probed. Throws ABORTED. */
 export async function dial(ctx: Context, fleet: Fleet, errand: DialRequest): Promise<DialResults> {
@@ -69,23 +65,15 @@ async function run(ctx: Context, fleet: Fleet, errand: DialRequest): Promise<Dia
   const nothing = { from, paths: [], suspects: [] };
   const { targets = [], command } = tunnels ?? {};
   if (kubelets.length + pods.length + targets.length === 0 && command === undefined) return nothing;
-  // Plain HTTP to a TLS port: the connection is all that counts, and a handshake would cost both ends.
-  const stdin = kubelets.map((machine) => `url = "${urlOf(machine)}"\noutput = "/dev/null"\n`).join('');
   // Where network policies apply to pods, only traffic from the machine itself is sure to be allowed.
-  const origin = fleet.spec.networking.cni === 'flannel' ? 'pods' : 'machine';
-  const addresses = [...pods.map(addressOf), ...targets];
-  const commands = [
-    ['timeout', String(scaled(CONNECT_SECONDS)), 'sh', '-c', DIAL_SCRIPT, 'dial', origin, ...addresses],
-    ...(kubelets.length > 0 ? [dialUrlsArgv()] : []),
-    ...(command ? [command] : []),
-  ];
-  // A background job gets no standard input unless it is redirected explicitly.
-  const together = `exec 3<&0\n${commands.map((argv) => `${shellJoin(argv)} <&3 &\n`).join('')}wait`;
+  const fromPods = fleet.spec.networking.cni === 'flannel' ? pods.map((pod) => `${podTarget(pod)} pod`) : [];
+  const all = [...fromPods, ...pods.map(podTarget), ...targets, ...kubelets.map(kubeletTarget)];
+  const machine = fleet.machine(from);
+  const commands = [probeArgv(machine, all, { durationMs: CONNECT_MS }), ...(command ? [command] : [])];
+  const together = `${commands.map((argv) => `${shellJoin(argv)} &\n`).join('')}wait`;
   try {
-    const { stdout } = await fleet.machine(from).exec(ctx, ['sh', '-c', together], { stdin, timeoutMs: 20_000 });
-    const records = parseDialRecords(stdout);
-    // Without a `from` record, the script did not probe anything.
-    if (!records.some(([kind]) => kind === 'from')) return nothing;
+    const { stdout } = await machine.exec(ctx, ['sh', '-c', together, 'dial'], { timeoutMs: 20_000 });
+    const records = stdout.split('\n').map((line) => line.split('\t'));
     return {
       from,
       paths: [...kubeletPaths(errand, records), ...podPaths(errand, records), ...(tunnels?.read(records) ?? [])],
@@ -97,40 +85,30 @@ async function run(ctx: Context, fleet: Fleet, errand: DialRequest): Promise<Dia
   }
 }
 
-/** Reads curl's configuration from standard input, and prints `kubelet URL SECONDS` (0: no connection). */
-export function dialUrlsArgv(): readonly string[] {
-  const seconds = scaled(CONNECT_SECONDS);
-  return [
-    ...['env', 'LC_ALL=C', 'curl', '-sZK', '-', '--noproxy', '*'],
-    ...['--connect-timeout', String(seconds), '--max-time', String(2 * seconds)],
-    ...['-w', 'kubelet\\t%{url_effective}\\t%{time_connect}\\n'],
-  ];
+/** What probe-paths.pl says of a target: nothing if it was not probed, and one answer for each pod that tried. */
+export function answersOf(records: TunnelRecords, target: string): readonly string[] {
+  return records.filter((record) => record[1] === target).map(([answer = '']) => answer);
 }
 
-/** Turns the error of bash for a refused connection into the record `refused pod|machine ADDRESS/PORT`. */
-export function parseDialRecords(output: string): TunnelRecords {
-  const text = output.replace(/^(pod|machine): .*\/dev\/tcp\/(\S+): .*refused$/gm, 'refused\t$1\t$2');
-  return text.split('\n').map((line) => line.split('\t'));
-}
-
-const urlOf = ({ address }: MachineSpec): string => `http://${hostPort(address, KUBELET_PORT)}/`;
-const addressOf = ({ ip }: DnsPod): string => `${ip}/${DNS_PORT}`;
+const kubeletTarget = ({ address }: MachineSpec): string => `${address} ${KUBELET_PORT}`;
+const podTarget = ({ ip }: DnsPod): string => `${ip} ${DNS_PORT}`;
 
 function kubeletPaths({ from, kubelets }: DialRequest, records: TunnelRecords): readonly ProbedConnection[] {
   return kubelets.flatMap((machine): ProbedConnection[] => {
-    const [, , seconds] = records.find(([kind, url]) => kind === 'kubelet' && url === urlOf(machine)) ?? [];
-    if (seconds === undefined) return [];
-    return [{ from, to: machine.name, what: 'kubelet', answer: Number(seconds) > 0 ? 'reached' : 'silent' }];
+    const [answer] = answersOf(records, kubeletTarget(machine));
+    if (answer === undefined) return [];
+    return [{ from, to: machine.name, what: 'kubelet', answer: answer === 'reached' ? answer : 'silent' }];
   });
 }
 
 function podPaths({ from, pods }: DialRequest, records: TunnelRecords): readonly ProbedConnection[] {
-  const has = (...words: readonly string[]) => records.some((record) => words.every((word, i) => record[i] === word));
-  const place = has('from', 'pod') ? 'pod' : 'machine';
-  return pods.map((pod): ProbedConnection => {
-    const answered = (where: string) =>
-      has('reached', where, addressOf(pod)) || (!pod.isReady && has('refused', where, addressOf(pod)));
-    const answer = answered(place) ? 'reached' : answered('machine') ? 'pods-only' : 'silent';
-    return { from, to: pod.node, what: 'pod', answer, isIPv6: pod.ip.includes(':') || undefined };
+  return pods.flatMap((pod): ProbedConnection[] => {
+    const ofMachine = answersOf(records, podTarget(pod));
+    if (ofMachine.length === 0) return [];
+    const ofPods = answersOf(records, `${podTarget(pod)} pod`);
+    const isThrough = (one: string) => (pod.isReady ? one === 'reached' : one !== 'silent');
+    const deciding = ofPods.length > 0 ? ofPods : ofMachine;
+    const answer = deciding.some(isThrough) ? 'reached' : ofMachine.some(isThrough) ? 'pods-only' : 'silent';
+    return [{ from, to: pod.node, what: 'pod', answer, isIPv6: pod.ip.includes(':') || undefined }];
   });
 }

@@ -1,9 +1,7 @@
 // flannel's tunnels: a VXLAN device on each node, and kernel entries that locate the pods of other nodes.
-import { createHash } from 'node:crypto';
 import { parseJson } from '../../core/text.ts';
-import { renderScript } from '../../node/script.ts';
 import askByArp from '../../node/scripts/ask-by-arp.pl';
-import tunnelsScript from '../../node/scripts/flannel-tunnels.sh';
+import compareEntries from '../../node/scripts/flannel-entries.pl';
 import type { V1Node } from '../kube/api-types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import type { ProbedConnection } from './network.ts';
@@ -22,7 +20,7 @@ interface TunnelEnd {
 
 /** See pkg/subnet/kube/annotations.go of flannel. */
 const ANNOTATION = 'flannel.alpha.coreos.com';
-const SCRIPT = renderScript(tunnelsScript, { ASK_BY_ARP: askByArp });
+const SCRIPT = compareEntries + askByArp;
 
 /**
  * Compares the entries of every pair with one command per node. All nodes should have identical entries, so a node
@@ -39,7 +37,7 @@ export async function flannelChecks(kube: KubeClient): Promise<TunnelCheckFactor
     const peers = asked.map((end) => `${deviceAddress(end)}/${end.mac}`);
     return {
       targets: [],
-      command: ['sh', '-c', SCRIPT, 'tunnels', digest, own.subnet, ...peers],
+      command: ['perl', '-e', SCRIPT, digest, own.subnet, 'flannel.1', ...peers],
       read: (records) => readAnswers(records, own, ends, asked),
     };
   };
@@ -56,12 +54,10 @@ function tunnelEnd({ metadata, spec }: V1Node): readonly TunnelEnd[] {
 
 const lineOf = ({ subnet, mac, address }: TunnelEnd): string => `${subnet} ${mac} ${address}`;
 
-/** As flannel-tunnels.sh calculates it. */
+/** FNV-1a, as in flannel-entries.pl: perl-base has no SHA-256. */
 function digestOf(ends: readonly TunnelEnd[]): string {
-  const lines = ends.map(lineOf).sort();
-  return createHash('sha256')
-    .update(`${lines.join('\n')}\n`)
-    .digest('hex');
+  const bytes = Buffer.from(ends.map(lineOf).sort().join('\n'));
+  return String(bytes.reduce((hash, byte) => Math.imul(hash ^ byte, 0x01000193), 0x811c9dc5) >>> 0);
 }
 
 /** The first address of its subnet: flannel gives it to the VXLAN device. */

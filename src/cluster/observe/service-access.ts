@@ -6,6 +6,7 @@ import { hostPort } from '../../core/host-port.ts';
 import { firstLine } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { renderScript } from '../../node/script.ts';
+import podNetworks from '../../node/scripts/lib/pod-networks.pl';
 import useServices from '../../node/scripts/use-services.pl';
 import useServicesScript from '../../node/scripts/use-services.sh';
 import type { KubeClient } from '../kube/client.ts';
@@ -13,7 +14,8 @@ import { type PolicyCoverage, readPolicyCoverage } from '../policies/reach.ts';
 import { PROBE_CONCURRENCY, readyNodes } from './network.ts';
 import type { Observation } from './observed.ts';
 
-export const SERVICES_SCRIPT: string = renderScript(useServicesScript, { USE_SERVICES: useServices });
+export const USE_SERVICES: string = podNetworks + useServices;
+export const SERVICES_SCRIPT: string = renderScript(useServicesScript, { USE_SERVICES });
 
 /** From one network namespace. `service` and `dns` are `ok`, or what happened instead (use-services.pl). */
 export interface ServiceAttempt {
@@ -66,7 +68,7 @@ async function useOn(ctx: Context, fleet: Fleet, node: string): Promise<NodeAcce
     `kubernetes.default.svc.${dnsDomain}`,
   ];
   try {
-    const { stdout, stderr } = await fleet.machine(node).exec(ctx, argv, { timeoutMs: 20_000 });
+    const { stdout, stderr } = await fleet.machine(node).exec(ctx, argv, { timeoutMs: 20_000, allowFailure: true });
     const attempts = stdout.split('\n').flatMap(parseAttempt).map(withoutLoopback);
     return attempts.length > 0 ? { node, attempts } : { node, attempts, error: firstLine(stderr) || 'no output' };
   } catch (error) {

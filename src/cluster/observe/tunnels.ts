@@ -10,11 +10,11 @@ export type TunnelRecords = readonly (readonly string[])[];
 
 /** What one node does to check its connections to others. */
 export interface TunnelCheck {
-  /** ADDRESS/PORT that dial.sh tries. */
+  /** `ADDRESS PORT` that probe-paths.pl tries. */
   readonly targets: readonly string[];
   /** An additional command to run. */
   readonly command?: readonly string[];
-  /** Reads the output of dial.sh and of `command`. */
+  /** Reads the output of probe-paths.pl and of `command`. */
   read(records: TunnelRecords): readonly ProbedConnection[];
   /** Other nodes that may be unreachable, and need a probe. */
   suspects?(records: TunnelRecords): readonly string[];

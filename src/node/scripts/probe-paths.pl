@@ -1,15 +1,20 @@
 # Probes paths from this machine, all at once. Arguments: seconds, this machine's address, a token for this run, then
-# targets: `HOST PORT` or `ADDRESS vrrp`. Prints `reached|refused|silent<TAB>TARGET` for each one that it could probe.
+# targets: `HOST PORT`, `HOST PORT pod` (from the networks of pods, lib/pod-networks.pl) or `ADDRESS vrrp`. Prints
+# `reached|refused|rejected|silent<TAB>TARGET` for each probe. A closed port refuses, and a firewall rejects by ICMP.
 # A VRRP target must run this at the same time: `reached` means that its packets arrive here.
 use strict;
 use Errno qw(EINPROGRESS ECONNREFUSED);
-use Fcntl;
 use Socket qw(:DEFAULT getaddrinfo);
 my ($seconds, $own, $token, @targets) = @ARGV;
 my ($IP_RECVERR, $MSG_ERRQUEUE) = (11, 0x2000);
 my (%connecting, %unheard, $raw);
+# Another probe may write to the same pipe.
+$| = 1;
 
-sub report { print $_[1] == 0 ? 'reached' : $_[1] == ECONNREFUSED ? 'refused' : 'silent', "\t$_[0]\n" }
+sub report {
+  my ($target, $error, $is_icmp) = @_;
+  print $error == 0 ? 'reached' : $error != ECONNREFUSED ? 'silent' : $is_icmp ? 'rejected' : 'refused', "\t$target\n";
+}
 sub uptime { open(my $file, '<', '/proc/uptime') or die "cannot read /proc/uptime: $!\n"; (split ' ', <$file>)[0] }
 
 my @peers = map { /^(\S+) vrrp$/ } @targets;
@@ -19,16 +24,19 @@ $unheard{$_} = 1 for @peers;
 sub advertise { send($raw, pack('C4 n2', 0x31, 0, 1, 0, 100, 0) . $token, 0, sockaddr_in(0, inet_aton($_))) for @peers }
 setsockopt($raw, Socket::IPPROTO_IP(), Socket::IP_TTL(), 255) if @peers;
 
+my @pods = grep({ / pod$/ } @targets) ? pod_networks() : ();
 for my $target (grep { !/ vrrp$/ } @targets) {
-  my ($host, $port) = split ' ', $target;
+  my ($host, $port, $from_pods) = split ' ', $target;
   my ($error, @found) = getaddrinfo($host, $port, { socktype => SOCK_STREAM });
   if ($error) { report($target, -1); next }
   # A name with both families: members listen on the machine's IPv4 address.
   my ($place) = sort { $a->{family} <=> $b->{family} } @found;
-  socket(my $socket, $place->{family}, SOCK_STREAM, 0) or next;
-  fcntl($socket, F_SETFL, O_NONBLOCK);
-  setsockopt($socket, Socket::IPPROTO_IP(), $IP_RECVERR, 1);
-  if (connect($socket, $place->{addr}) or $! == EINPROGRESS) { $connecting{$target} = $socket } else { report($target, $! + 0) }
+  for my $network ($from_pods ? @pods : undef) {
+    my $socket = socket_in($network, $place->{family}, SOCK_STREAM) or next;
+    setsockopt($socket, Socket::IPPROTO_IP(), $IP_RECVERR, 1);
+    if (connect($socket, $place->{addr}) or $! == EINPROGRESS) { $connecting{fileno $socket} = [$target, $socket] }
+    else { report($target, $! + 0) }
+  }
 }
 
 my ($end, $next) = (uptime() + $seconds, 0);
@@ -37,13 +45,12 @@ while (%connecting || %unheard) {
   if ($now >= $next) { advertise(); $next = $now + 0.1 }
   my ($readable, $writable) = ('', '');
   vec($readable, fileno $raw, 1) = 1 if @peers;
-  vec($writable, fileno $_, 1) = 1 for values %connecting;
+  vec($writable, $_, 1) = 1 for keys %connecting;
   next if select($readable, $writable, undef, 0.1) < 0;
-  for my $target (grep { vec($writable, fileno $connecting{$_}, 1) } keys %connecting) {
-    my $socket = delete $connecting{$target};
+  for my $number (grep { vec($writable, $_, 1) } keys %connecting) {
+    my ($target, $socket) = @{ delete $connecting{$number} };
     my $error = unpack('i', getsockopt($socket, SOL_SOCKET, SO_ERROR));
-    # A closed port sends a reset. A refusal by ICMP is a firewall's.
-    report($target, $error && defined recv($socket, my $quoted, 64, $MSG_ERRQUEUE) ? -1 : $error);
+    report($target, $error, defined recv($socket, my $quoted, 64, $MSG_ERRQUEUE));
   }
   while (@peers && (my $sender = recv($raw, my $packet, 256, MSG_DONTWAIT))) {
     my $address = inet_ntoa((sockaddr_in($sender))[1]);
@@ -53,4 +60,4 @@ while (%connecting || %unheard) {
 }
 # A peer that started later has missed the earlier packets.
 advertise() for 1 .. 2;
-report($_, -1) for keys %connecting, map { "$_ vrrp" } keys %unheard;
+report($_, -1) for map({ $_->[0] } values %connecting), map { "$_ vrrp" } keys %unheard;

@@ -1,5 +1,4 @@
 import { createSocket } from 'node:dgram';
-import { readFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { execa } from 'execa';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -7,12 +6,11 @@ import { lacksOnlyDnsCache, servicesUsable } from '../../../../src/cluster/healt
 import {
   type NodeAccess,
   parseAttempt,
-  SERVICES_SCRIPT,
   type ServiceAttempt,
+  USE_SERVICES,
   withoutLoopback,
 } from '../../../../src/cluster/observe/service-access.ts';
 import type { PolicyCoverage } from '../../../../src/cluster/policies/reach.ts';
-import { silentContext } from '../../../../src/core/context.ts';
 import { absentCluster } from '../../../helpers/observed.ts';
 import { RootedMachine } from '../../../helpers/rooted-machine.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
@@ -24,11 +22,10 @@ function rootedMachine(): RootedMachine {
 }
 
 describe('the program that uses Services, against servers on the loopback interface', () => {
-  const PROGRAM = readFileSync(new URL('../../../../src/node/scripts/use-services.pl', import.meta.url), 'utf8');
   const CONFIG = 'cgroupDriver: systemd\nclusterDNS:\n  - 127.0.0.1\nhealthzBindAddress: 127.0.0.9\n';
 
   /** `respond`: for the nth query, the response code and the address; undefined loses it. */
-  async function use(respond: (n: number) => readonly number[] | undefined, config = CONFIG, flags = '', seconds = 60) {
+  async function use(respond: (n: number) => readonly number[] | undefined, config = CONFIG, flags = '', seconds = 24) {
     const [api, dns, host] = [createServer((socket) => socket.destroy()), createSocket('udp4'), rootedMachine()];
     onTestFinished(() => void [api.close(), dns.close()]);
     await new Promise<void>((done) => api.listen(0, '127.0.0.1', done));
@@ -45,7 +42,7 @@ describe('the program that uses Services, against servers on the loopback interf
     host.put('/config.yaml', config);
     const target = `127.0.0.1:${(api.address() as AddressInfo).port}`;
     const argv = [
-      'pod',
+      'fallback',
       seconds,
       target,
       'kubernetes.default.svc.a',
@@ -53,13 +50,17 @@ describe('the program that uses Services, against servers on the loopback interf
       flags,
       dns.address().port,
     ];
-    const { stdout, exitCode } = await execa('perl', ['-e', PROGRAM, ...argv.map(String)], { reject: false });
-    return { ...parseAttempt(stdout)[0], exitCode, question: queries[0]?.subarray(12).toString('latin1') };
+    const { stdout } = await execa('perl', [
+      '-e',
+      USE_SERVICES.replaceAll('/run/netns', host.root),
+      ...argv.map(String),
+    ]);
+    return { ...parseAttempt(stdout)[0], question: queries[0]?.subarray(12).toString('latin1') };
   }
 
   it('asks again until a server responds', async () => {
     expect(await use((n) => (n < 3 ? undefined : [0, 127, 0, 0, 1]))).toEqual({
-      ...{ origin: 'pod', service: 'ok', dns: 'ok', servers: ['127.0.0.1'], exitCode: 0 },
+      ...{ origin: 'machine', service: 'ok', dns: 'ok', servers: ['127.0.0.1'] },
       question: '\x0akubernetes\x07default\x03svc\x01a\0\0\x01\0\x01',
     });
   });
@@ -72,7 +73,6 @@ describe('the program that uses Services, against servers on the loopback interf
     expect(await use(() => response, CONFIG, '', response ? 3 : 0.5)).toMatchObject({
       service: 'ok',
       dns,
-      exitCode: 1,
     });
   });
 
@@ -83,20 +83,6 @@ describe('the program that uses Services, against servers on the loopback interf
   ])('takes the DNS servers of the kubelet from %j %s', async (config, flags, servers, dns) => {
     expect(await use(() => undefined, config, flags, 0.5)).toMatchObject({ servers, dns });
   });
-});
-
-it.each([
-  ['always', 0, ['machine', 'pod']],
-  ['fallback', 0, ['machine']],
-  ['fallback', 1, ['machine', 'pod']],
-])('uses pods %s: after exit code %i it has tried from %j', async (when, code, origins) => {
-  const host = rootedMachine();
-  host.put('/run/netns/cni-c', '');
-  host.put('/proc/mounts', `nsfs ${host.root}/run/netns/cni-c nsfs rw 0 0\n`);
-  host.put('/bin/perl', `#!/bin/sh\necho "$3"; exit ${code}\n`, 0o755);
-  host.put('/bin/nsenter', '#!/bin/sh\nshift; exec "$@"\n', 0o755);
-  const { stdout } = await host.machine.exec(silentContext(), ['sh', '-c', SERVICES_SCRIPT, 'use', when, '', '']);
-  expect(stdout.trim().split('\n').sort()).toEqual(origins);
 });
 
 describe('the condition', () => {

@@ -66,6 +66,8 @@ describe.skipIf(tools.exitCode !== 0)(
       const { stdout, stderr, exitCode } = await inNewNetwork(`${trouble}\n${command}`);
       expect([stderr, exitCode]).toEqual(['', 0]);
       const paths = check.read(stdout.split('\n').map((line) => line.split('\t')));
+      // Otherwise every node of a large cluster would print all its entries.
+      expect(stdout.includes('entry')).toBe(paths.some(({ cause }) => cause === 'entry'));
       return [...paths].sort((a, b) => a.to.localeCompare(b.to));
     }
     const path = (to: string, about: Partial<ProbedConnection> = {}) => ({

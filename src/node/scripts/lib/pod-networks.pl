@@ -1,0 +1,30 @@
+# Sockets in the network namespaces of pods. A socket stays in its namespace, so one process can use several.
+use strict;
+use Config;
+use Fcntl;
+my $SETNS = { x86_64 => 308, aarch64 => 268 }->{ (split /-/, $Config{archname})[0] };
+open(my $own_network, '<', '/proc/self/ns/net');
+
+sub enter { $SETNS && syscall($SETNS, fileno $_[0], 0) == 0 }
+sub leave { enter($own_network) or die "cannot leave the network of a pod: $!\n" }
+
+# A few, because one pod may just be ending. A pod that was killed leaves an empty file, which cannot be entered.
+sub pod_networks {
+  opendir(my $directory, '/run/netns') or return;
+  my @networks;
+  for my $name (sort grep { /^cni-/ } readdir $directory) {
+    open(my $network, '<', "/run/netns/$name") or next;
+    push @networks, $network if enter($network) && leave();
+    last if @networks == 3;
+  }
+  return @networks;
+}
+
+# A socket that does not block, or nothing. Without a network, it is the machine's.
+sub socket_in {
+  my ($network, $family, $type) = @_;
+  return if $network && !enter($network);
+  my $is_open = socket(my $socket, $family, $type, 0);
+  leave() if $network;
+  return $is_open && fcntl($socket, F_SETFL, O_NONBLOCK) && $socket;
+}

@@ -1,0 +1,98 @@
+// Probes from a machine and from its pods, against the real kernel: network namespaces without an uplink.
+import { execa } from 'execa';
+import { describe, expect, it } from 'vitest';
+import { runProbe } from '../../../../src/cluster/failover/probe.ts';
+import { dial } from '../../../../src/cluster/observe/dial.ts';
+import { parseAttempt, USE_SERVICES } from '../../../../src/cluster/observe/service-access.ts';
+import { silentContext } from '../../../../src/core/context.ts';
+import { shellJoin } from '../../../../src/core/text.ts';
+import { createFleet, type Fleet } from '../../../../src/machines/fleet.ts';
+import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
+import { makeMachine, makeSpec } from '../../../helpers/spec.ts';
+
+const PEER = '192.0.2.2';
+/** Listens as a kubelet and as CoreDNS, and resolves every name to itself. */
+const SERVER = `use IO::Socket::INET;
+my @open = map { IO::Socket::INET->new(LocalPort => $_, Listen => 50) } 53, 10250;
+my $dns = IO::Socket::INET->new(LocalPort => 53, Proto => "udp");
+exit if fork;
+while ($dns->recv(my $query, 512)) { $dns->send($query . inet_aton("${PEER}")) }`;
+
+/** A machine that routes between its pod and a peer. Three killed pods have left their files. */
+const NETWORK = `set -e
+mount -t tmpfs tmpfs /run
+attach() {
+  ip netns add $1
+  ip link add to-$1 up type veth peer name eth0 netns $1
+  ip address add $2.1/24 dev to-$1
+  ip -n $1 address add $2.2/24 dev eth0
+  ip -n $1 link set eth0 up
+  ip -n $1 route add default via $2.1
+}
+attach other 192.0.2
+attach cni-d 10.42.0
+touch /run/netns/cni-a /run/netns/cni-b /run/netns/cni-c
+echo 1 > /proc/sys/net/ipv4/ip_forward
+ip netns exec other perl -e '${SERVER}'
+`;
+
+function inNewNetwork(trouble: string, argv: readonly string[]) {
+  const user = process.getuid?.() === 0 ? [] : ['--map-root-user'];
+  const script = `${NETWORK}${trouble}\n${shellJoin(argv)}`;
+  return execa('unshare', [...user, '--net', '--pid', '--fork', '--mount-proc', 'sh', '-c', script], { reject: false });
+}
+
+function fleetAfter(trouble: string): Fleet {
+  const answer = async ({ argv }: { readonly argv: readonly string[] }) => {
+    const { stdout, stderr, exitCode } = await inNewNetwork(trouble, argv);
+    return { stdout, stderr, exitCode };
+  };
+  const driver = createFakeDriver({ power: 'running', rules: [{ when: () => true, answer }] });
+  return createFleet(makeSpec(), () => driver);
+}
+
+const rule = (hook: string, verdict: string) =>
+  `nft 'table ip x { chain x { type filter hook ${hook} priority 0; ${verdict}; }; }'`;
+const REJECTS = `ip netns exec other ${rule('input', 'reject')}`;
+const IS_CLOSED = `ip netns exec other ${rule('input', 'meta l4proto tcp reject with tcp reset')}`;
+const DROPS_PODS = rule('forward', 'drop');
+const tools = await inNewNetwork(REJECTS, ['true']);
+
+describe.skipIf(tools.exitCode !== 0)('probes (need iproute2, nft and Perl)', { concurrent: true }, () => {
+  it.each([
+    ['nothing is wrong', '', true, 'reached', 'reached'],
+    ['the machine does not forward', DROPS_PODS, true, 'reached', 'pods-only'],
+    ['no pod runs', `${DROPS_PODS}; umount /run/netns/cni-d`, true, 'reached', 'reached'],
+    ['the peer is off', 'ip -n other link set eth0 down', true, 'silent', 'silent'],
+    ['a firewall rejects', REJECTS, true, 'silent', 'silent'],
+    ['a pod that is not ready refuses', IS_CLOSED, false, 'silent', 'reached'],
+    ['Perl fails', 'export PERL5OPT=-MAbsent', true, 'unchecked', 'unchecked'],
+  ])('of a kubelet and a pod, when %s', async (_when, trouble, isReady, kubelet, pod) => {
+    const { paths } = await dial(silentContext(), fleetAfter(trouble), {
+      from: 'cp1',
+      kubelets: [makeMachine({ name: 'w1', address: PEER })],
+      pods: [{ node: 'w1', ip: PEER, isReady }],
+    });
+    expect(Object.fromEntries(paths.map(({ what, answer }) => [what, answer]))).toEqual({ kubelet, pod });
+  });
+
+  it.each([
+    ['a closed port', IS_CLOSED, 'refused'],
+    ['a firewall that rejects', REJECTS, 'silent'],
+  ])('of a failover path tell %s', async (_what, trouble, answer) => {
+    const answers = await runProbe(silentContext(), fleetAfter(trouble).machine('cp1'), [`${PEER} 53`]);
+    expect(answers.get(`${PEER} 53`)).toBe(answer);
+  });
+
+  it.each([
+    ['always', '', ['machine ok ok', 'pod ok ok']],
+    ['always', DROPS_PODS, ['machine ok ok', 'pod timeout timeout']],
+    ['always', 'ip -n cni-d route del default', ['machine ok ok', 'pod no-route no-route']],
+    ['fallback', '', ['machine ok ok']],
+    ['fallback', rule('input', 'drop'), ['machine timeout timeout', 'pod ok ok']],
+  ])('of Services use pods %s, after: %s', async (when, trouble, expected) => {
+    const argv = ['perl', '-e', USE_SERVICES, when, '6', `${PEER}:53`, 'a', '/dev/null', `--cluster-dns=${PEER}`, '53'];
+    const attempts = (await inNewNetwork(trouble, argv)).stdout.split('\n').flatMap(parseAttempt);
+    expect(attempts.map(({ origin, service, dns }) => `${origin} ${service} ${dns}`)).toEqual(expected);
+  });
+});
