@@ -14,7 +14,7 @@ export function memoizeByObject<K extends object, V>(compute: (key: K) => V): (k
 const MAX_TEXTS = 200;
 
 /** Caches a value for each recent text, for parsers that are slow. Callers must not change the value. */
-export function memoizeByText<V extends object>(compute: (text: string) => V): (text: string) => V {
+export function memoizeByText<V extends object | number>(compute: (text: string) => V): (text: string) => V {
   const values = new Map<string, V>();
   return (text) => {
     const known = values.get(text);

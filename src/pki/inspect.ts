@@ -26,7 +26,10 @@ const DAY_MS = 86_400_000;
 
 /** Reads the first certificate of a PEM text. Throws PKI_INVALID when there is none. */
 export function inspectCertificate(pem: string): CertificateInfo {
-  const certificate = parseCertificate(pem);
+  return infoOf(parseCertificate(pem));
+}
+
+const infoOf = memoizeByObject((certificate: X509Certificate): CertificateInfo => {
   const subject = certificate.toLegacyObject().subject as unknown as Record<string, string | string[] | undefined>;
   return {
     subject: oneLine(certificate.subject),
@@ -39,7 +42,7 @@ export function inspectCertificate(pem: string): CertificateInfo {
     serial: certificate.serialNumber,
     fingerprint: createHash('sha256').update(certificate.raw).digest('hex'),
   };
-}
+});
 
 /** Like inspectCertificate, but undefined for a missing or damaged certificate. */
 export function tryParseCertificate(pem: string | undefined): CertificateInfo | undefined {
@@ -66,12 +69,20 @@ export function parseCertificate(pem: string): X509Certificate {
 /** Whether the first certificate of `ca` signed the first one of `pem`. Unreadable ones count as signed. */
 export function isIssuedBy(pem: string, ca: string): boolean {
   try {
-    const [leaf, issuer] = [parseCertificate(pem), parseCertificate(ca)];
-    return leaf.checkIssued(issuer) && leaf.verify(issuer.publicKey);
+    return hasSigned(parseCertificate(ca), parseCertificate(pem));
   } catch {
     return true;
   }
 }
+
+/** Decided by the signature: the CAs of all clusters have the same names. Several phases of a plan ask the same. */
+export function hasSigned(ca: X509Certificate, certificate: X509Certificate): boolean {
+  return verifierOf(ca)(certificate);
+}
+
+const verifierOf = memoizeByObject((ca: X509Certificate) =>
+  memoizeByObject((leaf: X509Certificate) => leaf.checkIssued(ca) && leaf.verify(ca.publicKey)),
+);
 
 /** Whole days until it expires, rounded down; negative once it has expired. */
 export function daysLeft(certificate: Pick<CertificateInfo, 'notAfter'>, nowMs: number = Date.now()): number {

@@ -1,9 +1,15 @@
 // Every certificate of a machine as a row: who it is, who signed it, when it expires, what is wrong with it, and
 // which ports present it.
-import { X509Certificate } from 'node:crypto';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { type ExpectedCertificate, leafCertificatesOf } from './expected.ts';
-import { type CertificateInfo, certificatesIn, daysLeft, tryParseCertificate } from './inspect.ts';
+import {
+  type CertificateInfo,
+  certificatesIn,
+  daysLeft,
+  hasSigned,
+  parseCertificate,
+  tryParseCertificate,
+} from './inspect.ts';
 import { CA_NAMES, type CaName, PKI_DIR } from './names.ts';
 import { type CertificateProblem, certificateProblems } from './problems.ts';
 import type { ServingPort } from './serving.ts';
@@ -139,18 +145,16 @@ function nameByPath(pkiDir: string, path: string): string {
   return path.slice(path.lastIndexOf('/') + 1);
 }
 
-/** Decided by the signature: the CAs of all clusters have the same names. */
 function issuerOf(
   certificates: Readonly<Record<string, string>>,
   pkiDir: string,
   path: string,
   info: CertificateInfo,
 ): string {
-  const certificate = new X509Certificate(certificates[path] ?? '');
+  const certificate = parseCertificate(certificates[path] ?? '');
   const signedBy = (pem: string) => {
     try {
-      const ca = new X509Certificate(pem);
-      return certificate.checkIssued(ca) && certificate.verify(ca.publicKey);
+      return hasSigned(parseCertificate(pem), certificate);
     } catch {
       return false;
     }

@@ -8,6 +8,7 @@ import {
   caBundleDigest,
   canonicalSan,
   daysLeft,
+  hasSigned,
   inspectCertificate,
   parseCertificate,
 } from './inspect.ts';
@@ -105,12 +106,10 @@ function trustProblems(
   return [problem('wrong-authority', `its CA bundle differs from ${certificatePath(issuer)}`)];
 }
 
-/** Decided by the signature: the CAs of all clusters have the same name. */
 function issuerProblems(certificate: X509Certificate, { name, pem: caPem }: NamedCa): CertificateProblem[] {
   const caBundle = caPem === undefined ? undefined : tryParse(caPem);
   if (!caBundle) return [problem('wrong-issuer', `${name} is missing, so the issuer cannot be checked`)];
-  const signed = certificate.checkIssued(caBundle) && certificate.verify(caBundle.publicKey);
-  return signed ? [] : [problem('wrong-issuer', `not issued by ${name}`)];
+  return hasSigned(caBundle, certificate) ? [] : [problem('wrong-issuer', `not issued by ${name}`)];
 }
 
 function subjectProblems(expected: Subject, info: CertificateInfo): CertificateProblem[] {

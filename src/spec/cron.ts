@@ -1,4 +1,5 @@
 // Cron schedules with five fields, as in a CronJob (kubernetes.io, "CronJob: Schedule syntax"). Times are UTC.
+import { memoizeByText } from '../core/per-object.ts';
 import { count } from '../core/terminal/format.ts';
 
 interface Field {
@@ -102,7 +103,7 @@ const SEARCHED_DAYS = 8 * 365 + 3;
 const SEARCH_START_MS = Date.UTC(2024, 0, 1);
 
 /** The longest gap between two times of a schedule; Infinity if there are not two in eight years. */
-export function cronPeriodMs(schedule: string): number {
+export const cronPeriodMs: (schedule: string) => number = memoizeByText((schedule) => {
   const times = cronTimes(schedule);
   const moments = times.hours.flatMap((hour) => times.minutes.map((minute) => (hour * 60 + minute) * MINUTE_MS));
   const within = Math.max(0, ...moments.slice(1).map((moment, index) => moment - (moments[index] ?? 0)));
@@ -112,4 +113,4 @@ export function cronPeriodMs(schedule: string): number {
   if (days.length < 2) return Number.POSITIVE_INFINITY;
   const longest = Math.max(...days.slice(1).map((day, index) => day - (days[index] ?? 0)));
   return Math.max(within, longest - DAY_MS + overnight);
-}
+});

@@ -97,7 +97,7 @@ export async function inspectMachine(
   // Uses the whole interval, not the command's own duration: the SSH login can take a second.
   const facts = parseMachineFacts(stdout, machine.address, { fromMs: before, toMs: Date.now() });
   const inspection = request === undefined ? undefined : parseInspection(stdout);
-  const ufwRules = stdout.match(/(?<=^ufw\t).+/gm);
+  const ufwRules = request === undefined ? null : stdout.match(/(?<=^ufw\t).+/gm);
   return {
     facts,
     ...(ufwRules === null ? {} : { ufwRules }),
