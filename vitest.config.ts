@@ -39,7 +39,9 @@ const SLOW = [
   'node/renew-script',
 ].map((name) => `test/unit/${name}.test.ts`);
 const SLOW_MOCKS = SLOW.filter((path) => path.endsWith('.mocks.test.ts'));
-const UNIT = { env: WITHOUT_FACTOR, testTimeout: WAIT_MS, hookTimeout: WAIT_MS };
+/** Unit tests reach no server of a company, and each process and TLS client would parse its CAs. */
+const WITHOUT_CAS = { NODE_EXTRA_CA_CERTS: '' };
+const UNIT = { env: { ...WITHOUT_FACTOR, ...WITHOUT_CAS }, testTimeout: WAIT_MS, hookTimeout: WAIT_MS };
 /** The files share what they import, which takes longer than the tests. Those that replace modules cannot. */
 const SHARING = { ...UNIT, setupFiles: ['test/unit/setup.ts'], isolate: false };
 
