@@ -158,7 +158,7 @@ async function readSpec(
   for (const password of proxyPasswords({ HTTP_PROXY, HTTPS_PROXY })) ctx.redactor.add(password);
   for (const { path, message } of showWarnings ? warnings : []) ctx.emit('warning', { text: `${path}: ${message}` });
   if (warnIfLab && options.cluster && (await (await import('../lab/record-path.ts')).isLab(spec.name))) {
-    const text = `${spec.name} is a lab that kubeadm builds, so this command takes its normal state for faults; use: quorate lab check`;
+    const text = `${spec.name} is a lab built with kubeadm, so this command may report faults that it does not have; use: quorate lab check`;
     ctx.emit('warning', { text });
   }
   return spec;
