@@ -1,11 +1,20 @@
 # Sockets in the network namespaces of pods. A socket stays in its namespace, so one process can use several.
 use strict;
 use Config;
+use Errno qw(EINVAL);
 use Fcntl;
-my $SETNS = { x86_64 => 308, aarch64 => 268 }->{ (split /-/, $Config{archname})[0] };
+# By the start of Perl's name for its architecture. Adopted nodes can have any.
+my %SETNS = (x86_64 => 308, 'aarch64|riscv64' => 268, arm => 375, 'ppc|powerpc' => 350, s390x => 339, 'i.86' => 346);
+my ($setns) = map { $Config{archname} =~ /^($_)/ ? $SETNS{$_} : () } keys %SETNS;
 open(my $own_network, '<', '/proc/self/ns/net');
 
-sub enter { $SETNS && syscall($SETNS, fileno $_[0], 0) == 0 }
+# False for a file that is no namespace. Any other failure must not look like a node without pods.
+sub enter {
+  $setns or die "cannot enter the network of a pod on $Config{archname}\n";
+  return 1 if syscall($setns, fileno $_[0], 0) == 0;
+  $! == EINVAL or die "cannot enter the network of a pod: $!\n";
+  return 0;
+}
 sub leave { enter($own_network) or die "cannot leave the network of a pod: $!\n" }
 
 # A few, because one pod may just be ending. A pod that was killed leaves an empty file, which cannot be entered.

@@ -56,6 +56,7 @@ const rule = (hook: string, verdict: string) =>
 const REJECTS = `ip netns exec other ${rule('input', 'reject')}`;
 const IS_CLOSED = `ip netns exec other ${rule('input', 'meta l4proto tcp reject with tcp reset')}`;
 const DROPS_PODS = rule('forward', 'drop');
+const WITHOUT_SETNS = 'sh() { setpriv --bounding-set=-sys_admin --inh-caps=-sys_admin sh "$@"; }';
 const tools = await inNewNetwork(REJECTS, ['true']);
 
 describe.skipIf(tools.exitCode !== 0)('probes (need iproute2, nft and Perl)', { concurrent: true }, () => {
@@ -66,6 +67,7 @@ describe.skipIf(tools.exitCode !== 0)('probes (need iproute2, nft and Perl)', { 
     ['the peer is off', 'ip -n other link set eth0 down', true, 'silent', 'silent'],
     ['a firewall rejects', REJECTS, true, 'silent', 'silent'],
     ['a pod that is not ready refuses', IS_CLOSED, false, 'silent', 'reached'],
+    ['pods cannot be entered', `${DROPS_PODS}; ${WITHOUT_SETNS}`, true, 'unchecked', 'unchecked'],
     ['Perl fails', 'export PERL5OPT=-MAbsent', true, 'unchecked', 'unchecked'],
   ])('of a kubelet and a pod, when %s', async (_when, trouble, isReady, kubelet, pod) => {
     const { paths } = await dial(silentContext(), fleetAfter(trouble), {
