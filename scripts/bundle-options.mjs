@@ -9,7 +9,7 @@ export const FOR_NODE = {
   sourcemap: true,
   logLevel: 'warning',
   // Scripts for machines and styles of reports, imported as text.
-  loader: { '.sh': 'text', '.awk': 'text', '.pl': 'text', '.css': 'text' },
+  loader: { '.sh': 'text', '.awk': 'text', '.pl': 'text', '.lua': 'text', '.css': 'text' },
   // Some dependencies are CommonJS and call require, which ES modules lack.
   banner: {
     js: "import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);",

@@ -8,7 +8,7 @@ import { parseIPv4 } from '../spec/cidr.ts';
 import { hasLevel } from '../spec/owners.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { endpointOf, planeAt, planesOf } from './cluster-file.ts';
-import { type Finding, fault } from './finding.ts';
+import { type Finding, fault, note } from './finding.ts';
 import type { Survey } from './surveyed.ts';
 
 /** As with kubespray: each worker has a load balancer of its own, and nothing uses the endpoint after a join. */
@@ -39,6 +39,7 @@ export function* addressFindings(survey: Survey, spec: ClusterSpec): Iterable<Fi
     );
   }
   if (hasEndpoint) yield* staleFindings(survey, endpoint.host, isLocal, `${level}quorate up`);
+  yield* bootFindings(survey);
   yield* podFindings(survey, hasEndpoint ? endpoint.host : undefined);
   yield* dnsFindings(survey);
 }
@@ -62,6 +63,21 @@ function* staleFindings(survey: Survey, endpoint: string, isLocal: boolean, next
   }
   for (const [host, names] of users)
     yield fault('stale-kubelet', `kubelet.conf on ${abbreviateNames(names)} has ${instead(host)}`, next);
+}
+
+/** A kubelet starts no static pod while its first request hangs, as it does on an API server without a quorum. */
+function* bootFindings(survey: Survey): Iterable<Finding> {
+  const planes = planesOf(survey);
+  const balanced = planes.filter(({ facts }) =>
+    hostsIn(facts?.layout.node?.server).some((host) => !isLoopback(host) && planeAt(survey, { host }) === undefined),
+  );
+  if (planes.length < 2 || balanced.length === 0) return;
+  const names = abbreviateNames(balanced.map(({ name }) => name));
+  yield note(
+    'etcd-starts-late',
+    `kubelet.conf on ${names} has the endpoint: after a boot without a quorum, etcd can start minutes late`,
+    "set server in kubelet.conf to the machine's own API server, and restart the kubelet",
+  );
 }
 
 /** Reported before there is an endpoint too: they are the clients that a conversion forgets. */

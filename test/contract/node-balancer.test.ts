@@ -2,15 +2,19 @@
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { silentContext } from '../../src/core/context.ts';
-import { nodeBalancerConfig } from '../../src/node/components/node-balancer.ts';
+import { filesOf } from '../../src/node/component.ts';
+import { nodeBalancer, nodeBalancerConfig } from '../../src/node/components/node-balancer.ts';
 import { NODE_BALANCER_CONFIG_PATH } from '../../src/node/paths.ts';
 import { expectedCertificates } from '../../src/pki/expected.ts';
 import { issueCertificates } from '../../src/pki/issue.ts';
 import { generateSharedMaterial, sharedFiles } from '../../src/pki/shared.ts';
 import { demoSpec } from '../../src/spec/init.ts';
+import type { MachineSpec } from '../../src/spec/types.ts';
 import { ROOT } from '../support/cli.ts';
 import { Userland } from '../support/userland.ts';
 import { machineOf, makeFacts } from '../unit/node/helpers.ts';
+
+const FAULTS = join(ROOT, 'test/contract/node-balancer/faults.mjs');
 
 it.each(['bookworm', 'trixie'])('keeps a client on a working API server: %s', async (suite) => {
   const userland = await Userland.of(suite);
@@ -18,30 +22,36 @@ it.each(['bookworm', 'trixie'])('keeps a client on a working API server: %s', as
   const spec = demoSpec({ subnet: '10.88.0.0/24' });
   const machine = machineOf(spec, 'cp1');
   const material = await generateSharedMaterial(silentContext());
-  const content = nodeBalancerConfig({ spec, whole: spec, machine, facts: makeFacts({ nofileHard: 1_024 }) });
+  const facts = makeFacts({ nofileHard: 1_024 });
   await userland.write([
     ...sharedFiles(material),
     ...(await issueCertificates(material, spec, expectedCertificates(spec, machine).slice(0, 1))),
-    { path: NODE_BALANCER_CONFIG_PATH, content, mode: 0o644 },
   ]);
-  const checked = await userland.run(['haproxy', '-dW', '-c', '-f', NODE_BALANCER_CONFIG_PATH]);
-  expect(checked.exitCode, checked.said).toBe(0);
-  const named = demoSpec({ driver: 'ssh', loadBalancer: 'none', controlPlanes: 1 });
-  const config = nodeBalancerConfig({ spec: named, whole: named, machine, facts: makeFacts({ nofileHard: 1_024 }) });
-  const start =
-    'cat > /named; rm -f /etc/resolv.conf; mkdir /run/quorate-node-balancer; haproxy -D -f /named && ss -Hltn';
-  expect((await userland.run(['sh', '-c', start], config)).said, 'without DNS').toMatch(/LISTEN.*127.0.0.1:7445/);
-  const { said } = await userland.run(['timeout', '120', 'node', join(ROOT, 'test/contract/node-balancer/faults.mjs')]);
-  process.stdout.write(`${said}\n`);
-  expect(said.replace(/ \(\d+ ms\)/g, '').split('\n')).toEqual([
+  const afterFaults = async (on: MachineSpec) => {
+    await userland.write(filesOf(nodeBalancer, { spec, whole: spec, machine: on, facts }));
+    const checked = await userland.run(['haproxy', '-dW', '-c', '-f', NODE_BALANCER_CONFIG_PATH]);
+    expect(checked.exitCode, checked.said).toBe(0);
+    const { said } = await userland.run(['timeout', '600', 'node', FAULTS, on.role]);
+    process.stdout.write(`${said}\n`);
+    return said.replace(/ \(\d+ ms\)/g, '').split('\n');
+  };
+  expect(await afterFaults(machine)).toEqual([
     'start: cp1',
     'cp1 shuts down: kept',
     'cp1 hangs: cp2',
     'cp2 loses etcd: cp3',
-    'none is ready: cp1',
+    'none is ready: kept, and a new client gets cp1',
     'cp2 is ready: cp2',
     'cp2 loses power, unchecked: cp3',
-    'all have other addresses: endpoint',
-    'nothing listens: not TLS',
+    ...['refuse', 'have no power', 'hang', 'have no quorum'].map((what) => `boot while the others ${what}: not TLS`),
   ]);
+  expect(await afterFaults(machineOf(spec, 'worker1'))).toEqual([
+    'none is ready: kept',
+    'all have other addresses: endpoint',
+  ]);
+  const named = demoSpec({ driver: 'ssh', loadBalancer: 'none', controlPlanes: 1 });
+  const config = nodeBalancerConfig({ spec: named, whole: named, machine: machineOf(named, 'worker1'), facts });
+  const start =
+    'cat > /named; rm -f /etc/resolv.conf; mkdir /run/quorate-node-balancer; haproxy -D -f /named && ss -Hltn';
+  expect((await userland.run(['sh', '-c', start], config)).said, 'without DNS').toMatch(/LISTEN.*127.0.0.1:7445/);
 });

@@ -15,7 +15,7 @@ import type { Toolbox } from '../toolbox.ts';
 
 /**
  * Without its health check, HAProxy does not mark the server as down when it shuts down, which would cut its open
- * requests (on-marked-down shutdown-sessions).
+ * requests.
  */
 const OUT = ['set server % state drain', 'disable health %'];
 const IN = ['enable health %', 'set server % state ready'];

@@ -16,6 +16,7 @@ import { scriptFile, textFile } from '../file.ts';
 import { HAPROXY_CONFIG_PATH, HAPROXY_STATS_SOCKET } from '../paths.ts';
 import { renderScript } from '../script.ts';
 import checkHaproxy from '../scripts/check-haproxy.sh';
+import closeSessions from '../scripts/close-sessions.lua';
 
 const UNIT = 'haproxy.service';
 /** Without -q, which hides the reasons (HAProxy 2.6). */
@@ -35,6 +36,7 @@ export const haproxy: Component = {
   about: 'Spreads connections to the virtual IP over the API servers that are ready.',
   runsOn: balancerPlacement('haproxy'),
   files: [
+    sessionCloser(HAPROXY_CONFIG_PATH, UNIT),
     textFile(
       HAPROXY_CONFIG_PATH,
       ({ whole, machine, facts }) => `${haproxyConfig(whole, facts)}${haproxyMetrics(whole, machine)}`,
@@ -57,7 +59,7 @@ export const haproxy: Component = {
 /** Identical on all load balancers. Throws SPEC_UNSUPPORTED when the endpoint is a DNS name. */
 export function haproxyConfig(spec: ClusterSpec, facts: MachineFacts): string {
   const binds = boundAddresses(spec).map(({ authority }) => `    bind ${authority} transparent`);
-  return `${globalSection(HAPROXY_STATS_SOCKET, maxConnections(facts.nofileHard))}
+  return `${globalSection(HAPROXY_STATS_SOCKET, maxConnections(facts.nofileHard))}${loadSessionCloser(spec, HAPROXY_CONFIG_PATH)}
 ${defaultsSection(spec)}
 frontend virtual-ip
     # transparent: the address may be on another machine just now; this one is ready to take it over.
@@ -97,6 +99,28 @@ global
 }
 
 export const hasOneServer = (spec: ClusterSpec): boolean => controlPlanes(spec).length === 1;
+
+/** The script that closes the sessions of servers that are down. It goes before the configuration that loads it. */
+export function sessionCloser(configPath: string, unit: string): Component['files'][number] {
+  return textFile(closerPath(configPath), () => closeSessions, { reloads: unit });
+}
+
+function closerPath(configPath: string): string {
+  return `${dirname(configPath)}/quorate-close-sessions.lua`;
+}
+
+/** Lines of the global section. The only API server keeps its sessions, because its clients have no other. */
+export function loadSessionCloser(spec: ClusterSpec, configPath: string): string {
+  if (hasOneServer(spec)) return '';
+  return `.if version_atleast(3.1)
+    tune.lua.bool-sample-conversion normal
+.endif
+    # quorate checks a copy of this file before it installs the script.
+.if streq("\${.FILE}",${configPath})
+    lua-load ${closerPath(configPath)}
+.endif
+`;
+}
 
 /** With one API server, frequent checks cannot redirect clients and only add load. */
 function checkTimings(spec: ClusterSpec): { readonly readyzIntervalMs: number; readonly readyzTimeoutMs?: number } {
@@ -147,20 +171,13 @@ function backendSection(spec: ClusterSpec, facts: MachineFacts): string {
     ({ name, address }) => `    server ${name} ${hostPort(address, apiServerPortOf(spec))}`,
   );
   const { readyzIntervalMs } = checkTimings(spec);
-  const [comment, action] = hasOneServer(spec)
-    ? ['The only API server keeps its sessions: while it is slow, new TLS handshakes would slow it further.', '']
-    : [
-        'Two answers that are none, and it is out; then its sessions are closed, so that clients do not wait for a dead server.',
-        ' on-marked-down shutdown-sessions',
-      ];
   return `backend kube-apiserver
     # Connections live for hours: what counts is how many each server has. Of two drawn at random, the one with fewer: a server that has just started, cold and
     # busy, would otherwise get every client that comes (HAProxy's manual, random: "the hammering effect").
     balance random(2)
     # Ready, not merely alive: while a server starts or drains, /readyz says so.
 ${httpCheck(spec, '/readyz')}
-    # ${comment}
-    default-server ${tlsCheck(spec, facts, trustAnchorsOn(facts) && TRUST_ANCHORS_PATH)} inter ${readyzIntervalMs}ms fastinter 250ms downinter 1s fall 2 rise 2${action}
+    default-server ${tlsCheck(spec, facts, trustAnchorsOn(facts) && TRUST_ANCHORS_PATH)} inter ${readyzIntervalMs}ms fastinter 250ms downinter 1s fall 2 rise 2
 ${servers.join('\n')}
 
 backend any-kube-apiserver

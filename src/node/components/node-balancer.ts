@@ -11,7 +11,15 @@ import { maxConnections } from '../balancing.ts';
 import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
 import { textFile } from '../file.ts';
 import { NODE_BALANCER_CONFIG_PATH, NODE_BALANCER_SOCKET } from '../paths.ts';
-import { CHECK_CONFIG, globalSection, hasOneServer, httpCheck, tlsCheck } from './haproxy.ts';
+import {
+  CHECK_CONFIG,
+  globalSection,
+  hasOneServer,
+  httpCheck,
+  loadSessionCloser,
+  sessionCloser,
+  tlsCheck,
+} from './haproxy.ts';
 
 export const NODE_BALANCER_UNIT = 'quorate-node-balancer.service';
 
@@ -35,6 +43,7 @@ export const nodeBalancer: Component = {
     has: (spec, machine) => spec.loadBalancer.nodeLocal === true && isNode(machine),
   },
   files: [
+    sessionCloser(NODE_BALANCER_CONFIG_PATH, NODE_BALANCER_UNIT),
     textFile(NODE_BALANCER_CONFIG_PATH, nodeBalancerConfig, { reloads: NODE_BALANCER_UNIT, check: CHECK_CONFIG }),
     textFile(unitPath(NODE_BALANCER_UNIT), unit),
   ],
@@ -55,9 +64,9 @@ export function nodeBalancerFailoverMs(spec: ClusterSpec): number {
   return checkIntervalMs(spec) + 2 * TIMEOUT_MS + RECHECK_MS;
 }
 
-/** HAProxy's names of all servers that do not lead to this control plane alone. */
+/** In a control plane's HAProxy, the names of all servers that lead to another machine. */
 export function otherServers(spec: ClusterSpec, own: string): readonly string[] {
-  return [...controlPlanes(spec).flatMap(({ name }) => (name === own ? [] : [name, `${UNCHECKED}${name}`])), ENDPOINT];
+  return controlPlanes(spec).flatMap(({ name }) => (name === own ? [] : [name]));
 }
 
 /** A control plane starts with itself. Workers start at different places, or all kubelets would use one server. */
@@ -78,20 +87,17 @@ export function nodeBalancerConfig({ spec, whole, machine, facts }: NodeInput): 
   // With its own API server, a control plane does not notice the loss of another one.
   const preference = isControlPlane ? ' weight 256' : '';
   const intervalMs = checkIntervalMs(whole);
-  const isNamed = spec.endpoint.vip === undefined;
+  const isNamed = !isControlPlane && spec.endpoint.vip === undefined;
   const resolved = isNamed ? ' resolvers host resolve-prefer ipv4 init-addr none' : '';
-  const backups = [
-    ...servers.map((server) => UNCHECKED + server),
-    `${ENDPOINT} ${spec.endpoint.authority} ${timeout}${resolved}`,
-  ];
+  const [own = ''] = servers;
   // The clients of the only API server have nowhere else to go, so a check may take its whole, longer interval.
   const checks = hasOneServer(whole)
     ? `inter ${5 * intervalMs}ms downinter ${intervalMs}ms`
-    : `inter ${intervalMs}ms on-marked-down shutdown-sessions on-marked-up shutdown-backup-sessions`;
+    : `inter ${intervalMs}ms on-marked-up shutdown-backup-sessions`;
   return `${globalSection(NODE_BALANCER_SOCKET, Math.min(MAX_CONNECTIONS, maxConnections(facts.nofileHard)))}    nbthread 1
     # After a reload the old process checks nothing, so it must not keep its connections.
     hard-stop-after 30s
-${isNamed ? RESOLVERS : ''}
+${loadSessionCloser(whole, NODE_BALANCER_CONFIG_PATH)}${isNamed ? RESOLVERS : ''}
 listen kube-apiserver
     bind ${NODE_BALANCER.authority}
     mode tcp
@@ -113,23 +119,31 @@ ${hasOneServer(whole) ? '' : `    timeout check ${TIMEOUT_MS}ms\n`}    retries $
     srvtcpka-idle 1s
     srvtcpka-intvl 1s
 
-    # Only while none is ready. A slow server still responds, and the endpoint helps if this list is out of date.
-    option allbackups
-${backups.map((server) => `    server ${server} backup${isControlPlane ? ` track listening/${server.split(' ')[0]}` : ''}`).join('\n')}
+${isControlPlane ? ownBackup(own) : allBackups(servers, `${spec.endpoint.authority} ${timeout}${resolved}`)}
 
     # A server that shuts down finishes its requests, and sends its clients away itself.
 ${httpCheck(spec, '/readyz?exclude=shutdown')}
     default-server ${tlsCheck(spec, facts)} fastinter ${RECHECK_MS}ms fall 2 rise 3 ${checks}
 ${servers.map((server, index) => `    server ${server}${index === 0 ? preference : ''}`).join('\n')}
-${isControlPlane ? refusal(backups) : ''}`;
+${isControlPlane ? refusal(machine) : ''}`;
 }
 
-/** client-go retries a closed connection ten times, and a restarted kubelet starts no static pod meanwhile. */
-function refusal(backups: readonly string[]): string {
-  // A load balancer accepts connections even without a server.
-  const check = (server: string) => (server.startsWith(ENDPOINT) ? 'check check-ssl verify none' : 'check');
+function allBackups(servers: readonly string[], endpoint: string): string {
+  return `    # Only while none is ready. A slow server still responds, and the endpoint helps if this list is out of date.
+    option allbackups
+${servers.map((server) => `    server ${UNCHECKED}${server} backup\n`).join('')}    server ${ENDPOINT} ${endpoint} backup`;
+}
+
+/** A kubelet starts no static pod until its first request for its Node ends, which takes minutes without a quorum. */
+function ownBackup(own: string): string {
+  return `    # Only while none is ready. Not the others: they may be waiting for this machine's etcd.
+    server ${UNCHECKED}${own} backup track listening/own`;
+}
+
+/** client-go retries a closed connection ten times, which would delay the static pods too. */
+function refusal({ address }: MachineSpec): string {
   return `
-    # While nothing listens, clients get an HTTP error in place of TLS, which they do not retry.
+    # While no server can be used, clients get an HTTP error in place of TLS, which they do not retry.
     use_backend refuse if { nbsrv(kube-apiserver) eq 0 }
 
 backend refuse
@@ -141,7 +155,7 @@ backend listening
     timeout connect ${TIMEOUT_MS}ms
     timeout server ${TIMEOUT_MS}ms
     default-server inter 2s fastinter 1s downinter ${RECHECK_MS}ms fall 2 rise 1
-${backups.map((server) => `    server ${server} ${check(server)}`).join('\n')}
+    server own ${hostPort(address, API_SERVER_PORT)} check
 `;
 }
 

@@ -1,4 +1,5 @@
 // Runs the node-local HAProxy against stand-ins for API servers, and prints where a client's connection is after each fault.
+// Argument: the role of the machine whose configuration is installed.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync } from 'node:fs';
@@ -21,6 +22,7 @@ for (const [name, address] of Object.entries(ADDRESSES)) {
   sh(`ip address replace ${address}/24 dev eth0`);
   const https = createHttps(pair, ({ url }, response) => {
     if (url === '/watch') return response.write(`<${name}>`);
+    if (url === '/node') return;
     const isReady = faults[name] === undefined || (faults[name] === 'shutdown' && url.includes('exclude=shutdown'));
     return response.writeHead(isReady ? 200 : 500).end();
   });
@@ -30,7 +32,8 @@ for (const [name, address] of Object.entries(ADDRESSES)) {
   }).listen(6443, address);
 }
 mkdirSync('/run/quorate-node-balancer');
-spawn('haproxy', ['-W', '-f', '/etc/quorate/node-balancer.cfg'], { stdio: 'ignore' });
+const startHaproxy = () => spawn('haproxy', ['-W', '-f', '/etc/quorate/node-balancer.cfg'], { stdio: 'ignore' });
+let haproxy = startHaproxy();
 
 async function watch() {
   for (;;) {
@@ -44,13 +47,12 @@ async function watch() {
   }
 }
 
-async function until(states, rows = ',cp') {
-  const show = `echo 'show stat' | socat stdio /run/quorate-node-balancer/stats | grep ${rows} | cut -d , -f 18 | xargs`;
+async function until(states) {
+  const show = `echo 'show stat' | socat stdio /run/quorate-node-balancer/stats | grep ,cp | cut -d , -f 18 | xargs`;
   while (sh(show).trim() !== states) await sleep(200);
 }
 
 let client = await watch();
-print(`start: ${client.server}`);
 
 async function step(title, fault) {
   const start = Date.now();
@@ -59,27 +61,68 @@ async function step(title, fault) {
   client = await watch();
   print(`${title}: ${client.server} (${Date.now() - start} ms)`);
 }
-const cutPower = (...names) =>
+const keeps = () => Promise.race([client.closed.then(() => 'cut'), sleep(3_000, 'kept')]);
+const block = (verdict, names) =>
   sh(`nft 'add table ip off; add chain ip off in { type filter hook input priority 0; };
-    add rule ip off in ip daddr { ${names.map((name) => ADDRESSES[name])} } tcp dport 6443 drop'`);
+    add rule ip off in ip daddr { ${names.map((name) => ADDRESSES[name])} } tcp dport 6443 ${verdict}'`);
+const cutPower = (...names) => block('drop', names);
+const refuse = (...names) => block('reject with tcp reset', names);
 
-Object.assign(faults, { cp1: 'shutdown', cp3: 'etcd' });
-print(`cp1 shuts down: ${await Promise.race([client.closed.then(() => 'cut'), sleep(5_000, 'kept')])}`);
-await until('UP UP DOWN');
-await step('cp1 hangs', () => Object.assign(faults, { cp1: 'hang' }));
-delete faults.cp3;
-await until('DOWN UP UP');
-await step('cp2 loses etcd', () => Object.assign(faults, { cp2: 'etcd' }));
-await step('none is ready', () => Object.assign(faults, { cp1: 'etcd', cp3: 'etcd' }));
-await step('cp2 is ready', () => delete faults.cp2);
-delete faults.cp3;
-await until('DOWN UP UP');
-sh(`echo 'disable health kube-apiserver/cp2' | socat stdio /run/quorate-node-balancer/stats`);
-await step('cp2 loses power, unchecked', () => cutPower('cp2'));
-sh(`echo 'enable health kube-apiserver/cp2' | socat stdio /run/quorate-node-balancer/stats`);
-await step('all have other addresses', () => cutPower(...PLANES));
-cutPower('endpoint');
-await until('DOWN', '^listening,BACKEND');
-const [{ code }] = await once(connect({ host: '127.0.0.1', port: 7445 }), 'error');
-print(`nothing listens: ${code.startsWith('ERR_SSL') ? 'not TLS' : code}`);
+/** As a kubelet's first request: it has no timeout, and is repeated after a closed connection. */
+async function readNode() {
+  for (;;) {
+    const socket = connect({ host: '127.0.0.1', port: 7445, rejectUnauthorized: false });
+    socket.write('GET /node HTTP/1.1\r\nHost: kubernetes\r\n\r\n');
+    const [error] = await Promise.race([once(socket.resume(), 'error'), once(socket, 'close').catch((one) => [one])]);
+    if (error?.message?.includes('SSL routines')) return 'not TLS';
+    await sleep(100);
+  }
+}
+
+/** cp1 boots: its own API server does not listen yet. */
+async function boot(title, fault) {
+  haproxy.kill();
+  await once(haproxy, 'exit');
+  sh('nft flush ruleset');
+  refuse('cp1');
+  fault();
+  const start = Date.now();
+  haproxy = startHaproxy();
+  print(`boot while the others ${title}: ${await readNode()} (${Date.now() - start} ms)`);
+}
+
+async function onControlPlane() {
+  print(`start: ${client.server}`);
+  Object.assign(faults, { cp1: 'shutdown', cp3: 'etcd' });
+  await until('UP UP DOWN');
+  print(`cp1 shuts down: ${await keeps()}`);
+  await step('cp1 hangs', () => Object.assign(faults, { cp1: 'hang' }));
+  delete faults.cp3;
+  await until('DOWN UP UP');
+  await step('cp2 loses etcd', () => Object.assign(faults, { cp2: 'etcd' }));
+  Object.assign(faults, { cp1: 'etcd', cp3: 'etcd' });
+  await until('DOWN DOWN DOWN');
+  print(`none is ready: ${await keeps()}, and a new client gets ${(await watch()).server}`);
+  await step('cp2 is ready', () => delete faults.cp2);
+  delete faults.cp3;
+  await until('DOWN UP UP');
+  sh(`echo 'disable health kube-apiserver/cp2' | socat stdio /run/quorate-node-balancer/stats`);
+  await step('cp2 loses power, unchecked', () => cutPower('cp2'));
+  await boot('refuse', () => refuse('cp2', 'cp3'));
+  await boot('have no power', () => cutPower('cp2', 'cp3'));
+  await boot('hang', () => Object.assign(faults, { cp2: 'hang', cp3: 'hang' }));
+  await boot('have no quorum', () => Object.assign(faults, { cp2: 'etcd', cp3: 'etcd' }));
+}
+
+async function onWorker() {
+  await until('UP UP UP');
+  for (const name of PLANES) if (name !== client.server) faults[name] = 'etcd';
+  await until(PLANES.map((name) => (name in faults ? 'DOWN' : 'UP')).join(' '));
+  faults[client.server] = 'etcd';
+  await until('DOWN DOWN DOWN');
+  print(`none is ready: ${await keeps()}`);
+  await step('all have other addresses', () => cutPower(...PLANES));
+}
+
+await (process.argv[2] === 'worker' ? onWorker() : onControlPlane());
 process.exit(0);

@@ -211,9 +211,9 @@ describe('load balancer', () => {
   it('cuts no connection and keeps the address when the only control plane is slow', () => {
     const single = makeSpec({ controlPlanes: 1 });
     expect(haproxyConfig(spec, makeFacts())).toContain('inter 1000ms');
-    expect(haproxyConfig(spec, makeFacts())).toContain('shutdown-sessions');
+    expect(haproxyConfig(spec, makeFacts())).toContain('close-sessions');
     expect(haproxyConfig(single, makeFacts())).toContain('inter 10000ms');
-    expect(haproxyConfig(single, makeFacts())).not.toContain('shutdown-sessions');
+    expect(haproxyConfig(single, makeFacts())).not.toContain('close-sessions');
     expect(keepalivedConfig(single, machineOf(single, 'cp1'), makeFacts())).toContain('timeout 10\n');
   });
 
