@@ -2,11 +2,13 @@
 .DEFAULT_GOAL := help
 # Suites that create their own clusters.
 SUITES = adopt aws assess contract systems install manual clusters look usage reports policies change loss drills monitoring upgrades histories alerts
-.PHONY: help setup setup-tests setup-install setup-aws up down status check test test-slow test-full test-status test-all list-tests test-vm test-arm64 test-conformance test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess bench-backup drills docs lock newer release record-release site pictures screenshots fmt clean
+.PHONY: help setup setup-tests setup-install setup-aws up down status check test test-life test-slow test-full test-status test-all list-tests test-vm test-arm64 test-conformance test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess bench-backup drills docs lock newer release record-release site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
 # Chooses among the tests of a target: docs/development/testing.md.
 export ONLY
 TEST = node scripts/run-ts.mjs scripts/test/main.ts
+# The setup target of a suite, unless ONLY names other suites.
+for-suite = $(if $(filter-out outdated failed,$(ONLY)),$(if $(filter $1 $1/%,$(ONLY)),setup-$1),setup-$1)
 
 help: ## list these targets
 	@echo 'quorate: highly available Kubernetes clusters. Targets:'
@@ -41,6 +43,9 @@ check: node_modules/.ready ## types, lint and unit tests: no root, no network, a
 test: setup-tests ## run check and the slow unit tests, then the dashboard in a browser, load balancer configuration, and a real cluster (root)
 	@$(TEST) check slow browser balancers main
 
+test-life: setup-tests ## one cluster through every main operation, in under an hour; FROM=STEP starts there, ONLY="STEP..." runs those (root)
+	@QUORATE_TEST_STEPS='$(ONLY)' ONLY= $(TEST) life
+
 test-slow: node_modules/.ready ## the unit tests that check leaves out: no root, no network
 	@$(TEST) slow
 
@@ -50,12 +55,12 @@ test-full: setup-tests ## every operation on real clusters; takes hours, and res
 test-status: node_modules/.ready ## show which cluster and VM tests never ran, failed, or are older than the code that they cover
 	@$(TEST) --status
 
-test-all: setup-tests setup-install setup-aws ## every test that test-status names, except test-vm, test-arm64 and test-conformance; takes many hours (root)
+test-all: setup-tests $(call for-suite,install) $(call for-suite,aws) ## the tests that test-status names, which take many hours; ONLY=a suite or a test (root)
 	@$(TEST) --all
 
 # For .github/workflows/nightly.yml.
 list-tests:
-	@echo test $(SUITES:%=test-%)
+	@echo test test-life $(SUITES:%=test-%)
 
 test-vm: node_modules/.ready ## the quick start and SSH hosts in QEMU, with Debian's own kernel; run it alone; KVM=1 uses KVM (root)
 	@sh scripts/setup-host.sh vm
@@ -71,26 +76,8 @@ test-conformance: setup ## Kubernetes' conformance tests on the cluster that ini
 test-aws: setup setup-aws ## the Terraform module and the cloud controller manager, against an emulator of AWS (root)
 	@$(TEST) aws
 
-test-browser: ## the dashboard in Chromium, with recorded states
-test-balancers: ## validate the configuration with HAProxy, keepalived and NGINX
-test-adopt: ## clusters that kubeadm built: adopt, back up, grow to three, upgrade, release
-test-assess: ## quorate assess against a real API server and scheduler, without a cluster
-test-contract: ## machine drivers, host errors, downloads
-test-systems: ## configuration files with each Debian release, a cluster on Debian 13
-test-install: setup-install ## install from an archive, the npm package and git; the scripts of the workflows
-test-manual: ## the commands of the first pages, typed into a terminal
-test-clusters: ## clusters of their own: settings, total loss, reboots, hosts over SSH, external etcd
-test-look: ## a new cluster: status, workloads, ports, kubeadm's commands
-test-usage: ## user mistakes: deleted objects, refused pods, firewalls
-test-reports: ## failures from other tools' bug reports: full disks, dead APIs, lost addresses
-test-policies: ## Kubernetes' own tests of NetworkPolicy with Cilium, examples of the guide
-test-change: ## added and removed machines, etcd members, the endpoint, certificates, CAs and keys
-test-loss: ## crashes, backups, a lost quorum
-test-drills: ## drills, and an operator that is killed during a fault
-test-monitoring: ## Prometheus, alerts, the dashboard with 500 machines
-test-upgrades: ## patch and minor upgrades, rollback, a cluster of an earlier quorate
-test-histories: ## random operations and faults on one cluster; SEED=1 STEPS=15 replays a run
-test-alerts: ## the drills that fire alerts, except those of test-monitoring
+# Short for `make test-all ONLY=SUITE`.
+test-install: setup-install
 test-browser test-balancers $(filter-out test-aws,$(SUITES:%=test-%)): setup-tests
 	@$(TEST) $(@:test-%=%)
 

@@ -46,19 +46,11 @@ const UNIT = { env: { ...WITHOUT_FACTOR, ...WITHOUT_CAS }, testTimeout: WAIT_MS,
 const SHARING = { ...UNIT, setupFiles: ['test/unit/setup.ts'], isolate: false };
 
 const SHARED_CLUSTER = 'test/support/shared-cluster.ts';
-const onCluster = (file: string) => ({ env: { QUORATE_TEST_CLUSTER: file } });
 /** What a suite of scripts/test/suites.ts needs besides its files. */
 const OF_SUITES: Readonly<Record<string, TestProjectInlineConfiguration['test']>> = {
-  main: onCluster('test/main/cluster.yaml'),
-  conformance: onCluster('test/conformance/cluster.yaml'),
-  systems: onCluster('test/systems/cluster.yaml'),
   monitoring: { globalSetup: ['test/browser/build.ts', SHARED_CLUSTER] },
   // Upstream's tests run side by side. Each starts pods and checks whether they reach each other.
-  policies: {
-    ...onCluster('test/policies/cluster.yaml'),
-    globalSetup: ['test/policies/cluster.ts'],
-    maxConcurrency: 2,
-  },
+  policies: { globalSetup: ['test/policies/cluster.ts'], maxConcurrency: 2 },
 };
 
 /** Scripts for machines and style sheets are imported as text, as in the bundles (scripts/bundle-options.mjs). */
@@ -66,7 +58,7 @@ const filesAsText = {
   name: 'files-as-text',
   enforce: 'pre' as const,
   resolveId: (source: string, importer = '') =>
-    /\.(sh|awk|pl|css)$/.test(source) ? `${resolve(dirname(importer), source)}?raw` : undefined,
+    /\.(sh|awk|pl|lua|css)$/.test(source) ? `${resolve(dirname(importer), source)}?raw` : undefined,
 };
 
 const PROJECTS: readonly TestProjectInlineConfiguration['test'][] = [
@@ -84,10 +76,11 @@ const PROJECTS: readonly TestProjectInlineConfiguration['test'][] = [
     fileParallelism: false,
   },
   { name: 'balancers', include: ['test/balancers/*.test.ts'], ...ON_MACHINES },
-  ...Object.entries(SUITES).map(([name, { shares }]) => ({
+  ...Object.entries(SUITES).map(([name, { cluster, isShared }]) => ({
     name,
+    env: cluster === undefined ? {} : { QUORATE_TEST_CLUSTER: cluster },
     include: testsOf(import.meta.dirname, name).map(({ path }) => path),
-    globalSetup: shares === undefined ? [] : [SHARED_CLUSTER],
+    globalSetup: isShared ? [SHARED_CLUSTER] : [],
     ...ON_MACHINES,
     ...OF_SUITES[name],
   })),

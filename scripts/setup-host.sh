@@ -35,6 +35,7 @@ tests='
 busybox              busybox
 chromium             chromium
 nmap                 nmap
+psql                 postgresql-client
 ssh                  openssh-client
 strace               strace
 '

@@ -1,14 +1,14 @@
 // Which suites or tests would show a fault in a source folder. The longest matching path counts.
 import type { Test } from './suites.ts';
 
-const ROLLS = 'main clusters/settings upgrades change/endpoint change/rotate reports/kubelet-settings';
+const ROLLS = 'main life clusters/settings upgrades change/endpoint change/rotate reports/kubelet-settings';
 const JOINS =
-  'change/scale change/etcd clusters/settings clusters/external clusters/terraform clusters/promote reports/address';
-const RESTORES = 'main clusters/total-loss clusters/ssh clusters/fips clusters/large-database clusters/gigabyte';
+  'life change/etcd clusters/settings clusters/external clusters/terraform clusters/promote reports/address';
+const RESTORES = 'main life clusters/total-loss clusters/ssh clusters/fips clusters/large-database clusters/gigabyte';
 const BACKUPS = `${RESTORES} loss/backups loss/snapshots adopt/restore adopt/restore-layouts`;
 const DRILLS = 'drills alerts monitoring/alerts clusters/reboot clusters/prediction';
 const CILIUM = 'change/pod-network clusters/cilium clusters/cilium-alone clusters/mesh clusters/ssh-cilium policies';
-const DIAGNOSES = 'main usage reports loss/quorum adopt/operate';
+const DIAGNOSES = 'main usage reports life adopt/operate';
 const OVER_SSH = 'clusters/ssh clusters/portable clusters/offline contract/ssh manual/production vm';
 
 export const COVERS: Readonly<Record<string, string>> = {
@@ -19,21 +19,21 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/backup/objects': 'clusters/objects clusters/deleted-namespace contract/restore adopt/upgrade',
   'src/backup/restore-kubeadm': 'adopt/restore adopt/restore-layouts',
   'src/backup-archive': BACKUPS,
-  'src/certificates': 'change/certificates change/rotate usage/expired adopt/restore adopt/restore-layouts',
+  'src/certificates': 'life change/rotate usage/expired adopt/restore adopt/restore-layouts',
   'src/change': `${ROLLS} ${JOINS} adopt/life clusters/interrupted histories`,
-  'src/change/applications': 'clusters/failover clusters/reboot look/drain upgrades/minor adopt/life',
+  'src/change/applications': 'clusters/failover clusters/reboot life upgrades/minor adopt/life',
   'src/change/by-hand': 'usage/changed-by-hand reports/kubelet-settings',
   'src/change/endpoint':
     'change/endpoint clusters/node-local clusters/ssh adopt/life adopt/half-converted adopt/tutorial',
-  'src/change/engine': `${ROLLS} ${JOINS} adopt/life clusters/interrupted histories change/guards`,
+  'src/change/engine': `${ROLLS} ${JOINS} adopt/life clusters/interrupted histories`,
   'src/change/kubeadm':
     'adopt/life adopt/joins adopt/upgrade adopt/restore adopt/half-converted adopt/old adopt/oldest adopt/tutorial ' +
     'adopt/etcd-step',
-  'src/change/lifecycle': `${ROLLS} ${JOINS} clusters/reboot look/drain change/pod-network adopt/life adopt/joins adopt/upgrade`,
-  'src/change/machine': `${ROLLS} ${JOINS} clusters/reboot clusters/ssh look/drain change/pod-network`,
+  'src/change/lifecycle': `${ROLLS} ${JOINS} clusters/reboot change/pod-network adopt/life adopt/joins adopt/upgrade`,
+  'src/change/machine': `${ROLLS} ${JOINS} clusters/reboot clusters/ssh change/pod-network`,
   'src/change/own': `${ROLLS} ${JOINS} clusters/ssh clusters/patches reports/kept-volume`,
   'src/change/phases': `${ROLLS} ${JOINS} change/pod-network clusters/addons usage/changed-by-hand change/etcd-user`,
-  'src/change/recovery': `${RESTORES} loss/quorum reports/split-brain adopt/restore histories`,
+  'src/change/recovery': `${RESTORES} reports/split-brain adopt/restore histories`,
   'src/change/volumes': 'main clusters/reboot clusters/volumes',
   'src/charts': 'clusters/addons clusters/volumes contract/helm',
   'src/cli': 'main manual install look',
@@ -41,12 +41,12 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/cluster': `${DIAGNOSES} look`,
   'src/cluster/charts': 'clusters/addons',
   'src/cluster/addon-checks': 'clusters/jobs',
-  'src/cluster/etcd': `${JOINS} loss/quorum`,
+  'src/cluster/etcd': `${JOINS}`,
   'src/cluster/connections': 'adopt/tutorial contract/connections clusters/ssh clusters/promote',
-  'src/cluster/failover': 'main change/guards clusters/external adopt/operate',
+  'src/cluster/failover': 'main life clusters/external adopt/operate',
   'src/cluster/hubble': 'clusters/cilium-alone policies/guide',
   'src/cluster/mesh': 'clusters/mesh',
-  'src/cluster/kube': 'main assess/client look/drain clusters/ssh manual/manual vm/laptop',
+  'src/cluster/kube': 'main assess/client life clusters/ssh manual/manual vm/laptop',
   'src/cluster/policies': 'policies',
   'src/core': 'main contract install',
   'src/dashboard': 'monitoring/alerts monitoring/large',
@@ -57,12 +57,12 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/machines/local': 'main contract loss/cold-start clusters/reboot systems/main vm/laptop vm/laptop-docker',
   'src/machines/ssh': OVER_SSH,
   'src/node':
-    'main look conformance systems clusters/settings clusters/external clusters/external-balancer clusters/subnets clusters/node-local contract/node-balancer clusters/dual-stack clusters/failover vm/service-retry',
+    'main life look conformance systems clusters/settings clusters/external clusters/external-balancer clusters/subnets clusters/node-local contract/node-balancer clusters/dual-stack clusters/failover vm/service-retry',
   'src/node/addons': `main manual/applications clusters/reboot clusters/failover clusters/jobs ${CILIUM}`,
   'src/node/addons/aws': 'aws/cloud-controller',
   'src/node/monitoring': 'monitoring alerts',
-  'src/node/scripts': 'main systems contract/coreutils clusters/ssh loss/backups change/certificates adopt/restore vm',
-  'src/pki': 'main change/certificates change/rotate look/access',
+  'src/node/scripts': 'main systems contract/coreutils clusters/ssh loss/backups life adopt/restore vm',
+  'src/pki': 'main life change/rotate look/access',
   'src/rke2': 'aws/rke2-boot',
   'src/security': 'look/security reports/verdicts upgrades/first-release',
   'src/spec': 'main clusters/settings upgrades/first-release',
@@ -71,6 +71,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'scripts/ci': 'install clusters/ssh clusters/online drills/weekly',
   'scripts/release': 'install clusters/ssh',
   'test/adopt/support': 'adopt',
+  'test/life': 'life',
   'test/vm/support': 'vm',
 };
 

@@ -2,6 +2,7 @@
 // [ONLY='WORD...'] node scripts/run-ts.mjs scripts/test/main.ts SUITE... | --full | --all | --status
 import { writeFileSync } from 'node:fs';
 import { cpus, loadavg } from 'node:os';
+import { clusterFile } from '../../test/support/clusters.ts';
 import { renderTestedPage, TESTED_PAGE } from '../docs/tested.ts';
 import { readRecord, writeRecord } from './record.ts';
 import { choose, type Runner, remaining, runTests } from './regression.ts';
@@ -13,20 +14,21 @@ import { allTests, SUITES, type Test, targetOf, testsOf } from './suites.ts';
 import { UNRECORDED } from './unrecorded.ts';
 
 /** With these, a result says nothing about this checkout or about the whole file. */
-const UNUSUAL = ['QUORATE_TEST_LAUNCHER', 'QUORATE_TEST_LAB', 'STEPS', 'CASES'].filter((name) => process.env[name]);
+const UNUSUAL = ['QUORATE_TEST_LAUNCHER', 'QUORATE_TEST_LAB', 'QUORATE_TEST_STEPS', 'FROM', 'STEPS', 'CASES'].filter(
+  (name) => process.env[name],
+);
 
 const ONLY = (process.env.ONLY ?? '').split(/[\s,]+/).filter(Boolean);
 const TESTS = allTests('.');
-const pulled = new Set<string>();
 
 const runner: Runner = {
   run: ({ name, suite, path }, handsOver) => {
     const args = ['--project', suite, path, ...(SUITES[suite]?.bails ? ['--bail=1'] : [])];
     return vitest(name, args, handsOver ? { QUORATE_TEST_HAND_OVER: '1' } : {});
   },
-  removeCluster: async (file) => {
+  removeCluster: async (name) => {
     if (process.env.QUORATE_TEST_KEEP !== undefined || stoppedBy()) return;
-    await run(['sh', '-c', './quorate down --yes -f "$0" > /dev/null', file]);
+    await run(['sh', '-c', './quorate down --yes -f "$0" > /dev/null', clusterFile(name)]);
   },
   save: ({ next, tests }) => {
     if (UNUSUAL.length > 0) return;
@@ -37,11 +39,12 @@ const runner: Runner = {
 };
 
 async function runRecorded(tests: readonly Test[], isResumable = false): Promise<void> {
-  for (const args of tests.flatMap(({ suite }) => SUITES[suite]?.pulls ?? [])) {
-    if (pulled.has(args)) continue;
-    pulled.add(args);
-    const argv = ['artifacts', 'pull', ...args.split(' ').filter(Boolean)];
-    await command('artifacts', argv.join(' '), ['./quorate', ...argv, '-o', 'plain']);
+  for (const suite of new Set(tests.map((test) => test.suite))) {
+    const { pulls = [], cluster = 'e2e' } = SUITES[suite] ?? {};
+    for (const args of pulls) {
+      const argv = ['artifacts', 'pull', ...args.split(' ').filter(Boolean)];
+      await command('artifacts', argv.join(' '), ['./quorate', ...argv, '-f', clusterFile(cluster), '-o', 'plain']);
+    }
   }
   if (tests.length === 0) console.log('No test is left to run.');
   if (UNUSUAL.length > 0) console.log(`${UNUSUAL.join(' and ')} is set, so no result is recorded.`);

@@ -1,4 +1,5 @@
 // Chooses recorded tests, runs them one file at a time, and records each result at once.
+import type { ClusterName } from '../../test/support/clusters.ts';
 import { type Entry, readRecord, type TestRecord } from './record.ts';
 import { readSources } from './sources.ts';
 import { type State, stateOf } from './status.ts';
@@ -42,7 +43,7 @@ export function remaining(root: string, tests: readonly Test[]): readonly Test[]
 export interface Runner {
   /** Undefined if the run was stopped. With `handsOver`, the shared cluster stays for the next test. */
   run(test: Test, handsOver: boolean): Promise<Entry['outcome'] | undefined>;
-  removeCluster(file: string): Promise<void>;
+  removeCluster(name: ClusterName): Promise<void>;
   save(record: TestRecord): void;
 }
 
@@ -53,8 +54,11 @@ export async function runTests(
   runner: Runner,
   isResumable: boolean,
 ): Promise<void> {
-  const sharedBy = (test?: Test) => SUITES[test?.suite ?? '']?.shares;
-  let handedOver: string | undefined;
+  const sharedBy = (test?: Test) => {
+    const suite = SUITES[test?.suite ?? ''];
+    return suite?.isShared ? suite.cluster : undefined;
+  };
+  let handedOver: ClusterName | undefined;
   let started = 0;
   const work = async (): Promise<void> => {
     for (let test = tests[started++]; test !== undefined; test = tests[started++]) {

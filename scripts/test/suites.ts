@@ -2,10 +2,14 @@
 // A test is one file, named by its suite and its base name: `change/etcd`.
 import { readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import type { ClusterName } from '../../test/support/clusters.ts';
+import { PREVIOUS_PATCH } from '../../test/support/versions.ts';
 
 export interface Suite {
-  /** The file of the cluster that consecutive tests hand to each other. */
-  readonly shares?: string;
+  /** What test/support/cli.ts points to, if not the shared cluster. */
+  readonly cluster?: ClusterName;
+  /** Consecutive tests hand the cluster to each other. */
+  readonly isShared?: boolean;
   /** Files outside the suite's folder. */
   readonly borrows?: readonly string[];
   /** Each step of a file needs the one before it, so the first failure ends the file. */
@@ -14,15 +18,15 @@ export interface Suite {
   readonly isApart?: boolean;
   /** Files that run at a time. */
   readonly width?: number;
-  /** Arguments of `quorate artifacts pull`. A build beside a running cluster is slow, and shows no progress. */
+  /** Arguments of `quorate artifacts pull` for its cluster. A build beside a running cluster is slow, and shows no progress. */
   readonly pulls?: readonly string[];
 }
 
-const SHARED = { shares: 'test/clusters/main.yaml' };
-const MAIN = '-f test/main/cluster.yaml';
+const SHARED = { cluster: 'e2e', isShared: true } as const;
 
 export const SUITES: Readonly<Record<string, Suite>> = {
-  main: { bails: true, pulls: [MAIN, `${MAIN} agnhost`] },
+  main: { cluster: 'main', bails: true, pulls: ['', 'agnhost'] },
+  life: { cluster: 'life', bails: true, pulls: ['', `--kubernetes-version ${PREVIOUS_PATCH}`] },
   adopt: {},
   alerts: SHARED,
   arm64: { isApart: true },
@@ -30,7 +34,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   aws: {},
   change: SHARED,
   clusters: {},
-  conformance: { isApart: true },
+  conformance: { cluster: 'conformance', isApart: true },
   contract: {},
   drills: SHARED,
   histories: {},
@@ -40,9 +44,9 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   manual: { bails: true },
   // A page of 500 machines is too slow for `make test`.
   monitoring: { ...SHARED, borrows: ['test/browser/large.test.ts'] },
-  policies: { shares: 'test/policies/cluster.yaml' },
+  policies: { cluster: 'policies', isShared: true },
   reports: SHARED,
-  systems: { borrows: ['test/main/main.test.ts'] },
+  systems: { cluster: 'debian-13', borrows: ['test/main/main.test.ts'] },
   upgrades: {},
   usage: SHARED,
   // An emulated machine uses one core.
@@ -51,11 +55,11 @@ export const SUITES: Readonly<Record<string, Suite>> = {
 
 /** The parts of `make test-full`, in order. A test that removes the shared cluster is the last one on it. */
 export const PARTS: Readonly<Record<string, readonly string[]>> = {
-  basics: ['main/main', 'look/access', 'look/drain', 'look/kubeadm', 'change/etcd'],
-  machines: ['change/scale', 'change/endpoint'],
+  basics: ['main/main', 'life/life'],
+  access: ['look/access', 'look/kubeadm', 'change/etcd', 'change/endpoint'],
   keys: ['change/rotate'],
-  repairs: ['change/guards', 'change/certificates', 'usage/changed-by-hand', 'usage/node-broken'],
-  disasters: ['loss/backups', 'loss/snapshots', 'loss/cold-start', 'loss/quorum', 'reports/split-brain'],
+  repairs: ['usage/changed-by-hand'],
+  disasters: ['loss/backups', 'loss/snapshots', 'loss/cold-start', 'reports/split-brain'],
   faults: ['drills/heal', 'monitoring/alerts'],
   reboots: ['clusters/reboot'],
   failover: ['clusters/failover'],

@@ -1,9 +1,10 @@
 // Status, health, recovery advice, etcd's commands and drills on adopted clusters.
 import { readFileSync, writeFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import type { HealthReport } from '../../src/cli/commands/health.ts';
 import type { EtcdReport } from '../../src/cluster/etcd-status.ts';
 import { quorate } from '../support/cli.ts';
+import { expectChecksPassed } from '../support/drill-report.ts';
 import { missBackup, untilBackupEnds } from '../support/missed-backup.ts';
 import { useShape } from './support/owned-cluster.ts';
 
@@ -35,8 +36,9 @@ describe("B: three control planes behind the owner's load balancer", () => {
   const onFirst = (command: string) => cluster.hosts.run('cp1', command);
   let files = '';
 
-  it('has files of its load balancer', async () => {
+  beforeAll(async () => {
     files = await balancer();
+    expect(files).toMatch(/haproxy\.cfg\n.*keepalived\.conf/);
   });
 
   isAdoptedAndHealthy(cluster);
@@ -73,17 +75,25 @@ describe("B: three control planes behind the owner's load balancer", () => {
   });
 
   it('lets etcd be maintained', async () => {
+    const json = async (...args: readonly string[]) => JSON.parse(await cluster.run('etcd', ...args, '-o', 'json'));
+    const leader = async () => (await json('status')).members.find(({ role }: { role: string }) => role === 'leader');
+    const before = await leader();
     await cluster.run('etcd', 'move-leader');
-    await cluster.run('etcd', 'defrag', '--force', '--yes', 'cp2');
+    expect((await leader()).name).not.toBe(before.name);
+    const old =
+      'kubectl --kubeconfig /etc/kubernetes/admin.conf get --raw "$0?resourceVersion=2&resourceVersionMatch=Exact"';
     await cluster.run('etcd', 'compact', '--yes');
-    await cluster.run('etcd', 'alarms', 'list');
+    expect(await onFirst(`sh -c '${old}' /api/v1/nodes 2>&1 || true`)).toContain('too old');
+    const { defragmented } = await json('defrag', '--force', '--yes', 'cp2');
+    expect(defragmented).toMatchObject([{ name: 'cp2' }]);
+    expect(defragmented[0].afterBytes).toBeLessThan(defragmented[0].beforeBytes);
+    expect(await json('alarms', 'list')).toMatchObject({ alarms: [] });
   });
 
   it('runs a drill, and skips those that would replace a part', async () => {
     expect(await cluster.run('drill', 'list', '--probe')).toContain("needs quorate's load balancer");
-    const { stdout, stderr } = await cluster.attempt('drill', 'run', 'etcd-follower-kill', '--yes');
-    // The verdict depends on the owner's load balancer and on the speed of this host.
-    expect(stdout + stderr).toContain('gets SIGKILL');
+    const { stdout } = await cluster.attempt('drill', 'run', 'etcd-follower-kill', '--yes', '-o', 'json');
+    expectChecksPassed(JSON.parse(stdout));
     await cluster.run('health', '--wait', '2m');
   });
 

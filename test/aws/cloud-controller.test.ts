@@ -24,7 +24,7 @@ import {
 } from './cloud-controller.ts';
 import { type Emulator, startEmulator } from './emulator.ts';
 
-vi.hoisted(() => vi.stubEnv('QUORATE_TEST_CLUSTER', 'test/aws/cloud-controller.yaml'));
+vi.hoisted(() => vi.stubEnv('QUORATE_TEST_CLUSTER', 'ccm'));
 
 const UNINITIALIZED = 'node.cloudprovider.kubernetes.io/uninitialized';
 const SYSTEM = ['--namespace', 'kube-system'];

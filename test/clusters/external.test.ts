@@ -1,15 +1,15 @@
 // External etcd on three machines of its own, and two machines with NGINX that share the virtual IP. Machines are
 // lost and replaced.
-import { resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { mustRun, quorate } from '../support/cli.ts';
+import { clusterFile } from '../support/clusters.ts';
 import { expectHealthy, untilStatus } from '../support/health.ts';
 import { countPromotions } from '../support/learners.ts';
 import { etcdOwner, secretFiles } from '../support/other-users.ts';
 import { variant } from '../support/variant.ts';
 import { until } from '../support/wait.ts';
 
-const FILE = resolve(import.meta.dirname, 'external.yaml');
+const FILE = clusterFile('e2e-ext');
 const on = (...args: readonly string[]) => mustRun([...args, '-f', FILE]);
 const inside = async (machine: string, command: string) =>
   (await mustRun(['machine', 'exec', '-f', FILE, machine, '--', 'sh', '-c', command])).stdout.trim();

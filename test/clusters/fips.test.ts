@@ -1,13 +1,14 @@
 // A cluster with `fips: true` uses approved algorithms for TLS, Secrets and backups, and is restored from its backup.
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { mustRun } from '../support/cli.ts';
+import { clusterFile } from '../support/clusters.ts';
 import { expectHealthy } from '../support/health.ts';
 
-const FILE = resolve(import.meta.dirname, 'fips.yaml');
+const FILE = clusterFile('e2e-fips');
 const ADDRESS = '10.140.0.11';
 const WORD = 'plain-as-day';
 const on = async (...args: readonly string[]) => (await mustRun(['-f', FILE, ...args])).stdout;

@@ -1,14 +1,14 @@
 // The operator's process dies in every phase; the same command goes on each time, and the cluster ends as if nothing
 // had happened.
-import { resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { mustRun } from '../support/cli.ts';
+import { clusterFile } from '../support/clusters.ts';
 import { expectHealthy } from '../support/health.ts';
 import { traces } from '../support/host-state.ts';
 import { interrupt, type Place } from '../support/interrupt.ts';
 
 const NAME = 'kill';
-const FILE = resolve(import.meta.dirname, 'interrupted.yaml');
+const FILE = clusterFile('kill');
 const UP = ['up', '--yes', '-f', FILE];
 
 /** The phases of a new cluster. Those of a running one are interrupted in test/upgrades. */

@@ -14,7 +14,7 @@ import { apply, get, kubectl } from '../support/kubectl.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 import { until as poll } from '../support/wait.ts';
 
-vi.hoisted(() => vi.stubEnv('QUORATE_TEST_CLUSTER', 'test/clusters/jobs.yaml'));
+vi.hoisted(() => vi.stubEnv('QUORATE_TEST_CLUSTER', 'jobs'));
 
 // Each health check costs CPU seconds that the cluster needs.
 const until: typeof poll = (what, probe) => poll(what, probe, { everyMs: 5_000 });
@@ -96,7 +96,7 @@ it("ends a slow request as Traefik's flag says", async () => {
 
 it('plans what applications lose', async () => {
   const file = join(tmpdir(), 'quorate-jobs.yaml');
-  const text = readFileSync(CLUSTER_FILE, 'utf8').replace('.200-10.166.0.209', '.220-10.166.0.229');
+  const text = readFileSync(CLUSTER_FILE, 'utf8').replace('.200-10.166.0.249', '.220-10.166.0.229');
   writeFileSync(file, text.replace('gateway: true', 'gateway: false'));
   const { stdout } = await quorate(['plan', '-f', file]);
   expect(stdout).toMatch(/these Services lose their address.*default\/empty \(10\.166\.0\.20\d\)/);

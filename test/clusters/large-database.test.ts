@@ -2,12 +2,13 @@
 // never killed for its memory.
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { mustRun } from '../support/cli.ts';
+import { clusterFile } from '../support/clusters.ts';
 import { createMany, filling } from '../support/fill.ts';
 
-const FILE = resolve(import.meta.dirname, 'large-database.yaml');
+const FILE = clusterFile('e2e-large');
 const OBJECTS = 50_000;
 const OBJECT_BYTES = 30_000;
 const on = async (...args: readonly string[]) => (await mustRun(['-f', FILE, ...args])).stdout;

@@ -15,7 +15,7 @@ import { apply, kubectl } from '../support/kubectl.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 import { until } from '../support/wait.ts';
 
-vi.hoisted(() => vi.stubEnv('QUORATE_TEST_CLUSTER', 'test/clusters/objects.yaml'));
+vi.hoisted(() => vi.stubEnv('QUORATE_TEST_CLUSTER', 'objects'));
 
 const [OLD, NEW] = ['v1.36.3', 'v1.37.3'];
 const file = join(mkdtempSync(join(tmpdir(), 'objects-')), 'cluster.yaml');

@@ -14,10 +14,11 @@ import { debianCodename } from '../../src/machines/debian.ts';
 import { findImagePart } from '../../src/machines/local/kept-images.ts';
 import { ensureBaseImage } from '../../src/machines/local/rootfs.ts';
 import { ROOT, VERSION } from '../support/cli.ts';
+import { clusterFile } from '../support/clusters.ts';
 import { buildTrusting, publishFromCache } from './online/upstream.ts';
 
 const NAME = 'e2e-online';
-const FILE = join(ROOT, 'test/clusters/online.yaml');
+const FILE = clusterFile('e2e-online');
 /** Machines cannot use a server at 127.0.0.1, and CoreDNS does not start without one. */
 const DNS_SERVER = '10.143.1.53';
 /** Few connections would seldom lose their first packet by chance, so every fifth SYN is dropped too. */

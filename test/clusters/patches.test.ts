@@ -12,7 +12,7 @@ import { get, type List } from '../support/kubectl.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 import { startWriting } from '../support/writer.ts';
 
-vi.hoisted(() => vi.stubEnv('QUORATE_TEST_CLUSTER', 'test/clusters/patches.yaml'));
+vi.hoisted(() => vi.stubEnv('QUORATE_TEST_CLUSTER', 'patches'));
 
 const LATER = 'runc: v1.5.4, containerd: v2.4.3, etcd: v3.7.5';
 const file = join(mkdtempSync(join(tmpdir(), 'patches-')), 'cluster.yaml');

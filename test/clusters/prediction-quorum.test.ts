@@ -1,18 +1,18 @@
 // Prediction against reality for an application that needs a majority: a three-member etcd on two workers.
 
-import { resolve } from 'node:path';
 import { execa } from 'execa';
 import { beforeAll, expect, it } from 'vitest';
 import type { V1Pod } from '../../src/cluster/kube/api-types.ts';
 import type { DrillReport } from '../../src/drills/judging/report-model.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../src/spec/releases.ts';
 import { LAUNCHER, quorate } from '../support/cli.ts';
+import { clusterFile } from '../support/clusters.ts';
 import { expectHealthy } from '../support/health.ts';
 import { loadEtcdImage } from '../support/ledger.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 import { until } from '../support/wait.ts';
 
-const FILE = resolve(import.meta.dirname, 'prediction.yaml');
+const FILE = clusterFile('prediction');
 /** cp3, which no drill hits. etcd's /health fails without a quorum. */
 const [ADDRESS, NODE_PORT] = ['10.147.0.13', 30379];
 const HEALTH = `http://${ADDRESS}:${NODE_PORT}/health`;

@@ -1,6 +1,5 @@
 // Prediction against reality: drills with --watch cut the power of a zone and of each worker. Every Service must keep
 // serving, return or stay down as the model of `quorate assess` predicted. Times are printed, not asserted.
-import { resolve } from 'node:path';
 import { execa } from 'execa';
 import { beforeAll, expect, it } from 'vitest';
 import { resourcesOf } from '../../src/assess/collect/values.ts';
@@ -9,12 +8,13 @@ import type { DrillReport } from '../../src/drills/judging/report-model.ts';
 import { derivedSeed } from '../../src/drills/planning/select.ts';
 import { createRandom } from '../../src/drills/planning/targets.ts';
 import { LAUNCHER, mustRun, quorate } from '../support/cli.ts';
+import { clusterFile } from '../support/clusters.ts';
 import { expectHealthy } from '../support/health.ts';
 import { BASE, FIVE_MINUTES, NODE_PORT, objectsOf, SHOP, type Shape, shapes } from '../support/shop.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 import { until } from '../support/wait.ts';
 
-const FILE = resolve(import.meta.dirname, 'prediction.yaml');
+const FILE = clusterFile('prediction');
 /** The Service `single`, through cp3, which no drill hits. */
 const SINGLE_URL = `http://10.147.0.13:${NODE_PORT}/health`;
 const WORKERS = 2;

@@ -12,7 +12,7 @@ import { apply, get, kubectl, type List } from '../support/kubectl.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 import { until } from '../support/wait.ts';
 
-vi.hoisted(() => vi.stubEnv('QUORATE_TEST_CLUSTER', 'test/clusters/promote.yaml'));
+vi.hoisted(() => vi.stubEnv('QUORATE_TEST_CLUSTER', 'promote'));
 
 const file = join(mkdtempSync(join(tmpdir(), 'promote-')), 'cluster.yaml');
 const edited = readFileSync(CLUSTER_FILE, 'utf8').replaceAll('role: worker', 'role: control-plane');

@@ -22,7 +22,7 @@ import { buildForSuite } from '../support/suite-cluster.ts';
 import { variant } from '../support/variant.ts';
 import { until } from '../support/wait.ts';
 
-vi.hoisted(() => vi.stubEnv('QUORATE_TEST_CLUSTER', 'test/clusters/reboot.yaml'));
+vi.hoisted(() => vi.stubEnv('QUORATE_TEST_CLUSTER', 'reb'));
 
 const MACHINES = ['cp1', 'cp2', 'cp3', 'w1', 'w2'];
 const print = (text: string) => process.stdout.write(`${new Date().toISOString()} ${text}\n`);

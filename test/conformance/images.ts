@@ -6,12 +6,11 @@ import { execa } from 'execa';
 import { imageReference, requiredArtifacts } from '../../src/artifacts/catalog.ts';
 import { listArtifacts } from '../../src/artifacts/list.ts';
 import { textEntry } from '../../src/artifacts/oci.ts';
-import { CLUSTER_FILE, mustRun, VERSION } from '../support/cli.ts';
+import { CLUSTER_FILE, mustRun, VERSION, WORKERS } from '../support/cli.ts';
 import { imagesOf, importImage } from '../support/image.ts';
 import type { Workspace } from '../support/upstream/build.ts';
 import { agnhostStandIn, copyOf, packImage, type StandIn } from '../support/upstream/image.ts';
 
-const WORKERS = ['worker1', 'worker2'];
 const NGINX = `daemon off;
 user nobody nobody;
 pid /tmp/nginx.pid;

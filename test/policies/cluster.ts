@@ -1,6 +1,5 @@
 // The cluster of this suite: built before the first file, removed after the last one.
-import { join } from 'node:path';
-import { ROOT } from '../support/cli.ts';
+import { clusterFile } from '../support/clusters.ts';
 import { buildShared } from '../support/suite-cluster.ts';
 
-export const setup = () => buildShared('policies', join(ROOT, 'test/policies/cluster.yaml'));
+export const setup = () => buildShared('policies', clusterFile('policies'));

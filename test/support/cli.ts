@@ -3,24 +3,17 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { execa } from 'execa';
 import { parse } from 'yaml';
+import { type ClusterName, clusterFile } from './clusters.ts';
+
+export { PREVIOUS_MINOR, PREVIOUS_PATCH, VERSION } from './versions.ts';
 
 export const ROOT = resolve(import.meta.dirname, '../..');
 /** QUORATE_TEST_LAUNCHER names the launcher of another checkout, to show that a test fails there. */
 export const LAUNCHER = resolve(ROOT, process.env.QUORATE_TEST_LAUNCHER ?? 'quorate');
-/**
- * The cluster that the tests of a project share: three control planes, two workers. `env` in vitest.config.ts can
- * name another file.
- */
-export const CLUSTER_FILE = resolve(ROOT, process.env.QUORATE_TEST_CLUSTER ?? 'test/clusters/main.yaml');
-const { metadata, spec } = parse(readFileSync(CLUSTER_FILE, 'utf8')) as {
-  metadata: { name: string };
-  spec: { controlPlaneEndpoint: string };
-};
-export const CLUSTER = metadata.name;
-/** Of the shared cluster. */
-export const VERSION = 'v1.37.3';
-/** Where upgrades to VERSION start. Suites share it, because each further version may have to be compiled. */
-export const PREVIOUS_MINOR = 'v1.36.3';
+/** The cluster that the tests of a project share. `env` in vitest.config.ts can name another one. */
+export const CLUSTER = (process.env.QUORATE_TEST_CLUSTER ?? 'e2e') as ClusterName;
+export const CLUSTER_FILE = clusterFile(CLUSTER);
+const { spec } = parse(readFileSync(CLUSTER_FILE, 'utf8')) as { spec: { controlPlaneEndpoint: string } };
 export const ENDPOINT = `https://${spec.controlPlaneEndpoint}`;
 /** An address in the /24 of the cluster. */
 export const addressOf = (host: number) => spec.controlPlaneEndpoint.replace(/\d+:\d+$/, String(host));

@@ -27,10 +27,8 @@ export const directoryOf = ({ runs }: DrillReport): string =>
 
 /** Every scenario ran to its end, wrote before and after its fault, and lost nothing. */
 export async function expectCorrect(report: DrillReport): Promise<void> {
-  const ran = scenariosRun(report);
-  const errors = ran.flatMap(({ runs }) => runs.flatMap(({ scenario, error }) => error && `${scenario}: ${error}`));
-  expect(errors.filter(Boolean)).toEqual([]);
-  for (const { scenario, runs } of ran) {
+  expectChecksPassed(report);
+  for (const { scenario, runs } of scenariosRun(report)) {
     const { operations } = await readHistory(join(directoryOf(report), historyName(scenario, 1)));
     const writes = operations.filter(({ type, name }) => type === 'ok' && (name === 'write' || name === 'add'));
     const hitMs = runs[0]?.faults[0]?.injectedMs ?? expect.fail(`${scenario}: no fault`);
@@ -43,6 +41,14 @@ export async function expectCorrect(report: DrillReport): Promise<void> {
       `${scenario}: after the fault`,
     ).toBe(true);
   }
+}
+
+/** The part of that which needs no history: every scenario ran to its end, and all checks but those of times pass. */
+export function expectChecksPassed(report: DrillReport): void {
+  const ran = scenariosRun(report);
+  expect(ran).not.toEqual([]);
+  const errors = ran.flatMap(({ runs }) => runs.flatMap(({ scenario, error }) => error && `${scenario}: ${error}`));
+  expect(errors.filter(Boolean)).toEqual([]);
   expect(report.lost).toBe(0);
   const checks = ran.flatMap(({ scenario, checks }) =>
     checks.filter(({ check }) => CORRECT.includes(check)).map((result) => ({ scenario, ...result })),

@@ -28,8 +28,6 @@ export interface LoadReport {
   readonly series: Readonly<Record<Series, SeriesReport>>;
   /** Numbers of the writes that were confirmed. */
   readonly acknowledged: readonly number[];
-  /** Writes without a confirmation: the store may have taken them, even later. */
-  readonly unconfirmed: ReadonlySet<number>;
 }
 
 /** Each of the four series begins at most five requests a second. */
@@ -40,11 +38,11 @@ const TIMEOUT_MS = 30_000;
  * All of these together are an outage.
  */
 const RETRY_PAUSES_MS = [250, 500, 1_000, 2_000, 4_000];
-const KEYS = 200;
 /** Writes go to these objects in turn, so that two of them rarely meet at one (optimistic locking). */
 const TARGETS = 20;
 
-const keyOf = (number: number) => `k${number % KEYS}`;
+/** Each write has its own key, so that no later write hides its loss. */
+const keyOf = (number: number) => `k${number}`;
 
 /** Names of the ConfigMaps in namespace default that must exist before the load starts. */
 export function targetsOf(name: string): string[] {
@@ -88,10 +86,9 @@ export interface Load {
 }
 
 /** Starts the load on the ConfigMaps of `targetsOf(name)`. */
-export function startLoad(kubeconfig: string, name: string): Load {
+export function startLoad(kubeconfig: string, name: string, intervalMs: number = INTERVAL_MS): Load {
   let credentials = credentialsOf(kubeconfig);
   const acknowledged: number[] = [];
-  const unconfirmed = new Set<number>();
   const ending = new AbortController();
   const { signal } = ending;
   let next = 0;
@@ -99,20 +96,18 @@ export function startLoad(kubeconfig: string, name: string): Load {
   const read = (agent: https.Agent | false) => ask(credentials, 'GET', pathOf(next), { agent, signal });
   const write = async (agent: https.Agent | false) => {
     const number = next++;
-    unconfirmed.add(number);
     await ask(credentials, 'PATCH', pathOf(number), {
       agent,
       signal,
       body: { data: { [keyOf(number)]: String(number) } },
     });
-    unconfirmed.delete(number);
     acknowledged.push(number);
   };
   const run = {
-    'read-new': runSeries(signal, () => read(false)),
-    'read-reused': withAgent((agent) => runSeries(signal, () => read(agent))),
-    'write-new': runSeries(signal, () => write(false)),
-    'write-reused': withAgent((agent) => runSeries(signal, () => write(agent))),
+    'read-new': runSeries(signal, intervalMs, () => read(false)),
+    'read-reused': withAgent((agent) => runSeries(signal, intervalMs, () => read(agent))),
+    'write-new': runSeries(signal, intervalMs, () => write(false)),
+    'write-reused': withAgent((agent) => runSeries(signal, intervalMs, () => write(agent))),
   };
   return {
     acknowledged,
@@ -124,20 +119,14 @@ export function startLoad(kubeconfig: string, name: string): Load {
       const entries = await Promise.all(
         Object.entries(run).map(async ([series, report]) => [series, await report] as [Series, SeriesReport]),
       );
-      return { series: Object.fromEntries(entries) as LoadReport['series'], acknowledged, unconfirmed };
+      return { series: Object.fromEntries(entries) as LoadReport['series'], acknowledged };
     },
   };
 }
 
-/** Acknowledged writes that the store has lost. One that a later write has replaced is not lost, confirmed or not. */
-export function lostWrites(
-  { acknowledged, unconfirmed }: LoadReport,
-  data: Readonly<Record<string, string>>,
-): string[] {
-  return acknowledged.flatMap((number) => {
-    const stored = Number(data[keyOf(number)] ?? -1);
-    return stored >= number || unconfirmed.has(stored) ? [] : `${number} is gone, ${stored} is stored`;
-  });
+/** Acknowledged writes that the store lacks. */
+export function lostWrites({ acknowledged }: LoadReport, data: Readonly<Record<string, string>>): number[] {
+  return acknowledged.filter((number) => data[keyOf(number)] !== String(number));
 }
 
 /** A line for each series. */
@@ -162,7 +151,7 @@ async function withAgent<T>(work: (agent: https.Agent) => Promise<T>): Promise<T
   }
 }
 
-async function runSeries(signal: AbortSignal, request: () => Promise<void>): Promise<SeriesReport> {
+async function runSeries(signal: AbortSignal, intervalMs: number, request: () => Promise<void>): Promise<SeriesReport> {
   const reasons: Record<string, number> = {};
   const report = { requests: 0, unanswered: 0, broken: 0, failures: 0, longestGapMs: 0, slowestMs: 0, reasons };
   let lastSuccess = Date.now();
@@ -187,7 +176,7 @@ async function runSeries(signal: AbortSignal, request: () => Promise<void>): Pro
   };
   const pause = (ms: number) => sleep(ms, undefined, { signal }).catch(() => {});
   while (!signal.aborted) {
-    const next = Date.now() + INTERVAL_MS;
+    const next = Date.now() + intervalMs;
     report.requests += 1;
     const first = await attempt();
     if (first === NO_ANSWER) report.unanswered += 1;

@@ -10,8 +10,8 @@ export interface Writer extends Load {
   expectNothingLost(): Promise<void>;
 }
 
-/** Starts to read and write through the virtual IP. */
-export async function startWriting(name: string): Promise<Writer> {
+/** Creates the empty ConfigMaps that a load of this name writes to. */
+export async function createTargets(name: string): Promise<readonly string[]> {
   const targets = targetsOf(name);
   // A machine may have been killed a moment ago.
   await until('the API takes writes', async () => {
@@ -19,6 +19,12 @@ export async function startWriting(name: string): Promise<Writer> {
     await apply(...targets.map((target) => ({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: target } })));
     return true;
   });
+  return targets;
+}
+
+/** Starts to read and write through the virtual IP. */
+export async function startWriting(name: string): Promise<Writer> {
+  const targets = await createTargets(name);
   const load = startLoad(await readFile(await kubeconfigPath(), 'utf8'), name);
   return {
     ...load,

@@ -3,7 +3,6 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Document } from 'yaml';
 import { ADDRESSES, CLUSTER, CONTROL_PLANES, mustRun } from '../support/cli.ts';
 import { expectHealthy } from '../support/health.ts';
 import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
@@ -21,11 +20,16 @@ const RELEASED_VERSION = 'v1.36.3';
 /** Token extension and the PID limit: they can break workloads, so cluster.yaml has to ask for them. */
 const BY_CHOICE = ['1.2.30', '4.2.13'];
 
-const atReleasedVersion = (document: Document) => document.setIn(['spec', 'kubernetesVersion'], RELEASED_VERSION);
-const withLimits = await variant(atReleasedVersion);
-const asReleased = await variant((document) => {
-  for (const name of Object.keys(LIMITS)) document.deleteIn(['spec', name]);
-}, withLimits);
+/** All that the first release needed. No other test has a cluster without the settings of `init`. */
+const RELEASED_FIELDS = ['kubernetesVersion', 'controlPlaneEndpoint', 'certSANs', 'machines'];
+
+const fileWith = (more: object) =>
+  variant((document) => {
+    const kept = RELEASED_FIELDS.map((name) => [name, document.toJS().spec[name]]);
+    document.set('spec', { ...Object.fromEntries(kept), kubernetesVersion: RELEASED_VERSION, ...more });
+  });
+const asReleased = await fileWith({});
+const withLimits = await fileWith(LIMITS);
 
 let checkout = '';
 let archive = '';

@@ -1,5 +1,5 @@
 // Images of CloudNativePG and of Debian's PostgreSQL, for hosts without a registry.
-import { copyFile, mkdir, readdir, rm } from 'node:fs/promises';
+import { copyFile, mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { listFilesRecursively, treeEntries } from '../../../src/artifacts/build/file-tree.ts';
@@ -30,15 +30,26 @@ export interface PostgresImages {
   readonly manifest: string;
 }
 
-/** Minutes the first time, then from the cache. */
-export async function postgresImages(): Promise<PostgresImages> {
+/** Debian's PostgreSQL. Seconds the first time, then from the cache. */
+export async function postgresImage(): Promise<Image> {
   const major = /postgresql-(\d+)/.exec((await execa('apt-cache', ['depends', 'postgresql'])).stdout)?.[1];
   if (major === undefined) throw new Error('apt knows no package postgresql; run: apt-get update');
-  const directory = buildDir(`cloudnative-pg-${VERSION}-postgresql-${major}`);
+  const directory = buildDir(`postgresql-${major}`);
+  // The operator reads the major version from the tag.
+  const image = { reference: `localhost/postgresql:${major}`, archive: join(directory, 'postgresql.tar') };
+  if (await exists(image.archive)) return image;
+  const unfinished = `${image.archive}.${process.pid}`;
+  await packPostgres({ ...image, archive: unfinished }, major, join(directory, `packages.${process.pid}`));
+  await rename(unfinished, image.archive);
+  return image;
+}
+
+/** Minutes the first time, then from the cache. */
+export async function postgresImages(): Promise<PostgresImages> {
+  const directory = buildDir(`cloudnative-pg-${VERSION}`);
   const images = {
     operator: { reference: `localhost/cloudnative-pg:${VERSION}`, archive: join(directory, 'operator.tar') },
-    // The operator reads the major version from the tag.
-    postgres: { reference: `localhost/postgresql:${major}`, archive: join(directory, 'postgresql.tar') },
+    postgres: await postgresImage(),
     manifest: join(directory, 'operator.yaml'),
   };
   if (await exists(images.manifest)) return images;
@@ -47,7 +58,6 @@ export async function postgresImages(): Promise<PostgresImages> {
   const manager = await copyOf(await compile('program', `${MODULE.path}/cmd/manager`), `operator/manager_${goArch()}`);
   const files = [manager, linkEntry('manager', manager.path)];
   await packImage({ reference: images.operator.reference, entrypoint: ['/manager'], files }, images.operator.archive);
-  await packPostgres(images.postgres, major, join(directory, 'packages'));
   await copyFile(join(moduleSources, `releases/cnpg-${VERSION}.yaml`), images.manifest);
   return images;
 }

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { ConfirmationPrompt } from '../../../src/cli/confirm.ts';
 import type { GlobalOptions } from '../../../src/cli/global-options.ts';
 import { openSession } from '../../../src/cli/session.ts';
+import { clusterFile } from '../../support/clusters.ts';
 import { cli, fakeIo } from './harness.ts';
 
 const RISK = 'etcd would lose its quorum';
@@ -39,7 +40,7 @@ it('no command decides by --yes what it shows', () => {
 });
 
 it('the document of -o json has the warnings', async () => {
-  const { stdout, stderr } = await cli(['render', 'rke2', '-f', 'test/clusters/main.yaml', '-o', 'json']);
+  const { stdout, stderr } = await cli(['render', 'rke2', '-f', clusterFile('e2e'), '-o', 'json']);
   expect(JSON.parse(stdout).warningEvents).toContainEqual(expect.stringContaining('security is not in these files'));
   expect(stderr).toBe('');
 });

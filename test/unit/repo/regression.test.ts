@@ -35,9 +35,14 @@ describe('the tables', () => {
     expect(idle.map(({ name }) => name)).toEqual([]);
   });
 
-  it('have a make target for each suite', () => {
-    const makefile = readFileSync(join(ROOT, 'Makefile'), 'utf8');
-    expect(Object.keys(SUITES).filter((suite) => !makefile.includes(`\ntest-${suite}:`))).toEqual(['main']);
+  it('have each suite in the nightly list, unless it runs apart, and at most twelve test targets in the help', () => {
+    const make = (target: string) => execFileSync('make', ['--silent', target], { cwd: ROOT, encoding: 'utf8' });
+    const nightly = make('list-tests').trim().split(' ');
+    const unlisted = Object.entries(SUITES).filter(
+      ([name, { isApart }]) => !isApart && !nightly.includes(`test-${name}`),
+    );
+    expect(unlisted.map(([name]) => name)).toEqual(['main']);
+    expect(make('help').match(/^ {2}make (test|check)/gm)?.length).toBeLessThanOrEqual(12);
   });
 
   it('show each test of a cell in the manual, with its result and commit', () => {
@@ -49,7 +54,7 @@ describe('the tables', () => {
 });
 
 describe.skipIf(!hasProgram('git'))('a run', () => {
-  const TESTS = ['change/etcd', 'change/scale', 'loss/quorum', 'adopt/restore'].map(testNamed);
+  const TESTS = ['change/etcd', 'change/endpoint', 'reports/split-brain', 'adopt/restore'].map(testNamed);
   const [RESTORE, RECOVERY] = ['src/backup/restore-kubeadm/a.ts', 'src/change/recovery/a.ts'];
   let root: string;
   const git = (...argv: string[]) =>
@@ -92,17 +97,17 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
   afterEach(() => rmSync(root, { recursive: true, force: true }));
 
   it('goes on after a failure, on a new cluster', async () => {
-    expect(await run({ 'change/scale': () => 'failed' })).toEqual([
-      ...['down', 'change/etcd, handing over', 'change/scale, handing over'],
-      ...['down', 'loss/quorum', 'adopt/restore'],
+    expect(await run({ 'change/endpoint': () => 'failed' })).toEqual([
+      ...['down', 'change/etcd, handing over', 'change/endpoint, handing over'],
+      ...['down', 'reports/split-brain', 'adopt/restore'],
     ]);
     expect([states(), readRecord(root).next]).toEqual([['passed', 'failed', 'passed', 'passed'], undefined]);
-    expect(chosen('failed')).toEqual(['change/scale']);
-    expect(renderParts(TESTS, readRecord(root))).toMatch(/machines +0 of 1 .* change\/scale\n.*total +3 of 4/s);
+    expect(chosen('failed')).toEqual(['change/endpoint']);
+    expect(renderParts(TESTS, readRecord(root))).toMatch(/access +1 of 2 .* change\/endpoint\n.*total +3 of 4/s);
   });
 
   it('resumes at the file where it stopped, after an edit, a rerun of another file, and in another clone', async () => {
-    await run({ 'loss/quorum': () => undefined });
+    await run({ 'reports/split-brain': () => undefined });
     await run({}, [testNamed('change/etcd')]);
     write(RECOVERY, 'two');
     git('add', '.');
@@ -111,7 +116,7 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
     git('clone', '--quiet', '.', `${first}-clone`);
     root = `${first}-clone`;
     rmSync(first, { recursive: true });
-    expect(await run()).toEqual(['down', 'loss/quorum', 'adopt/restore']);
+    expect(await run()).toEqual(['down', 'reports/split-brain', 'adopt/restore']);
     expect(remaining(root, TESTS)).toEqual(TESTS);
   });
 
@@ -136,7 +141,7 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
     expect(chosen('outdated')).toEqual([]);
     write(RECOVERY, 'one');
     write('test/change/etcd.test.ts', 'two');
-    expect(chosen('outdated')).toEqual(['change/etcd', 'loss/quorum', 'adopt/restore']);
+    expect(chosen('outdated')).toEqual(['change/etcd', 'reports/split-brain', 'adopt/restore']);
   });
 
   it('does not count a test during which its sources changed', async () => {
@@ -150,7 +155,7 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
   });
 
   it('chooses by part, suite and test, and refuses other words', () => {
-    expect(chosen('recovery', 'change', 'change/etcd')).toEqual(['change/etcd', 'change/scale', 'adopt/restore']);
+    expect(chosen('recovery', 'change', 'change/etcd')).toEqual(['change/etcd', 'change/endpoint', 'adopt/restore']);
     expect(() => chosen('chnage')).toThrow(/chnage .* basics/);
   });
 

@@ -1,0 +1,67 @@
+// A client of the API that remembers each acknowledged write of all steps.
+import { readFile } from 'node:fs/promises';
+import { expect } from 'vitest';
+import { get, kubeconfigPath, type List } from '../support/kubectl.ts';
+import { type Load, type LoadReport, loadText, lostWrites, startLoad, targetsOf } from '../support/load-client.ts';
+import { until } from '../support/wait.ts';
+import { createTargets } from '../support/writer.ts';
+import { print } from './step.ts';
+
+/** Slower than other tests' clients: it runs for most of an hour beside the cluster. */
+const INTERVAL_MS = 1_000;
+
+interface ConfigMap {
+  readonly metadata: { readonly name: string };
+  readonly data?: Readonly<Record<string, string>>;
+}
+
+export class ApiClient {
+  readonly #reports = new Map<string, LoadReport>();
+  #running: { readonly name: string; readonly load: Load } | undefined;
+
+  /** Returns once it has written. */
+  async start(step: string): Promise<void> {
+    const name = `life-${step}`;
+    await createTargets(name);
+    this.#running = { name, load: startLoad(await readFile(await kubeconfigPath(), 'utf8'), name, INTERVAL_MS) };
+    await this.untilWritten();
+  }
+
+  async untilWritten(): Promise<void> {
+    const acknowledged = this.#running?.load.acknowledged ?? expect.fail('the client does not run');
+    const { length } = acknowledged;
+    await until('the API acknowledges writes', async () => acknowledged.length > length + 2 || undefined);
+  }
+
+  async stop(): Promise<LoadReport | undefined> {
+    if (this.#running === undefined) return undefined;
+    const { name, load } = this.#running;
+    this.#running = undefined;
+    const report = await load.stop();
+    this.#reports.set(name, report);
+    return report;
+  }
+
+  /** Stops it. */
+  async expectNothingLost({ mayFail }: { readonly mayFail: boolean }): Promise<void> {
+    await this.untilWritten();
+    const report = (await this.stop()) ?? expect.fail('the client does not run');
+    const series = Object.values(report.series);
+    const sum = (field: 'requests' | 'broken' | 'unanswered') => series.reduce((all, one) => all + one[field], 0);
+    const reasons = [...new Set(series.flatMap((one) => Object.keys(one.reasons)))].join(', ');
+    const gapMs = Math.max(...series.map(({ longestGapMs }) => longestGapMs));
+    const failed = sum('broken') + sum('unanswered');
+    const why = failed === 0 ? '' : ` (${reasons}), longest gap ${gapMs} ms`;
+    print(`API: ${failed} of ${sum('requests')} first attempts failed${why}`);
+    const { items } = await get<List<ConfigMap>>('configmaps');
+    for (const [name, earlier] of this.#reports) {
+      const stored = items.filter(({ metadata }) => targetsOf(name).includes(metadata.name));
+      expect(lostWrites(earlier, Object.assign({}, ...stored.map(({ data }) => data))), name).toEqual([]);
+    }
+    if (!mayFail)
+      expect(
+        series.map(({ failures }) => failures),
+        loadText(report),
+      ).toEqual([0, 0, 0, 0]);
+  }
+}

@@ -1,0 +1,40 @@
+// What a step is, and what several of them need.
+import { readFile, writeFile } from 'node:fs/promises';
+import { type Document, parseDocument } from 'yaml';
+import type { StatusReport } from '../../src/cluster/status.ts';
+import { CLUSTER_FILE, json } from '../support/cli.ts';
+import type { ApiClient } from './api-client.ts';
+import type { DatabaseClient } from './applications.ts';
+
+/** It starts and ends with three control planes and two workers, so that any step can follow any other. */
+export interface Step {
+  readonly name: string;
+  readonly title: string;
+  /** Requests to the API may fail, even with their retries. */
+  readonly isOutage?: boolean;
+  readonly run: (clients: { readonly api: ApiClient; readonly database: DatabaseClient }) => Promise<void>;
+}
+
+export function chooseSteps(all: readonly Step[], env: NodeJS.ProcessEnv): readonly Step[] {
+  const { FROM = '', QUORATE_TEST_STEPS = '' } = env;
+  const names = all.map(({ name }) => name);
+  const only = QUORATE_TEST_STEPS.split(/[\s,]+/).filter(Boolean);
+  const unknown = [FROM, ...only].find((name) => !['', 'build', ...names].includes(name));
+  if (unknown !== undefined) throw new Error(`there is no step ${unknown}. The steps: build ${names.join(' ')}`);
+  return all.slice(Math.max(0, names.indexOf(FROM))).filter(({ name }) => only.length === 0 || only.includes(name));
+}
+
+/** Edits cluster.yaml in place, as its owner does. */
+export async function editFile(change: (document: Document) => void): Promise<void> {
+  const document = parseDocument(await readFile(CLUSTER_FILE, 'utf8'));
+  change(document);
+  await writeFile(CLUSTER_FILE, document.toString({ lineWidth: 0 }));
+}
+
+export const status = (): Promise<StatusReport> => json<StatusReport>('status');
+
+export function print(line: string): void {
+  process.stdout.write(`  ${line}\n`);
+}
+
+export const secondsSince = (startMs: number): string => `${((Date.now() - startMs) / 1000).toFixed(1)} s`;

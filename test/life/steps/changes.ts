@@ -1,0 +1,103 @@
+// Planned work on the machines that are there.
+import { expect, onTestFinished } from 'vitest';
+import type { StoredArchive } from '../../../src/backup-archive/store.ts';
+import {
+  ADDRESSES,
+  CLUSTER_FILE,
+  CONTROL_PLANES,
+  json,
+  mustOnMachine,
+  onCluster,
+  onMachine,
+  PREVIOUS_PATCH,
+  quorate,
+  VERSION,
+} from '../../support/cli.ts';
+import { expectHealthy, untilStatus } from '../../support/health.ts';
+import { expectOneAfterAnother, lastRun, stepsOf } from '../../support/journal.ts';
+import { kubectl } from '../../support/kubectl.ts';
+import { runningVersions, upgradeState } from '../../support/upgrade.ts';
+import { putWebPodsOnW1, readyPods } from '../applications.ts';
+import { editFile, type Step, status } from '../step.ts';
+
+async function expectControlPlanesRolledInTurn(): Promise<void> {
+  const rolled = stepsOf(await lastRun(), 'roll').filter(({ machine = '' }) => machine.startsWith('cp'));
+  expect(rolled.map(({ machine }) => machine).sort()).toEqual(CONTROL_PLANES);
+  expectOneAfterAnother(rolled);
+}
+
+export const drain: Step = {
+  name: 'drain',
+  title: 'pods move as their budget allows, and the node stays cordoned',
+  run: async () => {
+    await putWebPodsOnW1();
+    await onCluster('node', 'drain', 'w1', '--yes');
+    expect((await readyPods('web')).map(({ spec }) => spec?.nodeName)).toEqual(['w2', 'w2']);
+    const { nodes } = await json<{ nodes: readonly { name: string }[] }>('node', 'list');
+    expect(nodes.find(({ name }) => name === 'w1')).toMatchObject({ cordoned: true, cordonedBy: 'owner' });
+    await onCluster('node', 'uncordon', 'w1');
+  },
+};
+
+export const setting: Step = {
+  name: 'setting',
+  title: 'a flag reaches one API server after the other',
+  run: async () => {
+    await editFile((document) => document.setIn(['spec', 'apiServer', 'extraArgs', 'event-ttl'], '2h'));
+    await onCluster('up', '--yes');
+    await expectControlPlanesRolledInTurn();
+    for (const name of CONTROL_PLANES)
+      expect(await mustOnMachine(name, 'ps -C kube-apiserver -o args= -ww'), name).toContain('--event-ttl=2h');
+  },
+};
+
+const bootId = (node: string) => kubectl(['get', 'node', node, '-o', 'jsonpath={.status.nodeInfo.bootID}']);
+const attemptReboot = (machine: string) => quorate(['machine', 'reboot', machine, '--yes', '-f', CLUSTER_FILE]);
+
+/** The quorum stands, but only the leader reaches both followers. */
+async function expectRefusedWithFollowersApart(leader: string): Promise<void> {
+  const [one = 'cp1', other = 'cp1'] = CONTROL_PLANES.filter((name) => name !== leader);
+  const drops = ['sport', 'dport'].map((port) => `ip saddr ${ADDRESSES[other]} tcp ${port} 2380 drop;`).join(' ');
+  const mend = async () => void (await onMachine(one, 'nft delete table ip apart'));
+  onTestFinished(mend);
+  await mustOnMachine(one, `nft 'table ip apart { chain input { type filter hook input priority -9; ${drops} }; }'`);
+  const risk = `the loss of ${leader} stops writes`;
+  const { stdout } = await quorate(['status', '-f', CLUSTER_FILE]);
+  expect(stdout).toContain('survives no failure');
+  expect(stdout).toContain(risk);
+  const { stderr } = await attemptReboot(leader);
+  expect(stderr).toContain('ETCD_QUORUM_AT_RISK');
+  expect(stderr).toContain(risk);
+  await mend();
+}
+
+export const reboot: Step = {
+  name: 'reboot',
+  title: "it is refused while the quorum needs the machine, and then takes etcd's leader and the database's worker",
+  run: async () => {
+    const leader = (await status()).etcd.find(({ role }) => role === 'leader')?.name ?? '';
+    const before = [await bootId(leader), await bootId('w2')];
+    await expectRefusedWithFollowersApart(leader);
+    await expectHealthy();
+    expect(await bootId(leader)).toBe(before[0]);
+    await onCluster('machine', 'reboot', leader, 'w2', '--yes');
+    for (const node of [leader, 'w2']) expect(before, node).not.toContain(await bootId(node));
+    const { machines } = await untilStatus({ quorum: { voters: 3, up: 3 } });
+    expect(machines.filter(({ schedulable }) => !schedulable)).toEqual([]);
+  },
+};
+
+export const upgrade: Step = {
+  name: 'upgrade',
+  title: `${PREVIOUS_PATCH} becomes ${VERSION}, after a backup`,
+  run: async () => {
+    expect(await runningVersions()).toEqual([PREVIOUS_PATCH]);
+    await onCluster('upgrade', '--to', VERSION, '--yes');
+    await expectControlPlanesRolledInTurn();
+    expect(await runningVersions()).toEqual([VERSION]);
+    expect(await upgradeState()).toMatchObject({ version: VERSION, previous: PREVIOUS_PATCH });
+    const { archives } = await json<{ archives: readonly StoredArchive[] }>('backup', 'list');
+    expect(archives.map(({ label }) => label.kubernetesVersion)).toContain(PREVIOUS_PATCH);
+    for (const name of CONTROL_PLANES) await mustOnMachine(name, 'test ! -e /var/lib/quorate/snapshots');
+  },
+};

@@ -1,0 +1,126 @@
+// Zones, the quorum and data are lost.
+import { expect } from 'vitest';
+import {
+  ADDRESSES,
+  CLUSTER,
+  CLUSTER_FILE,
+  json,
+  mustOnMachine,
+  onCluster,
+  onMachine,
+  quorate,
+  start,
+} from '../../support/cli.ts';
+import { expectError } from '../../support/errors.ts';
+import { expectHealthy, untilStatus } from '../../support/health.ts';
+import { lastRun, stepsOf } from '../../support/journal.ts';
+import { kubectl } from '../../support/kubectl.ts';
+import { losePermanently, RECOVER_QUORUM } from '../../support/loss.ts';
+import { untilSituation } from '../../support/recover.ts';
+import { until } from '../../support/wait.ts';
+import { putWebPodsOnW1, readyPods, untilReadyOn } from '../applications.ts';
+import { print, type Step, secondsSince } from '../step.ts';
+
+const AWAIT_ETCD = 'until curl -so /dev/null -m 1 http://127.0.0.1:2381/metrics; do sleep 0.3; done';
+/** What a client reports when its node's load balancer has no server for it. */
+const REFUSED = 'server gave HTTP response to HTTPS client';
+const identities = async (app: string) =>
+  (await readyPods(app)).map(({ metadata, status }) => [metadata?.uid, status?.containerStatuses?.[0]?.restartCount]);
+
+export const zone: Step = {
+  name: 'zone',
+  title: 'zone a loses power until its pods run elsewhere',
+  isOutage: true,
+  run: async ({ api, database }) => {
+    await putWebPodsOnW1();
+    const before = await identities('db');
+    const lostMs = Date.now();
+    await onCluster('machine', 'kill', 'cp1', 'w1', '--yes');
+    await api.untilWritten();
+    await untilReadyOn('web', ['w2', 'w2']);
+    print(`its pods run elsewhere after ${secondsSince(lostMs)}`);
+    await database.untilWritten();
+    await onCluster('machine', 'start', 'cp1', 'w1');
+    await expectHealthy();
+    expect(await identities('db')).toEqual(before);
+  },
+};
+
+export const twoZones: Step = {
+  name: 'two-zones',
+  title: 'zones b and c lose power, with the quorum and the database, and return',
+  isOutage: true,
+  run: async ({ api }) => {
+    await onCluster('machine', 'kill', 'cp2', 'cp3', 'w2', '--yes');
+    const isUnready = async () =>
+      (await onMachine('cp1', `curl -fsk https://${ADDRESSES.cp1}:6443/readyz`)).exitCode === 22;
+    await until("cp1's API server listens, but has no quorum", async () => (await isUnready()) || undefined);
+    const bootMs = Date.now();
+    await onCluster('machine', 'start', 'cp2', 'cp3', 'w2');
+    await Promise.all(['cp2', 'cp3'].map((name) => mustOnMachine(name, AWAIT_ETCD)));
+    print(`both etcd members respond ${secondsSince(bootMs)} after the power returned`);
+    await api.untilWritten();
+    print(`the API takes writes after ${secondsSince(bootMs)}`);
+    // cp1's API server would have kept the first of these kubelets waiting, before it starts etcd.
+    const logs = await Promise.all(['cp2', 'cp3'].map((name) => mustOnMachine(name, 'journalctl -b -u kubelet')));
+    expect(logs.filter((log) => log.includes(REFUSED)).length).toBeGreaterThan(0);
+  },
+};
+
+async function killRecovery(): Promise<void> {
+  const run = start(RECOVER_QUORUM);
+  await until('a stand-in runs', async () => {
+    const { exitCode } = await onMachine('cp1', 'systemctl is-active --quiet "quorate-stand-in-*"');
+    return exitCode === 0 || undefined;
+  });
+  run.kill('SIGKILL');
+  await run;
+  expect((await quorate(['up', '--yes', '-f', CLUSTER_FILE])).stderr).toContain('code: QUORUM_RECOVERY_UNFINISHED');
+  await untilSituation('quorum-recovery-unfinished');
+}
+
+export const quorum: Step = {
+  name: 'quorum',
+  title: 'two control planes are lost for good, and the recovery is killed half-way',
+  isOutage: true,
+  run: async ({ database }) => {
+    expectError(await quorate(RECOVER_QUORUM), 'ETCD_QUORUM_AT_RISK', 6);
+    // Both at once, perhaps with the leader: cp1 may not know yet that its last entries are committed.
+    await losePermanently(['cp2', 'cp3']);
+    const { command } = await untilSituation('quorum-lost-for-good');
+    expect(command).toBe('quorate recover quorum --survivor cp1 --lost cp2,cp3');
+    const words = command.split(' ').slice(1);
+    expect((await quorate([...words, '--yes', '-f', CLUSTER_FILE])).stderr).toContain('code: CONFIRMATION_NEEDED');
+    await killRecovery();
+    await database.untilWritten();
+    await onCluster(...words, '--confirm', CLUSTER);
+    expect(
+      stepsOf(await lastRun(), 'member')
+        .map(({ machine }) => machine)
+        .sort(),
+    ).toEqual(['cp2', 'cp3']);
+    await untilStatus({ quorum: { voters: 3, up: 3 } });
+    const left = 'ls /etc/quorate/stand-in /var/lib/quorate/stand-in; nft list table inet quorate_stand_in';
+    expect((await onMachine('cp1', left)).stdout).toBe('');
+  },
+};
+
+export const restore: Step = {
+  name: 'restore',
+  title: 'a backup brings a deleted Secret back, and the database runs throughout',
+  run: async ({ api }) => {
+    await kubectl(['create', 'secret', 'generic', 'kept', '--from-literal=word=plain']);
+    // A restore loses what is written after the backup.
+    await api.stop();
+    await json('backup', 'save');
+    await kubectl(['delete', 'secret', 'kept']);
+    await kubectl(['create', 'configmap', 'after-the-backup']);
+    const before = await identities('db');
+    await onCluster('restore', 'latest', '--confirm', CLUSTER);
+    await api.start('restored');
+    expect(atob(await kubectl(['get', 'secret', 'kept', '-o', 'jsonpath={.data.word}']))).toBe('plain');
+    await expect(kubectl(['get', 'configmap', 'after-the-backup'])).rejects.toThrow(/not found/);
+    await expectHealthy();
+    expect(await identities('db')).toEqual(before);
+  },
+};
