@@ -48,7 +48,7 @@ async function watch() {
 }
 
 async function until(states) {
-  const show = `echo 'show stat' | socat stdio /run/quorate-node-balancer/stats | grep ,cp | cut -d , -f 18 | xargs`;
+  const show = `echo 'show stat' | socat stdio /run/quorate-node-balancer/stats | grep ,cp | sort | cut -d , -f 18 | xargs`;
   while (sh(show).trim() !== states) await sleep(200);
 }
 
