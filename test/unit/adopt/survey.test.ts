@@ -138,6 +138,12 @@ describe('findings', () => {
     expect(ids).toEqual(['even-members', 'stale-cluster-info', 'stale-kube-proxy', 'stale-kubelet']);
   });
 
+  it('name a control plane whose kubelet would wait for the endpoint before it starts etcd', async () => {
+    const hosts = { ...THREE.hosts, '10.0.0.12': plane(2, { server: 'https://10.0.0.10:8443' }) };
+    const { report } = await inspect({ ...THREE, hosts });
+    expect(report.findings).toMatchObject([{ id: 'etcd-starts-late', text: expect.stringContaining('on cp2 has') }]);
+  });
+
   it('name a voter without a Node, which the file omits', async () => {
     const { ids, spec } = await inspect({
       ...ONE,

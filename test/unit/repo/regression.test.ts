@@ -156,7 +156,7 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
 
   it('chooses by part, suite and test, and refuses other words', () => {
     expect(chosen('recovery', 'change', 'change/etcd')).toEqual(['change/etcd', 'change/endpoint', 'adopt/restore']);
-    expect(() => chosen('chnage')).toThrow(/chnage .* basics/);
+    expect(() => chosen('chnage')).toThrow(/chnage .* access/);
   });
 
   it('keeps a damaged record as it is', async () => {
