@@ -1,5 +1,5 @@
 import { Command, Help, type Option } from 'commander';
-import { type CommandRuntime, examplesText, makeCommand } from './command.ts';
+import { type CommandRuntime, makeCommand } from './command.ts';
 import { completeCommand } from './commands/complete.ts';
 import { COMMANDS } from './commands/index.ts';
 import { addGlobalOptions, GLOBAL_GROUP } from './global-options.ts';
@@ -7,15 +7,6 @@ import { VERSION } from './version.ts';
 
 const ABOUT =
   'Builds and operates highly available Kubernetes clusters from one cluster.yaml, on this host or on your own hosts over SSH. Also breaks them on purpose, and reports what clients would notice.';
-
-const FIRST_STEPS = [
-  ['quorate assess', 'what stops in your current cluster when a node fails?'],
-  ['quorate doctor', 'run preflight checks'],
-  ['quorate up', 'build the demo cluster: 3 control planes, 2 workers'],
-  ['quorate status', 'quorum, members, VIP, nodes on one screen'],
-  ['quorate machine kill cp1', 'power off a control plane and watch the failover'],
-  ['quorate backup save', 'make a backup'],
-] as const;
 
 /**
  * The program with all of its commands. Only those that `words` name can run and know their options; the others are
@@ -38,8 +29,7 @@ export async function buildProgram(frame: CommandRuntime, words: readonly string
       getErrHelpWidth: () => Math.min(100, frame.io.stderr.columns ?? 100),
       getOutHasColors: () => false,
       getErrHasColors: () => false,
-    })
-    .addHelpText('after', () => `\n${examplesText(FIRST_STEPS)}`);
+    });
   addGlobalOptions(program, ['cluster']);
   for (const [heading, nodes] of Object.entries(COMMANDS)) {
     for (const node of nodes) program.addCommand((await makeCommand(frame, node, words)).helpGroup(heading));

@@ -3,6 +3,7 @@ import type { CommandRuntime } from './command.ts';
 import { reportError } from './error-report.ts';
 import { asksForJson } from './global-options.ts';
 import type { Io } from './io.ts';
+import { overview } from './overview.ts';
 import { buildProgram } from './program.ts';
 import { calledCommands, refuseUnknownArguments, usageError } from './usage.ts';
 import { requireNode } from './version.ts';
@@ -17,11 +18,10 @@ export async function run(argv: readonly string[], io: Io): Promise<number> {
   try {
     requireNode(process.version);
     program = await buildProgram(frame, argv);
-    if (argv.length === 0) {
-      program.outputHelp();
+    if (await showsOverview(program, argv, io)) {
+      io.stdout.write(overview(program));
       return 0;
     }
-    await handleHelp(program, argv, io);
     await program.parseAsync([...argv], { from: 'user' });
     return frame.exitCode;
   } catch (error) {
@@ -40,16 +40,20 @@ export async function run(argv: readonly string[], io: Io): Promise<number> {
  * Throws when help is asked for with words that name no command. Also runs `help`, because commander shows the help
  * of drill for `help drill run`.
  */
-async function handleHelp(program: Command, argv: readonly string[], io: Io): Promise<void> {
+async function showsOverview(program: Command, argv: readonly string[], io: Io): Promise<boolean> {
+  if (argv.length === 0) return true;
   const at = helpCommandAt(program, argv);
   const end = argv.indexOf('--');
   const ours = end < 0 ? argv : argv.slice(0, end);
-  if (at === undefined && !ours.some(isHelpFlag)) return;
+  if (at === undefined && !ours.some(isHelpFlag)) return false;
   const words = ours.filter((word, index) => index !== at && !isHelpFlag(word));
+  if (words.join(' ') === '--all') program.help();
   const discard = { write: () => {} };
   const frame: CommandRuntime = { io: { ...io, stdout: discard, stderr: discard }, exitCode: 0 };
   refuseUnknownArguments(await buildProgram(frame, argv), words);
-  if (at !== undefined) (calledCommands(program, words).at(-1) ?? program).help();
+  const called = calledCommands(program, words).at(-1);
+  if (at !== undefined) called?.help();
+  return called === undefined;
 }
 
 function isHelpFlag(word: string): boolean {

@@ -31,7 +31,7 @@ export const COMMANDS: Readonly<Record<string, readonly CommandNode[]>> = {
     { name: 'validate', summary: 'report every problem of a cluster file', load: () => import('./validate.ts') },
     {
       name: 'doctor',
-      summary: 'run preflight checks on this host and the machines, and suggest fixes',
+      summary: 'run preflight checks on this host and the machines',
       load: () => import('./doctor.ts'),
     },
     artifacts,
@@ -65,7 +65,7 @@ export const COMMANDS: Readonly<Record<string, readonly CommandNode[]>> = {
   'Use:': [
     {
       name: 'kubeconfig',
-      summary: 'print the kubeconfig of the cluster, merge it into yours, or give users access',
+      summary: 'print the kubeconfig, merge it into yours, or give users access',
       load: () => import('./kubeconfig/print.ts'),
       commands: [
         {

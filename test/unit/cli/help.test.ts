@@ -19,11 +19,20 @@ const nameOf = (command: Command): string =>
 const commands = [...allCommands(program)];
 
 describe('help', () => {
-  it('lists every command when quorate has no arguments, and exits with 0', async () => {
-    const { exitCode, stdout, stderr } = await cli([]);
+  it.each([[[]], [['--help']], [['help']], [['--no-color', '-h']]])('fits one screen for %j', async (argv) => {
+    const { exitCode, stdout, stderr } = await cli(argv);
     expect([exitCode, stderr]).toEqual([0, '']);
-    expect(stdout).not.toContain('__complete');
+    const lines = stdout.split('\n');
+    expect(lines.length).toBeLessThanOrEqual(40);
+    expect(lines.filter((line) => line.length > 80 || line.includes('undefined'))).toEqual([]);
     await expect(stdout).toMatchFileSnapshot('../../golden/cli/help.txt');
+  });
+
+  it('lists every command with --all', async () => {
+    const { exitCode, stdout } = await cli(['help', '--all']);
+    expect(exitCode).toBe(0);
+    const missing = program.commands.filter((command) => !stdout.includes(`\n  ${command.name()} `));
+    expect(missing.map((command) => command.name())).toEqual(['__complete']);
   });
 
   it.each(commands.map((command) => [nameOf(command), command] as const))(
