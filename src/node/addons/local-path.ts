@@ -125,7 +125,6 @@ function provisionerPod(spec: ClusterSpec): object {
   };
 }
 
-/** Without tolerations, the provisioner lets it tolerate every taint. */
 function helperPod(spec: ClusterSpec): object {
   const image = imageReference('busybox', spec.kubernetesVersion);
   return {
@@ -136,6 +135,8 @@ function helperPod(spec: ClusterSpec): object {
       automountServiceAccountToken: false,
       containers: [{ name: HELPER_POD, image, imagePullPolicy: 'IfNotPresent', ...keeping(spec).container }],
       priorityClassName: 'system-node-critical',
+      // It must run on the volume's node, and a kubelet rejects a pod that does not tolerate a NoExecute taint.
+      tolerations: [{ operator: 'Exists' }],
       ...keeping(spec).pod,
     },
   };

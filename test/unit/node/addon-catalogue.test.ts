@@ -1,5 +1,6 @@
 // What follows from an entry of the catalogue of add-ons, and what the add-ons for applications render.
 import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
 import { requiredArtifacts } from '../../../src/artifacts/catalog.ts';
 import { ADDON_KINDS } from '../../../src/cluster/kube/addons.ts';
 import { KINDS, upstreamObjects } from '../../../src/node/addons/addon.ts';
@@ -64,6 +65,12 @@ describe('placement', () => {
   const sized = (controlPlanes: number, workers: number) => ({
     ...makeSpec({ controlPlanes, workers }),
     ...APPLICATIONS,
+  });
+
+  it.each([undefined, '1d'])('creates and deletes local volumes on any tainted node, keeping %s', (keepDeleted) => {
+    const spec = { ...on, storage: { local: true, keepDeleted } };
+    const { data } = JSON.parse(textOf(spec, 'ConfigMap', 'local-path-helper'));
+    expect(parse(data['helperPod.yaml']).spec.tolerations).toEqual([{ operator: 'Exists' }]);
   });
 
   it('keeps the gateway off control planes if two workers can run it', () => {
