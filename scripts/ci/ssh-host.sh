@@ -43,6 +43,7 @@ spec:
   kubernetesVersion: $version
   controlPlaneEndpoint: 192.0.2.10:6443
   allowSchedulingOnControlPlanes: true
+  versions: { runc: v1.5.4 }
   security: { podSecurity: { enforce: baseline }, longLivedTokens: false }
   kubelet: { seccompDefault: true, podPidsLimit: 4096, evictionHard: { nodefs.available: 1Gi, imagefs.available: 1Gi } }
   machines:

@@ -9,6 +9,7 @@ import { discoverRelease } from '../../src/artifacts/releases/learn.ts';
 import { writeAtomic } from '../../src/core/atomic-file.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { loadSpec } from '../../src/spec/load.ts';
+import { SECURITY_DEFAULTS } from '../../src/spec/security-defaults.ts';
 import { updateLock } from './update.ts';
 
 const listed = supportedKubernetesVersions();
@@ -22,9 +23,14 @@ await writeFile(path, '', { flag: 'a' });
 const cache = await mkdtemp(join(tmpdir(), 'quorate-lock-'));
 process.env.QUORATE_CACHE_DIR = cache;
 try {
-  const clusters = await Promise.all(
-    names.map(async (name) => (listed.includes(name) ? { kubernetesVersion: name } : (await loadSpec(name)).spec)),
-  );
+  const files = await Promise.all(names.filter((name) => !listed.includes(name)).map((name) => loadSpec(name)));
+  // A release runs with its own components in older clusters, and with the pins of `init` in new ones.
+  const releases = names
+    .filter((name) => listed.includes(name))
+    .flatMap((kubernetesVersion) =>
+      [{}, SECURITY_DEFAULTS.versions].map((versions) => ({ kubernetesVersion, versions })),
+    );
+  const clusters = [...releases, ...files.map(({ spec }) => spec)];
   for (const { kubernetesVersion } of clusters) await discoverRelease(silentContext(), kubernetesVersion);
   const { lock, problems } = await updateLock(silentContext(), readLock(path), clusters, (name) => console.log(name));
   await writeAtomic(path, `${JSON.stringify(lock, null, 2)}\n`, 0o644);

@@ -42,6 +42,9 @@ describe('a complete cluster.yaml', () => {
   it.each(paths.filter((path) => !path.endsWith('.ts')))('in %s has the security settings', (path) => {
     const documents = documentsIn(read(path));
     expect(documents).not.toEqual([]);
-    for (const document of documents) expect(parse(document).spec).toMatchObject(SECURITY_DEFAULTS);
+    // A pin in the module's template would reach running clusters. The first import adds it.
+    const { versions: _pins, ...settings } = SECURITY_DEFAULTS;
+    for (const document of documents)
+      expect(parse(document).spec).toMatchObject(path.endsWith('.tftpl') ? settings : SECURITY_DEFAULTS);
   });
 });

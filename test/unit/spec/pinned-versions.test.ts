@@ -3,9 +3,10 @@ import { componentVersions, requiredArtifacts, withRehearsalPrograms } from '../
 import { forArch, goArch } from '../../../src/artifacts/platform.ts';
 import { binariesFor } from '../../../src/artifacts/recipes.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
-import { demoSpec } from '../../../src/spec/init.ts';
+import { demoSpec, renderClusterYaml } from '../../../src/spec/init.ts';
 import { type LoadedSpec, parseSpec, specWithVersion } from '../../../src/spec/load.ts';
 import type { PinnedVersions } from '../../../src/spec/pinned-versions.ts';
+import { KUBERNETES_VERSIONS } from '../../../src/spec/releases.ts';
 
 const load = (versions: PinnedVersions, kubernetesVersion = 'v1.37.3'): LoadedSpec =>
   parseSpec(clusterFileText({ ...demoSpec(), kubernetesVersion, versions }));
@@ -42,4 +43,13 @@ it.each([
   expect(componentVersions(to, upgraded.versions).etcd).toBe(expected);
   expect(load({ etcd }, to).warnings.some(({ message }) => message.includes('has no effect'))).toBe(expected !== etcd);
   expect(componentVersions('v1.36.1', (await specWithVersion(upgraded, 'v1.36.1')).versions).etcd).toBe(etcd);
+});
+
+it.each(KUBERNETES_VERSIONS)('gives a new cluster of %s a patched runc, and leaves an older one alone', (version) => {
+  const { spec, warnings } = parseSpec(renderClusterYaml({ kubernetesVersion: version }));
+  const runcOf = (versions?: PinnedVersions) =>
+    requiredArtifacts({ ...spec, versions }).filter(({ name }) => name === 'runc');
+  expect([...runcOf(spec.versions), ...runcOf()].map((one) => one.version)).toEqual(['v1.5.4', 'v1.5.2']);
+  expect(warnings.filter(({ message }) => message.includes('runc'))).toEqual([]);
+  expect(runcOf(spec.versions).flatMap(binariesFor)[0]?.project.modules[0]?.sum).toMatch(/^h1:/);
 });

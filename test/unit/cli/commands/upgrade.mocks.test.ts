@@ -116,7 +116,7 @@ describe('upgrade --rollback', () => {
 });
 
 describe('the report of versions', () => {
-  const patches = async (_ctx: unknown, name: string) => (name === 'runc' ? 'v1.5.4' : undefined);
+  const patches = async (_ctx: unknown, name: string) => (name === 'runc' ? 'v1.5.9' : undefined);
   const today = '2026-12-20';
   const upstream = { versions: ['v1.36.9', 'v1.36.8', 'v1.35.12'], checkedAt: '2026-12-20T19:00:00Z' };
   const releases = async () => upstream;
@@ -127,7 +127,7 @@ describe('the report of versions', () => {
     expect(report.targets.map(({ version }) => version)).toEqual(expect.arrayContaining(['v1.36.9', 'v1.36.3']));
     expect(report.targets.filter(({ ok }) => ok)).toEqual([]);
     const screen = renderVersions(report, PLAIN_THEME);
-    expect(screen).toContain('add to spec.versions: { runc: v1.5.4 }');
+    expect(screen).toContain('add to spec.versions: { runc: v1.5.9 }');
     expect(screen).toContain('the API is unreachable; see: quorate status');
     expect(screen).toContain('v1.36.3');
     expect(screen).not.toContain('Nodes');
