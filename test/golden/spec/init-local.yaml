@@ -50,6 +50,8 @@ spec:
     keepDeleted: 1d
   # Two replicas of Traefik for Gateway API and Ingress, at one of those addresses.
   gateway: false
+  # Patch releases with security fixes. Each is a minimum; quorate upgrade shows newer ones.
+  versions: { runc: v1.5.4 }
   # Pods cannot take over their machine. A namespace can have a level of its own (docs/guides/hardening.md).
   security:
     podSecurity: { enforce: baseline }
