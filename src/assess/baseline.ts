@@ -95,20 +95,28 @@ function findingsIn({ scenarios, risks, unknowns }: Baseline): Map<string, Findi
 const SINCE_REVISION_3 = /^(named-member|named-node|maybe-sharded|shard|instance|no-pods|no-status)$/;
 
 /** The findings as the baseline's release judged them, so that an upgrade of quorate alone fails no pipeline. */
-function comparable(now: Baseline, { revision = 0, applications = [] }: Baseline): Baseline {
-  if (revision >= 3) return now;
-  const paused = applications.flatMap(({ kind, weakest }) =>
-    kind === 'controller' && weakest ? nameOf(weakest.subject) : [],
+function comparable(now: Baseline, { revision = 0, applications = [], unknowns }: Baseline): Baseline {
+  if (revision >= 4) return now;
+  const isNew = (code = '') => revision < 3 && SINCE_REVISION_3.test(code);
+  const wasBlind = revision < 3 || unknowns.some(({ kind = '' }) => /^(services|ingresses|webhooks)$/.test(kind));
+  const links = applications.flatMap(({ kind, weakest }) => (weakest ? { kind, ...weakest } : []));
+  const paused = links.flatMap((one) =>
+    wasBlind && /controller|monitoring/.test(one.kind) ? nameOf(one.subject) : [],
   );
+  // The members of `zk*` were judged one by one.
+  const wasSplit = ({ name }: { name: string }) =>
+    name.endsWith('*') && links.some(({ subject: one }) => one.name !== name && one.name.startsWith(name.slice(0, -1)));
   const scenarios = now.scenarios.map(({ kind, impacts }) => ({
     kind,
     impacts: impacts
-      .filter((one) => !SINCE_REVISION_3.test(one.cause ?? '') && !paused.includes(nameOf(one.subject)))
+      .filter((one) => !isNew(one.cause) && !paused.includes(nameOf(one.subject)) && !wasSplit(one.subject))
       .map((one) =>
-        one.cause === 'start-dependency' && isOutage(one) ? { ...one, outcome: 'returns' as const } : one,
+        revision < 3 && one.cause === 'start-dependency' && isOutage(one)
+          ? { ...one, outcome: 'returns' as const }
+          : one,
       ),
   }));
-  return { ...now, scenarios, unknowns: now.unknowns.filter(({ code }) => !SINCE_REVISION_3.test(code)) };
+  return { ...now, scenarios, unknowns: now.unknowns.filter(({ code }) => !isNew(code)) };
 }
 
 export function compare(now: Baseline, before: Baseline): Comparison {

@@ -41,7 +41,7 @@ export interface Impact {
   cause: string;
   /** A clause without a full stop, such as `both pods are there`. It never names the lost node. */
   why: string;
-  /** For `single-replica` and `all-replicas`: what `why` says beyond the cause. */
+  /** What `why` says beyond the cause: lost data, and more for `single-replica` and `all-replicas`. */
   remark?: string;
   /** The drain never ends. */
   blocksDrain?: boolean;
@@ -125,6 +125,8 @@ export interface Application {
   name: string;
   /** Users reach the first four. The others are listed only if a failure harms them. */
   kind: 'host' | 'route' | 'service' | 'workload' | 'cluster' | 'internal' | 'controller' | 'monitoring';
+  /** A dashboard or a monitoring tool: it comes after the applications and the cluster itself. */
+  minor?: boolean;
   /** Of the worst single failure. */
   outcome: Outcome;
   /** Why it does not serve now. */

@@ -1,11 +1,11 @@
 // A recorded cluster: the model's only input. It holds no Secrets, environment values or arbitrary annotations.
 // Nested fields keep the names of the Kubernetes API. A field that has its default value may be left out.
 import type * as z from 'zod';
-import type { ITEMS } from './collect/schema.ts';
+import type { EVIDENCE, HEADER, ITEMS } from './collect/schema.ts';
 
 export const RECORDING_VERSION = 1;
 /** Counts additions to the format. Without it, a recording does not say who owns an object or what holds state. */
-export const RECORDING_REVISION = 3;
+export const RECORDING_REVISION = 4;
 
 /** On a workload, pod, Service or Namespace: marks its outages as accepted. The value is the reason. */
 export const ACCEPT_ANNOTATION = 'quorate/accept-outage';
@@ -25,38 +25,16 @@ export interface NotSeen {
 /** A kind that the cluster does not serve is seen and empty. `namespaces` is set if only these could be listed. */
 export type Listed<T> = { seen: true; items: T[]; namespaces?: string[] } | NotSeen;
 
-export interface Requirement {
-  key: string;
-  operator: string;
-  values?: string[];
-}
-
-export interface LabelSelector {
-  matchLabels?: Labels;
-  matchExpressions?: Requirement[];
-}
-
+export type LabelSelector = NonNullable<RecordedBudget['selector']>;
+export type Requirement = NonNullable<LabelSelector['matchExpressions']>[number];
 export type NodeSelectorTerm = NonNullable<RecordedPod['nodeAffinity']>[number];
 export type Taint = NonNullable<RecordedNode['taints']>[number];
 export type Toleration = NonNullable<RecordedPod['tolerations']>[number];
 /** `cpu` in thousandths of a CPU; all others in their base unit, such as bytes. */
 export type Resources = Record<string, number>;
 
-export interface Named {
-  namespace: string;
-  name: string;
-  /** The value of ACCEPT_ANNOTATION. */
-  accepted?: string;
-  /** The value of AVAILABILITY_ANNOTATION. */
-  availability?: string;
-}
-
-/** What rewrites an object: a tool such as `Helm`, or `operator` with its object as the name. */
-export interface Manager {
-  tool: string;
-  name?: string;
-}
-
+export type Named = Kinds['quotas'];
+export type Manager = NonNullable<RecordedBudget['manager']>;
 export type RecordedNode = Kinds['nodes'];
 export type PodAffinityTerm = NonNullable<RecordedPod['podAffinity']>[number];
 export type SpreadConstraint = NonNullable<RecordedPod['spread']>[number];
@@ -81,46 +59,12 @@ export type Kinds = { [K in keyof typeof ITEMS]: z.infer<(typeof ITEMS)[K]> };
 
 export type Kind = keyof Kinds;
 
-export interface RecordedCertificate {
-  /** Such as `API server at 10.0.0.1:6443`, or a file's path. */
-  name: string;
-  node?: string;
-  notAfter: string;
-  /** From a TLS handshake, cluster.yaml's machines or the kubeconfig. */
-  source: 'handshake' | 'machine' | 'kubeconfig';
-}
+export type Evidence = z.infer<typeof EVIDENCE>;
+export type RecordedCertificate = NonNullable<Evidence['certificates']>[number];
 
-/** Facts from outside the API's objects. A missing field is unknown. */
-export interface Evidence {
-  certificates?: RecordedCertificate[];
-  /** etcd's member list. `node` is the machine's name, even if the machine has no Node. */
-  etcdMembers?: { name: string; node?: string; zone?: string; learner?: boolean; healthy?: boolean }[];
-  /** From cluster.yaml. `nodes` are the candidates for the virtual IP; an external load balancer has none. */
-  endpoint?: { host: string; nodes?: string[] };
-  /** By node: the host in its kubelet's kubeconfig. */
-  kubeletApiHosts?: Record<string, string>;
-  /** The addresses that host names resolve to on the operator's host. */
-  resolved?: Record<string, string[]>;
-  /** `unverified`: a timer or cron job was found, and not its results. */
-  backup?: { scheduled: boolean; newest?: string; unverified?: boolean };
-}
-
-export interface Recording {
-  version: typeof RECORDING_VERSION;
-  revision?: number;
-  /** The model's clock, in ISO 8601. */
-  recordedAt: string;
-  /** The kubeconfig's context, or the name in cluster.yaml. */
-  name?: string;
-  /** The API server's `gitVersion`. */
-  serverVersion?: string;
-  /** The host of the kubeconfig's server. */
-  apiHost?: string;
+export interface Recording extends z.infer<typeof HEADER> {
   /** A kind that is missing counts as not recorded. */
   objects: { [K in Kind]?: Listed<Kinds[K]> };
-  evidence?: Evidence;
-  /** Files of a dump that hold objects and could not be read, each with the reason. */
-  damaged?: string[];
 }
 
 /** Stands for the value of a flag that is not recorded. */

@@ -68,8 +68,10 @@ export function linkCalls(objects: Recording['objects']): void {
     const { settings = [], start = [] } = candidates.get(pod) ?? {};
     const lists = settings.map((hosts) => hosts.map((host) => resolve(host, pod.namespace)));
     const alone = lists.filter(({ length }) => length === 1).flat();
+    const calls = lists.flat().flatMap((one) => one?.services ?? []);
     const found = {
-      calls: lists.flat().flatMap((one) => one?.services ?? []),
+      calls,
+      callsAny: calls.filter((key) => !alone.some((one) => one?.services?.includes(key))),
       callsPods: alone.flatMap((one) => one?.pod ?? []),
       callsNodes: pod.apiHost ? [] : alone.flatMap((one) => one?.node ?? []),
       startNeeds: start.filter(({ host }) => resolve(host, pod.namespace)),

@@ -41,6 +41,9 @@ export class Dump {
   readonly recordings: Recording[] = [];
   /** Kubelets report at least every five minutes. A file's own time changes when it is copied. */
   newestHeartbeatMs = 0;
+  /** Left out of files that the user named. */
+  manifests = 0;
+  isEmpty = true;
   /** Objects and lists of the current file that the model reads. */
   #taken = 0;
   #isPart = false;
@@ -54,6 +57,7 @@ export class Dump {
   /** Returns false for a foreign file. Throws an Error with the reason. */
   async read(path: string, bytes: Bytes, isPart: boolean): Promise<boolean> {
     [this.#taken, this.#isPart, this.#atPath] = [0, isPart, sourceAt(path)];
+    this.isEmpty &&= !isPart;
     const isWanted = (yaml: string) => !isPart || this.#atPath !== undefined || HAS_KIND.test(yaml);
     // The kind of a list may follow its items.
     let waiting: unknown[] = [];
@@ -82,6 +86,7 @@ export class Dump {
       return;
     }
     const document: Fields = { ...inherited, ...value };
+    this.isEmpty &&= document.items !== undefined;
     const { apiVersion, kind, items } = document;
     if ('Items' in document && (this.#atPath || !this.#isPart))
       throw new Error("it has the internal format of an old kubectl's cluster-info dump, with Items and no kind");
@@ -116,8 +121,10 @@ export class Dump {
   #addObject(object: Fields, source: Source | undefined): void {
     if (source === undefined) return;
     // Dumps also hold manifests, and kinds of the same name from other groups.
-    const isManifest = source.kind === 'Pod' && object.status === undefined && !object.spec?.nodeName;
-    if (this.#isPart && (isManifest || !(source.isClusterWide || object.metadata?.namespace))) return;
+    const isUnplaced = !(source.isClusterWide || object.metadata?.namespace);
+    const isManifest = object.status === undefined && !object.spec?.nodeName && (isUnplaced || source.kind === 'Pod');
+    if (isManifest && !this.#isPart) this.manifests++;
+    if (isManifest || (this.#isPart && isUnplaced)) return;
     this.#taken++;
     this.recorder.add(dropNulls(object), source);
     for (const { lastHeartbeatTime } of (source.kind === 'Node' && object.status?.conditions) || [])

@@ -48,9 +48,13 @@ export async function readRecording(
     throw unreadable(`a recording is a whole cluster, but there is more in ${names}`, 'pass only the recording');
   if (recording !== undefined) return recording;
   if (![objects.nodes, objects.pods].some((listed) => listed?.seen && listed.items.length > 0)) {
-    const why = damaged[0] ?? 'assess needs the objects of a running cluster, not manifests';
-    throw unreadable(`no Nodes and no Pods in ${names}: ${why}`);
+    const isManifests = !dump.isEmpty && damaged.length === 0;
+    const why = isManifests ? 'assess needs the objects of a running cluster, not manifests' : 'it is empty';
+    const hint = `${isManifests ? 'apply them, then ' : ''}save the cluster: ${KUBECTL_GET} > cluster.json`;
+    throw unreadable(`no Nodes and no Pods in ${names}: ${damaged[0] ?? why}`, hint);
   }
+  const text = `left out ${count(dump.manifests, 'manifest')}: assess needs the objects of a running cluster`;
+  if (dump.manifests > 0) ctx.emit('warning', { text });
   return {
     version: RECORDING_VERSION,
     revision: RECORDING_REVISION,

@@ -176,16 +176,8 @@ export function recordCsiDriver({ metadata, spec }: k8s.V1CSIDriver): Kinds['csi
 
 export function recordBudget({ metadata, spec = {} }: k8s.V1PodDisruptionBudget): Kinds['budgets'][] {
   const { selector, minAvailable, maxUnavailable, unhealthyPodEvictionPolicy } = spec;
-  return [
-    {
-      ...namedBy(metadata),
-      selector,
-      minAvailable,
-      maxUnavailable,
-      unhealthyPodEvictionPolicy,
-      manager: managerOf(metadata),
-    },
-  ];
+  const limits = { minAvailable, maxUnavailable, unhealthyPodEvictionPolicy };
+  return [{ ...namedBy(metadata), selector, ...limits, manager: managerOf(metadata) }];
 }
 
 /** URLs and match conditions are left out: both can hold tokens. */

@@ -2,6 +2,7 @@
 
 import type { V1Container, V1Pod, V1PodSpec } from '../../cluster/kube/api-types.ts';
 import { MIRROR_ANNOTATION } from '../../cluster/kube/pods.ts';
+import { SIDECAR_IMAGE } from '../model/known.ts';
 import { flagValue, type RecordedPod, type Resources } from '../recording.ts';
 import { unreadSettings } from './calls.ts';
 import { controllerOf, hostOf, namedBy, resourcesOf, serverOf, some } from './values.ts';
@@ -79,10 +80,10 @@ function placementOf(spec: V1PodSpec): Partial<RecordedPod> {
 const SYSTEM_PATH =
   /^\/($|(dev|proc|sys|run|etc|boot|tmp|usr|lib|var\/(run|log|lib\/(kubelet|docker|containerd)))(\/|$))/;
 /** Words in the name or mount path of an emptyDir that nobody misses. */
-const SCRATCH =
-  /(^|[^a-z])(te?mp(dir)?|scratch|cache|run|logs?|socke?t?s?|shm|certs?|tls|conf(ig)?|istio|linkerd)([^a-z]|$)/i;
+const SCRATCH = /(^|[^a-z])(te?mp(dir)?|scratch|cache|run|logs?|socke?t?s?|shm|certs?|tls|istio|linkerd)([^a-z]|$)/i;
 /** Words for data, and weaker ones for files that the pod makes again. */
 const DATA = /data|db\b|stor(e|age)|state|upload|persist|sqlite|session|queue|spool|media|var\/lib\/(?!nginx)/i;
+const CONFIG = /(^|[^a-z])conf(ig)?([^a-z]|$)/i;
 const DERIVED = /plugin|static|assets|html|nginx|\b(bin|pids?|work(dir)?)\b|\/\./i;
 
 function storageOf(
@@ -95,14 +96,17 @@ function storageOf(
     if (own.length > 0 && own.every(({ readOnly }) => readOnly)) return [];
     if (volume.hostPath) return SYSTEM_PATH.test(volume.hostPath.path) ? [] : ['hostPath'];
     if (volume.emptyDir) {
-      const isScratch =
-        SCRATCH.test(volume.name) || (own.length > 0 && own.every((one) => SCRATCH.test(one.mountPath)));
-      const words = [volume.name, ...own.map(({ mountPath }) => mountPath)].join(' ');
-      if (isScratch || DATA.test(words)) return isScratch ? [] : ['dataDir'];
+      const words = [volume.name, ...own.map(({ mountPath }) => mountPath)];
+      if (SCRATCH.test(volume.name) || (own.length > 0 && own.every((one) => SCRATCH.test(one.mountPath)))) return [];
+      if (words.some((word) => DATA.test(word) && !CONFIG.test(word))) return ['dataDir'];
+      const writes = ({ volumeMounts }: V1Container) =>
+        volumeMounts?.some((m) => m.name === volume.name && !m.readOnly);
+      // A sidecar with a port of its own may take edits from clients.
+      const editors = running.slice(1).filter((one) => one.ports?.length && !SIDECAR_IMAGE.test(one.image ?? ''));
+      if (own.length > 1 && editors.some(writes)) return ['emptyDir'];
       // An init container fills it, or it makes a path of a read-only image writable.
       const users = [...initContainers, ...running.filter((one) => one.securityContext?.readOnlyRootFilesystem)];
-      const isDerived = users.some(({ volumeMounts }) => volumeMounts?.some(({ name }) => name === volume.name));
-      return isDerived || DERIVED.test(words) ? [] : ['emptyDir'];
+      return users.some(writes) || words.some((word) => DERIVED.test(word) || CONFIG.test(word)) ? [] : ['emptyDir'];
     }
     const isDisk = ['nfs', 'cephfs', 'azureFile', 'ephemeral', ...INLINE_DISKS].some((source) => source in volume);
     return isDisk ? ['inline'] : [];

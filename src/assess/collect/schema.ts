@@ -29,7 +29,9 @@ const spread = fields(
   { ...selecting, minDomains: number, nodeAffinityPolicy: text, nodeTaintsPolicy: text },
 );
 const owner = z.object({ kind: text, name: text });
+/** `accepted` and `availability` are the values of quorate's annotations. */
 const named = { namespace: text, name: text, accepted: text.optional(), availability: text.optional() };
+/** What rewrites an object: a tool such as `Helm`, or `operator` with its object as the name. */
 const manager = fields({ tool: text }, { name: text });
 const ports = z.array(fields({ port: number }, { name: text, nodePort: number }));
 const amount = z.union([number, text]);
@@ -84,6 +86,8 @@ const pod = fields(
     servers: texts,
     /** The Services that its environment and arguments name, as `namespace/name`. */
     calls: texts,
+    /** Those that it names only in a list, which usually holds alternatives. */
+    callsAny: texts,
     /** The pods and nodes that a setting names without an alternative. */
     callsPods: texts,
     callsNodes: texts,
@@ -246,24 +250,31 @@ function listed(item: z.ZodType): z.ZodType {
   ]);
 }
 
+/** A TLS handshake, cluster.yaml's machines or the kubeconfig. */
 const source = z.enum(['handshake', 'machine', 'kubeconfig']);
-const evidence = fields(
-  {},
-  {
-    certificates: z.array(fields({ name: text, notAfter: time, source }, { node: text })),
-    etcdMembers: z.array(fields({ name: text }, { node: text, zone: text, learner: flag, healthy: flag })),
-    endpoint: fields({ host: text }, { nodes: texts }),
-    kubeletApiHosts: labels,
-    resolved: z.record(text, texts),
-    backup: fields({ scheduled: flag }, { newest: time, unverified: flag }),
-  },
+/** Facts from outside the API's objects. A missing field is unknown. */
+export const EVIDENCE = z.object({
+  /** `name`: such as `API server at 10.0.0.1:6443`, or a file's path. */
+  certificates: z.array(fields({ name: text, notAfter: time, source }, { node: text })).optional(),
+  /** etcd's member list. `node` is the machine's name, even if the machine has no Node. */
+  etcdMembers: z.array(fields({ name: text }, { node: text, zone: text, learner: flag, healthy: flag })).optional(),
+  /** From cluster.yaml. `nodes` are the candidates for the virtual IP; an external load balancer has none. */
+  endpoint: fields({ host: text }, { nodes: texts }).optional(),
+  /** By node: the host in its kubelet's kubeconfig. */
+  kubeletApiHosts: labels.optional(),
+  /** The addresses that host names resolve to on the operator's host. */
+  resolved: z.record(text, texts).optional(),
+  /** `unverified`: a timer or cron job was found, and not its results. */
+  backup: fields({ scheduled: flag }, { newest: time, unverified: flag }).optional(),
+});
+/** `recordedAt` is the model's clock, `name` the context or the name in cluster.yaml, `apiHost` the kubeconfig's. */
+export const HEADER = fields(
+  { version: z.literal(RECORDING_VERSION), recordedAt: time },
+  // `damaged`: files of a dump that hold objects and could not be read, each with the reason.
+  { revision: number, name: text, serverVersion: text, apiHost: text, evidence: EVIDENCE, damaged: texts },
 );
 const objects = fields({}, Object.fromEntries(Object.entries(ITEMS).map(([kind, item]) => [kind, listed(item)])));
-
-export const RECORDING: z.ZodType<Recording> = fields(
-  { version: z.literal(RECORDING_VERSION), recordedAt: time, objects },
-  { revision: number, name: text, serverVersion: text, apiHost: text, evidence, damaged: texts },
-);
+export const RECORDING: z.ZodType<Recording> = HEADER.extend({ objects });
 
 let checks = 0;
 

@@ -1,6 +1,7 @@
 // Values that several kinds of objects have.
 import type { V1ObjectMeta } from '../../cluster/kube/api-types.ts';
 import { bareHost } from '../../core/host-port.ts';
+import { parseQuantity } from '../../spec/upstream/kinds.ts';
 import { ACCEPT_ANNOTATION, AVAILABILITY_ANNOTATION, type Named, type Resources } from '../recording.ts';
 
 export function namedBy(metadata: V1ObjectMeta | undefined): Named {
@@ -21,16 +22,13 @@ export function some<T>(items: readonly T[] | undefined): T[] | undefined {
   return items?.length ? [...items] : undefined;
 }
 
-const QUANTITY = /^([+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?)(?:([KMGTPE])i|([numkMGTPE]))?$/;
-
 /** Rounds up, like the scheduler. Throws an Error for a value that is no Kubernetes quantity. */
 export function resourcesOf(quantities: Readonly<Record<string, string | number>> = {}): Resources {
   return Object.fromEntries(
     Object.entries(quantities).map(([name, quantity]) => {
-      const [, digits, binary, decimal = ' '] = QUANTITY.exec(String(quantity)) ?? [];
-      if (digits === undefined) throw new Error(`${name}: "${quantity}" is not a quantity`);
-      const unit = binary ? 1024 ** ('KMGTPE'.indexOf(binary) + 1) : 1000 ** ('num kMGTPE'.indexOf(decimal) - 3);
-      const value = Number(digits) * unit * (name === 'cpu' ? 1000 : 1);
+      const amount = parseQuantity(quantity);
+      if (amount === undefined) throw new Error(`${name}: "${quantity}" is not a quantity`);
+      const value = amount * (name === 'cpu' ? 1000 : 1);
       // In floating point, 1.1 * 1000 is slightly more than 1100.
       return [name, Math.ceil(Number(value.toPrecision(15)))];
     }),

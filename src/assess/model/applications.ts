@@ -2,13 +2,22 @@
 import type { Application, Failure, Link, ObjectName, Options, Outcome, PoolLoss, Recognised } from '../findings.ts';
 import { databaseSign } from './caution.ts';
 import { nodePools, spotNodes } from './cloud.ts';
-import { type Cluster, keyOf, type Node, type Subject, servingPods, workloadsOf } from './cluster.ts';
+import {
+  type Cluster,
+  objectName as idOf,
+  isSeen,
+  keyOf,
+  type Node,
+  type Subject,
+  servingPods,
+  workloadsOf,
+} from './cluster.ts';
 import { whyDown, whyUnbacked } from './down.ts';
-import { type Effect, isOutage, lateness, severity, worst } from './effects.ts';
-import { type Entry, entriesOf } from './entries.ts';
+import { type Effect, idsOf, isOutage, lateness, severity, worst } from './effects.ts';
+import { type Entry, emptyEntry, entriesOf } from './entries.ts';
 import { isShown, lostIn, type Simulated, simulate } from './failures.ts';
 import { add, append, byRank, cached, compareText, sum } from './maps.ts';
-import { chainsOf, dependentsOf, isResolver, pauseOf, withNeeds, withoutPods } from './needs.ts';
+import { chainsOf, dependentsOf, isMonitoring, isResolver, pauseOf, withNeeds, withoutPods } from './needs.ts';
 import { isPerNode, memberSets, ownSign, PRIMARY_VALUE } from './patterns.ts';
 import { repair } from './remedies.ts';
 
@@ -18,15 +27,20 @@ interface Harm {
   readonly nodes: ReadonlySet<Node>;
 }
 
-const idOf = (name: ObjectName): string => `${name.kind} ${keyOf(name)}`;
 const ALL_NODES = idOf({ kind: 'Cluster', name: 'Nodes' });
+
+const isGateway = ({ name }: Subject): boolean => /ingress|gateway|traefik/.test(keyOf(name));
 
 /** How much stops with the subject. A NodePort is rarely the main way in, and a gateway carries unseen routes. */
 function reachOf(cluster: Cluster, subject: Subject): number {
-  const own = /ingress|gateway|traefik/.test(keyOf(subject.name)) ? 4 : subject.service?.type === 'NodePort' ? 1 : 2;
+  const own = isGateway(subject) ? 4 : subject.service?.type === 'NodePort' ? 1 : 2;
   const entries = chainsOf(cluster).entries.get(subject) ?? [];
   return sum(entries.map(({ kind }) => (kind === 'service' ? own : 2))) + dependentsOf(cluster, subject).length / 100;
 }
+
+const isTool = (one: Subject): boolean =>
+  isMonitoring(one) ||
+  (one.service?.type === 'NodePort' && /^kube-system\/|dashboard|console|headlamp|\bui$/.test(keyOf(one.name)));
 
 class Harms {
   readonly bySubject = new Map<string, Harm[]>();
@@ -42,11 +56,9 @@ class Harms {
     for (const { kind, loss, effects } of results) {
       if (kind === 'drain' || kind === 'cold-start') continue;
       const { nodes } = lostIn(cluster, loss);
-      const failure = {
-        kind,
-        name: kind === 'combination' ? 'the chosen nodes' : ((loss.nodes ?? loss.zones)?.[0] ?? ''),
-      };
-      for (const { name } of nodes) this.failures.set(`${kind} ${name}`, failure);
+      const name = kind === 'combination' ? 'the chosen nodes' : ((loss.nodes ?? loss.zones)?.[0] ?? '');
+      const failure = { kind, name };
+      for (const node of nodes) this.failures.set(`${kind} ${node.name}`, failure);
       for (const effect of effects)
         if (effect.outcome !== 'keeps-serving' || effect.seconds)
           append(this.bySubject, idOf(effect.subject), { failure, effect, nodes });
@@ -68,9 +80,9 @@ class Harms {
   worstOf(id: string, subject?: Subject): Link | undefined {
     const pods = servingPods(subject?.groups ?? []);
     const links = this.bySubject.get(id)?.map(({ failure, effect, nodes }): Link => {
-      const { routes: _, neededBy: _by, accepted: _reason, blocksDrain: _blocks, remedies, ...rest } = effect;
+      const { routes: _, neededBy: _by, accepted: _reason, blocksDrain: _blocks, remedies: _all, ...rest } = effect;
       const lost = pods.filter(({ node }) => node && nodes.has(node)).length;
-      return { ...rest, failure, lost, pods: pods.length, fixes: remedies.map((one) => one.id) };
+      return { ...rest, failure, lost, pods: pods.length, fixes: idsOf([effect]) };
     });
     return this.worstFirst(links ?? [])[0];
   }
@@ -85,18 +97,8 @@ class Harms {
         for (const { node } of servingPods(subject.groups))
           for (const failure of [this.failures.get(`${kind} ${node?.name}`) ?? []].flat()) add(shares, failure);
       const [failure, lost = 0] = [...shares].sort((a, b) => b[1] - a[1])[0] ?? [];
-      const sign = subject.set && { sign: subject.set.sign };
-      return (
-        failure && {
-          subject: subject.name,
-          outcome: 'keeps-serving',
-          ...sign,
-          failure,
-          lost,
-          pods: subject.serving,
-          fixes: [],
-        }
-      );
+      const about = { subject: subject.name, pods: subject.serving, ...(subject.set && { sign: subject.set.sign }) };
+      return failure && { ...about, outcome: 'keeps-serving', failure, lost, fixes: [] };
     });
   }
 
@@ -110,30 +112,34 @@ class Harms {
   /** Unread settings matter if they may name what stops: a Service nearby, or a database without clients. */
   private unreadBy({ backends }: Entry): { why: string; link?: Link } | undefined {
     const { cluster } = this;
-    this.suspects ??= [...cluster.services.values()].filter((one) =>
-      this.bySubject
-        .get(idOf(one.name))
-        ?.some(({ effect }) => severity(effect.outcome) && !effect.accepted && !effect.role),
+    const hasServices = ({ namespace }: ObjectName) => isSeen(cluster.recording, 'services', namespace);
+    this.suspects ??= cluster.subjects.filter(
+      (one) =>
+        (one.service || !hasServices(one.name)) &&
+        this.bySubject
+          .get(idOf(one.name))
+          ?.some(({ effect }) => severity(effect.outcome) && !effect.accepted && !effect.role),
     );
     const chain = withNeeds(cluster, backends);
     for (const { spec, workload } of [...chain].flatMap((one) => (isResolver(one) ? [] : (one.groups[0] ?? [])))) {
       if (spec.noStatus) return { why: 'its pods were saved without their status' };
+      const isBlind = !hasServices(workload.name);
       const mayName = (one: Subject) =>
+        (isBlind && isGateway(one)) ||
         one.name.namespace === spec.namespace ||
         (spec.unread !== 'volume' && !dependentsOf(cluster, one)[0] && one.groups.some(databaseSign));
-      const suspects = spec.unread ? this.suspects.filter((one) => !chain.has(one) && mayName(one)) : [];
+      const suspects = spec.unread || isBlind ? this.suspects.filter((one) => !chain.has(one) && mayName(one)) : [];
       const [link] = this.worstFirst(suspects.map((one) => this.linkOf(one)));
-      if (link)
-        return {
-          link,
-          why: `the ${spec.unread} of ${workload.name.name} was not read, and may name ${keyOf(link.subject)}`,
-        };
+      const what = isBlind
+        ? 'Services were not seen, and it may need'
+        : `the ${spec.unread} of ${workload.name.name} was not read, and may name`;
+      if (link) return { link, why: `${what} ${keyOf(link.subject)}` };
     }
     return undefined;
   }
 
   ofEntry(entry: Entry): Application {
-    const all = [...(chainsOf(this.cluster).links.get(entry) ?? [])];
+    const all = [...(chainsOf(this.cluster).links.get(entry) ?? entry.backends)];
     const links = all.filter(({ accepted }) => accepted === undefined);
     const ranked = this.worstFirst([...links.map((subject) => this.linkOf(subject)), this.worstOf(ALL_NODES)]);
     const [link] = ranked;
@@ -149,12 +155,13 @@ class Harms {
         : isUnjudged
           ? 'no pod is behind it'
           : unread?.why;
-    const repairs = broken?.groups.slice(0, 1).map(({ workload }) => repair(workload).id) ?? [];
+    const repairs = broken ? repair(broken.groups).map(({ id }) => id) : [];
     const backends = [...entry.backends];
     const accepted = backends.every((one) => one.accepted !== undefined) ? backends[0]?.accepted : undefined;
     return {
       name: entry.name,
       kind: entry.kind,
+      ...(backends.length > 0 && backends.every(isTool) && { minor: true }),
       outcome: worst([link?.outcome ?? 'keeps-serving', unknown ? 'unknown' : 'keeps-serving']),
       ...(down && { down }),
       ...(unknown && { unknown }),
@@ -167,7 +174,7 @@ class Harms {
 }
 
 /** What no entry speaks for. Several Services of one workload are one application. */
-function others(cluster: Cluster, harms: Harms): Application[] {
+function others(cluster: Cluster, harms: Harms, options: Options): Application[] {
   const subjects = new Map(cluster.subjects.map((subject) => [idOf(subject.name), subject]));
   const entries = entriesOf(cluster);
   const keyFor = (subject: Subject) => subject.set ?? subject.groups[0]?.workload;
@@ -201,6 +208,14 @@ function others(cluster: Cluster, harms: Harms): Application[] {
       failures: harms.failuresOf([id]),
     });
   }
+  // Without Services, no entry would show the workloads that keep serving.
+  for (const subject of cluster.subjects) {
+    const { name, serving } = subject;
+    if (found.has(keyFor(subject)) || reached.has(keyFor(subject)) || name.namespace === 'kube-system') continue;
+    if (isSeen(cluster.recording, 'services', name.namespace) || !serving || !isShown(cluster, options, name)) continue;
+    const entry = { ...emptyEntry(keyOf(name), 'workload'), backends: new Set([subject]) };
+    found.set(keyFor(subject), { ...harms.ofEntry(entry), kind: 'internal' });
+  }
   return [...found.values()];
 }
 
@@ -212,17 +227,15 @@ function isChosen({ namespaces = [] }: Options, { routes, backends }: Entry): bo
 export function applicationsOf(cluster: Cluster, results: readonly Simulated[], options: Options): Application[] {
   const harms = new Harms(cluster, results);
   const entries = entriesOf(cluster).filter((entry) => isChosen(options, entry));
-  const rank = ({ down, accepted, outcome, weakest: link, kind }: Application) => {
+  const rank = ({ down, accepted, outcome, weakest: link, kind, minor }: Application) => {
     const [level = 0, ...rest] = link ? harms.gravity(link) : [];
-    return [
-      Number(accepted === undefined),
-      Number(!!down),
-      Number(kind === 'cluster'),
-      Math.max(level, severity(outcome)),
-      ...rest,
-    ];
+    // What has a Service has clients, and nobody depends on a pod without a controller.
+    const weight = kind === 'internal' ? ({ Service: 2, Pod: 0 }[link?.subject.kind ?? ''] ?? 1) : minor ? 0 : 3;
+    const stopping = level >= severity('returns') ? 1 + weight : 0;
+    const classes = [accepted === undefined, !!down, kind === 'cluster'].map(Number);
+    return [...classes, stopping, Math.max(level, severity(outcome)), ...rest];
   };
-  return [...entries.map((entry) => harms.ofEntry(entry)), ...others(cluster, harms)]
+  return [...entries.map((entry) => harms.ofEntry(entry)), ...others(cluster, harms, options)]
     .map((application) => ({ application, rank: rank(application) }))
     .sort((a, b) => byRank(a.rank, b.rank) || compareText(a.application.name, b.application.name))
     .map(({ application }) => application);

@@ -1,6 +1,6 @@
 // What PodDisruptionBudgets allow, as the disruption controller and the eviction API decide it.
 import type { RecordedBudget } from '../recording.ts';
-import { type Cluster, type Group, itemsOf, memo, type Pod, replicasOf, selectGroups } from './cluster.ts';
+import { type Cluster, type Group, itemsOf, memo, type Pod, replicasOf, selectGroups, servingPods } from './cluster.ts';
 import { append, sum } from './maps.ts';
 import { requirementsOf } from './selectors.ts';
 
@@ -18,7 +18,7 @@ function scaled(value: number | string, of: number): number {
 
 function budgetOf(recorded: RecordedBudget, groups: readonly Group[]): Budget {
   const { minAvailable, maxUnavailable } = recorded;
-  const healthy = sum(groups.map(({ pods }) => pods.filter(({ serving }) => serving).length));
+  const healthy = servingPods(groups).length;
   const workloads = [...new Set(groups.map(({ workload }) => workload))];
   const expected = sum(workloads.filter(({ controller }) => controller !== 'none').map(replicasOf));
   if (typeof minAvailable === 'number') return { recorded, groups, expected, healthy, desired: minAvailable };

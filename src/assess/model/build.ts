@@ -10,14 +10,13 @@ import {
   type MemberSet,
   memo,
   type Subject,
-  selectGroups,
+  selectedBy,
   servingPods,
   staysOnNode,
   workloadsOf,
 } from './cluster.ts';
 import { append } from './maps.ts';
 import { isPerNode, memberSetOf, memberSets, ownSign } from './patterns.ts';
-import { requirementsOf } from './selectors.ts';
 
 export const METRICS = /metric|health|prom|probe|pprof|telemetry|monitor|debug/;
 
@@ -35,11 +34,6 @@ function addSubject(cluster: Cluster, name: ObjectName, groups: readonly Group[]
   for (const group of groups) group.subjects.push(subject);
   cluster.subjects.push(subject);
   return subject;
-}
-
-function selectedBy(cluster: Cluster, { namespace, selector, type }: RecordedService): Group[] {
-  const requirements = type === 'ExternalName' ? [] : requirementsOf({ matchLabels: selector ?? {} });
-  return requirements.length === 0 ? [] : selectGroups(cluster, namespace, requirements);
 }
 
 /** The set that all the groups belong to. */
@@ -96,7 +90,8 @@ const members = memo(
 export const namedMembers = memo((client: Group): Group[] => {
   const { cluster, spec, workload } = client;
   if (!spec.calls || workload.controller === 'job' || ownSign(workload)?.pattern === 'monitoring') return [];
-  const own = spec.calls.map((key) => cluster.services.get(key)).filter((one) => one?.isDetail && !one.groups[1]);
+  const alone = spec.calls.filter((key) => !spec.callsAny?.includes(key));
+  const own = alone.map((key) => cluster.services.get(key)).filter((one) => one?.isDetail && !one.groups[1]);
   const keys = [...(spec.callsPods ?? []), ...own.flatMap((one) => one?.groups.map((g) => keyOf(g.spec)) ?? [])];
   const named = [...new Set(keys)].flatMap((key) => members(cluster).get(key) ?? []);
   const fellows = (member: Group) => named.filter((one) => memberSetOf(one) === memberSetOf(member)).length;

@@ -15,7 +15,7 @@ import {
   selectGroups,
   servingPods,
 } from './cluster.ts';
-import { DATA_IMAGE, DATA_PORTS, DATA_TOOL } from './known.ts';
+import { DATA_PORTS, DATA_TOOL, DATABASE_IMAGE, STATE_IMAGE } from './known.ts';
 import { layoutOf } from './layout.ts';
 import { annotationOf, knownOf, mainImage, memberSetOf } from './patterns.ts';
 import { meets, requirementsOf } from './selectors.ts';
@@ -24,22 +24,30 @@ import { volumesOf } from './volumes.ts';
 const SINGLETON_NAME =
   /(^|-)(scheduler|cron|beat|singleton|master|primary|leader|operator|controller|bot|migrat\w+)($|-)/;
 
-export function databaseSign({ spec, workload }: Group): string | undefined {
-  const port = spec.ports?.find((one) => DATA_PORTS.has(one.port))?.port;
-  const image = mainImage(spec);
-  if (DATA_TOOL.test(image.replace(/.*\//, ''))) return undefined;
-  if (DATA_IMAGE.test(image) || knownOf(workload)?.pattern === 'majority') return `runs ${image}`;
+/** The image without its publisher, unless only that says what it is, as in mssql/server. */
+const productOf = ({ spec }: Group): string => mainImage(spec).replace(/\/server$|.*\/(?!server$)/g, '');
+const isDatabase = (group: Group): boolean =>
+  DATABASE_IMAGE.test(productOf(group)) || knownOf(group.workload)?.pattern === 'majority';
+
+export function databaseSign(group: Group): string | undefined {
+  const port = group.spec.ports?.find((one) => DATA_PORTS.has(one.port))?.port;
+  if (DATA_TOOL.test(productOf(group))) return undefined;
+  if (isDatabase(group) || STATE_IMAGE.test(productOf(group))) return `runs ${mainImage(group.spec)}`;
   return port === undefined ? undefined : `listens on port ${port}`;
 }
 
 const hasVolume = ({ spec }: Group): boolean => !!(spec.claims?.length || spec.storage?.includes('inline'));
 
-export function isEmptied(group: Group): boolean {
-  return (
-    group.spec.storage?.some((one) => /Dir$/.test(one)) === true &&
-    !group.spec.claims &&
-    databaseSign(group) !== undefined
-  );
+/** A clause, if a replacement starts without what the pod has stored. */
+export function lostData(group: Group): string | undefined {
+  const { spec, cluster } = group;
+  const { storage = [], uses } = spec;
+  if (spec.claims || unrecorded(cluster)) return undefined;
+  if (!databaseSign(group)) return storage.includes('dataDir') ? 'what it keeps in an emptyDir is lost' : undefined;
+  if (storage.some((one) => /Dir$/.test(one))) return 'it returns without its data, which is in an emptyDir';
+  if (uses?.includes('ephemeralVolume')) return 'it returns without its data, which is in an ephemeral volume';
+  if (storage.length > 0 || STATE_IMAGE.test(productOf(group))) return undefined;
+  return isDatabase(group) ? 'it returns without its data, which is in no volume' : 'no volume keeps its data';
 }
 
 /** Completes "It …". Leader election and `independent` overrule what is likely. `isWary`: any volume counts. */

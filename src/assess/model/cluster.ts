@@ -14,7 +14,7 @@ import {
   type Requirement,
   type Taint,
 } from '../recording.ts';
-import { append, cached, compareText, sum } from './maps.ts';
+import { append, cached, compareText } from './maps.ts';
 import { CORDONED, LabelIndex, labelOf, meets, NAMESPACE_NAME, OLD_ZONE, requirementsOf, ZONE } from './selectors.ts';
 
 export interface Node {
@@ -117,6 +117,8 @@ export function keyOf({ namespace, name }: { namespace?: string; name: string })
   return namespace === undefined ? name : `${namespace}/${name}`;
 }
 
+export const objectName = (name: ObjectName): string => `${name.kind} ${keyOf(name)}`;
+
 let memoCount = 0;
 
 /** Like `memoizeByObject`, but the cluster or group holds the value: a WeakMap lookup is several times slower. */
@@ -177,7 +179,7 @@ const CONTROLLERS = new Map<string, Controller>([
   ['Node', 'static'],
 ]);
 
-const WORKLOAD_KINDS = {
+export const WORKLOAD_KINDS = {
   Deployment: 'deployments',
   ReplicaSet: 'replicaSets',
   StatefulSet: 'statefulSets',
@@ -259,8 +261,17 @@ function addPods(cluster: Cluster): void {
   }
 }
 
-export function replicasOf({ recorded, groups }: Workload): number {
-  return recorded?.replicas ?? sum(groups.map(({ pods }) => pods.filter((pod) => !pod.recorded.terminating).length));
+/** If the workload was not seen, an evicted pod of a lost node counts until it is replaced. */
+export function replicasOf({ recorded, groups, controller }: Workload): number {
+  if (recorded?.replicas !== undefined) return recorded.replicas;
+  const pods = groups.flatMap((group) => group.pods).filter((pod) => !pod.recorded.terminating || isStranded(pod));
+  const staying = pods.filter((pod) => !pod.recorded.terminating);
+  return (controller === 'replicas' && staying.length) || pods.length;
+}
+
+/** No kubelet reports for its node, so nothing confirms the end of the pod. */
+export function isStranded({ node }: Pod): boolean {
+  return node?.ready === false && node.recorded.reason === undefined;
 }
 
 export function servingPods(groups: readonly Group[]): Pod[] {
@@ -291,6 +302,11 @@ const groupsByNamespace = memo(({ groups }: Cluster) => {
 /** Without a namespace, it searches all namespaces. */
 export function selectGroups(cluster: Cluster, namespace: string | undefined, by: readonly Requirement[]): Group[] {
   return (namespace === undefined ? everyGroup(cluster) : groupsByNamespace(cluster).get(namespace))?.select(by) ?? [];
+}
+
+export function selectedBy(cluster: Cluster, { namespace, selector, type }: RecordedService): Group[] {
+  const requirements = type === 'ExternalName' ? [] : requirementsOf({ matchLabels: selector ?? {} });
+  return requirements.length === 0 ? [] : selectGroups(cluster, namespace, requirements);
 }
 
 export function namespaceLabels({ namespaces }: Cluster, name: string): Labels {

@@ -3,7 +3,7 @@
 import { isDns } from './clients.ts';
 import { type Cluster, type Group, isSeen, type Subject } from './cluster.ts';
 import { API } from './control-plane.ts';
-import { type Effect, type Forecast, type Remedy, staysDown, unknown } from './effects.ts';
+import { type Effect, type Forecast, type Remedy, staysDown, unknown, unseen } from './effects.ts';
 import { type Result, unseenPods } from './loss.ts';
 import { nameOf } from './remedies.ts';
 import { describe } from './subjects.ts';
@@ -71,13 +71,8 @@ export function simulateColdStart(cluster: Cluster): Result {
     const forecast = subject.serving > 0 && !subject.isDetail ? forecastOf(subject) : undefined;
     return forecast ? [{ ...describe(cluster, subject), ...forecast }] : [];
   });
-  if (!isSeen(cluster.recording, 'webhooks') || !isSeen(cluster.recording, 'services')) {
-    const forecast = unknown(
-      'not-seen',
-      'the webhooks or their Services were not seen, and one may reject its own pods',
-    );
-    effects.push({ subject: { kind: 'Cluster', name: 'Pods' }, ...forecast });
-  }
+  if (!isSeen(cluster.recording, 'webhooks') || !isSeen(cluster.recording, 'services'))
+    effects.push(unseen('the webhooks or their Services were not seen, and one may reject its own pods'));
   const { recordedAt, evidence } = cluster.recording;
   const expired = evidence?.certificates?.find(
     ({ notAfter, source }) => source !== 'kubeconfig' && Date.parse(notAfter) < Date.parse(recordedAt),

@@ -2,7 +2,7 @@
 import type { ObjectName, Outcome } from '../findings.ts';
 import { type Client, clientsOf, roleOf } from './clients.ts';
 import { type Cluster, keyOf, memo, type Node } from './cluster.ts';
-import { type Effect, type Forecast, type Remedy, staysDown, unknown } from './effects.ts';
+import { type Effect, type Forecast, PODS, type Remedy, staysDown, unknown } from './effects.ts';
 import { hostsIn, type Instance, isLoopback, layoutOf, nodeAt } from './layout.ts';
 import { append } from './maps.ts';
 
@@ -130,12 +130,16 @@ export function controlPlaneAfter(cluster: Cluster, lost: Lost): ControlPlaneSta
     return { api: api.outcome, effects: [{ subject: API, role: 'api', ...api }], noReplacement, staleEndpoints: true };
   }
   const clients = cutOff(cluster, lost);
-  const effects = [...(api ? [{ subject: API, role: 'api' as const, ...api }] : []), ...clients.map(clientEffect)];
+  // Nothing links a control plane that was not seen to these nodes.
+  const effects = [
+    ...(api && api.cause !== 'not-seen' ? [{ subject: API, role: 'api' as const, ...api }] : []),
+    ...clients.map(clientEffect),
+  ];
   const staleEndpoints = clients.some(({ kind }) => kind === 'kube-proxy');
   const state = { api: api?.outcome ?? 'keeps-serving', effects, staleEndpoints };
   const controllers = controllerOutage(cluster, lost);
   if (controllers !== undefined) {
-    effects.push({ subject: { kind: 'Cluster', name: 'Pods' }, role: 'api', ...controllers });
+    effects.push({ subject: PODS, role: 'api', ...controllers });
     return { ...state, noReplacement: controllers };
   }
   for (const [kind, forecast] of WITHOUT_CLIENT) {

@@ -1,16 +1,27 @@
 // What is down already, and therefore appears in no scenario.
 import type { ObjectName } from '../findings.ts';
-import { type Cluster, isSeen, itemsOf, keyOf, memo, type Subject, servingPods, workloadsOf } from './cluster.ts';
+import {
+  type Cluster,
+  isSeen,
+  itemsOf,
+  keyOf,
+  memo,
+  type Node,
+  replicasOf,
+  type Subject,
+  servingPods,
+  WORKLOAD_KINDS,
+  workloadsOf,
+} from './cluster.ts';
 import type { Remedy, RiskDraft } from './effects.ts';
 import { type Entry, entriesOf } from './entries.ts';
 import { neededBy } from './patterns.ts';
-import { nameOf, repair } from './remedies.ts';
+import { nameOf, recover, repair } from './remedies.ts';
 
 /** Completes "It …". */
 export function whyDown({ name, set, serving, groups, needsPrimary, isDetail }: Subject): string | undefined {
   const shouldRun = groups.some(
-    ({ workload, pods }) =>
-      workload.controller !== 'job' && pods.some(({ recorded }) => !recorded.terminating && !recorded.noStatus),
+    ({ workload, spec }) => workload.controller !== 'job' && !spec.noStatus && replicasOf(workload) > 0,
   );
   if (isDetail || !shouldRun) return undefined;
   if (serving === 0) return name.kind === 'Pod' ? 'is not ready' : 'has no ready pod';
@@ -50,19 +61,16 @@ function down(subject: ObjectName, message: string, accepted?: string, ...remedi
 function withoutPods(cluster: Cluster): RiskDraft[] {
   const { recording, namespaces } = cluster;
   const running = new Set(workloadsOf(cluster).map(({ name }) => `${name.kind} ${keyOf(name)}`));
-  return (
-    [
-      ['Deployment', 'deployments'],
-      ['StatefulSet', 'statefulSets'],
-    ] as const
-  ).flatMap(([kind, list]) =>
-    itemsOf(recording, list).flatMap(({ namespace, name, replicas, ready, accepted }) => {
+  return (['Deployment', 'StatefulSet'] as const).flatMap((kind) =>
+    itemsOf(recording, WORKLOAD_KINDS[kind]).flatMap(({ namespace, name, replicas, ready, accepted }) => {
       const id = `${kind} ${namespace}/${name}`;
       if (!replicas || ready !== 0 || running.has(id)) return [];
       return down({ kind, namespace, name }, `${id} has no ready pod`, accepted ?? namespaces.get(namespace)?.accepted);
     }),
   );
 }
+
+const notReady = ({ name, recorded: { reason } }: Node) => `node ${name} is not ready${reason ? `: ${reason}` : ''}`;
 
 export function downNow(cluster: Cluster): RiskDraft[] {
   const nodes = [...cluster.nodes.values()].filter(({ ready }) => !ready);
@@ -75,11 +83,11 @@ export function downNow(cluster: Cluster): RiskDraft[] {
     }),
     ...cluster.subjects.flatMap((subject) => {
       const [why, { name, accepted, groups }] = [whyDown(subject), subject];
-      return why && groups[0] ? down(name, `${nameOf(subject)} ${why}`, accepted, repair(groups[0].workload)) : [];
+      return why ? down(name, `${nameOf(subject)} ${why}`, accepted, ...repair(groups)) : [];
     }),
     ...withoutPods(cluster),
-    ...nodes.map(({ name, recorded: { reason } }) => ({
-      ...down({ kind: 'Node', name }, `node ${name} is not ready${reason ? `: ${reason}` : ''}`),
+    ...nodes.map((node) => ({
+      ...down({ kind: 'Node', name: node.name }, notReady(node), undefined, recover(node)),
       code: 'node-not-ready',
     })),
   ];

@@ -2,7 +2,7 @@
 
 import { type Budget, budgetsOf, refuses } from './budgets.ts';
 import { type Cluster, type Group, isSeen, keyOf, type Node, type Pod, type Subject, staysOnNode } from './cluster.ts';
-import { type Effect, type Forecast, unknown } from './effects.ts';
+import { type Effect, type Forecast, unknown, unseen } from './effects.ts';
 import { Forecasts } from './forecasts.ts';
 import { type Result, unseenPods } from './loss.ts';
 import { append, sum } from './maps.ts';
@@ -24,12 +24,8 @@ function blocks({ workload }: Group, forecast: Omit<Forecast, 'outcome'>, accept
 function refusal(pod: Pod): Effect | undefined {
   const { group } = pod;
   const { workload } = group;
-  if (workload.controller === 'none')
-    return blocks(group, {
-      cause: 'bare-pod',
-      why: 'no controller replaces it, so only a forced drain evicts it',
-      remedies: replicate(group),
-    });
+  const bare = { cause: 'bare-pod', why: 'no controller replaces it, so only a forced drain evicts it' };
+  if (workload.controller === 'none') return blocks(group, { ...bare, remedies: replicate(group) });
   const budgets = isReleasedByOperator(group) ? [] : budgetsOf(group);
   const [budget] = budgets;
   if (budgets.length > 1) {
@@ -52,7 +48,7 @@ function refusal(pod: Pod): Effect | undefined {
   const secondReplica = expected < 2 ? replicate(group).filter(({ edit }) => edit) : [];
   const remedies =
     unready && desired < expected
-      ? [repair(unready.workload)]
+      ? repair([unready])
       : [
           ...(recorded.minAvailable === 1 && secondReplica.length > 0 ? [] : [allowOneEviction(recorded, group)]),
           ...secondReplica,
@@ -113,20 +109,13 @@ export function simulateDrain(cluster: Cluster, node: Node): Result {
     { cluster, kind: 'drain', nodes: new Set([node]), evicted: new Set(stopped) },
     { stopped, keptByBudget },
   );
-  const unseen = stopped.some(({ recorded }) => !isSeen(cluster.recording, 'budgets', recorded.namespace))
-    ? [
-        {
-          subject: { kind: 'Cluster', name: 'Pods' },
-          ...unknown('not-seen', 'the PodDisruptionBudgets were not seen, and one may block the drain'),
-        },
-      ]
-    : [];
+  const isBlind = stopped.some(({ recorded }) => !isSeen(cluster.recording, 'budgets', recorded.namespace));
   const effects = [
     ...refusals.values(),
     ...[...budgeted].flatMap(([budget, pods]) => stall(budget, pods, forecasts) ?? []),
     ...judged(subjectEffects(cluster, forecasts)),
     ...clusterEffects(forecasts),
-    ...unseen,
+    ...(isBlind ? [unseen('the PodDisruptionBudgets were not seen, and one may block the drain')] : []),
     ...unseenPods(cluster),
   ];
   // Static pods stay, so a drain does not touch the control plane.

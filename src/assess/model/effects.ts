@@ -1,5 +1,13 @@
 // The model's internal result types. They refer to fixes as objects; the findings refer to them by ID.
-import { type Application, type Fix, type Impact, OUTCOMES, type Outcome, type Risk } from '../findings.ts';
+import {
+  type Application,
+  type Fix,
+  type Impact,
+  type ObjectName,
+  OUTCOMES,
+  type Outcome,
+  type Risk,
+} from '../findings.ts';
 import type { RecordedBudget, RecordedPod, RecordedWebhook } from '../recording.ts';
 import type { Workload } from './cluster.ts';
 
@@ -48,8 +56,18 @@ export function unknown(cause: string, why: string, ...remedies: readonly Remedy
   return { outcome: 'unknown', cause, why, remedies };
 }
 
+export const PODS: ObjectName = { kind: 'Cluster', name: 'Pods' };
+
+export function unseen(why: string): Effect {
+  return { subject: PODS, ...unknown('not-seen', why) };
+}
+
 export function isOutage({ outcome, stops }: Pick<Impact, 'outcome' | 'stops'>): boolean {
   return outcome === 'returns' || outcome === 'stays-down' || stops === true;
+}
+
+export function idsOf(all: readonly { readonly remedies: readonly Remedy[] }[]): string[] {
+  return [...new Set(all.flatMap(({ remedies }) => remedies.map(({ id }) => id)))];
 }
 
 export function isReached({ kind }: Application): boolean {

@@ -81,22 +81,14 @@ export function servesHostPort({ spec: { hostPorts, hostNetwork, ports, electsLe
   return !!(hostPorts || hostNetwork) && !electsLeader && (ports?.some(isForClients) ?? !!hostPorts);
 }
 
+export function emptyEntry(name: string, kind: Entry['kind']): Entry {
+  return { name, kind, routes: [], backends: new Set(), fronts: new Set(), missing: new Set() };
+}
+
 export const entriesOf = memo((cluster: Cluster): Entry[] => {
   const { recording, services } = cluster;
   const entries = new Map<string, Entry>();
-  const entry = (name: string, kind: Entry['kind']) =>
-    cached(
-      entries,
-      `${kind} ${name}`,
-      (): Entry => ({
-        name,
-        kind,
-        routes: [],
-        backends: new Set(),
-        fronts: new Set(),
-        missing: new Set(),
-      }),
-    );
+  const entry = (name: string, kind: Entry['kind']) => cached(entries, `${kind} ${name}`, () => emptyEntry(name, kind));
   for (const route of [...itemsOf(recording, 'ingresses'), ...itemsOf(recording, 'routes')]) {
     const { kind, namespace, name, hosts, backends, backendsByHost = {} } = route;
     // A route whose parent is a Service belongs to a mesh.

@@ -8,7 +8,7 @@ import { type Cluster, isSeen, keyOf } from './cluster.ts';
 import { simulateColdStart } from './cold-start.ts';
 import type { Lost } from './control-plane.ts';
 import { simulateDrain } from './drain.ts';
-import { type Effect, isOutage, severity, worst } from './effects.ts';
+import { type Effect, idsOf, isOutage, severity, worst } from './effects.ts';
 import { type Result, simulateLoss } from './loss.ts';
 import { byRank, cached, compareText } from './maps.ts';
 import { neededByNamespaces } from './needs.ts';
@@ -110,9 +110,7 @@ export function scenarioOf(cluster: Cluster, result: Simulated): Scenario {
     kind === 'combination'
       ? [...lostIn(cluster, loss).nodes].map(({ name }) => name)
       : [...(loss.nodes ?? loss.zones ?? [])];
-  const impacts = effects.map(
-    ({ remedies, ...impact }): Impact => ({ ...impact, fixes: [...new Set(remedies.map(({ id }) => id))] }),
-  );
+  const impacts = effects.map(({ remedies, ...impact }): Impact => ({ ...impact, fixes: idsOf([{ remedies }]) }));
   const outcome = worst(counted(result).map((effect) => effect.outcome));
   return {
     kind,

@@ -3,7 +3,7 @@ import type { Application, Fix, Options } from '../findings.ts';
 import type { Kind, Kinds, RecordedPod, Recording } from '../recording.ts';
 import { buildModel } from './build.ts';
 import { type Cluster, type Group, itemsOf, keyOf, type Node, replicasOf, type Workload } from './cluster.ts';
-import { type Edit, type Effect, isOutage, isReached, type Remedy, type RiskDraft, stops } from './effects.ts';
+import { type Edit, type Effect, idsOf, isOutage, isReached, type Remedy, type RiskDraft, stops } from './effects.ts';
 import { counted, type Simulated, type Simulation, simulate } from './failures.ts';
 import { add, cached, compareText } from './maps.ts';
 import { domainOf, fits, freeResources, NO_PREEMPTION, plainShape, poolOf } from './pools.ts';
@@ -27,21 +27,19 @@ function screenOrder(
   risks: readonly RiskDraft[],
 ): string[] {
   const rows = applications.filter(({ accepted }) => accepted === undefined);
-  const outages = rows.filter((one) => isReached(one) && (one.down || stops(one)));
+  const outages = rows.filter((one) => isReached(one) && !one.minor && (one.down || stops(one)));
   const [first = [], ...next] = outages.map(({ down, weakest, fixes }) => (down ? fixes : (weakest?.fixes ?? [])));
-  const urgent = risks.flatMap(({ severity, code, remedies }) =>
-    severity === 'critical' && code !== 'already-down' ? remedies : [],
-  );
+  const urgent = risks.filter(({ severity, code }) => severity === 'critical' && code !== 'already-down');
   const coldStart = results.flatMap((one) => (one.kind === 'cold-start' ? counted(one).filter(isOutage) : []));
-  const deadlocks = { fixes: coldStart.flatMap(({ remedies }) => remedies.map(({ id }) => id)) };
+  const down = risks.filter(({ code, subject }) => code === 'already-down' && subject?.kind === 'Service');
   const rest = [
     outages,
     rows.filter((one) => one.kind === 'cluster' && stops(one)),
-    deadlocks,
-    rows.filter(isReached),
+    { fixes: idsOf([...down, ...coldStart]) },
+    rows.filter((one) => isReached(one) && !one.minor),
     rows,
   ];
-  return [...new Set([first, urgent.map(({ id }) => id), ...next, ...rest.flat().map(({ fixes }) => fixes)].flat())];
+  return [...new Set([first, idsOf(urgent), ...next, ...rest.flat().map(({ fixes }) => fixes)].flat())];
 }
 
 function rank(results: readonly Simulated[], risks: readonly RiskDraft[], order: readonly string[]): Ranked[] {

@@ -1,6 +1,6 @@
 // The model: pure functions from a recorded cluster to what its failures do. See docs/concepts/assessment.md.
 
-import type { Findings, Loss, Options, Prediction, Scenario } from '../findings.ts';
+import type { Findings, Loss, Options, Prediction } from '../findings.ts';
 import type { Recording } from '../recording.ts';
 import { applicationsOf, patternsOf, poolLosses } from './applications.ts';
 import { buildModel } from './build.ts';
@@ -42,7 +42,9 @@ function findingsOf(cluster: Cluster, simulations: readonly Simulation[], option
     risks.some(({ severity, accepted }) => severity === 'critical' && accepted === undefined);
   const { distribution, location, instances, nodes } = layoutOf(cluster);
   const applications = applicationsOf(cluster, results, options);
-  const names = (list: readonly { name: string }[]) => list.map((one) => one.name);
+  const [apiServers = [], etcdMembers = []] = [instances['kube-apiserver'], instances.etcd].map((all) =>
+    all.map((one) => one.name),
+  );
   return {
     version: 1,
     revision,
@@ -51,12 +53,7 @@ function findingsOf(cluster: Cluster, simulations: readonly Simulation[], option
     verdict: isAtRisk ? 'at-risk' : all.unknown + unknowns.length > 0 ? 'unknown' : 'survives',
     losses: ofKind('node', 'zone', 'combination'),
     drains: ofKind('drain'),
-    controlPlane: {
-      distribution,
-      location,
-      apiServers: names(instances['kube-apiserver']),
-      etcdMembers: names(instances.etcd),
-    },
+    controlPlane: { distribution, location, apiServers, etcdMembers },
     timings: timingsOf(cluster),
     nodes: [...cluster.nodes.values()].map((node) => ({
       name: node.name,
@@ -85,14 +82,6 @@ export function assess(recording: Recording, options: Options = {}): Findings {
 /** The findings have one scenario. Throws USAGE for an unknown node or zone. */
 export function assessLoss(recording: Recording, loss: Loss, options: Options = {}): Findings {
   return findingsOf(buildModel(recording), [{ kind: 'combination', loss }], options);
-}
-
-/** One scenario for each node, in their order. Each node is drained alone. Throws USAGE for an unknown node. */
-export function assessDrains(recording: Recording, nodes: readonly string[], options: Options = {}): Scenario[] {
-  const cluster = buildModel(recording);
-  return nodes.map((name) =>
-    scenarioOf(cluster, simulate(cluster, { kind: 'drain', loss: { nodes: [name] } }, options)),
-  );
 }
 
 /** For a power cut that lasts. `service` is `namespace/name`. Throws USAGE for an unknown node, zone or Service. */

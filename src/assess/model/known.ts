@@ -48,7 +48,7 @@ export const KNOWN: readonly Known[] = [
   },
   {
     image:
-      /(^|\/)(prometheus(-adapter)?|alertmanager|pushgateway|thanos|grafana|loki|mimir|tempo|kube-state-metrics|metrics-server|victoria-metrics|vm(agent|alert)|hubble-(relay|ui)|opentelemetry-collector.*|kibana|cluster-agent|[\w-]+[-_]exporter)(-amd64|-arm64)?$|^jaegertracing\//,
+      /(^|\/)(prometheus(-adapter)?|alertmanager|pushgateway|thanos|grafana(\/agent)?|alloy|loki|mimir|tempo|kube-state-metrics|metrics-server|victoria-metrics|vm(agent|alert)|hubble-(relay|ui)|opentelemetry-collector.*|kibana|cluster-agent|[\w-]+[-_]exporter)(-amd64|-arm64)?$|^jaegertracing\//,
     pattern: 'monitoring',
   },
   { image: /(^|\/)(memcached|varnish)$/, pattern: 'independent' },
@@ -63,12 +63,15 @@ export const KNOWN: readonly Known[] = [
 export const VOTING_PORTS: ReadonlySet<number> = new Set([2380, 2888, 3888, 4567, 8201, 8300, 26257, 26379]);
 export const VOTING_PORT_NAME = /raft|quorum|election|sentinel|galera/;
 
-/** Ports of databases and brokers, and images of other software that keeps state or must run once. */
+/** Ports of databases and brokers. */
 export const DATA_PORTS: ReadonlySet<number> = new Set([
   1433, 1883, 2379, 3306, 5432, 5672, 6379, 9042, 9092, 9200, 11211, 27017,
 ]);
-export const DATA_IMAGE =
-  /(^|[/-])(postgres(ql)?|postgis|timescaledb|mysql|mariadb|mssql|redis|valkey|memcached|influxdb|clickhouse|couchdb|neo4j|mosquitto|dex|keycloak|grafana|prometheus|jenkins|gitea|nextcloud|wordpress|home-assistant)($|[/-])|(^|[/-])registry[^/]*$/;
+/** Both match an image without its publisher. The second keeps state or must run once, and may use a database. */
+export const DATABASE_IMAGE =
+  /(^|-)(postgres(ql)?|postgis|timescaledb|mysql|mariadb|mssql|redis|valkey|influxdb|clickhouse|couchdb|neo4j|mosquitto|prometheus|jenkins)($|-)/;
+export const STATE_IMAGE =
+  /(^|-)((memcached|dex|keycloak|vault|openbao|grafana|loki|mimir|tempo|alertmanager|gitea|nextcloud|wordpress|home-assistant)($|-)|registry)/;
 
 /** Software that works with a database, and has its name or its port. */
 export const DATA_TOOL =

@@ -2,7 +2,17 @@
 import { isIP } from 'node:net';
 import type { ControlPlane } from '../findings.ts';
 import type { RecordedConfigMap } from '../recording.ts';
-import { type Cluster, isSeen, itemsOf, keyOf, memo, type Node, type Pod, selectGroups } from './cluster.ts';
+import {
+  type Cluster,
+  type Group,
+  isSeen,
+  itemsOf,
+  keyOf,
+  memo,
+  type Node,
+  type Pod,
+  selectGroups,
+} from './cluster.ts';
 import { append } from './maps.ts';
 import { labelOf } from './selectors.ts';
 
@@ -113,20 +123,11 @@ function distributionOf(cluster: Cluster, hasApiPods: boolean): Layout['distribu
     if (isLabelled || /-(eks|eksbuild|gke)[-.]/.test(`${versions} ${system.map(({ images }) => images)}`))
       return 'managed';
   }
-  if (
-    cluster.groups.some(
-      ({ spec }) =>
-        labelOf(spec.labels, 'k8s-app') === 'kube-nginx' || labelOf(spec.labels, 'k8s-app') === 'kube-haproxy',
-    )
-  )
-    return 'kubespray';
-  if (
-    hasApiPods &&
-    nodes.some((node) =>
-      ['control-plane', 'master', 'etcd'].every((role) => labelOf(node.labels, ROLE + role) === 'true'),
-    )
-  )
-    return 'quorate';
+  const isBalancer = ({ spec }: Group) => /^kube-(nginx|haproxy)$/.test(labelOf(spec.labels, 'k8s-app') ?? '');
+  if (cluster.groups.some(isBalancer)) return 'kubespray';
+  const hasOurRoles = ({ labels }: Node) =>
+    ['control-plane', 'master', 'etcd'].every((role) => labelOf(labels, ROLE + role) === 'true');
+  if (hasApiPods && nodes.some(hasOurRoles)) return 'quorate';
   const isKubeadm = configMap(cluster, KUBEADM_CONFIG) !== undefined;
   return isKubeadm || staticPods(cluster).some(({ recorded }) => labelOf(recorded.labels, 'tier') === 'control-plane')
     ? 'kubeadm'

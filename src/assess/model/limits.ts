@@ -43,14 +43,8 @@ function unseenKinds({ recording }: Cluster): Unknown[] {
     const failed = listed?.seen === false && listed.why === 'failed' && listed.detail ? ` (${listed.detail})` : '';
     const what = listed?.seen ? `were seen only in ${listed.namespaces?.join(', ')}` : `were not seen${failed}`;
     const permission = listed?.seen === false && listed.why === 'forbidden' ? listed.detail : undefined;
-    return [
-      {
-        code: 'not-seen',
-        kind,
-        message: `${name} ${what}. Not known: ${consequence}`,
-        ...(permission && { permission }),
-      },
-    ];
+    const message = `${name} ${what}. Not known: ${consequence}`;
+    return [{ code: 'not-seen', kind, message, ...(permission && { permission }) }];
   });
 }
 
@@ -59,50 +53,32 @@ function unseenControlPlane(cluster: Cluster): Unknown[] {
   if (distribution === 'managed') return [];
   const { evidence } = cluster.recording;
   const backup = backupEvidence(cluster);
-  const all: [unknown, string, string][] = [
-    [
-      location !== 'nodes',
-      'control-plane',
-      'No node runs the control plane, or none was seen. Not known: whether it survives the loss of one of its machines',
-    ],
-    [
-      location === 'nodes' && datastore === 'unknown',
-      'etcd',
-      'The etcd members were not seen. Not known: whether the quorum survives',
-    ],
-    [
-      datastore === 'external',
-      'etcd',
-      'The datastore is outside the cluster. Not known: whether it survives a failure',
-    ],
-    [
-      instances.etcd.some(({ node, zone }) => !node && !zone),
-      'etcd',
-      'Some etcd members are not nodes. Not known: their health and zones',
-    ],
-    [
-      !instances['kube-controller-manager'].some(({ flags }) => flags),
-      'flags',
-      "The control plane's flags were not seen. Not known: whether they differ",
-    ],
-    [
-      !evidence?.certificates?.some(({ source }) => source === 'machine'),
+  const found: Unknown[] = [];
+  const note = (code: string, fact: string, open: string) =>
+    found.push({ code, message: `${fact && `${fact}. `}Not known: ${open}` });
+  const survival = 'whether it survives the loss of one of its machines';
+  if (location !== 'nodes') note('control-plane', 'No node runs the control plane, or none was seen', survival);
+  // Of a control plane that was not seen at all, one line says enough.
+  if (location === 'unknown') return found;
+  if (location === 'nodes' && datastore === 'unknown')
+    note('etcd', 'The etcd members were not seen', 'whether the quorum survives');
+  if (datastore === 'external') note('etcd', 'The datastore is outside the cluster', 'whether it survives a failure');
+  if (instances.etcd.some(({ node, zone }) => !node && !zone))
+    note('etcd', 'Some etcd members are not nodes', 'their health and zones');
+  if (!instances['kube-controller-manager'].some(({ flags }) => flags))
+    note('flags', "The control plane's flags were not seen", 'whether they differ');
+  if (!evidence?.certificates?.some(({ source }) => source === 'machine'))
+    note(
       'certificates',
-      'The certificate files were not seen. Not known: the expiry of certificates that no API server presents',
-    ],
-    [
-      backup === 'default',
-      'backup',
-      `${distribution} saves snapshots of etcd by default. Not known: whether they succeed and leave the machine`,
-    ],
-    [backup === 'unseen', 'backup', 'Not known: whether the datastore is backed up'],
-    [
-      backup === 'tool',
-      'backup',
-      'A backup tool runs in the cluster. Not known: what it saves, and when it last succeeded',
-    ],
-  ];
-  return all.filter(([applies]) => applies).map(([, code, message]) => ({ code, message }));
+      'The certificate files were not seen',
+      'the expiry of certificates that no API server presents',
+    );
+  if (backup === 'default')
+    note('backup', `${distribution} saves snapshots of etcd by default`, 'whether they succeed and leave the machine');
+  if (backup === 'unseen') note('backup', '', 'whether the datastore is backed up');
+  if (backup === 'tool')
+    note('backup', 'A backup tool runs in the cluster', 'what it saves, and when it last succeeded');
+  return found;
 }
 
 function unseenEndpoint(cluster: Cluster): Unknown[] {
@@ -150,12 +126,8 @@ function unseenPods(cluster: Cluster, isShown: (name: ObjectName) => boolean): U
 }
 
 export function unknownsOf(cluster: Cluster, isShown = (_: ObjectName) => true): Unknown[] {
-  const damaged = (cluster.recording.damaged ?? []).map((file) => ({
-    code: 'damaged',
-    message: `Cannot read ${file}`,
-  }));
   return [
-    ...damaged,
+    ...(cluster.recording.damaged ?? []).map((file) => ({ code: 'damaged', message: `Cannot read ${file}` })),
     ...unseenKinds(cluster),
     ...unseenPods(cluster, isShown),
     ...unseenFronts(cluster, isShown),
@@ -164,22 +136,28 @@ export function unknownsOf(cluster: Cluster, isShown = (_: ObjectName) => true):
   ];
 }
 
-const ALWAYS: readonly (readonly [string, string])[] = [
-  [
-    'applications',
+/** By their codes. `managed` applies only to such a cluster. */
+const ALWAYS = {
+  managed: 'The control plane, which the provider runs',
+  applications:
     'What applications name only in ConfigMaps, Secrets or code, how long a failover takes, and the load on the remaining pods',
-  ],
-  ['partial-failures', 'Network partitions, slow machines, and load balancers, storage and DNS outside the cluster'],
-  ['images', 'Image pulls from outside the cluster: times assume that a replacement gets its image at once'],
-  [
-    'admission',
+  'partial-failures': 'Network partitions, slow machines, and load balancers, storage and DNS outside the cluster',
+  images: 'Image pulls from outside the cluster: times assume that a replacement gets its image at once',
+  admission:
     'ResourceQuotas, admission policies, webhooks for other objects than pods and Leases, limits of attached volumes, and scheduler profiles',
-  ],
-  [
-    'node-replacement',
+  'node-replacement':
     'How long a new node takes, and the limits of autoscalers. A lost node outside a pool stays off and registered',
-  ],
-];
+};
+const SOMETIMES = {
+  controllers: 'How custom controllers replace their pods',
+  jobs: 'Work that Jobs lose',
+  schedulers: 'Other schedulers',
+  'pod-features': 'Resource claims, scheduling gates, pod groups, ephemeral volumes and inline disks',
+  'manual-endpoints': 'Services without a selector',
+  'traffic-policy': "The traffic policy Local: a load balancer's health checks take time to leave a drained node",
+  'not-ready-addresses': 'publishNotReadyAddresses: such a Service keeps sending connections to pods on a lost node',
+  webhooks: 'Match conditions of webhooks, and webhooks that are called by URL',
+};
 const MAX_EXAMPLES = 10;
 
 export function notModelledOf(cluster: Cluster, isShown: (name: ObjectName) => boolean): NotModelled[] {
@@ -188,52 +166,25 @@ export function notModelledOf(cluster: Cluster, isShown: (name: ObjectName) => b
   const services = (test: (service: NonNullable<Subject['service']>) => unknown) =>
     [...cluster.services.values()].filter(({ service }) => service && test(service)).map(({ name }) => name);
   const webhooks = podWebhooks(cluster).filter(({ webhook }) => !webhook.service || webhook.hasMatchConditions);
-  const found: [string, string, ObjectName[]][] = [
-    [
-      'controllers',
-      'How custom controllers replace their pods',
-      workloads(({ workload }) => workload.controller === 'other'),
-    ],
-    ['jobs', 'Work that Jobs lose', workloads(({ workload }) => workload.controller === 'job')],
-    ['schedulers', 'Other schedulers', workloads(({ spec }) => spec.schedulerName)],
-    [
-      'pod-features',
-      'Resource claims, scheduling gates, pod groups, ephemeral volumes and inline disks',
-      workloads(({ spec }) => spec.uses?.length),
-    ],
-    [
-      'manual-endpoints',
-      'Services without a selector',
-      services(
-        (one) =>
-          !Object.keys(one.selector ?? {}).length && one.type !== 'ExternalName' && keyOf(one) !== 'default/kubernetes',
-      ),
-    ],
-    [
-      'traffic-policy',
-      "The traffic policy Local: a load balancer's health checks take time to leave a drained node",
-      services((one) => [one.internalTrafficPolicy, one.externalTrafficPolicy].includes('Local')),
-    ],
-    [
-      'not-ready-addresses',
-      'publishNotReadyAddresses: such a Service keeps sending connections to pods on a lost node',
-      services((one) => one.publishNotReadyAddresses),
-    ],
-    [
-      'webhooks',
-      'Match conditions of webhooks, and webhooks that are called by URL',
-      webhooks.map(({ webhook }) => ({ kind: webhook.kind, name: webhook.configuration })),
-    ],
-  ];
-  const managed =
-    layoutOf(cluster).distribution === 'managed'
-      ? [['managed', 'The control plane, which the provider runs'] as const]
-      : [];
+  const found: Record<keyof typeof SOMETIMES, ObjectName[]> = {
+    controllers: workloads(({ workload }) => workload.controller === 'other'),
+    jobs: workloads(({ workload }) => workload.controller === 'job'),
+    schedulers: workloads(({ spec }) => spec.schedulerName),
+    'pod-features': workloads(({ spec }) => spec.uses?.length),
+    'manual-endpoints': services(
+      (one) =>
+        !Object.keys(one.selector ?? {}).length && one.type !== 'ExternalName' && keyOf(one) !== 'default/kubernetes',
+    ),
+    'traffic-policy': services((one) => [one.internalTrafficPolicy, one.externalTrafficPolicy].includes('Local')),
+    'not-ready-addresses': services((one) => one.publishNotReadyAddresses),
+    webhooks: webhooks.map(({ webhook }) => ({ kind: webhook.kind, name: webhook.configuration })),
+  };
+  const always = Object.entries(ALWAYS).slice(layoutOf(cluster).distribution === 'managed' ? 0 : 1);
   return [
-    ...found.flatMap(([code, message, names]) => {
-      const examples = [...new Set(names)].filter(isShown).slice(0, MAX_EXAMPLES);
+    ...Object.entries(SOMETIMES).flatMap(([code, message]) => {
+      const examples = [...new Set(found[code as keyof typeof found])].filter(isShown).slice(0, MAX_EXAMPLES);
       return examples.length === 0 ? [] : [{ code, message, examples }];
     }),
-    ...[...managed, ...ALWAYS].map(([code, message]) => ({ code, message, examples: [] })),
+    ...always.map(([code, message]) => ({ code, message, examples: [] })),
   ];
 }

@@ -3,7 +3,7 @@
 import type { Outcome } from '../findings.ts';
 import { type Cluster, isSeen, memo, type Subject } from './cluster.ts';
 import { controlPlaneAfter, type Lost } from './control-plane.ts';
-import { type Effect, staysDown, unknown } from './effects.ts';
+import { type Effect, staysDown, unseen } from './effects.ts';
 import { Forecasts } from './forecasts.ts';
 import { isPerNode } from './patterns.ts';
 import { ADD_NODES } from './remedies.ts';
@@ -24,8 +24,7 @@ export interface LossResult extends Result {
 const readyNodes = memo(({ nodes }: Cluster) => [...nodes.values()].filter(({ ready }) => ready).length);
 
 export function unseenPods({ recording }: Cluster): Effect[] {
-  if (recording.objects.pods?.seen) return [];
-  return [{ subject: { kind: 'Cluster', name: 'Pods' }, ...unknown('not-seen', 'the pods were not seen') }];
+  return recording.objects.pods?.seen ? [] : [unseen('the pods were not seen')];
 }
 
 export function simulateLoss(cluster: Cluster, lost: Lost): LossResult {

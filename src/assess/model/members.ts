@@ -56,11 +56,7 @@ function failover({ operator }: MemberSet, forecasts: Forecasts): Verdict {
   if (noReplacement?.cause === 'api-down')
     return staysDown('api-down', 'no standby becomes the primary while the API is down', ...noReplacement.remedies);
   if (operator[0] && servingPods(operator).length === 0)
-    return staysDown(
-      'failover',
-      'its operator is down, so no standby becomes the primary',
-      repair(operator[0].workload),
-    );
+    return staysDown('failover', 'its operator is down, so no standby becomes the primary', ...repair(operator));
   if (operator.length === 0 || disruption.kind === 'drain') return PROMOTED;
   const after = (wait?: Duration) => wait && { seconds: plus(wait, PROMOTION) };
   if (forecasts.spares(operator)) return { ...PROMOTED, ...after(detection(disruption.cluster, disruption.nodes)) };

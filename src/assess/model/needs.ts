@@ -4,7 +4,7 @@ import { resolverOf } from '../collect/hosts.ts';
 import type { Options } from '../findings.ts';
 import { isExposed, judgedFor, namedMembers, subjectOfSet } from './build.ts';
 import { isDns } from './clients.ts';
-import { type Cluster, type Group, itemsOf, keyOf, memo, type Node, type Subject } from './cluster.ts';
+import { type Cluster, type Group, isSeen, itemsOf, keyOf, memo, type Node, type Subject } from './cluster.ts';
 import { type Entry, entriesOf, servesHostPort } from './entries.ts';
 import { addressesOf, nodeAt } from './layout.ts';
 import { append, cached } from './maps.ts';
@@ -49,7 +49,7 @@ export const serversOf = memo((group: Group): Servers => {
   return { nodes, subjects: [...subjects, ...sets.flatMap((set) => subjectOfSet(set) ?? [])] };
 });
 
-const isMonitoring = ({ groups: [group] }: Subject): boolean =>
+export const isMonitoring = ({ groups: [group] }: Subject): boolean =>
   !!group && ownSign(group.workload)?.pattern === 'monitoring';
 
 const graphOf = memo((cluster: Cluster) => {
@@ -106,23 +106,30 @@ const webhookServices = memo(
 );
 const CONTROLLER_NAME = /(^|[-/])(operator|controllers?|provisioner|autoscaler|controller-manager)$/;
 
-/** Only the API server calls it, or nobody. */
-function hasNoClients({ service, groups }: Subject, cluster: Cluster): boolean {
-  if (service === undefined) return true;
-  const isForHooks = service.ports?.every(({ name = '' }) => /webhook|metric|health/.test(name));
+/** Only the API server calls it, or nobody. Where Services were not seen, its pods' ports stand in for them. */
+function hasNoClients({ service, groups, name }: Subject, cluster: Cluster): boolean {
+  if (!service && isSeen(cluster.recording, 'services', name.namespace)) return true;
+  const ports = service ? service.ports : groups.flatMap(({ spec }) => spec.ports ?? []);
+  const isForHooks = ports?.every((port) => /webhook|metric|health|prom/.test(port.name ?? '')) === true;
   const isOperator = groups.every(({ spec }) => /\w[-/]operator$/.test(mainImage(spec)));
-  return !isExposed(service) && (isOperator || webhookServices(cluster).has(keyOf(service)) || isForHooks === true);
+  if (!service) return isOperator || isForHooks || name.name.endsWith('-operator');
+  return !isExposed(service) && (isOperator || webhookServices(cluster).has(keyOf(service)) || isForHooks);
 }
 
 /** The general signs of a controller. */
-export function controllerSign({ spec, workload }: Group): string | undefined {
+function controllerSign({ spec, workload }: Group): string | undefined {
   if (spec.electsLeader) return 'it elects a leader';
   const names = [workload.name.name, mainImage(spec), labelOf(spec.labels, 'app.kubernetes.io/component') ?? ''];
   return names.some((name) => CONTROLLER_NAME.test(name)) ? 'it is named as a controller' : undefined;
 }
 
-/** Set if no client notices a pause of the subject. */
-export function pauseOf(cluster: Cluster, subject: Subject): Sign | undefined {
+/** Set if no client notices a pause of the subject. `unseen`: the kind of object that could show a client. */
+export function pauseOf(cluster: Cluster, subject: Subject): (Sign & { unseen?: string | undefined }) | undefined {
+  const unless = (kind: 'ingresses' | 'webhooks', sign: Sign) => {
+    const needed = subject.service ? kind : 'services';
+    const names = { ingresses: 'Ingresses', webhooks: 'webhooks', services: 'Services' };
+    return isSeen(cluster.recording, needed, subject.name.namespace) ? sign : { ...sign, unseen: names[needed] };
+  };
   const [group] = subject.groups;
   if (group === undefined) return undefined;
   const own = ownSign(group.workload);
@@ -131,14 +138,15 @@ export function pauseOf(cluster: Cluster, subject: Subject): Sign | undefined {
     return undefined;
   if (own?.pattern === 'controller') return own;
   // With several replicas, its owner wants it to survive.
-  if (own !== undefined) return own.pattern === 'monitoring' && subject.serving < 2 ? own : undefined;
+  if (own !== undefined)
+    return own.pattern === 'monitoring' && subject.serving < 2 ? unless('ingresses', own) : undefined;
   const isCalled = dependentsOf(cluster, subject).length > 0;
   if (isCalled || subject.set || group.spec.claims || servesHostPort(group) || !hasNoClients(subject, cluster))
     return undefined;
   if (subject.service && webhookServices(cluster).has(keyOf(subject.service)))
     return subject.serving < 2 ? { pattern: 'controller', sign: 'its webhook does not reject pods' } : undefined;
   const sign = controllerSign(group);
-  return sign === undefined ? undefined : { pattern: 'controller', sign: `${sign}, and no Service has clients for it` };
+  return sign ? unless('webhooks', { pattern: 'controller', sign: `${sign}, and no client was found` }) : undefined;
 }
 
 const selections = memo((_: Cluster) => new Map<string, ReadonlySet<unknown>>());

@@ -1,16 +1,18 @@
 // How the pods of a workload make it available. The table corrects general signs, and an annotation corrects both.
 import { quorum } from '../../cluster/quorum.ts';
 import type { Pattern } from '../findings.ts';
-import { AVAILABILITY_ANNOTATION, type Labels, type RecordedPod } from '../recording.ts';
+import { AVAILABILITY_ANNOTATION, type Labels, type RecordedPod, type RecordedService } from '../recording.ts';
 import { budgetsOf } from './budgets.ts';
 import {
   type Cluster,
   type Group,
   isMeantToStay,
+  itemsOf,
   keyOf,
   type MemberSet,
   memo,
   replicasOf,
+  selectedBy,
   selectGroups,
   servingPods,
   staysOnNode,
@@ -138,6 +140,30 @@ const withArbiter = memo(
     ),
 );
 
+/** Workloads of one pod and one image that name one another, or that a client lists, each with one of its fellows. */
+const ensembles = memo((cluster: Cluster) => {
+  const services = new Map(itemsOf(cluster.recording, 'services').map((one) => [keyOf(one), one]));
+  const [behind, leaders] = [new Map<string, Workload[]>(), new Map<Workload, Workload>()];
+  const single = (key: string) => {
+    const [group, other] = services.has(key) ? selectedBy(cluster, services.get(key) as RecordedService) : [];
+    return group && !other && replicasOf(group.workload) === 1 ? [group.workload] : [];
+  };
+  const named = (keys: readonly string[] = []) => keys.flatMap((key) => cached(behind, key, () => single(key)));
+  // One image can serve several roles, so the names may differ only in a number or a letter.
+  const kindOf = (one: Workload) =>
+    `${mainImage(specOf(one))} ${keyOf(one.name).replace(/\d+|-([a-z]|one|two|three)$/g, '')}`;
+  for (const { spec, workload } of cluster.groups) {
+    const peers = named(spec.calls).filter((one) => named(specOf(one).calls).includes(workload));
+    for (const list of [named(spec.callsAny), [workload, ...peers]])
+      for (const one of list) {
+        const first = list.find((other) => kindOf(other) === kindOf(one)) ?? one;
+        const leader = leaders.get(first) ?? leaders.get(one) ?? first;
+        if (first !== one) leaders.set(one, leader).set(first, leader);
+      }
+  }
+  return leaders;
+});
+
 /** Workloads with the same key form a set. Undefined for pods that are interchangeable. */
 function setKey(workload: Workload): unknown {
   const { recorded, groups, controller, name } = workload;
@@ -150,6 +176,8 @@ function setKey(workload: Workload): unknown {
   // An operator may give each member its own workload, and all of them one budget.
   const [budget] = recorded?.owner && recorded.replicas === 1 ? budgetsOf(groups[0] as Group) : [];
   if (budget !== undefined) return `${keyOf(budget.recorded)} ${recorded?.owner?.name}`;
+  const fellow = ensembles((groups[0] as Group).cluster).get(workload);
+  if (fellow !== undefined) return fellow;
   const isSet = hasIdentity(workload) || known?.pattern === 'primary-standby' || primaryLabel(groups) !== undefined;
   return isSet || /majority|standby|sharded/.test(declared(workload)?.pattern ?? '') ? workload : undefined;
 }

@@ -10,6 +10,7 @@ import {
 } from '../recording.ts';
 import {
   autoscalerOf,
+  lostData,
   managerOf,
   replicaCautions,
   rolloutCautions,
@@ -21,10 +22,14 @@ import {
 import {
   type Cluster,
   type Group,
+  isStranded,
   keyOf,
   knowsNodes,
   type MemberSet,
   memo,
+  type Node,
+  objectName,
+  type Pod,
   replicasOf,
   type Subject,
   servingPods,
@@ -38,6 +43,7 @@ import { HOSTNAME, labelOf, NAMESPACE_NAME, UNREACHABLE, ZONE } from './selector
 import { timingsOf } from './timing.ts';
 import { volumesOf } from './volumes.ts';
 
+const OUT_OF_SERVICE = 'node.kubernetes.io/out-of-service';
 const TEMPLATE_HASH = 'pod-template-hash';
 const PER_POD_LABEL =
   /^(pod-template-hash|controller-revision-hash|statefulset\.kubernetes\.io\/pod-name|apps\.kubernetes\.io\/pod-index)$/;
@@ -47,9 +53,7 @@ export const ADD_CAPACITY: Remedy = { id: 'add-capacity', title: 'Add a node, or
 
 type Named = Pick<Workload, 'name'>;
 
-export function nameOf({ name }: Named): string {
-  return `${name.kind} ${keyOf(name)}`;
-}
+export const nameOf = ({ name }: Named): string => objectName(name);
 
 export function advice(kind: string, { name }: Named, title: string, action: string = kind): Remedy {
   return { id: `${kind}/${name.kind}/${keyOf(name)}`, title, action, subject: name };
@@ -86,8 +90,30 @@ function widestKey(group: Group): string | undefined {
   });
 }
 
-export function repair(workload: Named): Remedy {
-  return advice('unready', workload, `Repair the pods of ${nameOf(workload)} that are not ready`);
+/** A pod that keeps its name or its volume until its end is confirmed. */
+const isStuck = (pod: Pod): boolean =>
+  isStranded(pod) && (pod.group.workload.controller === 'stateful' || !!pod.recorded.claims);
+
+/** The taint is no command to copy: while the machine runs, a second pod would write to the same data. */
+export function recover({ name, pods, recorded }: Node): Remedy {
+  const remedy = { id: `node/${name}`, action: 'node', subject: { kind: 'Node', name } };
+  if (recorded.reason !== undefined) return { ...remedy, title: `Repair the kubelet or the runtime of node ${name}` };
+  const notes = pods.filter(isStuck).map(({ recorded: pod, group }) => {
+    const loss =
+      volumesOf(group).affinity.length > 0 && !volumesOf(group).zonal ? 'its volume is local' : lostData(group);
+    return `Pod ${keyOf(pod)} waits for it${loss ? `; ${loss}` : ''}.`;
+  });
+  const note = [...notes.slice(0, 3), `The taint is ${OUT_OF_SERVICE}=nodeshutdown:NoExecute.`].join(' ');
+  return { ...remedy, title: `Bring node ${name} back, or make sure that it is off and taint it out-of-service`, note };
+}
+
+/** For the pods of these groups that are not ready. */
+export function repair(groups: readonly Group[]): Remedy[] {
+  const unready = groups.flatMap(({ pods }) => pods.filter(({ serving }) => !serving));
+  const waiting = unready.filter((pod) => isStuck(pod) || (isStranded(pod) && unready.every(isStranded)));
+  if (waiting.length > 0) return [...new Set(waiting.flatMap(({ node }) => node ?? []))].map(recover);
+  const { workload } = unready[0]?.group ?? (groups[0] as Group);
+  return [advice('unready', workload, `Repair the pods of ${nameOf(workload)} that are not ready`)];
 }
 
 export function useService(client: Named, instead: string): Remedy {
@@ -99,8 +125,8 @@ export function useService(client: Named, instead: string): Remedy {
 export function spreadMembers({ name, groups, size, pattern }: MemberSet): Remedy[] {
   const [group] = groups as [Group];
   const pods = servingPods(groups);
-  const who = `${name.kind} ${keyOf(name)}`;
-  if (pods.length < size) return [repair(group.workload)];
+  const who = objectName(name);
+  if (pods.length < size) return repair(groups);
   const remedy = (action: string, title: string, ...notes: string[]) => [
     noted(advice('members', { name }, title, action), group, ...notes),
   ];
@@ -156,7 +182,7 @@ const spreadRemedies = memo((group: Group): Remedy[] => {
   if (set !== undefined) return spreadMembers(set);
   const isSingle = replicasOf(workload) < 2;
   const homes = servingPods(workload.groups).map(({ node }) => node);
-  if (!isSingle && homes.length < 2) return [repair(workload)];
+  if (!isSingle && homes.length < 2) return repair(workload.groups);
   const other = isSingle ? instead(group) : undefined;
   if (other !== undefined) return [other];
   if (workload.recorded?.nodeName) return [];
@@ -179,10 +205,8 @@ const spreadRemedies = memo((group: Group): Remedy[] => {
   const hasRule = spec.spread?.some(
     (one) => one.topologyKey === key && one.whenUnsatisfiable === 'DoNotSchedule' && one.maxSkew === 1,
   );
-  if (!isSingle && hasRule)
-    return [
-      advice('rebalance', workload, `Delete one pod of ${name}: its pods are closer than its topology spread asks`),
-    ];
+  const rebalance = `Delete one pod of ${name}: its pods are closer than its topology spread asks`;
+  if (!isSingle && hasRule) return [advice('rebalance', workload, rebalance)];
   return [canPatch(workload) ? spreadPatch(remedy, group, key) : noted(remedy, group)];
 });
 

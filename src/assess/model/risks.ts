@@ -244,8 +244,5 @@ export function risksOf(cluster: Cluster): RiskDraft[] {
     annotationRisks,
   ];
   const all = checks.flatMap((check) => check(cluster));
-  return [
-    ...all.filter(({ severity }) => severity === 'critical'),
-    ...all.filter(({ severity }) => severity !== 'critical'),
-  ];
+  return all.sort((a, b) => Number(b.severity === 'critical') - Number(a.severity === 'critical'));
 }

@@ -1,5 +1,6 @@
 // Label selectors, node affinity and tolerations, as the scheduler evaluates them.
 import type { LabelSelector, Labels, NodeSelectorTerm, Requirement, Taint, Toleration } from '../recording.ts';
+import { append } from './maps.ts';
 
 export const HOSTNAME = 'kubernetes.io/hostname';
 export const ZONE = 'topology.kubernetes.io/zone';
@@ -78,13 +79,8 @@ export class LabelIndex<T> {
   constructor(labelsOf: (item: T) => Labels, items: readonly T[]) {
     this.labelsOf = labelsOf;
     this.all = [...items];
-    for (const item of items) {
-      for (const [key, value] of Object.entries(labelsOf(item))) {
-        const known = this.byLabel.get(`${key}=${value}`);
-        if (known === undefined) this.byLabel.set(`${key}=${value}`, [item]);
-        else known.push(item);
-      }
-    }
+    for (const item of items)
+      for (const [key, value] of Object.entries(labelsOf(item))) append(this.byLabel, `${key}=${value}`, item);
   }
 
   select(requirements: readonly Requirement[]): T[] {

@@ -1,10 +1,10 @@
 // Turns the forecasts for pods into impacts on Services and workloads.
 
 import type { Impact } from '../findings.ts';
-import { isEmptied } from './caution.ts';
+import { lostData } from './caution.ts';
 import { type Cluster, type Group, keyOf, memo, type Subject, staysOnNode } from './cluster.ts';
 import { cutOff } from './cut-off.ts';
-import { type Effect, type Forecast, severity, unknown, type Verdict } from './effects.ts';
+import { type Effect, type Forecast, isOutage, PODS, severity, unknown, type Verdict } from './effects.ts';
 import type { RouteName } from './entries.ts';
 import type { Forecasts } from './forecasts.ts';
 import { append, cached } from './maps.ts';
@@ -36,7 +36,8 @@ export function describe(cluster: Cluster, subject: Subject): Description {
     const routes = role === 'dns' ? [] : routesTo(cluster, subject);
     const neededBy = dependentsOf(cluster, subject).map(({ name }) => name);
     const pause = pauseOf(cluster, subject);
-    const accepted = subject.accepted ?? (pause && `no client notices its pause: ${pause.sign}`);
+    const accepted =
+      subject.accepted ?? (pause && !pause.unseen ? `no client notices its pause: ${pause.sign}` : undefined);
     return {
       subject: subject.name,
       ...(role && { role }),
@@ -50,8 +51,15 @@ export function describe(cluster: Cluster, subject: Subject): Description {
 /** With these causes, another replica could not be scheduled either, or would only hide a deadlock. */
 const NEEDS_OWN_FIX = /^(insufficient-resources|taints|node-affinity|node-name|spread|webhook.*)$/;
 
+/** Lost data is said for every outcome, also if the pod returns only after a repair. */
 function outage(subject: Subject, forecasts: Forecasts): Verdict {
   const { group, forecast } = forecasts.best(subject);
+  const [verdict, lost] = [stopped(subject, group, forecast, forecasts), lostData(group)];
+  if (lost === undefined) return verdict;
+  return { ...verdict, why: `${verdict.why}; ${lost}`, remark: verdict.remark ? `${verdict.remark}; ${lost}` : lost };
+}
+
+function stopped(subject: Subject, group: Group, forecast: Forecast, forecasts: Forecasts): Verdict {
   const stops = forecast.outcome === 'unknown' && { stops: true };
   if (subject.namedBy) {
     const why = `${keyOf(subject.namedBy.name)} names this member, and ${forecast.why}`;
@@ -79,7 +87,6 @@ function outage(subject: Subject, forecasts: Forecasts): Verdict {
 
 function remarkOn(group: Group, serving: number, { placements, disruption }: Forecasts): string | false {
   if (serving > 1 && placements.byGroup.get(group)?.placed === 'some') return PARTIAL.why;
-  if (isEmptied(group)) return 'its data in an emptyDir is lost';
   const [own, usual] = [tolerationSeconds(group), timingsOf(group.cluster).tolerationSeconds];
   return disruption.kind === 'loss' && own > usual && `its toleration is ${own} s, not the cluster's ${usual} s`;
 }
@@ -123,8 +130,10 @@ export function subjectEffects(cluster: Cluster, forecasts: Forecasts, staleEndp
 
 function effectOn(cluster: Cluster, subject: Subject, verdict: Verdict): Effect {
   const sign = subject.set && { sign: subject.set.sign };
-  const isHarmless = subject.isDetail || pauseOf(cluster, subject) !== undefined;
-  return { ...describe(cluster, subject), ...verdict, ...sign, ...(isHarmless && { remedies: [] }) };
+  const pause = pauseOf(cluster, subject);
+  const why = `whether a client notices its pause is not known: ${pause?.unseen} were not seen`;
+  const own = pause?.unseen && isOutage(verdict) ? unknown('not-seen', why) : verdict;
+  return { ...describe(cluster, subject), ...own, ...sign, ...((subject.isDetail || pause) && { remedies: [] }) };
 }
 
 /** The effects that are reported. */
@@ -141,9 +150,8 @@ function stale(lost: number, { serving }: Subject): Forecast {
 
 /** What may happen to the pods of other nodes. */
 export function clusterEffects({ placements: { preemptor }, withoutLeases }: Forecasts): Effect[] {
-  const subject = { kind: 'Cluster', name: 'Pods' };
-  if (withoutLeases !== undefined) return [{ subject, role: 'api', ...withoutLeases }];
+  if (withoutLeases !== undefined) return [{ subject: PODS, role: 'api', ...withoutLeases }];
   if (preemptor === undefined) return [];
   const why = `${nameOf(preemptor.workload)} may preempt pods of a lower priority on other nodes`;
-  return [{ subject, ...unknown('preemption', why, ADD_CAPACITY) }];
+  return [{ subject: PODS, ...unknown('preemption', why, ADD_CAPACITY) }];
 }

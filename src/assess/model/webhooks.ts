@@ -5,6 +5,7 @@ import {
   type Cluster,
   canSelectNamespaces,
   type Group,
+  isSeen,
   itemsOf,
   memo,
   namespaceLabels,
@@ -84,9 +85,8 @@ export const webhooksByService = memo((cluster: Cluster) => {
 
 /** Webhooks whose Service does not exist, or has a selector and no ready pod. */
 export const unavailableWebhooks = memo((cluster: Cluster): PodWebhook[] => {
-  const { services, pods } = cluster.recording.objects;
   const isVisible = (key: string) =>
-    [services, pods].every((kind) => kind?.seen && (kind.namespaces?.includes(key.split('/')[0] ?? '') ?? true));
+    (['services', 'pods'] as const).every((kind) => isSeen(cluster.recording, kind, key.split('/')[0]));
   return podWebhooks(cluster).filter(({ webhook: { service }, backend }) => {
     const hasSelector = Object.keys(backend?.service?.selector ?? {}).length > 0;
     return (

@@ -27,7 +27,7 @@ function linkWords(link: Link, name: string): string {
   const share = pods === 1 ? 'the only pod' : `${lost} of ${pods} pods`;
   const takes =
     lost === 0
-      ? `${other && `${other} `}needs ${place}`
+      ? `${other && `${other} `}${link.outcome === 'unknown' && !link.stops ? 'may need' : 'needs'} ${place}`
       : `${place} takes ${link.subject.kind === 'Pod' && other ? other : share + (other && ` of ${other}`)}`;
   const reason = PLAIN_CAUSES.includes(cause) ? remark : why;
   return reason === '' ? takes : `${takes}: ${reason}`;
@@ -68,10 +68,14 @@ export function screenRow(application: Application, { fixes }: Findings, footnot
 }
 
 function pauses({ applications }: Findings, kind: 'controller' | 'monitoring'): [Tone, string][] {
-  const all = applications.filter((one) => one.kind === kind);
   const noun = kind === 'controller' ? 'controller' : 'monitoring workload';
-  const names = listOf(all.map(nameOf), 'and', 2);
-  return all.length === 0 ? [] : [['ok', `${count(all.length, noun)} would pause, which no client notices: ${names}`]];
+  return (['ok', 'unknown'] as const).flatMap((tone): [Tone, string][] => {
+    const all = applications.filter((one) => one.kind === kind && (one.accepted === undefined) === (tone !== 'ok'));
+    const who = tone === 'ok' ? 'which no client notices' : 'and clients may not have been seen';
+    return all[0]
+      ? [[tone, `${count(all.length, noun)} would pause, ${who}: ${listOf(all.map(nameOf), 'and', 2)}`]]
+      : [];
+  });
 }
 
 function drainWords({ drains, scenarios }: Findings): [Tone, string][] {

@@ -3,19 +3,9 @@
 import type { CheckState } from '../../core/check.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Comparison } from '../baseline.ts';
-import type {
-  Duration,
-  Findings,
-  Impact,
-  NotModelled,
-  ObjectName,
-  Recognised,
-  Risk,
-  Scenario,
-  Unknown,
-} from '../findings.ts';
-import { keyOf } from '../model/cluster.ts';
-import { isReached, stops } from '../model/effects.ts';
+import type { Duration, Findings, Impact, NotModelled, Recognised, Risk, Scenario, Unknown } from '../findings.ts';
+import { keyOf, objectName } from '../model/cluster.ts';
+import { isReached, isOutage as isStop, stops } from '../model/effects.ts';
 
 /** Findings, and what the reader needs to know about where they come from. */
 export interface Assessment extends Findings {
@@ -33,7 +23,7 @@ export function listOf(names: readonly string[], word: string, limit: number = N
   return shown.length < 2 ? shown.join('') : `${shown.slice(0, -1).join(', ')} ${word} ${shown.at(-1)}`;
 }
 
-export { isReached, stops };
+export { isReached, objectName, stops };
 
 export function downNow(risks: readonly Pick<Risk, 'code' | 'accepted' | 'message'>[]): string[] {
   return risks.flatMap(({ code, accepted, message }) =>
@@ -48,15 +38,18 @@ export function answerOf(report: Findings): string {
   if (report.nodes.length === 1 && report.applications.some(({ weakest }) => weakest?.cause === 'all-nodes'))
     return 'This cluster has one node: everything stops if it fails';
   const reached = report.applications.filter(isReached);
-  const stopped = reached.filter(stops);
+  const api = report.applications.filter((one) => stops(one) && one.weakest?.subject.name === 'API' && !isReached(one));
+  const stopped = api[0] && reached.every((one) => one.minor || !stops(one)) ? api : reached.filter(stops);
   if (stopped.length === 0 || report.scenarios.some(({ kind }) => kind === 'combination')) {
     const isOnlyOther = report.verdict === 'at-risk' && report.losses.outages === 0;
     return `${headline(report)}${isOnlyOther ? ', but there are other findings' : ''}`;
   }
-  const who =
-    stopped.length === 1 ? stopped[0]?.name : `${stopped.length} of ${reached.length} host names and exposed Services`;
   const where = report.nodes.some(({ zone }) => zone) ? 'node or zone' : 'node';
-  return `${who} ${stopped.length === 1 ? 'stops' : 'stop'} if one ${where} fails`;
+  const who =
+    stopped.length > 1
+      ? `${stopped.length} of ${reached.length} host names and exposed Services stop`
+      : `${stopped === api ? 'The Kubernetes API' : stopped[0]?.name} stops`;
+  return `${who} if one ${where} fails`;
 }
 
 /** The count of failures, without a full stop. */
@@ -122,9 +115,8 @@ export function about({ serverVersion, controlPlane, nodes, namespaces, timings 
   ];
 }
 
-export function isOutage({ outcome, accepted, stops }: Pick<Impact, 'outcome' | 'accepted' | 'stops'>): boolean {
-  return accepted === undefined && (outcome === 'returns' || outcome === 'stays-down' || stops === true);
-}
+export const isOutage = (impact: Pick<Impact, 'outcome' | 'accepted' | 'stops'>): boolean =>
+  impact.accepted === undefined && isStop(impact);
 
 /** The failure as a condition: `w1, w2 or zone a fails`. */
 function failureOf({ kind, names, zones = [] }: Shown, limit?: number): string {
@@ -149,10 +141,6 @@ export function isHarmless({ kind, impacts, outcome }: Scenario): boolean {
 export function harmless(scenario: Shown, limit?: number): string {
   const outcome = scenario.kind === 'cold-start' ? 'Everything returns' : 'Nothing stops';
   return `${outcome} if ${failureOf(scenario, limit)}.`;
-}
-
-export function objectName({ kind, namespace, name }: ObjectName): string {
-  return `${kind} ${namespace === undefined ? '' : `${namespace}/`}${name}`;
 }
 
 const CLUSTER_PARTS: Readonly<Record<string, string>> = {

@@ -1,7 +1,8 @@
 // Small random clusters with one failure each, tight enough that placement often fails. No two cases share a node.
 import type { Scenario } from '../../../src/assess/findings.ts';
-import { assessDrains, assessLoss } from '../../../src/assess/model/index.ts';
+import { assessLoss } from '../../../src/assess/model/index.ts';
 import type { PodAffinityTerm, RecordedPod, Recording, SpreadConstraint } from '../../../src/assess/recording.ts';
+import { assessDrains } from './drains.ts';
 import { type AppOptions, Builder, DEFAULT_TOLERATIONS, GIB, HOSTNAME, inDomain, ZONE } from './recordings.ts';
 
 export interface Case {

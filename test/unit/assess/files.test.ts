@@ -45,6 +45,13 @@ describe("kubectl's output", () => {
     expect([objects.daemonSets, objects.routes]).toEqual([{ seen: true, items: [] }, undefined]);
   });
 
+  it('is read without the manifests beside it, with a warning', async () => {
+    const ctx = recordingContext();
+    const { objects } = await read(JSON_LIST + json({ kind: 'Service', metadata: { name: 'new' } }), ctx);
+    expect(objects).toEqual(recordObjects(ALL));
+    expect(ctx.events).toMatchObject([{ code: 'warning', data: { text: expect.stringContaining('1 manifest') } }]);
+  });
+
   it('of one namespace is not taken for the whole cluster', async () => {
     const ctx = recordingContext();
     const { objects } = await read(json(ALL.filter(({ metadata }) => (metadata?.namespace ?? 'shop') === 'shop')), ctx);
@@ -64,7 +71,11 @@ describe('other input', () => {
   });
 
   it.each([
-    ['no Nodes and no Pods', ''],
+    ['no Nodes and no Pods in standard input: it is empty', ''],
+    ['it is empty', json(asList([]))],
+    ['not manifests', 'apiVersion: v1\nkind: Service\nmetadata: { name: web }\n'],
+    ['not manifests', 'kind: Pod\nmetadata: { name: test, namespace: a }\nspec: { containers: [] }\n'],
+    ['not manifests', 'apiVersion: v1\nkind: Secret\nmetadata: { name: web }\n'],
     ['not manifests', json(ALL.filter(({ kind }) => kind === 'Deployment'))],
     ['kubectl needs -o json', 'NAME   STATUS\nw1     Ready\n'],
     ['the JSON ends early', JSON_LIST.slice(0, 30_000)],

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { assess, assessDrains } from '../../../../src/assess/model/index.ts';
+import { assess } from '../../../../src/assess/model/index.ts';
 import type { RecordedBudget } from '../../../../src/assess/recording.ts';
+import { assessDrains } from '../../../helpers/assess/drains.ts';
 import {
   type AppOptions,
   type Builder,

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { assess, assessDrains, assessLoss, predictService } from '../../../../src/assess/model/index.ts';
+import { assess, assessLoss, predictService } from '../../../../src/assess/model/index.ts';
 import type { Kind } from '../../../../src/assess/recording.ts';
 import { eks } from '../../../helpers/assess/distributions.ts';
+import { assessDrains } from '../../../helpers/assess/drains.ts';
 import { largeCluster } from '../../../helpers/assess/large-cluster.ts';
 import { randomCase } from '../../../helpers/assess/random-cases.ts';
 import {
