@@ -7,7 +7,7 @@ export const RESTORED = 'quorate/restored-from';
 /** Names the annotation with which a restore holds the object's operator back until all else is in place. */
 export const PAUSED = 'quorate/paused-with';
 
-/** They describe the moment, and their controllers write them again. */
+/** They describe the moment, and their controllers write them again. See revisions.ts for the exceptions. */
 const PASSING = new Set([
   ...['events', 'events.events.k8s.io', 'leases.coordination.k8s.io'],
   ...['controllerrevisions.apps', 'ipaddresses.networking.k8s.io'],

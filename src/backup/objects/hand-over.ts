@@ -9,6 +9,7 @@ import { PAUSED } from './content.ts';
 import { isManagedByRestore, restoredManagers } from './field-managers.ts';
 import { isRestored, type PlannedObject, type Restore, readPresent, warned } from './planned.ts';
 import { refusalOf, retryConflicts, send } from './requests.ts';
+import { restoreCurrentRevision } from './revisions.ts';
 
 /** Throws API_UNREACHABLE, ABORTED. */
 export async function handOver(
@@ -18,6 +19,7 @@ export async function handOver(
 ): Promise<readonly PlannedObject[]> {
   let results = written;
   for (const [step, failure] of [
+    [restoreCurrentRevision, 'it would replace an older pod by an updated one'],
     [linkOwners, 'it has no owner'],
     [resume, 'its operator is still paused'],
     [restoreManagers, 'a server-side apply may conflict'],

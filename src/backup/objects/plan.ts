@@ -9,6 +9,7 @@ import { withVolumes } from './claims.ts';
 import { withDatabases } from './cloudnative-pg.ts';
 import { isRestored, type PlannedObject, type Restore, readPresent } from './planned.ts';
 import { prepared, rankOf } from './prepare.ts';
+import { withRevisions } from './revisions.ts';
 import type { Selected } from './select.ts';
 import { suspended, withoutRerun, withStaleUids, withToken } from './side-effects.ts';
 import { preProvisioned, withSnapshots } from './snapshots.ts';
@@ -28,6 +29,7 @@ export async function planObjects(
     const compared = compare(one, await readPresent(kube, one), overwrite);
     return isStillSuspended(compared, restore) ? suspended(compared) : withToken(kube, compared);
   });
+  planned = withRevisions(planned);
   refuseTerminating(planned);
   planned = await withVolumes(ctx, restore, withSnapshots(planned));
   planned = await withDatabases(ctx, planned);

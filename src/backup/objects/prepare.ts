@@ -10,6 +10,7 @@ const ORDER = [
   ...['VolumeSnapshotContent', 'VolumeSnapshot', 'PersistentVolume'],
   ...['PersistentVolumeClaim', 'ServiceAccount', 'ClusterRole', 'ClusterRoleBinding', 'Role', 'RoleBinding'],
   ...['Secret', 'ConfigMap', 'LimitRange', 'NetworkPolicy', 'Service', 'Endpoints'],
+  'ControllerRevision',
   ...['Pod', 'ReplicaSet', 'ReplicationController', 'StatefulSet', 'DaemonSet', 'Deployment', 'Job', 'CronJob', '*'],
   // A new quota refuses everything until its usage has been counted.
   'ResourceQuota',
@@ -79,8 +80,11 @@ export function withoutBookkeeping(stored: StoredObject): StoredObject {
     }
     case 'v1 Secret':
       return isToken(stored) ? withAnnotations(object, without(annotations, /service-account\.uid$/)) : object;
-    case 'v1 Pod':
-      return { ...object, spec: podSpec(stored) };
+    case 'v1 Pod': {
+      // A new DaemonSet counts its templates from 1 again, and would take an older pod for an updated one.
+      const labels = without(object.metadata.labels, /^pod-template-generation$/);
+      return { ...object, metadata: { ...object.metadata, labels }, spec: podSpec(stored) };
+    }
     case 'batch/v1 Job':
       return job(object);
     default:

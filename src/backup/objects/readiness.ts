@@ -13,6 +13,7 @@ import { addressesOf } from './addresses.ts';
 import { conditionsOf, type Served, type StoredObject, titleOf } from './catalogue.ts';
 import { isRestored, type PlannedObject, type Restore, readPresent } from './planned.ts';
 import { refusalOf } from './requests.ts';
+import { hasOlderPods } from './revisions.ts';
 import { isTask } from './tasks.ts';
 
 export interface Readiness {
@@ -30,11 +31,13 @@ interface Progress {
   readonly text: string;
 }
 
+type Counts = Record<string, number | undefined> | undefined;
+
 const WITH_REPLICAS = /^((deployments|statefulsets|daemonsets|replicasets)\.apps|replicationcontrollers)$/;
 const single = (is: boolean, text: string): Progress => ({ ready: Number(is), wanted: 1, text });
 
 function replicasOf({ spec, status, metadata }: StoredObject): Progress {
-  const counts = (status ?? {}) as Record<string, number | undefined>;
+  const counts = (status ?? {}) as NonNullable<Counts>;
   if (counts.observedGeneration !== metadata.generation) return single(false, 'its controller has not seen it');
   const wanted = (spec as { replicas?: number }).replicas ?? counts.desiredNumberScheduled ?? 0;
   const ready = counts.readyReplicas ?? counts.numberReady ?? 0;
@@ -73,11 +76,13 @@ export function judge({ served, object }: PlannedObject, present: StoredObject |
   if (ready >= wanted) return { ...about, state: 'ready' };
   const before = progressOf(served, object) ?? unreported;
   // Pods of an older revision served as well.
-  const { readyReplicas: wasReady = before.ready } = (WITH_REPLICAS.test(served.id) ? object.status : {}) as Record<
-    string,
-    number
-  >;
-  const isAsBefore = wasReady < before.wanted && ready >= wasReady;
+  const allReady = (one?: StoredObject) =>
+    WITH_REPLICAS.test(served.id) ? (one?.status as Counts)?.readyReplicas : undefined;
+  const wasReady = allReady(object) ?? before.ready;
+  const isAsBefore =
+    hasOlderPods(object) && 'strategy' in (object.spec as object)
+      ? before.ready < before.wanted && (allReady(present) ?? 0) >= wasReady
+      : wasReady < before.wanted && ready >= wasReady;
   return { ...about, state: isAsBefore ? 'as-before' : 'not-ready', reason: oneLine(text) };
 }
 
@@ -112,7 +117,9 @@ export async function awaitReadiness(
   deadlineMs: Timeout,
 ): Promise<Readiness[]> {
   const { kube } = restore;
-  const watched = written.filter((one) => isRestored(one, restore) && progressOf(one.served, one.object));
+  const watched = written.filter(
+    (one) => isRestored(one, restore) && !one.revisionOf && progressOf(one.served, one.object),
+  );
   if (watched.length === 0) return [];
   await waitFor(ctx, { condition: 'the restored workloads are ready', deadlineMs, intervalMs: 2000 }, async () => {
     const verdicts = await mapLimit(watched, 4, async (one) => judge(one, await readPresent(kube, one)));

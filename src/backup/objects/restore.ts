@@ -14,6 +14,7 @@ import { compare, planObjects } from './plan.ts';
 import { isWritten, type PlannedObject, type Restore } from './planned.ts';
 import { isToken, rankOf } from './prepare.ts';
 import { awaitReadiness, type Readiness } from './readiness.ts';
+import { withRevisions } from './revisions.ts';
 import { requireSelection, type Selected, selectObjects, type Wanted } from './select.ts';
 import { contentNameOf } from './snapshots.ts';
 import { withDifferences } from './verify.ts';
@@ -137,7 +138,7 @@ export function exported(ctx: Context, selected: readonly Selected[], showSecret
   const warn = (what: string, left: readonly PlannedObject[]) =>
     left.length > 0 &&
     ctx.emit('warning', { text: `${what}: ${left.map(({ object }) => titleOf(object)).join(', ')}` });
-  const all = selected.flatMap((one) => (one.isNeeded ? [] : compare(one, undefined, false)));
+  const all = withRevisions(selected.flatMap((one) => (one.isNeeded ? [] : compare(one, undefined, false))));
   for (const { object, action, note, isWarning } of all)
     if (isWarning)
       ctx.emit('warning', { text: `${titleOf(object)}${action === 'skip' ? ' is left out' : ''}: ${note}` });
@@ -147,6 +148,10 @@ export function exported(ctx: Context, selected: readonly Selected[], showSecret
   const claims = own.filter(({ served }) => served.id === 'persistentvolumeclaims');
   const tokens = own.filter(({ object }) => isToken(object) && showSecrets);
   warn('these get new tokens', tokens);
+  warn(
+    'their controllers may update these older pods',
+    own.filter((one) => one.revisionOf && one.served.id === 'pods'),
+  );
   warn('left out without --show-secrets', secrets);
   warn('left out, because only a restore into the cluster binds them to their old data', snapshots);
   warn('these wait for their old volumes, which only a restore into the cluster checks and binds', claims);

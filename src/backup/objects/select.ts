@@ -20,6 +20,7 @@ import {
   unreadableOf,
 } from './catalogue.ts';
 import { isDerived, isPassing } from './content.ts';
+import { hasOlderPods, revisionsOf } from './revisions.ts';
 import { contentNameOf, SNAPSHOT_CONTENTS } from './snapshots.ts';
 
 export interface Wanted {
@@ -35,6 +36,8 @@ export interface Selected {
   readonly isNeeded: boolean;
   /** The user gave its name, not only its namespace. */
   readonly isNamed?: boolean;
+  /** The title of the workload that was running this ReplicaSet, ControllerRevision or pod. */
+  readonly revisionOf?: string;
 }
 
 export interface Selection {
@@ -70,16 +73,18 @@ export async function selectObjects(api: KubeClient, archive: string, wanted: Wa
     if (served && object) add({ served, object, isNeeded, isNamed: !isNeeded });
     else if (!isNeeded) throw notFound(archive, `${word}/${name}`, served, namespace);
   };
-  const takeAll = async (id: string, namespace: string | undefined, keeps: Filter, isNeeded: boolean) => {
-    const served = kindNamed(id);
-    if (served === undefined) return;
+  const readAll = async (id: string, namespace: string | undefined, keeps: Filter, isNeeded = false) => {
+    const [served, kept] = [kindNamed(id), [] as Selected[]];
+    if (served === undefined) return kept;
     try {
       for await (const object of objectsOf(api, served, namespace))
-        if (keeps(object)) add({ served, object, isNeeded });
+        if (keeps(object)) kept.push({ served, object, isNeeded });
     } catch (error) {
       unreadable.push(unreadableOf(id, error));
     }
+    return kept;
   };
+  const takeAll = async (...query: Parameters<typeof readAll>) => (await readAll(...query)).forEach(add);
   const names = wanted.names.length > 0 ? wanted.names : [`namespace/${wanted.namespace}`];
   for (const [word = '', name = ''] of names.map((one) => one.split('/'))) {
     await take(word, name, wanted.namespace ?? 'default', false);
@@ -101,9 +106,10 @@ export async function selectObjects(api: KubeClient, archive: string, wanted: Wa
     }
     if (object.kind === 'StatefulSet')
       await takeAll('persistentvolumeclaims', namespace, (one) => isClaimOf(object, one), true);
+    const isOwned = (one: StoredObject) => controllerOf(one)?.uid === object.metadata.uid;
+    if (hasOlderPods(object)) (await revisionsOf(object, (id) => readAll(id, namespace, isOwned))).forEach(add);
     // Its operator would start on empty volumes, and with new passwords.
-    for (const id of isNamed && served.isCustom ? HELD_BY_OPERATORS : [])
-      await takeAll(id, namespace, (one) => controllerOf(one)?.uid === object.metadata.uid, true);
+    for (const id of isNamed && served.isCustom ? HELD_BY_OPERATORS : []) await takeAll(id, namespace, isOwned, true);
   }
   return { objects: [...found.values()], unreadable };
 }

@@ -59,7 +59,8 @@ export function withExpectedDifferences(
 /** Also finds what controllers have changed since the write. */
 export function withDifferences(restore: Restore, written: readonly PlannedObject[]): Promise<PlannedObject[]> {
   return mapLimit(written, 4, async (one) => {
-    if (!isRestored(one, restore)) return one;
+    // A rollout that goes on scales its older revisions down.
+    if (!isRestored(one, restore) || one.revisionOf) return one;
     try {
       const present = await readPresent(restore.kube, one);
       if (present === undefined || present.metadata.deletionTimestamp !== undefined)

@@ -13,6 +13,7 @@ import { handOver, restoreManagers } from './hand-over.ts';
 import { isRestored, isWritten, type PlannedObject, type Restore, readPresent, warned } from './planned.ts';
 import { finalizersOf, mayStartPods, prepared, replacing, withAnnotations } from './prepare.ts';
 import { failedWebhook, refusalOf, retryConflicts, send } from './requests.ts';
+import { awaitOlderPods } from './revisions.ts';
 import { differingFields } from './verify.ts';
 
 const READY_DEADLINE_MS = 120_000;
@@ -56,9 +57,12 @@ async function writeEach(
   for (const one of planned) {
     // A claim that exists looks restored to the next run.
     const lacksVolume = one.served.id === 'persistentvolumeclaims' && lostVolumes.has(volumeNameOf(one.body));
-    const isHeld = missing !== undefined && (mayStartPods(one.object) || lacksVolume);
-    const held = { ...one, error: `not tried without ${missing}` };
-    const result = !isDue(one) ? one : isHeld ? held : await attempt(ctx, restore, one);
+    const revisions = results.filter(({ revisionOf }) => revisionOf && revisionOf === titleOf(one.object));
+    const lacks = mayStartPods(one.object) || lacksVolume ? missing : undefined;
+    const refused = revisions.find(({ error }) => error !== undefined);
+    const without = lacks ?? (refused && titleOf(refused.object));
+    const held = { ...one, error: `not tried without ${without}` };
+    const result = !isDue(one) ? one : without ? held : await attempt(ctx, restore, one, revisions);
     results.push(result);
     if (result.error === undefined || !STATE.test(one.object.kind)) continue;
     missing ??= titleOf(one.object);
@@ -67,11 +71,17 @@ async function writeEach(
   return results;
 }
 
-async function attempt(ctx: Context, restore: Restore, one: Attempted): Promise<Attempted> {
+async function attempt(
+  ctx: Context,
+  restore: Restore,
+  one: Attempted,
+  revisions: readonly PlannedObject[],
+): Promise<Attempted> {
   const write = one.action === 'create' ? create : one.action === 'rebind' ? rebind : overwrite;
   try {
     if (one.served.id === 'persistentvolumes') await moveDataBack(ctx, one);
-    const result = await retryConflicts(ctx, () => write(restore, one));
+    const due = await awaitOlderPods(ctx, restore, one, revisions);
+    const result = await retryConflicts(ctx, () => write(restore, due));
     ctx.emit('note', { text: `${result.action} ${titleOf(one.object)}` });
     // At once, because operators apply too. The hand-over tries again, and reports a refusal.
     if (isWritten(result)) await restoreManagers(ctx, restore, one).catch((error: unknown) => refusalOf(one, error));

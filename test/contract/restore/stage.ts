@@ -16,7 +16,7 @@ import { restoreSnapshot, startApiServer, startEtcd, withScratchCluster } from '
 import { readObject } from '../../../src/cluster/kube/apply-addon.ts';
 import type { KubeClient } from '../../../src/cluster/kube/client.ts';
 import { requestObject } from '../../../src/cluster/kube/objects.ts';
-import { applyPatch, mergePatch } from '../../../src/cluster/kube/resources.ts';
+import { applyPatch, groupPath, mergePatch } from '../../../src/cluster/kube/resources.ts';
 import { startBackground } from '../../../src/core/background.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import type { Fleet } from '../../../src/machines/fleet.ts';
@@ -81,7 +81,7 @@ export async function define(group: string, kind: string, scope = 'Namespaced', 
 
 export async function setStatus({ apiVersion, kind, metadata }: StoredObject, status: object): Promise<void> {
   const place = metadata.namespace ? `namespaces/${namespace}/` : '';
-  await plane.request('PATCH', `/apis/${apiVersion}/${place}${kind.toLowerCase()}s/${metadata.name}/status`, {
+  await plane.request('PATCH', `${groupPath(apiVersion)}/${place}${kind.toLowerCase()}s/${metadata.name}/status`, {
     status,
   });
 }
