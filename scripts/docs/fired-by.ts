@@ -36,6 +36,11 @@ export const FIRED_BY: Readonly<Record<string, FiredBy>> = {
   RebootRequired: none('create /run/reboot-required on a machine'),
   ClockSkew: drill('clock-forward', 7),
 
+  NodeNotReady: drill('worker-kubelet-stop', 8),
+  NodeUnderPressure: none('raise `evictionHard` of a kubelet above what is free'),
+  MachineDiskNearlyFull: drill('etcd-disk-full', 7),
+  MachineMemoryLow: none('run a pod that takes most of the memory of its node'),
+
   EtcdQuorumLost: drill(TWO_OFF, 3),
   EtcdNoLeader: drill(TWO_OFF, 3),
   EtcdSurvivesNoFailure: drill(ONE_OFF, 4),
@@ -53,6 +58,7 @@ export const FIRED_BY: Readonly<Record<string, FiredBy>> = {
   EtcdLeaderChanges: drills(4, 'etcd-move-leader'),
   EtcdPeersSlow: drill('network-loss', 12),
   EtcdProposalsFail: drill(TWO_OFF, 3),
+  EtcdMemoryHigh: none('it needs gigabytes of objects or responses'),
 
   ApiServersDown: drill(TWO_OFF, 3),
   ApiServerDown: drill('api-server-down', 7),
@@ -60,6 +66,8 @@ export const FIRED_BY: Readonly<Record<string, FiredBy>> = {
   ApiServerErrors: drill('etcd-follower-disk-slow', 7),
   ControllerManagerNoLeader: drill(TWO_OFF, 3),
   SchedulerNoLeader: drill(TWO_OFF, 3),
+  ControllerManagerLeaderChanges: none('restart the leader four times, or once more than there are control planes'),
+  SchedulerLeaderChanges: none('restart the leader four times, or once more than there are control planes'),
 
   LoadBalancerDown: drill('haproxy-down', 4),
   // Not network-etcd-blocked: the kubelet restarts an API server without etcd before this alert fires.

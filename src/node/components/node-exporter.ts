@@ -2,6 +2,7 @@
 import { nodeExporter } from '../../artifacts/catalog.ts';
 import { hostPort } from '../../core/host-port.ts';
 import { NODE_EXPORTER_PORT } from '../../spec/ports.ts';
+import { isNode } from '../../spec/types.ts';
 import { type Component, type NodeInput, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { MACHINE_METRICS_DIR, SCRIPTS_DIR } from '../paths.ts';
@@ -48,12 +49,13 @@ export const exporter: Component = {
 
 function metricsUnit({ spec, machine }: NodeInput): string {
   const virtualIp = PLACEMENTS.balancers.has(spec, machine) ? spec.endpoint.vip : undefined;
+  const node = isNode(machine) ? `Environment=NODE_NAME=${machine.name}\n` : '';
   return `[Unit]
 Description=quorate: what this machine tells monitoring of itself
 
 [Service]
 Type=oneshot
-${virtualIp === undefined ? '' : `Environment=VIRTUAL_IP=${virtualIp}\n`}ExecStart=${MACHINE_METRICS_PATH}
+${node}${virtualIp === undefined ? '' : `Environment=VIRTUAL_IP=${virtualIp}\n`}ExecStart=${MACHINE_METRICS_PATH}
 TimeoutStartSec=25
 # Not two lines in the journal every half minute.
 LogLevelMax=notice

@@ -9,6 +9,7 @@ import { etcdRules } from './rules/etcd.ts';
 import { etcdSpeedRules } from './rules/etcd-speed.ts';
 import { loadBalancerRules } from './rules/load-balancers.ts';
 import { machineRules } from './rules/machines.ts';
+import { nodeRules } from './rules/nodes.ts';
 import { selfMonitoringRules } from './rules/self.ts';
 
 /**
@@ -40,6 +41,7 @@ export interface RuleGroup {
 export function ruleGroups(spec: ClusterSpec): readonly RuleGroup[] {
   const groups: readonly RuleGroup[] = [
     { name: 'quorate-machines', rules: machineRules(spec) },
+    { name: 'quorate-nodes', rules: nodeRules() },
     { name: 'quorate-etcd', rules: etcdRules(spec) },
     { name: 'quorate-etcd-speed', rules: etcdSpeedRules() },
     { name: 'quorate-control-plane', rules: controlPlaneRules(spec) },

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Written by quorate. Metrics that the node exporter does not have: certificates, backups, the virtual IP, reboots. It
-# runs every half minute, so it starts few programs while nothing has changed.
+# Written by quorate. Metrics that the node exporter does not have: certificates, backups, the virtual IP, reboots, the
+# Node. It runs every half minute, so it starts few programs while nothing has changed.
 set -u
 export LC_ALL=C
 . lib/certificates.sh
@@ -30,6 +30,18 @@ if [ -f "$NODE_BALANCER_CONFIG_PATH" ]; then
   publish node-balancer
 elif [ -f "$MACHINE_METRICS_DIR/node-balancer.prom" ]; then
   rm -f "$MACHINE_METRICS_DIR/node-balancer.prom"
+fi
+
+# Set on nodes. No component exports the conditions of a Node, so each asks with its kubelet's credentials.
+if [ -n "${NODE_NAME:-}" ]; then
+  conditions=$(timeout $((10 * TIME_FACTOR)) kubectl --kubeconfig /etc/kubernetes/kubelet.conf \
+    get --raw "/api/v1/nodes/$NODE_NAME" 2>/dev/null |
+    jq -r '.status.conditions[]? | select(.type | test("^(Ready|(Disk|Memory|PID)Pressure)$"))
+      | "quorate_node_condition{condition=\"\(.type)\"} \(if .status == "True" then 1 else 0 end)"' 2>/dev/null)
+  # A kubelet that cannot read its Node cannot renew its lease either.
+  [ -n "$conditions" ] || conditions='quorate_node_condition{condition="Ready"} 0'
+  printf '# TYPE quorate_node_condition gauge\n%s\n' "$conditions" > "$new"
+  publish node
 fi
 
 set --

@@ -61,6 +61,29 @@ export const CONTROL_PLANE_CASES: readonly AlertCase[] = [
     fires: [{ summary: 'No kube-scheduler has been the leader for 30 seconds' }],
     quietWhen: takesOver(JOBS.scheduler),
   },
+  ...[
+    ['ControllerManagerLeaderChanges', JOBS.controllerManager],
+    ['SchedulerLeaderChanges', JOBS.scheduler],
+  ].map(([alert = '', job = '']) => {
+    const leads = (cp1: string, cp2: string, cp3 = always(0)): Series =>
+      Object.fromEntries(
+        Object.entries({ cp1, cp2, cp3 }).map(([instance, values]) => [
+          series('leader_election_master_status', { job, instance, name: job }),
+          values,
+        ]),
+      );
+    return {
+      alert,
+      // Each minute the leader exits, and comes back as a standby.
+      when: leads('1x3 stale 0x2 1x3 stale 0x2 1x224', '0x3 1x3 stale 0x2 1x3 stale 0x223'),
+      // It keeps winning its own lease again.
+      orWhen: leads('1x1 stale 0 1 stale 0x1 1 stale 0x1 1 stale 0x1 1x224', always(0)),
+      firesAt: '4m',
+      fires: [{ summary: `${job} has changed its leader 4 times within an hour` }],
+      // An upgrade restarts each leader in turn.
+      quietWhen: leads('1x3 stale 0x6 1x228', '0x3 1x3 stale 0x231', '0x7 1x3 stale 0x227'),
+    };
+  }),
 ];
 
 const node = (instance: string) => ({ job: JOBS.node, instance });

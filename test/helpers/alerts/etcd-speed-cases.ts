@@ -1,6 +1,6 @@
 import { JOBS } from '../../../src/node/monitoring/names.ts';
 import type { AlertCase } from './case.ts';
-import { grows, measures, series, turns } from './healthy.ts';
+import { always, grows, measures, series, turns } from './healthy.ts';
 
 const at = (instance: string) => ({ job: JOBS.etcd, instance });
 const buckets = (name: string, above: number, le: number) => measures(name, at('cp2'), above, le);
@@ -13,6 +13,17 @@ export const ETCD_SPEED_CASES: readonly AlertCase[] = [
     firesAt: '5m15s',
     fires: [{ labels: { instance: 'cp2' }, summary: 'The etcd disk on cp2 is slow: a sync takes 127.4ms (p99)' }],
     quietWhen: buckets('etcd_disk_wal_fsync_duration_seconds', 0.032, 0.064),
+  },
+  {
+    alert: 'EtcdMemoryHigh',
+    when: { [series('go_memstats_sys_bytes', at('cp2'))]: always(1.9e9) },
+    firesAt: '10m',
+    fires: [{ labels: { instance: 'cp2' }, summary: 'etcd on cp2 uses 90% of its memory limit' }],
+    // It has given the memory of a peak back to the kernel.
+    quietWhen: {
+      [series('go_memstats_sys_bytes', at('cp2'))]: always(1.9e9),
+      [series('go_memstats_heap_released_bytes', at('cp2'))]: turns(100e6, 1e9),
+    },
   },
   {
     alert: 'EtcdSlowCommits',

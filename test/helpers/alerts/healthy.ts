@@ -47,6 +47,9 @@ function etcd(instance: string): Series {
   return {
     [up(JOBS.etcd, instance)]: always(1),
     [series('process_start_time_seconds', at)]: always(-HOUR),
+    [series('go_memstats_sys_bytes', at)]: always(600e6),
+    [series('go_memstats_heap_released_bytes', at)]: always(100e6),
+    [series('go_gc_gomemlimit_bytes', at)]: always(2e9),
     [series('etcd_server_has_leader', at)]: always(1),
     [series('etcd_server_leader_changes_seen_total', at)]: always(1),
     [series('etcd_server_proposals_failed_total', at)]: always(0),
@@ -122,6 +125,12 @@ function machine(instance: string): Series {
     [series('node_time_seconds', at)]: '0+15x240',
     [series('node_filesystem_avail_bytes', disk)]: always(40e9),
     [series('node_filesystem_size_bytes', disk)]: always(100e9),
+    [series('node_filesystem_files_free', disk)]: always(5e6),
+    [series('node_filesystem_files', disk)]: always(6e6),
+    [series('node_memory_MemAvailable_bytes', at)]: always(4e9),
+    [series('node_memory_MemTotal_bytes', at)]: always(8e9),
+    [series(MACHINE_METRICS.nodeCondition, { ...at, condition: 'Ready' })]: always(1),
+    [series(MACHINE_METRICS.nodeCondition, { ...at, condition: 'DiskPressure' })]: always(0),
   };
 }
 

@@ -11,6 +11,7 @@ import { ETCD_CASES } from './etcd-cases.ts';
 import { ETCD_SPEED_CASES } from './etcd-speed-cases.ts';
 import { HEALTHY, type Series } from './healthy.ts';
 import { CARE_CASES, MACHINE_CASES } from './machine-cases.ts';
+import { NODE_CASES } from './node-cases.ts';
 
 /** Every alert but Watchdog, which fires always and has no quiet side. */
 export const ALERT_CASES: readonly AlertCase[] = [
@@ -19,6 +20,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
   ...CONTROL_PLANE_CASES,
   ...LOAD_BALANCER_CASES,
   ...MACHINE_CASES,
+  ...NODE_CASES,
   ...CARE_CASES,
   ...CILIUM_CASES,
 ];

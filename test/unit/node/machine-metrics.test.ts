@@ -74,6 +74,19 @@ describe.skipIf(!hasTools)('what a machine tells of itself (needs jq and openssl
     expect(samples('reboot')).toEqual([`${MACHINE_METRICS.rebootRequired} 1`]);
   });
 
+  it('is the conditions of its Node, and not ready if it cannot read them', () => {
+    const conditions = Object.entries({ NetworkUnavailable: 'False', DiskPressure: 'True', Ready: 'Unknown' });
+    const node = { status: { conditions: conditions.map(([type, status]) => ({ type, status })) } };
+    const told = (kubectl: string) => {
+      writeFileSync(join(root, 'kubectl'), `#!/bin/sh\n${kubectl}\n`, { mode: 0o755 });
+      run(MACHINE_METRICS_SCRIPT, [], { NODE_NAME: 'w1', PATH: `${root}:${process.env.PATH}` });
+      return samples('node').map((line) => line.replace(MACHINE_METRICS.nodeCondition, ''));
+    };
+    expect(told(`echo '${JSON.stringify(node)}'`)).toEqual(['{condition="DiskPressure"} 1', '{condition="Ready"} 0']);
+    expect(told(`echo '${JSON.stringify(node).replace('Unknown', 'True')}'`)[1]).toBe('{condition="Ready"} 1');
+    expect(told('echo refused >&2; exit 1')).toEqual(['{condition="Ready"} 0']);
+  });
+
   it('is read again only when a file has become another one', () => {
     certificate('pki/apiserver.crt', 100);
     run(MACHINE_METRICS_SCRIPT);

@@ -4,6 +4,7 @@ import { type ClusterSpec, controlPlanes, etcdMachines, loadBalancers } from '..
 import { quorum } from '../../../spec/voters.ts';
 import { JOBS, MACHINE_METRICS } from '../names.ts';
 import { countOrZero } from '../rules/alert.ts';
+import { ETCD_MEMORY, ETCD_MEMORY_LIMIT } from '../rules/etcd-speed.ts';
 import { MACHINE_UP } from '../rules/machines.ts';
 import {
   layOut,
@@ -147,6 +148,9 @@ function etcd(): readonly Panel[] {
       size('etcd_mvcc_db_total_size_in_bytes', '{{instance}}'),
       size('etcd_mvcc_db_total_size_in_use_in_bytes', '{{instance}}, in use'),
       { expr: `min(etcd_server_quota_backend_bytes${ETCD})`, legend: 'quota' },
+    ]),
+    timeSeriesPanel('Memory', 'Without the mapped database. Above 80 % of GOMEMLIMIT an alert fires.', 'percentunit', [
+      byMachine(`(${ETCD_MEMORY}) / ${ETCD_MEMORY_LIMIT}`),
     ]),
     timeSeriesPanel('Failed proposals', 'Writes that etcd abandoned.', 'short', [
       byMachine(`increase(etcd_server_proposals_failed_total${ETCD}${RANGE})`),

@@ -11,13 +11,14 @@ const SHORT = 'verb!~"WATCH|CONNECT",subresource!~"log|exec|attach|portforward|p
 
 export function controlPlaneRules(spec: ClusterSpec): readonly AlertRule[] {
   const leaders = [
-    ['ControllerManagerNoLeader', JOBS.controllerManager, 'Failed pods are not replaced, and nothing is scaled'],
-    ['SchedulerNoLeader', JOBS.scheduler, 'New pods stay Pending'],
+    ['ControllerManager', JOBS.controllerManager, 'Failed pods are not replaced, and nothing is scaled'],
+    ['Scheduler', JOBS.scheduler, 'New pods stay Pending'],
   ] as const;
   return [
     ...apiDown(controlPlanes(spec).length),
     ...apiQuality(),
-    ...leaders.map(([name, job, effect]) => noLeader(name, job, effect)),
+    ...leaders.map(([name, job, effect]) => noLeader(`${name}NoLeader`, job, effect)),
+    ...leaders.map(([name, job]) => leaderChanges(`${name}LeaderChanges`, job, controlPlanes(spec).length)),
   ];
 }
 
@@ -79,6 +80,19 @@ function noLeader(name: string, job: string, effect: string): AlertRule {
     expr: `(max(leader_election_master_status{job="${job}",name="${job}"}) or vector(0)) == 0`,
     summary: `No ${job} has been the leader for 30 seconds`,
     description: `${effect}. Normally a standby takes over within 20 seconds. Start with: quorate status, which shows the leaders.`,
+    runbook: 'no-leader-elected',
+  });
+}
+
+function leaderChanges(name: string, job: string, controlPlanes: number): AlertRule {
+  const leads = `leader_election_master_status{job="${job}",name="${job}"}[1h]`;
+  return alert(name, {
+    severity: 'warning',
+    // Counts the steps from 0 to 1. A rolling restart can move the lease once for each control plane.
+    expr: `sum(changes(${leads}) - resets(${leads})) > ${Math.max(3, controlPlanes)}`,
+    summary: `${job} has changed its leader {{ $value }} times within an hour`,
+    description:
+      'A leader that cannot renew its lease exits, and its work pauses until another takes over. Check for a slow etcd or API server, and for a lack of CPU time or memory.',
     runbook: 'no-leader-elected',
   });
 }

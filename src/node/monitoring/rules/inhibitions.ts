@@ -30,8 +30,14 @@ const HUBBLE_DOWN: InhibitRule = {
 };
 
 const MEMBERS = ['EtcdMemberDown', 'EtcdMemberCutOff', 'EtcdClusterSize'];
-/** Consequences of missing API servers: leaders cannot renew their leases. */
-const NO_API = ['ApiServerDown', 'ApiServerSlow', 'ApiServerErrors', 'ControllerManagerNoLeader', 'SchedulerNoLeader'];
+/** Consequences of missing API servers: leaders and kubelets cannot renew their leases. */
+const NO_API = [
+  'ApiServerDown',
+  'ApiServerSlow',
+  'ApiServerErrors',
+  ...['ControllerManager', 'Scheduler'].flatMap((name) => [`${name}NoLeader`, `${name}LeaderChanges`]),
+  'NodeNotReady',
+];
 /** Consequences of an etcd that accepts no writes: API servers are not ready, and exit. */
 const NO_WRITES = [
   'EtcdSurvivesNoFailure',
@@ -45,7 +51,7 @@ const NO_WRITES = [
 ];
 
 /** Which alert suppresses which others. A suppressed alert still suppresses its own consequences. */
-export function inhibitions({ etcd, networking }: ClusterSpec): readonly InhibitRule[] {
+export function inhibitions({ etcd, networking, loadBalancer }: ClusterSpec): readonly InhibitRule[] {
   return [
     // A load balancer without API servers gives up the virtual IP.
     inhibit('EtcdQuorumLost', ['EtcdNoLeader', 'VirtualIpLost', ...NO_WRITES]),
@@ -58,7 +64,9 @@ export function inhibitions({ etcd, networking }: ClusterSpec): readonly Inhibit
     inhibit('EtcdMemberDown', ['ApiServerDown', 'LoadBalancerBackendDown'], ['instance']),
     inhibit('EtcdMemberCutOff', ['ApiServerDown', 'LoadBalancerBackendDown'], ['instance']),
     inhibit('EtcdSlowDisk', ['EtcdSlowCommits', 'EtcdRequestsSlow', 'ApiServerSlow'], ['instance']),
-    inhibit('VirtualIpLost', ['LoadBalancerDown']),
+    inhibit('EtcdDiskNearlyFull', ['MachineDiskNearlyFull'], ['instance']),
+    // With a balancer on each node, kubelets do not need the virtual IP.
+    inhibit('VirtualIpLost', ['LoadBalancerDown', ...(loadBalancer.nodeLocal ? [] : ['NodeNotReady'])]),
     inhibit('CertificateRenewalFailed', ['CertificateEndsSoon'], ['instance']),
     inhibit('BackupMissing', ['BackupFailed']),
     inhibit('RehearsalFailed', ['RehearsalOverdue']),

@@ -1,0 +1,52 @@
+// Alerts about machines that are up, and are not ready or short of disk or memory.
+import { JOBS, MACHINE_METRICS } from '../names.ts';
+import type { AlertRule } from '../rules.ts';
+import { alert } from './alert.ts';
+
+const NODE = `job="${JOBS.node}"`;
+/** Where images, logs and local volumes are. */
+const SYSTEM_DISKS = `{${NODE},mountpoint=~"/|/(var|opt)(/.*)?"}`;
+
+export function nodeRules(): readonly AlertRule[] {
+  const free = (part: string, whole: string) =>
+    `min by (instance) (node_filesystem_${part}${SYSTEM_DISKS} / node_filesystem_${whole}${SYSTEM_DISKS})`;
+  return [
+    alert('NodeNotReady', {
+      severity: 'warning',
+      for: '5m',
+      // A machine that is down has no such series, and its own alert.
+      expr: `max by (instance) (${MACHINE_METRICS.nodeCondition}{${NODE},condition="Ready"}) == 0`,
+      summary: 'Node {{ $labels.instance }} is not ready, but its machine is up',
+      description:
+        'Its kubelet, container runtime or pod network does not work, or it cannot reach the API. Start with: quorate diagnose.',
+      runbook: 'node-broken',
+    }),
+    alert('NodeUnderPressure', {
+      severity: 'warning',
+      for: '1m',
+      expr: `max by (instance, condition) (${MACHINE_METRICS.nodeCondition}{${NODE},condition=~".+Pressure"}) == 1`,
+      summary: 'Node {{ $labels.instance }} has {{ $labels.condition }}',
+      description:
+        'Its kubelet evicts pods, and takes few or no new ones. Start with: quorate kubectl describe node {{ $labels.instance }}.',
+      runbook: 'node-short',
+    }),
+    alert('MachineDiskNearlyFull', {
+      severity: 'warning',
+      for: '5m',
+      expr: `${free('avail_bytes', 'size_bytes')} < 0.1 or ${free('files_free', 'files')} < 0.05`,
+      summary:
+        'A disk of {{ $labels.instance }} has only {{ $value | humanizePercentage }} of its space or inodes free',
+      description: 'Images, logs and local volumes need it. Check df and df -i on the machine.',
+      runbook: 'disk-nearly-full',
+    }),
+    alert('MachineMemoryLow', {
+      severity: 'warning',
+      for: '10m',
+      expr: `min by (instance) (node_memory_MemAvailable_bytes{${NODE}} / node_memory_MemTotal_bytes{${NODE}}) < 0.1`,
+      summary: 'Machine {{ $labels.instance }} has only {{ $value | humanizePercentage }} of its memory available',
+      description:
+        'The kubelet will evict pods, or the kernel will kill processes. Start with: quorate kubectl top pods -A --sort-by memory.',
+      runbook: 'node-short',
+    }),
+  ];
+}
