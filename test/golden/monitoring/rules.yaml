@@ -50,6 +50,44 @@ groups:
         for: 5m
         labels:
           severity: warning
+  - name: quorate-nodes
+    rules:
+      - alert: NodeNotReady
+        annotations:
+          description: "Its kubelet, container runtime or pod network does not work, or it cannot reach the API. Start with: quorate diagnose."
+          runbook_url: docs/runbooks/node-broken.md
+          summary: Node {{ $labels.instance }} is not ready, but its machine is up
+        expr: max by (instance) (quorate_node_condition{job="node-exporter",condition="Ready"}) == 0
+        for: 5m
+        labels:
+          severity: warning
+      - alert: NodeUnderPressure
+        annotations:
+          description: "Its kubelet evicts pods, and takes few or no new ones. Start with: quorate kubectl describe node {{ $labels.instance }}."
+          runbook_url: docs/runbooks/node-short.md
+          summary: Node {{ $labels.instance }} has {{ $labels.condition }}
+        expr: max by (instance, condition) (quorate_node_condition{job="node-exporter",condition=~".+Pressure"}) == 1
+        for: 1m
+        labels:
+          severity: warning
+      - alert: MachineDiskNearlyFull
+        annotations:
+          description: Images, logs and local volumes need it. Check df and df -i on the machine.
+          runbook_url: docs/runbooks/disk-nearly-full.md
+          summary: A disk of {{ $labels.instance }} has only {{ $value | humanizePercentage }} of its space or inodes free
+        expr: min by (instance) (node_filesystem_avail_bytes{job="node-exporter",mountpoint=~"/|/(var|opt)(/.*)?"} / node_filesystem_size_bytes{job="node-exporter",mountpoint=~"/|/(var|opt)(/.*)?"}) < 0.1 or min by (instance) (node_filesystem_files_free{job="node-exporter",mountpoint=~"/|/(var|opt)(/.*)?"} / node_filesystem_files{job="node-exporter",mountpoint=~"/|/(var|opt)(/.*)?"}) < 0.05
+        for: 5m
+        labels:
+          severity: warning
+      - alert: MachineMemoryLow
+        annotations:
+          description: "The kubelet will evict pods, or the kernel will kill processes. Start with: quorate kubectl top pods -A --sort-by memory."
+          runbook_url: docs/runbooks/node-short.md
+          summary: Machine {{ $labels.instance }} has only {{ $value | humanizePercentage }} of its memory available
+        expr: min by (instance) (node_memory_MemAvailable_bytes{job="node-exporter"} / node_memory_MemTotal_bytes{job="node-exporter"}) < 0.1
+        for: 10m
+        labels:
+          severity: warning
   - name: quorate-etcd
     rules:
       - alert: EtcdQuorumLost
@@ -196,6 +234,15 @@ groups:
         expr: sum by (instance) (increase(etcd_server_proposals_failed_total{job="etcd"}[15m])) > 5
         labels:
           severity: warning
+      - alert: EtcdMemoryHigh
+        annotations:
+          description: Near the limit it spends its time on garbage collection, and above it the kernel kills it. Check for clients that list all objects, and the number of objects.
+          runbook_url: docs/runbooks/node-short.md
+          summary: etcd on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit
+        expr: max by (instance) (avg_over_time((go_memstats_sys_bytes{job="etcd"} - go_memstats_heap_released_bytes{job="etcd"})[5m:15s]) / go_gc_gomemlimit_bytes{job="etcd"}) > 0.8
+        for: 10m
+        labels:
+          severity: warning
   - name: quorate-control-plane
     rules:
       - alert: ApiServersDown
@@ -252,6 +299,22 @@ groups:
         for: 30s
         labels:
           severity: critical
+      - alert: ControllerManagerLeaderChanges
+        annotations:
+          description: A leader that cannot renew its lease exits, and its work pauses until another takes over. Check for a slow etcd or API server, and for a lack of CPU time or memory.
+          runbook_url: docs/runbooks/no-leader-elected.md
+          summary: kube-controller-manager has changed its leader {{ $value }} times within an hour
+        expr: sum(changes(leader_election_master_status{job="kube-controller-manager",name="kube-controller-manager"}[1h]) - resets(leader_election_master_status{job="kube-controller-manager",name="kube-controller-manager"}[1h])) > 3
+        labels:
+          severity: warning
+      - alert: SchedulerLeaderChanges
+        annotations:
+          description: A leader that cannot renew its lease exits, and its work pauses until another takes over. Check for a slow etcd or API server, and for a lack of CPU time or memory.
+          runbook_url: docs/runbooks/no-leader-elected.md
+          summary: kube-scheduler has changed its leader {{ $value }} times within an hour
+        expr: sum(changes(leader_election_master_status{job="kube-scheduler",name="kube-scheduler"}[1h]) - resets(leader_election_master_status{job="kube-scheduler",name="kube-scheduler"}[1h])) > 3
+        labels:
+          severity: warning
   - name: quorate-load-balancers
     rules:
       - alert: LoadBalancerDown
