@@ -36,7 +36,7 @@ export function nodeRules(): readonly AlertRule[] {
       expr: `${free('avail_bytes', 'size_bytes')} < 0.1 or ${free('files_free', 'files')} < 0.05`,
       summary:
         'A disk of {{ $labels.instance }} has only {{ $value | humanizePercentage }} of its space or inodes free',
-      description: 'Images, logs and local volumes need it. Check df and df -i on the machine.',
+      description: 'Images, logs and local volumes need it. Start with: quorate diagnose.',
       runbook: 'disk-nearly-full',
     }),
     alert('MachineMemoryLow', {
