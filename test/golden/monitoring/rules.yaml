@@ -72,7 +72,7 @@ groups:
           severity: warning
       - alert: MachineDiskNearlyFull
         annotations:
-          description: Images, logs and local volumes need it. Check df and df -i on the machine.
+          description: "Images, logs and local volumes need it. Start with: quorate diagnose."
           runbook_url: docs/runbooks/disk-nearly-full.md
           summary: A disk of {{ $labels.instance }} has only {{ $value | humanizePercentage }} of its space or inodes free
         expr: min by (instance) (node_filesystem_avail_bytes{job="node-exporter",mountpoint=~"/|/(var|opt)(/.*)?"} / node_filesystem_size_bytes{job="node-exporter",mountpoint=~"/|/(var|opt)(/.*)?"}) < 0.1 or min by (instance) (node_filesystem_files_free{job="node-exporter",mountpoint=~"/|/(var|opt)(/.*)?"} / node_filesystem_files{job="node-exporter",mountpoint=~"/|/(var|opt)(/.*)?"}) < 0.05
