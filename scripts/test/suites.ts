@@ -18,7 +18,7 @@ export interface Suite {
   readonly isApart?: boolean;
   /** Files that run at a time. */
   readonly width?: number;
-  /** Arguments of `quorate artifacts pull` for its cluster. A build beside a running cluster is slow, and shows no progress. */
+  /** Arguments of `quorate artifacts pull`. A build beside a running cluster is slow, and shows no progress. */
   readonly pulls?: readonly string[];
 }
 

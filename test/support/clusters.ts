@@ -65,7 +65,7 @@ const CLUSTERS = {
   ],
   kill: ['10.91.0', SMALL],
   objects: ['10.171.0', { ...SMALL, kubernetesVersion: PREVIOUS_MINOR }],
-  patches: ['10.177.0', NO_WORKERS, ON_CONTROL_PLANES],
+  patches: ['10.177.0', NO_WORKERS, { ...ON_CONTROL_PLANES, versions: undefined }],
   policies: ['10.99.0', { controlPlanes: 1, cni: 'cilium' }],
   prediction: ['10.147.0'],
   promote: ['10.170.0', { controlPlanes: 1 }],

@@ -103,6 +103,8 @@ describe('commands', () => {
 
   /** Why quorate refuses a call. What follows ` -- ` belongs to another program. */
   const refusalOf = (call: string, accepted: readonly string[] = []): readonly string[] => {
+    // src/cli/run.ts handles it before commander does.
+    if (call === 'help --all') return [];
     const [own = '', others] = call.split(/ -- /);
     const words: readonly string[] = own.match(/'[^']*'|"[^"]*"|\S+/g) ?? [];
     try {
@@ -143,7 +145,8 @@ describe('commands', () => {
 
   it('are targets of the Makefile', () => {
     const makefile = readFileSync(join(ROOT, 'Makefile'), 'utf8');
-    const targets = new Set([...makefile.matchAll(/^([a-z][\w-]*):/gm)].map(([, target]) => target));
+    const targets = new Set(/^\.PHONY: (.*)/m.exec(makefile)?.[1]?.split(' '));
+    for (const suite of /^SUITES = (.*)/m.exec(makefile)?.[1]?.split(' ') ?? []) targets.add(`test-${suite}`);
     const unknown = (code: string) => /^make [a-z]/.test(code) && !targets.has(code.split(/[ =]/)[1] ?? '');
     expect(inPages(PAGES, (page) => typedOn(page).filter(unknown))).toEqual([]);
   });
