@@ -91,6 +91,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     vm: 'vm/service-retry',
     never: 'a dead worker with Cilium; HTTP/2 backends of the gateway',
   },
+  '`init --workers 0`': { local: 'clusters/no-workers' },
   '`node drain`': { local: 'life/life' },
   '`node fence`': { local: 'clusters/reboot', ssh: SSH, never: 'a real `powerOffCommand`' },
   'refusals with the API down, or a blocked etcd port': { local: 'life/life' },

@@ -39,6 +39,11 @@ const LOGIN_COMMENT = 'quorate logs in as `ssh HOST` does: set User in ~/.ssh/co
 const EXAMPLE_NAME = 'api.example.com';
 const EXAMPLE_SUBNET = '192.0.2.0/24';
 
+/** Of every new cluster.yaml, for below `spec:`. */
+export const APPLICATION_FAILOVER_YAML = `  # Applications get over a dead node in seconds, not minutes (docs/guides/applications.md).
+  applicationFailover: fast
+`;
+
 /** All addresses are written, so that removing a machine changes no other. Throws USAGE for an invalid cluster. */
 export function renderClusterYaml(options: InitOptions = {}): string {
   if (options.loadBalancer === 'none' && options.driver !== 'ssh') {
@@ -133,15 +138,13 @@ ${isLocal ? `  # The machines are in its /24, on a bridge of this host, which ha
       # s3: { endpoint: "https://s3.example.com", bucket: backups, credentialsFile: ~/.aws/credentials }
   # default has upstream's timeouts; fast detects failures in less than half the time.
   failover: default
-  # Applications get over a dead node in seconds, not minutes (docs/guides/applications.md).
-  applicationFailover: fast
-  # Prometheus and Alertmanager in the cluster, and a node exporter on every machine. Enable them for production.
+${APPLICATION_FAILOVER_YAML}  # Prometheus and Alertmanager in the cluster, and a node exporter on every machine. Enable them for production.
   monitoring:
     enabled: false
     # Where alerts go (docs/guides/monitoring.md).
     # alertmanagerConfig: ~/alertmanager.yml
 ${applicationLines(options, network)}${SECURITY_DEFAULTS_YAML}  # Control planes run only the cluster's own pods, unless this is true.
-  allowSchedulingOnControlPlanes: ${options.single === true}
+  allowSchedulingOnControlPlanes: ${options.workers === 0}
   # ${countComment(options)}
 ${isLocal ? '' : `  # ${LOGIN_COMMENT}\n`}  machines:
 ${machineLines(options, network).join('\n')}
@@ -149,8 +152,8 @@ ${machineLines(options, network).join('\n')}
 }
 
 /** Only the owner of real hosts knows which addresses are free, and which disks may hold volumes. */
-function applicationLines({ driver, single, workers = DEMO.workers }: InitOptions, network: Cidr): string {
-  const isOn = driver !== 'ssh' && (single === true || workers > 0);
+function applicationLines({ driver, workers = DEMO.workers }: InitOptions, network: Cidr): string {
+  const isOn = driver !== 'ssh';
   const isFree = FIRST_MACHINE_OFFSET.worker + workers <= SERVICE_OFFSETS[0];
   const range = SERVICE_OFFSETS.map((offset) => nthAddress(network, offset)).join('-');
   return `  # For applications (docs/guides/storage-and-ingress.md).

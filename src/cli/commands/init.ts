@@ -17,6 +17,7 @@ export const command: CommandDefinition = {
   examples: [
     ['quorate init', '3 control planes and 2 workers on this host'],
     ['quorate init --single', 'one machine for everything, with little memory'],
+    ['quorate init --workers 0', 'three machines that do everything, and survive the loss of any one'],
     ['quorate init --control-planes 5 --workers 3 --name big', 'survives the loss of any two control planes'],
     ['quorate init --load-balancers 2', 'HAProxy and keepalived on dedicated machines'],
     ['quorate init --cni cilium', 'a pod network that enforces NetworkPolicy'],
@@ -26,7 +27,9 @@ export const command: CommandDefinition = {
   options: [
     new Option('--name <name>', 'name of the cluster (default: demo, or demo2 beside a local cluster of that name)'),
     new Option('--control-planes <count>', 'odd: 3, 5 or 7; 1 survives no failure (default: 3)').argParser(wholeNumber),
-    new Option('--workers <count>', 'machines for workloads (default: 2)').argParser(wholeNumber),
+    new Option('--workers <count>', 'machines for workloads; with 0, control planes run them (default: 2)').argParser(
+      wholeNumber,
+    ),
     new Option('--single', 'one machine that does everything').conflicts(['controlPlanes', 'workers', 'loadBalancers']),
     new Option(
       '--load-balancers <count>',

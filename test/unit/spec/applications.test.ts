@@ -89,7 +89,7 @@ it('settings that are off change neither the specification nor the copy on contr
 it.each([
   [{}, true],
   [{ single: true }, true],
-  [{ workers: 0 }, false],
+  [{ workers: 0 }, true],
   [{ driver: 'ssh' }, false],
 ] as const)('init with %j switches on addresses and volumes: %s', (options, isOn) => {
   const { services, storage, gateway } = demoSpec(options);

@@ -7,7 +7,7 @@ import { demoSpec, freeSubnet, renderClusterYaml } from '../../../src/spec/init.
 import { parseSpec } from '../../../src/spec/load.ts';
 import { KUBERNETES_VERSIONS } from '../../../src/spec/releases.ts';
 import { didYouMean, editDistance } from '../../../src/spec/suggest.ts';
-import type { Role } from '../../../src/spec/types.ts';
+import { type Role, workloadMachines } from '../../../src/spec/types.ts';
 
 const address = fc.integer({ min: 0, max: 0xffffffff });
 const prefix = fc.integer({ min: 0, max: 32 });
@@ -122,8 +122,8 @@ describe('renderClusterYaml', () => {
         expect([count('control-plane'), count('worker')]).toEqual([wanted.controlPlanes, wanted.workers]);
         expect(spec.machines.every(({ driver }) => driver === wanted.driver)).toBe(true);
         // Its own warnings are about what was asked for, nothing else.
-        const expected = [wanted.controlPlanes === 1, wanted.workers === 0].filter(Boolean).length;
-        expect(warnings.length).toBe(expected);
+        expect(warnings.length).toBe(wanted.controlPlanes === 1 ? 1 : 0);
+        expect(workloadMachines(spec).length).toBe(wanted.workers || wanted.controlPlanes);
       }),
       { numRuns: 60 },
     );
