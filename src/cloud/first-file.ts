@@ -1,6 +1,7 @@
 // Writes the first cluster.yaml for machines that Terraform created.
 import { writeYaml } from '../core/yaml.ts';
-import { type Edit, valueAt, withValues } from '../spec/edit.ts';
+import { type Edit, valueAt } from '../spec/edit.ts';
+import { APPLICATION_FAILOVER_YAML } from '../spec/init.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../spec/releases.ts';
 import { SECURITY_DEFAULTS, SECURITY_DEFAULTS_YAML } from '../spec/security-defaults.ts';
 import type { TerraformOutputs } from './terraform.ts';
@@ -32,16 +33,18 @@ spec:
   kubernetesVersion: ${DEFAULT_KUBERNETES_VERSION}
   controlPlaneEndpoint: ${writeYaml(endpoint).trim()}
   ${balancer}
-${more.join('')}${SECURITY_DEFAULTS_YAML}  machines:
+${more.join('')}${APPLICATION_FAILOVER_YAML}${SECURITY_DEFAULTS_YAML}  machines:
 ${machines.map((machine) => `    - ${inline(machine)}\n`).join('')}`;
 }
 
-/** Adds the security defaults to a module's cluster.yaml, keeping the values that it already sets. */
-export function withSecurityDefaults(text: string): string {
-  const missing = Object.entries(SECURITY_DEFAULTS).flatMap(([section, fields]): Edit[] =>
-    Object.entries(fields)
-      .map(([field, value]) => ({ path: ['spec', section, field], value }))
-      .filter(({ path }) => valueAt(text, path) === undefined),
+/** The settings of `quorate init` that a module's cluster.yaml does not mention. */
+export function missingDefaults(text: string): readonly Edit[] {
+  const security = Object.entries(SECURITY_DEFAULTS).flatMap(([section, fields]): Edit[] =>
+    Object.entries(fields).map(([field, value]) => ({ path: ['spec', section, field], value })),
   );
-  return withValues(text, missing);
+  // Without nodeLocal, short timings would turn an outage of the load balancer into one of the applications.
+  const isEndpointNeeded = valueAt(text, ['spec', 'loadBalancer', 'nodeLocal']) === false;
+  const isAdopted = valueAt(text, ['spec', 'adopted']) !== undefined;
+  const failover = isEndpointNeeded || isAdopted ? [] : [{ path: ['spec', 'applicationFailover'], value: 'fast' }];
+  return [...failover, ...security].filter(({ path }) => valueAt(text, path) === undefined);
 }

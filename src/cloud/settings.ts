@@ -36,6 +36,7 @@ const UNKNOWN = null;
 const IMMUTABLE = 'a running cluster cannot change it';
 const MANUAL: Readonly<Record<string, string>> = {
   'metadata.name': IMMUTABLE,
+  'spec.applicationFailover': 'it changes when pods are evicted: docs/guides/applications.md',
   'spec.fips': IMMUTABLE,
   'spec.kubernetesVersion': 'quorate upgrade changes the version',
   'spec.loadBalancer.nodeLocal': 'it restarts every kubelet: docs/concepts/load-balancers.md',

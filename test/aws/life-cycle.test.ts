@@ -87,7 +87,7 @@ describe.each(ROWS)('the example $example', { concurrent: true }, (row) => {
       const { stdout } = await work.quorate('validate', 'cluster.yaml', '-o', 'json');
       expect(JSON.parse(stdout)).toMatchObject({ valid: true, controlPlanes, workers });
       const spec = await readSpec();
-      expect(spec).toMatchObject(SECURITY_DEFAULTS);
+      expect(spec).toMatchObject({ ...SECURITY_DEFAULTS, applicationFailover: 'fast' });
       const settingsOf = async (host: string) => (await aws.must(['ssh', '-F', 'ssh-config', '-G', host])).split('\n');
       for (const { name, address, ssh } of spec.machines) {
         const own = [`hostname ${address}`, `hostkeyalias ${cluster}-${name}`, `proxyjump ${cluster}-bastion`];

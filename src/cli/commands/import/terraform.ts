@@ -1,6 +1,6 @@
 import { readFile, stat } from 'node:fs/promises';
 import { Argument, Option } from 'commander';
-import { initialClusterYaml, withSecurityDefaults } from '../../../cloud/first-file.ts';
+import { initialClusterYaml, missingDefaults } from '../../../cloud/first-file.ts';
 import {
   compareMachines,
   sharesNoInstance,
@@ -20,7 +20,7 @@ import { shellJoin } from '../../../core/text.ts';
 import { decodeText } from '../../../core/user-text.ts';
 import { throwIfAborted } from '../../../core/wait.ts';
 import { listNames } from '../../../spec/checks/view.ts';
-import { rewriteSpecFile, valueAt } from '../../../spec/edit.ts';
+import { rewriteSpecFile, valueAt, withValues } from '../../../spec/edit.ts';
 import { loadSpec, parseSpec } from '../../../spec/load.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { ownValue } from '../../../spec/values.ts';
@@ -235,13 +235,16 @@ async function writeFirst({ session, file, flags }: Import, outputs: TerraformOu
   // Parsed separately, so that errors have this text's line numbers.
   const listed = clusterYaml === undefined ? [] : parseSpec(clusterYaml, source).spec.machines;
   const { found, notes: sshNotes } = await withAliases(session.ctx, outputs, listed);
-  const text = clusterYaml === undefined ? initialClusterYaml(found) : withSecurityDefaults(clusterYaml);
+  const added = clusterYaml === undefined ? [] : missingDefaults(clusterYaml);
+  const text = clusterYaml === undefined ? initialClusterYaml(found) : withValues(clusterYaml, added);
   const { spec } = parseSpec(text, source);
   const notes = [
     ...(clusterYaml === undefined
       ? [`check these before the first quorate up: name ${spec.name}, load balancer ${spec.loadBalancer.type}`]
       : []),
-    ...(clusterYaml === undefined || text === clusterYaml ? [] : ['added the security settings of quorate init']),
+    ...(added.length === 0
+      ? []
+      : [`added settings of quorate init: ${added.map(({ path }) => path.slice(1).join('.')).join(', ')}`]),
     `Pod Security level: ${spec.security?.podSecurity?.enforce}; if the cluster is already running, quorate plan names the pods that it would refuse`,
     ...sshNotes,
   ];

@@ -3,9 +3,11 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { recordIn } from '../../../../src/cloud/settings.ts';
+import { recordIn, withFirstRecord } from '../../../../src/cloud/settings.ts';
 import { type Edit, valueAt, withValues } from '../../../../src/spec/edit.ts';
+import { demoSpec } from '../../../../src/spec/init.ts';
 import { parseSpec } from '../../../../src/spec/load.ts';
+import type { ClusterSpec } from '../../../../src/spec/types.ts';
 import { importOnce } from '../../../helpers/import-terraform.ts';
 import { hasProgram } from '../../../helpers/programs.ts';
 
@@ -72,6 +74,48 @@ const spec = () => parseSpec(read()).spec;
 const edit = (settings: object) => writeFileSync(file, withValues(read(), editsOf(settings)));
 const NAMES = ['spec', 'certSANs'];
 const UNCHANGED = { exitCode: 0, data: { written: false, changes: [], notes: [] } };
+
+describe('the settings of quorate init', () => {
+  const settingsOf = ({
+    name,
+    kubernetesVersion,
+    endpoint,
+    certSANs,
+    loadBalancer,
+    machines,
+    ...rest
+  }: ClusterSpec) => ({
+    ...rest,
+    nodeLocal: loadBalancer.nodeLocal,
+    eviction: machines[0]?.eviction,
+  });
+
+  it.each([
+    ['from the machines alone', { quorate: outputsOf({}).quorate }],
+    ["from a module's file", outputsOf({})],
+  ])('are in a first file %s', async (_, outputs) => {
+    await importJson(outputs);
+    expect(settingsOf(spec())).toEqual(settingsOf(demoSpec({ driver: 'ssh' })));
+  });
+
+  it.each([{ applicationFailover: 'default' }, { 'loadBalancer.nodeLocal': false }])(
+    'yield to a module with %j',
+    async (settings) => {
+      await take({ settings });
+      expect(spec().applicationFailover).toBeUndefined();
+    },
+  );
+
+  it('are only named when the module of an existing file gets them', async () => {
+    const { cluster_yaml } = outputsOf({});
+    writeFileSync(file, withFirstRecord(cluster_yaml.value, cluster_yaml.value));
+    const before = read();
+    for (const prefer of [undefined, 'terraform']) {
+      const { exitCode, text } = await take({ settings: { applicationFailover: 'fast' } }, { prefer });
+      expect([exitCode, text, read()]).toEqual([0, expect.stringContaining('applicationFailover'), before]);
+    }
+  });
+});
 
 describe('a setting that Terraform changes', () => {
   beforeEach(async () => void (await take()));
