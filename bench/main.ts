@@ -9,6 +9,7 @@ import { type BenchOptions, type Part, parseOptions, USAGE } from './options.ts'
 import { measureApplications } from './parts/applications.ts';
 import { measureBuild } from './parts/build.ts';
 import { measureDaily } from './parts/daily.ts';
+import { measureEvictions } from './parts/evictions.ts';
 import { measureHeartbeats } from './parts/heartbeats.ts';
 import { measureOutages } from './parts/outages.ts';
 import { measureHosts, measureMachines } from './parts/size.ts';
@@ -55,7 +56,10 @@ function allSeries(ctx: Context, options: BenchOptions): readonly Series[] {
           })),
       })),
     },
-    alone('applications', tools, measureApplications),
+    alone('applications', tools, async (...on) => ({
+      ...(await measureApplications(...on)),
+      ...(await measureEvictions(...on)),
+    })),
     alone('heartbeats', launchers, measureHeartbeats),
     alone('daily', launchers, measureDaily),
     { ...alone('upgrade', tools, measureUpgrade), versions: [PREVIOUS_MINOR, VERSION] },
