@@ -17,13 +17,14 @@ export function labClusterName({ name }: Pick<Exercise, 'name'>): string {
  */
 export function labSpec(exercise: Pick<Exercise, 'name'>, subnet: string): ClusterSpec {
   const text = renderClusterYaml({ name: labClusterName(exercise), subnet, workers: 0, loadBalancers: 1 });
-  const { applicationFailover: _, ...spec } = parseSpec(text, 'the lab').spec;
+  const { applicationFailover: _, services: _addresses, storage: _volumes, ...spec } = parseSpec(text, 'the lab').spec;
   const { address: host } = balancerOf(spec);
   const authority = hostPort(host, spec.endpoint.port);
   return {
     ...spec,
     endpoint: { host, port: spec.endpoint.port, authority, url: `https://${authority}`, vip: host },
     loadBalancer: { type: 'external' },
+    machines: spec.machines.map(({ takesWorkloads: _open, eviction: _rules, ...machine }) => machine),
   };
 }
 

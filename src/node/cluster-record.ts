@@ -2,6 +2,7 @@
 // cluster.yaml, and which version a rollback returns to.
 
 import * as z from 'zod';
+import { withoutEviction } from '../spec/eviction.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { MAX_CLUSTERS_KEY } from '../spec/upstream/cilium.ts';
 import { isOlder } from '../spec/versions.ts';
@@ -142,7 +143,9 @@ export function recordBeforeChange(
   const machines = spec.machines.map((entry) => {
     const old = known.get(entry.name);
     known.delete(entry.name);
-    return old === undefined ? entry : { ...entry, labels: old.labels, taints: old.taints };
+    if (old === undefined) return entry;
+    const { labels, taints, eviction } = old;
+    return { ...withoutEviction(entry), labels, taints, ...(eviction && { eviction }) };
   });
   const { upgradingTo, rollingBackTo, upgradingSince, ...rest } = before;
   return {

@@ -53,6 +53,17 @@ export function failoverTimings(spec: ClusterSpec): FailoverTimings {
 }
 
 /**
+ * The pods of a dead leader's node wait for its lease. A leader exits at most 11 s after its last renewal, so 12 s
+ * cause no false alarm and no second leader.
+ */
+export function controllerManagerLease(spec: ClusterSpec): string {
+  const isTuned = Object.keys(spec.controllerManager?.extraArgs ?? {}).some((flag) => flag.startsWith('leader-elect-'));
+  return spec.applicationFailover && spec.failover === 'default' && !isTuned
+    ? '12s'
+    : failoverTimings(spec).leaseDuration;
+}
+
+/**
  * Go's HTTP/2 clients need 45 s to notice a dead connection (kubernetes #121793), too long after the virtual IP has
  * moved. apimachinery reads these variables (pkg/util/net/http.go).
  */

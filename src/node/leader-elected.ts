@@ -5,13 +5,14 @@ import { caBundleDigest, certificatesIn } from '../pki/inspect.ts';
 import { certificatePath, keyPath, PKI_DIR, SA_KEY_PATH } from '../pki/names.ts';
 import { SIGNING_CERTIFICATE_PATH } from '../pki/rotation.ts';
 import { isDualStack, podSubnets, serviceSubnets } from '../spec/dual-stack.ts';
+import { EVICTION_RATE, taintHoldSeconds } from '../spec/eviction.ts';
 import { nodeTimingsOf } from '../spec/node-timings.ts';
 import { CONTROLLER_MANAGER_PORT, SCHEDULER_PORT } from '../spec/ports.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { deepMerge } from '../spec/values.ts';
 import { CIPHER_FLAG } from './cipher-suites.ts';
 import type { MachineFacts } from './facts.ts';
-import { failoverTimings, http2KeepaliveEnv } from './failover.ts';
+import { controllerManagerLease, failoverTimings, http2KeepaliveEnv } from './failover.ts';
 import { memoryLimit } from './memory-limits.ts';
 import { type KubeObject, toYaml } from './object.ts';
 import { SCHEDULER_CONFIG_DIR, SCHEDULER_CONFIG_PATH } from './paths.ts';
@@ -103,6 +104,7 @@ export function controllerManagerExtraFlags(spec: ClusterSpec): Flags {
   const { extraArgs } = spec.controllerManager ?? {};
   const own = {
     ...leaderElectionFlags(spec),
+    'leader-elect-lease-duration': controllerManagerLease(spec),
     ...API_REQUESTS,
     [isDualStack(spec) ? 'node-cidr-mask-size-ipv4' : 'node-cidr-mask-size']: String(NODE_CIDR_MASK_SIZE),
     // CIS 1.3.1 asks for a value. This is upstream's: a lower one deletes logs of finished pods sooner.
@@ -111,6 +113,7 @@ export function controllerManagerExtraFlags(spec: ClusterSpec): Flags {
       'node-monitor-grace-period': `${nodes.graceSeconds}s`,
       'node-monitor-period': `${nodes.monitorSeconds}s`,
     }),
+    ...(taintHoldSeconds(spec) !== undefined && { 'node-eviction-rate': String(EVICTION_RATE) }),
   };
   const controllers = listFlagValues(extraArgs?.controllers);
   return {

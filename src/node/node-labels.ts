@@ -1,3 +1,4 @@
+import { evictionLabels } from '../spec/eviction.ts';
 import type { MachineSpec, Taint } from '../spec/types.ts';
 
 const ROLE_LABELS: Readonly<Record<MachineSpec['role'], readonly string[]>> = {
@@ -31,7 +32,7 @@ function isReserved({ role, takesWorkloads }: MachineSpec): boolean {
 export function nodeLabels(machine: MachineSpec): Readonly<Record<string, string>> {
   const roles = ROLE_LABELS[machine.role].map((role) => [`node-role.kubernetes.io/${role}`, 'true']);
   const excluded = isReserved(machine) ? { [EXCLUDE_FROM_LOAD_BALANCERS]: '' } : {};
-  return { ...Object.fromEntries(roles), ...excluded, ...ownLabels(machine) };
+  return { ...Object.fromEntries(roles), ...excluded, ...evictionLabels(machine), ...ownLabels(machine) };
 }
 
 /** Labels that the kubelet sets when it registers, so that they count for the first pod. */

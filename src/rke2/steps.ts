@@ -4,6 +4,7 @@ import { shellQuote } from '../core/text.ts';
 import { sshCommand } from '../machines/ssh/driver.ts';
 import { kubeletLabels, nodeLabels } from '../node/node-labels.ts';
 import { DEFAULTS } from '../spec/defaults.ts';
+import { withoutEviction } from '../spec/eviction.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { CONFIG_DIRECTORY, joinUrl, type Rke2Profile, type Service, serviceOf } from './config.ts';
 
@@ -148,7 +149,7 @@ function labelingStep(machines: readonly MachineSpec[]): Rke2Step {
   const nodes = new Map<string, string[]>();
   for (const machine of machines) {
     const own = kubeletLabels(machine);
-    const rest = Object.entries(nodeLabels(machine)).filter(([key]) => !(key in own));
+    const rest = Object.entries(nodeLabels(withoutEviction(machine))).filter(([key]) => !(key in own));
     const labels = rest.map(([key, value]) => `${key}=${value}`).join(' ');
     nodes.set(labels, [...(nodes.get(labels) ?? []), machine.name]);
   }

@@ -7,6 +7,7 @@ import { formatCidr, nthAddress, parseCidr, parseIPv4, splitFamilies } from './c
 import { resolveSettings, stringifyArgs } from './component-settings.ts';
 import { DEFAULTS, defaultEndpointPort } from './defaults.ts';
 import { canonicalIPv6, localAddress6, parseCidr6 } from './dual-stack.ts';
+import { withEvictionRules } from './eviction.ts';
 import { NODE_BALANCER } from './node-api.ts';
 import { resolvePreviousEndpoint, takenPortOf } from './previous-endpoints.ts';
 import type { ClusterFile, MachineFile } from './schema.ts';
@@ -34,6 +35,14 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
   );
   const endpoint = directEndpoint(spec, written, addresses) ?? (written as Endpoint);
   const hasLocal = spec.machines.some((machine) => machine.local !== undefined);
+  // Settings are copied to each control plane, so that labels and taints follow from the machine alone.
+  const machines: readonly MachineSpec[] = withoutUndefined(
+    spec.machines.map((machine, index) => ({
+      ...resolveMachine(machine, addresses[index] ?? ''),
+      address6: resolveAddress6(spec, machine, addresses[index] ?? ''),
+      takesWorkloads: (machine.role === 'control-plane' && spec.allowSchedulingOnControlPlanes) || undefined,
+    })),
+  );
   return deepFreeze(
     withoutUndefined({
       name: metadata.name,
@@ -61,12 +70,7 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
       monitoring: spec.monitoring,
       ...applicationSettings(spec),
       ...resolveSettings(spec),
-      // Copied to each control plane, so that labels and taints follow from the machine alone.
-      machines: spec.machines.map((machine, index) => ({
-        ...resolveMachine(machine, addresses[index] ?? ''),
-        address6: resolveAddress6(spec, machine, addresses[index] ?? ''),
-        takesWorkloads: (machine.role === 'control-plane' && spec.allowSchedulingOnControlPlanes) || undefined,
-      })),
+      machines: withEvictionRules(machines, spec),
       security: spec.security,
       fips: spec.fips || undefined,
       registries: spec.registries,

@@ -140,8 +140,8 @@ const spec = z.strictObject({
   applicationFailover: fieldDocs(
     z.enum(['default', 'fast']).optional(),
     'How quickly applications get over a dead node. fast: the node is NotReady after 17s, and its pods are evicted 20s later; ' +
-      'Services and the gateway retry at another pod; every node runs CoreDNS. It leaves the timings of etcd and of leader ' +
-      'leases alone. Default: the node timings of failover. See docs/guides/applications.md.',
+      'Services and the gateway retry at another pod; every node runs CoreDNS. Nothing is evicted while all workers are ' +
+      'unreachable. Default: the node timings of failover. See docs/guides/applications.md.',
     'fast',
   ),
   timeFactor: fieldDocs(

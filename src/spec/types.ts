@@ -41,6 +41,8 @@ export interface MachineSpec {
   readonly kubelet?: ConfigFields;
   /** A control plane that also runs ordinary pods. */
   readonly takesWorkloads?: true;
+  /** Of a control plane, with applicationFailover: see eviction.ts. */
+  readonly eviction?: { readonly holdSeconds: number; readonly isExcluded?: true };
   readonly driver: DriverKind;
   readonly local?: { readonly memoryBytes?: number; readonly cpus?: number; readonly os?: LocalSystem };
   readonly ssh?: { readonly host: string; readonly user?: string; readonly port: number; readonly keyPath?: string };

@@ -34,7 +34,7 @@ export interface ControlPlane {
   /** As the admin. PATCH is a merge patch. Throws for a status other than 2xx. */
   request<T = unknown>(method: string, path: string, body?: unknown): Promise<T>;
   startScheduler(): Promise<BackgroundProcess>;
-  /** All but the one that watches the heartbeats of nodes. */
+  /** Without `--controllers`: all but the one that watches the heartbeats of nodes. */
   startControllers(...flags: readonly string[]): Promise<BackgroundProcess>;
   stop(): Promise<void>;
 }
@@ -191,9 +191,11 @@ export async function startControlPlane({ flags, ca: given }: ControlPlaneOption
     await ready('the API server is ready', () => request('GET', '/readyz'));
     const scheduler = [`--kubeconfig=${kubeconfig}`, ...CLIENT_FLAGS];
     const startScheduler = () => start('kube-scheduler', [...under, paths['kube-scheduler'] ?? '', ...scheduler]);
-    const controllers = [paths['kube-controller-manager'] ?? '', ...scheduler, '--controllers=*,-nodelifecycle'];
-    const startControllers = (...more: readonly string[]) =>
-      start('kube-controller-manager', [...under, ...controllers, ...more]);
+    const manager = [...under, paths['kube-controller-manager'] ?? '', ...scheduler];
+    const startControllers = (...more: readonly string[]) => {
+      const which = more.some((flag) => flag.startsWith('--controllers=')) ? [] : ['--controllers=*,-nodelifecycle'];
+      return start('kube-controller-manager', [...manager, ...which, ...more]);
+    };
     return { directory, ...credentials, under, request, startScheduler, startControllers, stop };
   } catch (error) {
     await stop();

@@ -244,7 +244,10 @@ export class Forecasts {
         'it tolerates an unreachable node without a time limit',
         leaveLostNodes(group),
       );
-    return staysDown('eviction-paused', 'Kubernetes evicts nothing while most nodes of a small zone are down');
+    return staysDown(
+      'eviction-paused',
+      'Kubernetes evicts nothing while all workers, or most nodes of a small zone, are down',
+    );
   }
 
   private withoutWebhooks(group: Group): Forecast {

@@ -1,4 +1,5 @@
 // How long Kubernetes takes to notice a lost node and to evict its pods. The defaults are kube-controller-manager's.
+import { EXCLUDE_DISRUPTION, TAINT_HOLD_LABEL } from '../../spec/eviction.ts';
 import { durationMs } from '../../spec/upstream/kinds.ts';
 import type { Duration, Findings } from '../findings.ts';
 import { type Cluster, type Group, memo, type Node } from './cluster.ts';
@@ -79,7 +80,7 @@ function zoneKey({ labels }: Node): string {
   return `${region}/${labelOf(labels, OLD_ZONE) ?? labelOf(labels, ZONE) ?? ''}`;
 }
 
-const isCounted = ({ labels }: Node): boolean => labelOf(labels, 'node.kubernetes.io/exclude-disruption') === undefined;
+const isCounted = ({ labels }: Node): boolean => labelOf(labels, EXCLUDE_DISRUPTION) === undefined;
 
 const zoneHealth = memo(({ nodes }: Cluster) => {
   const zones = new Map<string, { size: number; notReady: number }>();
@@ -91,11 +92,21 @@ const zoneHealth = memo(({ nodes }: Cluster) => {
   return zones;
 });
 
+const countedNodes = memo(({ nodes }: Cluster) => {
+  const counted = [...nodes.values()].filter(isCounted);
+  const holds = [...nodes.values()].map(({ labels }) => Number(labelOf(labels, TAINT_HOLD_LABEL)) || 0);
+  return { size: counted.length, ready: counted.filter(({ ready }) => ready).length, hold: Math.max(0, ...holds) };
+});
+
 /** The longest wait of each lost node for its NoExecute taint, which is rate-limited by zone. May be Infinity. */
 export function taintDelays(cluster: Cluster, lost: ReadonlySet<Node>): ReadonlyMap<Node, number> {
   const { rate, secondaryRate, largeZone, unhealthyShare } = settingsOf(cluster);
   const byZone = new Map<string, Node[]>();
   for (const node of lost) append(byZone, zoneKey(node), node);
+  const counted = countedNodes(cluster);
+  const left = counted.ready - [...lost].filter((node) => node.ready && isCounted(node)).length;
+  // quorate's policy holds the taints back if several nodes are down.
+  const hold = counted.size - left > 1 ? counted.hold : 0;
   const delays = new Map<Node, number>();
   for (const [key, nodes] of byZone) {
     const { size, notReady: before } = zoneHealth(cluster).get(key) ?? { size: 0, notReady: 0 };
@@ -103,7 +114,10 @@ export function taintDelays(cluster: Cluster, lost: ReadonlySet<Node>): Readonly
     // A zone that is lost completely is evicted at the normal rate.
     const isPartial = notReady < size && notReady > 2 && notReady / size >= unhealthyShare;
     const perSecond = isPartial ? (size > largeZone ? secondaryRate : 0) : rate;
-    for (const node of nodes) delays.set(node, perSecond === 0 ? Infinity : (nodes.length - 1) / perSecond);
+    // With no counted node left, the controller assumes that it is cut off, and stops in all zones that have one.
+    const isStopped = perSecond === 0 || (left === 0 && size > 0);
+    const queued = isStopped ? Infinity : Math.ceil((nodes.length - 1) / perSecond);
+    for (const node of nodes) delays.set(node, queued + (isCounted(node) ? hold : 0));
   }
   return delays;
 }

@@ -5,6 +5,7 @@ import { ifPresent, isPresent } from '../../core/reading.ts';
 import { addonsOf, monitoring } from '../../node/addons/catalogue.ts';
 import { addonObjects } from '../../node/addons/index.ts';
 import { alertmanagerSecret } from '../../node/monitoring/alertmanager.ts';
+import { withRecordedRules } from '../../spec/eviction.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { addonKey } from '../kube/addons.ts';
 import type { ObservedKube } from '../kube/types.ts';
@@ -32,7 +33,7 @@ export function wrongAddresses({ kube }: Pick<Observation, 'kube'>): readonly st
 }
 
 function absentFrom(kube: ObservedKube, spec: ClusterSpec): readonly string[] {
-  return wantedKeys(spec)
+  return wantedKeys(withRecordedRules(spec, kube.record))
     .filter((key) => !(key in kube.addons))
     .map((key) => {
       const [kind, namespace, name] = key.split('/');

@@ -8,6 +8,7 @@ import { driftOn } from '../../node/catalogue.ts';
 import { machineList } from '../../node/components/approval.ts';
 import { MACHINES_PATH } from '../../node/paths.ts';
 import { daysLeftByPath } from '../../pki/inspect.ts';
+import { withRecordedRules } from '../../spec/eviction.ts';
 import { appliesIn, type OfPart } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes, isNode } from '../../spec/types.ts';
 import { adviceFor } from '../advice.ts';
@@ -189,7 +190,8 @@ const KEEP_OPEN = '; to keep workloads on control planes, write allowSchedulingO
 export const drift: SituationRule = (spec, observed) => {
   const { kube } = observed;
   if (!isPresent(kube) || kube.record === undefined) return [];
-  const nodes = spec.machines.filter((one) => isNode(one) && observed.machines[one.name]?.facts !== undefined);
+  const { machines } = withRecordedRules(spec, kube.record);
+  const nodes = machines.filter((one) => isNode(one) && observed.machines[one.name]?.facts !== undefined);
   const gone = nodes.filter(({ name }) => findByName(kube.nodes, name) === undefined);
   const marks = nodes.flatMap((machine) => {
     const node = findByName(kube.nodes, machine.name);

@@ -120,7 +120,7 @@ export const newLeaseHolder = (lease: LeaderElectedComponent, on?: 'others'): Ex
   title: on === undefined ? `another ${lease} leads` : `${lease} leads on another machine`,
   metric: { name: 'holder', lease, ...(on === undefined ? {} : { on }) },
   atMost: perProfile(20_000, 10_000),
-  source: 'Kubernetes: a lease of 15 s and a retry every 2 s; fast: 6 s and 1 s',
+  source: 'Kubernetes: a lease of up to 15 s and a retry every 2 s; fast: 6 s and 1 s',
 });
 
 export const newEtcdLeader: Expectation = {

@@ -86,7 +86,8 @@ export const WORKER_SCENARIOS: readonly Scenario[] = [
     ...base,
     name: 'workers-all-power-off',
     title: 'All workers lose power',
-    description: 'Workloads are down, but the API answers all the time. Pods are back when their workers are.',
+    description:
+      'Workloads are down, but the API answers all the time. Pods are back when their workers are. With applicationFailover fast, pods that have nowhere to go are not evicted, however long it takes.',
     proves: ['all workers fail, workloads are down and the control plane stays healthy'],
     beyondTolerance: true,
     faults: [powerOff({ pick: 'all', of: 'worker' }, 10_000)],
@@ -107,7 +108,7 @@ export const WORKER_SCENARIOS: readonly Scenario[] = [
     name: 'workers-majority-power-off',
     title: 'More than half of the workers lose power',
     description:
-      'Their nodes become NotReady. If these are at least three and 55 % of a zone, Kubernetes evicts no pods: it assumes a network failure. The API answers all the time.',
+      'Their nodes become NotReady. If these are at least three and 55 % of a zone, but not all of it, Kubernetes evicts no pods: it assumes a network failure. Nodes with the label node.kubernetes.io/exclude-disruption do not count. The API answers all the time.',
     needs: { workers: 3 },
     beyondTolerance: true,
     faults: [{ ...powerOff({ pick: 'majority', of: 'worker' }, 20_000), atMostMs: 70_000 }],

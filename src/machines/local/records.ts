@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { writeAtomic } from '../../core/atomic-file.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { readdirOrEmpty, readTextOrUndefined } from '../../core/file.ts';
+import { withEvictionRules } from '../../spec/eviction.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { clusterDir, clustersDir, machineLayout } from './layout.ts';
 
@@ -30,7 +31,10 @@ const clusterFile = (cluster: string) => join(clusterDir(cluster), 'cluster.json
 
 /** Throws MACHINE_FAILED for a broken file. */
 export async function readClusterRecord(cluster: string): Promise<LocalClusterRecord | undefined> {
-  return (await readJson(clusterFile(cluster))) as LocalClusterRecord | undefined;
+  const record = (await readJson(clusterFile(cluster))) as LocalClusterRecord | undefined;
+  if (record?.spec?.applicationFailover === undefined) return record;
+  // Earlier versions did not store these rules.
+  return { ...record, spec: { ...record.spec, machines: withEvictionRules(record.spec.machines, record.spec) } };
 }
 
 /** Mode 0600, because a specification names hosts and key files. */

@@ -21,6 +21,7 @@ import { localPath } from './local-path.ts';
 import { metallb } from './metallb.ts';
 import { metricsServerObjects } from './metrics-server.ts';
 import { runtimeClasses } from './runtime-classes.ts';
+import { taintHold } from './taint-hold.ts';
 
 const ADMISSION = 'admissionregistration.k8s.io/v1';
 const CLUSTER_STEP = { id: 'cluster-objects', lane: 'cluster' };
@@ -132,6 +133,7 @@ export const ADDONS: readonly Addon[] = [
   clusterMesh,
   dns,
   access,
+  taintHold,
   metrics,
   monitoring,
   cloud,

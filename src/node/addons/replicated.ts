@@ -1,6 +1,7 @@
 // What add-ons with two replicas have in common.
 import { createHash } from 'node:crypto';
 import type { ClusterSpec } from '../../spec/types.ts';
+import { deepMerge } from '../../spec/values.ts';
 import type { KubeObject } from '../object.ts';
 
 const COPIES = 2;
@@ -37,6 +38,13 @@ export function spreadReplicas(
       { labelSelector, maxSkew: 1, topologyKey: 'topology.kubernetes.io/zone', whenUnsatisfiable: 'ScheduleAnyway' },
     ],
   };
+}
+
+/** As `spreadReplicas`, and if possible not both on workers: while all workers are down, no pod is evicted. */
+export function spreadBeyondWorkers(labels: Readonly<Record<string, string>>): Record<string, unknown> {
+  const podAffinityTerm = { labelSelector: { matchLabels: labels }, topologyKey: 'node-role.kubernetes.io/worker' };
+  const podAntiAffinity = { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, podAffinityTerm }] };
+  return deepMerge(spreadReplicas(labels), { affinity: { podAntiAffinity } });
 }
 
 export function addonTolerations({ cloud }: Pick<ClusterSpec, 'cloud'>): readonly object[] {

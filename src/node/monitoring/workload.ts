@@ -6,6 +6,7 @@ import {
   disruptionBudget,
   NO_SURGE_STRATEGY,
   replicaCount,
+  spreadBeyondWorkers,
   spreadReplicas,
 } from '../addons/replicated.ts';
 import type { KubeObject } from '../object.ts';
@@ -66,7 +67,7 @@ function deployment(spec: ClusterSpec, program: MonitoringProgram): KubeObject {
       template: {
         metadata: { labels, ...(annotations ? { annotations } : {}) },
         spec: {
-          ...spreadReplicas(labels),
+          ...(spec.applicationFailover ? spreadBeyondWorkers : spreadReplicas)(labels),
           ...(name === 'prometheus' ? { serviceAccountName: name } : { automountServiceAccountToken: false }),
           containers: [container(spec, program)],
           enableServiceLinks: false,

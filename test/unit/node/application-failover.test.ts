@@ -21,9 +21,13 @@ const plain = makeSpec();
 const fast = makeSpec({ overrides: { applicationFailover: 'fast' } });
 
 describe('node timings', () => {
-  it('are short in a cluster from init, and leave the leader leases alone', () => {
+  it("are short in a cluster from init, and so is the controller manager's lease", () => {
     expect(nodeLossOf(demoSpec())).toEqual({ graceSeconds: 17, tolerationSeconds: 20 });
-    const more = { 'node-monitor-grace-period': '17s', 'node-monitor-period': '1s' };
+    const more = {
+      'node-monitor-grace-period': '17s',
+      'node-monitor-period': '1s',
+      'leader-elect-lease-duration': '12s',
+    };
     expect(controllerManagerExtraFlags(fast)).toEqual({ ...controllerManagerExtraFlags(plain), ...more });
   });
 
