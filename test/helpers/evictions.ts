@@ -59,6 +59,7 @@ export const LOSSES: readonly Loss[] = [
   loss({ workers: 4, zones: 'aaaa', isOpen: true }, 'zone a', 'move'),
   // Zone c has no worker, so only its control plane tells the controller about it.
   loss({ workers: 4, zones: 'aabb', isOpen: true }, 'zone c', 'move'),
+  loss({ workers: 3, zones: '' }, 'workers', 'stay'),
   loss({ workers: 5, zones: '' }, 'worker1 worker2', 'move'),
   loss({ workers: 5, zones: '' }, 'worker1 worker2 worker3', 'stay'),
 ];
