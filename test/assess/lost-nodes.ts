@@ -1,4 +1,4 @@
-// The Nodes, Leases and pods of a cluster.yaml without machines, under the real node controller with quorate's settings.
+// The Nodes, Leases and pods of a cluster.yaml, without machines, under the real node controller.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { V1Node, V1Pod } from '../../src/cluster/kube/api-types.ts';
 import { mapLimit } from '../../src/core/concurrency.ts';

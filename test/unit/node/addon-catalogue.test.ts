@@ -9,6 +9,7 @@ import { addonObjects } from '../../../src/node/addons/index.ts';
 import { isUpstreamPatch, parseManifest, patchUpstream } from '../../../src/node/addons/upstream.ts';
 import { containerdConfig } from '../../../src/node/components/containerd.ts';
 import { firewallRules } from '../../../src/node/components/network.ts';
+import { withEvictionRules } from '../../../src/spec/eviction.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { APPLICATIONS } from '../../helpers/applications.ts';
 import { ciliumNetworking, makeMachine, makeSpec } from '../../helpers/spec.ts';
@@ -19,6 +20,7 @@ const plain = makeSpec();
 const on: ClusterSpec = { ...plain, ...APPLICATIONS };
 const everything: ClusterSpec = {
   ...on,
+  machines: withEvictionRules(on.machines, { applicationFailover: 'fast' }),
   networking: ciliumNetworking({ clusterName: 'east', clusterID: 1, mesh: { caFile: '/ca.pem', peers: [] } }),
   monitoring: { enabled: true },
   cloud: { provider: 'aws' },

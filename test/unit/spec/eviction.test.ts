@@ -5,6 +5,7 @@ import { drift } from '../../../src/cluster/health/workload-conditions.ts';
 import { labSpec } from '../../../src/lab/scene.ts';
 import { recordAfterChange, recordBeforeChange } from '../../../src/node/cluster-record.ts';
 import { controllerManagerExtraFlags } from '../../../src/node/leader-elected.ts';
+import { monitoringObjects } from '../../../src/node/monitoring/index.ts';
 import { nodeLabels } from '../../../src/node/node-labels.ts';
 import { EXCLUDE_DISRUPTION, taintHoldSeconds, withEvictionRules } from '../../../src/spec/eviction.ts';
 import { demoSpec, renderClusterYaml } from '../../../src/spec/init.ts';
@@ -45,6 +46,13 @@ describe('the rules', () => {
     const flags = controllerManagerExtraFlags({ ...demoSpec(), controllerManager });
     expect(flags['leader-elect-lease-duration']).toBe('15s');
   });
+});
+
+it('keeps a replica of Prometheus and of Alertmanager off the workers', () => {
+  const deployments = monitoringObjects(demoSpec()).filter(({ kind }) => kind === 'Deployment');
+  expect(deployments).toHaveLength(2);
+  for (const one of deployments)
+    expect(JSON.stringify(one)).toMatch(/requiredDuring.*hostname.*preferredDuring.*node-role.kubernetes.io\/worker/);
 });
 
 describe('a running cluster', () => {
