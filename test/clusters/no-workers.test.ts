@@ -20,7 +20,7 @@ import { deploymentAt, isAtHome } from '../support/home-pods.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 import { until } from '../support/wait.ts';
 
-const YAML = renderClusterYaml({ name: 'evict', subnet: '10.92.0.0/24', workers: 0 });
+const YAML = renderClusterYaml({ name: 'no-workers', subnet: '10.88.77.0/24', workers: 0 });
 const { spec } = parseSpec(YAML);
 const ctx = silentContext();
 const fleet = openFleet(ctx, spec);
