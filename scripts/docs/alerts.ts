@@ -6,10 +6,14 @@ import type { ClusterSpec } from '../../src/spec/types.ts';
 import { drillArguments, FIRED_BY } from './fired-by.ts';
 import { code, page, table } from './markdown.ts';
 
-/** With Cilium, the demo cluster has all alerts. */
+/** With Cilium and a company's CA, the demo cluster has all alerts. */
 function specWithAll(): ClusterSpec {
   const spec = demoSpec();
-  return { ...spec, networking: { ...spec.networking, cni: 'cilium' } };
+  return {
+    ...spec,
+    networking: { ...spec.networking, cni: 'cilium' },
+    pki: { frontProxyCA: { certFile: 'ca.crt', keyFile: 'ca.key' } },
+  };
 }
 
 export function renderAlertsPage(): string {

@@ -85,6 +85,7 @@ export const FIRED_BY: Readonly<Record<string, FiredBy>> = {
 
   CertificateEndsSoon: none('new certificates are valid for a year'),
   CertificateEndsVerySoon: drill('api-server-certificate-expired', 5),
+  CaEndsSoon: none('only clusters with `spec.pki` have it, and no drill replaces a CA'),
   CertificateRenewalFailed: none('machines renew certificates only 30 days before they expire'),
   BackupMissing: none('it fires after two missed backups'),
   BackupFailed: none('drills do not touch backups'),

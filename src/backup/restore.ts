@@ -1,4 +1,5 @@
 // `quorate restore`: replaces the state of the cluster with that of a backup, whatever its machines contain now.
+
 import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { type ArchiveMeta, CLUSTER_ENTRY } from '../backup-archive/format.ts';
@@ -18,12 +19,14 @@ import { prepareMachines } from '../change/phases/prepare-machines.ts';
 import { returnMachines } from '../change/phases/return-nodes.ts';
 import { rollWorkers } from '../change/phases/roll-workers.ts';
 import { startMachines } from '../change/phases/start-machines.ts';
+import { readNamedCas } from '../cluster/company-ca/files.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Context } from '../core/context.ts';
-import { QuorateError } from '../core/errors.ts';
-import { createCa } from '../pki/certificate.ts';
+import { messageOf, QuorateError } from '../core/errors.ts';
+import { type Ca, createCa } from '../pki/certificate.ts';
+import { chainFileOf, chainOf, isGenerated } from '../pki/chain.ts';
 import { certificatesIn } from '../pki/inspect.ts';
-import { CA_COMMON_NAMES, certificatePath, keyPath, SHARED_PATHS } from '../pki/names.ts';
+import { CA_COMMON_NAMES, CA_NAMES, certificatePath, chainPath, keyPath, SHARED_PATHS } from '../pki/names.ts';
 import { encryptionPrefix } from '../pki/rotation.ts';
 import { parseSharedMaterial, type SharedMaterial } from '../pki/shared.ts';
 import { isOurs } from '../spec/owners.ts';
@@ -102,7 +105,7 @@ async function ownPlan(
 ): Promise<{ readonly plan: ChangePlan; readonly notes?: undefined }> {
   const { meta, snapshotPath } = backup;
   requireNearVersion(spec, meta);
-  const material = await archivedKeys(ctx, backup);
+  const material = await archivedKeys(ctx, spec, backup);
   requireApprovedSecrets(spec, material);
   const source = { meta, snapshotPath, material, etcdToken };
   const phases = [
@@ -160,24 +163,45 @@ export function requireApprovedSecrets(
   );
 }
 
-/**
- * The CAs and keys in the backup. A backup of external etcd lacks the etcd CA key, so a new etcd CA is created. Throws
- * PKI_LOST, PKI_INVALID.
- */
-async function archivedKeys(ctx: Context, { files }: OpenBackup): Promise<SharedMaterial> {
-  const found: Record<string, string | undefined> = {};
-  for (const path of SHARED_PATHS) {
-    const content = files.get(path.slice(1));
-    const text = content && Buffer.from(content).toString();
+/** The CAs and keys in the backup. Throws PKI_LOST, PKI_INVALID. */
+export async function archivedKeys(
+  ctx: Context,
+  spec: ClusterSpec,
+  { files }: Pick<OpenBackup, 'files'>,
+): Promise<SharedMaterial> {
+  const textOf = (path: string) => Buffer.from(files.get(path.slice(1)) ?? '').toString();
+  const found: Record<string, string | undefined> = Object.fromEntries(
+    SHARED_PATHS.map((path) => [path, textOf(path)]),
+  );
+  for (const name of CA_NAMES) {
     // During a rotation a file has two CAs, the signing CA first. The cluster continues with the signing CA.
-    found[path] = text && path.endsWith('.crt') ? certificatesIn(text)[0] : text;
+    const [signing = ''] = certificatesIn(textOf(certificatePath(name)));
+    found[certificatePath(name)] = signing;
+    found[chainPath(name)] = chainFileOf(chainOf(signing, textOf(chainPath(name))));
   }
-  if (found[keyPath('etcd/ca')] === undefined) {
-    const etcd = await createCa(CA_COMMON_NAMES['etcd/ca'], Date.now());
+  if (found[keyPath('etcd/ca')] === '') {
+    const etcd = await newEtcdCa(ctx, spec, textOf(certificatePath('etcd/ca')));
     found[certificatePath('etcd/ca')] = etcd.certificate;
     found[keyPath('etcd/ca')] = etcd.privateKey;
+    found[chainPath('etcd/ca')] = etcd.chain;
   }
   return parseSharedMaterial(found, ctx);
+}
+
+/** A backup of external etcd lacks the etcd CA key. Files that are missing must not stop a restore. */
+async function newEtcdCa(ctx: Context, spec: ClusterSpec, archived: string): Promise<Ca> {
+  let why = 'cluster.yaml has no spec.pki.etcdCA';
+  try {
+    const { 'etcd/ca': named } = await readNamedCas({ ...spec, pki: { etcdCA: spec.pki?.etcdCA } });
+    if (named !== undefined) return named;
+  } catch (error) {
+    why = messageOf(error);
+  }
+  if (!isGenerated('etcd/ca', archived)) {
+    const text = `etcd gets a self-signed CA, because the backup lacks the key of yours, and ${why}`;
+    ctx.emit('warning', { text: `${text}; to return to yours later: quorate certs rotate-ca` });
+  }
+  return createCa(CA_COMMON_NAMES['etcd/ca'], Date.now());
 }
 
 export interface WrittenSpec {

@@ -83,7 +83,8 @@ async function restartAddons(ctx: Context, tools: Toolbox, reason: RestartReason
 }
 
 async function currentCaBundle(ctx: Context, tools: Toolbox): Promise<string> {
-  return (await tools.shared(ctx)).cas.ca.certificate;
+  const { certificate, chain } = (await tools.shared(ctx)).cas.ca;
+  return chain ?? certificate;
 }
 
 async function awaitPublished(ctx: Context, tools: Toolbox): Promise<void> {

@@ -4,6 +4,7 @@
 import { type ChangeOptions, type ChangeReport, changeCluster } from '../change/change-cluster.ts';
 import { awaitReloaded } from '../change/machine/await-certificates.ts';
 import { openFleet } from '../change/open-cluster.ts';
+import { refuseNewNames } from '../change/phases/company-cas.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../change/step.ts';
 import { issueLeafCertificates } from '../change/steps/certificates.ts';
 import { observe } from '../cluster/observe/observe.ts';
@@ -80,6 +81,7 @@ export function renewalPhase(choice: CertificateFilter): Phase {
     issuesCertificates: true,
     title: 'Renew certificates, one machine at a time',
     needs: 'best-effort',
+    precheck: (_ctx, { fleet }, observed) => refuseNewNames(fleet.spec, observed),
     plan: (spec, observed) => {
       const { leaderLast } = clusterView(spec, observed);
       const order = [

@@ -45,6 +45,8 @@ export interface RotateOptions extends Omit<ChangeOptions, 'confirm'> {
   readonly until?: RotationStage;
   /** Also restart workloads that quorate does not manage, if they loaded the old CA bundle. */
   readonly restartWorkloads?: boolean;
+  /** A company's CA that cluster.yaml does not name may be replaced by a self-signed one. */
+  readonly selfSigned?: boolean;
   /** How long the new key must have signed tokens before the old one is removed. */
   readonly minAgeMs?: number;
   /** Called with the plan of each stage; throws to decline. */
@@ -87,7 +89,7 @@ export function rotate(ctx: Context, spec: ClusterSpec, options: RotateOptions):
     requireAll(spec, cluster.observed);
     const begun = requireSameKind(spec, cluster.observed, kind);
     const stages = nextStages(kind, begun, direction, until);
-    const material = await rotationMaterial(ctx, cluster.fleet, cluster.observed, kind);
+    const material = await rotationMaterial(ctx, cluster.fleet, cluster.observed, options);
     const done: RotateReport['stages'][number][] = [];
     for (const stage of stages) {
       requireAll(spec, cluster.observed);

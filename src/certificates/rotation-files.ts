@@ -1,5 +1,6 @@
 // The files of a rotation on the machines: reads or makes the old and the new keys, writes the files of a stage, and
 // records that it is complete.
+
 import { createHash, randomBytes } from 'node:crypto';
 import { isFileOutdated } from '../change/files/managed-files.ts';
 import { currentRotation } from '../change/files/rotation-state.ts';
@@ -12,13 +13,13 @@ import { count } from '../core/terminal/format.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { MachineFacts } from '../node/facts.ts';
 import { renderScript } from '../node/script.ts';
-import { createCa, newPrivateKey, publicKeyOf } from '../pki/certificate.ts';
+import { newPrivateKey, publicKeyOf } from '../pki/certificate.ts';
 import {
-  CA_COMMON_NAMES,
   CA_NAMES,
+  CHAIN_PATHS,
   certificatePath,
+  chainPath,
   ENCRYPTION_CONFIG_PATH,
-  keyPath,
   SA_KEY_PATH,
   SA_PUB_PATH,
 } from '../pki/names.ts';
@@ -37,24 +38,27 @@ import {
   rotationFiles,
   type SharedContents,
   stateOfDigest,
+  withBothChains,
   withEncryptionKeys,
 } from '../pki/rotation.ts';
-import { machinesWithSharedPki, sharedPathsOf } from '../pki/shared.ts';
+import { heldPathsOf, machinesWithSharedPki } from '../pki/shared.ts';
 import type { ClusterSpec } from '../spec/types.ts';
+import { nextCas } from './next-cas.ts';
 
-/** The keys of an unfinished rotation, or new ones. Writes nothing. Throws PKI_LOST when some are missing. */
+/** The keys of an unfinished rotation, or new ones. Writes nothing. Throws PKI_LOST, and nextCas's errors. */
 export async function rotationMaterial(
   ctx: Context,
   fleet: Fleet,
   observed: Observation,
-  kind: RotationKind,
+  { kind, selfSigned = false }: { readonly kind: RotationKind; readonly selfSigned?: boolean },
 ): Promise<RotationMaterial> {
   const isUnfinished = currentRotation(fleet.spec, observed) !== undefined;
   const read = (when?: 'before' | 'after') => readAll(ctx, fleet, observed, kind, when);
   const before = await read(isUnfinished ? 'before' : undefined);
-  const after = isUnfinished ? await read('after') : await makeNew(kind, before);
+  const make = () => (kind === 'authorities' ? nextCas(ctx, fleet.spec, before, selfSigned) : makeNew(kind, before));
+  const after = await (isUnfinished ? read('after') : make());
   for (const contents of [before, after]) registerSecrets(ctx, contents);
-  return { before, after };
+  return withBothChains({ before, after });
 }
 
 /** Reads the shared files in use, or their rotation copies, each from the first machine that has the file. */
@@ -65,7 +69,7 @@ async function readAll(
   kind: RotationKind,
   when: 'before' | 'after' | undefined,
 ): Promise<SharedContents> {
-  const read = async (path: string): Promise<[string, string]> => {
+  const read = async (path: string): Promise<[string, string][]> => {
     const from = when === undefined ? path : rotationCopyPath(when, path);
     const holder = machinesWithSharedPki(fleet.spec).find(({ name }) => {
       const files = observed.machines[name]?.facts?.files ?? {};
@@ -74,29 +78,23 @@ async function readAll(
       return isComplete && files[from] !== undefined;
     });
     const content = holder && (await fleet.machine(holder.name).readFile(ctx, from));
-    if (content !== undefined && content.length > 0) return [path, Buffer.from(content).toString()];
+    if (content !== undefined && content.length > 0) return [[path, Buffer.from(content).toString()]];
+    if (holder === undefined && CHAIN_PATHS.includes(path)) return [];
     throw new QuorateError('PKI_LOST', `no reachable machine has ${from}`, {
       hint: 'bring back a control plane that has it, then run the same command again',
     });
   };
-  return Object.fromEntries(await Promise.all(rotatedPaths(kind).map(read)));
+  return Object.fromEntries((await Promise.all(rotatedPaths(kind).map(read))).flat());
 }
 
-async function makeNew(kind: RotationKind, before: SharedContents): Promise<SharedContents> {
+async function makeNew(kind: Exclude<RotationKind, 'authorities'>, before: SharedContents): Promise<SharedContents> {
   if (kind === 'service-account') {
     const privateKey = await newPrivateKey();
     return { [SA_KEY_PATH]: privateKey, [SA_PUB_PATH]: publicKeyOf(privateKey) };
   }
-  if (kind === 'encryption') {
-    const text = before[ENCRYPTION_CONFIG_PATH] ?? '';
-    const key = { name: nextKeyName(encryptionKeys(text)), secret: randomBytes(32).toString('base64') };
-    return { [ENCRYPTION_CONFIG_PATH]: withEncryptionKeys(text, [key]) };
-  }
-  const pairs = CA_NAMES.map(async (name) => {
-    const { certificate, privateKey } = await createCa(CA_COMMON_NAMES[name], Date.now());
-    return { [certificatePath(name)]: certificate, [keyPath(name)]: privateKey };
-  });
-  return Object.assign({}, ...(await Promise.all(pairs)));
+  const text = before[ENCRYPTION_CONFIG_PATH] ?? '';
+  const key = { name: nextKeyName(encryptionKeys(text)), secret: randomBytes(32).toString('base64') };
+  return { [ENCRYPTION_CONFIG_PATH]: withEncryptionKeys(text, [key]) };
 }
 
 function registerSecrets(ctx: Pick<Context, 'redactor'>, contents: SharedContents): void {
@@ -158,7 +156,7 @@ export function predictObserved<O extends Observation>(
     for (const { path, content, mode } of changed) {
       const sha256 = createHash('sha256').update(content).digest('hex');
       files[path] = { sha256, mode, mtimeMs: observed.takenAtMs };
-      if (path in certificates) certificates[path] = Buffer.from(content).toString();
+      if (path in certificates || CHAIN_PATHS.includes(path)) certificates[path] = Buffer.from(content).toString();
     }
     machines[name] = { name, state: 'running', facts: { ...facts, files, certificates } };
   }
@@ -174,7 +172,7 @@ function changedFiles(
   return machinesWithSharedPki(spec).flatMap((machine) => {
     const facts = observed.machines[machine.name]?.facts;
     if (facts === undefined) return [];
-    const files = rotationFiles(state, material, sharedPathsOf(spec, machine));
+    const files = rotationFiles(state, material, heldPathsOf(spec, machine));
     const changed = files.filter((file) => isFileOutdated(facts, file));
     return changed.length === 0 ? [] : [{ name: machine.name, facts, changed }];
   });
@@ -191,10 +189,16 @@ const COMPLETE: Readonly<Partial<Record<RotationStage, RotationStage>>> = {
   back: 'back',
 };
 
+/** A self-signed CA keeps no chain file. */
+const FORGET_CHAINS = CA_NAMES.map(
+  (name) => `! cmp -s ${certificatePath(name)} ${chainPath(name)} || rm ${chainPath(name)}`,
+).join('\n');
+
 /** A rename ends the rotation at once; an interrupted removal never looks like a rotation. */
 const FORGET_SCRIPT = renderScript(`. lib/delete.sh
 set -e
 can_delete ${ROTATION_DIR}
+${FORGET_CHAINS}
 delete_trees ${ROTATION_DIR}.ended
 [ ! -d ${ROTATION_DIR} ] || mv -T ${ROTATION_DIR} ${ROTATION_DIR}.ended
 delete_trees ${ROTATION_DIR}.ended

@@ -382,6 +382,11 @@ export const ERRORS = {
     meaning: 'a certificate or key is damaged, or the two do not match',
     hint: 'restore the file from another control plane or from a backup of /etc/kubernetes/pki',
   },
+  CA_REFUSED: {
+    family: 'precondition',
+    meaning: "the cluster cannot use a company's CA, or the CA may not sign one of the cluster's names",
+    hint: 'see docs/guides/certificates-and-keys.md; check new files with: quorate validate',
+  },
   ARTIFACT_UNAVAILABLE: {
     family: 'artifact',
     meaning: 'a component could not be downloaded or built; every attempt is listed',

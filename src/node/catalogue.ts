@@ -18,6 +18,7 @@ import { controllerManagerMetrics, schedulerMetrics } from './components/metrics
 import { network } from './components/network.ts';
 import { nginx } from './components/nginx.ts';
 import { nodeBalancer } from './components/node-balancer.ts';
+import { nodeBalancerTrust } from './components/node-balancer-trust.ts';
 import { exporter } from './components/node-exporter.ts';
 import { localApiServerRouting } from './components/own-server.ts';
 import { podNetwork } from './components/pod-network.ts';
@@ -45,6 +46,7 @@ export const CATALOGUE: readonly Component[] = [
   machineFiles,
   defragmentation,
   etcdService,
+  nodeBalancerTrust,
   nodeBalancer,
   staticPods,
   kubelet,

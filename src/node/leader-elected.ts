@@ -1,6 +1,7 @@
 // Controller-manager and scheduler: one of each leads, the others stand by.
 
 import { imageReference } from '../artifacts/catalog.ts';
+import { serverTrustPath } from '../pki/chain.ts';
 import { caBundleDigest, certificatesIn } from '../pki/inspect.ts';
 import { certificatePath, keyPath, PKI_DIR, SA_KEY_PATH } from '../pki/names.ts';
 import { SIGNING_CERTIFICATE_PATH } from '../pki/rotation.ts';
@@ -45,7 +46,10 @@ export function controllerManagerPod(spec: ClusterSpec, facts: MachineFacts): Ku
     requests: { cpu: '200m', memory: '64Mi' },
     memoryLimit: memoryLimit('kube-controller-manager', facts.memoryBytes),
     // Read only at startup: the CA bundle for namespaces and the token key. The signing CA is reloaded.
-    readsAtStart: [caBundleDigest(facts.certificates[certificatePath('ca')]), facts.files[SA_KEY_PATH]?.sha256 ?? ''],
+    readsAtStart: [
+      caBundleDigest(facts.certificates[serverTrustPath(facts.certificates)]),
+      facts.files[SA_KEY_PATH]?.sha256 ?? '',
+    ],
     mounts: [
       { name: 'k8s-certs', path: PKI_DIR, type: 'DirectoryOrCreate', readOnly: true },
       ...SYSTEM_CA_MOUNTS,
@@ -167,7 +171,7 @@ function controllerManagerFlags(spec: ClusterSpec, facts: MachineFacts): Flags {
     'requestheader-client-ca-file': certificatePath('front-proxy-ca'),
     'cluster-signing-cert-file': signingCertificate(facts),
     'cluster-signing-key-file': keyPath('ca'),
-    'root-ca-file': certificatePath('ca'),
+    'root-ca-file': serverTrustPath(facts.certificates),
     'service-account-private-key-file': SA_KEY_PATH,
     'use-service-account-credentials': 'true',
     controllers: mergeFlagValues(['*'], JOINING),

@@ -31,6 +31,11 @@ export interface KeyPair {
   readonly privateKey: string;
 }
 
+export interface Ca extends KeyPair {
+  /** The content of its chain file. Absent for a self-signed CA. */
+  readonly chain?: string;
+}
+
 export type Usage = 'server' | 'client';
 
 export interface LeafRequest {
@@ -40,7 +45,7 @@ export interface LeafRequest {
   /** Host names and IP addresses. */
   readonly sans: readonly string[];
   readonly usages: readonly Usage[];
-  /** Default: one year. */
+  /** Default: one year. No certificate outlives its CA. */
   readonly ttlMs?: number;
 }
 
@@ -78,7 +83,7 @@ export async function loadCa(ca: KeyPair): Promise<Issuer> {
   return async (request, nowMs) => {
     const privateKey = await newPrivateKey();
     const leaf = await sign(x509, {
-      ...validity(nowMs, request.ttlMs ?? LEAF_TTL_MS),
+      ...validity(nowMs, request.ttlMs ?? LEAF_TTL_MS, certificate.notAfter.getTime()),
       subject: nameOf(x509, request.commonName, request.organizations),
       issuer: certificate.subjectName,
       publicKey: publicKeyDer(privateKey),
@@ -128,9 +133,9 @@ function newSerialNumber(): string {
   return bytes.toString('hex');
 }
 
-function validity(nowMs: number, ttlMs: number): { notBefore: Date; notAfter: Date } {
+function validity(nowMs: number, ttlMs: number, latestMs = Infinity): { notBefore: Date; notAfter: Date } {
   const now = Math.floor(nowMs / 1000) * 1000;
-  return { notBefore: new Date(now - BACKDATE_MS), notAfter: new Date(now + ttlMs) };
+  return { notBefore: new Date(now - BACKDATE_MS), notAfter: new Date(Math.min(now + ttlMs, latestMs)) };
 }
 
 function nameOf(x509: X509Library, commonName: string, organizations: readonly string[]): Name {
@@ -192,7 +197,7 @@ export async function importSigningKey(privateKeyPem: string): Promise<webcrypto
 }
 
 /** OpenSSL's names for the curves that WebCrypto supports. */
-const CURVES: Readonly<Record<string, string>> = { prime256v1: 'P-256', secp384r1: 'P-384', secp521r1: 'P-521' };
+export const CURVES: Readonly<Record<string, string>> = { prime256v1: 'P-256', secp384r1: 'P-384', secp521r1: 'P-521' };
 
 function signingAlgorithm(key: KeyObject): webcrypto.EcKeyImportParams | webcrypto.RsaHashedImportParams {
   const curve = CURVES[key.asymmetricKeyDetails?.namedCurve ?? ''];

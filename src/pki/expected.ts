@@ -26,6 +26,8 @@ export interface ExpectedCertificate {
   readonly usages: readonly Usage[];
   /** kubeconfig: the API server's URL in it. */
   readonly server?: string;
+  /** The intermediate CAs follow it in its file, for clients that trust only the root. */
+  readonly hasChain?: true;
 }
 
 /**
@@ -37,7 +39,7 @@ export function expectedCertificates(spec: ClusterSpec, machine: MachineSpec): r
   if (machine.role !== 'control-plane') return [];
   const local = localApiServerUrl(machine);
   return [
-    pair('apiserver', 'ca', 'kube-apiserver', ['server'], apiServerSans(spec, machine)),
+    { ...pair('apiserver', 'ca', 'kube-apiserver', ['server'], apiServerSans(spec, machine)), hasChain: true },
     // No group: RBAC binds this user to system:kubelet-api-admin, as in kubeadm 1.36.
     pair('apiserver-kubelet-client', 'ca', 'kube-apiserver-kubelet-client', ['client']),
     pair('front-proxy-client', 'front-proxy-ca', 'front-proxy-client', ['client']),

@@ -10,8 +10,8 @@ import {
   parseCertificate,
   tryParseCertificate,
 } from './inspect.ts';
-import { CA_NAMES, type CaName, PKI_DIR } from './names.ts';
-import { type CertificateProblem, certificateProblems } from './problems.ts';
+import { CA_NAMES, type CaName, CHAIN_PATHS, PKI_DIR } from './names.ts';
+import { type CertificateProblem, certificateProblems, chainProblems } from './problems.ts';
 import type { ServingPort } from './serving.ts';
 
 export interface ServedPort extends ServingPort {
@@ -90,7 +90,9 @@ export function certificateInventory(
   const expected = new Map(leaves.map((leaf) => [leaf.path, leaf]));
   const problemsOf = (path: string): readonly CertificateProblem[] => {
     const leaf = expected.get(path);
-    return leaf ? certificateProblems(leaf, certificates[path], certificates[caPath(pkiDir, leaf.issuer)], nowMs) : [];
+    if (leaf === undefined) return [];
+    const ca = certificates[caPath(pkiDir, leaf.issuer)];
+    return [...certificateProblems(leaf, certificates[path], ca, nowMs), ...chainProblems(leaf, certificates)];
   };
   const nameOf = (path: string) => expected.get(path)?.name ?? nameByPath(pkiDir, path);
   const paths = [...new Set([...Object.keys(certificates), ...expected.keys()])];
@@ -129,7 +131,7 @@ const caPath = (pkiDir: string, name: CaName): string => `${pkiDir}/${name}.crt`
 const KUBELET_PKI = '/var/lib/kubelet/pki/';
 
 function kindOf(pkiDir: string, path: string, expected: ExpectedCertificate | undefined): CertificateRow['kind'] {
-  if (CA_NAMES.some((name) => caPath(pkiDir, name) === path)) return 'authority';
+  if (CHAIN_PATHS.includes(path) || CA_NAMES.some((name) => caPath(pkiDir, name) === path)) return 'authority';
   if (path.startsWith(KUBELET_PKI) || expected?.kind === 'kubelet') return 'kubelet';
   return expected === undefined ? 'other' : 'leaf';
 }
@@ -163,7 +165,8 @@ function issuerOf(
   const found = CA_NAMES.find((name) =>
     certificatesIn(certificates[caPath(pkiDir, name)] ?? '').some((pem) => signedBy(pem)),
   );
-  return found?.replace('/', '-') ?? `unknown (${info.issuer})`;
+  if (found !== undefined) return found.replace('/', '-');
+  return kindOf(pkiDir, path, undefined) === 'authority' ? info.issuer : `unknown (${info.issuer})`;
 }
 
 const ORDER: readonly CertificateRow['kind'][] = ['authority', 'leaf', 'kubelet', 'other'];

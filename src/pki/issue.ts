@@ -1,9 +1,11 @@
 // Issues certificates of the table in expected.ts, as the files that a machine reads.
+
 import type { FileContent } from '../core/file.ts';
 import type { Redactor } from '../core/redact.ts';
 import { kubeletServer } from '../spec/node-api.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { type Issuer, type KeyPair, loadCa } from './certificate.ts';
+import { intermediatesOf } from './chain.ts';
 import type { ExpectedCertificate } from './expected.ts';
 import { kubeletConf, renderKubeconfig } from './kubeconfig.ts';
 import { type CaName, KUBELET_CLIENT_LINK, KUBELET_SERVER_LINK, PKI_DIR } from './names.ts';
@@ -60,7 +62,11 @@ function filesOf(
   pair: KeyPair,
   { redactor }: IssueOptions,
 ): FileContent[] {
-  if (expected.kind === 'pair') return keyPairFiles(expected.path.slice(PKI_DIR.length + 1, -'.crt'.length), pair);
+  if (expected.kind === 'pair') {
+    const ca = material.cas[expected.issuer];
+    const certificate = pair.certificate + (expected.hasChain ? intermediatesOf(ca.certificate, ca.chain) : '');
+    return keyPairFiles(expected.path.slice(PKI_DIR.length + 1, -'.crt'.length), { ...pair, certificate });
+  }
   if (expected.kind === 'kubelet') {
     const { target } = expected.path === KUBELET_SERVER_LINK.path ? KUBELET_SERVER_LINK : KUBELET_CLIENT_LINK;
     return [{ path: target, content: pair.certificate + pair.privateKey, mode: 0o600 }];

@@ -47,6 +47,15 @@ export const CA_COMMON_NAMES: Readonly<Record<CaName, string>> = {
   'front-proxy-ca': 'front-proxy-ca',
 };
 
+export const CA_TITLES: Readonly<Record<CaName, string>> = {
+  ca: 'cluster CA',
+  'etcd/ca': 'etcd CA',
+  'front-proxy-ca': 'front-proxy CA',
+};
+
+/** Each CA's field in spec.pki. */
+export const CA_FIELDS = { ca: 'ca', 'etcd/ca': 'etcdCA', 'front-proxy-ca': 'frontProxyCA' } as const;
+
 export const CA_NAMES = Object.keys(CA_COMMON_NAMES) as readonly CaName[];
 
 /** Absolute path of a certificate below pki/. */
@@ -58,6 +67,13 @@ export function certificatePath(name: string): string {
 export function keyPath(name: string): string {
   return `${PKI_DIR}/${name}.key`;
 }
+
+/** An intermediate CA and its issuers up to the root (chain.ts). A self-signed CA has no such file. */
+export function chainPath(name: CaName): string {
+  return certificatePath(`${name}-chain`);
+}
+
+export const CHAIN_PATHS: readonly string[] = CA_NAMES.map(chainPath);
 
 /** Files that machines share: CAs, the service account key, the encryption configuration. */
 export const SHARED_PATHS: readonly string[] = [

@@ -1,18 +1,22 @@
 // Compares the expected certificates with those on a machine, to decide what has to be issued again.
+
 import type { X509Certificate } from 'node:crypto';
 import { formatDuration } from '../core/wait.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
+import { intermediatesOf } from './chain.ts';
 import { type ExpectedCertificate, expectedCertificates } from './expected.ts';
 import {
   type CertificateInfo,
   caBundleDigest,
   canonicalSan,
+  certificatesIn,
   daysLeft,
   hasSigned,
   inspectCertificate,
   parseCertificate,
+  tryParseCertificate,
 } from './inspect.ts';
-import { certificatePath } from './names.ts';
+import { certificatePath, chainPath } from './names.ts';
 
 /**
  * Certificates with fewer days left are renewed. They last 365 days, and a month leaves several chances to run `up`.
@@ -21,6 +25,15 @@ import { certificatePath } from './names.ts';
 export const RENEW_BELOW_DAYS = 30;
 /** With fewer days left, an unhealthy cluster is no reason to wait. */
 export const URGENT_BELOW_DAYS = 7;
+
+/** The timer's certificates end a little before their CA. */
+export const ENDS_WITH_CA_MS = 3_600_000;
+
+/** If so, a new certificate would last no longer. */
+export function endsWithCa(pem: string | undefined, ca: string | undefined): boolean {
+  const [own, limit] = [pem, ca].map((one) => tryParseCertificate(one)?.notAfter.getTime());
+  return own !== undefined && limit !== undefined && own + ENDS_WITH_CA_MS >= limit;
+}
 
 export interface CertificateProblem {
   readonly kind:
@@ -90,10 +103,34 @@ export function certificatesToIssue(
   return expectedCertificates(spec, machine)
     .map((expected) => {
       const caBundle = certificates[certificatePath(expected.issuer)];
-      const problems = certificateProblems(expected, certificates[expected.path], caBundle, nowMs);
-      return { expected, problems: [...problems, ...trustProblems(expected, embeddedCas[expected.path], caBundle)] };
+      const actual = certificates[expected.path];
+      const problems = [
+        ...certificateProblems(expected, actual, caBundle, nowMs),
+        ...chainProblems(expected, certificates),
+        ...trustProblems(expected, embeddedCas[expected.path], caBundle),
+      ];
+      return {
+        expected,
+        problems: problems.filter(({ kind }) => kind !== 'expiring' || !endsWithCa(actual, caBundle)),
+      };
     })
     .filter(({ problems }) => problems.length > 0);
+}
+
+/** Under an intermediate CA. `kubeadm certs renew` by hand causes both, and so does a CA renewed with its old key. */
+export function chainProblems(
+  { path, issuer, hasChain }: ExpectedCertificate,
+  certificates: Readonly<Record<string, string>>,
+): readonly CertificateProblem[] {
+  const [actual = '', ca = '', chain] = [path, certificatePath(issuer), chainPath(issuer)].map(
+    (at) => certificates[at],
+  );
+  const [leaf, signer] = [tryParseCertificate(actual), tryParseCertificate(ca)];
+  if (chain === undefined || leaf === undefined || signer === undefined) return [];
+  if (!hasSigned(parseCertificate(ca), parseCertificate(actual))) return [];
+  if (leaf.notAfter > signer.notAfter) return [problem('wrong-issuer', 'valid for longer than its CA')];
+  const isComplete = !hasChain || certificatesIn(actual).slice(1).join('') === intermediatesOf(ca, chain);
+  return isComplete ? [] : [problem('wrong-issuer', 'not followed by the chain of its CA')];
 }
 
 function trustProblems(

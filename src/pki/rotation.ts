@@ -1,14 +1,17 @@
 // Rotates the control planes' shared secrets in stages. Copies of the old and new secrets stay on the machines, and
 // every stage's files derive from them, so any operator can resume or roll back.
+
 import { createHash } from 'node:crypto';
 import { parse } from 'yaml';
 import { QuorateError } from '../core/errors.ts';
 import type { FileContent } from '../core/file.ts';
 import { writeYaml } from '../core/yaml.ts';
+import { mergeBundles } from './chain.ts';
 import { certificatesIn } from './inspect.ts';
 import {
   CA_NAMES,
   certificatePath,
+  chainPath,
   ENCRYPTION_CONFIG_PATH,
   keyPath,
   PKI_DIR,
@@ -109,7 +112,8 @@ function backward(kind: RotationKind, stage: RotationStage | undefined): readonl
 
 /** The shared files that a kind of rotation replaces. Keys come before their certificates. */
 export function rotatedPaths(kind: RotationKind): readonly string[] {
-  if (kind === 'authorities') return CA_NAMES.flatMap((name) => [keyPath(name), certificatePath(name)]);
+  if (kind === 'authorities')
+    return CA_NAMES.flatMap((name) => [chainPath(name), keyPath(name), certificatePath(name)]);
   return kind === 'service-account' ? [SA_KEY_PATH, SA_PUB_PATH] : [ENCRYPTION_CONFIG_PATH];
 }
 
@@ -119,6 +123,16 @@ export type SharedContents = Readonly<Record<string, string>>;
 export interface RotationMaterial {
   readonly before: SharedContents;
   readonly after: SharedContents;
+}
+
+/** Where only one of the old and the new CA has a chain, the other one's chain is its certificate. */
+export function withBothChains(material: RotationMaterial): RotationMaterial {
+  const names = CA_NAMES.filter((name) => chainPath(name) in material.before || chainPath(name) in material.after);
+  const filled = (side: SharedContents): SharedContents => ({
+    ...Object.fromEntries(names.map((name) => [chainPath(name), side[certificatePath(name)] ?? ''])),
+    ...side,
+  });
+  return { before: filled(material.before), after: filled(material.after) };
 }
 
 /** Where the old or new copy of a shared file is kept during a rotation. */
@@ -184,7 +198,7 @@ export function stageContents({ kind, stage }: RotationState, { before, after }:
         }
         // Key order does not matter for verifying tokens, and an unchanged file causes no restart.
         if (path === SA_PUB_PATH) return [path, ending(before[path] ?? '') + ending(after[path] ?? '')];
-        return [path, ending(a) + ending(b)];
+        return [path, mergeBundles(a, b)];
       }),
   );
 }
@@ -199,7 +213,7 @@ export function rotationFiles(
   material: RotationMaterial,
   held: readonly string[],
 ): readonly FileContent[] {
-  const paths = rotatedPaths(state.kind).filter((path) => held.includes(path));
+  const paths = rotatedPaths(state.kind).filter((path) => held.includes(path) && path in material.after);
   const kept = (['before', 'after'] as const).flatMap((when) =>
     paths.map((path) => ({ path: rotationCopyPath(when, path), content: material[when][path] ?? '', mode: 0o600 })),
   );

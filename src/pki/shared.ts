@@ -6,12 +6,13 @@ import { QuorateError } from '../core/errors.ts';
 import type { FileContent } from '../core/file.ts';
 import { writeYaml } from '../core/yaml.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec, machinesOf } from '../spec/types.ts';
-import { createCa, type KeyPair, newPrivateKey, publicKeyOf } from './certificate.ts';
+import { type Ca, createCa, type KeyPair, newPrivateKey, publicKeyOf } from './certificate.ts';
 import {
   CA_COMMON_NAMES,
   CA_NAMES,
   type CaName,
   certificatePath,
+  chainPath,
   ENCRYPTION_CONFIG_PATH,
   keyPath,
   SA_KEY_PATH,
@@ -23,7 +24,7 @@ import {
 export type EncryptionProvider = 'secretbox' | 'aescbc';
 
 export interface SharedMaterial {
-  readonly cas: Readonly<Record<CaName, KeyPair>>;
+  readonly cas: Readonly<Record<CaName, Ca>>;
   /** Signs and verifies service account tokens, PEM. */
   readonly serviceAccount: { readonly privateKey: string; readonly publicKey: string };
   /** EncryptionConfiguration (YAML): how Secrets are encrypted in etcd. */
@@ -40,6 +41,12 @@ export function sharedPathsOf(spec: ClusterSpec, machine: MachineSpec): readonly
   return spec.etcd.topology === 'external' ? SHARED_PATHS.filter((path) => path !== keyPath('etcd/ca')) : SHARED_PATHS;
 }
 
+/** The shared files of a machine, and the chains that it holds if its CAs have any. */
+export function heldPathsOf(spec: ClusterSpec, machine: MachineSpec): readonly string[] {
+  const shared = sharedPathsOf(spec, machine);
+  return [...CA_NAMES.filter((name) => shared.includes(certificatePath(name))).map(chainPath), ...shared];
+}
+
 /** The machines that have shared files. */
 export function machinesWithSharedPki(spec: ClusterSpec): readonly MachineSpec[] {
   return [...controlPlanes(spec), ...machinesOf(spec, 'etcd')];
@@ -50,6 +57,7 @@ export async function generateSharedMaterial(
   ctx: Pick<Context, 'redactor'>,
   nowMs: number = Date.now(),
   { fips }: Pick<ClusterSpec, 'fips'> = {},
+  given: Partial<Record<CaName, Ca>> = {},
 ): Promise<SharedMaterial> {
   const [ca, etcd, frontProxy, privateKey] = await Promise.all([
     createCa(CA_COMMON_NAMES.ca, nowMs),
@@ -58,7 +66,7 @@ export async function generateSharedMaterial(
     newPrivateKey(),
   ]);
   const material: SharedMaterial = {
-    cas: { ca, 'etcd/ca': etcd, 'front-proxy-ca': frontProxy },
+    cas: { ca, 'etcd/ca': etcd, 'front-proxy-ca': frontProxy, ...given },
     serviceAccount: { privateKey, publicKey: publicKeyOf(privateKey) },
     encryptionConfig: newEncryptionConfig(fips ? 'aescbc' : 'secretbox'),
   };
@@ -82,11 +90,17 @@ function newEncryptionConfig(provider: EncryptionProvider): string {
 export function sharedFiles(material: SharedMaterial): FileContent[] {
   const { privateKey, publicKey } = material.serviceAccount;
   return [
-    ...CA_NAMES.flatMap((name) => keyPairFiles(name, material.cas[name])),
+    ...CA_NAMES.flatMap((name) => caFiles(name, material.cas[name])),
     { path: SA_KEY_PATH, content: privateKey, mode: 0o600 },
     { path: SA_PUB_PATH, content: publicKey, mode: 0o644 },
     { path: ENCRYPTION_CONFIG_PATH, content: material.encryptionConfig, mode: 0o600 },
   ];
+}
+
+/** The chain comes first: a machine that has all shared files has the chains too. */
+export function caFiles(name: CaName, ca: Ca): FileContent[] {
+  const chain = ca.chain === undefined ? [] : [{ path: chainPath(name), content: ca.chain, mode: 0o644 }];
+  return [...chain, ...keyPairFiles(name, ca)];
 }
 
 /** The two files of a certificate below pki/. The key comes first: a certificate never lacks its key. */
@@ -98,8 +112,8 @@ export function keyPairFiles(name: string, pair: KeyPair): FileContent[] {
 }
 
 /**
- * Reads the material from a control plane's files, by absolute path (SHARED_PATHS). Throws PKI_LOST when some are
- * missing, and PKI_INVALID for a damaged file or a key that does not match. No error contains a key.
+ * Reads the material from a control plane's files, by absolute path (SHARED_PATHS, CHAIN_PATHS). Throws PKI_LOST when
+ * some are missing, and PKI_INVALID for a damaged file or a key that does not match. No error contains a key.
  */
 export function parseSharedMaterial(
   files: Readonly<Record<string, string | Uint8Array | undefined>>,
@@ -112,7 +126,10 @@ export function parseSharedMaterial(
     });
   }
   const text = (path: string) => Buffer.from(files[path] ?? '').toString();
-  const pairOf = (name: CaName) => checkPair(name, text(certificatePath(name)), text(keyPath(name)));
+  const pairOf = (name: CaName): Ca => ({
+    ...checkPair(name, text(certificatePath(name)), text(keyPath(name))),
+    ...(text(chainPath(name)) === '' ? {} : { chain: text(chainPath(name)) }),
+  });
   const material: SharedMaterial = {
     cas: { ca: pairOf('ca'), 'etcd/ca': pairOf('etcd/ca'), 'front-proxy-ca': pairOf('front-proxy-ca') },
     serviceAccount: checkServiceAccount(text(SA_KEY_PATH), text(SA_PUB_PATH)),

@@ -3,6 +3,8 @@
 // CommonJS.
 import './reflect-metadata.ts';
 
+export { AsnConvert } from '@peculiar/asn1-schema';
+export { NameConstraints } from '@peculiar/asn1-x509';
 export {
   AuthorityKeyIdentifierExtension,
   BasicConstraintsExtension,

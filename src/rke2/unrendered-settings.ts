@@ -127,6 +127,7 @@ const ELSEWHERE: readonly (UnrenderedSetting & { readonly isSet: IsSet })[] = [
     instead: 'provider-id in kubelet-arg',
     isSet: ({ machines }) => machines.some(({ providerID }) => providerID !== undefined),
   },
+  { setting: 'pki', instead: "RKE2's custom CA certificates, in server/tls", isSet: ({ pki }) => pki !== undefined },
   { setting: 'fips', instead: "the cryptographic module of RKE2's own builds", isSet: ({ fips }) => fips === true },
   {
     setting: 'monitoring',

@@ -30,6 +30,7 @@ export function clusterFileText(spec: ClusterSpec): string {
       controlPlaneEndpoint: name === undefined ? authority : hostPort(name, port),
       previousEndpoints: spec.previousEndpoints?.map(({ authority, type }) => ({ endpoint: authority, type })),
       certSANs: [...spec.certSANs],
+      pki: spec.pki,
       networking: { podSubnet, serviceSubnet, dnsDomain, cni, cilium: cni === 'cilium' ? ciliumOf(cilium) : undefined },
       loadBalancer: {
         type: spec.endpoint.isRoundRobin ? 'none' : spec.loadBalancer.type,

@@ -73,6 +73,7 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
       machines: withEvictionRules(machines, spec),
       security: spec.security,
       fips: spec.fips || undefined,
+      pki: Object.keys(spec.pki ?? {}).length === 0 ? undefined : spec.pki,
       registries: spec.registries,
       proxy: spec.proxy,
       addons: spec.addons,

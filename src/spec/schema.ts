@@ -17,6 +17,7 @@ import { etcd } from './schema/etcd.ts';
 import { cidr, fieldDocs, label, patternString, text } from './schema/field.ts';
 import { machine } from './schema/machine.ts';
 import { maintenance } from './schema/maintenance.ts';
+import { pki } from './schema/pki.ts';
 import { previousEndpoints } from './schema/previous-endpoints.ts';
 import { proxy } from './schema/proxy.ts';
 import { registries } from './schema/registries.ts';
@@ -126,6 +127,7 @@ const spec = z.strictObject({
     "More DNS names and IP addresses for the API servers' certificates.",
     ['localhost', '127.0.0.1'],
   ),
+  pki,
   networking: fieldDocs(networking.prefault({}), 'Networks inside the cluster.', { podSubnet: '10.42.0.0/16' }),
   loadBalancer: fieldDocs(loadBalancer.prefault({}), 'Distributes clients over the API servers.', { type: 'haproxy' }),
   etcd: fieldDocs(etcd.prefault({}), 'Where etcd runs, and its backups.', { topology: 'stacked' }),

@@ -186,6 +186,12 @@ export interface RegistriesSpec {
   readonly caFiles?: Readonly<Record<string, string>>;
 }
 
+/** A company's CA on the operator's host. Paths are relative to cluster.yaml. */
+export interface CaFiles {
+  readonly certFile: string;
+  readonly keyFile: string;
+}
+
 /** For programs on machines. URLs may have a password. */
 export interface ProxySpec {
   readonly http?: string;
@@ -268,6 +274,7 @@ export interface ClusterSpec extends ComponentSettings, ApplicationSettings {
   readonly security?: SecuritySpec;
   /** Programs use Go's validated cryptographic module. */
   readonly fips?: boolean;
+  readonly pki?: Readonly<Partial<Record<'ca' | 'etcdCA' | 'frontProxyCA', CaFiles>>>;
   readonly registries?: RegistriesSpec;
   readonly proxy?: ProxySpec;
   /** The user's charts and manifests, in order. */

@@ -9,9 +9,15 @@ import { QuorateError } from '../../core/errors.ts';
 import { RESTORED_PATH } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import fenceControlPlane from '../../node/scripts/fence-control-plane.sh';
-import { BOOTSTRAP_KUBELET_CONF_PATH, certificatePath, KUBELET_CONF_PATH, KUBERNETES_DIR } from '../../pki/names.ts';
+import {
+  BOOTSTRAP_KUBELET_CONF_PATH,
+  CHAIN_PATHS,
+  certificatePath,
+  KUBELET_CONF_PATH,
+  KUBERNETES_DIR,
+} from '../../pki/names.ts';
 import { ROTATION_DIR } from '../../pki/rotation.ts';
-import { machinesWithSharedPki, type SharedMaterial, sharedFiles, sharedPathsOf } from '../../pki/shared.ts';
+import { heldPathsOf, machinesWithSharedPki, type SharedMaterial, sharedFiles } from '../../pki/shared.ts';
 import { type ClusterSpec, type MachineSpec, machinesOf } from '../../spec/types.ts';
 
 /** What is restored. */
@@ -110,8 +116,10 @@ function fenceSteps(spec: ClusterSpec, observed: Observation, machine: MachineSp
       id: `${name}/archived-keys`,
       title: "write the backup's CAs and keys",
       why: "only these keys can decrypt the backup's Secrets and verify its tokens",
-      run: (ctx, { fleet }) => {
-        const wanted = sharedPathsOf(spec, machine);
+      run: async (ctx, { fleet }) => {
+        // The backup's CAs may have no chain.
+        await fleet.machine(name).exec(ctx, ['rm', '-f', ...CHAIN_PATHS]);
+        const wanted = heldPathsOf(spec, machine);
         const files = sharedFiles(source.material).filter(({ path }) => wanted.includes(path));
         return fleet.machine(name).writeFiles(ctx, files);
       },

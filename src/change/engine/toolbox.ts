@@ -1,5 +1,6 @@
 import type { BundleOpener } from '../../artifacts/bundle/open.ts';
 import { pullArtifacts } from '../../artifacts/pull.ts';
+import { readNamedCas } from '../../cluster/company-ca/files.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { awaitKube } from '../../cluster/kube/connect.ts';
 import { probeApiServer } from '../../cluster/kube/probe.ts';
@@ -9,9 +10,10 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { FORMED_PATH } from '../../node/paths.ts';
-import { KUBELET_CONF_PATH, SHARED_PATHS } from '../../pki/names.ts';
+import { CHAIN_PATHS, KUBELET_CONF_PATH, SHARED_PATHS } from '../../pki/names.ts';
 import {
   generateSharedMaterial,
+  heldPathsOf,
   machinesWithSharedPki,
   parseSharedMaterial,
   type SharedMaterial,
@@ -85,15 +87,16 @@ async function loadShared(ctx: Context, fleet: Fleet): Promise<SharedMaterial> {
   const machines = machinesWithSharedPki(fleet.spec).flatMap((machine) => {
     const facts = observed.machines[machine.name]?.facts;
     const isComplete = facts && sharedPathsOf(fleet.spec, machine).every((path) => facts.files[path] !== undefined);
-    return isComplete ? [{ name: machine.name, paths: sharedPathsOf(fleet.spec, machine) }] : [];
+    if (!isComplete) return [];
+    return [{ name: machine.name, paths: heldPathsOf(fleet.spec, machine).filter((path) => path in facts.files) }];
   });
   const holderOf = (path: string) => machines.find(({ paths }) => paths.includes(path))?.name;
   if (!SHARED_PATHS.every(holderOf)) {
     refuseNewKeys(fleet, observed);
-    return generateSharedMaterial(ctx, Date.now(), fleet.spec);
+    return generateSharedMaterial(ctx, Date.now(), fleet.spec, await readNamedCas(fleet.spec));
   }
   const entries = await Promise.all(
-    SHARED_PATHS.map(
+    [...SHARED_PATHS, ...CHAIN_PATHS.filter(holderOf)].map(
       async (path): Promise<[string, Uint8Array | undefined]> => [
         path,
         await fleet.machine(holderOf(path) ?? '').readFile(ctx, path),

@@ -6,6 +6,7 @@ import type { Phase } from '../step.ts';
 import { markMachines, requireManage, shareBackupKey, startTimers } from './adopt-machines.ts';
 import { announceChange } from './announce-change.ts';
 import { changePodNetwork } from './change-pod-network.ts';
+import { checkCompanyCas } from './company-cas.ts';
 import { denyByDefault } from './deny-by-default.ts';
 import { finishChange } from './finish-change.ts';
 import { formCluster } from './form-cluster.ts';
@@ -102,5 +103,5 @@ export const PHASES: readonly Phase[] = [
 export const UP_PHASES = {
   phases: ours('host', wipeForeign),
   expected: withoutForeign,
-  rest: [...ours('charts', prepareAddons), ...PHASES, ...ours('charts', applyAddons)],
+  rest: [...ours('pki', checkCompanyCas), ...ours('charts', prepareAddons), ...PHASES, ...ours('charts', applyAddons)],
 } as const;

@@ -1,4 +1,5 @@
 // Stores the mesh's CA in the cluster, and issues certificates from that copy, so that only one run needs the file.
+
 import { MANAGED_BY } from '../../cluster/kube/addons.ts';
 import { applyObject } from '../../cluster/kube/objects.ts';
 import { createCaFile, readCaFile, readMeshSecret } from '../../cluster/mesh/ca.ts';
@@ -16,6 +17,7 @@ import {
   meshLeafProblems,
   meshLeaves,
 } from '../../pki/mesh.ts';
+import { endsWithCa } from '../../pki/problems.ts';
 import { meshOf } from '../../spec/mesh.ts';
 import type { ApiPhase, Step } from '../step.ts';
 import { refuseForeignAddons } from '../steps/cluster-objects.ts';
@@ -38,8 +40,9 @@ export const meshCertificates: ApiPhase = {
     if (first.length > 0) return [...first, ...issueMeshSteps(meshLeaves(spec), 'the CA is new to the cluster')];
     const due = meshLeaves(spec).filter(
       (leaf) =>
-        meshLeafProblems(leaf, found, nowMs).length > 0 ||
-        meshDaysLeft(leaf.name, found, nowMs) < MESH_RENEW_BELOW_DAYS,
+        meshLeafProblems(leaf, found, nowMs).some(({ kind }) => kind !== 'expiring') ||
+        (meshDaysLeft(leaf.name, found, nowMs) < MESH_RENEW_BELOW_DAYS &&
+          !endsWithCa(found[leaf.name], found[MESH_CA])),
     );
     const [problem] = due.flatMap((leaf) => meshLeafProblems(leaf, found, nowMs));
     return issueMeshSteps(due, problem?.detail ?? `fewer than ${MESH_RENEW_BELOW_DAYS} days are left`);

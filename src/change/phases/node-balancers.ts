@@ -1,18 +1,21 @@
 // Starts, updates and removes the node-local load balancers. change/endpoint moves their clients.
+
 import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { runsThere } from '../../node/component.ts';
+import { NODE_TRUST_ANCHORS_PATH } from '../../node/components/haproxy.ts';
 import { nodeBalancer } from '../../node/components/node-balancer.ts';
+import { nodeBalancerTrust } from '../../node/components/node-balancer-trust.ts';
 import { KUBELET_CONF_PATH } from '../../pki/names.ts';
 import { NODE_BALANCER } from '../../spec/node-api.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { readUse } from '../endpoint/connections.ts';
 import { componentSteps, fileGroupInput } from '../files/node-groups.ts';
 import type { ApiPhase, RepairPhase, Step } from '../step.ts';
-import { caSteps } from '../steps/load-balancers.ts';
+import { anchorSteps, caSteps, withClusterCa } from '../steps/load-balancers.ts';
 
 /** Pods of add-ons may still be rolling. */
 const UNUSED_DEADLINE_MS = 180_000;
@@ -36,7 +39,12 @@ export function nodeBalancerSteps(
     if (input === undefined) return [];
     // nodeTrustSteps updates the CA of a node that has joined.
     const isNew = input.facts.files[KUBELET_CONF_PATH] === undefined;
-    return [...(isNew ? caSteps(spec, observed, machine, input.facts) : []), ...componentSteps(input, [nodeBalancer])];
+    const later = isNew ? withClusterCa(input) : input;
+    return [
+      ...(isNew ? caSteps(spec, observed, machine, input.facts) : []),
+      ...anchorSteps(later, NODE_TRUST_ANCHORS_PATH, nodeBalancerTrust.id),
+      ...componentSteps(later, [nodeBalancer, nodeBalancerTrust]),
+    ];
   });
 }
 

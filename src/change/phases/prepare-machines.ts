@@ -3,6 +3,7 @@ import { certificateSteps, refusePkiConflicts } from '../steps/certificates.ts';
 import { nodeTrustSteps } from '../steps/node-trust.ts';
 import { packageSteps } from '../steps/packages.ts';
 import { softwareSteps } from '../steps/software.ts';
+import { refuseNewNames } from './company-cas.ts';
 
 /** Installs software on every machine, and certificates on control planes. */
 export const prepareMachines: RepairPhase = {
@@ -11,6 +12,7 @@ export const prepareMachines: RepairPhase = {
   title: 'Prepare the machines',
   // Firewalls admit the nodes that the API knows.
   needs: 'best-effort',
+  precheck: (_ctx, { fleet }, observed) => refuseNewNames(fleet.spec, observed),
   plan: (spec, observed) => {
     refusePkiConflicts(spec, observed);
     return spec.machines.flatMap((machine) => [

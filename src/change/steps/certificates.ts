@@ -1,3 +1,4 @@
+import { namedCas } from '../../cluster/company-ca/files.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
@@ -6,10 +7,17 @@ import { count } from '../../core/terminal/format.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { caBundleDigest } from '../../pki/inspect.ts';
 import { issueCertificates } from '../../pki/issue.ts';
-import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH, SHARED_PATHS } from '../../pki/names.ts';
+import {
+  CHAIN_PATHS,
+  certificatePath,
+  chainPath,
+  KUBELET_CLIENT_LINK,
+  KUBELET_CONF_PATH,
+  SHARED_PATHS,
+} from '../../pki/names.ts';
 import { certificatesToIssue } from '../../pki/problems.ts';
 import { NEEDS_RESTART_TO_RELOAD } from '../../pki/serving.ts';
-import { machinesWithSharedPki, sharedFiles, sharedPathsOf } from '../../pki/shared.ts';
+import { heldPathsOf, machinesWithSharedPki, sharedFiles, sharedPathsOf } from '../../pki/shared.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { renderKubeletConf } from '../files/kubelet-conf.ts';
 import { currentRotation, isRotationFileNeeded, unfinishedRotationError } from '../files/rotation-state.ts';
@@ -42,7 +50,7 @@ function holders(spec: ClusterSpec, observed: Observation): { machine: MachineSp
  */
 export function refusePkiConflicts(spec: ClusterSpec, observed: Observation): void {
   const rotation = currentRotation(spec, observed);
-  for (const path of SHARED_PATHS) {
+  for (const path of [...SHARED_PATHS, ...CHAIN_PATHS]) {
     const copies = holders(spec, observed).flatMap(({ machine, facts }) => {
       const sha256 = facts.files[path]?.sha256;
       return sha256 === undefined ? [] : [{ name: machine.name, sha256 }];
@@ -59,7 +67,7 @@ export function refusePkiConflicts(spec: ClusterSpec, observed: Observation): vo
 function rotationSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec, facts: MachineFacts): Step[] {
   const rotation = currentRotation(spec, observed);
   if (rotation === undefined || rotation.holder === machine.name) return [];
-  const held = sharedPathsOf(spec, machine);
+  const held = heldPathsOf(spec, machine);
   const missing = rotation.paths.filter(
     (path) => facts.files[path]?.sha256 !== rotation.files[path]?.sha256 && isRotationFileNeeded(held, path),
   );
@@ -87,15 +95,21 @@ function rotationSteps(spec: ClusterSpec, observed: Observation, machine: Machin
 function establishedSet(spec: ClusterSpec, observed: Observation): ReadonlyMap<string, string> | undefined {
   const set = new Map<string, string>();
   for (const { machine, facts } of holders(spec, observed)) {
-    for (const path of sharedPathsOf(spec, machine)) set.set(path, facts.files[path]?.sha256 ?? '');
+    for (const path of heldPathsOf(spec, machine)) {
+      const sha256 = facts.files[path]?.sha256;
+      if (sha256 !== undefined) set.set(path, sha256);
+    }
   }
   return SHARED_PATHS.every((path) => set.has(path)) ? set : undefined;
 }
 
 function sharedSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec, facts: MachineFacts): Step[] {
   const set = establishedSet(spec, observed);
-  const missing = sharedPathsOf(spec, machine).filter(
-    (path) => set === undefined || facts.files[path]?.sha256 !== set.get(path),
+  const named = namedCas(spec).map(({ name }) => chainPath(name));
+  const missing = heldPathsOf(spec, machine).filter((path) =>
+    set === undefined
+      ? SHARED_PATHS.includes(path) || named.includes(path)
+      : set.has(path) && facts.files[path]?.sha256 !== set.get(path),
   );
   if (missing.length === 0) return [];
   return [

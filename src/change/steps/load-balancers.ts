@@ -41,14 +41,14 @@ export function balancerSteps(
     // would otherwise listen on the same address.
     ...[...BALANCERS].reverse().flatMap((component) => (runs(component) ? [] : componentSteps(input, [component]))),
     ...(runsThere(haproxy, spec, machine)
-      ? [...caSteps(spec, observed, machine, input.facts), ...anchorSteps(input)]
+      ? [...caSteps(spec, observed, machine, input.facts), ...anchorSteps(input, TRUST_ANCHORS_PATH)]
       : []),
     ...componentSteps(input, BALANCERS.filter(runs), about),
   ].map((step) => ({ ...step, lane }));
 }
 
 /** The machine as it will be after caSteps. */
-function withClusterCa(input: FileGroupInput): FileGroupInput {
+export function withClusterCa(input: FileGroupInput): FileGroupInput {
   const { spec, observed, facts } = input;
   const planes = controlPlanes(spec).flatMap(({ name }) => observed.machines[name]?.facts ?? []);
   const [ca] = planes.flatMap(({ certificates, layout }) => certificates[layout.caFile] ?? []);
@@ -57,13 +57,12 @@ function withClusterCa(input: FileGroupInput): FileGroupInput {
 }
 
 /** HAProxy rejects a configuration whose CA file is missing, so the first one is written ahead of the check. */
-function anchorSteps({ machine: { name }, facts }: FileGroupInput): Step[] {
+export function anchorSteps({ machine: { name }, facts }: FileGroupInput, path: string, id = 'trust-anchors'): Step[] {
   const anchors = trustAnchorsOn(facts);
-  if (anchors === undefined || facts.files[TRUST_ANCHORS_PATH] !== undefined) return [];
-  const run: Step['run'] = (ctx, { fleet }) =>
-    writeManagedFiles(ctx, fleet.machine(name), [textFile(TRUST_ANCHORS_PATH, anchors)]);
+  if (anchors === undefined || facts.files[path] !== undefined) return [];
+  const run: Step['run'] = (ctx, { fleet }) => writeManagedFiles(ctx, fleet.machine(name), [textFile(path, anchors)]);
   const words = { title: 'let HAProxy trust the cluster CA', why: 'it is an intermediate CA' };
-  return [{ id: `${name}/trust-anchors`, lane: name, machine: name, ...words, run }];
+  return [{ id: `${name}/${id}`, lane: name, machine: name, ...words, run }];
 }
 
 /** True if the machine is not a load balancer, or all of its load balancer units are active. */

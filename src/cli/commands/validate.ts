@@ -1,4 +1,5 @@
 import { Argument, Option } from 'commander';
+import { checkNamedCas } from '../../cluster/company-ca/notes.ts';
 import { specPolicyNotes } from '../../cluster/policies/notes.ts';
 import { count } from '../../core/terminal/format.ts';
 import { productionNotes } from '../../doctor/production-notes.ts';
@@ -11,7 +12,7 @@ import { DEFAULT_FILE } from '../global-options.ts';
 export const command: CommandDefinition = {
   kind: 'Validation',
   description:
-    'Reports every problem of a cluster file with its line, its column and a fix. For hosts over SSH, also says if backups stay on the control planes or monitoring is off. Contacts no machine. The exit code is 0 if there are only warnings.',
+    'Reports every problem of a cluster file with its line, its column and a fix. For hosts over SSH, also says if backups stay on the control planes or monitoring is off. Checks the CAs of spec.pki if their files are on this host. Contacts no machine. The exit code is 0 if there are only warnings.',
   examples: [
     ['quorate validate', 'checks ./cluster.yaml'],
     ['quorate validate prod.yaml', 'another file'],
@@ -36,7 +37,7 @@ export async function run(session: Session, { args }: Invocation<object, [string
     quorum: quorum(voters),
     tolerance: failureTolerance(voters),
     problems: warnings,
-    notes: [...specPolicyNotes(spec), ...productionNotes(spec)],
+    notes: [...specPolicyNotes(spec), ...productionNotes(spec), ...(await checkNamedCas(spec))],
   };
   const machines = `${count(data.controlPlanes, 'control plane')}, ${count(data.workers, 'worker')}`;
   return {

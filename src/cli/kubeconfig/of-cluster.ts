@@ -1,6 +1,8 @@
 import { parse } from 'yaml';
 import { openFleet } from '../../change/open-cluster.ts';
+import { withChain } from '../../cluster/company-ca/client-trust.ts';
 import { readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
+import { caOf } from '../../cluster/kube/operator-kubeconfig.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { writeYaml } from '../../core/yaml.ts';
@@ -29,7 +31,9 @@ export async function kubeconfigText(
   server = publicUrl(spec.endpoint),
   serverName?: string,
 ): Promise<string> {
-  const { clusters, users } = parseOrEmpty(await readOperatorKubeconfig(ctx, openFleet(ctx, spec), ADMIN_KUBECONFIG));
+  const fleet = openFleet(ctx, spec);
+  const text = await readOperatorKubeconfig(ctx, fleet, ADMIN_KUBECONFIG);
+  const { clusters, users } = parseOrEmpty(text);
   const [cluster, user] = [clusters?.[0]?.cluster, users?.[0]?.user];
   if (cluster === undefined || user === undefined) {
     throw new QuorateError('KUBE_FAILED', `${ADMIN_KUBECONFIG} on the control planes is not a kubeconfig`, {
@@ -37,7 +41,14 @@ export async function kubeconfigText(
     });
   }
   const name = contextName(spec.name);
-  const reached = { ...cluster, server, ...(serverName === undefined ? {} : { 'tls-server-name': serverName }) };
+  const ca = await withChain(ctx, spec, () => fleet, caOf(text));
+  const trust = ca === caOf(text) ? {} : { 'certificate-authority-data': Buffer.from(ca).toString('base64') };
+  const reached = {
+    ...cluster,
+    ...trust,
+    server,
+    ...(serverName === undefined ? {} : { 'tls-server-name': serverName }),
+  };
   return writeKubeconfig({ name, cluster: reached }, { name, user });
 }
 

@@ -1,7 +1,6 @@
 // The options of `quorate kubeconfig --for`, and the kubeconfig that they make.
 import { Option } from 'commander';
 import { type Access, type AccessRequest, GROUP_PREFIX, isSystemName } from '../../cluster/kube/access.ts';
-import type { KubeClient } from '../../cluster/kube/client.ts';
 import { MIN_TTL_MS } from '../../cluster/kube/client-certificate.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { KeyPair } from '../../pki/certificate.ts';
@@ -70,9 +69,9 @@ function requireName(name: string): void {
 }
 
 /** The context is named alice@quorate-demo, to coexist with the administrator's context. */
-export function userKubeconfig(spec: ClusterSpec, kube: KubeClient, access: Access, pair: KeyPair): string {
+export function userKubeconfig(spec: ClusterSpec, ca: string, access: Access, pair: KeyPair): string {
   const cluster = {
-    'certificate-authority-data': Buffer.from(kube.ca).toString('base64'),
+    'certificate-authority-data': Buffer.from(ca).toString('base64'),
     server: publicUrl(spec.endpoint),
   };
   const name = contextName(spec.name);

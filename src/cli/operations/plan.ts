@@ -5,6 +5,7 @@ import type { PlanReport } from '../../change/engine/plan.ts';
 import { ensureReleaseKnown } from '../../change/known-release.ts';
 import { type FleetOptions, openCluster } from '../../change/open-cluster.ts';
 import { UP_PHASES } from '../../change/phases/index.ts';
+import { warnOfCas } from '../../cluster/company-ca/notes.ts';
 import { diagnosisFor } from '../../cluster/health/diagnosis.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
 import type { Context } from '../../core/context.ts';
@@ -31,6 +32,7 @@ export async function plan(ctx: Context, spec: ClusterSpec, options: FleetOption
   const { fleet, observed } = await openCluster(ctx, spec, options, inspections);
   const question = await probeMachines(ctx, { fleet, observed });
   const checks = machineProblems(question);
+  warnOfCas(ctx, spec, observed);
   const { planned, refusals } = await checkPlan(ctx, { fleet, observed }, options);
   refusePlan(ctx, question, checks, refusals);
   const report = await describePlan(ctx, { fleet, observed }, UP_PHASES, planned);

@@ -7,6 +7,7 @@ import type { UncopiedKey } from '../../backup-archive/keys.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster } from '../../change/change-cluster.ts';
 import { openCluster } from '../../change/open-cluster.ts';
 import { UP_PHASES } from '../../change/phases/index.ts';
+import { warnOfCas } from '../../cluster/company-ca/notes.ts';
 import type { Context } from '../../core/context.ts';
 import { inspectionRequests } from '../../doctor/machines/index.ts';
 import { preflight, QUICK_DISK_TEST_MS } from '../../doctor/preflight.ts';
@@ -33,6 +34,7 @@ export function up(ctx: Context, spec: ClusterSpec, options: UpOptions, verb = '
     const inspections = inspectionRequests(spec, { onlyNew: true, diskMs: QUICK_DISK_TEST_MS });
     const cluster = await openCluster(ctx, spec, options, inspections);
     await rememberArchitectures(spec, cluster.observed.machines);
+    warnOfCas(ctx, spec, cluster.observed);
     await preflight(ctx, cluster, options);
     const { report } = await apply(cluster, UP_PHASES);
     const key = await uncopiedKey(spec, cluster.observed);

@@ -8,8 +8,10 @@ import { scaled, type Timeout, unscaled } from '../../core/time-factor.ts';
 import { sleep, throwIfAborted, waitFor } from '../../core/wait.ts';
 import { type Fleet, pauseFor, withLeavingMachines } from '../../machines/fleet.ts';
 import { CILIUM_START_MS } from '../../node/addons/cilium/start-time.ts';
+import { RENEW_BELOW_DAYS } from '../../pki/problems.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
 import { adviceFor } from '../advice.ts';
+import { expiringCas } from '../company-ca/notes.ts';
 import { type KubeClient, overFewConnections } from '../kube/client.ts';
 import { awaitKube } from '../kube/connect.ts';
 import { workloadProblems } from '../kube/pod-trouble.ts';
@@ -198,6 +200,8 @@ function truthful(ctx: Context, last: () => Health | undefined): Context {
 /** What the cluster's owner installs after `quorate up`: a pod network, or a DNS cache on each node. */
 function isForOwner(spec: ClusterSpec, { id }: CheckedCondition, observed: Observation): boolean {
   if (id === servicesUsable.id) return lacksOnlyDnsCache(observed);
+  // Only a rotation helps, and its first stage ends with this wait.
+  if (id === 'certificates') return expiringCas(spec, observed, RENEW_BELOW_DAYS).length > 0;
   return id === 'nodes' && nodesWithoutNetwork(spec, ifPresent(observed.kube)?.nodes).length > 0;
 }
 

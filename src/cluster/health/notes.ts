@@ -3,6 +3,7 @@
 import { shellJoin } from '../../core/text.ts';
 import { isRetryUnsupported, RETRY_UNIT } from '../../node/components/service-retry.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
+import { caNotes } from '../company-ca/notes.ts';
 import type { UnavailableApi } from '../kube/api-services.ts';
 import { meshNotes } from '../mesh/notes.ts';
 import { hostClockProblem } from '../observe/clocks.ts';
@@ -20,6 +21,7 @@ export function healthNotes(spec: ClusterSpec, observed: Observation): readonly 
     ...diagnosisFor(spec).healthNotes(spec, observed),
     ...maintenanceNotes(spec, observed),
     ...clockNotes(observed),
+    ...caNotes(spec, observed),
     ...unservedApplicationNotes(observed),
     ...apiNotes(observed),
     ...bootNotes(spec, observed),

@@ -21,6 +21,7 @@ import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec, type RegistriesSpec } from '../../spec/types.ts';
 import { clusterBackend } from '../backend.ts';
 import { observeChartFiles, observeCharts } from '../charts/observe.ts';
+import { observeNamedCas } from '../company-ca/files.ts';
 import { lacksEtcdctl, readEtcd } from '../etcd/etcdctl.ts';
 import { detectSplitBrain } from '../etcd/split.ts';
 import type { ObservedEtcd } from '../etcd/types.ts';
@@ -97,6 +98,7 @@ async function observeAll(ctx: Context, fleet: Fleet, options: ObserveOptions): 
     ...(await observeArtifacts(fleet, machines)),
     ...bucketFiles,
     ...(mesh && { meshCaFile: await observeCaFile(mesh.caFile) }),
+    ...(fleet.spec.pki && { namedCas: await observeNamedCas(fleet.spec) }),
     ...(registryAccess === undefined ? {} : { registryAccess }),
     ...(alertmanagerConfig === undefined ? {} : { alertmanagerConfig }),
     ...(fleet.spec.addons && { chartFiles: await observeChartFiles(ctx, fleet.spec) }),

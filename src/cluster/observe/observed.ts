@@ -10,6 +10,7 @@ import type { MachineFacts } from '../../node/facts.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import { quorum } from '../../spec/voters.ts';
 import type { ChartFiles, InstalledCharts } from '../charts/observe.ts';
+import type { NamedCertificates } from '../company-ca/files.ts';
 import type { ObservedEtcd } from '../etcd/types.ts';
 import { mayLackEtcd } from '../kube/probe.ts';
 import type { EndpointProbe } from '../kube/probe-endpoint.ts';
@@ -63,6 +64,7 @@ export interface Observation {
   /** The operator's alertmanager.yml; absent when it cannot be read. `problem`: why Alertmanager rejects it. */
   readonly alertmanagerConfig?: { readonly sha256: string; readonly problem?: string };
   readonly meshCaFile?: MeshCaFile;
+  readonly namedCas?: NamedCertificates;
   /** Required artifacts that are not in the cache of this host. */
   readonly missingArtifacts: readonly string[];
   /** Whether Cilium's image in the cache of this host has Envoy. Absent if the image is not there, or not needed. */

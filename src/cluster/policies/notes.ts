@@ -10,6 +10,9 @@ export interface Note {
   readonly id:
     | 'diagnosed'
     | 'host-clock'
+    | 'ca-expiring'
+    | 'ca-differs'
+    | 'ca-unchecked'
     | 'mesh-peer'
     | 'mesh-certificates'
     | 'service-retry'

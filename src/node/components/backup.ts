@@ -9,7 +9,8 @@ import { type ClusterSpec, controlPlanes, type MachineSpec, type S3Spec } from '
 import { nodeBackend } from '../backend.ts';
 import { BACKUP_PATH, BACKUP_SERVICE, BACKUP_TIMER, backupTimer, backupUnit } from '../backup-units.ts';
 import { RECORD_ETCD_KEY } from '../cluster-record.ts';
-import { type Component, PLACEMENTS, unitPath } from '../component.ts';
+import { renderTimerScript } from '../company-ca.ts';
+import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
 import { KEYSPACE_QUERY, KEYSPACE_SUMMARY_AWK } from '../etcd-keys.ts';
 import { type RenderedFile, rootFile, scriptFile, textFile } from '../file.ts';
 import {
@@ -20,7 +21,6 @@ import {
   S3_CA_PATH,
   TEXTFILE_METRICS_DIR,
 } from '../paths.ts';
-import { renderScript } from '../script.ts';
 import script from '../scripts/backup.sh';
 import { SHARE_FILES_PATH } from './machine-files.ts';
 
@@ -42,7 +42,7 @@ export const backup: Component = {
       `${BACKUP_CONFIG_DIR}/rclone.conf`,
       ({ spec: { etcd } }) => etcd.snapshots.s3 && rcloneConfig(etcd.snapshots.s3),
     ),
-    scriptFile(BACKUP_PATH, ({ spec }) => backupScript(spec)),
+    scriptFile(BACKUP_PATH, backupScript),
     textFile(unitPath(BACKUP_SERVICE), ({ spec }) =>
       backupUnit(spec.proxy !== undefined && spec.etcd.snapshots.s3 !== undefined),
     ),
@@ -72,7 +72,8 @@ export function encryptedIdentityPath(spec: ClusterSpec): string {
   return { age: LOCKED_IDENTITY_PATH, cms: `${BACKUP_CONFIG_DIR}/identity.p8` }[cipherNameOf(spec)];
 }
 
-function backupScript(spec: ClusterSpec): string {
+function backupScript(input: NodeInput): string {
+  const { spec } = input;
   const cipher = cipherNameOf(spec);
   const constants = {
     CLUSTER_RECORD_KEY: RECORD_ETCD_KEY,
@@ -86,7 +87,7 @@ function backupScript(spec: ClusterSpec): string {
     SHARE_FILES_PATH,
     BACKUP_TIMER,
   };
-  return renderScript(script, constants, nodeBackend(spec).library);
+  return renderTimerScript(script, constants, input);
 }
 
 function backupConfig(spec: ClusterSpec, machine: MachineSpec): string {

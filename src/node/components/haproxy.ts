@@ -13,7 +13,7 @@ import { type Component, dropInPath, type NodeInput } from '../component.ts';
 import type { MachineFacts } from '../facts.ts';
 import { failoverTimings } from '../failover.ts';
 import { scriptFile, textFile } from '../file.ts';
-import { HAPROXY_CONFIG_PATH, HAPROXY_STATS_SOCKET } from '../paths.ts';
+import { HAPROXY_CONFIG_PATH, HAPROXY_STATS_SOCKET, NODE_BALANCER_CONFIG_PATH } from '../paths.ts';
 import { renderScript } from '../script.ts';
 import checkHaproxy from '../scripts/check-haproxy.sh';
 import closeSessions from '../scripts/close-sessions.lua';
@@ -24,6 +24,8 @@ export const CHECK_CONFIG: readonly string[] = ['haproxy', '-c', '-f', '{}'];
 
 /** Only where the cluster CA is an intermediate, and its file lacks the root. */
 export const TRUST_ANCHORS_PATH = '/etc/haproxy/quorate-ca.pem';
+/** The same for the node-local load balancer, which also runs where this HAProxy does not. */
+export const NODE_TRUST_ANCHORS_PATH = `${dirname(NODE_BALANCER_CONFIG_PATH)}/node-balancer-ca.pem`;
 
 export function trustAnchorsOn({ certificates, layout }: MachineFacts): string | undefined {
   return trustAnchors(certificates[layout.caFile]);
@@ -161,7 +163,11 @@ export function httpCheck(spec: ClusterSpec, uri: string): string {
 }
 
 /** Options of a server that is checked, and must have a certificate of this cluster. */
-export function tlsCheck(spec: ClusterSpec, facts: MachineFacts, anchors?: string): string {
+export function tlsCheck(
+  spec: ClusterSpec,
+  facts: MachineFacts,
+  anchors = trustAnchorsOn(facts) && NODE_TRUST_ANCHORS_PATH,
+): string {
   const { caFile } = nodeBackend(spec).apiServer(facts.layout);
   return `check check-ssl verify required ca-file ${anchors ?? caFile} check-sni kubernetes verifyhost kubernetes`;
 }

@@ -4,6 +4,7 @@ import { hostPort } from '../../core/host-port.ts';
 import { RENEW_BELOW_DAYS, URGENT_BELOW_DAYS } from '../../pki/problems.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec, machinesOf } from '../../spec/types.ts';
 import { nodeBackend } from '../backend.ts';
+import { renderTimerScript } from '../company-ca.ts';
 import { type Component, type NodeInput, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { KUBEADM_CERTIFICATES } from '../kubeadm-pki.ts';
@@ -58,9 +59,9 @@ export function renewNowScript(): string {
   return renderScript(renewNow, CONSTANTS, { 'renewal-site-kubeadm': kubeadmSite });
 }
 
-function renewScript({ spec, machine }: NodeInput): string {
-  const { renewalConstants, library } = nodeBackend(spec);
-  return renderScript(renew, { ...CONSTANTS, ...renewalConstants?.(spec, machine) }, library);
+function renewScript(input: NodeInput): string {
+  const { spec, machine } = input;
+  return renderTimerScript(renew, { ...CONSTANTS, ...nodeBackend(spec).renewalConstants?.(spec, machine) }, input);
 }
 
 /** The machine's ports with the certificate that each must serve, and the API servers that must be ready first. */

@@ -129,6 +129,7 @@ const RENDERED: readonly RenderedSetting[] = [
   [['containerd', 'runtimes'], 'configure the container runtime on the machines'],
   [['cloud'], 'cloud controllers stay yours'],
   [['fips'], 'it needs a cluster that quorate builds', false],
+  [['pki'], 'the CAs stay yours'],
   [['registries'], 'configure the container runtime on the machines'],
   [['proxy'], 'configure the container runtime and the package manager on the machines'],
 ];

@@ -2,6 +2,7 @@ import { Option } from 'commander';
 import { type CertificateList, listCertificates } from '../../../certificates/survey.ts';
 import { type Column, renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
+import { CA_WARNING_DAYS } from '../../../pki/chain.ts';
 import type { CertificateRow, ServedPort } from '../../../pki/inventory.ts';
 import { RENEW_BELOW_DAYS } from '../../../pki/problems.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
@@ -10,7 +11,7 @@ import { parseDays } from '../../duration.ts';
 export const command: CommandDefinition = {
   kind: 'CertificateList',
   description:
-    'Lists certificate files, certificates in kubeconfigs and kubelet certificates: who signed each, when it expires, and whether its ports present it or an older one. -o json adds names, serial numbers and fingerprints. Works without the API, and skips unreachable machines.',
+    'Lists certificate files, certificates in kubeconfigs and kubelet certificates: who signed each, when it expires, and whether its ports present it or an older one. For an intermediate CA, ca-chain is the certificate of its chain that expires first. -o json adds names, serial numbers and fingerprints. Works without the API, and skips unreachable machines.',
   examples: [
     ['quorate certs list', ''],
     ['quorate certs list --expiring-within 60d', 'what expires soon'],
@@ -64,8 +65,10 @@ function columns({ style }: Theme): Column<CertificateRow>[] {
       header: 'DAYS',
       value: ({ daysLeft }) => String(daysLeft),
       align: 'right',
-      paint: (text, { daysLeft }) =>
-        daysLeft < 0 ? style.red(text) : daysLeft < RENEW_BELOW_DAYS ? style.yellow(text) : text,
+      paint: (text, { daysLeft, kind }) => {
+        if (daysLeft < 0) return style.red(text);
+        return daysLeft < (kind === 'authority' ? CA_WARNING_DAYS : RENEW_BELOW_DAYS) ? style.yellow(text) : text;
+      },
     },
     {
       header: 'SERVED',

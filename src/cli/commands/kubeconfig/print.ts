@@ -1,6 +1,7 @@
 import { Option } from 'commander';
 import { changeCluster } from '../../../change/change-cluster.ts';
 import { openFleet } from '../../../change/open-cluster.ts';
+import { withChain } from '../../../cluster/company-ca/client-trust.ts';
 import { type Access, type AccessRequest, grantAccess } from '../../../cluster/kube/access.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
@@ -40,7 +41,8 @@ export async function kubeconfigFor(
 ): Promise<{ readonly kubeconfig: string; readonly access: Access }> {
   const settings = { verb: 'kubeconfig', isMinor: true };
   const { access, pair } = await changeCluster(ctx, spec, settings, () => grantAccess(ctx, kube, request));
-  return { kubeconfig: userKubeconfig(spec, kube, access, pair), access };
+  const ca = await withChain(ctx, spec, () => openFleet(ctx, spec), kube.ca);
+  return { kubeconfig: userKubeconfig(spec, ca, access, pair), access };
 }
 
 export async function run(

@@ -1,5 +1,8 @@
 // Alerts about certificates, backups and rehearsals.
+
 import { CA_TTL_MS } from '../../../pki/certificate.ts';
+import { CA_WARNING_DAYS } from '../../../pki/chain.ts';
+import { CA_FIELDS, CA_NAMES } from '../../../pki/names.ts';
 import { RENEW_BELOW_DAYS } from '../../../pki/problems.ts';
 import { cronPeriodMs } from '../../../spec/cron.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
@@ -19,9 +22,10 @@ export function maintenanceRules(spec: ClusterSpec): readonly AlertRule[] {
   const periodMs = cronPeriodMs(spec.etcd.snapshots.schedule);
   return [
     ...certificateRules(),
+    ...(spec.pki === undefined ? [] : [caEndsSoon()]),
     ...(Number.isFinite(periodMs) ? [backupMissing((2 * periodMs) / 1000)] : []),
     backupFailed(),
-    ...rehearsalRules(),
+    ...rehearsalRules(spec),
   ];
 }
 
@@ -57,6 +61,18 @@ function certificateRules(): readonly AlertRule[] {
   ];
 }
 
+/** A chain file begins with the certificate that expires first. */
+function caEndsSoon(): AlertRule {
+  const cas = `${MACHINE_METRICS.certificateNotAfter}{name=~"(${CA_NAMES.join('|')})(-chain)?"}`;
+  return alert('CaEndsSoon', {
+    severity: 'warning',
+    expr: `min(${cas}) - time() < ${CA_WARNING_DAYS * DAY_SECONDS}`,
+    summary: 'A CA of the cluster, or one of its issuers, expires in {{ $value | humanizeDuration }}',
+    description: `Nothing renews a CA. Ask your PKI team for the next one, then rotate. Only in clusters with spec.pki. Start with: quorate certs list --expiring-within ${CA_WARNING_DAYS}d.`,
+    runbook: 'certificates-expired',
+  });
+}
+
 /** Until the first success, the age counts from `beginning`, so that a new cluster does not alert at once. */
 function longerAgo(metric: string, beginning: string, seconds: number): string {
   return `time() - (max(${metric}) or ${beginning}) > ${seconds}`;
@@ -65,8 +81,12 @@ function longerAgo(metric: string, beginning: string, seconds: number): string {
 /** When the oldest etcd member started. Empty without machine metrics, because backups cannot be seen then. */
 const ETCD_STARTED = `min(process_start_time_seconds{job="${JOBS.etcd}"}) and on () count(${MACHINE_METRICS.certificateNotAfter}) > 0`;
 
-/** When the cluster was created. etcd's start time would not do: every upgrade resets it. */
-const CA_CREATED = `min(${MACHINE_METRICS.certificateNotAfter}{name="ca"}) - ${CA_TTL_MS / 1000}`;
+/** The age of a CA that quorate has made. etcd's start time is the last resort: every upgrade resets it. */
+function clusterCreated({ pki }: ClusterSpec): string {
+  const name = CA_NAMES.find((one) => pki?.[CA_FIELDS[one]] === undefined);
+  if (name === undefined) return ETCD_STARTED;
+  return `min(${MACHINE_METRICS.certificateNotAfter}{name="${name}"}) - ${CA_TTL_MS / 1000}`;
+}
 
 function backupMissing(seconds: number): AlertRule {
   return alert('BackupMissing', {
@@ -91,7 +111,7 @@ function backupFailed(): AlertRule {
   });
 }
 
-function rehearsalRules(): readonly AlertRule[] {
+function rehearsalRules(spec: ClusterSpec): readonly AlertRule[] {
   return [
     alert('RehearsalFailed', {
       severity: 'warning',
@@ -103,7 +123,7 @@ function rehearsalRules(): readonly AlertRule[] {
     }),
     alert('RehearsalOverdue', {
       severity: 'warning',
-      expr: longerAgo(MACHINE_METRICS.rehearsalLastSuccess, CA_CREATED, REHEARSAL_DAYS * DAY_SECONDS),
+      expr: longerAgo(MACHINE_METRICS.rehearsalLastSuccess, clusterCreated(spec), REHEARSAL_DAYS * DAY_SECONDS),
       summary: 'No backup has been test-restored for {{ $value | humanizeDuration }}',
       description:
         'Test that a backup restores. This takes about a minute and does not touch the cluster: quorate backup rehearse latest.',
