@@ -26,10 +26,11 @@ import { alertmanagerSecret, configDigest } from '../../src/node/monitoring/aler
 import { nodeLabels, nodeTaints } from '../../src/node/node-labels.ts';
 import { toYaml } from '../../src/node/object.ts';
 import { FORMED_PATH } from '../../src/node/paths.ts';
+import { isSelfSigned } from '../../src/pki/chain.ts';
 import { expectedCertificates, kubeletClientCertificate } from '../../src/pki/expected.ts';
 import { issueCertificates, nodeKubeletConf } from '../../src/pki/issue.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../src/pki/names.ts';
-import { generateSharedMaterial, type SharedMaterial, sharedFiles, sharedPathsOf } from '../../src/pki/shared.ts';
+import { generateSharedMaterial, heldPathsOf, type SharedMaterial, sharedFiles } from '../../src/pki/shared.ts';
 import {
   type ClusterSpec,
   controlPlanes,
@@ -98,8 +99,12 @@ export interface HealthyFleet {
  * The same with the files, as it is at `now` (milliseconds since the Unix epoch): certificates and leases count from
  * then.
  */
-export async function healthyFleet(spec: ClusterSpec, now: number): Promise<HealthyFleet> {
-  const material = await generateSharedMaterial(silentContext(), now);
+export async function healthyFleet(
+  spec: ClusterSpec,
+  now: number,
+  cas: Partial<SharedMaterial['cas']> = {},
+): Promise<HealthyFleet> {
+  const material = await generateSharedMaterial(silentContext(), now, {}, cas);
   const machines: Record<string, ObservedMachine> = {};
   const files: Record<string, readonly FileContent[]> = {};
   for (const machine of spec.machines) {
@@ -257,7 +262,7 @@ async function secretsOf(
       { path: KUBELET_CONF_PATH, content: 'kubelet.conf', mode: 0o600 },
       ...(await issueCertificates(material, spec, [kubeletClientCertificate(machine)], { nowMs: now })),
     ];
-  const shared = sharedPathsOf(spec, machine);
+  const shared = heldPathsOf(spec, machine);
   return [
     ...sharedFiles(material).filter(({ path }) => shared.includes(path)),
     ...(await issueCertificates(material, spec, expectedCertificates(spec, machine), { nowMs: now })),
@@ -282,7 +287,7 @@ async function filesOf(
   };
   const others = CATALOGUE.filter((component) => component !== staticPods);
   const managed = [
-    ...filesFrom(others, nodeInput(spec, machine, bare)),
+    ...filesFrom(others, nodeInput(spec, machine, { ...bare, certificates: keyed.certificates })),
     ...filesFrom([staticPods], nodeInput(spec, machine, keyed)),
   ];
   return [
@@ -338,7 +343,7 @@ function stateOf({ content, mode }: FileContent, now: number) {
   return { sha256: createHash('sha256').update(content).digest('hex'), mode, mtimeMs: now - 120_000 };
 }
 
-function certificatesOf(files: readonly FileContent[], servingCertificate: string): Record<string, string> {
+function certificatesOf(files: readonly FileContent[], ca: string): Record<string, string> {
   const serving = '/var/lib/kubelet/pki/kubelet-server-current.pem';
   const entries = files.flatMap(({ path, content }): [string, string][] => {
     const text = String(content);
@@ -347,5 +352,7 @@ function certificatesOf(files: readonly FileContent[], servingCertificate: strin
     const embedded = path.endsWith('.conf') ? /client-certificate-data: (\S+)/.exec(text)?.[1] : undefined;
     return embedded === undefined ? [] : [[path, Buffer.from(embedded, 'base64').toString()]];
   });
-  return { ...Object.fromEntries(entries), [serving]: servingCertificate };
+  const found = Object.fromEntries(entries);
+  // Any certificate that the CA has signed.
+  return { ...found, [serving]: isSelfSigned(ca) ? ca : (found[KUBELET_CLIENT_LINK.path] ?? ca) };
 }

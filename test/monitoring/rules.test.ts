@@ -68,7 +68,13 @@ describe('alert rules', () => {
   it('fire when they should, say what is the matter, and stay quiet else', async () => {
     const files = Object.entries(
       ruleTestFiles(
-        makeSpec({ overrides: { networking: ciliumNetworking(), loadBalancer: { type: 'haproxy', nodeLocal: true } } }),
+        makeSpec({
+          overrides: {
+            networking: ciliumNetworking(),
+            loadBalancer: { type: 'haproxy', nodeLocal: true },
+            pki: { frontProxyCA: { certFile: 'ca.crt', keyFile: 'ca.key' } },
+          },
+        }),
       ),
     );
     for (const [name, content] of files) writeFileSync(join(scratch, name), toYaml(content));

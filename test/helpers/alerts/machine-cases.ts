@@ -116,6 +116,13 @@ export const CARE_CASES: readonly AlertCase[] = [
     quietWhen: certificate(8 * DAY),
   },
   {
+    alert: 'CaEndsSoon',
+    when: certificate(90 * DAY + 45, 'ca-chain'),
+    firesAt: '1m',
+    fires: [{ summary: 'A CA of the cluster, or one of its issuers, expires in 89d 23h 59m 45s' }],
+    quietWhen: certificate(60 * DAY),
+  },
+  {
     alert: 'CertificateRenewalFailed',
     when: told(MACHINE_METRICS.renewalOk, turns(1, 0), 'cp2'),
     firesAt: '6m',

@@ -16,7 +16,11 @@ import { ROOT } from '../repo/sources.ts';
 
 /** It has all alerts. */
 const spec = makeSpec({
-  overrides: { networking: ciliumNetworking(), loadBalancer: { type: 'haproxy', nodeLocal: true } },
+  overrides: {
+    networking: ciliumNetworking(),
+    loadBalancer: { type: 'haproxy', nodeLocal: true },
+    pki: { frontProxyCA: { certFile: 'ca.crt', keyFile: 'ca.key' } },
+  },
 });
 const alerts = alertsOf(spec);
 const names = alerts.map(({ alert }) => alert);

@@ -1,4 +1,5 @@
 // A control plane for the backup script: directories of its own, and stand-ins for etcd's programs and rclone.
+
 import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,6 +7,7 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach } from 'vitest';
 import { BACKUP_PATH } from '../../../src/node/backup-units.ts';
 import { backup as component } from '../../../src/node/components/backup.ts';
+import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { hasProgram } from '../../helpers/programs.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 import { fileOf, filesOn, machineOf } from './helpers.ts';
@@ -57,6 +59,7 @@ export interface World {
   readonly database?: number;
   readonly bucket?: boolean;
   readonly fips?: boolean;
+  readonly pki?: ClusterSpec['pki'];
 }
 
 export function setUp({
@@ -64,11 +67,12 @@ export function setUp({
   database = 1000,
   bucket = false,
   fips = false,
+  pki,
 }: World = {}): void {
   const base = makeSpec({ driver: 'local', workers: 0 });
   const s3 = { endpoint: 'https://s3.example.com', bucket: 'b', prefix: 'p', region: 'r', credentialsFile: 'c' };
   const snapshots = { ...base.etcd.snapshots, directory, ...(bucket ? { s3 } : {}) };
-  const spec = { ...base, fips, etcd: { ...base.etcd, snapshots } };
+  const spec = { ...base, fips, pki, etcd: { ...base.etcd, snapshots } };
   const files = filesOn(spec, machineOf(spec, 'cp1'), component);
   put('etc/quorate/cluster.yaml', fileOf(files, '/etc/quorate/cluster.yaml'));
   put('etc/quorate/backup/config', fileOf(files, '/etc/quorate/backup/config'));

@@ -79,6 +79,14 @@ describe.skipIf(missing.length > 0)(`a backup (needs ${tools.join(', ')})`, () =
       expect(files[name]).toBe(createHash('sha256').update(contentOf(name)).digest('hex'));
   });
 
+  it("holds the chains of a company's CAs", () => {
+    setUp({ pki: { ca: { certFile: 'ca.crt', keyFile: 'ca.key' } } });
+    put('etc/kubernetes/pki/ca-chain.crt', 'chain\n');
+    expect(backup('run')).toMatchObject({ status: 0 });
+    const input = execFileSync('age', ['-d', '-i', join(dir, 'identity'), join(directory, names()[1] ?? '')]);
+    expect(String(execFileSync('tar', ['xOf', '-', 'etc/kubernetes/pki/ca-chain.crt'], { input }))).toBe('chain\n');
+  });
+
   it('reads the keys from the snapshot when etcd has compacted their revision meanwhile', () => {
     setUp();
     const etcdctl = readFileSync(join(dir, 'bin/etcdctl'), 'utf8');

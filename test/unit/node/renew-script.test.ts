@@ -1,7 +1,8 @@
 // The script that renews certificates without quorate, run here on a directory with real certificates and a stand-in
 // for kubeadm.
+
 import { execFileSync, spawnSync } from 'node:child_process';
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -9,10 +10,11 @@ import { silentContext } from '../../../src/core/context.ts';
 import { certificateRenewal, RENEW_PATH, RENEW_TIMER } from '../../../src/node/components/renewal.ts';
 import type { RenewalState } from '../../../src/node/facts.ts';
 import { expectedCertificates } from '../../../src/pki/expected.ts';
-import { inspectCertificate } from '../../../src/pki/inspect.ts';
+import { daysLeft, inspectCertificate } from '../../../src/pki/inspect.ts';
 import { issueCertificates } from '../../../src/pki/issue.ts';
 import { generateSharedMaterial, sharedFiles } from '../../../src/pki/shared.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
+import { CompanyPki } from '../../helpers/company-pki.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 import { fileOf, filesOn } from './helpers.ts';
 
@@ -38,9 +40,9 @@ function program(name: string, text: string): void {
  * Issues some of cp1's so that they end in `days`, below the directory; the key of etcd's authority only when asked
  * for.
  */
-async function install(days: number, { withEtcdKey = true, names = SOME } = {}): Promise<void> {
+async function install(days: number, { withEtcdKey = true, names = SOME, cas = {} } = {}): Promise<void> {
   const nowMs = Date.now() - (YEAR - days) * DAY_MS;
-  const material = await generateSharedMaterial(silentContext(), nowMs);
+  const material = await generateSharedMaterial(silentContext(), nowMs, {}, cas);
   const wanted = expectedCertificates(spec, CP1).filter(({ name }) => names.includes(name));
   const leaves = await issueCertificates(material, spec, wanted, { nowMs });
   for (const { path, content, mode } of [...sharedFiles(material), ...leaves]) {
@@ -70,7 +72,9 @@ case $name in
 esac
 openssl ecparam -genkey -name prime256v1 -noout -out "\${file%.crt}.key" 2>/dev/null
 openssl req -new -key "\${file%.crt}.key" -subj "/CN=renewed-$name" -out "$root/csr" 2>/dev/null
-openssl x509 -req -in "$root/csr" -CA $ca.crt -CAkey $ca.key -set_serial 7 -days 365 -out "$file" 2>/dev/null
+seconds=$(sed -n 's/^certificateValidityPeriod: \\(.*\\)s$/\\1/p' "$root/kubeadm.yaml")
+echo "$seconds" > "$DIR/$name.seconds"
+openssl x509 -req -in "$root/csr" -CA $ca.crt -CAkey $ca.key -set_serial 7 -days $((\${seconds:-31536000} / 86400)) -out "$file" 2>/dev/null
 [ -z "$conf" ] || sed -i "s/client-certificate-data: .*/client-certificate-data: $(base64 -w0 < "$file")/" "$conf"`;
 
 interface Outcome {
@@ -81,12 +85,12 @@ interface Outcome {
 }
 
 /** Runs the script with everything below the directory. */
-function run(env: NodeJS.ProcessEnv = {}): Outcome {
+function run(env: NodeJS.ProcessEnv = {}, of: ClusterSpec = spec): Outcome {
   program('kubeadm', KUBEADM);
   program('etcdctl', '[ "$ETCD_STATUS" != 1 ]');
   program('curl', '[ -z "$SILENT" ] || case "$*" in *"$SILENT"*) exit 7 ;; esac');
   for (const name of ['pgrep', 'pkill']) program(name, `echo ${name} "$@" >> "$DIR/processes"; exit 1`);
-  const text = fileOf(filesOn(spec, CP1, certificateRenewal), RENEW_PATH)
+  const text = fileOf(filesOn(of, CP1, certificateRenewal), RENEW_PATH)
     .replaceAll('/etc/kubernetes', `${dir}/etc/kubernetes`)
     .replaceAll('/var/lib/quorate', `${dir}/state`)
     .replaceAll('/run/quorate', `${dir}/run`)
@@ -216,6 +220,35 @@ describe('renew-certificates', () => {
       state: { outcome: 'failed', renewed: ['apiserver'], error: 'etcd-server: it does not work' },
     });
     expect(certificate('etcd/server').fingerprint).toBe(before);
+  });
+});
+
+describe("under a company's CA", () => {
+  async function runUnder(days: number): Promise<Outcome> {
+    const pki = new CompanyPki();
+    pki.issue('root');
+    const ca = pki.issue('first', { by: 'root', days });
+    await install(25, { cas: { ca: pki.ca('first') } });
+    cpSync(pki.path('root.crt'), join(dir, 'root.crt'));
+    pki.remove();
+    return run({}, { ...spec, pki: { ca } });
+  }
+
+  it('keeps the chain, and ends certificates before their own CA', async () => {
+    expect((await runUnder(100)).state).toMatchObject({ outcome: 'ok', renewed: SOME });
+    const file = 'etc/kubernetes/pki/apiserver.crt';
+    execFileSync('openssl', ['verify', '-CAfile', 'root.crt', '-untrusted', file, file], { cwd: dir });
+    expect(['apiserver', 'etcd/server'].map((name) => daysLeft(certificate(name)))).toEqual([98, 364]);
+    // kubeadm may take a while to start.
+    expect(Number(readFileSync(join(dir, 'apiserver.seconds'), 'utf8'))).toBeLessThanOrEqual(100 * 86_400 - 1_800);
+  });
+
+  it('leaves certificates that end with their CA, and asks for a rotation', async () => {
+    expect((await runUnder(20)).state).toMatchObject({
+      outcome: 'failed',
+      renewed: ['etcd-server'],
+      error: 'ca.crt expires, and its certificates with it; run quorate certs rotate-ca',
+    });
   });
 });
 

@@ -50,7 +50,12 @@ beforeAll(async () => {
     { name: 'key2', secret: key?.secret ?? '' },
   ]);
   for (const kind of ['authorities', 'service-account', 'encryption'] as const) {
-    const part = (files: Disk) => Object.fromEntries(rotatedPaths(kind).map((path) => [path, files[path] ?? '']));
+    const part = (files: Disk) =>
+      Object.fromEntries(
+        rotatedPaths(kind)
+          .filter((path) => path in before)
+          .map((path) => [path, files[path] ?? '']),
+      );
     materials[kind] = { before: part(before), after: part(after) };
   }
 });

@@ -4,6 +4,7 @@ import { awaitKube, connectKube } from '../../../../src/cluster/kube/connect.ts'
 import { silentContext } from '../../../../src/core/context.ts';
 import { sleep } from '../../../../src/core/wait.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
+import { CompanyPki } from '../../../helpers/company-pki.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
 import { healthyApi } from '../../../helpers/healthy-api.ts';
@@ -56,6 +57,18 @@ it('looks at the machines only once the API names nothing that fails', async () 
   });
   expect(await awaitHealthy(ctx, fleet, { observeCluster })).toEqual(expect.objectContaining({ failed: [] }));
   expect(observeCluster).toHaveBeenCalledOnce();
+});
+
+it('reports a CA in its last month, but lets a change end: the first stage of its rotation is one', async () => {
+  const pki = new CompanyPki();
+  pki.issue('root');
+  pki.issue('ending', { by: 'root', days: 20 });
+  const { observed } = await healthyFleet(spec, Date.now(), { ca: pki.ca('ending') });
+  pki.remove();
+  const observeCluster = async () => ({ ...observed, inspection: {} });
+  const { problem, conditions } = await awaitHealthy(ctx, fleet, { observeCluster, mayMissMachines: true });
+  expect(problem).toBeUndefined();
+  expect(conditions.filter(({ state }) => state === 'failed').map(({ id }) => id)).toEqual(['certificates']);
 });
 
 it('does not say "ok: healthy" when it stops waiting for a machine that is off', async () => {
