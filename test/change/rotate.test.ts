@@ -1,85 +1,212 @@
-// Authorities and keys are replaced while a client reads and writes through the virtual IP.
+// A cluster under a company's CA. Its CAs and keys are replaced while a client reads and writes through the virtual IP.
 
-import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { execa } from 'execa';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { parseDocument } from 'yaml';
 import { imageReference } from '../../src/artifacts/catalog.ts';
-import { CLUSTER_FILE, CONTROL_PLANES, mustOnMachine, mustRun, onCluster, quorate, VERSION } from '../support/cli.ts';
+import type { CertificateList } from '../../src/certificates/survey.ts';
+import { NODE_BALANCER_SOCKET, RENEWAL_STATE_PATH } from '../../src/node/paths.ts';
+import { certificatesIn, inspectCertificate, isIssuedBy } from '../../src/pki/inspect.ts';
+import type { ClusterSpec } from '../../src/spec/types.ts';
+import { CompanyPki } from '../helpers/company-pki.ts';
+import {
+  ADDRESSES,
+  CLUSTER,
+  CLUSTER_FILE,
+  CONTROL_PLANES,
+  ENDPOINT,
+  json,
+  mustOnMachine,
+  mustRun,
+  onCluster,
+  quorate,
+  VERSION,
+} from '../support/cli.ts';
 import { expectError } from '../support/errors.ts';
-import { expectHealthy, useSharedCluster } from '../support/health.ts';
+import { withHandJoined } from '../support/hand-joined.ts';
+import { expectHealthy } from '../support/health.ts';
 import { interrupt } from '../support/interrupt.ts';
 import { kubeconfigPath, kubectl } from '../support/kubectl.ts';
 import { underLoad } from '../support/load.ts';
+import { buildForSuite } from '../support/suite-cluster.ts';
 
-useSharedCluster();
+vi.hoisted(() => vi.stubEnv('QUORATE_TEST_CLUSTER', 'rotate'));
 
-const SHARED =
-  'cat /etc/kubernetes/pki/ca.* /etc/kubernetes/pki/etcd/ca.* /etc/kubernetes/pki/front-proxy-ca.* | sha256sum';
+const written = parseDocument(readFileSync(CLUSTER_FILE, 'utf8'));
+const PLANES = CONTROL_PLANES.filter((name) => String(written).includes(`name: ${name},`));
+const pki = new CompanyPki();
+
+/** Edits cluster.yaml. */
+function nameCas(cas: ClusterSpec['pki']): void {
+  written.setIn(['spec', 'pki'], cas);
+  writeFileSync(CLUSTER_FILE, written.toString({ lineWidth: 0 }));
+}
+
+beforeAll(() => {
+  pki.issue('root');
+  nameCas({
+    ca: pki.issue('first', { by: 'root', days: 200, key: '-algorithm RSA' }),
+    etcdCA: pki.issue('first-etcd', { by: 'root' }),
+  });
+  for (const name of ['second', 'second-etcd']) pki.issue(name, { by: 'root' });
+  for (const name of ['first', 'first-etcd', 'second', 'second-etcd']) pki.issueAdmin(`of-${name}`, name);
+  return buildForSuite(CLUSTER, CLUSTER_FILE);
+});
+afterAll(() => pki.remove());
 
 interface Rotation {
   readonly stages: readonly { readonly stage: string }[];
   readonly state?: string;
 }
 
-async function rotate(...args: readonly string[]): Promise<Rotation> {
-  const argv = ['certs', ...args, '--yes', '-f', CLUSTER_FILE, '-o', 'json'];
-  return JSON.parse((await mustRun(argv)).stdout) as Rotation;
-}
-
+const rotate = (...args: readonly string[]) => json<Rotation>('certs', ...args, '--yes');
 const stagesOf = ({ stages }: Rotation) => stages.map(({ stage }) => stage);
-const cas = () => Promise.all(CONTROL_PLANES.map((name) => mustOnMachine(name, SHARED)));
-
-/** The kubeconfig that was in use before anything was replaced. */
-let former = '';
+const cas = () =>
+  Promise.all(
+    PLANES.map((name) => mustOnMachine(name, 'cd /etc/kubernetes/pki; sha256sum ca* etcd/ca* front-proxy-ca*')),
+  );
+const expectNoChange = async () => expect(await onCluster('up', '--yes')).toContain('nothing to do');
+const namesIn = (pem: string) => certificatesIn(pem).map((one) => inspectCertificate(one).commonName);
 
 /** What people do when they are told to: everyone who uses the shared kubeconfig gets a new one. */
 async function handOut(): Promise<string> {
   const text = await onCluster('kubeconfig');
-  await writeFile(await kubeconfigPath(), text, { mode: 0o600 });
+  writeFileSync(await kubeconfigPath(), text, { mode: 0o600 });
   return text;
 }
 
-describe('the certificate authorities', () => {
-  it('come back byte for byte from the first stage', async () => {
-    const before = await cas();
-    expect(stagesOf(await rotate('rotate-ca', '--until', 'trust'))).toEqual(['trust']);
-    expect(await cas()).not.toEqual(before);
-    expect(stagesOf(await rotate('rotate-ca', '--rollback'))).toEqual(['restore']);
-    expect(await cas()).toEqual(before);
-    expect((await mustRun(['up', '--yes', '-f', CLUSTER_FILE])).stdout).toContain('nothing to do');
+/** Returns the issuer of the API server's certificate, for a client that has only the root. */
+async function verifyWithRoot(): Promise<string | undefined> {
+  const trust = ['--cacert', pki.path('root.crt'), '--capath', pki.directory];
+  const { stdout } = await execa('curl', ['-fsS', '--noproxy', '*', ...trust, '-w', '%{certs}', `${ENDPOINT}/readyz`]);
+  return namesIn(stdout)[1];
+}
+
+/** HTTP statuses for a client in system:masters that sends its whole chain. 000: the handshake is refused. */
+async function accessOf(issuer: string): Promise<Record<string, string>> {
+  const urls = {
+    api: `${ENDPOINT}/api/v1/secrets`,
+    kubelet: `https://${ADDRESSES.cp1}:10250/pods`,
+    worker: `https://${ADDRESSES.w1}:10250/pods`,
+    etcd: `https://${ADDRESSES.cp1}:2379/version`,
+  };
+  const curl = `curl -sk --noproxy '*' --cert /run/client.pem -o /dev/null -w '%{http_code} '`;
+  const script = `umask 077; cat > /run/client.pem; for url; do ${curl} "$url"; done; rm /run/client.pem`;
+  const inputFile = pki.write('client.pem', pki.read(`of-${issuer}.chain`) + pki.read(`of-${issuer}.key`));
+  const argv = ['machine', 'exec', '-f', CLUSTER_FILE, 'cp1', '--', 'sh', '-c', script, 'sh', ...Object.values(urls)];
+  const statuses = (await mustRun(argv, { inputFile })).stdout.split(' ');
+  return Object.fromEntries(Object.keys(urls).map((name, index) => [name, statuses[index] ?? '']));
+}
+
+async function expectAccessOnlyFor(own: string, sibling: string): Promise<void> {
+  const none = { api: '401', kubelet: '401', worker: '401', etcd: '000' };
+  expect(await accessOf(own)).toEqual({ api: '200', kubelet: '200', worker: '200', etcd: '000' });
+  expect(await accessOf(`${own}-etcd`)).toEqual({ ...none, etcd: '200' });
+  expect(await accessOf(sibling)).toEqual(none);
+  expect(await accessOf(`${sibling}-etcd`)).toEqual(none);
+}
+
+/** A node-local load balancer whose checks all fail still forwards, so only its statistics tell. */
+async function expectWorkerVerifies(): Promise<void> {
+  const stats = await mustOnMachine('w1', `echo 'show stat' | socat stdio ${NODE_BALANCER_SOCKET}`);
+  expect(stats).toMatch(/^kube-apiserver,cp1,.*[, ]L7OK,/m);
+}
+
+const trustOfPods = async () =>
+  namesIn(await kubectl(['get', 'configmap', 'kube-root-ca.crt', '-o', 'jsonpath={.data.ca\\.crt}']));
+
+describe("a company's CA", () => {
+  it('signs a new cluster, which then needs none of its files', async () => {
+    expect(await verifyWithRoot()).toBe('first');
+    expect(await trustOfPods()).toEqual(['first', 'root']);
+    await expectWorkerVerifies();
+    pki.run('rm root.key first.chain first.key first-etcd.chain first-etcd.key');
+    await expectNoChange();
   });
 
-  it('are all three replaced, stage after stage, one of them killed in the middle: no request fails twice', async () => {
-    const before = await cas();
-    former = await readFile(await kubeconfigPath(), 'utf8');
-    await underLoad('rotate-ca', async ({ use }) => {
+  it('admits no client of another intermediate to the API, a kubelet or etcd', async () => {
+    await expectAccessOnlyFor('first', 'second');
+  });
+
+  it('lets a node join with kubeadm, which trusts only the intermediate', async () => {
+    await withHandJoined('guest', 'w1', async (run) => {
+      await kubectl(['wait', '--for=create', 'node/guest', '--timeout=110s']);
+      expect(await run('cat /etc/kubernetes/pki/ca.crt')).toContain(pki.read('first.crt').trim());
+      expect(namesIn(await run('cat /etc/kubernetes/pki/ca.crt'))).toEqual(['first']);
+      const client = await run('openssl x509 -in /var/lib/kubelet/pki/kubelet-client-current.pem');
+      expect([namesIn(client), isIssuedBy(client, pki.read('first.crt'))]).toEqual([['system:node:guest'], true]);
+    });
+  });
+
+  it("outlives every certificate, also after a machine's timer has renewed them", async () => {
+    const shorten = `set -e; cd /etc/kubernetes/pki
+      openssl x509 -in apiserver.crt -x509toreq -key apiserver.key -copy_extensions copy |
+        openssl x509 -req -CA ca.crt -CAkey ca.key -days 20 -copy_extensions copy > short
+      cat ca.crt >> short; mv short apiserver.crt`;
+    await mustOnMachine('cp1', shorten);
+    const state = await mustOnMachine('cp1', `systemctl start quorate-renew-certificates; cat ${RENEWAL_STATE_PATH}`);
+    expect(JSON.parse(state)).toMatchObject({ outcome: 'ok', renewed: ['apiserver'] });
+    expect(await verifyWithRoot()).toBe('first');
+    const { certificates } = await json<CertificateList>('certs', 'list');
+    const ends = certificates.filter(({ authority }) => authority === 'ca').map(({ daysLeft }) => daysLeft);
+    expect(new Set(ends)).toEqual(new Set([199]));
+  });
+
+  it('is replaced by the next one, stage after stage, one of them killed in the middle: no write is lost', async () => {
+    const [before = ''] = await cas();
+    const former = pki.write('former.conf', readFileSync(await kubeconfigPath()));
+    nameCas({ ca: pki.filesOf('second'), etcdCA: pki.filesOf('second-etcd') });
+    const work: Parameters<typeof underLoad>[1] = async ({ use }) => {
       const killed = await interrupt(['certs', 'rotate-ca', '--until', 'trust', '--yes', '-f', CLUSTER_FILE], {
         phase: 'roll-control-planes',
         steps: 1,
         commands: 20,
       });
       expect(killed.signal, killed.output).toBe('SIGKILL');
+      pki.run('rm second.key second-etcd.key');
       await rotate('rotate-ca', '--until', 'trust');
       use(await handOut());
       await rotate('rotate-ca', '--until', 'reissue');
       use(await handOut());
       expect((await rotate('rotate-ca')).state).toBeUndefined();
-    });
+    };
+    await underLoad('rotate-ca', work, { mayFail: PLANES.length === 1 });
     const after = await cas();
     expect(new Set(after).size).toBe(1);
-    expect(after[0]).not.toBe(before[0]);
+    expect(after[0]?.split('\n').filter((line) => before.includes(line))).toEqual([]);
     expect(await mustOnMachine('cp1', 'ls /etc/kubernetes/pki')).not.toContain('rotation');
-    expect((await mustRun(['up', '--yes', '-f', CLUSTER_FILE])).stdout).toContain('nothing to do');
+    await expectNoChange();
     const late = await quorate(['certs', 'rotate-ca', '--rollback', '--yes', '-f', CLUSTER_FILE]);
     expectError(late, 'ROTATION_REFUSED', 3);
+    await expect(kubectl([`--kubeconfig=${former}`, 'get', 'nodes'])).rejects.toThrow('must be logged in');
+    expect(await kubectl(['get', 'nodes'])).toContain('cp1');
   });
 
-  it('refuse kubeconfigs of before, and serve those of now', async () => {
-    const path = join(await mkdtemp(join(tmpdir(), 'quorate-former-')), 'kubeconfig');
-    await writeFile(path, former, { mode: 0o600 });
-    await expect(kubectl([`--kubeconfig=${path}`, 'get', 'nodes'])).rejects.toThrow();
-    expect(await kubectl(['get', 'nodes'])).toContain('cp1');
+  it('then admits only clients of the next one', async () => {
+    expect(await verifyWithRoot()).toBe('second');
+    expect(await trustOfPods()).toEqual(['second', 'root']);
+    await expectWorkerVerifies();
+    await expectAccessOnlyFor('second', 'first');
+  });
+});
+
+describe('self-signed CAs', () => {
+  it('are not taken unasked, and a rollback from the first stage restores every byte', async () => {
+    const [before, named] = [await cas(), written.getIn(['spec', 'pki']) as ClusterSpec['pki']];
+    nameCas({});
+    expectError(
+      await quorate(['certs', 'rotate-ca', '--yes', '-f', CLUSTER_FILE]),
+      'ROTATION_REFUSED',
+      3,
+      /--self-signed/,
+    );
+    expect(stagesOf(await rotate('rotate-ca', '--self-signed', '--until', 'trust'))).toEqual(['trust']);
+    expect(await cas()).not.toEqual(before);
+    nameCas(named);
+    expect(stagesOf(await rotate('rotate-ca', '--rollback'))).toEqual(['restore']);
+    expect(await cas()).toEqual(before);
+    await expectNoChange();
   });
 });
 

@@ -5,9 +5,13 @@ import { startWriting, type Writer } from './writer.ts';
 
 /**
  * Runs `work` under load. Prints what the client saw; fails when a request failed with every retry, or an acknowledged
- * write is lost.
+ * write is lost. `mayFail`: the only API server restarts, so requests fail.
  */
-export async function underLoad(name: string, work: (writer: Pick<Writer, 'use'>) => Promise<void>): Promise<void> {
+export async function underLoad(
+  name: string,
+  work: (writer: Pick<Writer, 'use'>) => Promise<void>,
+  { mayFail = false } = {},
+): Promise<void> {
   const writer = await startWriting(name);
   let report: LoadReport;
   try {
@@ -17,7 +21,7 @@ export async function underLoad(name: string, work: (writer: Pick<Writer, 'use'>
     process.stdout.write(`${name}, a client through the virtual IP:\n${loadText(report)}\n`);
   }
   await writer.expectNothingLost();
-  const failed = Object.entries(report.series).filter(([, { failures }]) => failures > 0);
+  const failed = Object.entries(report.series).filter(([, { failures }]) => failures > 0 && !mayFail);
   expect(
     failed.map(([series]) => series),
     loadText(report),
