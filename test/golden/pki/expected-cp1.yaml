@@ -18,6 +18,7 @@
     - k8s.example.com
   usages:
     - server
+  hasChain: true
 - name: apiserver-kubelet-client
   path: /etc/kubernetes/pki/apiserver-kubelet-client.crt
   kind: pair
