@@ -1,5 +1,7 @@
 // Every file that clusters need, by name and version. recipes.ts says where each comes from.
+
 import type { PinnedVersions } from '../spec/pinned-versions.ts';
+import { setsPodSysctls, type TcpTimeoutSettings } from '../spec/tcp-timeouts.ts';
 import { type ComponentVersions, componentVersions, supportedKubernetesVersions } from './components.ts';
 import { archOf, forArchitectures, forThisHost, isLinuxHost, platformOf } from './platform.ts';
 import type { Artifact, BinaryArtifact, FipsModule, ImageArtifact, ManifestArtifact, ManifestName } from './types.ts';
@@ -95,7 +97,7 @@ export const ADDON_FILES = {
 const OPTIONAL: readonly AddonFiles[] = Object.values(ADDON_FILES);
 
 /** The part of a ClusterSpec that decides which artifacts a cluster needs. */
-export interface ArtifactRequirements {
+export interface ArtifactRequirements extends TcpTimeoutSettings {
   readonly kubernetesVersion: string;
   readonly versions?: PinnedVersions;
   readonly monitoring?: { readonly enabled: boolean };
@@ -141,6 +143,7 @@ export function requiredArtifacts(needs: ArtifactRequirements): readonly Artifac
     ...binaries(['containerd', 'ctr', 'containerd-shim-runc-v2'], versions.containerd),
     ...binaries(['runc'], versions.runc, '/usr/local/sbin'),
     ...binaries(cni, versions.cniPlugins, '/opt/cni/bin'),
+    ...(setsPodSysctls(needs) ? [tuningPlugin(kubernetesVersion)] : []),
     ...(isMonitored ? [nodeExporter(kubernetesVersion)] : []),
     ...names.map((name) => imageOf(name, versions)),
     ...manifests.map((name) => manifestArtifact(name, kubernetesVersion)),
@@ -171,6 +174,12 @@ export function nodeExporter(kubernetesVersion: string): BinaryArtifact {
   return { kind: 'binary', name: 'node_exporter', version, installPath: '/usr/local/bin/node_exporter' };
 }
 
+/** The CNI plugin that sets sysctls in pods. Throws SPEC_UNSUPPORTED. */
+export function tuningPlugin(kubernetesVersion: string): BinaryArtifact {
+  const { cniPlugins: version } = componentVersions(kubernetesVersion);
+  return { kind: 'binary', name: 'tuning', version, installPath: '/opt/cni/bin/tuning' };
+}
+
 /** For the charts of spec.addons. Machines do not get it. */
 export function helmArtifact(fips = false): BinaryArtifact {
   return forThisHost(withFips(binaries(['helm'], HELM_VERSION), fips))[0] as BinaryArtifact;
@@ -199,7 +208,7 @@ export function addonArtifacts(kubernetesVersion: string, { images, manifests = 
  * Everything that can be pulled for a Kubernetes version: for every add-on and for tests. Throws SPEC_UNSUPPORTED.
  */
 export function allArtifacts(kubernetesVersion: string, pins?: PinnedVersions): readonly Artifact[] {
-  const needs = { kubernetesVersion, versions: pins, monitoring: { enabled: true } };
+  const needs = { kubernetesVersion, versions: pins, monitoring: { enabled: true }, tcpTimeouts: 'short' };
   return [
     ...requiredArtifacts(needs),
     ...OPTIONAL.flatMap((files) => (files.isWanted(needs) ? [] : addonArtifacts(kubernetesVersion, files))),

@@ -37,6 +37,7 @@ const CNI_PACKAGES = {
   'host-local': 'ipam/host-local',
   portmap: 'meta/portmap',
   bandwidth: 'meta/bandwidth',
+  tuning: 'meta/tuning',
 };
 
 /** All binaries for a Kubernetes version, those in images and for tests included. Throws SPEC_UNSUPPORTED. */

@@ -27,6 +27,7 @@ import { certificateRenewal } from './components/renewal.ts';
 import { serviceRetry } from './components/service-retry.ts';
 import { shellProfile } from './components/shell-profile.ts';
 import { staticPods } from './components/static-pods.ts';
+import { tcpTimeouts } from './components/tcp-timeouts.ts';
 import { volumeExpiry } from './components/volume-expiry.ts';
 import type { MachineFacts } from './facts.ts';
 import { LAST_GOOD_MARK, UNITS_DIR, WRITTEN_DIR } from './paths.ts';
@@ -36,6 +37,7 @@ export const CATALOGUE: readonly Component[] = [
   adoption,
   network,
   podNetwork,
+  tcpTimeouts,
   registries,
   etcdFiles,
   containerd,

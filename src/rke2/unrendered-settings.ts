@@ -65,6 +65,11 @@ const ELSEWHERE: readonly (UnrenderedSetting & { readonly isSet: IsSet })[] = [
     isSet: ({ applicationFailover }) => applicationFailover !== undefined,
   },
   {
+    setting: 'tcpTimeouts',
+    instead: 'the CNI plugin tuning',
+    isSet: ({ tcpTimeouts }) => tcpTimeouts === 'short',
+  },
+  {
     setting: 'timeFactor',
     instead: 'control-plane-probe-configuration',
     isSet: ({ timeFactor }) => timeFactor !== undefined,

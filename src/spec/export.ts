@@ -47,6 +47,7 @@ export function clusterFileText(spec: ClusterSpec): string {
       cloud: spec.cloud,
       failover: spec.failover,
       applicationFailover: spec.applicationFailover,
+      tcpTimeouts: spec.tcpTimeouts,
       timeFactor: spec.timeFactor,
       rollingUpdate: spec.rollingUpdate,
       // Clusters created before the monitoring field existed store this text on their control planes without the field.

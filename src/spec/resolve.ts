@@ -64,6 +64,7 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
       cloud: spec.cloud,
       failover: spec.failover,
       applicationFailover: spec.applicationFailover === 'fast' ? spec.applicationFailover : undefined,
+      tcpTimeouts: spec.tcpTimeouts,
       timeFactor: spec.timeFactor === 1 ? undefined : spec.timeFactor,
       rollingUpdate: spec.rollingUpdate,
       powerOffCommand: spec.powerOffCommand,

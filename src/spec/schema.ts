@@ -146,6 +146,12 @@ const spec = z.strictObject({
       'unreachable. Default: the node timings of failover. See docs/guides/applications.md.',
     'fast',
   ),
+  tcpTimeouts: fieldDocs(
+    z.enum(['kernel', 'short']).optional(),
+    "short: a pod's TCP connections to a dead machine fail within 30s, not after 15 minutes or more. Running pods keep their " +
+      'timeouts. Default: short with applicationFailover fast, else kernel. See docs/guides/applications.md.',
+    'kernel',
+  ),
   timeFactor: fieldDocs(
     z.number().min(1).max(MAX_TIME_FACTOR).optional(),
     'For slow machines: multiplies the timeouts of commands, of timers on the machines, and of the probes of pods. Default: 1. ' +

@@ -265,6 +265,8 @@ export interface ClusterSpec extends ComponentSettings, ApplicationSettings {
   readonly cloud?: CloudSpec;
   readonly failover: 'default' | 'fast';
   readonly applicationFailover?: 'fast';
+  /** As written. Ask tcp-timeouts.ts what applies. */
+  readonly tcpTimeouts?: 'kernel' | 'short';
   /** Absent if the factor is 1. */
   readonly timeFactor?: number;
   readonly rollingUpdate?: RollingUpdate;

@@ -76,12 +76,16 @@ export function mergeFileGroups(
   const needed = groups.filter((group) => diffFileGroup(facts, group) !== undefined);
   const [only] = needed;
   if (only !== undefined && needed.length === 1) return only;
+  const retired = needed.flatMap((group) => group.retired ?? []);
   return {
     ...about,
     files: needed.flatMap(({ files }) => files),
     units: needed.flatMap(({ units }) => units),
     watches: needed.flatMap(({ watches = [] }) => watches),
     drift: needed.flatMap(({ drift = [] }) => drift),
+    ...(retired.length > 0 && {
+      retired: { units: retired.flatMap(({ units }) => units), paths: retired.flatMap(({ paths }) => paths) },
+    }),
   };
 }
 

@@ -3,6 +3,7 @@ import { certificateSteps, refusePkiConflicts } from '../steps/certificates.ts';
 import { nodeTrustSteps } from '../steps/node-trust.ts';
 import { packageSteps } from '../steps/packages.ts';
 import { softwareSteps } from '../steps/software.ts';
+import { tcpTimeoutSteps } from '../steps/tcp-timeouts.ts';
 import { refuseNewNames } from './company-cas.ts';
 
 /** Installs software on every machine, and certificates on control planes. */
@@ -18,6 +19,7 @@ export const prepareMachines: RepairPhase = {
     return spec.machines.flatMap((machine) => [
       ...packageSteps(spec, observed, machine),
       ...softwareSteps(spec, observed, machine),
+      ...tcpTimeoutSteps(spec, observed, machine),
       ...certificateSteps(spec, observed, machine),
       ...nodeTrustSteps(spec, observed, machine),
     ]);

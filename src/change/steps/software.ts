@@ -1,4 +1,4 @@
-import { nodeExporter, requiredArtifacts, withFips } from '../../artifacts/catalog.ts';
+import { nodeExporter, requiredArtifacts, tuningPlugin, withFips } from '../../artifacts/catalog.ts';
 import { forArch } from '../../artifacts/platform.ts';
 import type { Artifact, BinaryArtifact } from '../../artifacts/types.ts';
 import { alteredFiles } from '../../cluster/health/layers/machine.ts';
@@ -7,11 +7,13 @@ import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { pathsOf } from '../../node/catalogue.ts';
+import { runsThere } from '../../node/component.ts';
 import { containerd } from '../../node/components/containerd.ts';
 import { etcdFiles } from '../../node/components/etcd-files.ts';
 import { network } from '../../node/components/network.ts';
 import { podNetwork } from '../../node/components/pod-network.ts';
 import { serviceRetry } from '../../node/components/service-retry.ts';
+import { tcpTimeouts } from '../../node/components/tcp-timeouts.ts';
 import { volumeExpiry } from '../../node/components/volume-expiry.ts';
 import { BINARIES_STAMP, isUnitUnread, type MachineFacts } from '../../node/facts.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
@@ -79,8 +81,10 @@ export function runsNodeOrMember(facts: MachineFacts): boolean {
 export function lacksSoftware(spec: ClusterSpec, observed: Observation, machine: MachineSpec): boolean {
   const facts = observed.machines[machine.name]?.facts;
   if (!facts) return false;
-  const lacksExporter = missingExporter(spec, facts).length > 0;
-  return lacksExporter || missingBinaries(spec, machine, facts).length + missingImages(spec, machine, facts).length > 0;
+  const ofMachine = [missingBinaries, missingTuning, missingImages].flatMap((list): readonly unknown[] =>
+    list(spec, machine, facts),
+  );
+  return missingExporter(spec, facts).length + ofMachine.length > 0;
 }
 
 export function missingBinaries(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): BinaryArtifact[] {
@@ -100,11 +104,18 @@ export function missingExporter(
   return monitoring.enabled && !isThere ? [...withFips([wanted], fips)] : [];
 }
 
+/** Separate from missingBinaries, because the CNI configuration that needs it changes before the rolls. */
+export function missingTuning(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): BinaryArtifact[] {
+  const wanted = tuningPlugin(spec.kubernetesVersion);
+  const isThere = facts.binaries[wanted.installPath]?.version === wanted.version;
+  return runsThere(tcpTimeouts, spec, machine) && !isThere ? [...withFips([wanted], spec.fips)] : [];
+}
+
 const ETCD_BINARIES = ['etcd', 'etcdctl', 'etcdutl', 'kubeadm'];
 
 /** On control planes etcd runs from an image. */
 function needsBinary({ role }: MachineSpec, name: string): boolean {
-  if (name === 'node_exporter') return false;
+  if (name === 'node_exporter' || name === 'tuning') return false;
   if (role === 'etcd') return ETCD_BINARIES.includes(name);
   return role !== 'loadbalancer' && name !== 'etcd';
 }

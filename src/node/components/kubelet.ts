@@ -13,6 +13,7 @@ import { KUBELET_SHUTDOWN, SHARED_DISK_SETTINGS } from '../../spec/kubelet-value
 import { differsIn } from '../../spec/local-differences.ts';
 import { nodeTimingsOf } from '../../spec/node-timings.ts';
 import { KUBELET_HEALTH_PORT } from '../../spec/ports.ts';
+import { RETRIES_SYSCTL } from '../../spec/tcp-timeouts.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { durationMs } from '../../spec/upstream/kinds.ts';
 import { deepMerge, isMap } from '../../spec/values.ts';
@@ -92,8 +93,9 @@ export function kubeletConfiguration(spec: ClusterSpec, machine: MachineSpec, fa
 }
 
 /** What cluster.yaml sets for all kubelets. */
-function settingsOf({ featureGates, kubelet: settings }: ClusterSpec): ConfigFields {
-  return deepMerge(featureGates === undefined ? {} : { featureGates }, withDefaults(settings));
+function settingsOf(spec: ClusterSpec): ConfigFields {
+  const { featureGates, kubelet: settings } = spec;
+  return withRetriesSysctl(spec, deepMerge(featureGates === undefined ? {} : { featureGates }, withDefaults(settings)));
 }
 
 /** Without this, the kubelet would ignore full disks as soon as another threshold is set. */
@@ -104,6 +106,13 @@ function withDefaults(settings: ConfigFields = {}): ConfigFields {
 /** The part that all kubelets share, also in the ConfigMap kubelet-config for `kubeadm join`. */
 export function clusterKubeletConfiguration(spec: ClusterSpec): ConfigFields {
   return deepMerge(ownClusterConfiguration(spec), settingsOf(spec));
+}
+
+/** Lets a pod undo the short timeout. It stays with tcpTimeouts kernel, or the kubelet would end such pods. */
+function withRetriesSysctl(spec: ClusterSpec, config: ConfigFields): ConfigFields {
+  if (!spec.applicationFailover && !spec.tcpTimeouts) return config;
+  const listed = [config.allowedUnsafeSysctls ?? []].flat();
+  return { ...config, allowedUnsafeSysctls: [...new Set([...listed, RETRIES_SYSCTL])] };
 }
 
 function ownClusterConfiguration(spec: ClusterSpec): ConfigFields {

@@ -63,7 +63,7 @@ export const network: Component = {
     // Among the first files that a machine gets: it marks the machine as taken.
     textFile(CLUSTER_PATH, ({ spec }) => `${spec.name}\n`),
     textFile(unitPath(UNIT), ({ whole, machine }) => networkUnit(whole, machine)),
-    textFile(`${unitPath('nftables.service')}.d/quorate-network.conf`, () => NFTABLES_DROP_IN),
+    reloadAfterFlush(UNIT),
   ],
   units: [UNIT],
   drift: (spec, machine, facts) => [...tableDrift(spec, machine, facts), ...kernelDrift(spec, machine, facts)],
@@ -98,15 +98,17 @@ function tableDrift(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts
   ];
 }
 
-const RELOAD_RULES = `-/usr/bin/systemctl --no-block try-restart ${UNIT}`;
-
 /** PartOf= would miss a start of nftables.service, and would leave the firewall open after a stop. */
-const NFTABLES_DROP_IN = `# Written by quorate. nftables.service deletes all tables when it starts, reloads and stops.
+export function reloadAfterFlush(unit: string): Component['files'][number] {
+  const reload = `-/usr/bin/systemctl --no-block try-restart ${unit}`;
+  const dropIn = `# Written by quorate. nftables.service deletes all tables when it starts, reloads and stops.
 [Service]
-ExecStartPost=${RELOAD_RULES}
-ExecReload=${RELOAD_RULES}
-ExecStopPost=${RELOAD_RULES}
+ExecStartPost=${reload}
+ExecReload=${reload}
+ExecStopPost=${reload}
 `;
+  return textFile(`${unitPath('nftables.service')}.d/${basename(unit, '.service')}.conf`, () => dropIn);
+}
 
 /** kube-proxy writes deleted rules again only after an hour, or when it restarts. */
 const RESTART_PROXY = `nft -t list chain ${PROXY_TABLE} services 2>/dev/null | grep -q vmap || pkill -x --ns 1 --nslist net kube-proxy || true`;

@@ -1,5 +1,6 @@
 // A retransmitted SYN follows its conntrack entry to the same dead pod. Once the entry has expired, kube-proxy's rules
-// choose an endpoint again (docs/adr/0027-node-timings.md).
+// choose an endpoint again. A request to a dead API server gets a reset instead (docs/adr/0027-node-timings.md).
+import { wantsShortTcpTimeouts } from '../../spec/tcp-timeouts.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import { durationMs } from '../../spec/upstream/kinds.ts';
 import { isMap } from '../../spec/values.ts';
@@ -8,6 +9,7 @@ import type { MachineFacts } from '../facts.ts';
 import { textFile } from '../file.ts';
 import { replaceTable } from '../masquerade.ts';
 import { LOADED_TABLES_DIR } from '../paths.ts';
+import { reloadAfterFlush } from './network.ts';
 
 export const RETRY_UNIT = 'quorate-service-retry.service';
 const RULES_PATH = '/etc/quorate/nftables/service-retry.nft';
@@ -15,11 +17,13 @@ const NAME = 'quorate_retry';
 const TABLE = `inet ${NAME}`;
 const LISTING_PATH = `${LOADED_TABLES_DIR}/inet-${NAME}`;
 
-/** A unit of its own, so that a kernel without `ct timeout` still loads the firewall. */
+/**
+ * A unit of its own, so that a kernel without `ct timeout` still loads the firewall. It does not restart with the
+ * firewall: open connections would lose their timeouts, and older kernels free those while packets read them.
+ */
 const UNIT_FILE = `[Unit]
 Description=quorate: retry unanswered connections to Services at another endpoint
 After=quorate-network.service
-PartOf=quorate-network.service
 StartLimitIntervalSec=0
 
 [Service]
@@ -37,7 +41,8 @@ export const serviceRetry: Component = {
   id: 'service-retry',
   part: 'firewall',
   what: 'retry rules for Services',
-  about: 'Lets a new connection to a Service try another endpoint when the first does not respond within a second.',
+  about:
+    'Lets a new connection to a Service try another endpoint when the first does not respond within a second, and resets connections to a dead API server.',
   runsOn: {
     name: `${PLACEMENTS.nodes.name}, with applicationFailover fast and without Cilium`,
     // Cilium chooses endpoints in BPF, with a connection table of its own.
@@ -46,6 +51,7 @@ export const serviceRetry: Component = {
   files: [
     textFile(RULES_PATH, ({ spec }) => retryRules(spec), { restarts: RETRY_UNIT }),
     textFile(unitPath(RETRY_UNIT), () => UNIT_FILE),
+    reloadAfterFlush(RETRY_UNIT),
   ],
   units: [RETRY_UNIT],
   drift: (_spec, _machine, { tables, alteredTables }) => {
@@ -65,44 +71,77 @@ export function isRetryUnsupported(spec: ClusterSpec, machine: MachineSpec, fact
   return tables !== undefined && ![...tables, ...alteredTables].includes(TABLE);
 }
 
-/** From the fifth SYN on the entry lasts longer, or a slow endpoint would never be reached. */
-export function retryRules(spec: Pick<ClusterSpec, 'kubeProxy'>): string {
-  const timeout = (name: string, seconds: number) => `    ct timeout ${name} {
-        protocol tcp
-        policy = { ${[`syn_sent: ${seconds}`, ...kubeProxyTimeouts(spec)].join(', ')} }
-    }`;
+type RetrySettings = Pick<ClusterSpec, 'kubeProxy' | 'networking' | 'machines' | 'applicationFailover' | 'tcpTimeouts'>;
+
+export function retryRules(spec: RetrySettings): string {
+  const kept = kubeProxyTimeouts(spec);
+  const api = spec.networking.apiServiceIP;
+  // With a single API server, a client has nowhere else to go.
+  const resetsApi =
+    wantsShortTcpTimeouts(spec) && spec.machines.filter(({ role }) => role === 'control-plane').length > 1;
+  // After three retransmissions, `retrans` would take the place of `unack` if it were shorter than `established`.
+  const ofApi = { ...kept, unack: 1, retrans: kept.established ?? KERNEL_ESTABLISHED_SECONDS };
   return replaceTable(
     'inet',
     NAME,
-    `${timeout('first_attempts', 1)}
-${timeout('later_attempts', 5)}
-    set attempts {
+    `    set attempts {
         typeof tcp sport . tcp sequence
         size 131072
         flags dynamic, timeout
         timeout 10s
     }
-    chain postrouting {
+${connectChain('', kept)}${resetsApi ? `${connectChain('api_', ofApi)}${resetChains(api)}` : ''}    chain postrouting {
         type filter hook postrouting priority filter; policy accept;
-        tcp flags & (syn | ack) == syn ct status dnat goto connect
-    }
-    chain connect {
-        update @attempts { tcp sport . tcp sequence limit rate 1/hour burst 4 packets } ct timeout set "first_attempts" accept
-        ct timeout set "later_attempts"
+${resetsApi ? `        ${NEW_FLOW} ct original ip daddr ${api} goto api_connect\n` : ''}        ${NEW_FLOW} goto connect
     }
 `,
   );
 }
 
+const NEW_FLOW = 'tcp flags & (syn | ack) == syn ct status dnat';
+const KERNEL_ESTABLISHED_SECONDS = 432_000;
+
+/** Seconds, by conntrack's state. */
+type Timeouts = Readonly<Record<string, number>>;
+
+/** From the fifth SYN on the entry lasts longer, or a slow endpoint would never be reached. */
+function connectChain(prefix: string, others: Timeouts): string {
+  const timeout = (name: string, seconds: number) => `    ct timeout ${prefix}${name} {
+        protocol tcp
+        policy = { ${Object.entries({ syn_sent: seconds, ...others })
+          .map((entry) => entry.join(': '))
+          .join(', ')} }
+    }`;
+  return `${timeout('first_attempts', 1)}
+${timeout('later_attempts', 5)}
+    chain ${prefix}connect {
+        update @attempts { tcp sport . tcp sequence limit rate 1/hour burst 4 packets } ct timeout set "${prefix}first_attempts" accept
+        ct timeout set "${prefix}later_attempts"
+    }
+`;
+}
+
+/** The entry of an unacknowledged request expires between two retransmissions. The second gets a reset, before DNAT. */
+function resetChains(api: string): string {
+  return ['prerouting', 'output']
+    .map(
+      (hook) => `    chain ${hook} {
+        type filter hook ${hook} priority -110; policy accept;
+        ip daddr ${api} ct state new tcp flags & (syn | rst) == 0 reject with tcp reset
+    }
+`,
+    )
+    .join('');
+}
+
 /** A policy replaces all TCP timeouts, also those that kube-proxy sets later. With 0, it leaves the kernel's. */
-function kubeProxyTimeouts({ kubeProxy }: Pick<ClusterSpec, 'kubeProxy'>): readonly string[] {
+function kubeProxyTimeouts({ kubeProxy }: RetrySettings): Timeouts {
   const { tcpEstablishedTimeout = '24h', tcpCloseWaitTimeout = '1h' } = isMap(kubeProxy?.conntrack)
     ? kubeProxy.conntrack
     : {};
-  return Object.entries({ established: tcpEstablishedTimeout, close_wait: tcpCloseWaitTimeout }).flatMap(
-    ([state, duration]) => {
-      const seconds = Math.floor((durationMs(duration) ?? 0) / 1000);
-      return seconds > 0 ? `${state}: ${seconds}` : [];
-    },
+  return Object.fromEntries(
+    Object.entries({ established: tcpEstablishedTimeout, close_wait: tcpCloseWaitTimeout })
+      .map(([state, duration]) => [state, Math.floor((durationMs(duration) ?? 0) / 1000)] as const)
+      .filter(([, seconds]) => seconds > 0),
   );
 }

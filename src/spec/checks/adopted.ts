@@ -113,6 +113,7 @@ const RENDERED: readonly RenderedSetting[] = [
   [['etcd', 'extraArgs'], IN_KUBEADM],
   [['failover'], IN_KUBEADM, 'default'],
   [['applicationFailover'], IN_KUBEADM, 'default'],
+  [['tcpTimeouts'], 'chain the CNI plugin tuning to your pod network', 'kernel'],
   [['kubelet'], 'set it in the ConfigMap kube-system/kubelet-config'],
   [['kubeProxy'], 'set it in the ConfigMap kube-system/kube-proxy'],
   [['networking', 'cni'], 'the pod network stays yours', 'none'],

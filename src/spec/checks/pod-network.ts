@@ -1,4 +1,5 @@
-import { type Finding, invalid, type SpecPath } from '../problem.ts';
+import { type Finding, invalid, type SpecPath, warning } from '../problem.ts';
+import { wantsShortTcpTimeouts } from '../tcp-timeouts.ts';
 import type { SpecView } from './view.ts';
 
 const CILIUM: SpecPath = ['spec', 'networking', 'cilium'];
@@ -20,5 +21,20 @@ export function* checkPodNetwork({ spec }: SpecView): Iterable<Finding> {
     const message = 'spec.kubeProxy has no effect: Cilium serves Services, and there is no kube-proxy';
     const fix = 'remove it, or write: kubeProxyReplacement: false';
     yield invalid(['spec', 'kubeProxy'], message, fix, { at: 'key' });
+  }
+}
+
+/** Names the parts of a fast failover that the pod network cannot have. */
+export function* checkFailoverLimits({ spec }: SpecView): Iterable<Finding> {
+  const path = ['spec', 'networking', 'cni'];
+  const guide = 'docs/guides/applications.md#with-another-pod-network';
+  if (spec.networking?.cni === 'cilium' && spec.applicationFailover === 'fast') {
+    const message =
+      "with Cilium, a new connection to a dead node's pod is not retried at another endpoint, and an operator can lose its lease when its API server loses power";
+    yield warning(path, message, `let clients retry, and see ${guide}`);
+  } else if (spec.networking?.cni === 'none' && wantsShortTcpTimeouts(spec)) {
+    const message =
+      "with your own pod network, pods keep the kernel's TCP timeouts, and connections to a dead node hang for 15 minutes or more";
+    yield warning(path, message, `chain the CNI plugin tuning (${guide}), or write: tcpTimeouts: kernel`);
   }
 }

@@ -1,0 +1,46 @@
+import { tuningPlugin } from '../../artifacts/catalog.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
+import { runsThere } from '../../node/component.ts';
+import { tcpTimeouts } from '../../node/components/tcp-timeouts.ts';
+import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import { componentSteps, type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
+import type { Step } from '../step.ts';
+import { binarySteps, missingTuning, removeBinary, runsNodeOrMember } from './software.ts';
+
+const KEPT = 'running pods keep their TCP timeouts until they are replaced, for example by kubectl rollout restart';
+
+/** No pod starts while the configuration names a missing plugin, so the plugin comes first, and no rollback removes it. */
+export function tcpTimeoutSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec): readonly Step[] {
+  const input = fileGroupInput(spec, observed, machine);
+  if (input === undefined) return [];
+  const files = componentSteps(input, [tcpTimeouts]).map(
+    (step): Step =>
+      runsNodeOrMember(input.facts)
+        ? { ...step, explain: async (ctx, tools) => [...((await step.explain?.(ctx, tools)) ?? []), { warning: KEPT }] }
+        : step,
+  );
+  return runsThere(tcpTimeouts, spec, machine) ? [...installSteps(input), ...files] : [...files, ...forgetSteps(input)];
+}
+
+function installSteps({ spec, observed, machine, facts }: FileGroupInput): readonly Step[] {
+  // The image of a new local machine already contains the plugin.
+  if (observed.machines[machine.name]?.state === 'absent') return [];
+  const steps = binarySteps(spec, machine, facts, missingTuning(spec, machine, facts));
+  return steps.map((step) => ({ ...step, id: `${machine.name}/tuning-plugin` }));
+}
+
+/** The plugin stays, because the user's own networks may chain it. If they delete it, it is not missed. */
+function forgetSteps({ spec, machine, facts }: FileGroupInput): readonly Step[] {
+  const plugin = tuningPlugin(spec.kubernetesVersion);
+  if (!facts.deletedBinaries?.includes(plugin.installPath)) return [];
+  return [
+    {
+      id: `${machine.name}/tuning-plugin`,
+      lane: machine.name,
+      machine: machine.name,
+      title: 'forget the deleted CNI plugin tuning',
+      why: 'no longer in cluster.yaml',
+      run: (ctx, { fleet }) => removeBinary(ctx, fleet.machine(machine.name), facts, plugin),
+    },
+  ];
+}

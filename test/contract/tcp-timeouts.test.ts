@@ -1,0 +1,86 @@
+// The TCP timeouts of pods and the retry rules of nodes, on this kernel, in network namespaces without an uplink.
+// All cases run side by side, for eleven minutes.
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { beforeAll, expect, it } from 'vitest';
+import { filesOf } from '../../src/node/component.ts';
+import { retryRules } from '../../src/node/components/service-retry.ts';
+import { tcpTimeouts } from '../../src/node/components/tcp-timeouts.ts';
+import { demoSpec } from '../../src/spec/init.ts';
+import { artifactPath } from '../support/artifacts.ts';
+import { machineOf, makeFacts } from '../unit/node/helpers.ts';
+
+interface Case {
+  readonly title: string;
+  readonly address: string;
+  readonly fault: 'none' | 'outage' | 'power' | 'loss';
+  readonly kinds: readonly string[];
+  /** Connections of each kind. */
+  readonly count: number;
+  readonly seconds: number;
+  /** Seconds between the requests of a busy connection. */
+  readonly pause?: number;
+  readonly expected: 'works' | 'ETIMEDOUT' | 'ECONNRESET';
+}
+
+interface Ending {
+  readonly kind: string;
+  readonly result: string;
+  readonly seconds: number;
+}
+
+const spec = demoSpec();
+const APP = { address: spec.networking.dnsServiceIP };
+const API = { address: spec.networking.apiServiceIP };
+const QUIET = ['idle', 'query', 'stopped reader', 'stopped reader of small writes'];
+const TEN_MINUTES = { seconds: 600, count: 3, expected: 'works' } as const;
+const OUTAGE = { fault: 'outage', seconds: 40, count: 11, expected: 'works' } as const;
+const POWER = { fault: 'power', seconds: 40, count: 11 } as const;
+
+const CASES: readonly Case[] = [
+  { title: 'a dead pod', ...APP, ...POWER, kinds: ['busy', 'query'], expected: 'ETIMEDOUT' },
+  { title: 'a dead API server', ...API, ...POWER, kinds: ['busy'], expected: 'ECONNRESET' },
+  { title: 'a link is down for 10 s', ...APP, ...OUTAGE, kinds: ['busy', 'idle', 'query', 'stopped reader'] },
+  { title: 'the link to an API server is down for 10 s', ...API, ...OUTAGE, kinds: ['idle', 'query'] },
+  { title: 'ten minutes', ...APP, ...TEN_MINUTES, fault: 'none', kinds: QUIET },
+  { title: 'ten minutes with an API server', ...API, ...TEN_MINUTES, fault: 'none', kinds: ['busy', ...QUIET] },
+  { title: '5 % packet loss', ...APP, ...TEN_MINUTES, fault: 'loss', kinds: ['busy', ...QUIET] },
+  // The pause is that of a lease's renewals.
+  {
+    title: '5 % packet loss to an API server',
+    ...API,
+    ...TEN_MINUTES,
+    count: 1,
+    pause: 2,
+    fault: 'loss',
+    kinds: ['busy', 'idle', 'query'],
+  },
+];
+
+const runs = new Map<Case, Promise<{ readonly stdout: string; readonly stderr: string }>>();
+
+beforeAll(async () => {
+  const [file] = filesOf(tcpTimeouts, { spec, whole: spec, machine: machineOf(spec, 'worker1'), facts: makeFacts() });
+  const node = {
+    rules: retryRules(spec),
+    plugin: JSON.parse(String(file?.content)),
+    tuning: await artifactPath('tuning'),
+  };
+  const argv = ['--net', '--mount', 'python3', join(import.meta.dirname, 'tcp-timeouts/connections.py')];
+  for (const one of CASES)
+    runs.set(one, execa('unshare', argv, { input: JSON.stringify({ ...node, pause: 0.2, ...one }), reject: false }));
+});
+
+it.each(CASES)('$title: $expected', async (one) => {
+  const { stdout = '', stderr } = (await runs.get(one)) ?? {};
+  expect(stderr).toBe('');
+  const endings = JSON.parse(stdout) as readonly Ending[];
+  for (const kind of one.kinds) {
+    const own = endings.filter((ending) => ending.kind === kind);
+    const seconds = own.map((ending) => ending.seconds);
+    const results = own.map(({ result }) => result);
+    const range = `${Math.min(...seconds)} to ${Math.max(...seconds)} s`;
+    process.stdout.write(`${one.title}, ${kind}: ${[...new Set(results)].join(', ')} after ${range}\n`);
+    expect.soft(results, kind).toEqual(Array(one.count).fill(one.expected));
+  }
+});

@@ -1,0 +1,142 @@
+"""Puts connections through one fault, and prints how each ended. Runs in new network and mount namespaces.
+
+client pod - node (this namespace) - wire - server pod
+
+Standard input is JSON: the node's nftables rules, the plugin tuning and its configuration, and the case.
+"""
+import concurrent.futures, ctypes, errno, json, os, socket, subprocess, sys, time
+
+case = json.load(sys.stdin)
+SECONDS = case['seconds']
+# Longer than the period of keepalive probes, so that the fault finds a connection at every point of it.
+SPREAD = 12
+STREAM_BYTES = 16 << 20
+
+
+def sh(script, stdin=None):
+    subprocess.run(['sh', '-ec', script], input=stdin, text=True, check=True, stdout=subprocess.DEVNULL)
+
+
+sh('''mount -t tmpfs tmpfs /run
+for name in client wire server; do ip netns add $name; done
+ip link add client type veth peer eth0 netns client
+ip link add wire type veth peer eth0 netns wire
+ip -n wire link add server type veth peer eth0 netns server
+up() { ip $1 address add $3/24 dev $2; ip $1 link set $2 up; }
+up '' client 192.0.2.1; up '-n client' eth0 192.0.2.2; ip -n client route add default via 192.0.2.1
+up '' wire 198.51.100.1; up '-n wire' eth0 198.51.100.2; ip -n wire route add default via 198.51.100.1
+up '-n wire' server 203.0.113.1; up '-n server' eth0 203.0.113.2; ip -n server route add default via 203.0.113.1
+ip route add default via 198.51.100.2
+sysctl -w net.ipv4.ip_forward=1; ip netns exec wire sysctl -w net.ipv4.ip_forward=1''')
+sh('nft -f -', case['rules'] + '''table ip proxy {
+  chain services { type nat hook prerouting priority dstnat; iifname client dnat to 203.0.113.2; }
+}''')
+sh('ip netns exec wire nft -f -', '''table ip wire {
+  set down { type inet_proto; flags timeout; }
+  chain forward { type filter hook forward priority 0; meta l4proto @down drop; }
+}''')
+for pod in ('client', 'server'):
+    chained = {**case['plugin'], 'cniVersion': '1.0.0', 'name': 'test', 'prevResult': {'cniVersion': '1.0.0'}}
+    variables = f'CNI_COMMAND=ADD CNI_CONTAINERID={pod} CNI_NETNS=/run/netns/{pod} CNI_IFNAME=eth0 CNI_PATH=/'
+    sh(f'{variables} {case["tuning"]}', json.dumps(chained))
+
+# The kernel ends the outage, so a busy host does not prolong it.
+FAULTS = {
+    'none': None,
+    'outage': 'add element ip wire down { tcp timeout 10s }',
+    'power': 'add element ip wire down { tcp }',
+    'loss': 'add rule ip wire forward numgen random mod 100 < 5 drop',
+}
+
+
+def socket_in(pod):
+    """A socket with keepalive and no values of its own, as libpq makes them."""
+    with open(f'/run/netns/{pod}') as namespace:
+        assert ctypes.CDLL(None).setns(namespace.fileno(), 0) == 0
+    one = socket.socket()
+    one.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+    one.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    return one
+
+
+def sleep_until(moment):
+    time.sleep(max(0, moment - time.monotonic()))
+
+
+def receive(one, size):
+    while size > 0:
+        data = one.recv(min(size, 1 << 16))
+        if not data:
+            raise OSError(errno.EPIPE, 'closed')
+        size -= len(data)
+
+
+def exchange(client, server, wait=lambda: None):
+    client.sendall(b'?')
+    threads.submit(lambda: (receive(server, 1), wait(), server.sendall(b'!')))
+    receive(client, 1)
+
+
+def busy(client, server):
+    while time.monotonic() < end:
+        exchange(client, server)
+        time.sleep(case['pause'])
+
+
+def idle(client, server):
+    sleep_until(end)
+
+
+def query(client, server):
+    exchange(client, server, lambda: sleep_until(end))
+
+
+def stopped_reader(size):
+    def run(client, server):
+        count = min(STREAM_BYTES // size, 200_000)
+        threads.submit(lambda: all(server.sendall(bytes(size)) is None for _ in range(count)))
+        sleep_until(end)
+        receive(client, count * size)
+    return run
+
+
+KINDS = {
+    'busy': busy,
+    'idle': idle,
+    'query': query,
+    'stopped reader': stopped_reader(1 << 16),
+    'stopped reader of small writes': stopped_reader(100),
+}
+
+
+def use(kind, port, delay):
+    sleep_until(start + delay)
+    listener = socket_in('server')
+    listener.bind(('', port))
+    listener.listen()
+    client = socket_in('client')
+    client.connect((case['address'], port))
+    server, _ = listener.accept()
+    # Without it, a connection that never fails would hang the test.
+    client.settimeout(SPREAD + SECONDS + 120)
+    try:
+        KINDS[kind](client, server)
+        exchange(client, server)
+        result = 'works'
+    except OSError as error:
+        result = errno.errorcode.get(error.errno, 'hangs')
+    return {'kind': kind, 'result': result, 'seconds': round(time.monotonic() - fault, 1)}
+
+
+threads = concurrent.futures.ThreadPoolExecutor(1000)
+start = time.monotonic()
+fault = start + SPREAD
+end = fault + SECONDS
+plan = [(kind, (SPREAD - 1) * n / case['count']) for kind in case['kinds'] for n in range(case['count'])]
+uses = [threads.submit(use, kind, 1024 + n, delay) for n, (kind, delay) in enumerate(plan)]
+sleep_until(fault)
+if FAULTS[case['fault']]:
+    sh('ip netns exec wire nft -f -', FAULTS[case['fault']])
+fault = time.monotonic()
+print(json.dumps([one.result() for one in uses]), flush=True)
+os._exit(0)
