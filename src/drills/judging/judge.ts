@@ -4,6 +4,7 @@ import { checkHistory } from '../checkers/index.ts';
 import { checkRoles } from '../checkers/roles.ts';
 import type { History, OperationRecord, OperationType, SeriesInfo } from '../history/history.ts';
 import type { Expectation, Scenario } from '../scenarios/scenario.ts';
+import { keptSeriesOf } from '../watched/kept.ts';
 import { judgeWatched } from '../watched/outcome.ts';
 import { distributionOf, judgeExpectation, measuredValue, nearestRank } from './expectations.ts';
 import { steadyStateTime } from './measure.ts';
@@ -32,7 +33,9 @@ const NOT_HIT: CheckResult = { check: 'faults', verdict: 'unknown', detail: 'no 
 
 /** Judges one repetition. Throws DRILL_HISTORY_INVALID. */
 export function judgeRun(history: History, scenario: Scenario): DrillRunReport {
-  const { run, repetition, seed, cluster, profile, nodeTimings, originMs, series } = history.header;
+  const { run, repetition, seed, cluster, profile, nodeTimings, originMs, watched = [] } = history.header;
+  // Probes of kept connections always succeed, so their timeline would mislead.
+  const series = history.header.series.filter(({ name }) => !watched.some((one) => keptSeriesOf(one.series) === name));
   // A repetition that ended before its fault was injected must not pass merely because no outage occurred.
   const wasHit = scenario.faults.length === 0 || lastInjected(history) !== undefined;
   const checks = [...checkHistory(history), ...checkRoles(history, scenario.faults), ...(wasHit ? [] : [NOT_HIT])];

@@ -145,10 +145,18 @@ export interface MeasuredOutage {
 /** shorter, longer: it returned as predicted, but not in the predicted time. unknown: one side is missing. */
 export type Comparison = 'as-predicted' | 'shorter' | 'longer' | 'differs' | 'fault-too-short' | 'unknown';
 
+/** The worst that happened to connections that were kept open. unknown: none was open. */
+export interface KeptConnections {
+  readonly outcome: 'unaffected' | 'stalled' | 'failed' | 'hung' | 'unknown';
+  /** From the injection to the last probe that saw it. */
+  readonly afterMs?: number;
+}
+
 /** An application of --watch. It has no part in any verdict. */
 export interface WatchedResult extends Omit<WatchedInfo, 'series'> {
   readonly name: string;
   readonly measured: MeasuredOutage;
+  readonly kept?: KeptConnections;
   readonly comparison: Comparison;
 }
 

@@ -154,6 +154,13 @@ async function spreadPods(kube: KubeClient, workers: number): Promise<string | t
   return 'its pods are being spread over the workers';
 }
 
+/** The IPv4 address of the workload's pod on a node, if it has one. */
+export async function workloadAddressOn(kube: KubeClient, node: string): Promise<string | undefined> {
+  const { items } = await kube.list('Pod', { namespace: NAMESPACE, labelSelector: SELECTOR });
+  const pod = items.find(({ metadata, spec }) => spec?.nodeName === node && !metadata?.deletionTimestamp);
+  return pod?.status?.podIPs?.find(({ ip }) => !ip.includes(':'))?.ip;
+}
+
 /** A terminating namespace accepts changes, and then loses them. */
 async function isBeingRemoved(kube: KubeClient): Promise<boolean> {
   const { items } = await kube.list('Namespace', { fieldSelector: `metadata.name=${NAMESPACE}` });

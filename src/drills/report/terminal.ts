@@ -155,7 +155,10 @@ function watchedTable({ runs }: ScenarioReport, theme: Theme): string[] {
   ];
   // Reasons are too long for a column.
   const reasons = rows.flatMap(({ name, predicted, why }) => (predicted.startsWith('keeps') ? [] : `${name}: ${why}`));
-  const notes = [...new Set(reasons), ...watchedNotes(runs)].map((line) => `${INDENT}${style.dim(line)}`);
+  const kept = rows.flatMap(({ name, repetition, kept }) =>
+    kept ? `${name}${runs.length > 1 ? ` #${repetition}` : ''}: ${kept}` : [],
+  );
+  const notes = [...new Set(reasons), ...kept, ...watchedNotes(runs)].map((line) => `${INDENT}${style.dim(line)}`);
   return ['', renderTable(columns, rows, theme, INDENT), ...notes];
 }
 

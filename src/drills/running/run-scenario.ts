@@ -1,5 +1,6 @@
 // One repetition of a scenario, from a healthy cluster to a healthy cluster. What happens is written to a history, and
 // judged later.
+
 import { createHash } from 'node:crypto';
 import { recordOwnCluster } from '../../assess/collect/own-cluster.ts';
 import { awaitHealthy } from '../../cluster/health/await-healthy.ts';
@@ -20,7 +21,7 @@ import { type Application, prepareApplication } from '../probes/application.ts';
 import { removePolicyTestPod } from '../probes/guarded-pod.ts';
 import { startProbeProcess } from '../probes/probe-process.ts';
 import type { RunningProbes } from '../probes/probes.ts';
-import { prepareWorkload } from '../probes/workload.ts';
+import { prepareWorkload, workloadAddressOn } from '../probes/workload.ts';
 import type { FaultCall, Scenario } from '../scenarios/scenario.ts';
 import type { OutstandingFault } from '../storage/fault-journal.ts';
 import { recordingPathOf, writeDurably } from '../storage/store.ts';
@@ -177,11 +178,13 @@ async function record(
   const prefix = createHash('sha256').update(`${run} ${scenario.name} ${repetition}`).digest('hex').slice(0, 12);
   const targets = planned.flatMap(({ entry }) => entry.targets);
   const nodeTimings = await readNodeLossTimings(await tools.kube(ctx));
+  const node = probingNode(spec, targets);
+  const pod = watched && (await workloadAddressOn(await tools.kube(ctx), node));
   const probes = await startProbeProcess(ctx, spec, {
     prefix,
     isLight: scenario.lightProbes === true,
     application,
-    ...(watched && { watched: { watches, node: probingNode(spec, targets) } }),
+    ...(watched && { watched: { watches, node, pod } }),
   });
   const recorder = createRecorder(historyPath);
   const live = createLiveHistory(recorder);

@@ -1,18 +1,78 @@
 # Reads lines of `id address port`, opens a TCP connection for each, and prints `id` or `id error`. One process opens
 # them all: a command for each connection would take CPU time from the cluster.
+# For `id address port keep`, it prints `id` and the state of connections that it keeps open (watched/kept.ts).
+# Arguments: seconds after which one counts as hung, and the address of the pod that opens them (lib/pod-networks.pl).
 use strict;
 use Fcntl;
 use POSIX ();
-use Socket;
+use Socket qw(:DEFAULT IPPROTO_TCP TCP_INFO TCP_KEEPIDLE TCP_KEEPINTVL TCP_KEEPCNT);
 
 $| = 1;
 my $TIMEOUT_TICKS = 0.9 * POSIX::sysconf(POSIX::_SC_CLK_TCK());
-my ($input, %pending) = ('');
+my ($input, %pending, %kept, $pod_network) = ('');
+my ($hung_seconds, $pod) = @ARGV;
+# Each reaches an endpoint at random. More would take slots from the application's own clients.
+my $KEPT = 4;
 
 sub ticks { (POSIX::times())[0] }
 
-sub start {
+# Only the pod's own network can bind its address.
+sub pod_socket {
+  return unless $pod;
+  for my $network ($pod_network // pod_networks('all')) {
+    my $socket = socket_in($network, PF_INET, SOCK_STREAM) or next;
+    bind($socket, pack_sockaddr_in(0, inet_aton($pod))) or next;
+    $pod_network = $network;
+    return $socket;
+  }
+  return;
+}
+
+# Keepalive without values of its own, as libpq has it: the pod's sysctls decide when it fails.
+sub reopen {
+  my ($slot, $to) = @_;
+  %$slot = (socket => scalar pod_socket());
+  return 'closed' unless $slot->{socket};
+  setsockopt($slot->{socket}, SOL_SOCKET, SO_KEEPALIVE, 1);
+  connect($slot->{socket}, $to);
+  return 'closed';
+}
+
+sub state_of {
+  my ($slot, $to) = @_;
+  my $socket = $slot->{socket} or return reopen($slot, $to);
+  # tcpi_state, tcpi_probes and tcpi_last_ack_recv of linux/tcp.h. State 1 is established.
+  my ($state, $probes, $quiet_ms) = unpack 'C x2 C @56 L', getsockopt($socket, IPPROTO_TCP, TCP_INFO);
+  my $is_quiet = $quiet_ms > 1000 * $hung_seconds;
+  if ($state == 1) {
+    $slot->{was_open} = 1;
+    recv($socket, my $greeting, 65536, 0);
+    if ($slot->{is_tested} && !$is_quiet) { reopen($slot, $to); return 'open' }
+    # The kernel's own keepalive would begin after two hours.
+    if ($is_quiet && !$slot->{is_tested}++) {
+      setsockopt($socket, IPPROTO_TCP, $_->[0], $_->[1]) for [TCP_KEEPINTVL, 1], [TCP_KEEPCNT, 5], [TCP_KEEPIDLE, 1];
+    }
+    return $probes > 1 ? 'waiting' : 'open';
+  }
+  my $error = unpack 'i', getsockopt($socket, SOL_SOCKET, SO_ERROR);
+  my ($was_open, $is_tested) = @$slot{qw(was_open is_tested)};
+  reopen($slot, $to);
+  return 'closed' unless $was_open;
+  # Servers close or reset idle connections, and a client learns that at once.
+  return 'open' if $error == 0 || $error == POSIX::EPIPE() || $error == POSIX::ECONNRESET() && !$probes && !$is_tested;
+  return $is_tested ? 'hung' : 'failed';
+}
+
+sub keep {
   my ($id, $address, $port) = @_;
+  my $slots = $kept{"$address $port"} //= [map { {} } 1 .. $KEPT];
+  my %seen = map { state_of($_, pack_sockaddr_in($port, inet_aton($address))) => 1 } @$slots;
+  print "$id ", (grep { $seen{$_} } qw(hung failed waiting open closed))[0], "\n";
+}
+
+sub start {
+  my ($id, $address, $port, $keeps) = @_;
+  return keep(@_) if $keeps;
   socket(my $socket, PF_INET, SOCK_STREAM, 0) or die "socket: $!\n";
   fcntl($socket, F_SETFL, O_NONBLOCK);
   my $started = connect($socket, pack_sockaddr_in($port, inet_aton($address))) || $! == POSIX::EINPROGRESS();

@@ -3,6 +3,7 @@ import type { History, OperationRecord, WatchedInfo } from '../history/history.t
 import { measure } from '../judging/measure.ts';
 import type { Comparison, MeasuredOutage, WatchedResult } from '../judging/report-model.ts';
 import { isSuccess, operationsBySeries, probingEnd, type Span } from '../judging/windows.ts';
+import { isWaiting, judgeKept, keptSeriesOf } from './kept.ts';
 
 export const WATCH_INTERVAL_MS = 1_000;
 /** The error of a probe whose application still serves some connections. */
@@ -29,7 +30,15 @@ export function judgeWatched(history: History): WatchedResult[] {
     const probes = (operations.get(series) ?? []).filter(({ error }) => error !== NODE_UNREACHABLE);
     const measured = measureOutage(probes, fault, probingEnd(history));
     const comparison = compare(predicted, measured, wasNoticed);
-    return { name: series, ...(service !== undefined && { service }), predicted, measured, comparison };
+    const kept = judgeKept(operations.get(keptSeriesOf(series)) ?? [], fault.fromMs);
+    return {
+      name: series,
+      ...(service !== undefined && { service }),
+      predicted,
+      measured,
+      ...(kept && { kept }),
+      comparison,
+    };
   });
 }
 
@@ -102,6 +111,7 @@ export function isWatchedPending(history: History): boolean {
   const { watched = [] } = history.header;
   if (watched.length === 0) return false;
   const operations = operationsBySeries(history);
+  if (watched.some(({ series }) => isWaiting(operations.get(keptSeriesOf(series)) ?? []))) return true;
   const down = watched.filter(({ series }) => operations.get(series)?.slice(-IN_A_ROW).some(isDown));
   if (down.length === 0) return false;
   const isHealing = history.faults.some(({ phase }) => phase === 'healing');

@@ -1,7 +1,7 @@
 // The predicted and the measured outage of a watched application, as all reports write them.
 import type { Duration } from '../../assess/findings.ts';
 import { count } from '../../core/terminal/format.ts';
-import type { Comparison, DrillRunReport, WatchedResult } from '../judging/report-model.ts';
+import type { Comparison, DrillRunReport, KeptConnections, WatchedResult } from '../judging/report-model.ts';
 
 export interface WatchedRow {
   readonly repetition: number;
@@ -10,6 +10,8 @@ export interface WatchedRow {
   /** The reason for the prediction. */
   readonly why: string;
   readonly measured: string;
+  /** What became of open connections. Absent: the history has no such probes. */
+  readonly kept?: string;
   readonly comparison: Comparison;
   readonly result: string;
 }
@@ -33,7 +35,7 @@ export function watchedRows(runs: readonly DrillRunReport[]): WatchedRow[] {
       const { name, service, predicted, comparison } = one;
       const why = service === undefined || !name.startsWith('http') ? predicted.why : `${service}: ${predicted.why}`;
       const texts = { predicted: predictedText(one), measured: measuredText(one), result: RESULTS[comparison] };
-      return { repetition, name, why, comparison, ...texts };
+      return { repetition, name, why, comparison, ...texts, ...(one.kept && { kept: keptText(one.kept) }) };
     }),
   );
   const names = [...new Set(rows.map(({ name }) => name))];
@@ -60,6 +62,16 @@ function measuredText({ measured }: WatchedResult): string {
   }[outcome];
   const later = laterOutageMs === 0 ? '' : `; ${seconds(laterOutageMs)} down after healing`;
   return `${text}${later}${isStillDown ? '; still down at the end' : ''}`;
+}
+
+function keptText({ outcome, afterMs = 0 }: KeptConnections): string {
+  return {
+    unaffected: 'none of its open connections hung',
+    stalled: `open connections stalled, and worked again after ${seconds(afterMs)}`,
+    failed: `open connections failed after ${seconds(afterMs)}`,
+    hung: `open connections still hung after ${seconds(afterMs)}`,
+    unknown: 'no connection could be kept open',
+  }[outcome];
 }
 
 /** What a reader needs to know below the table. */

@@ -124,14 +124,14 @@ function Watched({ report: { runs, profile } }: { readonly report: ScenarioRepor
   return (
     <>
       <Table title={`Watched applications, ${profile}`} columns={columns}>
-        {rows.map(({ name, repetition, predicted, measured, comparison, result, why }) => (
+        {rows.map(({ name, repetition, predicted, measured, kept, comparison, result, why }) => (
           <tr key={`${name} ${repetition}`}>
             <th scope="row">
               <code>{name}</code>
             </th>
             <NumberCell>{repetition}</NumberCell>
             <td>{predicted}</td>
-            <td>{measured}</td>
+            <td>{kept ? `${measured}; ${kept}` : measured}</td>
             <td>{comparison === 'as-predicted' ? result : <b>{result}</b>}</td>
             <td>{why}</td>
           </tr>

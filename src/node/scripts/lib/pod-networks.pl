@@ -19,12 +19,13 @@ sub leave { enter($own_network) or die "cannot leave the network of a pod: $!\n"
 
 # A few, because one pod may just be ending. A pod that was killed leaves an empty file, which cannot be entered.
 sub pod_networks {
+  my ($wants_all) = @_;
   opendir(my $directory, '/run/netns') or return;
   my @networks;
   for my $name (sort grep { /^cni-/ } readdir $directory) {
     open(my $network, '<', "/run/netns/$name") or next;
     push @networks, $network if enter($network) && leave();
-    last if @networks == 3;
+    last if @networks == 3 && !$wants_all;
   }
   return @networks;
 }

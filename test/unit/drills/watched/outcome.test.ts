@@ -7,6 +7,7 @@ import { judgeRun, summarize } from '../../../../src/drills/judging/judge.ts';
 import { renderDrillHtml } from '../../../../src/drills/report/html/page.tsx';
 import { worstOutage } from '../../../../src/drills/report/summary.ts';
 import { renderDrillReport } from '../../../../src/drills/report/terminal.ts';
+import { type KeptState, keptSeriesOf } from '../../../../src/drills/watched/kept.ts';
 import { isWatchedPending, NODE_UNREACHABLE, RETRY_SUCCEEDED } from '../../../../src/drills/watched/outcome.ts';
 import { watchedNotes, watchedRows } from '../../../../src/drills/watched/words.ts';
 import { makeScenario } from '../../../helpers/drill.ts';
@@ -112,5 +113,41 @@ describe('reports', () => {
     const { elements, texts } = readMarkup(renderDrillHtml(report), 'html');
     expect(texts.join('|')).toContain('returns after 8 to 12 s|returned after 10 s|as predicted');
     expect(elements).not.toContain('img');
+  });
+});
+
+describe('connections that are kept open', () => {
+  const STATES: Readonly<Record<string, KeptState>> = {
+    '.': 'open',
+    w: 'waiting',
+    f: 'failed',
+    h: 'hung',
+    c: 'closed',
+  };
+  const name = keptSeriesOf(NAME);
+  /** A state a second. The first is from before the fault. */
+  const historyOf = (states: string) => {
+    const [first, ...others] = recordsOf(KEEPS, '......|.');
+    const kept = [...states].map((sign, at) => op(at * 1000, at * 1000 + 1, { series: name, value: STATES[sign] }));
+    const records = [{ ...first, series: [series(NAME), series(name)] }, ...others, ...kept];
+    return parseHistory(records.map((record) => `${JSON.stringify(record)}\n`).join(''));
+  };
+
+  it.each([
+    ['.......', 'none of its open connections hung'],
+    ['..wwf..', 'open connections failed after 3 s'],
+    ['..wfwh.', 'open connections still hung after 4 s'],
+    ['..fwwww', 'open connections still hung after 5 s'],
+    ['..www..', 'open connections stalled, and worked again after 3 s'],
+    ['c......', 'no connection could be kept open'],
+    ['.cccccc', 'no connection could be kept open'],
+  ])('%s: %s', (states, text) => {
+    const run = judgeRun(historyOf(states), scenario);
+    expect(watchedRows([run])).toMatchObject([{ measured: 'kept serving', kept: text }]);
+    expect(run.series.map((one) => one.name)).toEqual([NAME]);
+  });
+
+  it('hold the drill while they wait', () => {
+    expect(['..ww', '..wf'].map((states) => isWatchedPending(historyOf(states)))).toEqual([true, false]);
   });
 });

@@ -1,7 +1,7 @@
 // The probes of --watch against servers on the loopback interface. This host is the node, and runs the real script.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { createServer, type RequestListener, type Server } from 'node:http';
+import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Duplex } from 'node:stream';
 import { afterEach, expect, it } from 'vitest';
@@ -64,6 +64,38 @@ it('takes a status below 400 for a success, and does not wait for the body', asy
   const watches = ['/200', '/302', '/404', '/503'].map((path) => url(port, path));
   const { checks } = openChecks(recordingContext(), fleetHere().fleet, { watches, node: 'worker1' });
   expect(await Promise.all(checks.map(({ check }) => check()))).toEqual([undefined, undefined, 'HTTP 404', 'HTTP 503']);
+});
+
+it('keeps one connection to a URL, and tells a request that fails late from one that hangs', async () => {
+  const held: ServerResponse[] = [];
+  let [isHolding, connections] = [false, 0];
+  const { server, port } = await listen((_, response) =>
+    isHolding ? held.push(response) : response.setHeader('content-length', 0).end(),
+  );
+  server.on('connection', () => connections++);
+  const { checks, close } = openChecks(recordingContext(), fleetHere().fleet, {
+    watches: [url(port, '/')],
+    node: 'worker1',
+  });
+  const reaches = (state: string) =>
+    until(state, async () => (await checks[0]?.kept()) === state || undefined, {
+      everyMs: state === 'failed' ? 1000 : 5,
+    });
+  const hold = async () => {
+    isHolding = false;
+    await reaches('open');
+    isHolding = true;
+    await until('a request waits', async () => held[0] ?? void (await checks[0]?.kept()), { everyMs: 5 });
+    await reaches('waiting');
+  };
+  await hold();
+  expect(connections).toBe(1);
+  held.pop()?.destroy();
+  isHolding = false;
+  await reaches('failed');
+  await hold();
+  await reaches('hung');
+  close();
 });
 
 it('tells some dead endpoints from an outage, and both from an unreachable node', async () => {
