@@ -1,4 +1,4 @@
-// What applications notice when a worker loses power.
+// What applications notice when a control plane, and then a worker, loses power.
 import { readFile } from 'node:fs/promises';
 import { pullArtifacts } from '../../src/artifacts/pull.ts';
 import type { Context } from '../../src/core/context.ts';
@@ -7,13 +7,16 @@ import { gateway } from '../../src/node/addons/gateway.ts';
 import { localPath } from '../../src/node/addons/local-path.ts';
 import { metallb } from '../../src/node/addons/metallb.ts';
 import { isUpstreamPatch, parseManifest, patchUpstream } from '../../src/node/addons/upstream.ts';
+import type { MachineSpec } from '../../src/spec/types.ts';
 import { type Admin, adminOf } from '../../test/support/admin.ts';
 import { deployApplications } from '../../test/support/dead-worker/applications.ts';
 import { startClients } from '../../test/support/dead-worker/clients.ts';
 import { measurePowerLoss } from '../../test/support/dead-worker/power-loss.ts';
+import { lostLeases, OPERATORS } from '../../test/support/operators.ts';
 import { postgresImages } from '../../test/support/upstream/postgres-images.ts';
 import { until } from '../../test/support/wait.ts';
-import { onMachines } from '../machines.ts';
+import { watchFinish } from '../finish-line.ts';
+import { onMachines, providerOf } from '../machines.ts';
 import { type Figures, say } from '../report.ts';
 import { benchCluster } from '../spec.ts';
 import type { Tool } from '../tool.ts';
@@ -25,12 +28,33 @@ export async function measureApplications(ctx: Context, tool: Tool): Promise<Fig
     await (await tool.prepare(ctx, fleet))();
     const admin = adminOf(ctx, fleet);
     if (tool.name === 'kubeadm') await installAddons(admin);
-    say('  deploying the applications');
-    const victim = await deployApplications(admin);
-    const clients = await startClients(admin);
-    say(`  ${victim} loses power`);
-    return measurePowerLoss(admin, clients, victim).finally(clients.stop);
+    return measureLosses(admin, tool);
   });
+}
+
+/** Leaves a worker without power. */
+export async function measureLosses(admin: Admin, tool: Tool): Promise<Figures> {
+  const operators = await measureOperators(admin, tool);
+  say('  deploying the applications');
+  const victim = await deployApplications(admin);
+  const clients = await startClients(admin);
+  say(`  ${victim} loses power`);
+  return { ...(await measurePowerLoss(admin, clients, victim).finally(clients.stop)), ...operators };
+}
+
+async function measureOperators(admin: Admin, tool: Tool): Promise<Figures> {
+  const { ctx, fleet } = admin;
+  const victim = fleet.spec.machines.find(({ name }) => name === 'cp2') as MachineSpec;
+  say(`  ${victim.name} reboots`);
+  const rebooted = await lostLeases(admin, victim, () => tool.reboot(ctx, fleet, victim));
+  say(`  ${victim.name} loses power`);
+  const killed = await lostLeases(admin, victim, () => providerOf(fleet).kill(ctx, fleet.spec, victim));
+  await providerOf(fleet).start(ctx, fleet.spec, victim);
+  await watchFinish(ctx, fleet);
+  return {
+    [`operators that lose their lease with their API server, of ${OPERATORS}`]: killed,
+    'the same in a planned reboot': rebooted,
+  };
 }
 
 /** kubeadm has none, so its cluster gets quorate's, with Traefik's default timeouts. */

@@ -10,6 +10,7 @@ import type { Admin } from '../admin.ts';
 import { until } from '../wait.ts';
 import { NAMESPACE } from './applications.ts';
 import type { Attempt, Clients } from './clients.ts';
+import { openConnections } from './open-connections.ts';
 
 /** Attempts are counted for this long after the loss. Kubernetes drops the endpoints sooner. */
 const WINDOW_MS = 70_000;
@@ -26,6 +27,7 @@ export async function measurePowerLoss(admin: Admin, clients: Clients, victim: s
   const api = await openApi(ctx, fleet);
   const list = async <T>(group: string, query: string) =>
     (await read<{ items: readonly T[] }>(endpointClient(api), `${group}/namespaces/${NAMESPACE}/${query}`)).items;
+  const connections = await openConnections(admin);
   const lostMs = Date.now();
   await providerOf(fleet).kill(ctx, fleet.spec, fleet.spec.machines.find(({ name }) => name === victim) as MachineSpec);
   const offMs = Date.now();
@@ -44,8 +46,10 @@ export async function measurePowerLoss(admin: Admin, clients: Clients, victim: s
     ),
   );
   const write = await clients.firstWriteAfter(offMs);
-  await sleep(Math.max(0, lostMs + WINDOW_MS + SETTLE_MS - Date.now()));
+  await sleep(Math.max(0, Math.max(lostMs + WINDOW_MS, write.endMs) + SETTLE_MS - Date.now()));
 
+  const kept = await connections.end(offMs);
+  const secondsOf = (row: string, ms: number | undefined) => (ms === undefined ? {} : { [row]: since(ms) });
   const counted = (await clients.attempts()).filter(({ startMs }) => startMs >= lostMs && startMs < lostMs + WINDOW_MS);
   const of = (kind: Attempt['kind']) => counted.filter((one) => one.kind === kind);
   const failed = (kind: Attempt['kind']) => of(kind).filter(({ isOk }) => !isOk);
@@ -64,6 +68,9 @@ export async function measurePowerLoss(admin: Admin, clients: Clients, victim: s
     "the node's pods leave their Services, s": endpoints,
     'a single pod runs elsewhere, s': single,
     'PostgreSQL takes writes again, s': since(write.endMs),
+    ...secondsOf('PostgreSQL takes writes from a client with one pooled connection, s', kept.pooled),
+    ...secondsOf('a busy connection fails, s', kept.busy),
+    ...secondsOf('a connection that waits for a response fails, s', kept.waiting),
     'PostgreSQL: acknowledged rows lost': (await clients.lostRows()).length,
   };
 }
