@@ -1,13 +1,20 @@
 // The TCP timeouts of pods and the retry rules of nodes, on this kernel, in network namespaces without an uplink.
 // All cases run side by side, for eleven minutes.
+import { spawn } from 'node:child_process';
 import { join } from 'node:path';
+import { Duplex } from 'node:stream';
 import { execa } from 'execa';
-import { beforeAll, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { silentContext } from '../../src/core/context.ts';
+import { openChecks } from '../../src/drills/watched/probes.ts';
+import type { Fleet } from '../../src/machines/fleet.ts';
 import { filesOf } from '../../src/node/component.ts';
 import { retryRules } from '../../src/node/components/service-retry.ts';
 import { tcpTimeouts } from '../../src/node/components/tcp-timeouts.ts';
 import { demoSpec } from '../../src/spec/init.ts';
+import { SHORT_TCP_SYSCTLS } from '../../src/spec/tcp-timeouts.ts';
 import { artifactPath } from '../support/artifacts.ts';
+import { until } from '../support/wait.ts';
 import { machineOf, makeFacts } from '../unit/node/helpers.ts';
 
 interface Case {
@@ -59,7 +66,7 @@ const CASES: readonly Case[] = [
 
 const runs = new Map<Case, Promise<{ readonly stdout: string; readonly stderr: string }>>();
 
-beforeAll(async () => {
+async function start(): Promise<void> {
   const [file] = filesOf(tcpTimeouts, { spec, whole: spec, machine: machineOf(spec, 'worker1'), facts: makeFacts() });
   const node = {
     rules: retryRules(spec),
@@ -69,18 +76,62 @@ beforeAll(async () => {
   const argv = ['--net', '--mount', 'python3', join(import.meta.dirname, 'tcp-timeouts/connections.py')];
   for (const one of CASES)
     runs.set(one, execa('unshare', argv, { input: JSON.stringify({ ...node, pause: 0.2, ...one }), reject: false }));
+}
+
+describe('connections', () => {
+  beforeAll(start);
+
+  it.each(CASES)('$title: $expected', async (one) => {
+    const { stdout = '', stderr } = (await runs.get(one)) ?? {};
+    expect(stderr).toBe('');
+    const endings = JSON.parse(stdout) as readonly Ending[];
+    for (const kind of one.kinds) {
+      const own = endings.filter((ending) => ending.kind === kind);
+      const seconds = own.map((ending) => ending.seconds);
+      const results = own.map(({ result }) => result);
+      const range = `${Math.min(...seconds)} to ${Math.max(...seconds)} s`;
+      process.stdout.write(`${one.title}, ${kind}: ${[...new Set(results)].join(', ')} after ${range}\n`);
+      expect.soft(results, kind).toEqual(Array(one.count).fill(one.expected));
+    }
+  });
 });
 
-it.each(CASES)('$title: $expected', async (one) => {
-  const { stdout = '', stderr } = (await runs.get(one)) ?? {};
-  expect(stderr).toBe('');
-  const endings = JSON.parse(stdout) as readonly Ending[];
-  for (const kind of one.kinds) {
-    const own = endings.filter((ending) => ending.kind === kind);
-    const seconds = own.map((ending) => ending.seconds);
-    const results = own.map(({ result }) => result);
-    const range = `${Math.min(...seconds)} to ${Math.max(...seconds)} s`;
-    process.stdout.write(`${one.title}, ${kind}: ${[...new Set(results)].join(', ')} after ${range}\n`);
-    expect.soft(results, kind).toEqual(Array(one.count).fill(one.expected));
+/** A pod at 192.0.2.2, and a server that leaves its connections in the backlog. It ends with its standard input. */
+const NODE = `mount -t tmpfs tmpfs /run
+for name in cni-another cni-pod; do ip netns add $name; done
+ip link add pod type veth peer eth0 netns cni-pod
+ip address add 192.0.2.1/24 dev pod; ip link set pod up
+ip -n cni-pod address add 192.0.2.2/24 dev eth0; ip -n cni-pod link set eth0 up
+for sysctl in $0; do ip netns exec cni-pod sysctl -qw $sysctl; done
+exec python3 -c 'import socket, subprocess, sys; server = socket.create_server(("", 80)); subprocess.run(sys.argv[1:])' "$@"`;
+
+it.concurrent.each([
+  ['failed', SHORT_TCP_SYSCTLS],
+  ['hung', {}],
+])("a drill's kept connections have %s with a pod's sysctls %j", async (expected, sysctls) => {
+  const settings = Object.entries(sysctls).map((entry) => entry.join('='));
+  let pid = 0;
+  const open = async (_: unknown, argv: readonly string[]) => {
+    const args = ['--net', '--mount', 'sh', '-ec', NODE, settings.join(' '), ...argv];
+    const child = spawn('unshare', args, { stdio: ['pipe', 'pipe', 'inherit'] });
+    pid = child.pid ?? 0;
+    return Duplex.from({ readable: child.stdout, writable: child.stdin });
+  };
+  const watch = { name: 'db', namespace: 'shop', service: 'db', address: '192.0.2.1', portNumber: 80 };
+  const fleet = { machine: () => ({ open }) } as unknown as Fleet;
+  const { checks, close } = openChecks(silentContext(), fleet, { watches: [watch], node: 'w1', pod: '192.0.2.2' });
+  const next = (...states: readonly string[]) =>
+    until(states.join(' or '), async () => {
+      const state = await checks[0]?.kept();
+      return states.find((one) => one === state);
+    });
+  try {
+    await next('open');
+    const drop = 'table ip dead { chain input { type filter hook input priority 0; policy drop; }; }';
+    await execa('nsenter', ['--target', String(pid), '--net', 'nft', drop]);
+    await next('waiting');
+    expect(await next('failed', 'hung')).toBe(expected);
+  } finally {
+    close();
   }
 });

@@ -88,9 +88,9 @@ describe('the plan for a running cluster', () => {
 
 describe('the retry rules', () => {
   it("keep kube-proxy's conntrack timeouts", () => {
-    expect(retryRules({})).toContain('{ syn_sent: 1, established: 86400, close_wait: 3600 }');
+    expect(retryRules(fast)).toContain('{ syn_sent: 1, established: 86400, close_wait: 3600 }');
     const conntrack = { tcpEstablishedTimeout: '0s', tcpCloseWaitTimeout: '2m' };
-    expect(retryRules({ kubeProxy: { conntrack } })).toContain('{ syn_sent: 1, close_wait: 120 }');
+    expect(retryRules({ ...fast, kubeProxy: { conntrack } })).toContain('{ syn_sent: 1, close_wait: 120 }');
   });
 
   it('are restored after a flush, and only mentioned where the kernel refuses them', async () => {

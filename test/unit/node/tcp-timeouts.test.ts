@@ -1,0 +1,115 @@
+// tcpTimeouts: who gets them, and how a running cluster takes them. test/contract/tcp-timeouts.test.ts has their effect.
+import { describe, expect, it } from 'vitest';
+import { requiredArtifacts } from '../../../src/artifacts/catalog.ts';
+import { tcpTimeoutSteps } from '../../../src/change/steps/tcp-timeouts.ts';
+import type { Toolbox } from '../../../src/change/toolbox.ts';
+import { silentContext } from '../../../src/core/context.ts';
+import { filesOf } from '../../../src/node/component.ts';
+import { clusterKubeletConfiguration } from '../../../src/node/components/kubelet.ts';
+import { retryRules, serviceRetry } from '../../../src/node/components/service-retry.ts';
+import { clusterFileText } from '../../../src/spec/export.ts';
+import { demoSpec, renderClusterYaml } from '../../../src/spec/init.ts';
+import { parseSpec } from '../../../src/spec/load.ts';
+import { SHORT_TCP_SYSCTLS } from '../../../src/spec/tcp-timeouts.ts';
+import type { ClusterSpec } from '../../../src/spec/types.ts';
+import { healthyCluster } from '../../helpers/observed.ts';
+import { makeSpec } from '../../helpers/spec.ts';
+import { planned, withFacts } from '../change/phases/scenario.ts';
+import { machineOf, makeFacts } from './helpers.ts';
+
+const TUNING = '/opt/cni/bin/tuning';
+const short = makeSpec({ overrides: { applicationFailover: 'fast' } });
+const kernel = makeSpec({ overrides: { applicationFailover: 'fast', tcpTimeouts: 'kernel' } });
+const titlesOn = (spec: ClusterSpec, observed: Parameters<typeof planned>[1]) =>
+  planned(spec, observed).flatMap(({ machine, title }) => (machine === 'w1' ? title : []));
+
+it('outlast an outage of 10 s, and end within 30 s', () => {
+  const value = (name: string) => Number(SHORT_TCP_SYSCTLS[`net.ipv4.tcp_${name}`] ?? 9);
+  const retransmission = (number: number) => 0.2 * (2 ** number - 1);
+  expect(retransmission(value('retries2'))).toBeGreaterThan(12);
+  expect(retransmission(value('retries2') + 1)).toBeLessThan(29);
+  expect((value('keepalive_probes') - 1) * value('keepalive_intvl')).toBeGreaterThan(12);
+  expect(value('keepalive_time') + value('keepalive_probes') * value('keepalive_intvl')).toBeLessThan(29);
+});
+
+it('need the plugin only where they apply', () => {
+  const own = { ...short, networking: { ...short.networking, cni: 'none' } } as const;
+  const alone = makeSpec({ overrides: { tcpTimeouts: 'short' } });
+  const needs = [demoSpec(), alone, kernel, makeSpec(), own].map((spec) =>
+    requiredArtifacts(spec).some(({ name }) => name === 'tuning'),
+  );
+  expect(needs).toEqual([true, true, false, false, false]);
+});
+
+it("let a pod set its own retries, beside the user's unsafe sysctls", () => {
+  const kubelet = { allowedUnsafeSysctls: ['kernel.msg*'] };
+  const allowed = [makeSpec(), kernel, { ...short, kubelet }].map(
+    (spec) => clusterKubeletConfiguration(spec).allowedUnsafeSysctls,
+  );
+  expect(allowed).toEqual([undefined, ['net.ipv4.tcp_retries2'], ['kernel.msg*', 'net.ipv4.tcp_retries2']]);
+});
+
+it('stay off in an exported cluster.yaml', () => {
+  expect(parseSpec(clusterFileText(kernel)).spec.tcpTimeouts).toBe('kernel');
+});
+
+describe('a running cluster', () => {
+  it('gets the plugin before its configuration, outside any roll, and is told about its pods', async () => {
+    const before = await healthyCluster(kernel);
+    expect(titlesOn(short, before)).toEqual([
+      'write retry rules for Services (1 file), restart quorate-service-retry',
+      'install 1 binary (tuning)',
+      expect.stringContaining('write TCP timeouts for pods (4 files)'),
+    ]);
+    const step = tcpTimeoutSteps(short, before, machineOf(short, 'w1')).at(-1);
+    expect(await step?.explain?.(silentContext(), {} as Toolbox)).toEqual([
+      { warning: expect.stringContaining('running pods keep their TCP timeouts') },
+    ]);
+  });
+
+  it('loses the configuration and keeps the plugin', async () => {
+    expect(titlesOn(kernel, await healthyCluster(short))).toEqual([
+      'write retry rules for Services (1 file), restart quorate-service-retry',
+      'remove quorate-tcp-timeouts',
+    ]);
+  });
+
+  it('gets a deleted plugin back only while it needs it', async () => {
+    const titles = async (spec: ClusterSpec) =>
+      titlesOn(
+        spec,
+        withFacts(await healthyCluster(spec), 'w1', ({ binaries: { [TUNING]: _, ...binaries } }) => ({
+          binaries,
+          deletedBinaries: [TUNING],
+        })),
+      );
+    expect(await titles(short)).toEqual(['install 1 binary (tuning)']);
+    expect(await titles(kernel)).toEqual(['forget the deleted CNI plugin tuning']);
+  });
+});
+
+describe('the retry rules', () => {
+  it('reset requests to the API only where another API server can take them', () => {
+    const resets = [short, kernel, demoSpec({ single: true })].map((spec) => retryRules(spec).includes('tcp reset'));
+    expect(resets).toEqual([true, false, false]);
+  });
+
+  it('stay loaded when a machine joins', () => {
+    const files = (workers: number) => {
+      const spec = demoSpec({ workers });
+      const input = { spec, whole: spec, machine: machineOf(spec, 'worker1'), facts: makeFacts() };
+      return filesOf(serviceRetry, input).map(({ content }) => content);
+    };
+    expect(files(3)).toEqual(files(2));
+    expect(files(2).join()).not.toContain('PartOf=');
+  });
+});
+
+it.each([
+  ['flannel', []],
+  ['cilium', [expect.stringMatching(/not retried.*lease/)]],
+  ['none', [expect.stringContaining("pods keep the kernel's TCP timeouts")]],
+])('validate says what a cluster with cni %s does not get', (cni, messages) => {
+  const { warnings } = parseSpec(renderClusterYaml({}).replace(/cni: flannel/, `cni: ${cni}`));
+  expect(warnings.filter(({ path }) => path === 'spec.networking.cni').map(({ message }) => message)).toEqual(messages);
+});
