@@ -49,6 +49,7 @@ async function measureOperators(admin: Admin, tool: Tool): Promise<Figures> {
   const rebooted = await lostLeases(admin, victim, () => tool.reboot(ctx, fleet, victim));
   say(`  ${victim.name} loses power`);
   const killed = await lostLeases(admin, victim, () => providerOf(fleet).kill(ctx, fleet.spec, victim));
+  say(`  ${killed} operators lost their lease, and ${rebooted} in the reboot`);
   await providerOf(fleet).start(ctx, fleet.spec, victim);
   await watchFinish(ctx, fleet);
   return {

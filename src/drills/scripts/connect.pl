@@ -16,25 +16,18 @@ my $KEPT = 4;
 
 sub ticks { (POSIX::times())[0] }
 
-# Only the pod's own network can bind its address.
-sub pod_socket {
-  return unless $pod;
-  for my $network ($pod_network // pod_networks('all')) {
-    my $socket = socket_in($network, PF_INET, SOCK_STREAM) or next;
-    bind($socket, pack_sockaddr_in(0, inet_aton($pod))) or next;
-    $pod_network = $network;
-    return $socket;
-  }
-  return;
-}
-
-# Keepalive without values of its own, as libpq has it: the pod's sysctls decide when it fails.
+# Only the pod's network can connect from its address. Keepalive has no values of its own, as in libpq.
 sub reopen {
   my ($slot, $to) = @_;
-  %$slot = (socket => scalar pod_socket());
-  return 'closed' unless $slot->{socket};
-  setsockopt($slot->{socket}, SOL_SOCKET, SO_KEEPALIVE, 1);
-  connect($slot->{socket}, $to);
+  %$slot = ();
+  for my $network ($pod ? $pod_network // pod_networks('all') : ()) {
+    my $socket = socket_in($network, PF_INET, SOCK_STREAM) or next;
+    setsockopt($socket, SOL_SOCKET, SO_KEEPALIVE, 1);
+    bind($socket, pack_sockaddr_in(0, inet_aton($pod))) or next;
+    connect($socket, $to) or $! == POSIX::EINPROGRESS() or next;
+    ($pod_network, $slot->{socket}) = ($network, $socket);
+    last;
+  }
   return 'closed';
 }
 
