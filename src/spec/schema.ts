@@ -149,8 +149,8 @@ const spec = z.strictObject({
   tcpTimeouts: fieldDocs(
     z.enum(['kernel', 'short']).optional(),
     "short: a pod's TCP connections to a dead machine fail within 30s, not after 15 minutes or more. Running pods keep their " +
-      'timeouts. Default: short with applicationFailover fast, else kernel. See docs/guides/applications.md.',
-    'kernel',
+      'timeouts. Default: short with applicationFailover fast, else kernel. See docs/guides/connections.md.',
+    'short',
   ),
   timeFactor: fieldDocs(
     z.number().min(1).max(MAX_TIME_FACTOR).optional(),

@@ -1,5 +1,5 @@
-// Stand-ins for operators: kube-schedulers with leases of their own. They have stock client-go, reach the API through the
-// Service `kubernetes`, use the usual 15, 10 and 2 s, and exit when they lose their lease.
+// Stand-ins for operators: kube-schedulers with leases of their own. They have stock client-go, reach the API
+// through the Service `kubernetes`, use the usual 15, 10 and 2 s, and exit when they lose their lease.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { imageReference } from '../../src/artifacts/catalog.ts';
 import type { V1Pod } from '../../src/cluster/kube/api-types.ts';

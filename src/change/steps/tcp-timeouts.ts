@@ -9,7 +9,7 @@ import { binarySteps, missingTuning, removeBinary, runsNodeOrMember } from './so
 
 const KEPT = 'running pods keep their TCP timeouts until they are replaced, for example by kubectl rollout restart';
 
-/** No pod starts while the configuration names a missing plugin, so the plugin comes first, and no rollback removes it. */
+/** No pod starts while its CNI plugin is missing, so the plugin comes first, and no rollback removes it. */
 export function tcpTimeoutSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec): readonly Step[] {
   const input = fileGroupInput(spec, observed, machine);
   if (input === undefined) return [];

@@ -27,7 +27,7 @@ export function* checkPodNetwork({ spec }: SpecView): Iterable<Finding> {
 /** Names the parts of a fast failover that the pod network cannot have. */
 export function* checkFailoverLimits({ spec }: SpecView): Iterable<Finding> {
   const path = ['spec', 'networking', 'cni'];
-  const guide = 'docs/guides/applications.md#with-another-pod-network';
+  const guide = 'docs/guides/connections.md#with-another-pod-network';
   if (spec.networking?.cni === 'cilium' && spec.applicationFailover === 'fast') {
     const message =
       "with Cilium, a new connection to a dead node's pod is not retried at another endpoint, and an operator can lose its lease when its API server loses power";

@@ -1,4 +1,4 @@
-// tcpTimeouts: who gets them, and how a running cluster takes them. test/contract/tcp-timeouts.test.ts has their effect.
+// tcpTimeouts: who gets them, and how a running cluster takes them.
 import { describe, expect, it } from 'vitest';
 import { requiredArtifacts } from '../../../src/artifacts/catalog.ts';
 import { tcpTimeoutSteps } from '../../../src/change/steps/tcp-timeouts.ts';
@@ -50,7 +50,7 @@ it("let a pod set its own retries, beside the user's unsafe sysctls", () => {
 });
 
 it('stay off in an exported cluster.yaml', () => {
-  expect(parseSpec(clusterFileText(kernel)).spec.tcpTimeouts).toBe('kernel');
+  expect(parseSpec(clusterFileText({ ...demoSpec(), tcpTimeouts: 'kernel' })).spec.tcpTimeouts).toBe('kernel');
 });
 
 describe('a running cluster', () => {
