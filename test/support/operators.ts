@@ -78,6 +78,9 @@ export async function lostLeases(
   } finally {
     await admin.run(node, ['nft', 'delete table ip operators']);
   }
+  const flows = `conntrack -L -p tcp --state ESTABLISHED -d ${networking.apiServiceIP} --reply-src ${victim.address}`;
+  const connected = (await admin.run(node, flows.split(' '))).split('\n').length;
+  if (connected < OPERATORS) throw new Error(`fewer than ${OPERATORS} connections lead to ${victim.name}`);
   await disrupt();
   const endMs = Date.now() + SETTLE_MS;
   await sleep(SETTLE_MS);
