@@ -98,7 +98,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   'etcd maintenance': { local: 'change/etcd', adopted: 'adopt/operate' },
   'external etcd and load balancers': { local: 'clusters/external', adopted: 'adopt/restore-layouts' },
   'certificate renewal': { local: 'life/life', adopted: 'adopt/restore' },
-  'rotation of CAs and keys': { local: 'change/rotate', adopted: NO },
+  'rotation of CAs and keys': { local: 'clusters/rotate', adopted: NO },
   'access for people, join tokens': { local: 'look/access look/kubeadm' },
   backups: {
     local: 'loss/backups loss/snapshots',

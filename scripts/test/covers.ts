@@ -1,7 +1,7 @@
 // Which suites or tests would show a fault in a source folder. The longest matching path counts.
 import type { Test } from './suites.ts';
 
-const ROLLS = 'main life clusters/settings upgrades change/endpoint change/rotate reports/kubelet-settings';
+const ROLLS = 'main life clusters/settings upgrades change/endpoint clusters/rotate reports/kubelet-settings';
 const JOINS =
   'life change/etcd clusters/settings clusters/external clusters/terraform clusters/promote reports/address';
 const RESTORES = 'main life clusters/total-loss clusters/ssh clusters/fips clusters/large-database clusters/gigabyte';
@@ -19,7 +19,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/backup/objects': 'clusters/objects clusters/deleted-namespace contract/restore adopt/upgrade',
   'src/backup/restore-kubeadm': 'adopt/restore adopt/restore-layouts',
   'src/backup-archive': BACKUPS,
-  'src/certificates': 'life change/rotate usage/expired adopt/restore adopt/restore-layouts',
+  'src/certificates': 'life clusters/rotate usage/expired adopt/restore adopt/restore-layouts',
   'src/change': `${ROLLS} ${JOINS} adopt/life clusters/interrupted histories`,
   'src/change/applications': 'clusters/failover clusters/reboot life upgrades/minor adopt/life',
   'src/change/by-hand': 'usage/changed-by-hand reports/kubelet-settings',
@@ -62,7 +62,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/node/addons/aws': 'aws/cloud-controller',
   'src/node/monitoring': 'monitoring alerts',
   'src/node/scripts': 'main systems contract/coreutils clusters/ssh loss/backups life adopt/restore vm',
-  'src/pki': 'main life change/rotate look/access',
+  'src/pki': 'main life clusters/rotate look/access',
   'src/rke2': 'aws/rke2-boot',
   'src/security': 'look/security reports/verdicts upgrades/first-release',
   'src/spec': 'main clusters/settings upgrades/first-release',

@@ -57,7 +57,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
 export const PARTS: Readonly<Record<string, readonly string[]>> = {
   basics: ['main/main', 'life/life'],
   access: ['look/access', 'look/kubeadm', 'change/etcd', 'change/endpoint'],
-  keys: ['change/rotate'],
+  keys: ['clusters/rotate'],
   repairs: ['usage/changed-by-hand'],
   disasters: ['loss/backups', 'loss/snapshots', 'loss/cold-start', 'reports/split-brain'],
   faults: ['drills/heal', 'monitoring/alerts'],

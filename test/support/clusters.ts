@@ -70,7 +70,7 @@ const CLUSTERS = {
   prediction: ['10.147.0'],
   promote: ['10.170.0', { controlPlanes: 1 }],
   reb: ['10.159.0', {}, { gateway: true }],
-  rotate: ['10.94.0', process.env.QUORATE_TEST_SMALL ? SMALL : {}],
+  rotate: ['10.88.94', process.env.QUORATE_TEST_SMALL ? SMALL : {}],
 } as const satisfies Record<string, readonly [string, InitOptions?, Differences?]>;
 
 export type ClusterName = keyof typeof CLUSTERS;
