@@ -34,6 +34,9 @@ pipx                 pipx
 tests='
 busybox              busybox
 chromium             chromium
+fence_ipmilan        fence-agents
+ipmi_sim             openipmi
+ipmitool             ipmitool
 nmap                 nmap
 psql                 postgresql-client
 ssh                  openssh-client

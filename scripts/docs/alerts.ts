@@ -6,13 +6,14 @@ import type { ClusterSpec } from '../../src/spec/types.ts';
 import { drillArguments, FIRED_BY } from './fired-by.ts';
 import { code, page, table } from './markdown.ts';
 
-/** With Cilium and a company's CA, the demo cluster has all alerts. */
+/** With Cilium, a company's CA and a fence watcher, the demo cluster has all alerts. */
 function specWithAll(): ClusterSpec {
   const spec = demoSpec();
   return {
     ...spec,
     networking: { ...spec.networking, cni: 'cilium' },
     pki: { frontProxyCA: { certFile: 'ca.crt', keyFile: 'ca.key' } },
+    fencing: { expectWatcher: true },
   };
 }
 
@@ -32,7 +33,7 @@ export function renderAlertsPage(): string {
   ]);
   return page(
     'Alerts',
-    'Clusters with [monitoring](../guides/monitoring.md) have these alerts. `quorate monitoring export` writes them for your own Prometheus. Each alert names its [runbook](../guides/monitoring.md#runbook-links). The expressions shown are for a cluster with three control planes. Alerts whose names begin with Cilium exist only with that pod network.',
+    'Clusters with [monitoring](../guides/monitoring.md) have these alerts. `quorate monitoring export` writes them for your own Prometheus. Each alert names its [runbook](../guides/monitoring.md#runbook-links). The expressions shown are for a cluster with three control planes. Alerts whose names begin with Cilium exist only with that pod network, and FenceWatcherDown only with `fencing.expectWatcher`.',
     [
       table(['alert', 'severity', 'after', 'expression', 'how to test it'], rows),
       'critical: the cluster does not work, or the next failure will stop it. warning: the cluster needs attention soon.',

@@ -92,6 +92,8 @@ export const FIRED_BY: Readonly<Record<string, FiredBy>> = {
   RehearsalFailed: none('it needs a damaged backup'),
   RehearsalOverdue: none('it fires after 90 days'),
 
+  FenceWatcherDown: none('stop `quorate node fence --watch`'),
+
   TargetDown: drill('worker-kubelet-stop', 12),
   AlertsNotSent: none('the alert could not be delivered; Watchdog covers this case'),
   Watchdog: none('it always fires'),

@@ -94,6 +94,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   '`init --workers 0`': { local: 'clusters/no-workers' },
   '`node drain`': { local: 'life/life' },
   '`node fence`': { local: 'clusters/reboot', ssh: SSH, never: 'a real `powerOffCommand`' },
+  '`node fence --watch`': { local: 'clusters/fencing', never: 'a real BMC or hypervisor; hosts over SSH' },
   'refusals with the API down, or a blocked etcd port': { local: 'life/life' },
   'etcd maintenance': { local: 'change/etcd', adopted: 'adopt/operate' },
   'external etcd and load balancers': { local: 'clusters/external', adopted: 'adopt/restore-layouts' },

@@ -8,6 +8,7 @@ import { type Tolerance, toleranceOf } from './failover/tolerance.ts';
 import { type CheckedCondition, evaluate } from './health/condition.ts';
 import { HEALTH_CONDITIONS } from './health/health.ts';
 import { healthNotes } from './health/notes.ts';
+import type { FenceWatcher } from './kube/fence-watcher.ts';
 import { peerRows } from './mesh/notes.ts';
 import type { PeerStatus } from './mesh/peers.ts';
 import { clusterBackups, type FailedBackup, type SuccessfulBackup } from './observe/backup-attempts.ts';
@@ -68,6 +69,8 @@ export interface StatusReport {
   }[];
   /** The other clusters of a ClusterMesh. Absent without a mesh. */
   readonly peers?: readonly PeerStatus[];
+  /** Absent unless a fence watcher is expected, is running, or has died. */
+  readonly fenceWatcher?: FenceWatcher | { readonly state: 'absent' | 'unknown' };
   /** The first certificate to expire on each machine. */
   readonly certificates: readonly { readonly machine: string; readonly path: string; readonly daysLeft: number }[];
   readonly backups: BackupReport;
@@ -143,12 +146,18 @@ export function statusReport(spec: ClusterSpec, observed: Observation): StatusRe
     machines: machineRows(spec, observed),
     ...(guests.length === 0 ? {} : { joinedByHand: guests }),
     peers: peerRows(spec, observed),
+    fenceWatcher: fenceWatcherStatus(spec, observed),
     certificates: soonestCertificates(observed),
     backups: backupReport(spec, observed),
     failedRenewals: failedRenewals(observed),
     warnings: evaluate(HEALTH_CONDITIONS, spec, observed).filter(({ state }) => state === 'failed'),
     notes: healthNotes(spec, observed),
   };
+}
+
+function fenceWatcherStatus({ fencing }: ClusterSpec, { kube }: Observation): StatusReport['fenceWatcher'] {
+  const found = ifPresent(kube)?.fenceWatcher;
+  return found ?? (fencing?.expectWatcher && { state: isPresent(kube) ? 'absent' : 'unknown' });
 }
 
 function backupReport(spec: ClusterSpec, { machines, takenAtMs }: Observation): BackupReport {

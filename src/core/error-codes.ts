@@ -290,6 +290,11 @@ export const ERRORS = {
     meaning: 'pods could not be evicted from a node; each is listed with the reason',
     hint: 'change the replicas or the PodDisruptionBudget of their workload, then run the same command again',
   },
+  FENCE_DEVICE_FAILED: {
+    family: 'precondition',
+    meaning: 'a fence device is misconfigured, does not respond, or does not switch the power',
+    hint: 'check the address, user and password of the device in cluster.yaml',
+  },
   FENCE_REFUSED: {
     family: 'precondition',
     meaning: 'a node cannot be fenced because its machine may be running, or unfenced because it has not booted',

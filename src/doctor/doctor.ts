@@ -7,6 +7,7 @@ import { published, stateOf, worstOf } from '../core/check.ts';
 import type { Context } from '../core/context.ts';
 import { isOurs } from '../spec/owners.ts';
 import type { ClusterSpec } from '../spec/types.ts';
+import { checkFenceDevices } from './fence-devices.ts';
 import { relaxedIfBuilt } from './host/fips-backups.ts';
 import { HOST_CHECKS, type Host, type HostCheck, type HostResult, runHostCheck, thisHost } from './host/index.ts';
 import { isLocal } from './host/types.ts';
@@ -49,7 +50,8 @@ export async function doctor(ctx: Context, spec: ClusterSpec, options: DoctorOpt
     checks.push(result);
   }
   const { checks: ofMachines, uninspected, machines } = await checkMachines(ctx, spec, options);
-  const all = [...checks.map((result) => relaxedIfBuilt(result, { machines })), ...ofMachines];
+  const ofDevices = await checkFenceDevices(ctx, spec, machines);
+  const all = [...checks.map((result) => relaxedIfBuilt(result, { machines })), ...ofMachines, ...ofDevices];
   return {
     cluster: spec.name,
     ...(isOurs(spec, 'host') ? {} : { adopted: true }),

@@ -41,6 +41,8 @@ export interface MachineStatus {
   /** The machine's supervisor on this host, if it has one. */
   readonly pid?: number;
   readonly detail?: string;
+  /** It was killed, as by a power failure, and not shut down. */
+  readonly wasKilled?: true;
 }
 
 /** Creates, starts and stops machines. Absent for drivers of user-owned machines. All methods are idempotent. */

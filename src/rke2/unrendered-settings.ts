@@ -90,6 +90,11 @@ const ELSEWHERE: readonly (UnrenderedSetting & { readonly isSet: IsSet })[] = [
     isSet: ({ powerOffCommand }) => powerOffCommand !== undefined,
   },
   {
+    setting: 'fencing',
+    instead: "medik8s' Fence Agents Remediation",
+    isSet: ({ fencing }) => fencing !== undefined,
+  },
+  {
     setting: 'etcd.snapshots.s3',
     instead: 'the etcd-s3 keys of config.yaml',
     isSet: ({ etcd }) => etcd.snapshots.s3 !== undefined,

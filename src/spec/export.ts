@@ -50,6 +50,7 @@ export function clusterFileText(spec: ClusterSpec): string {
       tcpTimeouts: spec.tcpTimeouts,
       timeFactor: spec.timeFactor,
       rollingUpdate: spec.rollingUpdate,
+      fencing: spec.fencing?.expectWatcher && { expectWatcher: true },
       // Clusters created before the monitoring field existed store this text on their control planes without the field.
       monitoring:
         enabled || alertmanagerConfig || runbookBaseURL ? { enabled, alertmanagerConfig, runbookBaseURL } : undefined,

@@ -8,6 +8,7 @@ import { resolveSettings, stringifyArgs } from './component-settings.ts';
 import { DEFAULTS, defaultEndpointPort } from './defaults.ts';
 import { canonicalIPv6, localAddress6, parseCidr6 } from './dual-stack.ts';
 import { withEvictionRules } from './eviction.ts';
+import { powerSettings } from './fencing.ts';
 import { NODE_BALANCER } from './node-api.ts';
 import { resolvePreviousEndpoint, takenPortOf } from './previous-endpoints.ts';
 import type { ClusterFile, MachineFile } from './schema.ts';
@@ -67,7 +68,7 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
       tcpTimeouts: spec.tcpTimeouts,
       timeFactor: spec.timeFactor === 1 ? undefined : spec.timeFactor,
       rollingUpdate: spec.rollingUpdate,
-      powerOffCommand: spec.powerOffCommand,
+      ...powerSettings(spec),
       monitoring: spec.monitoring,
       ...applicationSettings(spec),
       ...resolveSettings(spec),

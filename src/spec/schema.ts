@@ -14,6 +14,7 @@ import { cilium } from './schema/cilium.ts';
 import { cloud } from './schema/cloud.ts';
 import { components } from './schema/components.ts';
 import { etcd } from './schema/etcd.ts';
+import { fencing } from './schema/fencing.ts';
 import { cidr, fieldDocs, label, patternString, text } from './schema/field.ts';
 import { machine } from './schema/machine.ts';
 import { maintenance } from './schema/maintenance.ts';
@@ -159,6 +160,7 @@ const spec = z.strictObject({
     3,
   ),
   ...maintenance,
+  fencing,
   monitoring: fieldDocs(monitoring.prefault({}), 'Metrics and alerts of the cluster.', { enabled: true }),
   ...applications,
   ...components,

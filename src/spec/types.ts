@@ -5,6 +5,7 @@ import { memoizeByObject } from '../core/per-object.ts';
 import type { ApplicationSettings } from './applications.ts';
 import type { AddonEntry } from './charts.ts';
 import type { ComponentSettings, ConfigFields, ExtraArgs } from './component-settings.ts';
+import type { FencingSpec } from './fencing.ts';
 import type { PinnedVersions } from './pinned-versions.ts';
 import type { RollingUpdate } from './rolling-update.ts';
 
@@ -272,6 +273,7 @@ export interface ClusterSpec extends ComponentSettings, ApplicationSettings {
   readonly rollingUpdate?: RollingUpdate;
   /** argv for the operator's host. It may name credentials, so it is not exported. */
   readonly powerOffCommand?: readonly string[];
+  readonly fencing?: FencingSpec;
   readonly monitoring: MonitoringSpec;
   readonly security?: SecuritySpec;
   /** Programs use Go's validated cryptographic module. */

@@ -73,6 +73,7 @@ describe('alert rules', () => {
             networking: ciliumNetworking(),
             loadBalancer: { type: 'haproxy', nodeLocal: true },
             pki: { frontProxyCA: { certFile: 'ca.crt', keyFile: 'ca.key' } },
+            fencing: { expectWatcher: true },
           },
         }),
       ),

@@ -1,10 +1,12 @@
 // Records a cluster that has a cluster.yaml, with what its machines say.
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
+import { type FenceWatcher, readFenceWatcher } from '../../cluster/kube/fence-watcher.ts';
 import { clusterBackups } from '../../cluster/observe/backup-attempts.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
+import { ifPresent } from '../../core/reading.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { BACKUP_TIMER } from '../../node/backup-units.ts';
 import { tryParseCertificate } from '../../pki/inspect.ts';
@@ -25,12 +27,18 @@ export async function recordOwnCluster(
   const kube = options.kube ?? (await connectKube(ctx, fleet));
   const recording = await recordCluster(ctx, async () => kube, options);
   const { name, endpoint } = fleet.spec;
-  const evidence = { ...recording.evidence, ...evidenceOf(fleet.spec, observed) };
+  // A watcher that cannot be seen is not counted on.
+  const watcher = await readFenceWatcher(kube).catch(() => undefined);
+  const evidence = { ...recording.evidence, ...evidenceOf(fleet.spec, observed, watcher) };
   // The client may have fallen back to one control plane.
   return { ...recording, name, apiHost: endpoint.host, evidence };
 }
 
-export function evidenceOf(spec: ClusterSpec, observed: Observation): Evidence {
+export function evidenceOf(
+  spec: ClusterSpec,
+  observed: Observation,
+  watcher: FenceWatcher | undefined = ifPresent(observed.kube)?.fenceWatcher,
+): Evidence {
   const etcdMembers = clusterView(spec, observed).members.map(({ name, machine, isLearner, isUp }) => ({
     name,
     node: machine?.name,
@@ -52,6 +60,9 @@ export function evidenceOf(spec: ClusterSpec, observed: Observation): Evidence {
     ...(etcdMembers.length > 0 && { etcdMembers }),
     ...(certificates.length > 0 && { certificates }),
     ...(planes.length > 0 && { backup }),
+    ...(watcher?.state === 'alive' && {
+      fenceWatcher: { afterSeconds: watcher.afterSeconds, nodes: [...watcher.nodes] },
+    }),
   };
 }
 

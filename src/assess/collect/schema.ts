@@ -266,6 +266,8 @@ export const EVIDENCE = z.object({
   resolved: z.record(text, texts).optional(),
   /** `unverified`: a timer or cron job was found, and not its results. */
   backup: fields({ scheduled: flag }, { newest: time, unverified: flag }).optional(),
+  /** Only while one is alive. `nodes`: those that it can switch off. */
+  fenceWatcher: fields({ afterSeconds: number, nodes: texts }, {}).optional(),
 });
 /** `recordedAt` is the model's clock, `name` the context or the name in cluster.yaml, `apiHost` the kubeconfig's. */
 export const HEADER = fields(

@@ -14,6 +14,7 @@ import {
 } from './cluster.ts';
 import type { Disruption } from './disruption.ts';
 import { type Forecast, lateness, type Remedy, staysDown, unknown } from './effects.ts';
+import { fenceDelay } from './fencing.ts';
 import { add, append, cached } from './maps.ts';
 import { type FailedFilter, type Placement, type Placements, place, type Uncertainty } from './placement.ts';
 import { type Pool, poolOf } from './pools.ts';
@@ -235,7 +236,7 @@ export class Forecasts {
       if (!isReachable) return unschedulable(group, 'volume', this.disruption);
     }
     if (this.noReplacement?.outcome === 'stays-down') return this.noReplacement;
-    if (workload.controller === 'stateful')
+    if (workload.controller === 'stateful' && !fenceDelay(this.disruption, group))
       return staysDown('statefulset', `a StatefulSet does not replace a pod on a lost node ${OUT_OF_SERVICE}`);
     if (pods.some((pod) => evicted.has(pod))) return undefined;
     if (tolerationSeconds(group) === Infinity)
@@ -279,7 +280,7 @@ export class Forecasts {
   private whyNotRunning(group: Group, placement: Placement): Forecast | undefined {
     if (placement.placed === 'none') return unschedulable(group, placement.filter, this.disruption);
     // The old pod stays Terminating, so the attach/detach controller's six-minute timeout never starts.
-    if (this.disruption.kind === 'loss' && volumesOf(group).exclusive)
+    if (this.disruption.kind === 'loss' && volumesOf(group).exclusive && !fenceDelay(this.disruption, group))
       return staysDown('volume-attached', `its volume stays attached to the lost node ${OUT_OF_SERVICE}`);
     return placement.placed === 'maybe'
       ? UNCERTAIN[placement.uncertainty]
@@ -296,6 +297,8 @@ export class Forecasts {
       return plus(startOf(group), ...waiting, ...(exclusive ? [REATTACH] : []), ...preempting);
     }
     this.detected ??= detection(cluster, nodes);
+    const fence = fenceDelay(this.disruption, group);
+    if (fence) return plus(this.detected, fence, startOf(group), ...preempting);
     const delays = (this.stopped.get(group) ?? []).map(({ node }) => (node && this.conditions.delays?.get(node)) ?? 0);
     const queued = { min: 0, max: delays.reduce((a, b) => Math.min(a, b)) };
     return plus(this.detected, queued, exactly(tolerationSeconds(group)), startOf(group), ...preempting);

@@ -6,6 +6,7 @@ import { type Cluster, type Group, keyOf, memo, type Subject, staysOnNode } from
 import { cutOff } from './cut-off.ts';
 import { type Effect, type Forecast, isOutage, PODS, severity, unknown, type Verdict } from './effects.ts';
 import type { RouteName } from './entries.ts';
+import { FENCED, fenceDelay } from './fencing.ts';
 import type { Forecasts } from './forecasts.ts';
 import { append, cached } from './maps.ts';
 import { setVerdict } from './members.ts';
@@ -87,6 +88,7 @@ function stopped(subject: Subject, group: Group, forecast: Forecast, forecasts: 
 
 function remarkOn(group: Group, serving: number, { placements, disruption }: Forecasts): string | false {
   if (serving > 1 && placements.byGroup.get(group)?.placed === 'some') return PARTIAL.why;
+  if (fenceDelay(disruption, group)) return FENCED;
   const [own, usual] = [tolerationSeconds(group), timingsOf(group.cluster).tolerationSeconds];
   return disruption.kind === 'loss' && own > usual && `its toleration is ${own} s, not the cluster's ${usual} s`;
 }

@@ -85,6 +85,21 @@ async function store(kube: KubeClient, run: SharedRun): Promise<void> {
   await (old ? kube.replace(what, 'ConfigMap', PLACE, body) : kube.create(what, 'ConfigMap', body));
 }
 
+function storeOrRetry(kube: KubeClient, run: SharedRun): Promise<void> {
+  return store(kube, run).catch((error: unknown) =>
+    httpStatus(error) === 409 ? store(kube, run) : Promise.reject(error),
+  );
+}
+
+function startedNow(): Pick<SharedRun, 'startedAt' | 'who' | 'quorate'> {
+  return { startedAt: new Date().toISOString(), who: operatorName(), quorate: manifest.version };
+}
+
+/** One line of a command that keeps running. Throws API_UNREACHABLE, KUBE_FAILED. */
+export function recordMoment(kube: KubeClient, line: Pick<SharedRun, 'verb' | 'outcome' | 'what'>): Promise<void> {
+  return storeOrRetry(kube, { ...startedNow(), ...line });
+}
+
 /** Records the run before and after `work`. A cluster without an API stays repairable, so no failure stops it. */
 export async function withHistory<T>(
   ctx: Context,
@@ -92,14 +107,13 @@ export async function withHistory<T>(
   { verb, what, hasApi }: { readonly verb: string; readonly what?: string; readonly hasApi: boolean },
   work: () => Promise<T>,
 ): Promise<T> {
-  const run = { startedAt: new Date().toISOString(), who: operatorName(), verb, quorate: manifest.version, what };
+  const run = { ...startedNow(), verb, what };
   const record = async (outcome: string) => {
     // Also after Ctrl-C.
     const own = { ...ctx, signal: timeoutSignal(WRITE_TIMEOUT_MS) };
     try {
       const kube = await connectKube(own, fleet);
-      const write = () => store(kube, { ...run, outcome });
-      await write().catch((error: unknown) => (httpStatus(error) === 409 ? write() : Promise.reject(error)));
+      await storeOrRetry(kube, { ...run, outcome });
     } catch (error) {
       if (hasApi) ctx.emit('note', { text: `the run is not in the cluster's history: ${firstLine(messageOf(error))}` });
     }

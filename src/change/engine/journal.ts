@@ -27,9 +27,18 @@ export function createJournal(redactor: Redactor, dir: string = runsDir()): Jour
   let path: string | undefined;
   // A full disk must not end the run that may fix it.
   let isBroken = false;
+  let openRuns = 0;
+  let ended: Promise<unknown> = Promise.resolve();
+  const end = () => {
+    const last = stream;
+    stream = undefined;
+    if (last && !isBroken) ended = Promise.all([ended, new Promise((resolve) => last.end(resolve))]);
+  };
   return {
     onEvent: (event) => {
       if (event.code === 'run.started') {
+        openRuns += 1;
+        end();
         try {
           path = newFile(dir, event.t, event.data.verb, event.data.cluster);
           stream = createWriteStream(path, { flags: 'a', mode: 0o600 });
@@ -42,12 +51,13 @@ export function createJournal(redactor: Redactor, dir: string = runsDir()): Jour
         }
       }
       if (stream && !isBroken) stream.write(`${redactor.redact(JSON.stringify(event))}\n`);
+      // The fence watcher lives on for months between its runs.
+      if (event.code === 'run.finished' && --openRuns === 0) end();
     },
-    close: () =>
-      new Promise((resolve) => {
-        if (stream && !isBroken) stream.end(() => resolve());
-        else resolve();
-      }),
+    close: async () => {
+      end();
+      await ended;
+    },
     location: () => (isBroken ? undefined : path),
   };
 }

@@ -14,6 +14,8 @@ import lock from '../../node/scripts/operator-lock.sh';
 import { operatorName } from './history.ts';
 
 const LOCK_SCRIPT = renderScript(lock);
+const READ_HOLDER = renderScript(`beat=$(stat -c %Y "$OPERATOR_LOCK_PATH" 2>/dev/null) || exit 0
+[ $(($(date +%s) - beat)) -ge "$LOCK_STALE_SECONDS" ] || tail -n 1 "$OPERATOR_LOCK_PATH" || true`);
 /** exit code of the script: another operator has the lock. */
 const TAKEN = 75;
 const BEAT_MS = 10_000;
@@ -40,11 +42,7 @@ export async function withOperatorLock<T>(
   verb: string,
   work: (ctx: Context) => Promise<T>,
 ): Promise<T> {
-  // Includes etcd machines, because their certificate renewal waits for this lock.
-  const names = fleet.machines
-    .filter(({ role }) => role === 'control-plane' || role === 'etcd')
-    .map(({ name }) => name)
-    .filter((name) => observed.machines[name]?.facts);
+  const names = reachedHolders(fleet, observed);
   warnOfFew(ctx, fleet, observed, names);
   const holder: Holder = { id: randomUUID(), who: operatorName(), verb, process: await processIdentity(process.pid) };
   const taken: string[] = [];
@@ -65,6 +63,26 @@ export async function withOperatorLock<T>(
     if (verb === REBOOT_VERB) await beating;
     await Promise.all(taken.map((name) => drop(ctx, fleet, name, holder)));
   }
+}
+
+/** Includes etcd machines, because their certificate renewal waits for this lock. */
+export function lockedMachines({ machines }: Fleet): Fleet['machines'] {
+  return machines.filter(({ role }) => role === 'control-plane' || role === 'etcd');
+}
+
+function reachedHolders(fleet: Fleet, observed: Observation): readonly string[] {
+  return lockedMachines(fleet).flatMap(({ name }) => (observed.machines[name]?.facts ? name : []));
+}
+
+/** Says who has the lock, without taking it. Throws MACHINE_UNREACHABLE. */
+export async function otherOperator(ctx: Context, fleet: Fleet, observed: Observation): Promise<string | undefined> {
+  const argv = ['sh', '-c', READ_HOLDER, 'lock-holder'];
+  const read = (name: string) => fleet.machine(name).exec(ctx, argv, { timeoutMs: BEAT_MS });
+  for (const { stdout } of await Promise.all(reachedHolders(fleet, observed).map(read))) {
+    const holder = parseHolder(stdout);
+    if (holder !== undefined && !(await isDead(holder))) return describe(holder);
+  }
+  return undefined;
 }
 
 /** Only warns: a cluster that is down must stay repairable, even without a lock on most control planes. */

@@ -13,22 +13,25 @@ import { QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { type PowerSwitch, powerSwitchOf } from '../fencing/power.ts';
 import { planWarning } from '../plan-warnings.ts';
 import { isEvictedByTaints } from '../steps/settle-node.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { readBoot } from './boot.ts';
-import { leaseSign, loginSign, portSign, powerOff, readHeartbeat, watchLease } from './signs-of-life.ts';
+import { leaseSign, machineSigns, readHeartbeat, watchLease } from './signs-of-life.ts';
 
 const PARALLEL = 8;
 /** For a machine that is booting. */
 const RETURN_DEADLINE_MS = 300_000;
 
-/** Who says that the machine is off: the driver of local machines, spec.powerOffCommand, or the operator. */
-export type FenceEvidence = 'driver' | 'command' | 'operator';
+/** Who says that the machine is off: its power switch, or the operator. */
+export type FenceEvidence = PowerSwitch['evidence'] | 'operator';
 
 export interface FenceOptions {
   /** The operator has seen that the machine is off, so the power command is not needed. */
   readonly isKnownOff?: boolean;
+  /** A local machine that runs without a sign of life is killed. Default: it is refused. */
+  readonly mayKill?: boolean;
   /** Called before any change. For `operator`, it must get the evidence. Throws to decline. */
   readonly confirm: (evidence: FenceEvidence, pods: readonly string[], warnings: readonly string[]) => Promise<void>;
 }
@@ -40,12 +43,12 @@ export interface FenceReport {
   readonly deleted: readonly string[];
 }
 
-/** Idempotent. Throws FENCE_REFUSED, KUBE_FAILED, API_UNREACHABLE, and what `confirm` throws. */
+/** Idempotent. Throws FENCE_REFUSED, FENCE_DEVICE_FAILED, KUBE_FAILED, API_UNREACHABLE, and what `confirm` throws. */
 export async function fenceNode(
   ctx: Context,
   { fleet, kube: connect }: Pick<Toolbox, 'fleet' | 'kube'>,
   name: string,
-  { isKnownOff, confirm }: FenceOptions,
+  { isKnownOff, mayKill, confirm }: FenceOptions,
 ): Promise<FenceReport> {
   const kube = await connect(ctx);
   const [node, heartbeat, pods] = await Promise.all([
@@ -53,19 +56,20 @@ export async function fenceNode(
     readHeartbeat(kube, name),
     strandedPods(kube, name),
   ]);
-  const isLocal = await isOffByDriver(ctx, fleet, name);
-  const hasCommand = fleet.spec.powerOffCommand !== undefined && !isKnownOff;
-  const evidence = isLocal ? 'driver' : hasCommand ? 'command' : 'operator';
+  const found = isKnownOff ? undefined : powerSwitchOf(fleet, node);
+  const power = found?.evidence === 'driver' && !mayKill ? undefined : found;
+  const isLocal = power === undefined && (await isOffByDriver(ctx, fleet, name));
+  const evidence = power?.evidence ?? (isLocal ? 'driver' : 'operator');
   if (!isLocal) {
     ctx.emit('note', { text: `checking that ${name} does not answer` });
-    const signs = [loginSign(ctx, fleet, name), portSign(ctx, fleet, node), watchLease(ctx, kube, node, heartbeat)];
-    refuseAlive(name, await Promise.all(signs));
+    const signs = [machineSigns(ctx, fleet, node, power !== undefined), watchLease(ctx, kube, node, heartbeat)];
+    refuseAlive(name, (await Promise.all(signs)).flat());
   }
   await confirm(evidence, pods.map(podName), await warningsOf(kube, pods));
   // The machine may have started while the operator was reading.
   if (isLocal) await isOffByDriver(ctx, fleet, name);
   else refuseAlive(name, [await leaseSign(kube, name, heartbeat)]);
-  if (evidence === 'command') await powerOff(ctx, fleet.spec, node);
+  await power?.off(ctx);
   await taintOutOfService(kube, await readNode(kube, name));
   // Kubernetes would delete them too, but only once the node is NotReady, and then every 20 s (podgc).
   const stranded = await strandedPods(kube, name);

@@ -1,21 +1,21 @@
 // Signs that a machine still runs. Their absence proves nothing: a network partition looks the same.
-import { dirname, resolve } from 'node:path';
 import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
+import { isUnreachable } from '../../cluster/kube/fence.ts';
 import type { ObservedNode } from '../../cluster/kube/types.ts';
-import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
-import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
+import { hasCode, messageOf } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import { firstLine } from '../../core/text.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { sleep, throwIfAborted } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import type { Machine } from '../../machines/machine.ts';
 import { KUBELET_PORT } from '../../spec/ports.ts';
-import type { ClusterSpec } from '../../spec/types.ts';
 
 const CONNECT_SECONDS = 3;
-/** Cloud instances take minutes to stop. */
-const POWER_DEADLINE_MS = 600_000;
+const ASK_DEADLINE_MS = 10_000;
+/** The kubelet replies to plain HTTP with an error. */
+const KNOCK = String.raw`exec 3<> "/dev/tcp/$1/$2" || exit; echo connected; printf 'GET / HTTP/1.0\r\n\r\n' >&3; read -r <&3; exit 0`;
 
 /** The kubelet's Lease. */
 export interface Heartbeat {
@@ -48,24 +48,58 @@ export async function leaseSign(kube: KubeClient, name: string, before?: Heartbe
 export async function watchLease(
   ctx: Context,
   kube: KubeClient,
-  { name, taints }: ObservedNode,
+  node: ObservedNode,
   before?: Heartbeat,
 ): Promise<string | undefined> {
-  if (taints.some(({ key }) => key === 'node.kubernetes.io/unreachable')) return undefined;
+  if (isUnreachable(node)) return undefined;
   const endMs = Date.now() + scaled((before?.intervalMs ?? 0) * 1.1);
   while (Date.now() < endMs) {
     await sleep(500, ctx);
-    const sign = await leaseSign(kube, name, before);
+    const sign = await leaseSign(kube, node.name, before);
     if (sign !== undefined) return sign;
   }
   return undefined;
 }
 
+/**
+ * What the machine answers, and to whom. The kernel of a hung machine still accepts connections: that counts unless
+ * `canSwitch`, because then the power is cut before anything relies on the silence.
+ */
+export async function machineSigns(
+  ctx: Context,
+  fleet: Fleet,
+  node: ObservedNode,
+  canSwitch: boolean,
+): Promise<readonly string[]> {
+  const planes = fleet.controlPlanes.filter(({ name }) => name !== node.name && node.address !== '');
+  const knocking = Promise.all(planes.map((plane) => knock(ctx, plane, node.address)));
+  // Local machines are entered without their network, and also while they are frozen.
+  const login = fleet.provider
+    ? knocking.then((all) => (all.includes('accepts') ? logindSign(ctx, fleet, node.name) : undefined))
+    : loginSign(ctx, fleet, node.name, ['true']);
+  const [replies, ofLogin] = await Promise.all([knocking, login]);
+  const plane = planes[replies.findIndex((reply) => reply === 'responds' || (reply === 'accepts' && !canSwitch))];
+  return [ofLogin, plane && `${node.address} answers connections from ${plane.name}`].filter(
+    (sign) => sign !== undefined,
+  );
+}
+
+/** A login over SSH would wait for logind too. */
+function logindSign(ctx: Context, fleet: Fleet, name: string): Promise<string | undefined> {
+  return loginSign(ctx, fleet, name, ['loginctl', 'list-sessions'], CONNECT_SECONDS * 1000);
+}
+
 /** A refused login is an answer too. */
-export async function loginSign(ctx: Context, fleet: Fleet, name: string): Promise<string | undefined> {
+async function loginSign(
+  ctx: Context,
+  fleet: Fleet,
+  name: string,
+  argv: readonly string[],
+  timeoutMs: number = ASK_DEADLINE_MS,
+): Promise<string | undefined> {
   if (findByName(fleet.machines, name) === undefined) return undefined;
   try {
-    await fleet.machine(name).exec(ctx, ['true'], { timeoutMs: 10_000, allowFailure: true });
+    await fleet.machine(name).exec(ctx, argv, { timeoutMs, allowFailure: true });
     return 'it runs commands';
   } catch (error) {
     throwIfAborted(ctx);
@@ -75,46 +109,17 @@ export async function loginSign(ctx: Context, fleet: Fleet, name: string): Promi
   }
 }
 
-/** From a control plane, which no firewall keeps from the kubelet. Only a running kernel refuses a connection. */
-export async function portSign(
-  ctx: Context,
-  fleet: Fleet,
-  { name, address }: ObservedNode,
-): Promise<string | undefined> {
-  const connect = ['bash', '-c', 'exec 3<> "/dev/tcp/$1/$2"', 'connect', address, String(KUBELET_PORT)];
-  for (const plane of fleet.controlPlanes.filter((other) => other.name !== name && address !== '')) {
-    try {
-      const argv = ['timeout', String(scaled(CONNECT_SECONDS)), ...connect];
-      const { exitCode, stderr } = await plane.exec(ctx, argv, { allowFailure: true });
-      const answers = exitCode === 0 || stderr.includes('Connection refused');
-      return answers ? `${address} answers connections from ${plane.name}` : undefined;
-    } catch (error) {
-      throwIfAborted(ctx);
-      if (!hasCode(error, 'MACHINE_UNREACHABLE')) throw error;
-    }
-  }
-  return undefined;
-}
-
-/** Runs spec.powerOffCommand in the directory of cluster.yaml. Throws FENCE_REFUSED unless it exits with 0. */
-export async function powerOff(ctx: Context, spec: ClusterSpec, node: ObservedNode): Promise<void> {
-  const { powerOffCommand = [], file = 'cluster.yaml' } = spec;
-  const machine = findByName(spec.machines, node.name);
-  const env = {
-    QUORATE_CLUSTER: spec.name,
-    QUORATE_MACHINE: node.name,
-    QUORATE_ADDRESS: machine?.address ?? node.address,
-    QUORATE_PROVIDER_ID: machine?.providerID ?? node.providerID ?? '',
-  };
-  const options = { env, cwd: dirname(resolve(file)), stdin: '', timeoutMs: POWER_DEADLINE_MS };
+/** From a control plane, which no firewall keeps from the kubelet. A refusal shows a machine without a kubelet. */
+async function knock(ctx: Context, plane: Machine, address: string): Promise<'responds' | 'accepts' | undefined> {
+  const argv = ['timeout', String(scaled(CONNECT_SECONDS)), 'bash', '-c', KNOCK, 'connect', address, `${KUBELET_PORT}`];
   try {
-    // The arguments may have a password, so events and errors name only the program.
-    await runCommand(ctx, powerOffCommand, options, { machine: null, argv: powerOffCommand.slice(0, 1) });
-  } catch (cause) {
+    const options = { allowFailure: true, timeoutMs: ASK_DEADLINE_MS };
+    const { exitCode, stdout, stderr } = await plane.exec(ctx, argv, options);
+    if (exitCode === 0 || stderr.includes('Connection refused')) return 'responds';
+    return stdout.includes('connected') ? 'accepts' : undefined;
+  } catch (error) {
     throwIfAborted(ctx);
-    throw new QuorateError('FENCE_REFUSED', `${node.name} is not fenced: powerOffCommand failed: ${messageOf(cause)}`, {
-      hint: `switch the machine off by other means, then: quorate node fence ${node.name} --confirm ${node.name}`,
-      cause,
-    });
+    if (hasCode(error, 'MACHINE_UNREACHABLE', 'COMMAND_TIMED_OUT')) return undefined;
+    throw error;
   }
 }

@@ -10,7 +10,7 @@ import type { CommandDefinition, Result, Session } from '../command.ts';
 export const command: CommandDefinition = {
   kind: 'Doctor',
   description:
-    'Checks this host first: permissions, programs, memory, disk space and speed, kernel, subnets, virtual IP, clock, and where artifacts can come from. Then all machines of the cluster: addresses, resources, disks, kernels, clocks, ports, firewalls, DNS servers, and whether they reach each other. Last, whatever else `quorate plan` would refuse. Changes nothing, except for scratch files that measure disks. The exit code is 3 if `quorate up` would fail, and 12 if a machine is reachable but could not be inspected.',
+    'Checks this host first: permissions, programs, memory, disk space and speed, kernel, subnets, virtual IP, clock, and where artifacts can come from. Then all machines of the cluster: addresses, resources, disks, kernels, clocks, ports, firewalls, DNS servers, and whether they reach each other. Last, whatever else `quorate plan` would refuse, and the status of each fence device. Changes nothing, except for scratch files that measure disks. The exit code is 3 if `quorate up` would fail, and 12 if a machine is reachable but could not be inspected.',
   examples: [
     ['quorate doctor', 'for ./cluster.yaml, or the demo'],
     ['quorate doctor -f prod.yaml -o json', 'for a script'],

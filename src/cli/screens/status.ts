@@ -58,6 +58,7 @@ export function renderStatus(report: ShownStatus, theme: Theme): string {
     table('Machines', machineColumns(theme), report.machines, 'none', theme),
     section('By hand', guestLines(report, theme), theme),
     section('Peers', peerLines(report, theme), theme),
+    section('Fencing', fencingLines(report, theme), theme),
     section('Certificates', certificateLines(report, theme), theme),
     section('Backups', backupLines(report, theme), theme),
     warnings(report, theme),
@@ -194,6 +195,17 @@ function peerLines({ peers = [] }: StatusReport, { style }: Theme): string[] {
       ? `${name}: connected, ${count(nodes, 'node')}, ${count(globalServices, 'global Service')}`
       : style.yellow(`${name}: ${state}`),
   );
+}
+
+function fencingLines({ fenceWatcher: watcher }: StatusReport, { style }: Theme): string[] {
+  if (watcher === undefined) return [];
+  if (watcher.state === 'unknown') return [`${style.yellow('unknown')}: the API is unreachable`];
+  if (watcher.state === 'alive') {
+    const what = `${count(watcher.nodes.length, 'node')}, fenced after ${watcher.afterSeconds} s`;
+    return [`${style.green('a watcher is alive')} as ${watcher.holder}: ${what}`];
+  }
+  const last = watcher.state === 'dead' ? `: ${watcher.holder} was last seen ${age(watcher.renewedAgoMs)} ago` : '';
+  return [`${style.yellow('no watcher is alive')}${last}; run: quorate node fence --watch`];
 }
 
 function certificateLines({ certificates, failedRenewals }: StatusReport, { style }: Theme): string[] {

@@ -16,6 +16,11 @@ export function isFenced({ taints }: ObservedNode): boolean {
   return taints.some(({ key }) => key === OUT_OF_SERVICE.key);
 }
 
+/** Kubernetes has missed the node's heartbeats. A kubelet that reports NotReady is reachable. */
+export function isUnreachable({ taints }: ObservedNode): boolean {
+  return taints.some(({ key }) => key === 'node.kubernetes.io/unreachable');
+}
+
 /** Undefined unless quorate has fenced the node. */
 export function fencedBootOf(node: ObservedNode): string | undefined {
   return isFenced(node) ? node.labels[FENCED_BOOT_LABEL] : undefined;

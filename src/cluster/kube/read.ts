@@ -9,7 +9,9 @@ import { readApiUsers } from './api-users.ts';
 import type { KubeClient } from './client.ts';
 import { CORDONED_BY_ANNOTATION } from './cordon.ts';
 import { componentOfLease, machineOfHolder } from './elections.ts';
+import { fenceWatcherIn } from './fence-watcher.ts';
 import { misplacedServices } from './fixed-addresses.ts';
+import type { ObjectOf } from './kinds.ts';
 import { isReady, MIRROR_ANNOTATION, unreadySinceMs } from './pods.ts';
 import { AWAITED_MAP, SPREAD_MAP } from './progress-map.ts';
 import type { KubeState, ObservedKube, ObservedNode, ObservedStaticPod } from './types.ts';
@@ -53,15 +55,17 @@ export async function readKubeState(kube: KubeClient, spec?: ClusterSpec): Promi
   const [version, nodes, leases, workloads, dnsNodes, planePods] = await Promise.all([
     kube.request<{ readonly gitVersion: string }>('read the version', '/version'),
     readNodes(kube),
-    readLeases(kube),
+    listLeases(kube),
     readWorkloads(kube, spec),
     readDnsNodes(kube),
     readSystemPods(kube, CONTROL_PLANE_LABEL),
   ]);
+  const fenceWatcher = fenceWatcherIn(leases);
   return {
     version: version.gitVersion,
     nodes,
-    leases,
+    leases: leadersOf(leases),
+    ...(fenceWatcher && { fenceWatcher }),
     workloads,
     dnsNodes,
     staticPods: staticPodsOf(planePods),
@@ -102,9 +106,16 @@ export async function readNodes(kube: KubeClient, selector: Selector = {}): Prom
 
 /** The leader of each component, by component name. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function readLeases(kube: KubeClient): Promise<KubeState['leases']> {
-  const leases = await kube.list('Lease', { namespace: 'kube-system' });
+  return leadersOf(await listLeases(kube));
+}
+
+async function listLeases(kube: KubeClient): Promise<ObjectOf<'Lease'>[]> {
+  return (await kube.list('Lease', { namespace: 'kube-system' })).items;
+}
+
+function leadersOf(leases: readonly ObjectOf<'Lease'>[]): KubeState['leases'] {
   return Object.fromEntries(
-    leases.items.flatMap(({ metadata, spec }) => {
+    leases.flatMap(({ metadata, spec }) => {
       const program = componentOfLease(metadata?.name);
       if (program === undefined) return [];
       const renewedMs = new Date(spec?.renewTime ?? 0).getTime();

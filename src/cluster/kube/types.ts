@@ -1,6 +1,7 @@
 import type { ClusterRecord } from '../../node/cluster-record.ts';
 import type { MeshCertificates } from '../../pki/mesh.ts';
 import type { ApiUser } from './api-users.ts';
+import type { FenceWatcher } from './fence-watcher.ts';
 
 /** A Node object in short. `roles`: from its node-role labels. `version`: of its kubelet. */
 export interface ObservedNode {
@@ -56,6 +57,8 @@ export interface KubeState {
   readonly leases: Readonly<
     Record<string, { readonly holder: string; readonly renewedMs: number; readonly transitions: number }>
   >;
+  /** The last heartbeat of `quorate node fence --watch`. */
+  readonly fenceWatcher?: FenceWatcher;
   readonly workloads: readonly {
     readonly kind: 'Deployment' | 'DaemonSet';
     readonly namespace: string;

@@ -21,7 +21,7 @@ import { machineLayout } from './layout.ts';
 import { initPid, joinCgroupArgv, localMachine, nsenterArgv } from './local-machine.ts';
 import { isNetworkReady } from './network.ts';
 import type { NodeImage } from './node-image.ts';
-import { bootMachine, forcePowerOff, shutDown } from './power.ts';
+import { bootMachine, forcePowerOff, kill, shutDown } from './power.ts';
 import {
   type LocalClusterRecord,
   listMachineDirs,
@@ -74,7 +74,7 @@ function createProvider(options: LocalOptions): MachineProvider {
       await bootMachine(ctx, spec, machine, await layersOf(ctx, record, nodeImage), bridge);
     },
     stop: (ctx, spec, machine, timeoutMs = STOP_DEADLINE_MS) => shutDown(ctx, spec.name, machine.name, timeoutMs),
-    kill: (ctx, spec, machine) => forcePowerOff(ctx, spec.name, machine.name),
+    kill: (ctx, spec, machine) => kill(ctx, spec.name, machine.name),
     destroy: (ctx, spec, machine) => destroy(ctx, spec.name, machine.name),
     status: (_ctx, spec) => {
       const local = spec.machines.filter(({ driver }) => driver === 'local');
@@ -118,12 +118,12 @@ async function requireRecord(spec: ClusterSpec, machine: MachineSpec): Promise<M
 }
 
 async function statusOf(cluster: string, { name, address }: MachineSpec): Promise<MachineStatus> {
-  const { supervisor: file } = machineLayout(cluster, name);
+  const { supervisor: file, killed } = machineLayout(cluster, name);
   const supervisor = await liveSupervisor(file);
   if (supervisor !== undefined) return { name, address, state: 'running', pid: supervisor.pid };
   if ((await readMachineRecord(cluster, name)) === undefined) return { name, address, state: 'absent' };
   const detail = await orphans(cluster, name, file);
-  return { name, address, state: 'stopped', detail };
+  return { name, address, state: 'stopped', detail, ...((await exists(killed)) && { wasKilled: true }) };
 }
 
 /** If only systemd-nspawn was killed, the processes of its machine run on until it is started or killed. */

@@ -24,6 +24,8 @@ export interface MachineLayout {
   readonly record: string;
   /** `pid starttime boot-id` of systemd-nspawn. */
   readonly supervisor: string;
+  /** Exists from a kill of the running machine until its next start or stop. */
+  readonly killed: string;
   readonly console: string;
 }
 
@@ -38,6 +40,7 @@ export function machineLayout(cluster: string, machine: string): MachineLayout {
     binds: { containerd: at('containerd'), kubelet: at('kubelet'), etcd: at('etcd') },
     record: at('machine.json'),
     supervisor: at('supervisor'),
+    killed: at('killed'),
     console: at('console.log'),
   };
 }

@@ -1,5 +1,5 @@
 // Starts, stops and kills a local machine, and removes what a crash left of it.
-import { rm } from 'node:fs/promises';
+import { rm, writeFile } from 'node:fs/promises';
 import { type ExecResult, runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
@@ -54,6 +54,7 @@ export async function bootMachine(
     ctx.emit('machine.changed', { machine: machine.name, state: 'starting' });
     await clearRemains(ctx, spec.name, machine.name);
     await launch(ctx, spec, machine, lowerDirs, bridge);
+    await rm(layout.killed, { force: true });
   }
   await waitUntilBooted(ctx, machine.name, layout);
   const detail = `booted in ${formatDuration(Date.now() - start)}`;
@@ -144,7 +145,9 @@ async function bootError(
  */
 export async function shutDown(ctx: Context, cluster: string, machine: string, timeoutMs: number): Promise<void> {
   throwIfAborted(ctx);
-  const leader = await runningLeader(machineLayout(cluster, machine));
+  const layout = machineLayout(cluster, machine);
+  await rm(layout.killed, { force: true });
+  const leader = await runningLeader(layout);
   if (leader === undefined) return forcePowerOff(ctx, cluster, machine);
   ctx.emit('machine.changed', { machine, state: 'stopping' });
   // Ctrl-C does not interrupt this: the next start asks the machine whether it is shutting down.
@@ -184,6 +187,14 @@ async function untilOff(ctx: Context, cluster: string, machine: string, timeoutM
     ctx.emit('warning', {
       text: `machine ${machine} did not shut down within ${formatDuration(scaled(timeoutMs))} and was killed`,
     });
+  await forcePowerOff(ctx, cluster, machine);
+}
+
+/** A power failure. It leaves a mark, because the fence watcher restarts no machine that was shut down. */
+export async function kill(ctx: Context, cluster: string, machine: string): Promise<void> {
+  const { supervisor, killed } = machineLayout(cluster, machine);
+  // A full disk must not keep a machine alive.
+  if ((await liveSupervisor(supervisor)) !== undefined) await writeFile(killed, '').catch(() => {});
   await forcePowerOff(ctx, cluster, machine);
 }
 

@@ -44,6 +44,8 @@ export const MACHINE_METRICS = {
   rebootRequired: 'quorate_reboot_required',
   /** Label `condition`: Ready, or a pressure. 1 while it is true. Ready is 0 if the node cannot read its Node. */
   nodeCondition: 'quorate_node_condition',
+  /** On control planes: the last heartbeat of a fence watcher. */
+  fenceWatcherSeen: 'quorate_fence_watcher_last_seen_timestamp_seconds',
   /** API servers that the node's own load balancer can use. 0 while it does not respond. */
   nodeBalancerServers: 'quorate_node_balancer_servers_up',
   /** 1 while this machine holds the virtual IP, else 0. */

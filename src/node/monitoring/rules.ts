@@ -7,6 +7,7 @@ import { ciliumRules } from './rules/cilium.ts';
 import { controlPlaneRules } from './rules/control-plane.ts';
 import { etcdRules } from './rules/etcd.ts';
 import { etcdSpeedRules } from './rules/etcd-speed.ts';
+import { fencingRules } from './rules/fencing.ts';
 import { loadBalancerRules } from './rules/load-balancers.ts';
 import { machineRules } from './rules/machines.ts';
 import { nodeRules } from './rules/nodes.ts';
@@ -48,6 +49,7 @@ export function ruleGroups(spec: ClusterSpec): readonly RuleGroup[] {
     { name: 'quorate-load-balancers', rules: loadBalancerRules(spec) },
     { name: 'quorate-pod-network', rules: ciliumRules(spec) },
     { name: 'quorate-care', rules: maintenanceRules(spec) },
+    { name: 'quorate-fencing', rules: fencingRules(spec) },
     { name: 'quorate-monitoring', rules: selfMonitoringRules() },
   ];
   const { runbookBaseURL } = spec.monitoring;

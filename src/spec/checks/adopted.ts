@@ -6,6 +6,7 @@ import { type Finding, formatPath, invalid, type SpecPath, warning } from '../pr
 import { isMap, ownValue } from '../values.ts';
 import { checkAddresses, checkEndpoint } from './addresses.ts';
 import { checkAddonList } from './charts.ts';
+import { checkFencing } from './fencing.ts';
 import { checkDrivers } from './machines.ts';
 import { checkDnsNames, checkNames } from './names.ts';
 import { checkPreviousEndpoints } from './previous-endpoints.ts';
@@ -37,6 +38,7 @@ const CHECKS: readonly Check[] = [
   checkDrivers,
   checkAddonList,
   checkWaitRules,
+  checkFencing,
   checkHosts,
   checkRenderedSettings,
 ];

@@ -6,6 +6,7 @@ import * as syntax from '../syntax.ts';
 import { LOCAL_SYSTEMS } from '../types.ts';
 import { providerID } from './cloud.ts';
 import { machineKubelet } from './components.ts';
+import { machineFencing } from './fencing.ts';
 import { fieldDocs, label, labelValue, patternString, text } from './field.ts';
 
 const taint = z.strictObject({
@@ -96,6 +97,7 @@ export const machine = z.strictObject({
     { key: 'dedicated', effect: 'NoSchedule' },
   ]),
   kubelet: machineKubelet,
+  fencing: machineFencing,
   local: fieldDocs(local.optional(), 'quorate creates the machine on this host (systemd-nspawn).', {}),
   ssh: fieldDocs(ssh.optional(), 'A machine of yours, reached over SSH.', { host: '192.0.2.12', user: 'ops' }),
   fake: fieldDocs(fake.optional(), 'A simulated machine, for tests.', { latencyMs: 0 }),

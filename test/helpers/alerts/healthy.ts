@@ -108,6 +108,7 @@ function care(instance: string): Series {
     [certificate('apiserver')]: always(300 * DAY),
     // Made 30 days ago.
     [certificate('ca')]: always((3650 - 30) * DAY),
+    [series(MACHINE_METRICS.fenceWatcherSeen, at)]: grows(15),
     [series(MACHINE_METRICS.renewalOk, at)]: always(1),
     [series(MACHINE_METRICS.backupLastSuccess, at)]: always(-5 * HOUR),
     [series(MACHINE_METRICS.backupOk, at)]: always(1),

@@ -9,6 +9,7 @@ import { CILIUM_CASES } from './cilium-cases.ts';
 import { CONTROL_PLANE_CASES, LOAD_BALANCER_CASES } from './control-plane-cases.ts';
 import { ETCD_CASES } from './etcd-cases.ts';
 import { ETCD_SPEED_CASES } from './etcd-speed-cases.ts';
+import { FENCING_CASES } from './fencing-cases.ts';
 import { HEALTHY, type Series } from './healthy.ts';
 import { CARE_CASES, MACHINE_CASES } from './machine-cases.ts';
 import { NODE_CASES } from './node-cases.ts';
@@ -23,6 +24,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
   ...NODE_CASES,
   ...CARE_CASES,
   ...CILIUM_CASES,
+  ...FENCING_CASES,
 ];
 
 /** A file of rules and a file of tests about them, by their names. */

@@ -13,6 +13,7 @@ const layout: MachineLayout = {
   binds: { containerd: `${dir}/containerd`, kubelet: `${dir}/kubelet`, etcd: `${dir}/etcd` },
   record: `${dir}/machine.json`,
   supervisor: `${dir}/supervisor`,
+  killed: `${dir}/killed`,
   console: `${dir}/console.log`,
 };
 const v1: HostFacts['cgroup'] = {

@@ -20,6 +20,7 @@ const spec = makeSpec({
     networking: ciliumNetworking(),
     loadBalancer: { type: 'haproxy', nodeLocal: true },
     pki: { frontProxyCA: { certFile: 'ca.crt', keyFile: 'ca.key' } },
+    fencing: { expectWatcher: true },
   },
 });
 const alerts = alertsOf(spec);

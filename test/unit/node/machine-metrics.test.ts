@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { MACHINE_METRICS } from '../../../src/node/monitoring/names.ts';
 import { renderScript } from '../../../src/node/script.ts';
+import fenceWatcherMetric from '../../../src/node/scripts/fence-watcher-metric.sh';
 import machineMetrics from '../../../src/node/scripts/machine-metrics.sh';
 import virtualIpMetrics from '../../../src/node/scripts/virtual-ip-metrics.sh';
 import { hasProgram } from '../../helpers/programs.ts';
@@ -134,8 +135,15 @@ describe.skipIf(!hasTools)('what a machine tells of itself (needs jq and openssl
   });
 });
 
+it("publishes the time of the fence watcher's heartbeat", () => {
+  const before = Math.floor(Date.now() / 1000);
+  run(renderScript(fenceWatcherMetric));
+  const [name, seconds] = samples('fence-watcher')[0]?.split(' ') ?? [];
+  expect([name, Number(seconds) >= before]).toEqual([MACHINE_METRICS.fenceWatcherSeen, true]);
+});
+
 it('writes every metric that alerts and dashboards read', () => {
-  const scripts = MACHINE_METRICS_SCRIPT + VIRTUAL_IP_METRICS_SCRIPT;
+  const scripts = MACHINE_METRICS_SCRIPT + VIRTUAL_IP_METRICS_SCRIPT + fenceWatcherMetric;
   expect(Object.values(MACHINE_METRICS).filter((name) => !scripts.includes(name))).toEqual([]);
 });
 

@@ -32,10 +32,14 @@ const CHANGED = [
   .map(([name, file]) => [name, specOf(file)] as const)
   .filter(([, spec]) => JSON.stringify(spec) !== JSON.stringify(plain));
 
-it("the export has every field, but the command for the operator's host", () => {
+it("the export has every field, but the command and the fence devices for the operator's host", () => {
   expect(CHANGED.length).toBeGreaterThan(40);
   for (const [name, spec] of CHANGED)
-    expect(parseSpec(clusterFileText(spec)).spec, name).toEqual({ ...spec, powerOffCommand: undefined });
+    expect(parseSpec(clusterFileText(spec)).spec, name).toEqual({
+      ...spec,
+      powerOffCommand: undefined,
+      fencing: spec.fencing?.expectWatcher && { expectWatcher: true },
+    });
 });
 
 it('render rke2 uses or names every field, but the sizes of local machines', () => {

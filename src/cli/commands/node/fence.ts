@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { Argument, Option } from 'commander';
 import { changeCluster } from '../../../change/change-cluster.ts';
+import { describeDevice } from '../../../change/fencing/agent.ts';
 import { type FenceOptions, type FenceReport, fenceNode } from '../../../change/machine/fence-node.ts';
 import { openFleet } from '../../../change/open-cluster.ts';
 import { abbreviateNames } from '../../../cluster/health/condition.ts';
@@ -8,36 +9,53 @@ import { connectKube } from '../../../cluster/kube/connect.ts';
 import { hasCode, QuorateError } from '../../../core/errors.ts';
 import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
+import { scaled } from '../../../core/time-factor.ts';
+import { fenceDevicesOf } from '../../../spec/fencing.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { parseDuration } from '../../duration.ts';
+import { runFenceWatch } from '../../operations/fence-watch.ts';
 import { nodesNamed } from './scheduling.ts';
 
 interface FenceFlags {
   readonly confirm?: string;
   readonly allowCommand?: string;
+  readonly watch?: true;
+  readonly after?: number;
+  readonly dryRun?: true;
 }
+
+const DEFAULT_AFTER_SECONDS = 30;
 
 export const command: CommandDefinition = {
   kind: 'NodeFence',
   description:
-    'Gives a dead node the out-of-service taint and deletes its pods, so that they start elsewhere at once, also those of StatefulSets. A pod must not run twice, so it needs evidence that the machine is off: the driver of local machines, powerOffCommand in cluster.yaml, or the name of the node, typed by you. --yes is no evidence. A node that still answers is refused.',
+    'Gives a dead node the out-of-service taint and deletes its pods, so that they start elsewhere at once, also those of StatefulSets. A pod must not run twice, so it needs evidence that the machine is off: the driver of local machines, a fence device or powerOffCommand in cluster.yaml, or the name of the node, typed by you. --yes is no evidence. A node that still answers is refused. With --watch it runs until it is stopped, and asks nothing: it switches the machine of an unreachable node off, fences the node, switches the machine on, and unfences the node when it is back (-o json: one document per line).',
   examples: [
     ['quorate node fence worker1', ''],
     ['quorate node fence worker1 --confirm worker1', 'you have seen that it is off'],
     ['quorate node unfence worker1', 'when it has booted again'],
+    ['quorate node fence --watch --dry-run', 'report what a watcher would do'],
+    ['quorate node fence --watch --after 2m', 'on a host that is always on'],
   ],
   takes: ['cluster', 'act'],
-  arguments: [new Argument('<node>', 'its name, as shown by quorate node list')],
+  arguments: [new Argument('[node]', 'its name, as shown by quorate node list')],
   options: [
-    new Option('--confirm <node>', 'state that this machine is off; powerOffCommand is not run'),
+    new Option('--confirm <node>', 'state that this machine is off; its power is not switched').conflicts('watch'),
     new Option('--allow-command <digest>', 'run powerOffCommand without asking, if it has this digest'),
+    new Option('-w, --watch', 'fence and restart every machine that dies or hangs'),
+    new Option(
+      '--after <duration>',
+      `with --watch: how long a node must be unreachable (default: ${DEFAULT_AFTER_SECONDS}s)`,
+    ).argParser(parseDuration),
+    new Option('--dry-run', 'with --watch: only report'),
   ],
 };
 
 /** Asks for what each kind of evidence needs. */
 export function fenceQuestion(
   session: Session,
-  { powerOffCommand }: ClusterSpec,
+  spec: ClusterSpec,
   node: string,
   flags: FenceFlags,
 ): FenceOptions['confirm'] {
@@ -45,8 +63,13 @@ export function fenceQuestion(
     const moved = `${count(pods.length, 'pod')} will be deleted${pods.length === 0 ? '' : `: ${abbreviateNames(pods)}`}`;
     if (evidence === 'driver' && flags.confirm === undefined)
       return session.confirm(`${node} is off. ${moved}. Fence it?`, { warnings });
+    const device = evidence === 'agent' ? fenceDevicesOf(spec).get(node) : undefined;
+    if (device !== undefined)
+      return session.confirm(`${moved}. Switch ${node} off with ${describeDevice(device)}, and fence it?`, {
+        warnings,
+      });
     if (evidence === 'command') {
-      const shown = JSON.stringify(powerOffCommand);
+      const shown = JSON.stringify(spec.powerOffCommand);
       if (isAllowed(session, shown, node, flags)) return warn(session, warnings);
       return session.confirm(`${moved}. Run ${shown} on this host to switch ${node} off, and fence it?`, { warnings });
     }
@@ -70,23 +93,33 @@ function warn({ ctx }: Session, warnings: readonly string[]): void {
  * cluster.yaml may come from a backup or a machine, so its command runs only for someone who has seen it. False: the
  * question will show it.
  */
-function isAllowed({ options, io }: Session, shown: string, node: string, flags: FenceFlags): boolean {
+function isAllowed({ options, io }: Session, shown: string, target: string, flags: FenceFlags): boolean {
   const digest = createHash('sha256').update(shown).digest('hex').slice(0, 32);
   if (flags.allowCommand === digest) return true;
-  if (flags.allowCommand === undefined && !options.yes && options.output !== 'json' && io.stdin.isTTY) return false;
+  const canAsk = !flags.watch && !options.yes && options.output !== 'json' && io.stdin.isTTY;
+  if (flags.allowCommand === undefined && canAsk) return false;
   throw new QuorateError(
     'CONFIRMATION_NEEDED',
     `powerOffCommand would run on this host, and is not allowed yet: ${shown}`,
     {
-      hint: `if this is your command: quorate node fence ${node} --allow-command ${digest}`,
+      hint: `if this is your command: quorate node fence ${target} --allow-command ${digest}`,
     },
   );
 }
 
 export async function run(
   session: Session,
-  { args: [name], options }: Invocation<FenceFlags, [name: string]>,
-): Promise<Result> {
+  { args: [name], options }: Invocation<FenceFlags, [name: string | undefined]>,
+): Promise<Result | number> {
+  if (options.watch && name === undefined) return watch(session, options);
+  if (options.watch || name === undefined)
+    throw new QuorateError('USAGE', 'name one node, or pass --watch for all', {
+      hint: 'list the nodes: quorate node list',
+    });
+  if (options.dryRun || options.after !== undefined)
+    throw new QuorateError('USAGE', '--dry-run and --after need --watch', {
+      hint: 'run: quorate node fence --watch --dry-run',
+    });
   const { ctx } = session;
   const spec = await session.spec();
   const fleet = openFleet(ctx, spec);
@@ -98,6 +131,18 @@ export async function run(
     fenceNode(ctx, { fleet, kube: async () => kube }, name, fencing),
   );
   return { data: report, text: (theme) => renderFence(report, theme) };
+}
+
+async function watch(session: Session, flags: FenceFlags): Promise<number> {
+  // It may set the time factor.
+  await session.spec();
+  await runFenceWatch(session, {
+    afterMs: flags.after ?? scaled(DEFAULT_AFTER_SECONDS * 1000),
+    isDryRun: flags.dryRun === true,
+    allow: ({ powerOffCommand }) =>
+      void (powerOffCommand && isAllowed(session, JSON.stringify(powerOffCommand), '--watch', flags)),
+  });
+  return 0;
 }
 
 function renderFence({ node, deleted }: FenceReport, { style, glyphs }: Theme): string {

@@ -1,0 +1,58 @@
+// Runs the fence watcher until it is stopped, and prints a line for each thing that it reports.
+
+import type { WatchReport } from '../../change/fencing/report.ts';
+import { watchNodes } from '../../change/fencing/watch.ts';
+import { openFleet } from '../../change/open-cluster.ts';
+import { connectKube } from '../../cluster/kube/connect.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { escapeControlCharacters } from '../../core/terminal/escape.ts';
+import { checkFenceDevices } from '../../doctor/fence-devices.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import { API_VERSION, type Session } from '../command.ts';
+
+export interface FenceWatchSettings {
+  readonly afterMs: number;
+  readonly isDryRun: boolean;
+  /** Throws unless the operator has allowed the powerOffCommand of this specification. */
+  allow(spec: ClusterSpec): void;
+}
+
+export async function runFenceWatch(session: Session, { allow, ...settings }: FenceWatchSettings): Promise<void> {
+  const { ctx } = session;
+  let last: Fleet | undefined;
+  const open = async (): Promise<Fleet> => {
+    const spec = await session.spec();
+    if (last !== undefined && JSON.stringify(last.spec) === JSON.stringify(spec)) return last;
+    if (last !== undefined && last.spec.name !== spec.name)
+      throw new QuorateError('USAGE', `the cluster file no longer describes ${last.spec.name}`);
+    const fleet = openFleet(ctx, spec);
+    if (!settings.isDryRun && fleet.provider === undefined) allow(spec);
+    last = fleet;
+    return fleet;
+  };
+  const { spec, provider } = await open();
+  if (provider === undefined && spec.fencing?.devices === undefined && spec.powerOffCommand === undefined)
+    throw new QuorateError('FENCE_REFUSED', `no machine of ${spec.name} has a fence device`, {
+      hint: 'add them to cluster.yaml: docs/guides/fence.md',
+    });
+  for (const { state, evidence } of await checkFenceDevices(ctx, spec, {}))
+    if (state !== 'ok') ctx.emit('warning', { text: evidence });
+  if (spec.monitoring.enabled && !spec.fencing?.expectWatcher && !settings.isDryRun)
+    ctx.emit('warning', {
+      text: 'no alert fires if this watcher stops; set fencing.expectWatcher, and run: quorate up',
+    });
+  await watchNodes(ctx, { ...settings, open, connect: connectKube, onReport: (report) => print(session, report) });
+}
+
+function print({ io, options, show }: Session, report: WatchReport): void {
+  if (options.output === 'json') {
+    io.stdout.write(`${JSON.stringify({ apiVersion: API_VERSION, kind: 'FenceReport', ...report })}\n`);
+    return;
+  }
+  const { timeMs, node, event, message } = escapeControlCharacters(report);
+  show(
+    ({ style }) =>
+      `${style.dim(new Date(timeMs).toISOString().replace(/\.\d+/, ''))} ${node === undefined ? '' : `${node} `}${style.bold(event)}: ${message}`,
+  );
+}
