@@ -1,0 +1,116 @@
+// cluster.yaml's fence devices, and what status, alerts and assess make of a watcher.
+import { describe, expect, it } from 'vitest';
+import { evidenceOf } from '../../../../src/assess/collect/own-cluster.ts';
+import { predictService } from '../../../../src/assess/model/index.ts';
+import { sharedDevices } from '../../../../src/change/fencing/agent.ts';
+import { renderStatus } from '../../../../src/cli/screens/status.ts';
+import { fenceWatcherIn } from '../../../../src/cluster/kube/fence-watcher.ts';
+import type { ObservedKube } from '../../../../src/cluster/kube/types.ts';
+import { statusReport } from '../../../../src/cluster/status.ts';
+import { makeTheme } from '../../../../src/core/terminal/theme.ts';
+import { ruleFile } from '../../../../src/node/monitoring/rules.ts';
+import { clusterFileText } from '../../../../src/spec/export.ts';
+import { renderClusterYaml } from '../../../../src/spec/init.ts';
+import { parseSpec } from '../../../../src/spec/load.ts';
+import { HOSTNAME, inDomain, threeZones } from '../../../helpers/assess/recordings.ts';
+import { healthyCluster } from '../../../helpers/observed.ts';
+import { makeSpec } from '../../../helpers/spec.ts';
+
+function specWith(shared: object, ...own: readonly object[]) {
+  const text = renderClusterYaml()
+    .replace('  machines:', `  fencing: ${JSON.stringify(shared)}\n  machines:`)
+    .replace(/name: worker(\d),/g, (all, n) => (own[n - 1] ? `${all} fencing: ${JSON.stringify(own[n - 1])},` : all));
+  return parseSpec(text).spec;
+}
+const IPMI = { agent: 'fence_ipmilan', passwordFile: 'bmc', options: { username: 'admin', lanplus: true } };
+
+describe('a fence device', () => {
+  it('inherits the shared settings, unless it has another agent', () => {
+    const virsh = { agent: 'fence_virsh', options: { 'identity-file': '/key' } };
+    expect(specWith(IPMI, { options: { ip: '192.0.2.1', username: 'ops' } }, virsh).fencing?.devices).toEqual({
+      worker1: { ...IPMI, options: { ip: '192.0.2.1', username: 'ops', lanplus: 'true' } },
+      worker2: { agent: 'fence_virsh', options: { identity_file: '/key' } },
+    });
+  });
+
+  it('changes nothing on machines, and adds no alert', () => {
+    const [plain, spec] = [parseSpec(renderClusterYaml()).spec, specWith(IPMI, { options: { ip: '192.0.2.1' } })];
+    expect([clusterFileText(spec), ruleFile(spec)]).toEqual([clusterFileText(plain), ruleFile(plain)]);
+  });
+
+  it.each([
+    [{ passwd: 'x' }, 'would put a secret'],
+    [{ 'ipmitool-path': '/tmp/x' }, 'would run a program'],
+    [{ action: 'reboot' }, 'is chosen by quorate'],
+    [{ missing_as_off: true }, 'would take a wrong name'],
+    [{ pcmk_host_map: 'a:b' }, 'belongs to Pacemaker'],
+    [{ ip: 'bmc\naction=off' }, 'is not one word'],
+    [{ ip: '-v' }, 'is not one word'],
+  ])('cannot have %o', (options, message) => {
+    expect(() => specWith(IPMI, { options })).toThrow(message);
+  });
+
+  it('needs an agent', () => {
+    expect(() => specWith({}, { options: {} })).toThrow('worker1 has no agent');
+  });
+
+  it.each([
+    [{ plug: 101 }, { plug: 102 }, 0],
+    [{ plug: 101 }, { port: '101' }, 1],
+    [{ plug: '1,2' }, { plug: '2,3' }, 1],
+    [{}, { ipport: 623 }, 1],
+    [{ ipport: 6230 }, { ipport: 6231 }, 0],
+    [{ systems_uri: '/Systems/1' }, { systems_uri: '/Systems/2' }, 0],
+  ])('with %o and one with %o are the same: %d', async (first, second, expected) => {
+    const spec = specWith({ ...IPMI, options: { ip: '192.0.2.1' } }, { options: first }, { options: second });
+    expect(await sharedDevices(spec)).toHaveLength(expected);
+  });
+});
+
+describe('a watcher', () => {
+  const spec = makeSpec();
+  async function observedWith(agoSeconds: number | undefined) {
+    const annotations = { 'quorate/fence-watcher': JSON.stringify({ afterSeconds: 30, nodes: ['w1'] }) };
+    const renewTime = new Date(Date.now() - (agoSeconds ?? 0) * 1000).toISOString() as never;
+    const lease = {
+      metadata: { name: 'quorate-fence-watcher', annotations },
+      spec: { holderIdentity: 'ops', renewTime },
+    };
+    const observed = await healthyCluster(spec);
+    const fenceWatcher = fenceWatcherIn(agoSeconds === undefined ? [] : [lease]);
+    return { ...observed, kube: { ...(observed.kube as ObservedKube), fenceWatcher } };
+  }
+
+  it.each([
+    [undefined, undefined, undefined],
+    [undefined, true, 'no watcher is alive; run: quorate node fence --watch'],
+    [5, undefined, 'a watcher is alive as ops: 1 node, fenced after 30 s'],
+    [7_200, undefined, expect.stringMatching(/^no watcher is alive: ops was last seen 2 ?h/)],
+    [-7_200, undefined, expect.stringMatching(/^no watcher is alive/)],
+  ] as const)('seen %s s ago, expected: %s, is in status and counts for assess', async (ago, expectWatcher, line) => {
+    const observed = await observedWith(ago);
+    const report = statusReport({ ...spec, fencing: { expectWatcher } }, observed);
+    expect(/^Fencing +(.*)/m.exec(renderStatus(report, makeTheme({ isTTY: false, env: {} })))?.[1]).toEqual(line);
+    expect(evidenceOf(spec, observed).fenceWatcher !== undefined).toBe(ago === 5);
+  });
+
+  it('brings back a StatefulSet of one lost node that it covers, unless its volume is local', () => {
+    const predict = (nodes: string[], lost: string[], volume: object = {}) => {
+      const { recording } = threeZones()
+        .app('db', ['w1'], { kind: 'StatefulSet', claims: ['data'] })
+        .volume('data', volume);
+      const evidence = { ...recording.evidence, fenceWatcher: { afterSeconds: 30, nodes } };
+      return predictService({ ...recording, evidence }, { nodes: lost }, 'shop/db');
+    };
+    expect(predict(['w1'], ['w1'])).toMatchObject({
+      outcome: 'returns',
+      seconds: { min: 40 + 30 + 5 + 5 + 1, max: 60 + 30 + 60 + 60 + 15 },
+      why: expect.stringContaining('fence watcher'),
+    });
+    expect(predict(['w2'], ['w1']).cause).toBe('statefulset');
+    expect(predict(['w1', 'w2'], ['w1', 'w2']).cause).toBe('statefulset');
+    expect(predict(['w1'], ['w1'], { source: 'local', nodeAffinity: inDomain(HOSTNAME, 'w1') }).cause).toBe(
+      'local-volume',
+    );
+  });
+});
