@@ -26,6 +26,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/change/endpoint':
     'change/endpoint clusters/node-local clusters/ssh adopt/life adopt/half-converted adopt/tutorial',
   'src/change/engine': `${ROLLS} ${JOINS} adopt/life clusters/interrupted histories`,
+  'src/change/fencing': 'clusters/fencing contract/fence-agents contract/fence-watcher',
   'src/change/kubeadm':
     'adopt/life adopt/joins adopt/upgrade adopt/restore adopt/half-converted adopt/old adopt/oldest adopt/tutorial ' +
     'adopt/etcd-step',
