@@ -244,6 +244,9 @@ function warnOfCorrupt(ctx: Context, { name, version }: { name: string; version:
   ctx.emit('warning', { text: `${name} ${version} changed in the cache (${reason}); fetching it again` });
 }
 
+/** Older bundles lack this plugin, and a restore may not be able to wait for a new one. */
+const NO_TUNING = '; or write tcpTimeouts: kernel in cluster.yaml, which does not need it';
+
 /** One error for all binaries. Binaries that failed for the same reasons share a line. */
 function unavailable(
   missing: readonly BinaryRecipe[],
@@ -257,7 +260,7 @@ function unavailable(
     return first ? `  ${group.map(({ name }) => name).join(', ')} ${first.version}${reasonsOf(first)}` : '';
   });
   return new QuorateError('ARTIFACT_UNAVAILABLE', `no source provides:\n${lines.join('\n')}`, {
-    hint: nextStep([...attempts.values()].flat()),
+    hint: nextStep([...attempts.values()].flat()) + (missing.every(({ name }) => name === 'tuning') ? NO_TUNING : ''),
     data: { missing: missing.map(({ name, version }) => ({ name, version })) },
   });
 }

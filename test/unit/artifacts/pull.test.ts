@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { lazyBundle } from '../../../src/artifacts/bundle/open.ts';
 import { artifactFile, writeBundle } from '../../../src/artifacts/bundle/write.ts';
 import { artifactsDir } from '../../../src/artifacts/cache.ts';
-import { requiredArtifacts } from '../../../src/artifacts/catalog.ts';
+import { requiredArtifacts, tuningPlugin } from '../../../src/artifacts/catalog.ts';
 import { listArtifacts, verifyArtifacts } from '../../../src/artifacts/list.ts';
 import { pullArtifacts } from '../../../src/artifacts/pull.ts';
 import type { Artifact } from '../../../src/artifacts/types.ts';
@@ -86,6 +86,14 @@ describe('pull', () => {
           build: go is not installed (https://go.dev/dl)"
     `);
     expect(hint).toContain('install Go');
+  });
+
+  it('names the setting that does without tuning, if only that is missing', async () => {
+    const sources = [fakeSource('bundle', [], { reason: 'it is not listed' })];
+    const hintFor = (wanted: typeof BINARIES) =>
+      pullArtifacts(recordingContext().ctx, wanted, { sources }).catch(({ hint }: QuorateError) => hint);
+    expect(await hintFor([tuningPlugin('v1.36.3')])).toContain('tcpTimeouts: kernel');
+    expect(await hintFor([tuningPlugin('v1.36.3'), ...BINARIES])).not.toContain('tcpTimeouts');
   });
 
   it('names the Debian packages when only a compiler or library is missing', async () => {
