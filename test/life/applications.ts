@@ -78,7 +78,8 @@ export class DatabaseClient {
   readonly #acknowledged: number[] = [];
   readonly #ending = new AbortController();
   readonly #running: Promise<void>;
-  #next = 0;
+  /** A kept cluster has the rows of earlier runs. */
+  #next = Date.now();
   #longestGapMs = 0;
   #lastMs: number | undefined;
 

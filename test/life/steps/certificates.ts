@@ -13,6 +13,9 @@ interface Certificate {
   readonly served: readonly { readonly fingerprint?: string }[];
 }
 
+const OF_CONTROL_PLANE = 'ca etcd-ca apiserver etcd-server etcd-peer admin.conf kubelet-client kubelet-server'.split(
+  ' ',
+);
 const DROP_IN = '/run/systemd/system/quorate-renew-certificates.service.d';
 const RENEW_AT_ONCE = `mkdir -p ${DROP_IN} && printf '[Service]\\nEnvironment=RENEW_BELOW_DAYS=400\\n' > ${DROP_IN}/soon.conf
 systemctl daemon-reload && systemctl start quorate-renew-certificates && rm -r ${DROP_IN} && systemctl daemon-reload`;
@@ -23,6 +26,8 @@ async function leaves(): Promise<ReadonlyMap<string, string>> {
   const served = all.flatMap((row) => row.served.map((port) => [port.fingerprint, row.fingerprint]));
   expect(served.length).toBeGreaterThan(8);
   expect(served.filter(([presented, stored]) => presented !== stored)).toEqual([]);
+  const names = all.filter(({ machine }) => machine === 'cp1').map(({ name }) => name);
+  expect(names).toEqual(expect.arrayContaining(OF_CONTROL_PLANE));
   const rows = all.filter(({ kind }) => kind === 'leaf');
   return new Map(rows.map(({ machine, name, fingerprint }) => [`${machine} ${name}`, fingerprint]));
 }
@@ -45,8 +50,6 @@ export const certificates: Step = {
   title: 'every leaf is renewed, on the disk and as it is served',
   run: async () => {
     const first = await leaves();
-    const ofPlane = ['apiserver', 'etcd-server', 'etcd-peer', 'admin.conf', 'kubelet-client', 'kubelet-server'];
-    expect([...first.keys()]).toEqual(expect.arrayContaining(ofPlane.map((name) => `cp1 ${name}`)));
     await onCluster('certs', 'renew', '--yes');
     const renewed = stepsOf(await lastRun(), 'renew');
     expect(renewed.map(({ machine }) => machine)).toEqual(expect.arrayContaining([...CONTROL_PLANES]));
