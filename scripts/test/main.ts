@@ -14,9 +14,15 @@ import { allTests, SUITES, type Test, targetOf, testsOf } from './suites.ts';
 import { UNRECORDED } from './unrecorded.ts';
 
 /** With these, a result says nothing about this checkout or about the whole file. */
-const UNUSUAL = ['QUORATE_TEST_LAUNCHER', 'QUORATE_TEST_LAB', 'QUORATE_TEST_STEPS', 'FROM', 'STEPS', 'CASES'].filter(
-  (name) => process.env[name],
-);
+const UNUSUAL = [
+  'QUORATE_TEST_LAUNCHER',
+  'QUORATE_TEST_LAB',
+  'QUORATE_TEST_SMALL',
+  'QUORATE_TEST_STEPS',
+  'FROM',
+  'STEPS',
+  'CASES',
+].filter((name) => process.env[name]);
 
 const ONLY = (process.env.ONLY ?? '').split(/[\s,]+/).filter(Boolean);
 const TESTS = allTests('.');
