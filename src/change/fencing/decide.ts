@@ -144,7 +144,7 @@ function fenceOrRefuse({ nowMs }: Situation, node: WatchedNode, { signs, votes, 
     return { action: 'fence', restarts: progress.restarts, isAttempt: false };
   if (recentAttempts(progress, nowMs).length >= MAX_ATTEMPTS || node.refused.includes('gave-up'))
     return refuse('gave-up', `it has failed again after ${MAX_ATTEMPTS} attempts within a day`);
-  // Whoever switched it off may have a hand in it.
+  // A machine that is found off may be under repair, so it stays off.
   return { action: 'fence', restarts: node.control === 'off-and-on' && power !== 'off', isAttempt: true };
 }
 

@@ -4,7 +4,7 @@ import type { OperationRecord } from '../history/history.ts';
 import type { KeptConnections } from '../judging/report-model.ts';
 
 /**
- * waiting: the peer has stopped responding. failed: the client has found that out. hung: it had not after HUNG_SECONDS.
+ * waiting: the peer has stopped responding. failed: the client has found that out. hung: not within HUNG_SECONDS.
  * closed: no connection is open.
  */
 export type KeptState = 'open' | 'waiting' | 'failed' | 'hung' | 'closed';

@@ -1,4 +1,4 @@
-// When the last node goes down, the node controller removes all NoExecute taints, but misses those that it adds at that
+// When the last node goes down, the node controller removes all NoExecute taints, except those that it adds at that
 // moment (kubernetes #111385). This policy refuses them until it has seen whether any node is left.
 import { EXCLUDE_DISRUPTION, taintHoldSeconds } from '../../spec/eviction.ts';
 import { nodeLossOf, nodeTimingsOf, UPSTREAM_NODE_TIMINGS } from '../../spec/node-timings.ts';
