@@ -72,9 +72,12 @@ const object = (apiVersion: string, kind: string, name: string, rest: object) =>
   ...rest,
 });
 
+/** The baseline level refuses host ports. */
+const LEVEL = { 'pod-security.kubernetes.io/enforce': 'privileged' };
+
 /** CoreDNS serves HTTP with its health plugin, and every node has its image. */
 export const BASE: readonly object[] = [
-  { apiVersion: 'v1', kind: 'Namespace', metadata: { name: SHOP } },
+  { apiVersion: 'v1', kind: 'Namespace', metadata: { name: SHOP, labels: LEVEL } },
   // A bare pod is refused until its ServiceAccount exists.
   object('v1', 'ServiceAccount', SHOP, { automountServiceAccountToken: false }),
   object('v1', 'ConfigMap', 'corefile', { data: { Corefile: '.:1053 {\n    health :8080\n}\n' } }),
