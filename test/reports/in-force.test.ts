@@ -37,8 +37,8 @@ describe('up repairs', () => {
     await mustOnMachine('w1', 'nft flush chain inet quorate input; nft flush table ip kube-proxy');
     await mustOnMachine('w2', 'sysctl -w net.ipv4.ip_forward=0; systemctl disable flannel-cni.path');
     await mustOnMachine('cp3', 'systemctl disable keepalived; systemctl mask keepalived');
-    const scheduler = 'ctr -n k8s.io images ls | grep kube-scheduler';
-    await mustOnMachine('w2', `ctr -n k8s.io images rm $(${scheduler} | cut -d' ' -f1)`);
+    const busybox = 'ctr -n k8s.io images ls | grep busybox';
+    await mustOnMachine('w2', `ctr -n k8s.io images rm $(${busybox} | cut -d' ' -f1)`);
     const found = await failures();
     expect(found).toMatch(/w1: rules were changed in nftables table inet quorate/);
     expect(found).toContain('w2: net.ipv4.ip_forward is 0 instead of 1');
@@ -46,7 +46,7 @@ describe('up repairs', () => {
     expect(found).toContain('keepalived would not start at the next boot of cp3');
     expect(await onCluster('up', '--yes')).toContain('is up and healthy');
     expect(await mustOnMachine('w1', 'nft list chain inet quorate input')).toContain('drop');
-    expect(await mustOnMachine('w2', scheduler)).toContain('pinned=pinned');
+    expect(await mustOnMachine('w2', busybox)).toContain('pinned=pinned');
     expect(await onCluster('plan')).toContain('nothing to change');
   });
 

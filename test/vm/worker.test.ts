@@ -1,6 +1,6 @@
 // The VM is the user's server, as a worker. A container is its control plane. Each step needs the one before it.
 import { describe, expect, it } from 'vitest';
-import { requiredArtifacts } from '../../src/artifacts/catalog.ts';
+import { imageReference } from '../../src/artifacts/catalog.ts';
 import { VERSION } from '../support/cli.ts';
 import { useSshHosts } from '../support/ssh-hosts.ts';
 import { until } from '../support/wait.ts';
@@ -69,8 +69,8 @@ describe('Debian 13 as a worker', () => {
     const list = async () => (await server().vm.must('ctr -n k8s.io images ls -q')).split('\n');
     const collected = async () => ((await list()).includes(UNUSED_IMAGE) ? undefined : true);
     await until('the kubelet has deleted the unused image', collected, { ...VM_DEADLINE, everyMs: 15_000 });
-    const images = requiredArtifacts({ kubernetesVersion: VERSION }).filter((one) => one.kind === 'image');
-    expect(await list()).toEqual(expect.arrayContaining(images.map(({ reference }) => reference)));
+    const images = (['pause', 'kube-proxy', 'flannel', 'coredns'] as const).map((one) => imageReference(one, VERSION));
+    expect(await list()).toEqual(expect.arrayContaining(images));
   });
 
   it('is as it was after down, apart from what the manual names', () => server().expectAsBeforeAfterDown());
