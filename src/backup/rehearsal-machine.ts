@@ -1,4 +1,5 @@
 // A rehearsal on a control plane. No other machine gets a decrypted backup, which has the CA keys.
+import { parseDocument } from 'yaml';
 import { isLinuxHost } from '../artifacts/platform.ts';
 import { openTunnel } from '../cluster/kube/tunnel.ts';
 import { type BackgroundProcess, inBackground } from '../core/background.ts';
@@ -9,6 +10,8 @@ import { waitFor } from '../core/wait.ts';
 import { readArch } from '../machines/commands.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { Machine } from '../machines/machine.ts';
+import { KUBELET_CONFIG_PATH } from '../node/components/kubelet.ts';
+import { diskThreshold } from '../node/disk-thresholds.ts';
 import { REHEARSAL_DIR } from '../node/paths.ts';
 import { renderScript } from '../node/script.ts';
 import siteScript from '../node/scripts/rehearsal-site.sh';
@@ -62,7 +65,9 @@ export function openSite(
 
 /** Processes and files end with the connection. Throws MACHINE_UNFIT if the machine has no room. */
 export async function siteOnMachine(ctx: Context, machine: Machine, snapshotBytes: number): Promise<RehearsalSite> {
-  const needs = [Math.ceil((3 * snapshotBytes) / 1024) + BINARIES_KIB, MEMORY_KIB].map(String);
+  const kubelet = new TextDecoder().decode(await machine.readFile(ctx, KUBELET_CONFIG_PATH));
+  const [percent, bytes] = diskThreshold(parseDocument(kubelet).toJS() ?? {}, 'fs.available');
+  const needs = [Math.ceil((3 * snapshotBytes) / 1024) + BINARIES_KIB, MEMORY_KIB, percent, bytes / 1024].map(String);
   const holder = startOn(ctx, machine, 'site', ['sh', '-c', renderScript(siteScript), 'rehearsal-site', ...needs]);
   return {
     name: machine.name,
@@ -104,7 +109,7 @@ async function awaitPorts(ctx: Context, { name }: Machine, holder: BackgroundPro
       'MACHINE_UNFIT',
       `cannot rehearse on ${name}: ${(await holder.lastWords()) || holder.failure()}`,
       {
-        hint: 'choose another control plane: quorate backup rehearse --on NAME',
+        hint: 'make room there, or choose another control plane: quorate backup rehearse --on NAME',
       },
     );
   } catch (error) {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { RehearsalReport } from '../../src/backup/rehearse.ts';
+import { KUBELET_CONFIG_PATH } from '../../src/node/components/kubelet.ts';
 import { REHEARSAL_DIR } from '../../src/node/paths.ts';
 import { loadSpec } from '../../src/spec/load.ts';
 import { mustRun, quorate, start } from '../support/cli.ts';
@@ -57,13 +58,20 @@ it('backs it up, and rehearses on the control plane', async () => {
   await until('the rehearsal has left nothing', async () => (await rehearsalTraces()) === '' || undefined);
 });
 
+it("refuses a rehearsal that would cross the kubelet's own eviction threshold", async () => {
+  await inside('cp1', 'sed', '-i.kept', 's/nodefs.available: .*/nodefs.available: 99.9%/', KUBELET_CONFIG_PATH);
+  const { stderr } = await quorate(['backup', 'rehearse', '-f', FILE], { under, env });
+  await inside('cp1', 'mv', `${KUBELET_CONFIG_PATH}.kept`, KUBELET_CONFIG_PATH);
+  expect(stderr).toMatch(/needs \d+ MiB more free space, or the kubelet would evict pods/);
+});
+
 it('leaves no backup on a worker, nor on a control plane after a kill', async () => {
   const rehearse = ['etcd', 'snapshot', 'rehearse', '-f', FILE, '--on'];
   expect((await quorate([...rehearse, 'w1'], { env })).stderr).toContain('w1 is not a control plane');
   const killed = start([...rehearse, 'cp1'], env);
-  await until('its etcd runs', async () => /copy-etcd$/m.test(await rehearsalTraces()) || undefined);
+  await until('its etcd runs', async () => killed.exitCode ?? /copy-etcd$/m.exec(await rehearsalTraces())?.[0]);
   killed.kill('SIGKILL');
-  await killed;
+  expect((await killed).signal).toBe('SIGKILL');
   await until('the rehearsal has left nothing', async () => (await rehearsalTraces()) === '' || undefined);
 });
 

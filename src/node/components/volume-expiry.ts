@@ -1,8 +1,8 @@
 // The timer that purges the data of deleted local volumes. The provisioner's teardown script keeps that data.
 import { retentionSeconds } from '../../spec/syntax.ts';
 import { isNode } from '../../spec/types.ts';
-import { parseQuantity } from '../../spec/upstream/kinds.ts';
 import { type Component, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
+import { type DiskSignal, diskThreshold, type EvictionSettings } from '../disk-thresholds.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { KEPT_ENABLED_PATH, SCRIPTS_DIR } from '../paths.ts';
 import { renderScript, type ScriptConstants } from '../script.ts';
@@ -46,14 +46,10 @@ export const volumeExpiry: Component = {
   retires: true,
 };
 
-interface DiskSettings {
-  readonly evictionHard?: Readonly<Record<string, unknown>>;
-  readonly evictionSoft?: Readonly<Record<string, unknown>>;
+interface DiskSettings extends EvictionSettings {
   readonly imageGCHighThresholdPercent?: number;
 }
 
-/** The kubelet's (pkg/kubelet/eviction/defaults_linux.go). */
-const DEFAULT_THRESHOLDS = { 'nodefs.available': '10%', 'imagefs.available': '15%', 'nodefs.inodesFree': '5%' };
 const MARGIN_PERCENT = 5;
 
 export function expiryScript(keepDeleted: string, kubelet: DiskSettings): string {
@@ -62,14 +58,9 @@ export function expiryScript(keepDeleted: string, kubelet: DiskSettings): string
 
 /** What has to stay free: more than the kubelet needs before it evicts pods or deletes images. */
 export function reserveOf(kubelet: DiskSettings): ScriptConstants {
-  const { evictionHard, evictionSoft = {}, imageGCHighThresholdPercent = 85 } = kubelet;
-  const images = { 'imagefs.available': `${100 - imageGCHighThresholdPercent}%` };
-  const thresholds = [{ ...DEFAULT_THRESHOLDS, ...evictionHard }, evictionSoft, images].flatMap(Object.entries);
-  const reserve = (suffix: string): readonly [percent: number, amount: number] => {
-    // 100% switches a signal off.
-    const values = thresholds.flatMap(([signal, value]) => (signal.endsWith(suffix) && value !== '100%' ? value : []));
-    const percent = Math.max(0, ...values.filter((value) => /%$/.test(value)).map(Number.parseFloat));
-    const amount = Math.max(0, ...values.map((value) => parseQuantity(value) ?? 0));
+  const images = { 'imagefs.available': `${100 - (kubelet.imageGCHighThresholdPercent ?? 85)}%` };
+  const reserve = (signal: DiskSignal): readonly [percent: number, amount: number] => {
+    const [percent, amount] = diskThreshold(kubelet, signal, images);
     return [percent + Math.min(percent, MARGIN_PERCENT), 2 * amount];
   };
   const [FREE_PERCENT, FREE_BYTES] = reserve('fs.available');

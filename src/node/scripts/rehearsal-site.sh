@@ -1,6 +1,7 @@
 #!/bin/sh
 # Reserves a private directory for a rehearsal, and deletes it when this command ends, also with a lost connection.
-# Arguments: the KiB of disk and of memory that the rehearsal needs. Prints "ports" and three free ones.
+# Arguments: the KiB of disk and of memory that the rehearsal needs; the kubelet's thresholds in percent and in KiB.
+# Prints "ports" and three free ones.
 set -eu
 . lib/delete.sh
 refuse() { echo "$1" >&2; exit 1; }
@@ -11,9 +12,10 @@ trap 'delete_trees "$REHEARSAL_DIR"' EXIT
 # A second signal follows the first, and must not end the deletion.
 trap 'trap "" TERM HUP; exit' TERM HUP
 install -d -m 0700 "$REHEARSAL_DIR"
-# The kubelet evicts pods when less than 15 % of a disk is free.
-df -Pk "$REHEARSAL_DIR" | awk -v need="$1" 'NR == 2 { ok = $4 - need > $2 * 0.15 } END { exit !ok }' ||
-  refuse "$(($1 / 1024)) MiB in $REHEARSAL_DIR would leave less than 15 % of its disk free"
+lacking=$(df -Pk "$REHEARSAL_DIR" | awk -v need="$1" -v percent="$3" -v least="$4" 'NR == 2 {
+  keep = $2 * percent / 100; if (keep < least) keep = least; printf "%d", (keep + need - $4) / 1024 + 1 }')
+[ "$lacking" -le 0 ] ||
+  refuse "the disk of $REHEARSAL_DIR needs $lacking MiB more free space, or the kubelet would evict pods"
 awk -v need="$2" '/^MemAvailable:/ { ok = $2 > need } END { exit !ok }' /proc/meminfo ||
   refuse "less than $(($2 / 1024)) MiB of memory is available"
 # Below the ports of Services and of outgoing connections.
