@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import { mkdirSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, vi } from 'vitest';
+import { afterAll, afterEach, beforeEach, vi } from 'vitest';
 
 /** A directory that is empty before each test. These variables point to it, and all stubbed ones end with the test. */
 export function useDirectory(...variables: readonly string[]): string {
@@ -15,5 +15,12 @@ export function useDirectory(...variables: readonly string[]): string {
     vi.unstubAllEnvs();
     rmSync(path, { recursive: true, force: true });
   });
+  return path;
+}
+
+/** A directory for all tests of a file. */
+export function useFileDirectory(): string {
+  const path = mkdtempSync(join(tmpdir(), 'quorate-'));
+  afterAll(() => rmSync(path, { recursive: true, force: true }));
   return path;
 }

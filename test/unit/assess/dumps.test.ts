@@ -1,13 +1,12 @@
 // Dumps of other tools, and what a recording keeps of names in the environment.
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { execa } from 'execa';
 import fc from 'fast-check';
-import { afterAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { documentsIn } from '../../../src/assess/collect/documents.ts';
 import { readRecording } from '../../../src/assess/collect/files.ts';
 import { inputsOf } from '../../../src/assess/collect/inputs.ts';
@@ -17,9 +16,9 @@ import { assess } from '../../../src/assess/model/index.ts';
 import { writeYaml } from '../../../src/core/yaml.ts';
 import { object, pod, recordObjects, SECRET, shop } from '../../helpers/assess/shop.ts';
 import { recordingContext } from '../../helpers/context.ts';
+import { useFileDirectory } from '../../helpers/directory.ts';
 
-const directory = await mkdtemp(join(tmpdir(), 'quorate-dumps-'));
-afterAll(() => rm(directory, { recursive: true }));
+const directory = useFileDirectory();
 
 const KINDS = ['Node', 'Pod', 'Service'];
 const ALL = shop().filter(({ kind = '' }) => KINDS.includes(kind));

@@ -1,7 +1,6 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { readContent } from '../../../src/charts/content.ts';
 import { objectLines, valueLines } from '../../../src/charts/differences.ts';
 import { parseObjects } from '../../../src/charts/objects.ts';
@@ -10,6 +9,7 @@ import { writeYaml } from '../../../src/core/yaml.ts';
 import type { AddonEntry } from '../../../src/spec/charts.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
+import { useFileDirectory } from '../../helpers/directory.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 
 const REMOTE = { name: 'shop', chart: 'shop', repository: 'https://charts.example.com', version: '1.2.3' };
@@ -54,8 +54,7 @@ describe('spec.addons', () => {
 });
 
 const MAP = 'apiVersion: v1\nkind: ConfigMap\nmetadata: { name: a }\n';
-const top = mkdtempSync(join(tmpdir(), 'quorate-entries-'));
-afterAll(() => rmSync(top, { recursive: true }));
+const top = useFileDirectory();
 
 function read(entry: AddonEntry, files: Readonly<Record<string, string>>) {
   const directory = mkdtempSync(join(top, 'operator-'));

@@ -4,27 +4,25 @@ import {
   chmodSync,
   copyFileSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
-  rmSync,
   statSync,
   symlinkSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { kubeconfigOf } from '../../../src/cluster/kube/credentials.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { startProxy } from '../../helpers/api-proxy.ts';
+import { useFileDirectory } from '../../helpers/directory.ts';
 import { startApi } from '../../helpers/kube-server.ts';
 import { page, shellLines } from '../../helpers/pages.ts';
 import { missingFromManual } from '../../helpers/shipped-manual.ts';
 
-const dir = mkdtempSync(join(tmpdir(), 'quorate-cli-'));
+const dir = useFileDirectory();
 const launcher = join(dir, 'package', 'quorate');
 const bundle = join(dir, 'package', 'dist', 'package', 'quorate.js');
 const env = { LANG: 'C.UTF-8', QUORATE_STATE_DIR: join(dir, 'state'), QUORATE_CACHE_DIR: join(dir, 'cache') };
@@ -78,7 +76,6 @@ beforeAll(async () => {
   packed = JSON.parse(stdout)[0];
   await execa('tar', ['-xzf', packed.filename], { cwd: dir });
 }, 600_000);
-afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
 describe('the npm package', () => {
   it('has the program, the docs, the schema and the licences, and nothing else', () => {

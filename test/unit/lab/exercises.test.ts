@@ -1,9 +1,8 @@
 // The texts of exercises, and the commands of their solutions on files such as kubeadm writes them.
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import type { Exercise, SolutionStep } from '../../../src/lab/exercise.ts';
 import { EXERCISES } from '../../../src/lab/exercises/index.ts';
@@ -13,6 +12,7 @@ import { labSpec } from '../../../src/lab/scene.ts';
 import { phasesOf } from '../../../src/lab/start.ts';
 import { MAX_CLUSTER_NAME } from '../../../src/spec/defaults.ts';
 import { isSubdomain } from '../../../src/spec/syntax.ts';
+import { useDirectory } from '../../helpers/directory.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
 
 const SUBNET = '10.87.7.0/24';
@@ -83,11 +83,7 @@ describe.each(EXERCISES.map((exercise) => [exercise.name, exercise] as const))('
 });
 
 describe('the commands of solutions', () => {
-  let dir: string;
-  beforeEach(() => {
-    dir = mkdtempSync(join(tmpdir(), 'lab-'));
-  });
-  afterEach(() => rmSync(dir, { recursive: true }));
+  const dir = useDirectory();
 
   /** Runs the lines of a step that begin like this, on a file here instead of `path`. */
   function edit(step: SolutionStep | undefined, program: string, path: string, content: string): string {

@@ -1,22 +1,18 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { runCommand } from '../../../src/core/command.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { withoutForeignFacts } from '../../../src/machines/foreign.ts';
 import { BINARIES_STAMP } from '../../../src/node/facts.ts';
 import { CLUSTER_PATH } from '../../../src/node/paths.ts';
 import { renderScript } from '../../../src/node/script.ts';
+import { useDirectory } from '../../helpers/directory.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 
 describe("another cluster's data on a host", () => {
-  let root = '';
-  beforeEach(() => {
-    root = mkdtempSync(join(tmpdir(), 'quorate-foreign-'));
-  });
-  afterEach(() => rmSync(root, { recursive: true }));
+  const root = useDirectory();
 
   /** What the script finds where only `paths` exist. Processes of this host do not count. */
   async function find(...paths: string[]): Promise<readonly string[]> {

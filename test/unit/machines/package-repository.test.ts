@@ -1,8 +1,7 @@
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execaSync } from 'execa';
-import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { lazyBundle } from '../../../src/artifacts/bundle/open.ts';
 import { writeBundle } from '../../../src/artifacts/bundle/write.ts';
 import { goArch } from '../../../src/artifacts/platform.ts';
@@ -11,12 +10,12 @@ import { writeSystemAptSources } from '../../../src/machines/debian.ts';
 import type { Machine } from '../../../src/machines/machine.ts';
 import { makeRepository } from '../../../src/machines/package-repository.ts';
 import { installPackages } from '../../../src/machines/packages.ts';
+import { useFileDirectory } from '../../helpers/directory.ts';
 
 const ctx = silentContext();
-const dir = mkdtempSync(join(tmpdir(), 'quorate-repository-'));
+const dir = useFileDirectory();
 const FACTS = { os: { id: 'debian', versionId: '12', name: 'Debian' }, arch: goArch() };
 const hasDpkg = execaSync('dpkg-deb', ['--version'], { reject: false }).exitCode === 0;
-afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
 /** A real package without files. */
 function makePackage(name: string, version: string, depends = ''): string {

@@ -1,23 +1,18 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readdir, readFile, stat, utimes, writeFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { runCommand } from '../../../src/core/command.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { type Exec, readFileVia, uploadVia, writeFilesVia } from '../../../src/machines/remote-files.ts';
+import { useDirectory } from '../../helpers/directory.ts';
 
 // The scripts are run on this host: they need nothing but a shell and coreutils.
 const ctx = silentContext();
 const exec: Exec = runCommand;
 
 describe('files by way of commands', () => {
-  let root = '';
-  beforeEach(async () => {
-    root = await mkdtemp(join(tmpdir(), 'quorate-files-'));
-  });
-  afterEach(() => rm(root, { recursive: true, force: true }));
+  const root = useDirectory();
 
   it('are written with content and mode, whatever the umask, and no trace of the work', async () => {
     const files = [

@@ -1,12 +1,12 @@
 // Control planes that prefer their own API server to an external load balancer.
 import { spawnSync } from 'node:child_process';
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { balancerSteps } from '../../../src/change/steps/load-balancers.ts';
 import { localApiServerRouting } from '../../../src/node/components/own-server.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
+import { useDirectory } from '../../helpers/directory.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 import { fileOf, filesOn, machineOf } from './helpers.ts';
@@ -46,11 +46,7 @@ describe('prefer-own-server', () => {
     filesOn(preferring, machineOf(preferring, 'cp1'), localApiServerRouting),
     '/usr/local/lib/quorate/prefer-own-server',
   );
-  let dir: string;
-  beforeEach(() => {
-    dir = mkdtempSync(join(tmpdir(), 'quorate-own-server-'));
-  });
-  afterEach(() => rmSync(dir, { recursive: true }));
+  const dir = useDirectory();
 
   function program(name: string, text: string): void {
     writeFileSync(join(dir, name), `#!/bin/sh\n${text}\n`);

@@ -1,21 +1,17 @@
 // The scripts of `quorate machine reboot`, on directories of the test's own, with the real apt.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { NEXT_BOOT_SCRIPT, parseNextBoot } from '../../../src/cluster/observe/next-boot.ts';
 import { parseUpgrades, upgradeScript } from '../../../src/machines/apt/upgrade.ts';
 import { renderScript } from '../../../src/node/script.ts';
 import operatorLock from '../../../src/node/scripts/operator-lock.sh';
+import { useDirectory } from '../../helpers/directory.ts';
 import { hasProgram } from '../../helpers/programs.ts';
 
-let root: string;
-beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'quorate-reboot-'));
-});
-afterEach(() => rmSync(root, { recursive: true, force: true }));
+const root = useDirectory();
 
 function write(path: string, text = ''): string {
   mkdirSync(dirname(join(root, path)), { recursive: true });

@@ -2,10 +2,9 @@
 // for kubeadm.
 
 import { execFileSync, spawnSync } from 'node:child_process';
-import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { silentContext } from '../../../src/core/context.ts';
 import { certificateRenewal, RENEW_PATH, RENEW_TIMER } from '../../../src/node/components/renewal.ts';
 import type { RenewalState } from '../../../src/node/facts.ts';
@@ -15,6 +14,7 @@ import { issueCertificates } from '../../../src/pki/issue.ts';
 import { generateSharedMaterial, sharedFiles } from '../../../src/pki/shared.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { CompanyPki } from '../../helpers/company-pki.ts';
+import { useDirectory } from '../../helpers/directory.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 import { fileOf, filesOn } from './helpers.ts';
 
@@ -24,11 +24,7 @@ const spec: ClusterSpec = makeSpec();
 const CP1 = spec.machines[0] ?? expect.fail('has machines');
 
 // Each run is some hundred processes; a busy host takes seconds for them.
-let dir: string;
-beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'quorate-renew-'));
-});
-afterEach(() => rmSync(dir, { recursive: true, force: true }));
+const dir = useDirectory();
 
 function program(name: string, text: string): void {
   mkdirSync(join(dir, 'bin'), { recursive: true });

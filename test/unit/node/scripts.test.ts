@@ -1,11 +1,10 @@
 // The shell scripts that machines run, run here against a directory and stand-ins for kubectl and etcdctl.
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { machineList } from '../../../src/node/components/approval.ts';
 import { HAPROXY_STATS_SOCKET, MACHINES_PATH } from '../../../src/node/paths.ts';
 import { renderScript } from '../../../src/node/script.ts';
@@ -15,6 +14,7 @@ import checkHaproxy from '../../../src/node/scripts/check-haproxy.sh';
 import checkNginx from '../../../src/node/scripts/check-nginx.sh';
 import profile from '../../../src/node/scripts/profile.sh';
 import writeConflist from '../../../src/node/scripts/write-cni-conflist.sh';
+import { useDirectory } from '../../helpers/directory.ts';
 import { hasProgram } from '../../helpers/programs.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 
@@ -24,11 +24,7 @@ const limited = (script: string, seconds = 60) => script.replaceAll('0.8', Strin
 const CHECK_HAPROXY = renderScript(checkHaproxy, { MACHINE: 'cp1' });
 const CHECK_NGINX = renderScript(checkNginx, { STUB_PORT: 6444, STUB_ANSWER: 'nginx answers' });
 
-let dir: string;
-beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'quorate-scripts-'));
-});
-afterEach(() => rmSync(dir, { recursive: true, force: true }));
+const dir = useDirectory();
 
 function program(name: string, text: string): void {
   writeFileSync(join(dir, name), text);

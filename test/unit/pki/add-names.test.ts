@@ -1,15 +1,14 @@
 import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { addNames } from '../../../src/pki/add-names.ts';
 import { createCa, loadCa } from '../../../src/pki/certificate.ts';
 import { inspectCertificate } from '../../../src/pki/inspect.ts';
+import { useFileDirectory } from '../../helpers/directory.ts';
 
-const cwd = mkdtempSync(join(tmpdir(), 'quorate-names-'));
-afterAll(() => rmSync(cwd, { recursive: true }));
+const cwd = useFileDirectory();
 const openssl = (words: string) => execFileSync('openssl', words.split(' '), { cwd, stdio: 'pipe' });
 const read = (name: string) => readFileSync(join(cwd, name), 'utf8');
 

@@ -1,22 +1,20 @@
 // The certificates as another implementation sees them. Also: authorities that other tools made can sign here.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { silentContext } from '../../../src/core/context.ts';
 import { loadCa } from '../../../src/pki/certificate.ts';
 import { expectedCertificates } from '../../../src/pki/expected.ts';
 import { caHash, inspectCertificate } from '../../../src/pki/inspect.ts';
 import { CA_NAMES, certificatePath } from '../../../src/pki/names.ts';
 import { generateSharedMaterial, sharedFiles } from '../../../src/pki/shared.ts';
+import { useFileDirectory } from '../../helpers/directory.ts';
 import { hasProgram } from '../../helpers/programs.ts';
 import { CP1, certificatesOf, filesOfCp1, SPEC } from './fixtures.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-pki-'));
+const root = useFileDirectory();
 const openssl = (...args: string[]) => execFileSync('openssl', args, { encoding: 'utf8', stdio: 'pipe' });
-
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 describe.skipIf(!hasProgram('openssl'))('openssl (skipped where it is not installed)', () => {
   const at = (path: string) => join(root, path);

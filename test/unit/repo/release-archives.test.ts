@@ -1,22 +1,21 @@
 // `make release` against a mirror on loopback, whose programs are only headers.
 import { createHash } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { execa } from 'execa';
-import { afterAll, afterEach, expect, it, vi } from 'vitest';
+import { afterEach, expect, it, vi } from 'vitest';
 import { writeRelease } from '../../../scripts/release/archives.ts';
 import { NODE_VERSION, PLATFORMS, type Platform } from '../../../scripts/release/node.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { packFiles } from '../../../src/core/tar.ts';
+import { useFileDirectory } from '../../helpers/directory.ts';
 import { startServer } from '../../helpers/downloads.ts';
 
 const ALL = Object.keys(PLATFORMS) as Platform[];
-const home = mkdtempSync(join(tmpdir(), 'quorate-release-'));
+const home = useFileDirectory();
 const sha256 = (data: Uint8Array) => createHash('sha256').update(data).digest('hex');
 afterEach(() => vi.unstubAllEnvs());
-afterAll(() => rmSync(home, { recursive: true }));
 
 function programFor(platform: Platform): Buffer {
   const [offset, hex] = PLATFORMS[platform].header;

@@ -1,12 +1,12 @@
 // A cluster.yaml as people type, paste and save it: it is read as they meant it, or they are told what to change.
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { renderClusterYaml } from '../../../src/spec/init.ts';
 import { loadSpec, parseSpec } from '../../../src/spec/load.ts';
 import type { Problem } from '../../../src/spec/problem.ts';
+import { useDirectory } from '../../helpers/directory.ts';
 
 const CONTROL_PLANES = ['cp1', 'cp2', 'cp3'].map((name) => `    - { name: ${name}, role: control-plane, local: {} }\n`);
 
@@ -36,11 +36,7 @@ function problemsOf(text: string): readonly Problem[] {
 const shortly = (text: string) => problemsOf(text).map(({ line, message, fix }) => `${line}: ${message} | ${fix}`);
 
 describe('a cluster.yaml that was saved again', () => {
-  let directory: string;
-  beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), 'quorate-people-'));
-  });
-  afterEach(() => rmSync(directory, { recursive: true, force: true }));
+  const directory = useDirectory();
 
   const text = `${renderClusterYaml()}# Zoë\n`;
   const windows = text.replaceAll('\n', '\r\n');

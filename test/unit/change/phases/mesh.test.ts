@@ -1,8 +1,7 @@
 // A mesh's CA and certificates, the changes that it forbids, and the status of its peers.
-import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { networkChanges } from '../../../../src/change/engine/guard-network.ts';
 import { meshCertificates } from '../../../../src/change/phases/mesh-certificates.ts';
 import { retireObjectSteps } from '../../../../src/change/steps/cluster-objects.ts';
@@ -12,11 +11,12 @@ import { peerStatus } from '../../../../src/cluster/mesh/peers.ts';
 import { createCa, loadCa } from '../../../../src/pki/certificate.ts';
 import type { CiliumSettings, ClusterSpec } from '../../../../src/spec/types.ts';
 import { recordingContext } from '../../../helpers/context.ts';
+import { useFileDirectory } from '../../../helpers/directory.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
 import { ciliumNetworking, makeSpec } from '../../../helpers/spec.ts';
 
-const DIR = mkdtempSync(join(tmpdir(), 'quorate-mesh-'));
+const DIR = useFileDirectory();
 const caFile = join(DIR, 'ca.pem');
 const WEST = {
   clusterName: 'west',
@@ -63,7 +63,6 @@ beforeEach(() => {
   secrets.clear();
   rmSync(caFile, { force: true });
 });
-afterAll(() => rmSync(DIR, { recursive: true }));
 
 describe("the mesh's CA", () => {
   it('is created once, for its owner alone, and its key is not observed', async () => {

@@ -1,12 +1,11 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { cliDistribution } from '../../../../src/cli/bundle/own-files.ts';
 import { silentContext } from '../../../../src/core/context.ts';
+import { useFileDirectory } from '../../../helpers/directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-own-'));
-afterAll(() => rmSync(root, { recursive: true, force: true }));
+const root = useFileDirectory();
 
 it('quorate is in bundles as npm installs it, with Node.js and the libraries that it holds', async () => {
   const LICENCES =

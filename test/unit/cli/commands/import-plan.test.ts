@@ -1,14 +1,13 @@
 // Which plans of Terraform may be applied. test/aws/plans.test.ts has plans of the real programs.
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { parseSpec } from '../../../../src/spec/load.ts';
 import { SECURITY_DEFAULTS } from '../../../../src/spec/security-defaults.ts';
+import { useFileDirectory } from '../../../helpers/directory.ts';
 import { importOnce } from '../../../helpers/import-terraform.ts';
 
-const dir = mkdtempSync(join(tmpdir(), 'plan-'));
-afterAll(() => rmSync(dir, { recursive: true }));
+const dir = useFileDirectory();
 
 const NAMES = ['cp1', 'cp2', 'cp3', 'worker1', 'worker10'];
 const addressOf = (name: string) => `10.0.0.${[1, 11, 111, 21, 22][NAMES.indexOf(name)]}`;

@@ -1,12 +1,12 @@
 // `machine logs` of machines that others own: their journal, read over the machine's own connection; and the log of
 // one component.
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { machineLogs } from '../../../../src/cli/commands/machine/logs.ts';
 import { recordingContext } from '../../../helpers/context.ts';
+import { useDirectory } from '../../../helpers/directory.ts';
 import { eventually } from '../../../helpers/eventually.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
 import type { FakeRule } from '../../../helpers/fake-machines/fake-machine.ts';
@@ -51,11 +51,7 @@ describe('machine logs of a host that quorate did not make', () => {
 });
 
 describe('machine logs --component', () => {
-  let root: string;
-  beforeEach(() => {
-    root = mkdtempSync(join(tmpdir(), 'logs-'));
-  });
-  afterEach(() => rmSync(root, { recursive: true }));
+  const root = useDirectory();
 
   /** What the kubelet of a machine keeps: files of etcd's pod by name, oldest first. */
   function keep(files: Readonly<Record<string, string>>): void {

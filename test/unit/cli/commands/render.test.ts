@@ -1,12 +1,11 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
+import { useFileDirectory } from '../../../helpers/directory.ts';
 import { cli } from '../harness.ts';
 
-const dir = mkdtempSync(join(tmpdir(), 'quorate-render-'));
-afterAll(() => rmSync(dir, { recursive: true, force: true }));
+const dir = useFileDirectory();
 
 const file = join(dir, 'cluster.yaml');
 writeFileSync(

@@ -1,10 +1,10 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { HistoryRecord } from '../../../../src/drills/history/history.ts';
 import { parseHistory, readHistory } from '../../../../src/drills/history/read-history.ts';
 import { createRecorder } from '../../../../src/drills/history/recorder.ts';
+import { useFileDirectory } from '../../../helpers/directory.ts';
 import {
   cost,
   fault,
@@ -21,8 +21,7 @@ import {
 
 const text = (...records: readonly HistoryRecord[]) => records.map((record) => `${JSON.stringify(record)}\n`).join('');
 const invalid = expect.objectContaining({ code: 'DRILL_HISTORY_INVALID' });
-const scratch = mkdtempSync(join(tmpdir(), 'quorate-history-'));
-afterAll(() => rmSync(scratch, { recursive: true, force: true }));
+const scratch = useFileDirectory();
 
 describe('a history', () => {
   it('is grouped by kind and sorted by time, operations by their start', () => {

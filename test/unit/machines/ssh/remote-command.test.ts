@@ -1,9 +1,8 @@
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { type ExecResult, runCommand } from '../../../../src/core/command.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { requireSuccess } from '../../../../src/machines/commands.ts';
@@ -15,17 +14,14 @@ import {
   START_MARK,
   terminalArgv,
 } from '../../../../src/machines/ssh/remote-command.ts';
+import { useFileDirectory } from '../../../helpers/directory.ts';
 import { DEADLINE_MS, eventually } from '../../../helpers/eventually.ts';
 
 // The supervisor runs on this host: it needs nothing but bash and coreutils, and a lifeline for standard input.
 const ctx = silentContext();
 const local = (argv: readonly string[], bytes = 0) =>
   remoteArgv(argv, { user: 'root', inputBytes: bytes, timeoutMs: DEADLINE_MS });
-let directory = '';
-beforeAll(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'quorate-lifeline-'));
-});
-afterAll(() => rm(directory, { recursive: true, force: true }));
+const directory = useFileDirectory();
 
 async function run(argv: readonly string[], input: StdinData = ''): Promise<ExecResult> {
   const bytes = inputBytes(input);
