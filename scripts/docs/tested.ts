@@ -67,10 +67,10 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   },
   '`machine replace`': { local: 'life/life clusters/settings', adopted: 'adopt/joins adopt/restore' },
   'node-local load balancers': {
-    local: 'life/life clusters/node-local',
+    local: 'life/life clusters/node-local clusters/rotate upgrades/minor',
     ssh: 'clusters/subnets',
     adopted: NO,
-    never: 'more than five nodes; a minor upgrade; a node that was joined by hand',
+    never: 'more than five nodes; a node that was joined by hand',
   },
   'several subnets without a load balancer': { local: NO, ssh: 'clusters/subnets', adopted: NO, never: 'the gateway' },
   'a changed endpoint': {
