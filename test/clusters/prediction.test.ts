@@ -72,7 +72,9 @@ async function expectAsPredicted(targets: readonly string[], ...drill: readonly 
     Object.fromEntries(watched.map((one) => [one.name.replace(`service/${SHOP}/`, ''), one[side].outcome]));
   const { [SINGLE_URL]: byUrl, ...measured } = outcomes('measured');
   const { [SINGLE_URL]: _, ...predicted } = outcomes('predicted');
-  expect.soft(measured).toEqual(predicted);
+  // Nothing tells the model whether these two members need a majority. They do not.
+  expect.soft(predicted).toEqual({ ...measured, 'stateful-pair': 'unknown' });
+  expect.soft(measured['stateful-pair']).toBe('keeps-serving');
   expect.soft(Object.keys(measured)).toHaveLength(services.length);
   expect.soft(new Set(Object.values(measured))).toEqual(new Set(['keeps-serving', 'returns', 'stays-down']));
   expect.soft(byUrl).toBe(measured.single);
