@@ -14,6 +14,7 @@ trap 'trap "" TERM HUP; exit' TERM HUP
 install -d -m 0700 "$REHEARSAL_DIR"
 lacking=$(df -Pk "$REHEARSAL_DIR" | awk -v need="$1" -v percent="$3" -v least="$4" 'NR == 2 {
   keep = $2 * percent / 100; if (keep < least) keep = least; printf "%d", (keep + need - $4) / 1024 + 1 }')
+[ -n "$lacking" ] || refuse "cannot read the free space of $REHEARSAL_DIR"
 [ "$lacking" -le 0 ] ||
   refuse "the disk of $REHEARSAL_DIR needs $lacking MiB more free space, or the kubelet would evict pods"
 awk -v need="$2" '/^MemAvailable:/ { ok = $2 > need } END { exit !ok }' /proc/meminfo ||
