@@ -1,7 +1,9 @@
 // One fault proves a drill and the alerts that docs/reference/alerts.md names for it.
 // An alert that has been pending for a minute counts. test/monitoring/rules.test.ts checks the real `for` times.
+import { statfs } from 'node:fs/promises';
 import { expect, it } from 'vitest';
 import { drillArguments, FIRED_BY, type FiringDrill } from '../../scripts/docs/fired-by.ts';
+import { stateDir } from '../../src/core/paths.ts';
 import { alertsOf } from '../../src/node/monitoring/rules.ts';
 import { makeSpec } from '../helpers/spec.ts';
 import { json, WORKERS } from './cli.ts';
@@ -53,8 +55,10 @@ interface Entry {
   readonly skipped?: string;
 }
 
-/** What this cluster lacks for a drill: a clock for each machine, a kernel with netem. */
+/** What this cluster lacks for a drill: a clock for each machine, a kernel with netem, free space. */
 async function lackFor(drill: string): Promise<string | undefined> {
+  const { bavail, blocks } = await statfs(stateDir());
+  if (drill === 'etcd-disk-full' && bavail / blocks < 0.1) return "this host's disk already fires its alerts";
   const { scenarios } = await json<{ scenarios: readonly Entry[] }>('drill', 'list', '--probe');
   return scenarios.find(({ name, beyond }) => name === drill && beyond === undefined)?.skipped;
 }
