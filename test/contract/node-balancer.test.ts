@@ -5,6 +5,8 @@ import { silentContext } from '../../src/core/context.ts';
 import { filesOf } from '../../src/node/component.ts';
 import { nodeBalancer, nodeBalancerConfig } from '../../src/node/components/node-balancer.ts';
 import { NODE_BALANCER_CONFIG_PATH } from '../../src/node/paths.ts';
+import { renderScript } from '../../src/node/script.ts';
+import machineMetrics from '../../src/node/scripts/machine-metrics.sh';
 import { expectedCertificates } from '../../src/pki/expected.ts';
 import { issueCertificates } from '../../src/pki/issue.ts';
 import { generateSharedMaterial, sharedFiles } from '../../src/pki/shared.ts';
@@ -15,6 +17,8 @@ import { Userland } from '../support/userland.ts';
 import { machineOf, makeFacts } from '../unit/node/helpers.ts';
 
 const FAULTS = join(ROOT, 'test/contract/node-balancer/faults.mjs');
+/** NodeBalancerDegraded compares nodes, so control planes and workers must count alike. */
+const ALL_UP = 'quorate_node_balancer_servers_up 3';
 
 it.each(['bookworm', 'trixie'])('keeps a client on a working API server: %s', async (suite) => {
   const userland = await Userland.of(suite);
@@ -25,6 +29,7 @@ it.each(['bookworm', 'trixie'])('keeps a client on a working API server: %s', as
   const facts = makeFacts({ nofileHard: 1_024 });
   await userland.write([
     ...sharedFiles(material),
+    { path: '/machine-metrics', content: renderScript(machineMetrics), mode: 0o755 },
     ...(await issueCertificates(material, spec, expectedCertificates(spec, machine).slice(0, 1))),
   ]);
   const afterFaults = async (on: MachineSpec) => {
@@ -36,6 +41,7 @@ it.each(['bookworm', 'trixie'])('keeps a client on a working API server: %s', as
     return said.replace(/ \(\d+ ms\)/g, '').split('\n');
   };
   expect(await afterFaults(machine)).toEqual([
+    ALL_UP,
     'start: cp1',
     'cp1 shuts down: kept',
     'cp1 hangs: cp2',
@@ -46,6 +52,7 @@ it.each(['bookworm', 'trixie'])('keeps a client on a working API server: %s', as
     ...['refuse', 'have no power', 'hang', 'have no quorum'].map((what) => `boot while the others ${what}: not TLS`),
   ]);
   expect(await afterFaults(machineOf(spec, 'worker1'))).toEqual([
+    ALL_UP,
     'none is ready: kept',
     'all have other addresses: endpoint',
   ]);

@@ -25,7 +25,7 @@ fi
 if [ -f "$NODE_BALANCER_CONFIG_PATH" ]; then
   up=$(echo 'show stat' |
     timeout $((5 * TIME_FACTOR)) socat -t $((4 * TIME_FACTOR)) stdio "UNIX-CONNECT:$NODE_BALANCER_SOCKET" 2>/dev/null |
-    awk -F , '$2 !~ /_|END$/ && $18 ~ /^UP/ { up++ } END { print up + 0 }')
+    awk -F , '$1 == "kube-apiserver" && $2 !~ /_|END$/ && $18 ~ /^UP/ { up++ } END { print up + 0 }')
   printf '# TYPE quorate_node_balancer_servers_up gauge\nquorate_node_balancer_servers_up %s\n' "$up" > "$new"
   publish node-balancer
 elif [ -f "$MACHINE_METRICS_DIR/node-balancer.prom" ]; then

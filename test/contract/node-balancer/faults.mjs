@@ -115,7 +115,6 @@ async function onControlPlane() {
 }
 
 async function onWorker() {
-  await until('UP UP UP');
   for (const name of PLANES) if (name !== client.server) faults[name] = 'etcd';
   await until(PLANES.map((name) => (name in faults ? 'DOWN' : 'UP')).join(' '));
   faults[client.server] = 'etcd';
@@ -124,5 +123,8 @@ async function onWorker() {
   await step('all have other addresses', () => cutPower(...PLANES));
 }
 
+await until('UP UP UP');
+await once(spawn('/machine-metrics', { stdio: 'ignore' }), 'exit');
+print(sh('tail -n 1 /var/lib/quorate/metrics/node-balancer.prom').trim());
 await (process.argv[2] === 'worker' ? onWorker() : onControlPlane());
 process.exit(0);
