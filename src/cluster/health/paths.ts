@@ -75,6 +75,16 @@ export interface ConnectivityDiagnosis extends NextStep {
   readonly isStarting?: true;
 }
 
+/** flannel's tunnels are probed with ARP, which has no checksum. If ARP arrives, the tunnel's port is open. */
+function losesOnlyTcp({ inspection }: Observation, unanswered: readonly ProbedConnection[]): boolean {
+  const open = (inspection?.network ?? []).filter(({ what, answer }) => what === 'tunnel' && answer === 'reached');
+  return (
+    unanswered.every(({ what, answer }) => what === 'pod' && answer === 'silent') &&
+    // IPv6 has a tunnel of its own, which is not probed.
+    unanswered.some(({ from, to, isIPv6 }) => !isIPv6 && open.filter(concerns(from)).some(concerns(to)))
+  );
+}
+
 /** Uses the first failure with a known cause. If there is none, a firewall is the likely cause. */
 export function diagnoseConnectivity(
   spec: ClusterSpec,
@@ -96,6 +106,15 @@ export function diagnoseConnectivity(
       does: 'waits for its pod network',
       command: 'quorate health --wait',
     };
+  if (losesOnlyTcp(observed, unanswered)) {
+    const device = observed.machines[machine]?.facts?.interface || 'flannel.1';
+    return {
+      why: 'the tunnel carries ARP but not TCP, so checksum offload is broken or a firewall drops forwarded packets',
+      kind: 'inspect',
+      does: 'shows checksum offload, a likely cause because the tunnel carries ARP but not TCP; the runbook turns it off',
+      command: onMachine(machine, 'ethtool', '--show-offload', device),
+    };
+  }
   switch (cause) {
     case 'agent':
       return {
@@ -227,7 +246,7 @@ export const podsReachable: Condition = reached(
         ? `${machine} is cut off from pods on ${others}`
         : `${machine} and ${other} do not reach each other's pods`;
     if (unanswered.every(({ isIPv6 }) => isIPv6)) return `${what} over IPv6`;
-    if (unanswered.every(({ cause }) => cause === undefined)) return what;
+    if (unanswered.every(({ cause }) => cause === undefined) && !losesOnlyTcp(observed, unanswered)) return what;
     const { why, command } = diagnoseConnectivity(spec, observed, found);
     return `${what}: ${why}; next: ${command}`;
   },

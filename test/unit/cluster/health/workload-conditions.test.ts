@@ -277,6 +277,22 @@ describe('connections between nodes', () => {
     ]);
   });
 
+  it('name checksum offload if the tunnel carries ARP but not TCP', () => {
+    const observed = inspected({ network: [...allPairs, path('w2', 'cp1', 'silent'), path('w2', 'w1', 'silent')] });
+    expect(failing(observed)).toEqual([expect.stringMatching(/w2 is cut off .* checksum offload/)]);
+    expect(commands(observed)).toEqual([['node-cut-off', expect.stringContaining('w2 -- ethtool --show-offload')]]);
+  });
+
+  it.each<[string, ProbedConnection]>([
+    ['the machine itself gets through', path('w2', 'w1', 'pods-only')],
+    ['only IPv6 fails', { ...path('w2', 'w1', 'silent'), isIPv6: true }],
+    ['a kubelet is unreachable', path('cp1', 'w2', 'silent', 'kubelet')],
+  ])('do not name checksum offload if %s', (_what, failure) => {
+    expect(commands(inspected({ network: [...allPairs, failure] }))).toEqual([
+      ['node-cut-off', expect.stringContaining('nft list ruleset')],
+    ]);
+  });
+
   it('say how many pairs were tried', () => {
     const detail = (network: readonly ProbedConnection[]) =>
       evaluate(HEALTH_CONDITIONS, spec, inspected({ network })).find(({ id }) => id === 'pod-network')?.detail;
