@@ -41,6 +41,8 @@ nmap                 nmap
 psql                 postgresql-client
 ssh                  openssh-client
 strace               strace
+mkfs.ext4            e2fsprogs
+xfs_io               xfsprogs
 '
 vm='
 qemu-system-x86_64   qemu-system-x86

@@ -1,0 +1,107 @@
+// An ext4 on a loop device, which can hang, return errors, and lose what was not synced.
+import { mkdir, open, rm, rmdir } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { execa } from 'execa';
+import { exists } from '../../src/core/file.ts';
+import { until } from './wait.ts';
+
+/** The image is sparse. */
+const SIZE = '40G';
+
+export interface DiskOptions {
+  /** Like a controller with a battery: a synced write survives a power cut, but does not wait for this host's disk. */
+  readonly hasWriteCache?: boolean;
+}
+
+export class LoopDisk {
+  /** The mount point. */
+  readonly path: string;
+  readonly #image: string;
+  readonly #mountOptions: string;
+
+  constructor(path: string, { hasWriteCache = false }: DiskOptions = {}) {
+    this.path = path;
+    this.#image = `${path}.img`;
+    this.#mountOptions = `loop,noinit_itable,${hasWriteCache ? 'nobarrier' : 'barrier'}`;
+  }
+
+  /** Makes an empty file system in place of an earlier one, and mounts it. */
+  async format(): Promise<void> {
+    await this.remove();
+    await mkdir(dirname(this.#image), { recursive: true });
+    await execa('install', ['-m', '600', '/dev/null', this.#image]);
+    await execa('mkfs.ext4', ['-qF', '-E', 'lazy_itable_init=1,lazy_journal_init=1', this.#image, SIZE]);
+    await this.mount();
+  }
+
+  /** After a power cut, this replays the journal. */
+  async mount(): Promise<void> {
+    if (await this.isMounted()) return;
+    await mkdir(this.path, { recursive: true });
+    await execa('mount', ['-o', this.#mountOptions, this.#image, this.path]);
+  }
+
+  /** Writes wait until `resume`. The kernel syncs the file system first. */
+  hang(): Promise<void> {
+    return this.#onOwnMount('fsfreeze', '--freeze');
+  }
+
+  resume(): Promise<void> {
+    return this.#onOwnMount('fsfreeze', '--unfreeze');
+  }
+
+  /** Drops unsynced data and the journal's open transaction. Reads and writes fail until the next mount. */
+  async fail(): Promise<void> {
+    await this.#onOwnMount('xfs_io', '-x', '-c', 'shutdown');
+    // A process that waits for a hung disk cannot be killed.
+    await this.resume().catch((error: unknown) => {
+      if (!String(error).includes('Invalid argument')) throw error;
+    });
+  }
+
+  /** No process may use the disk. */
+  async powerCycle(): Promise<void> {
+    await this.fail();
+    await this.unmount();
+    await this.mount();
+  }
+
+  async unmount(): Promise<void> {
+    if (await this.isMounted()) await execa('umount', ['--lazy', this.path]);
+    // This also removes the copies of the mount in other mount namespaces.
+    if (await exists(this.path)) await rmdir(this.path);
+    await until(`nothing uses ${this.#image}`, async () => (await this.#devices()).length === 0 || undefined);
+  }
+
+  async remove(): Promise<void> {
+    if (await this.isMounted()) await this.fail();
+    await this.unmount();
+    await rm(this.#image, { force: true });
+  }
+
+  async isMounted(): Promise<boolean> {
+    const { stdout } = await execa('findmnt', ['-nro', 'MAJ:MIN', '--mountpoint', this.path], { reject: false });
+    return (await this.#devices()).includes(stdout);
+  }
+
+  /** The loop devices of the image, as MAJOR:MINOR. */
+  async #devices(): Promise<readonly string[]> {
+    const { stdout } = await execa('losetup', ['--noheadings', '--output', 'MAJ:MIN', '--associated', this.#image]);
+    return stdout.split(/\s+/).filter(Boolean);
+  }
+
+  /** On any other path, these commands would stop this host's own disk. */
+  async #onOwnMount(program: string, ...args: readonly string[]): Promise<void> {
+    // The proof and the command use one open directory, which no unmount can replace between them.
+    const directory = await open(this.path);
+    try {
+      const pinned = `/proc/${process.pid}/fd/${directory.fd}/.`;
+      const { stdout: device } = await execa('stat', ['--format', '%Hd:%Ld', pinned]);
+      if (!(await this.#devices()).includes(device))
+        throw new Error(`${this.path} is not the loop mount of ${this.#image}`);
+      await execa(program, [...args, pinned], { env: { LC_ALL: 'C' } });
+    } finally {
+      await directory.close();
+    }
+  }
+}
