@@ -2,6 +2,7 @@
 import { refuseImpossibleChanges } from '../change/engine/guard.ts';
 import { refusePkiConflicts } from '../change/steps/certificates.ts';
 import { lostVolumes } from '../change/volumes/situation.ts';
+import { explainsOn, NEEDS_MEMBER } from '../cluster/health/explains.ts';
 import { brokenPaths } from '../cluster/health/paths.ts';
 import { type Situation, situationsOf } from '../cluster/health/situations.ts';
 import { inspectWith } from '../cluster/next-step.ts';
@@ -114,6 +115,7 @@ function blockedMembers(
         id: 'node-cut-off',
         title: `the etcd member of ${name} is cut off from ${more.length === 0 ? other : 'the others'}`,
         found: own.map(({ from, to }) => `${from} does not reach port ${ETCD_PEER_PORT} of ${to}`),
+        explains: explainsOn([name], NEEDS_MEMBER),
         kind: 'inspect',
         does: `shows its firewall; ${check?.fix ?? 'open the port between the machines'}`,
         command: `quorate machine exec ${name} -- nft list ruleset`,
@@ -130,6 +132,7 @@ function unfitMachine({ title, evidence, fix = '' }: MachineResult): Situation {
     id: 'up-refused',
     title: evidence,
     found: [`check failed: ${title}`],
+    explains: [],
     ...inspectWith('quorate doctor', does),
   };
 }
@@ -147,6 +150,6 @@ function refusal(spec: ClusterSpec, observed: Observation, found: readonly Situa
       return [];
     const [title = '', ...lines] = error.message.split('\n').map((line) => line.trim());
     const does = `shows whether the refusal (${error.code}) is gone; first: ${error.hint}`;
-    return [{ id: 'up-refused', title, found: lines, ...inspectWith('quorate plan', does) }];
+    return [{ id: 'up-refused', title, found: lines, explains: [], ...inspectWith('quorate plan', does) }];
   }
 }

@@ -1,6 +1,7 @@
 // Machines that are broken for a reason that no rule knows: how they differ from their peers, and the last resorts.
 import { evidenceOf } from '../cluster/evidence.ts';
-import type { CheckedCondition } from '../cluster/health/condition.ts';
+import type { Problem } from '../cluster/health/condition.ts';
+import { machinesOf } from '../cluster/health/layers/fold.ts';
 import type { Situation, SituationId } from '../cluster/health/situations.ts';
 import type { Observation } from '../cluster/observe/observed.ts';
 import { type Comparison, compareWithPeers, type Suspect } from '../cluster/peers/gather.ts';
@@ -22,35 +23,24 @@ const OF_NETWORK: readonly SituationId[] = ['node-cut-off', 'services-unreachabl
 /** Without a repair, these know only a symptom. */
 const SYMPTOMS: readonly SituationId[] = [...OF_NETWORK, 'node-broken', 'addon-broken', 'etcd-member-lost'];
 
-const machinesOf = ({ machine, machines }: Situation): readonly string[] => machines ?? (machine ? [machine] : []);
 const isSymptom = ({ id, kind }: Situation): boolean => kind === 'inspect' && SYMPTOMS.includes(id);
 
 /** Whose paths are worth a probe. If nothing explains a failure, the cause may be between the control planes. Pure. */
 export function pathSuspects(
   spec: ClusterSpec,
   situations: readonly Situation[],
-  problems: readonly CheckedCondition[],
+  unexplained: readonly Problem[],
 ): readonly string[] {
-  const isUnexplained = situations.length === 0 && problems.length > 0;
   return [
-    ...suspectNames(spec, situations, problems),
-    ...(isUnexplained ? controlPlanes(spec).map(({ name }) => name) : []),
+    ...suspectNames(situations, unexplained).slice(0, MOST_SUSPECTS),
+    ...(unexplained.length > 0 ? controlPlanes(spec).map(({ name }) => name) : []),
   ];
 }
 
-/** Failed conditions count only if no situation explains them. */
-function suspectNames(
-  spec: ClusterSpec,
-  situations: readonly Situation[],
-  problems: readonly CheckedCondition[],
-): readonly string[] {
-  const named = situations.length > 0 ? situations.filter(isSymptom).flatMap(machinesOf) : namedIn(spec, problems);
-  return [...new Set(named)].slice(0, MOST_SUSPECTS);
-}
-
-function namedIn({ machines }: ClusterSpec, problems: readonly CheckedCondition[]): readonly string[] {
-  const words = new Set(problems.flatMap(({ detail }) => detail.split(/[^\w.-]+/)));
-  return machines.flatMap(({ name }) => (words.has(name) ? name : []));
+/** The machines with a symptom, or with a problem that no situation explains. Pure. */
+export function suspectNames(situations: readonly Situation[], unexplained: readonly Problem[]): readonly string[] {
+  const withSymptom = situations.filter(isSymptom).flatMap(machinesOf);
+  return [...new Set([...withSymptom, ...unexplained.flatMap(({ machines }) => machines)])];
 }
 
 /** Throws only ABORTED. */
@@ -59,15 +49,16 @@ export async function examineSuspects(
   fleet: Fleet,
   observed: Observation,
   situations: readonly Situation[],
-  problems: readonly CheckedCondition[],
+  unexplained: readonly Problem[],
 ): Promise<readonly SuspectReport[]> {
   const { spec } = fleet;
   const view = clusterView(spec, observed);
   const reached = spec.machines.filter(({ name }) => observed.machines[name]?.facts !== undefined);
-  const names = suspectNames(spec, situations, problems);
+  const all = suspectNames(situations, unexplained);
+  const names = all.filter((name) => observed.machines[name]?.facts !== undefined).slice(0, MOST_SUSPECTS);
   const about = ({ name }: MachineSpec) => situations.filter((one) => isSymptom(one) && machinesOf(one).includes(name));
   const suspects = reached.filter(({ name }) => names.includes(name)).map((one) => symptomsOf(one, about(one)));
-  const troubled = situations.length > 0 ? situations.flatMap(machinesOf) : namedIn(spec, problems);
+  const troubled = [...situations.flatMap(machinesOf), ...all];
   const healthy = reached.filter(({ name }) => !troubled.includes(name) && view.machine(name).node?.ready !== false);
   const comparisons = await compareWithPeers(ctx, fleet, observed, suspects, healthy);
   return Promise.all(

@@ -1,11 +1,13 @@
 import { BUCKET, listArchives } from '../../backup-archive/store.ts';
 import { type DriverOptions, openFleet } from '../../change/open-cluster.ts';
 import { isOverdue, nameOf } from '../../cluster/addon-checks/check.ts';
-import { type CheckedCondition, evaluate } from '../../cluster/health/condition.ts';
+import { reportedClaims } from '../../cluster/health/addon-checks.ts';
+import { type CheckedCondition, type ConditionProblem, evaluate } from '../../cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
 import { healthNotes } from '../../cluster/health/notes.ts';
 import { totalLoss } from '../../cluster/health/quorum-situations.ts';
 import { type Situation, situationsOf } from '../../cluster/health/situations.ts';
+import { unexplainedProblems } from '../../cluster/health/unexplained.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { pendingClaimNotes } from '../../cluster/kube/pending-claims.ts';
 import { STEP_LABELS } from '../../cluster/next-step.ts';
@@ -25,6 +27,7 @@ import { throwIfAborted } from '../../core/wait.ts';
 import { examineMachines, type MachineExamination } from '../../doctor/examine.ts';
 import { examineSuspects, pathSuspects, type SuspectReport } from '../../doctor/suspects.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { groupBy } from '../../spec/checks/view.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { withLastErrors } from '../../support/last-errors.ts';
 import type { CommandDefinition, Result, Session } from '../command.ts';
@@ -35,7 +38,7 @@ import { renderSuspect } from '../screens/suspects.ts';
 export const command: CommandDefinition = {
   kind: 'Diagnosis',
   description:
-    'Shows what has failed, and the command that repairs or inspects it. For each node it names the lowest broken layer (machine, runtime, kubelet, static pods, pod network, add-ons), and quotes the last error of that component, with secrets masked. If it knows no repair, it shows how the machine differs from its healthy peers, and what a reboot or a rebuild costs. Changes nothing. Exits with 6 if it finds a cause, and with 7 if the cluster is unhealthy for another reason; with 12 if that could not be decided.',
+    'Shows what has failed, and the command that repairs or inspects it. For each node it names the lowest broken layer (machine, runtime, kubelet, static pods, pod network, add-ons), and quotes the last error of that component, with secrets masked. It lists every failed health check that these findings do not explain. If it knows no repair, it shows how the machine differs from its healthy peers, and what a reboot or a rebuild costs. Changes nothing. Exits with 6 if it finds a cause, and with 7 if the cluster is unhealthy for another reason; with 12 if that could not be decided.',
   examples: [
     ['quorate diagnose', ''],
     ['quorate diagnose -o json', 'for a script that alerts someone'],
@@ -48,6 +51,8 @@ export interface Diagnosis extends MachineExamination {
   readonly cluster: string;
   /** Failed health conditions, whether a situation explains them or not. */
   readonly problems: readonly CheckedCondition[];
+  /** The problems of those conditions that no situation explains. */
+  readonly unexplained: readonly ConditionProblem[];
   /** If none has failed: the conditions that could not be decided. */
   readonly undecided?: readonly CheckedCondition[];
   /** Broken machines for which no repair is known. */
@@ -62,41 +67,42 @@ export async function diagnose(ctx: Context, spec: ClusterSpec, options: DriverO
   const observed = await inspect(ctx, fleet);
   refuseForeignCluster(spec, observed);
   if (clusterView(spec, observed).life === 'new')
-    return { cluster: spec.name, situations: [await lostCluster(ctx, fleet)], checks: [], problems: [] };
+    return {
+      cluster: spec.name,
+      situations: [await lostCluster(ctx, fleet)],
+      checks: [],
+      problems: [],
+      unexplained: [],
+    };
   const conditions = evaluate(HEALTH_CONDITIONS, spec, observed);
   const problems = conditions.filter(({ state }) => state === 'failed');
   const undecided = problems.length > 0 ? [] : conditions.filter(({ unchecked }) => unchecked);
-  const seemBroken = pathSuspects(spec, situationsOf(spec, observed), problems);
+  const beforeProbes = situationsOf(spec, observed);
+  const seemBroken = pathSuspects(spec, beforeProbes, unexplainedProblems(spec, observed, beforeProbes));
   const { situations: found, checks } = await examineMachines(ctx, fleet, observed, seemBroken);
   const situations = await withLastErrors(ctx, fleet, observed, found);
-  const suspects = await examineSuspects(ctx, fleet, observed, situations, problems);
-  const notes = healthNotes(spec, observed);
-  const said = [...problems.map(({ detail }) => detail), ...notes.map(({ text }) => text)];
+  const unexplained = unexplainedProblems(spec, observed, situations);
+  const suspects = await examineSuspects(ctx, fleet, observed, situations, unexplained);
   return {
     cluster: spec.name,
     situations,
     checks,
     problems,
+    unexplained,
     ...(undecided.length === 0 ? {} : { undecided }),
     ...(suspects.length === 0 ? {} : { suspects }),
-    notes: [...notes, ...(await claimNotes(ctx, fleet, observed, said))],
+    notes: [...healthNotes(spec, observed), ...(await claimNotes(ctx, fleet, observed))],
   };
 }
 
-/** `said`: what is reported already. */
-async function claimNotes(
-  ctx: Context,
-  fleet: Fleet,
-  observed: Observation,
-  said: readonly string[],
-): Promise<readonly Note[]> {
+async function claimNotes(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Note[]> {
   if (!isPresent(observed.kube)) return [];
-  const named = new Set(said.flatMap((text) => text.split(/[\s,:;]+/)));
+  const reported = new Set(reportedClaims(observed));
   try {
     const kube = await connectKube(ctx, fleet);
     return await pendingClaimNotes(
       kube,
-      (one) => isOverdue(observed, one.metadata?.creationTimestamp) && !named.has(nameOf(one)),
+      (one) => isOverdue(observed, one.metadata?.creationTimestamp) && !reported.has(nameOf(one)),
     );
   } catch (error) {
     throwIfAborted(ctx);
@@ -128,6 +134,7 @@ function noCluster({ name }: ClusterSpec): Situation {
     id: 'no-cluster',
     title: `cluster ${name} does not exist`,
     found: ['no machine is part of a cluster'],
+    explains: [],
     kind: 'repair',
     does: 'creates a new, empty cluster; to restore an earlier cluster: quorate restore FILE',
     command: 'quorate up',
@@ -147,19 +154,48 @@ export function renderDiagnosis(diagnosis: Diagnosis, theme: Theme): string {
   return [renderVerdict(diagnosis, theme), ...suspects, ...noteLines(diagnosis.notes ?? [], theme)].join('\n');
 }
 
-function renderVerdict({ cluster, situations, checks, problems, undecided }: Diagnosis, theme: Theme): string {
+function renderVerdict(
+  { cluster, situations, checks, problems, unexplained, undecided }: Diagnosis,
+  theme: Theme,
+): string {
   const { style, glyphs } = theme;
-  if (situations.length > 0) return situations.map((situation) => renderSituation(situation, theme)).join('\n\n');
+  if (situations.length > 0) return renderFindings(situations, unexplained, theme);
   if (undecided !== undefined)
     return `${renderConditions(undecided, theme)}\nwhether cluster ${cluster} needs recovery is unknown`;
   if (problems.length === 0) return `${style.green(glyphs.ok)} cluster ${cluster} needs no recovery`;
   return [
     `${style.red(glyphs.failed)} cluster ${cluster} is unhealthy, and no repair is known for it: ${count(problems.length, 'problem')}`,
-    ...problems.map(({ title, detail }) => `  ${glyphs.bullet} failed: ${title}: ${detail}`),
+    ...problemLines(unexplained, theme),
     ...checks.map(({ evidence, fix }) => `  ${glyphs.bullet} possible cause: ${evidence}; ${fix}`),
     `  wait for it to recover: ${style.cyan('quorate health --wait')}`,
     `  compare it with the cluster file: ${style.cyan('quorate plan')}`,
   ].join('\n');
+}
+
+function renderFindings(
+  situations: readonly Situation[],
+  unexplained: readonly ConditionProblem[],
+  theme: Theme,
+): string {
+  const blocks = situations.map((situation) => renderSituation(situation, theme));
+  return [...blocks, ...(unexplained.length === 0 ? [] : [renderUnexplained(unexplained, theme)])].join('\n\n');
+}
+
+function renderUnexplained(unexplained: readonly ConditionProblem[], theme: Theme): string {
+  const { style, glyphs } = theme;
+  const lines = problemLines(unexplained, theme);
+  return [
+    `${style.red(glyphs.failed)} ${style.bold(`${count(lines.length, 'more problem')}, which may have another cause`)}`,
+    ...lines,
+    `  fix the findings above, then check again: ${style.cyan('quorate diagnose')}`,
+  ].join('\n');
+}
+
+/** One line for each condition. */
+function problemLines(problems: readonly ConditionProblem[], { glyphs }: Theme): readonly string[] {
+  return [...groupBy(problems, ({ title }) => title)].map(
+    ([title, own]) => `  ${glyphs.bullet} failed: ${title}: ${own.map(({ text }) => text).join('; ')}`,
+  );
 }
 
 function renderSituation(situation: Situation, { style, glyphs }: Theme): string {

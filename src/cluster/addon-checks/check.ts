@@ -3,6 +3,7 @@ import type { Context } from '../../core/context.ts';
 import { scaled } from '../../core/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Addon } from '../../node/addons/addon.ts';
+import type { ConditionId } from '../health/condition.ts';
 import { apiOf, type KubeClient } from '../kube/client.ts';
 import { listAt } from '../kube/resources.ts';
 import type { ObservedKube } from '../kube/types.ts';
@@ -11,7 +12,7 @@ import type { Observation } from '../observe/observed.ts';
 
 export interface AddonCheck {
   /** Of the health condition. */
-  readonly id: string;
+  readonly id: ConditionId;
   readonly title: string;
   readonly addon: Addon['id'];
   /** The program, for messages. */
@@ -36,6 +37,8 @@ export interface AddonCheckResult {
   readonly problems: readonly AddonProblem[];
   /** What fails because of the user's own objects. */
   readonly notes?: readonly Pick<AddonProblem, 'found' | 'command'>[];
+  /** The claims that `problems` and `notes` report, as namespace/name. */
+  readonly claims?: readonly string[];
   /** Why there was nothing to judge yet. */
   readonly notApplicable?: string;
 }

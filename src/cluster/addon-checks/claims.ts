@@ -51,7 +51,13 @@ export const provisionClaims: AddonCheck = {
     const problems = [...byReason].map(
       ([why, claims]): AddonProblem => ({ found: `no volume for ${abbreviateNames(claims)}: ${why}`, ...next(why) }),
     );
-    return { summary: `${count(own.filter(({ spec }) => spec?.volumeName).length, 'claim')} bound`, problems, notes };
+    const claims = [...waiting.filter(unsupported).map(nameOf), ...[...byReason.values()].flat()];
+    return {
+      summary: `${count(own.filter(({ spec }) => spec?.volumeName).length, 'claim')} bound`,
+      problems,
+      notes,
+      claims,
+    };
   },
 };
 

@@ -1,6 +1,14 @@
 import { count } from '../../core/terminal/format.ts';
 import { type AddonEntry, listsAddons } from '../../spec/charts.ts';
-import { type Condition, expectNoProblems, failed, NOT_CHECKED, notApplicable, unknown } from '../health/condition.ts';
+import {
+  type Condition,
+  clusterProblem,
+  expectNoProblems,
+  failed,
+  NOT_CHECKED,
+  notApplicable,
+  unknown,
+} from '../health/condition.ts';
 import { type InstalledCharts, workloadsOf } from './observe.ts';
 import { releaseName } from './record.ts';
 import { historyOf } from './releases.ts';
@@ -15,7 +23,9 @@ export const listedAddonsRun: Condition = {
     if (addons.length === 0) return notApplicable('cluster.yaml lists none');
     if (charts === undefined) return unknown(NOT_CHECKED);
     if (charts.problem !== undefined) return failed(`cannot check: ${charts.problem}`);
-    const problems = addons.flatMap((entry) => problemsOf(entry, charts).map((text) => `${entry.name}: ${text}`));
+    const problems = addons.flatMap((entry) =>
+      problemsOf(entry, charts).map((text) => clusterProblem(`${entry.name}: ${text}`)),
+    );
     const handedOver = addons.filter(({ name }) => charts.records.some((one) => one.name === name && one.handedOver));
     const aside = handedOver.length === 0 ? '' : `; handed over: ${handedOver.map(({ name }) => name).join(', ')}`;
     return expectNoProblems(problems, `${count(addons.length - handedOver.length, 'add-on')}${aside}`);

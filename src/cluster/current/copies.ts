@@ -66,8 +66,8 @@ interface Section {
 export function parseCopies(request: CopyRequest, stdout: string, stderr = ''): Copies {
   const sections = stdout.split(/^@/m).map((text): Section => {
     const [heading = ''] = text.split('\n', 1);
-    const [title = '', ...fields] = heading.split('\t');
-    const [kind = '', ...words] = title.split(' ');
+    const [label = '', ...fields] = heading.split('\t');
+    const [kind = '', ...words] = label.split(' ');
     return { kind, words, fields, body: text.slice(heading.length + 1).trim() };
   });
   const of = (kind: string) => sections.filter((section) => section.kind === kind);

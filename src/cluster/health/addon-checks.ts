@@ -6,7 +6,8 @@ import { ADDON_CHECKS, hasAddonOf } from '../addon-checks/index.ts';
 import { collectUsage, scrapeTargets } from '../addon-checks/metrics.ts';
 import type { Observation } from '../observe/observed.ts';
 import type { Note } from '../policies/notes.ts';
-import { type Condition, expectNoProblems, notApplicable, unchecked, unknown } from './condition.ts';
+import { type Condition, clusterProblem, expectNoProblems, notApplicable, unchecked, unknown } from './condition.ts';
+import { explainsAll } from './explains.ts';
 import type { SituationRule } from './situations.ts';
 
 export const ADDON_CONDITIONS: readonly Condition[] = ADDON_CHECKS.map((check) => ({
@@ -20,7 +21,7 @@ export const ADDON_CONDITIONS: readonly Condition[] = ADDON_CHECKS.map((check) =
     if (result.notApplicable !== undefined) return notApplicable(result.notApplicable);
     return escapeControlCharacters(
       expectNoProblems(
-        result.problems.map(({ found }) => found),
+        result.problems.map(({ found }) => clusterProblem(found)),
         result.summary,
       ),
     );
@@ -40,12 +41,18 @@ export const failingAddonChecks: SituationRule = (_spec, observed) =>
       id: 'addon-broken' as const,
       title: `${check.name} runs, but does not do its job`,
       found: [found],
+      explains: explainsAll([check.id]),
       // These ask every node.
       ...(!isCertain &&
         [collectUsage, scrapeTargets].includes(check) && { layer: 'add-ons' as const, on: 'any' as const }),
       ...step,
     })),
   );
+
+/** The claims, as namespace/name, that the check of their provisioner has judged. */
+export function reportedClaims(observed: Observation): readonly string[] {
+  return resultsOf(observed).flatMap(({ claims = [] }) => claims);
+}
 
 const SHOWN = 5;
 

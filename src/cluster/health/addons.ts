@@ -18,6 +18,7 @@ import {
   failed,
   notApplicable,
   ok,
+  type Problem,
 } from './condition.ts';
 
 /** `lost`: number of unready nodes that were joined by hand. Their pods do not count. */
@@ -29,10 +30,17 @@ function allReady(
   const isExcused = ({ kind, ready, desired }: ObservedKube['workloads'][number]) =>
     kind === 'DaemonSet' && desired > 0 && desired - ready <= lost;
   const short = workloads.filter((workload) => lacksReadyReplicas(workload) && !isExcused(workload));
-  const problems = short.map((workload) => {
+  const problems = short.map((workload): Problem => {
     const { name, ready, desired } = workload;
-    const reason = inspection?.workloads?.[workloadKey(workload)]?.reason;
-    return `${name} ${ready}/${desired}${reason === undefined ? '' : ` (${reason})`}`;
+    const subject = workloadKey(workload);
+    const { reason, nodes = [] } = inspection?.workloads?.[subject] ?? {};
+    const placed = nodes.flatMap((node) => node ?? []);
+    return {
+      text: `${name} ${ready}/${desired}${reason === undefined ? '' : ` (${reason})`}`,
+      // No machine explains a pod without a node.
+      machines: placed.length === nodes.length ? [...new Set(placed)] : [],
+      subject,
+    };
   });
   if (workloads.length === 0) return failed('not applied yet');
   return expectNoProblems(problems, workloads.map(({ name, ready }) => `${name} ${ready}`).join(', '));

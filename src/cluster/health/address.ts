@@ -8,6 +8,7 @@ import { differsIn } from '../../spec/local-differences.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import { adviceFor, ifManaged } from '../advice.ts';
 import type { NextStep } from '../next-step.ts';
+import { explainsOn, NEEDS_MEMBER } from './explains.ts';
 import type { Situation, SituationRule } from './situations.ts';
 
 /** The addresses that a machine has instead of its address in cluster.yaml; undefined if that address is present. */
@@ -50,7 +51,7 @@ export function addressFix(spec: ClusterSpec, machine: MachineSpec, [other = 'th
 export const changedAddresses: SituationRule = (spec, { machines, kube }) =>
   spec.machines.flatMap((machine): Situation[] => {
     const { name, address } = machine;
-    const about = { id: 'address-changed', machine: name } as const;
+    const about = { id: 'address-changed', machine: name, explains: explainsOn([name], NEEDS_MEMBER) } as const;
     const former = findByName(ifPresent(kube)?.record?.machines, name)?.address ?? address;
     if (former !== address && findByName(ifPresent(kube)?.nodes, name) !== undefined) {
       const rejoin = rejoinCommand(spec, machine);

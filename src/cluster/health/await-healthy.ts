@@ -32,8 +32,10 @@ const DEADLINE_MS = 300_000;
 const API_WAIT_MS = 15_000;
 /** Conditions that must hold even while machines are missing. */
 const SERVES = ['etcd-quorum', 'etcd-leader', 'endpoint', 'leases'];
-const PRESENT = CURRENT_STATE_CONDITIONS.map(({ id }) => id);
-const REPORTED_ONLY = HEALTH_CONDITIONS.flatMap(({ id, isReportedOnly }) => (isReportedOnly ? id : []));
+const PRESENT: readonly string[] = CURRENT_STATE_CONDITIONS.map(({ id }) => id);
+const REPORTED_ONLY: readonly string[] = HEALTH_CONDITIONS.flatMap(({ id, isReportedOnly }) =>
+  isReportedOnly ? id : [],
+);
 /** After a repair, the kubelet retries a sandbox within 15 s, and metrics-server scrapes as often. */
 const CONFIRM_PAUSES_MS = [2_000, 4_000, 8_000, 15_000, 25_000];
 

@@ -8,15 +8,72 @@ import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { InspectionPart } from '../observe/inspect-cluster.ts';
 import type { Observation } from '../observe/observed.ts';
 
-export interface ConditionResult {
-  readonly state: Exclude<CheckState, 'warning'>;
-  /** What was seen, or what is wrong. */
-  readonly detail: string;
+export type ConditionId =
+  | 'machines'
+  | 'clocks'
+  | 'disks'
+  | 'services'
+  | 'network-rules'
+  | 'etcd-history'
+  | 'etcd-quorum'
+  | 'etcd-members'
+  | 'etcd-leader'
+  | 'api-servers'
+  | 'vip'
+  | 'backends'
+  | 'owners-balancer'
+  | 'node-balancers'
+  | 'endpoint'
+  | 'failover'
+  | 'endpoint-records'
+  | 'leases'
+  | 'nodes'
+  | 'pod-starts'
+  | 'kubelets'
+  | 'pod-network'
+  | 'objects'
+  | 'admission'
+  | 'control-plane-pods'
+  | 'manifests'
+  | 'addons'
+  | 'monitoring'
+  | 'dns-spread'
+  | 'service-access'
+  | 'nodes-current'
+  | 'metrics'
+  | 'scrapes'
+  | 'service-addresses'
+  | 'volumes'
+  | 'routes'
+  | 'listed-addons'
+  | 'certificates'
+  | 'backups';
+
+/** One reason why a condition fails. */
+export interface Problem {
+  readonly text: string;
+  /** Where to look for the cause. Empty for a problem of the whole cluster. */
+  readonly machines: readonly string[];
+  /** Tells a condition's problems on one machine apart: a unit, a component, a workload or an alarm. */
+  readonly subject?: string;
+  /** The API did not respond, so whatever stops all API servers explains the problem. */
+  readonly needsApi?: true;
 }
+
+export interface ConditionProblem extends Problem {
+  readonly condition: ConditionId;
+  /** Of the condition. */
+  readonly title: string;
+}
+
+/** `detail`: what was seen, or what is wrong. */
+export type ConditionResult =
+  | { readonly state: Exclude<CheckState, 'warning' | 'failed'>; readonly detail: string }
+  | { readonly state: 'failed'; readonly detail: string; readonly problems: readonly Problem[] };
 
 export interface Condition extends OfPart {
   /** For scripts: etcd-leader. */
-  readonly id: string;
+  readonly id: ConditionId;
   /** Reads after "waiting for": `etcd members agree on the leader`. */
   readonly title: string;
   /** True if Observation.kube alone can show a failure, so waiting need not inspect the machines. */
@@ -39,23 +96,34 @@ export interface CheckedCondition extends Published<ConditionResult['state']> {
 }
 
 export function checked(
-  { id, title }: Pick<Condition, 'id' | 'title'>,
+  { id, title }: Pick<CheckedCondition, 'id' | 'title'>,
   { state, detail }: ConditionResult,
 ): CheckedCondition {
   return { id, title, ...published(state), detail };
 }
 
 export const ok = (detail: string): ConditionResult => ({ state: 'ok', detail });
-export const failed = (detail: string): ConditionResult => ({ state: 'failed', detail });
 export const notApplicable = (detail: string): ConditionResult => ({ state: 'not-applicable', detail });
 export const unknown = (detail: string): ConditionResult => ({ state: 'unknown', detail });
+
+export const problemOn = (machine: string, text: string): Problem => ({ text, machines: [machine] });
+export const clusterProblem = (text: string): Problem => ({ text, machines: [] });
+
+export function failedWith(problems: readonly Problem[]): ConditionResult {
+  return { state: 'failed', detail: problems.map(({ text }) => text).join('; '), problems };
+}
+
+export function failed(text: string, machines: readonly string[] = []): ConditionResult {
+  return failedWith([{ text, machines }]);
+}
 
 /** The detail of a condition that the command did not look at. */
 export const NOT_CHECKED = 'not checked';
 
 /** The first line of the reason why the API is unavailable. */
 export function apiUnavailable(kube: Unread | undefined): ConditionResult {
-  return failed(kube === undefined ? 'the API does not answer' : firstLine(kube.unread.message));
+  const text = kube === undefined ? 'the API does not answer' : firstLine(kube.unread.message);
+  return failedWith([{ text, machines: [], needsApi: true }]);
 }
 
 /** Result for a missing part of the inspection: failed if the part was tried, otherwise unknown. */
@@ -64,8 +132,8 @@ export function unchecked({ inspection }: Observation, part: InspectionPart): Co
   return why === undefined ? unknown(NOT_CHECKED) : failed(`cannot check: ${why}`);
 }
 
-export function expectNoProblems(problems: readonly string[], okDetail: string): ConditionResult {
-  return problems.length === 0 ? ok(okDetail) : failed(problems.join('; '));
+export function expectNoProblems(problems: readonly Problem[], okDetail: string): ConditionResult {
+  return problems.length === 0 ? ok(okDetail) : failedWith(problems);
 }
 
 const NAMED_MACHINES = 5;
@@ -105,11 +173,30 @@ export function evaluate(
   spec: ClusterSpec,
   observed: Observation,
 ): CheckedCondition[] {
+  return resultsOf(conditions, spec, observed).map(({ condition, result }) => checked(condition, result));
+}
+
+/** The problems of all conditions that fail. */
+export function findProblems(
+  conditions: readonly Condition[],
+  spec: ClusterSpec,
+  observed: Observation,
+): readonly ConditionProblem[] {
+  return resultsOf(conditions, spec, observed).flatMap(({ condition: { id, title }, result }) =>
+    result.state === 'failed' ? result.problems.map((problem) => ({ condition: id, title, ...problem })) : [],
+  );
+}
+
+function resultsOf(
+  conditions: readonly Condition[],
+  spec: ClusterSpec,
+  observed: Observation,
+): readonly { readonly condition: Condition; readonly result: ConditionResult }[] {
   return conditions
     .filter(({ appliesTo }) => appliesTo?.(spec) ?? true)
     .map((condition) => {
       const result = condition.check(spec, observed);
       const why = appliesIn(spec)(condition) ? undefined : condition.whyNotOurs?.(result, observed);
-      return checked(condition, why === undefined ? result : notApplicable(why));
+      return { condition, result: why === undefined ? result : notApplicable(why) };
     });
 }

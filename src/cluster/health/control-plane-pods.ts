@@ -2,7 +2,7 @@ import { isPresent } from '../../core/reading.ts';
 import { STATIC_PODS } from '../../machines/log.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { controlPlanes } from '../../spec/types.ts';
-import { apiUnavailable, type Condition, expectNoProblems } from './condition.ts';
+import { apiUnavailable, type Condition, expectNoProblems, type Problem } from './condition.ts';
 
 export const controlPlanePods: Condition = {
   id: 'control-plane-pods',
@@ -18,12 +18,15 @@ export const controlPlanePods: Condition = {
     const wanted = controlPlanes(spec).flatMap(({ name }) =>
       components
         .filter((component) => component !== 'etcd' || hasEtcdPod(name))
-        .map((component) => `${component}-${name}`),
+        .map((component) => ({ component, machine: name })),
     );
-    const problems = wanted.flatMap((name) => {
+    const problems = wanted.flatMap(({ component, machine }): Problem[] => {
+      const name = `${component}-${machine}`;
       const pod = kube.staticPods[name];
-      if (pod === undefined) return [`${name} is not in the API`];
-      return pod.ready ? [] : [`${name} is not ready${pod.waiting === undefined ? '' : ` (${pod.waiting})`}`];
+      if (pod?.ready) return [];
+      const why = pod?.waiting === undefined ? '' : ` (${pod.waiting})`;
+      const text = pod === undefined ? `${name} is not in the API` : `${name} is not ready${why}`;
+      return [{ text, machines: [machine], subject: component }];
     });
     return expectNoProblems(problems, `${wanted.length} of ${wanted.length}`);
   },

@@ -7,8 +7,17 @@ import type { Difference } from '../current/differences.ts';
 import type { Currency } from '../current/inspect.ts';
 import type { NodeCurrency } from '../current/judge.ts';
 import { inspectWith, type NextStep, onMachine, repairWith } from '../next-step.ts';
-import { abbreviateNames, type Condition, failed, ok, unchecked, unknown, unknownIfUnchecked } from './condition.ts';
-import type { Finding } from './layers/fold.ts';
+import {
+  abbreviateNames,
+  type Condition,
+  failedWith,
+  ok,
+  unchecked,
+  unknown,
+  unknownIfUnchecked,
+} from './condition.ts';
+import { explainsOn } from './explains.ts';
+import { type Finding, problemOf } from './layers/fold.ts';
 import type { SituationRule } from './situations.ts';
 
 const KUBECTL = 'quorate kubectl -n kube-system';
@@ -90,8 +99,9 @@ function findingsOf(currency: Currency): readonly Finding[] {
     const title = `${program} on ${abbreviateNames(on)} ${what}`;
     // Resolvers are nobody's consequence. A stale kube-proxy is the cause of other findings on its node.
     const layer =
-      cause === 'resolvers' ? {} : ({ layer: program === 'kube-proxy' ? 'pod-network' : 'add-ons', on } as const);
-    return { id: 'services-unreachable', title, found, ...layer, ...next(lags, currency) };
+      cause === 'resolvers' ? {} : ({ layer: program === 'kube-proxy' ? 'pod-network' : 'add-ons' } as const);
+    const explains = explainsOn(on, ['nodes-current']);
+    return { id: 'services-unreachable', title, found, on, explains, ...layer, ...next(lags, currency) };
   });
 }
 
@@ -104,6 +114,8 @@ function heldAddresses({ node, holds, isCutOff }: NodeCurrency): readonly Findin
       id: 'services-unreachable',
       title: `${node} still announces ${abbreviateNames(holds.services)}, with old Service rules`,
       found: [`${node} gets no changes from the API, but its speaker still responds to the other speakers and to ARP`],
+      on: [node],
+      explains: explainsOn([node], ['nodes-current']),
       // The speaker there does not see the label, and would go on answering ARP.
       ...repairWith(`${command} && ${onMachine(node, 'kill', holds.speaker)}`, does),
     },
@@ -126,8 +138,8 @@ export const nodesCurrent: Condition = {
   check: (spec, observed) => {
     const { currency } = observed.inspection ?? {};
     if (currency === undefined) return unchecked(observed, 'currency');
-    const problems = staleNodes(spec, observed).map(({ title, found }) => `${title}: ${found[0]}`);
-    if (problems.length > 0) return failed(problems.join('; '));
+    const problems = staleNodes(spec, observed).map((one) => problemOf(one, `${one.title}: ${one.found[0]}`));
+    if (problems.length > 0) return failedWith(problems);
     const open = currency.nodes.flatMap(({ node, errors: [error], catchingUp }) => {
       if (error !== undefined) return { node, why: `cannot check: ${error}` };
       return catchingUp === undefined ? [] : { node, why: `still catching up, because ${catchingUp}` };

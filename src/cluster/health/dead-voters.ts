@@ -7,6 +7,7 @@ import { evidenceOf } from '../evidence.ts';
 import type { Observation } from '../observe/observed.ts';
 import { quorum } from '../quorum.ts';
 import { clusterView, type MemberView } from '../view.ts';
+import { explainsAll } from './explains.ts';
 import type { Situation } from './situations.ts';
 
 export interface Voter {
@@ -26,6 +27,7 @@ export function deadVoters(voters: readonly Voter[]): Situation[] {
       id: 'etcd-member-lost',
       title: `etcd member ${name} (${address}) is gone and still counts as a voter, so etcd survives ${survives}`,
       found: ['it does not respond, and is no machine of the cluster'],
+      explains: explainsAll(['etcd-members'], name),
       kind: 'repair',
       does: 'removes the member, which lowers the quorum',
       command: `quorate etcd member remove ${name}`,

@@ -3,7 +3,7 @@ import { ifPresent } from '../../core/reading.ts';
 import type { Disk, MachineFacts } from '../../node/facts.ts';
 import { WORKING_DIRECTORIES } from '../observe/kernel-facts.ts';
 import type { Observation } from '../observe/observed.ts';
-import { type Condition, expectNoProblems, requireAllMachines } from './condition.ts';
+import { type Condition, expectNoProblems, problemOn, requireAllMachines } from './condition.ts';
 
 const MIB = 1024 ** 2;
 const GIB = 1024 ** 3;
@@ -84,9 +84,15 @@ export const diskSpaceAvailable: Condition = {
   check: (spec, observed) => {
     const seen = Object.values(observed.machines).flatMap(({ name, facts }) => (facts ? [{ name, ...facts }] : []));
     const problems = [
-      ...fullDisks(observed).flatMap(({ found }) => found),
-      ...seen.filter(({ disks }) => disks.length === 0).map(({ name }) => `df does not work on ${name}`),
-      ...seen.flatMap(({ name, unmeasured = [] }) => unmeasured.map((why) => `df fails on ${name} for ${why}`)),
+      ...fullDisks(observed).flatMap(({ machine, found }) =>
+        found.map((text) => ({ ...problemOn(machine, text), subject: 'full' })),
+      ),
+      ...seen
+        .filter(({ disks }) => disks.length === 0)
+        .map(({ name }) => problemOn(name, `df does not work on ${name}`)),
+      ...seen.flatMap(({ name, unmeasured = [] }) =>
+        unmeasured.map((why) => problemOn(name, `df fails on ${name} for ${why}`)),
+      ),
     ];
     const least = Math.min(...seen.flatMap(({ disks }) => disks.filter(holdsData).map(({ freeBytes }) => freeBytes)));
     const room = least < GIB ? `${Math.floor(least / MIB)} MiB` : `${Math.floor(least / GIB)} GiB`;

@@ -1,6 +1,17 @@
 // The endpoint, and the load balancers that serve it.
 import { controlPlanes, loadBalancers } from '../../spec/types.ts';
-import { type Condition, expectNoProblems, failed, notApplicable, ok, requireAllMachines } from './condition.ts';
+import type { Observation } from '../observe/observed.ts';
+import {
+  type Condition,
+  expectNoProblems,
+  failed,
+  failedWith,
+  notApplicable,
+  ok,
+  type Problem,
+  problemOn,
+  requireAllMachines,
+} from './condition.ts';
 
 export const oneVipHolder: Condition = {
   id: 'vip',
@@ -11,7 +22,9 @@ export const oneVipHolder: Condition = {
       return notApplicable('quorate manages no virtual IP');
     if (vipHolders.length === 1)
       return requireAllMachines(loadBalancers(spec), observed, ok(`${vipHolders[0]} holds ${endpoint.vip}`));
-    return failed(vipHolders.length === 0 ? `no machine holds ${endpoint.vip}` : `${vipHolders.join(' and ')} hold it`);
+    if (vipHolders.length > 1) return failed(`${vipHolders.join(' and ')} hold it`, vipHolders);
+    const candidates = loadBalancers(spec).map(({ name }) => name);
+    return failed(`no machine holds ${endpoint.vip}`, candidates);
   },
 };
 
@@ -22,9 +35,19 @@ export const endpointAnswers: Condition = {
     if (!endpoint) return failed('no reachable control plane has an API server');
     if (endpoint.ready) return ok(spec.endpoint.isRoundRobin ? "at a control plane's address" : spec.endpoint.url);
     const spared = spec.loadBalancer.nodeLocal && apiServers.some(({ ready }) => ready) ? '; nodes do not use it' : '';
-    return failed(`${spec.endpoint.url}: ${endpoint.detail ?? 'no answer'}${spared}`);
+    const text = `${spec.endpoint.url}: ${endpoint.detail ?? 'no answer'}${spared}`;
+    return failedWith([{ text, machines: [], needsApi: true }]);
   },
 };
+
+function backendProblem({ machines, apiServers }: Observation, balancer: string, backend: string): Problem {
+  const state = machines[balancer]?.facts?.backends[backend];
+  const text = `${balancer} sees ${backend} as ${state ?? 'unknown'}`;
+  if (state === undefined) return problemOn(balancer, text);
+  // If the API server is ready, the fault may be at either end.
+  const isReady = apiServers.some(({ machine, ready }) => machine === backend && ready);
+  return isReady ? { text, machines: [...new Set([balancer, backend])] } : problemOn(backend, text);
+}
 
 export const backendsUp: Condition = {
   id: 'backends',
@@ -37,7 +60,7 @@ export const backendsUp: Condition = {
       const facts = observed.machines[name]?.facts;
       if (!facts) return [];
       const down = controlPlanes(spec).filter((backend) => !facts.backends[backend.name]?.startsWith('UP'));
-      return down.map((backend) => `${name} sees ${backend.name} as ${facts.backends[backend.name] ?? 'unknown'}`);
+      return down.map((backend) => backendProblem(observed, name, backend.name));
     });
     return requireAllMachines(loadBalancers(spec), observed, expectNoProblems(problems, 'all up'));
   },

@@ -6,14 +6,19 @@ import { toleranceCaveats } from '../failover/describe.ts';
 import { describePath } from '../failover/outage.ts';
 import { type Tolerance, toleranceOf } from '../failover/tolerance.ts';
 import { canProbe, topologyOf } from '../failover/topology.ts';
-import { type Condition, failed, notApplicable, ok, unchecked, unknown } from './condition.ts';
+import { type Condition, failedWith, notApplicable, ok, type Problem, unchecked, unknown } from './condition.ts';
+import { explainsAll, explainsOn } from './explains.ts';
 import type { SituationRule } from './situations.ts';
 
 /** Other conditions report an outage that has begun. */
-function problemsOf({ risks: all, paths }: Tolerance): readonly string[] {
+function problemsOf({ risks: all, paths }: Tolerance): readonly Problem[] {
   const risks = all.filter(({ byDesign, machines }) => !byDesign && machines.length > 0);
-  if (risks.length > 0) return toleranceCaveats({ risks, paths, verified: true });
-  return paths.filter(({ state }) => state === 'blocked').map(describePath);
+  const blocked = paths.filter(({ state }) => state === 'blocked');
+  if (risks.length === 0) return blocked.map((path) => ({ text: describePath(path), machines: [path.from, path.to] }));
+  // A risk names the machines that the cluster depends on, not those that are broken.
+  const machines = [...new Set(blocked.flatMap(({ from, to }) => [from, to]))];
+  const subject = risks.every(({ stops }) => stops === 'endpoint') ? 'endpoint' : undefined;
+  return toleranceCaveats({ risks, paths, verified: true }).map((text) => ({ text, machines, subject }));
 }
 
 export const failoverWorks: Condition = {
@@ -23,7 +28,7 @@ export const failoverWorks: Condition = {
     if (observed.inspection?.paths === undefined) return unchecked(observed, 'paths');
     const tolerance = toleranceOf(spec, observed);
     const [problems, caveats] = [problemsOf(tolerance), toleranceCaveats(tolerance).join('; ')];
-    if (problems.length > 0) return failed(problems.join('; '));
+    if (problems.length > 0) return failedWith(problems);
     if (!tolerance.verified)
       return tolerance.paths.some((path) => canProbe(spec, path)) ? unknown(caveats) : notApplicable(caveats);
     const { balancers, vipHolders } = topologyOf(spec, observed);
@@ -46,13 +51,15 @@ export const blockedFailoverPaths: SituationRule = (spec, observed) => {
   const ports = new Set(
     blocked.map(({ port }) => (port === undefined ? 'VRRP (IP protocol 112)' : `TCP port ${port}`)),
   );
+  const isVrrpBlocked = blocked.some(({ port }) => port === undefined);
   const what = [...ports].join(' and ');
   return [
     {
       id: 'node-cut-off',
       kind: 'inspect',
       title: `${what} ${ports.size === 1 ? 'is' : 'are'} blocked between ${names.toSorted().join(' and ')}`,
-      found: problemsOf(tolerance),
+      found: problemsOf(tolerance).map(({ text }) => text),
+      explains: [...explainsAll(['failover']), ...(isVrrpBlocked ? explainsOn(names, ['vip']) : [])],
       machines: names,
       does: `shows the firewall of ${names[0]}; allow ${what} on each of these machines, and in the network between them`,
       command: `quorate machine exec ${names[0]} -- nft list ruleset`,

@@ -8,7 +8,7 @@ import { isUnitUnread, type UnitState } from '../../node/facts.ts';
 import { daysLeftByPath, describeExpiry } from '../../pki/inspect.ts';
 import { RENEW_BELOW_DAYS } from '../../pki/problems.ts';
 import { cronPeriodMs } from '../../spec/cron.ts';
-import { type ClusterSpec, controlPlanes, etcdMachines, isNode } from '../../spec/types.ts';
+import { type ClusterSpec, controlPlanes, isNode } from '../../spec/types.ts';
 import { adviceFor } from '../advice.ts';
 import { listedAddonsRun } from '../charts/condition.ts';
 import { COMPONENT_LEASES } from '../kube/read.ts';
@@ -17,7 +17,6 @@ import { clusterBackups } from '../observe/backup-attempts.ts';
 import { clocksOf, MAX_CLOCK_SKEW_MS } from '../observe/clocks.ts';
 import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
 import type { Observation } from '../observe/observed.ts';
-import { clusterView } from '../view.ts';
 import { ADDON_CONDITIONS } from './addon-checks.ts';
 import { dnsSpread, monitoringRunning, workloadsReady } from './addons.ts';
 import {
@@ -26,9 +25,12 @@ import {
   type ConditionResult,
   expectNoProblems,
   failed,
+  failedWith,
   NOT_CHECKED,
   notApplicable,
   ok,
+  type Problem,
+  problemOn,
   requireAllMachines,
   unknown,
   unknownIfUnchecked,
@@ -38,8 +40,8 @@ import { nodesCurrent } from './current.ts';
 import { diagnosisFor } from './diagnosis.ts';
 import { diskSpaceAvailable } from './disks.ts';
 import { backendsUp, endpointAnswers, oneVipHolder } from './endpoint.ts';
+import { etcdLeader, etcdMembers, etcdQuorum, noSplitBrain } from './etcd-conditions.ts';
 import { failoverWorks } from './failover.ts';
-import { noSplitBrain } from './history.ts';
 import { kubeletsUsable } from './kubelet-access.ts';
 import { manifestsInEffect, podsStart } from './layers/conditions.ts';
 import { endpointRecordsMatch, nodeBalancersWork } from './node-balancers.ts';
@@ -59,10 +61,7 @@ export const backupsRecent: Condition = {
     const { machines, takenAtMs } = observed;
     const { newest, failures, sinceMs } = clusterBackups(spec, machines, takenAtMs);
     if (failures.length > 0)
-      return expectNoProblems(
-        failures.map(({ machine, error }) => `${machine}: ${error}`),
-        '',
-      );
+      return failedWith(failures.map(({ machine, error }) => problemOn(machine, `${machine}: ${error}`)));
     // Allows one missed backup. The extra hour covers each machine's delay and the backup itself.
     const limitMs = 2 * cronPeriodMs(spec.etcd.snapshots.schedule) + HOUR_MS;
     const ageMs = newest === undefined ? Number.POSITIVE_INFINITY : takenAtMs - Date.parse(newest.takenAt);
@@ -84,10 +83,10 @@ const machinesAnswer: Condition = {
   check: (spec, observed) => {
     const { machines } = observed;
     const unreachable = spec.machines.filter(({ name }) => machines[name]?.facts === undefined);
-    const problems = unreachable.map(({ name }) => `${name} is ${machines[name]?.state ?? 'unknown'}`);
+    const problems = unreachable.map(({ name }) => problemOn(name, `${name} is ${machines[name]?.state ?? 'unknown'}`));
     const refused = diagnosisFor(spec).foreignHosts(spec, observed);
     const foreign = spec.machines.filter(({ name }) => refused.some(({ machine }) => machine === name));
-    problems.push(...foreign.map(({ name }) => `${name} belongs to another cluster`));
+    problems.push(...foreign.map(({ name }) => problemOn(name, `${name} belongs to another cluster`)));
     return expectNoProblems(problems, `${spec.machines.length} of ${spec.machines.length}`);
   },
 };
@@ -99,7 +98,7 @@ const clocksAgree: Condition = {
     const { skews } = clocksOf(observed);
     const off = skews
       .filter(({ skewMs }) => Math.abs(skewMs) > MAX_CLOCK_SKEW_MS)
-      .map(({ name, skewMs }) => `${name} is ${skewMs} ms off`);
+      .map(({ name, skewMs }) => problemOn(name, `${name} is ${skewMs} ms off`));
     const widest = Math.max(0, ...skews.map(({ skewMs }) => Math.abs(skewMs)));
     return requireAllMachines(spec.machines, observed, expectNoProblems(off, `within ${widest} ms`));
   },
@@ -109,7 +108,7 @@ const unitsRun: Condition = {
   id: 'services',
   title: 'every service runs',
   check: (spec, observed) => {
-    const problems = inactiveUnits(spec, observed).map(describeUnit);
+    const problems = inactiveUnits(spec, observed).map(unitProblem);
     const unchecked = spec.machines.filter(({ name }) => {
       const facts = observed.machines[name]?.facts;
       return facts === undefined || Object.values(facts.units).some(isUnitUnread);
@@ -145,8 +144,12 @@ export function inactiveUnits(spec: ClusterSpec, { machines }: Observation): rea
   });
 }
 
+export function unitProblem(inactive: InactiveUnit): Problem {
+  return { text: describeUnit(inactive), machines: [inactive.machine], subject: inactive.unit };
+}
+
 /** `kubelet is failed on w1` */
-export function describeUnit({ machine, unit, seen }: InactiveUnit): string {
+function describeUnit({ machine, unit, seen }: InactiveUnit): string {
   const name = unit.replace(/\.service$/, '');
   if (seen?.crashes !== undefined) return `${name} keeps exiting on ${machine}`;
   return seen?.active
@@ -164,57 +167,14 @@ const rulesLoaded: Condition = {
 };
 
 /** `w1: nftables has no table inet quorate` */
-export function runtimeDrift(spec: ClusterSpec, { machines }: Observation): readonly string[] {
+export function runtimeDrift(spec: ClusterSpec, { machines }: Observation): readonly Problem[] {
   return spec.machines.flatMap((machine) => {
     const facts = machines[machine.name]?.facts;
-    return facts ? driftOn(spec, machine, facts).map((what) => `${machine.name}: ${what}`) : [];
+    return facts
+      ? driftOn(spec, machine, facts).map((what) => problemOn(machine.name, `${machine.name}: ${what}`))
+      : [];
   });
 }
-
-const etcdQuorum: Condition = {
-  id: 'etcd-quorum',
-  title: 'etcd has a quorum',
-  check: (spec, observed) => {
-    if (!isPresent(observed.etcd)) return failed('no etcd member answers');
-    const { voters, up, needed, survives } = clusterView(spec, observed).quorum;
-    const text = `${up} of ${voters} voters up, ${needed} needed`;
-    return survives < 0 ? failed(text) : ok(text);
-  },
-};
-
-const etcdMembers: Condition = {
-  id: 'etcd-members',
-  title: 'every etcd member is a healthy voter',
-  check: (spec, observed) => {
-    if (!isPresent(observed.etcd)) return failed('no etcd member answers');
-    const { members, alarms, machine } = clusterView(spec, observed);
-    const problems = [
-      ...etcdMachines(spec).flatMap(({ name }) => (machine(name).member ? [] : [`${name} is not an etcd member`])),
-      ...members.flatMap(({ name, isLearner, status }) => [
-        ...(status === undefined ? [`${name} does not answer`] : []),
-        ...(isLearner ? [`${name} is a learner`] : []),
-        ...(status?.errors ?? []).map((error) => `${name}: ${error}`),
-      ]),
-      ...alarms.map(({ alarm, memberId, member }) => `alarm ${alarm} on ${member ?? `member ${memberId}`}`),
-    ];
-    return expectNoProblems(problems, count(members.length, 'member'));
-  },
-};
-
-const etcdLeader: Condition = {
-  id: 'etcd-leader',
-  title: 'etcd members agree on the leader',
-  check: (spec, observed) => {
-    if (!isPresent(observed.etcd)) return failed('no etcd member answers');
-    const { members, leader } = clusterView(spec, observed);
-    if (leader === undefined) return failed('etcd has no leader');
-    const others = members.filter(({ status, follows }) => status !== undefined && follows !== leader.id);
-    const problems = others.map(
-      ({ name, follows }) => `${name} ${follows ? 'follows a different leader' : 'knows no leader'}`,
-    );
-    return problems.length === 0 ? ok(leader.name) : failed(`${leader.name} leads; ${problems.join(', ')}`);
-  },
-};
 
 const apiServersReady: Condition = {
   id: 'api-servers',
@@ -222,7 +182,7 @@ const apiServersReady: Condition = {
   check: (_spec, { apiServers }) => {
     const problems = apiServers
       .filter(({ ready }) => !ready)
-      .map(({ machine, detail }) => `${machine}: ${detail ?? 'not ready'}`);
+      .map(({ machine, detail }) => problemOn(machine, `${machine}: ${detail ?? 'not ready'}`));
     if (apiServers.length === 0) return unknown(NOT_CHECKED);
     return expectNoProblems(problems, `${apiServers.length} of ${apiServers.length}`);
   },
@@ -258,8 +218,13 @@ const leasesHeld: Condition = {
   check: (_spec, observed) => {
     const { kube } = observed;
     if (!isPresent(kube)) return apiUnavailable(kube);
+    const reasons = { ...abandonedLeases(observed), ...staleLeases(observed) };
+    const problems = Object.entries(reasons).map(([component, text]): Problem => {
+      const holder = kube.leases[component]?.holder;
+      return { text, machines: holder ? [holder] : [], subject: component };
+    });
     return expectNoProblems(
-      Object.values({ ...abandonedLeases(observed), ...staleLeases(observed) }),
+      problems,
       COMPONENT_LEASES.map((name) => `${name}: ${kube.leases[name]?.holder}`).join(', '),
     );
   },
@@ -276,15 +241,15 @@ const nodesReady: Condition = {
     const waiting = nodesWithoutNetwork(spec, kube.nodes);
     const others = wanted.flatMap(({ name }) => {
       const node = findByName(kube.nodes, name);
-      if (!node) return [`${name} is not registered`];
-      if (!node.ready) return waiting.includes(name) ? [] : [`${name}: ${node.reason ?? 'not Ready'}`];
+      if (!node) return [problemOn(name, `${name} is not registered`)];
+      if (!node.ready) return waiting.includes(name) ? [] : [problemOn(name, `${name}: ${node.reason ?? 'not Ready'}`)];
       // After a quick reboot, the API still shows the node and its pods as they were before it.
       const bootId = observed.machines[name]?.facts?.bootId;
       const isStale = bootId && node.bootId && bootId !== node.bootId;
-      return isStale ? [`${name}: the kubelet has not reported since the machine started`] : [];
+      return isStale ? [problemOn(name, `${name}: the kubelet has not reported since the machine started`)] : [];
     });
     const noNetwork = `no pod network on ${waiting.join(', ')}: install ${adviceFor(spec).podNetwork(spec)}`;
-    const problems = [...(waiting.length === 0 ? [] : [noNetwork]), ...others];
+    const problems = [...(waiting.length === 0 ? [] : [{ text: noNetwork, machines: waiting }]), ...others];
     const cordoned = wanted.filter(({ name }) => findByName(kube.nodes, name)?.schedulable === false);
     const guests = manuallyJoinedNodes(spec, observed).map(({ name }) =>
       findByName(kube.nodes, name)?.ready ? name : `${name} (not Ready)`,
@@ -311,15 +276,19 @@ const certificatesValid: Condition = {
     if (all.length === 0) return unknown('no certificate can be read');
     const soon = all.filter(({ days }) => days < RENEW_BELOW_DAYS).sort((a, b) => a.days - b.days);
     const least = Math.min(...all.map(({ days }) => days));
-    const expired = soon.filter(({ days }) => days < 0).length;
-    const more = soon.length - SHOWN_CERTIFICATES;
+    const expired = soon.filter(({ days }) => days < 0);
+    const more = soon.slice(SHOWN_CERTIFICATES);
+    const summary = (some: typeof all, text: string): readonly Problem[] =>
+      some.length === 0 ? [] : [{ text, machines: [...new Set(some.map(({ name }) => name))] }];
     const result = expectNoProblems(
       [
-        ...(expired === 0 ? [] : [`${expired} of ${all.length} have expired`]),
+        ...summary(expired, `${expired.length} of ${all.length} have expired`),
         ...soon
           .slice(0, SHOWN_CERTIFICATES)
-          .map(({ name, path, days }) => `${path} on ${name}: ${days < 0 ? describeExpiry(days) : count(days, 'day')}`),
-        ...(more > 0 ? [`and ${more} more: quorate certs list`] : []),
+          .map(({ name, path, days }) =>
+            problemOn(name, `${path} on ${name}: ${days < 0 ? describeExpiry(days) : count(days, 'day')}`),
+          ),
+        ...summary(more, `and ${more.length} more: quorate certs list`),
       ],
       `at least ${count(least, 'day')} left`,
     );

@@ -6,8 +6,9 @@ import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { inspectWith, onMachine, repairWith, repairWithUp } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
-import { type Condition, failed, unchecked } from './condition.ts';
-import type { Finding } from './layers/fold.ts';
+import { type Condition, failedWith, unchecked } from './condition.ts';
+import { explainsOn } from './explains.ts';
+import { type Finding, problemOf } from './layers/fold.ts';
 import { kubeletsReachable } from './paths.ts';
 
 /** The API server then asks another kubelet, which responds, and does not know the pod. */
@@ -25,6 +26,7 @@ function misaddressedNodes(spec: ClusterSpec, { kube, machines }: Observation): 
       {
         id: 'address-changed',
         machine: name,
+        explains: explainsOn([name], ['kubelets']),
         title: `the kubelet of ${name} reports ${what}, ${address}, as its own`,
         found: [`${name} is ${own}; kubectl logs and exec for its pods can reach another machine`],
         ...inspectWith(
@@ -43,7 +45,14 @@ export function unusableKubelets(spec: ClusterSpec, observed: Observation): read
   return [
     ...misaddressed,
     ...others.map(({ node, error, request }): Finding => {
-      const about = { id: 'node-broken', machine: node, layer: 'kubelet', isContained: true, found: [error] } as const;
+      const about = {
+        id: 'node-broken',
+        machine: node,
+        layer: 'kubelet',
+        isContained: true,
+        found: [error],
+        explains: explainsOn([node], ['kubelets']),
+      } as const;
       const title = `kubectl logs and exec fail on ${node}`;
       if (request === undefined) {
         const path = `/api/v1/nodes/${node}/proxy/healthz`;
@@ -64,9 +73,10 @@ export const kubeletsUsable: Condition = {
   ...kubeletsReachable,
   check: (spec, observed) => {
     const ports = kubeletsReachable.check(spec, observed);
-    const problems = unusableKubelets(spec, observed).map(({ title, command }) => `${title}; next: ${command}`);
-    if (problems.length > 0)
-      return failed([...(ports.state === 'failed' ? [ports.detail] : []), ...problems].join('; '));
+    const problems = unusableKubelets(spec, observed).map((one) =>
+      problemOf(one, `${one.title}; next: ${one.command}`),
+    );
+    if (problems.length > 0) return failedWith([...(ports.state === 'failed' ? ports.problems : []), ...problems]);
     return ports.state === 'ok' && observed.inspection?.errors?.kubelets ? unchecked(observed, 'kubelets') : ports;
   },
 };

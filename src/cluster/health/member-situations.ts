@@ -6,6 +6,7 @@ import { inspectWith, onMachine, repairWith } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
 import { clusterView } from '../view.ts';
 import { diagnosisFor } from './diagnosis.ts';
+import { explainsAll, explainsOn, NEEDS_MEMBER } from './explains.ts';
 import type { Finding } from './layers/fold.ts';
 import type { Situation, SituationRule } from './situations.ts';
 import { hasJustStarted, isRecent } from './starting.ts';
@@ -42,6 +43,10 @@ export function damagedMember(
       `member ${member?.id} of ${name} ${evidence}`,
       ...(facts?.hasEtcdData ? [] : ['if its disk is just not mounted, mount it instead']),
     ],
+    explains: [
+      ...explainsOn([name], NEEDS_MEMBER),
+      ...(member?.alarms.includes('CORRUPT') ? explainsAll(['etcd-members'], 'CORRUPT') : []),
+    ],
     ...ifManaged(spec, role, adviceFor(spec).replaceMember(name)),
     machine: name,
   };
@@ -52,7 +57,12 @@ function silentMember(observed: Observation, machine: MachineSpec): Finding {
   const { name } = machine;
   const facts = observed.machines[name]?.facts;
   const [startedMs, pid] = [facts?.startedMs?.etcd, facts?.layout.components.etcd?.pid];
-  const about = { id: 'etcd-member-lost', layer: 'static-pods', ...memberLog(observed, machine) } as const;
+  const about = {
+    id: 'etcd-member-lost',
+    layer: 'static-pods',
+    explains: explainsOn([name], NEEDS_MEMBER),
+    ...memberLog(observed, machine),
+  } as const;
   if (startedMs === undefined || isRecent(observed, startedMs)) {
     const log =
       about.log && 'unit' in about.log
@@ -90,6 +100,7 @@ function stoppedMember(spec: ClusterSpec, observed: Observation, name: string): 
     title: `the etcd member of ${name} is stopped`,
     layer: 'static-pods',
     found: [`nothing on ${name} starts etcd`],
+    explains: explainsOn([name], NEEDS_MEMBER),
     ...diagnosisFor(spec).startMembers(observed, [name]),
     machine: name,
   };
@@ -105,6 +116,7 @@ export const removedMembers: SituationRule = (spec, observed) =>
         id: 'etcd-member-lost',
         title: `${machine.name} is not an etcd member`,
         found: [`${machine.name} has etcd data, but was removed from the member list`],
+        explains: explainsOn([machine.name], NEEDS_MEMBER),
         ...ifManaged(spec, machine.role, adviceFor(spec).rejoinMember(machine.name)),
       },
     ];
@@ -135,6 +147,7 @@ export const stuckLearners: SituationRule = (spec, observed) =>
           `member ${member.id} (${member.peerURLs.join(', ')}) replicates data but has no vote`,
           'a run in progress promotes the learner by itself',
         ],
+        explains: machine ? explainsOn([machine.name], NEEDS_MEMBER) : explainsAll(['etcd-members'], who),
         // A broken path or a full disk would stop the next learner too.
         ...(machine && { machine: machine.name }),
         ...(step.kind === 'repair' ? ifManaged(spec, machine?.role ?? 'etcd', step) : step),

@@ -7,22 +7,24 @@ import type { Observation } from '../observe/observed.ts';
 import {
   abbreviateNames,
   type Condition,
+  clusterProblem,
   expectNoProblems,
   failed,
   NOT_CHECKED,
   requireAllMachines,
   unknown,
 } from './condition.ts';
+import { explainsAll, explainsOn } from './explains.ts';
 import type { Finding } from './layers/fold.ts';
 
-interface Problem {
+interface Fault {
   /** Reads after "the load balancer on w1". */
   readonly what: string;
   /** Absent if another diagnosis has the cause. */
   readonly next?: NextStep;
 }
 
-function problemOn(spec: ClusterSpec, observed: Observation, name: string): Problem | undefined {
+function faultOn(spec: ClusterSpec, observed: Observation, name: string): Fault | undefined {
   const facts = observed.machines[name]?.facts;
   if (facts === undefined) return undefined;
   if (!facts.units[NODE_BALANCER_UNIT]?.active) return { what: 'is not running' };
@@ -50,18 +52,18 @@ function problemOn(spec: ClusterSpec, observed: Observation, name: string): Prob
   };
 }
 
-interface SharedProblem extends Problem {
+interface SharedFault extends Fault {
   readonly nodes: string[];
 }
 
-function problemsOf(spec: ClusterSpec, observed: Observation): readonly SharedProblem[] {
-  const groups = new Map<string, SharedProblem>();
+function faultsOf(spec: ClusterSpec, observed: Observation): readonly SharedFault[] {
+  const groups = new Map<string, SharedFault>();
   for (const { name } of spec.loadBalancer.nodeLocal ? spec.machines.filter(isNode) : []) {
-    const problem = problemOn(spec, observed, name);
-    if (problem === undefined) continue;
-    const group = groups.get(problem.what) ?? { ...problem, nodes: [] };
+    const fault = faultOn(spec, observed, name);
+    if (fault === undefined) continue;
+    const group = groups.get(fault.what) ?? { ...fault, nodes: [] };
     group.nodes.push(name);
-    groups.set(problem.what, group);
+    groups.set(fault.what, group);
   }
   return [...groups.values()].map(({ what, next, nodes }) => ({
     what: `the load balancer on ${abbreviateNames(nodes)} ${what}`,
@@ -75,7 +77,7 @@ export const nodeBalancersWork: Condition = {
   title: "every node's load balancer sees every ready API server",
   appliesTo: ({ loadBalancer }) => loadBalancer.nodeLocal === true,
   check: (spec, observed) => {
-    const problems = problemsOf(spec, observed).map(({ what }) => what);
+    const problems = faultsOf(spec, observed).map(({ what, nodes }) => ({ text: what, machines: nodes }));
     return requireAllMachines(
       spec.machines.filter(isNode),
       observed,
@@ -103,7 +105,7 @@ export const endpointRecordsMatch: Condition = {
       ...missing.map((address) => `add the record ${host}. A ${address}`),
       ...stale.map((address) => `delete the record ${host}. A ${address}`),
     ];
-    return expectNoProblems(changes, host);
+    return expectNoProblems(changes.map(clusterProblem), host);
   },
 };
 
@@ -111,7 +113,7 @@ export function brokenApiPaths(spec: ClusterSpec, observed: Observation): readon
   const id = 'load-balancer-trouble';
   const hasServer = (name: string): boolean =>
     Object.values(observed.machines[name]?.facts?.endpoint?.nodeBackends ?? {}).some((state) => state.startsWith('UP'));
-  const ofNodes = problemsOf(spec, observed).flatMap(({ what, next, nodes }): Finding[] =>
+  const ofNodes = faultsOf(spec, observed).flatMap(({ what, next, nodes }): Finding[] =>
     next === undefined
       ? []
       : [
@@ -119,6 +121,7 @@ export function brokenApiPaths(spec: ClusterSpec, observed: Observation): readon
             id,
             title: 'a node cannot use every API server',
             found: [what],
+            explains: explainsOn(nodes, ['node-balancers']),
             layer: 'kubelet',
             machines: nodes,
             isContained: nodes.every(hasServer),
@@ -130,5 +133,9 @@ export function brokenApiPaths(spec: ClusterSpec, observed: Observation): readon
   if (records?.state !== 'failed') return ofNodes;
   const next = inspectWith(`getent ahostsv4 ${spec.endpoint.host}`, 'shows the records; correct them in your DNS zone');
   const found = [records.detail, 'nodes do not depend on these records'];
-  return [...ofNodes, { id, title: "the endpoint's DNS records do not match the control planes", found, ...next }];
+  const explains = explainsAll(['endpoint-records']);
+  return [
+    ...ofNodes,
+    { id, title: "the endpoint's DNS records do not match the control planes", found, explains, ...next },
+  ];
 }

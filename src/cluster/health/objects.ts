@@ -10,7 +10,16 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import { addonKey } from '../kube/addons.ts';
 import type { ObservedKube } from '../kube/types.ts';
 import type { Observation } from '../observe/observed.ts';
-import { type Condition, expectNoProblems, failed, NOT_CHECKED, ok, unchecked, unknown } from './condition.ts';
+import {
+  type Condition,
+  clusterProblem,
+  expectNoProblems,
+  failed,
+  NOT_CHECKED,
+  ok,
+  unchecked,
+  unknown,
+} from './condition.ts';
 
 /** Keys of all objects that a cluster has. Their content does not matter here. */
 const wantedKeys = memoizeByObject((spec: ClusterSpec) =>
@@ -51,7 +60,9 @@ export const objectsPresent: Condition = {
     if (!isPresent(kube)) return unknown(NOT_CHECKED);
     const missing = absentFrom(kube, spec);
     return expectNoProblems(
-      [...(missing.length === 0 ? [] : [`missing: ${missing.join(', ')}`]), ...wrongAddresses({ kube })],
+      [...(missing.length === 0 ? [] : [`missing: ${missing.join(', ')}`]), ...wrongAddresses({ kube })].map(
+        clusterProblem,
+      ),
       `${wantedKeys(spec).length} objects`,
     );
   },

@@ -6,16 +6,21 @@ import { describeRisk } from '../failover/describe.ts';
 import { type BalancerFault, type OwnersEndpoint, ownersEndpoint } from '../failover/owners-endpoint.ts';
 import { toleranceOf } from '../failover/tolerance.ts';
 import { inspectWith, onMachine, repairWith } from '../next-step.ts';
-import { type Condition, expectNoProblems, notApplicable, requireAllMachines } from './condition.ts';
+import { type Condition, expectNoProblems, notApplicable, type Problem, requireAllMachines } from './condition.ts';
+import { explainsAll, explainsOn } from './explains.ts';
 import type { Finding } from './layers/fold.ts';
 import type { SituationRule } from './situations.ts';
 import { isRecent } from './starting.ts';
 
 const id = 'load-balancer-trouble';
+/** The findings quote these risks. */
+const ENDPOINT_RISKS = explainsAll(['failover'], 'endpoint');
 
 /** With BGP, several machines are meant to have the address. */
-function heldTwice({ holders, programs: [holder] }: OwnersEndpoint): readonly string[] {
-  return holders.length > 1 && !holder.isRouted ? [`${holders.join(' and ')} hold the virtual IP at once`] : [];
+function heldTwice({ holders, programs: [holder] }: OwnersEndpoint): readonly Problem[] {
+  return holders.length > 1 && !holder.isRouted
+    ? [{ text: `${holders.join(' and ')} hold the virtual IP at once`, machines: holders, subject: 'vip' }]
+    : [];
 }
 
 export const ownersBalancerRuns: Condition = {
@@ -26,7 +31,9 @@ export const ownersBalancerRuns: Condition = {
   check: (spec, observed) => {
     const found = ownersEndpoint(spec, observed);
     if (found === undefined) return notApplicable('no machine has kube-vip or keepalived for the endpoint');
-    const faults = found.machines.flatMap(({ faults }) => faults.flatMap(({ kind, text }) => (kind ? text : [])));
+    const faults = found.machines.flatMap(({ name, faults }) =>
+      faults.flatMap(({ kind, text, program }) => (kind ? { text, machines: [name], subject: program } : [])),
+    );
     const programs = found.programs.flatMap((one) => one?.program ?? []).join(' and ');
     const names = found.machines.flatMap(({ name, isUp }) => (isUp ? name : [])).join(', ');
     const result = expectNoProblems([...faults, ...heldTwice(found)], `${programs} on ${names}`);
@@ -36,7 +43,8 @@ export const ownersBalancerRuns: Condition = {
 
 function brokenProgram(machine: string, { program, kind, text }: BalancerFault, found: readonly string[]): Finding {
   const unit = `${program}.service`;
-  const about = { id, machine, title: text, found } as const;
+  const explains = [...explainsOn([machine], ['owners-balancer'], program), ...ENDPOINT_RISKS];
+  const about = { id, machine, title: text, found, explains } as const;
   if (kind === 'unit')
     return { ...about, log: { unit }, ...inspectWith(onMachine(machine, 'systemctl', 'status', unit), 'shows why') };
   const tail = onMachine(machine, 'sh', '-c', `tail -n 20 /var/log/pods/*/${program}/*.log`);
@@ -54,13 +62,14 @@ export const brokenOwnersBalancer: SituationRule = (spec, observed) => {
     const evidence = effects.length > 0 ? effects : [`${name} cannot take over the endpoint`];
     return faults.flatMap((fault) => (fault.kind && !isStarting ? brokenProgram(name, fault, evidence) : []));
   });
-  const others = [...heldTwice(found), ...(broken.length > 0 ? [] : effects)];
+  const others = [...heldTwice(found).map(({ text }) => text), ...(broken.length > 0 ? [] : effects)];
   if (others.length === 0) return broken;
   const does =
     'shows who holds the virtual IP; every control plane needs your load balancer, with all API servers in its list';
+  const explains = [...explainsAll(['owners-balancer'], 'vip'), ...ENDPOINT_RISKS];
   return [
     ...broken,
-    { id, title: 'the endpoint cannot fail over', found: others, ...inspectWith('quorate status', does) },
+    { id, title: 'the endpoint cannot fail over', found: others, explains, ...inspectWith('quorate status', does) },
   ];
 };
 
@@ -73,6 +82,7 @@ export const floatingMachines: SituationRule = (spec, { machines }) => {
       id: 'address-changed',
       title: `cluster.yaml has the virtual IP as the address of ${name}`,
       found: [`${address} moves between machines`],
+      explains: [],
       ...repairWith('quorate adopt --force', "writes the file again, with the machine's own address"),
     }));
 };

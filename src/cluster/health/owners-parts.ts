@@ -7,6 +7,7 @@ import { isUnitUnread, type MachineFacts } from '../../node/facts.ts';
 import { isNode } from '../../spec/types.ts';
 import { inspectWith, type NextStep } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
+import { explainsOn, NEEDS_KUBELET, NEEDS_MACHINE } from './explains.ts';
 import type { Situation, SituationRule } from './situations.ts';
 
 /** The owner's units that should run on a machine, in starting order. */
@@ -48,7 +49,8 @@ export const foreignHosts: SituationRule = (spec, { machines }) =>
     if (facts?.foreign === undefined) return [];
     const does = 'shows the refusal; correct the address in cluster.yaml, or remove the other cluster from the host';
     const about = { title: `${name} does not belong to ${spec.name}`, found: [describeForeign(facts.foreign)] };
-    return [{ id: 'up-refused', ...about, kind: 'inspect', does, command: 'quorate plan', machine: name }];
+    const explains = explainsOn([name], NEEDS_MACHINE);
+    return [{ id: 'up-refused', ...about, explains, kind: 'inspect', does, command: 'quorate plan', machine: name }];
   });
 
 /** Disabled services of the owner, and nodes whose Node was deleted. */
@@ -66,6 +68,7 @@ export const ownersDrift: SituationRule = (spec, { machines, kube }) =>
           ...about,
           title: `services of ${name} would not start at its next boot`,
           found,
+          explains: disabled.flatMap((unit) => explainsOn([name], ['services'], unit)),
           ...startUnits(name, disabled),
         },
       ];
@@ -78,6 +81,7 @@ export const ownersDrift: SituationRule = (spec, { machines, kube }) =>
         layer: 'kubelet',
         title: `${name} is missing in Kubernetes`,
         found: [`the kubelet of ${name} runs, but there is no such Node`],
+        explains: explainsOn([name], NEEDS_KUBELET),
         kind: 'repair',
         does: 'restarts the kubelet, which registers its Node again; set its labels and taints afterwards',
         command: `quorate machine exec ${name} -- systemctl restart kubelet`,

@@ -13,9 +13,11 @@ import {
   type Condition,
   expectNoProblems,
   notApplicable,
+  type Problem,
   unchecked,
   unknownIfUnchecked,
 } from './condition.ts';
+import { explainsOn, NEEDS_MEMBER } from './explains.ts';
 import type { Situation } from './situations.ts';
 import { hasJustStarted } from './starting.ts';
 
@@ -25,6 +27,11 @@ export interface IsolatedMachine {
   /** Set if only one peer is unreachable: the fault may be at either end. */
   readonly other?: string;
   readonly unanswered: readonly ProbedConnection[];
+}
+
+/** The machines that may be at fault. */
+export function endsOf({ machine, other }: Pick<IsolatedMachine, 'machine' | 'other'>): readonly string[] {
+  return other === undefined ? [machine] : [machine, other];
 }
 
 const isUnresponsive = ({ answer }: ProbedConnection) => answer === 'silent' || answer === 'pods-only';
@@ -173,6 +180,7 @@ export function brokenPaths(observed: Observation, faults: readonly PathFault[])
       ),
       machine,
       ...(other !== undefined && { machines: [machine, other] }),
+      explains: explainsOn(endsOf({ machine, other }), NEEDS_MEMBER),
       ...inspectWith(step, `${rest} or a rule that drops packets, at both ends and in the network between them`),
     };
   });
@@ -186,10 +194,11 @@ function describeMtus({ machines }: Observation): string {
   return groups.length === 0 ? '' : ` (MTU ${groups.join('; ')})`;
 }
 
-function notTried(paths: readonly ProbedConnection[]): readonly string[] {
+function notTried(paths: readonly ProbedConnection[]): readonly Problem[] {
   const left = paths.filter(({ answer }) => answer === 'unchecked');
   const ends = (end: 'from' | 'to') => abbreviateNames([...new Set(left.map((path) => path[end]))]);
-  return left.length === 0 ? [] : [`cannot check from ${ends('from')} to ${ends('to')}`];
+  const machines = [...new Set(left.map(({ from }) => from))];
+  return left.length === 0 ? [] : [{ text: `cannot check from ${ends('from')} to ${ends('to')}`, machines }];
 }
 
 function reached(
@@ -208,9 +217,9 @@ function reached(
       if (dialled.length === 0) return notApplicable('there is no connection to check');
       const problems = isolatedMachines(inspection.network).flatMap((found) => {
         const unanswered = found.unanswered.filter(isMeant);
-        return unanswered.length === 0
-          ? []
-          : [say({ ...found, unanswered }, withPreviousNetwork(spec, observed), observed)];
+        if (unanswered.length === 0) return [];
+        const text = say({ ...found, unanswered }, withPreviousNetwork(spec, observed), observed);
+        return [{ text, machines: endsOf(found) }];
       });
       const ready = new Set(readyNodes(spec, observed));
       const others = spec.machines.flatMap((machine) => (isNode(machine) && !ready.has(machine) ? machine.name : []));

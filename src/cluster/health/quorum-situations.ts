@@ -9,7 +9,13 @@ import type { Observation } from '../observe/observed.ts';
 import { quorum } from '../quorum.ts';
 import { clusterView, type MemberView, standInHost } from '../view.ts';
 import { diagnosisFor } from './diagnosis.ts';
+import { type Explanation, explainsAll, explainsOn, NEEDS_QUORUM } from './explains.ts';
 import type { Situation, SituationRule } from './situations.ts';
+
+/** `down`: the machines that the situation reports as down. */
+function explainsOutage(down: readonly string[]): readonly Explanation[] {
+  return [...explainsAll(NEEDS_QUORUM), ...explainsOn(down, ['machines', 'vip'])];
+}
 
 /** Suggests discarding a side only if that side provably has none of the cluster's data. */
 export const splitEtcd: SituationRule = (_spec, observed) => {
@@ -21,8 +27,17 @@ export const splitEtcd: SituationRule = (_spec, observed) => {
       ? 'stops the side that you name and moves its data aside; both sides may have writes that the other lacks, so compare them first'
       : `stops ${empty.join(', ')} and moves the new data aside; if the disk for /var/lib/etcd is just not mounted, mount it afterwards`;
   const command = `quorate recover split --discard ${empty?.join(',') ?? 'MACHINES'}`;
+  const explains = explainsAll(['etcd-history', 'etcd-quorum', 'etcd-members', 'etcd-leader']);
   return [
-    { id: 'etcd-split', title: splitTitle(sides), found: sides.map(describeSide), kind: 'repair', does, command },
+    {
+      id: 'etcd-split',
+      title: splitTitle(sides),
+      found: sides.map(describeSide),
+      explains,
+      kind: 'repair',
+      does,
+      command,
+    },
   ];
 };
 
@@ -39,6 +54,7 @@ export const unfinishedRecovery: SituationRule = (spec, observed) => {
       id: 'quorum-recovery-unfinished',
       title: 'a quorum recovery was interrupted',
       found: [`${name} has stand-in etcd members in ${STAND_IN_DIR}`],
+      explains: explainsOutage(lost),
       kind: 'repair',
       does: 'resumes the recovery',
       command: `quorate recover quorum --survivor ${name} --lost ${lost.join(',')}`,
@@ -74,6 +90,7 @@ export const lostQuorum: SituationRule = (spec, observed) => {
       id: 'etcd-silent',
       title: 'etcd does not answer, although its machines have data',
       found,
+      explains: explainsAll(NEEDS_QUORUM),
       ...diagnosisFor(spec).startMembers(observed, names(holding)),
     },
   ];
@@ -88,6 +105,7 @@ function someOff(names: readonly string[], found: readonly string[]): Situation 
     id: 'quorum-lost-machines-down',
     title: `the quorum is lost because ${names.length === 1 ? 'a machine is' : 'machines are'} switched off`,
     found,
+    explains: explainsOutage(names),
     kind: 'repair',
     does: 'boots the machines; etcd recovers as soon as a majority is back, and no data is lost',
     command: `quorate machine start ${names.join(' ')}`,
@@ -100,6 +118,7 @@ function unreachable(names: readonly string[], found: readonly string[]): Situat
     id: 'quorum-lost-machines-down',
     title: `the state of etcd is unknown because ${names.join(', ')} ${names.length === 1 ? 'is' : 'are'} unreachable`,
     found,
+    explains: explainsOutage(names),
     kind: 'inspect',
     does: 'shows why; bring them back. If they are permanently lost, see docs/runbooks/quorum-lost-for-good.md',
     command: 'quorate doctor',
@@ -117,6 +136,7 @@ function allOff(found: readonly string[]): Situation {
     id: 'quorum-lost-machines-down',
     title: 'all machines are switched off',
     found,
+    explains: explainsAll([...NEEDS_QUORUM, 'machines', 'vip']),
     kind: 'repair',
     does: 'boots all machines with their existing data',
     command: 'quorate machine start',
@@ -140,6 +160,7 @@ function permanentQuorumLoss(
     id: 'quorum-lost-for-good',
     title: 'the quorum is lost, and the remaining members are not a majority',
     found,
+    explains: explainsOutage(lost),
     ...ifProven(spec, observed, losses, recover, wait),
   };
 }
@@ -150,6 +171,7 @@ export function totalLoss(spec: ClusterSpec, found: readonly string[]): Situatio
     id: 'all-control-planes-lost',
     title: 'no machine has any etcd data left',
     found,
+    explains: explainsOutage(etcdMachines(spec).map(({ name }) => name)),
     kind: 'repair',
     does: `restores the newest backup on the machines of cluster.yaml, ${adviceFor(spec).restoreTargets}; later writes are lost. If a disk for /var/lib/etcd is just not mounted, mount it instead`,
     command: 'quorate restore latest',

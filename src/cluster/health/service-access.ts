@@ -10,13 +10,15 @@ import type { PolicyCoverage } from '../policies/reach.ts';
 import {
   abbreviateNames,
   type Condition,
-  failed,
+  failedWith,
   notApplicable,
   ok,
+  type Problem,
   unchecked,
   unknown,
   unknownIfUnchecked,
 } from './condition.ts';
+import { explainsOn } from './explains.ts';
 import type { Finding } from './layers/fold.ts';
 import { missingObjects, wrongAddresses } from './objects.ts';
 import type { SituationRule } from './situations.ts';
@@ -101,11 +103,11 @@ function accessFailures(spec: ClusterSpec, observed: Observation): readonly (Acc
 }
 
 /** `w1, w2: cannot resolve …` */
-export function serviceProblems(spec: ClusterSpec, observed: Observation): readonly string[] {
-  return accessFailures(spec, observed).map(
-    ({ what, nodes, step, hint }) =>
-      `${abbreviateNames(nodes)}: ${what}${step ? `; ${hint ?? `next: ${step.command}`}` : ''}`,
-  );
+function serviceProblems(spec: ClusterSpec, observed: Observation): readonly Problem[] {
+  return accessFailures(spec, observed).map(({ what, nodes, step, hint }) => ({
+    text: `${abbreviateNames(nodes)}: ${what}${step ? `; ${hint ?? `next: ${step.command}`}` : ''}`,
+    machines: nodes,
+  }));
 }
 
 /** A broken node with a CoreDNS pod or an API server makes requests from all others fail. */
@@ -123,6 +125,7 @@ export const unusableServices: SituationRule = (spec, observed) => {
         machines: nodes,
         title,
         found: [what, ...(hint ? [hint] : [])],
+        explains: explainsOn(nodes, ['service-access']),
         ...step,
       },
     ];
@@ -145,7 +148,7 @@ export const servicesUsable: Condition = {
     const nodesIn = (state: Verdict['state']) =>
       verdicts.flatMap((one) => (one.verdict.state === state ? one.node : []));
     const problems = serviceProblems(spec, observed);
-    if (problems.length > 0) return failed(problems.join('; '));
+    if (problems.length > 0) return failedWith(problems);
     const [doubtful, without, decided] = [nodesIn('doubtful'), nodesIn('no-source'), nodesIn('ok').length];
     if (doubtful.length > 0)
       return unknown(

@@ -16,6 +16,7 @@ import { changedAddresses } from './address.ts';
 import { staleNodes } from './current.ts';
 import { observedDeadVoters } from './dead-voters.ts';
 import { diagnosisFor } from './diagnosis.ts';
+import { type Explanation, explainsAll, explainsOn, NEEDS_MACHINE } from './explains.ts';
 import { blockedFailoverPaths } from './failover.ts';
 import { unusableKubelets } from './kubelet-access.ts';
 import { lostCredentials } from './layers/credentials.ts';
@@ -47,6 +48,8 @@ export interface Situation extends NextStep {
   readonly title: string;
   /** The evidence, a sentence each. */
   readonly found: readonly string[];
+  /** The problems of health conditions that it accounts for. */
+  readonly explains: readonly Explanation[];
   /** Set if the situation concerns a single machine. */
   readonly machine?: string;
   /** Set if the cause may be on any of several machines, or between them. */
@@ -182,6 +185,8 @@ const noSpace: SituationRule = (spec, observed) => {
       id: 'etcd-nospace',
       title: 'etcd has run out of space and refuses writes',
       found: full.map(({ memberId, member }) => `alarm NOSPACE on ${member ?? memberId}`),
+      // Leases are renewed by writes.
+      explains: [...explainsAll(['etcd-members'], 'NOSPACE'), ...explainsAll(['leases'])],
       kind: 'repair',
       does: 'compacts, defragments one member at a time, disarms the alarm and tests a write',
       command: 'quorate etcd alarms clear',
@@ -203,6 +208,12 @@ function stillRunning(spec: ClusterSpec, observed: Observation, name: string): P
   return sign === undefined
     ? {}
     : { title: `${name} is unreachable from this host`, found: [`${sign}, so the machine may well be running`] };
+}
+
+/** A machine that only this host does not reach explains no failure inside the cluster. */
+function explainsDown(spec: ClusterSpec, observed: Observation, name: string): readonly Explanation[] {
+  const isAlive = observed.machines[name]?.state === 'unreachable' && signOfLife(spec, observed, name) !== undefined;
+  return explainsOn([name], isAlive ? ['machines'] : NEEDS_MACHINE);
 }
 
 /** A missing machine of the control plane, while the others serve. */
@@ -227,6 +238,7 @@ const lostPlanes: SituationRule = (spec, observed) =>
         machine: name,
         title: `${role === 'etcd' ? 'the etcd machine' : 'control plane'} ${name} is down; the others are serving`,
         found,
+        explains: explainsDown(spec, observed, name),
         ...stillRunning(spec, observed, name),
         ...(state === 'stopped' ? start : replaceIfGone(spec, observed, machine)),
       },
@@ -247,6 +259,7 @@ const lostOthers: SituationRule = (spec, observed) => {
         layer: 'machine',
         machine: name,
         title: `${role === 'worker' ? 'worker' : 'load balancer'} ${name} is down`,
+        explains: explainsDown(spec, observed, name),
       } as const;
       if (state === 'stopped')
         return [
@@ -272,6 +285,7 @@ const failedBackups: SituationRule = (spec, { machines, takenAtMs }) =>
     machine,
     title: `the last backup of ${machine} failed`,
     found: [error],
+    explains: explainsOn([machine], ['backups']),
     kind: 'repair',
     does: 'makes a new backup there; fix the cause first if it still holds',
     command: `quorate backup save --machine ${machine}`,

@@ -22,14 +22,15 @@ import { withPreviousNetwork } from '../observe/former-network.ts';
 import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
 import type { ProbedConnection } from '../observe/network.ts';
 import type { Observation } from '../observe/observed.ts';
-import { abbreviateNames } from './condition.ts';
+import { abbreviateNames, type Problem } from './condition.ts';
 import { diagnosisFor } from './diagnosis.ts';
 import { fullDisks } from './disks.ts';
-import { describeUnit, inactiveUnits, runtimeDrift, staleLeases } from './health.ts';
+import { explainsAll, explainsOn, NEEDS_KUBELET, NEEDS_MEMBER } from './explains.ts';
+import { inactiveUnits, runtimeDrift, staleLeases, unitProblem } from './health.ts';
 import type { Finding } from './layers/fold.ts';
 import { machineInputs } from './layers/machine.ts';
 import { missingObjects, wrongAddresses } from './objects.ts';
-import { diagnoseConnectivity, isolatedMachines } from './paths.ts';
+import { diagnoseConnectivity, endsOf, isolatedMachines } from './paths.ts';
 import type { SituationRule } from './situations.ts';
 import { hasJustStarted, isRecent } from './starting.ts';
 
@@ -51,6 +52,10 @@ export const expiredCertificates: SituationRule = (spec, { machines, takenAtMs }
       id: 'certificates-expired',
       title: isCa ? 'a CA certificate has expired' : 'certificates have expired',
       found: expired.map(({ name, paths }) => `${name}: ${paths.slice(0, SHOWN).join(', ')}${more(paths.length)}`),
+      explains: explainsOn(
+        expired.map(({ name }) => name),
+        ['certificates', ...NEEDS_MEMBER],
+      ),
       ...(isCa
         ? adviceFor(spec).replaceCas
         : repairWith(
@@ -67,7 +72,9 @@ function more(count: number): string {
 
 export const machinesWithFullDisks: SituationRule = (_spec, observed) =>
   fullDisks(observed).map(({ machine, cause, found, directory, remount }) => {
-    const [about, exec] = [{ id: 'disk-nearly-full', found, machine } as const, `quorate machine exec ${machine} --`];
+    const explains = explainsOn([machine], ['disks'], 'full');
+    const about = { id: 'disk-nearly-full', found, explains, machine } as const;
+    const exec = `quorate machine exec ${machine} --`;
     if (cause === 'read-only') {
       const does = "shows the disk's errors; the runbook has the next steps";
       return {
@@ -105,6 +112,10 @@ export const forbiddenHealthProbes: SituationRule = (_spec, { apiServers }) => {
       id: 'api-server-trouble',
       title: 'API servers reject readiness checks',
       found: ['/readyz returns HTTP 403: the ClusterRoleBinding system:public-info-viewer was changed or deleted'],
+      explains: [
+        ...explainsAll(['api-servers', 'backends', 'endpoint']),
+        ...explainsAll(['control-plane-pods'], 'kube-apiserver'),
+      ],
       kind: 'repair',
       does: 'restarts one API server, which recreates the default bindings',
       command: `quorate machine exec ${first.machine} -- pkill -x kube-apiserver`,
@@ -123,6 +134,7 @@ export const inactiveComponents: SituationRule = (_spec, observed) => {
       id: 'no-leader-elected',
       title: `${component} has no leader`,
       found: [found],
+      explains: explainsAll(['leases'], component),
       machine: server.machine,
       log: { pod: component },
       kind: 'inspect',
@@ -136,7 +148,8 @@ export const refusedPods: SituationRule = (_spec, { inspection }) => {
   const { refusal } = inspection ?? {};
   if (!refusal) return [];
   const title = 'the API refuses new pods in kube-system';
-  return [{ id: 'pods-refused', title, found: [refusal.reason], ...admissionWorkaround(refusal) }];
+  const explains = explainsAll(['admission']);
+  return [{ id: 'pods-refused', title, found: [refusal.reason], explains, ...admissionWorkaround(refusal) }];
 };
 
 /** Nodes behind a firewall, or whose pod network is broken. Their kubelets still report that all is well. */
@@ -154,6 +167,7 @@ export const isolatedNodes: SituationRule = (spec, observed) =>
           ? `${machine} is cut off from other nodes`
           : `${machine} and ${other} are cut off from each other`,
       found: [...unanswered.map(pathWords), ...(isKnown ? [why] : [])],
+      explains: explainsOn(endsOf(found), ['kubelets', 'pod-network']),
       machine,
       ...(other !== undefined && { machines: [machine, other], on: [machine] }),
       ...step,
@@ -174,20 +188,56 @@ function newGuests(spec: ClusterSpec, observed: Observation): readonly string[] 
   return guests.map(({ name, address }) => `${name} (${address}) is not in cluster.yaml`);
 }
 
-function idleUnits(spec: ClusterSpec, observed: Observation): readonly string[] {
+function idleUnits(spec: ClusterSpec, observed: Observation): readonly Problem[] {
   // Services that are down, and the owner's, have rules of their own.
   const inactive = inactiveUnits(spec, observed).filter(({ machine, unit, seen }) => {
     const facts = observed.machines[machine]?.facts;
     if (seen?.isQueued || (facts && diagnosisFor(spec).ownersUnits(facts).includes(unit))) return false;
     return !unit.endsWith('.service') || (seen?.active && !seen.enabled);
   });
-  return inactive.map(describeUnit);
+  return inactive.map(unitProblem);
 }
 
 function driftedMachines(spec: ClusterSpec, observed: Observation): readonly string[] {
   return machineInputs(spec, observed).flatMap(({ machine, facts }) =>
     driftOn(spec, machine, facts).length > 0 ? machine.name : [],
   );
+}
+
+type DriftKind = Pick<Finding, 'title' | 'found' | 'explains' | 'does' | 'layer' | 'on'> & OfPart;
+
+function machineDrift(spec: ClusterSpec, observed: Observation): readonly DriftKind[] {
+  const idle = idleUnits(spec, observed);
+  const drifted = driftedMachines(spec, observed);
+  return [
+    {
+      title: 'services do not run',
+      found: idle.map(({ text }) => text),
+      explains: idle.flatMap(({ machines, subject }) => explainsOn(machines, ['services'], subject)),
+      does: 'enables and starts the services',
+    },
+    {
+      title: 'network rules or kernel settings are not applied',
+      found: runtimeDrift(spec, observed).map(({ text }) => text),
+      explains: explainsOn(drifted, ['network-rules']),
+      layer: 'pod-network',
+      on: drifted,
+      does: 'loads them again',
+    },
+  ];
+}
+
+function objectDrift(spec: ClusterSpec, observed: Observation): readonly DriftKind[] {
+  const explains = explainsAll(['objects']);
+  return [
+    {
+      title: 'objects of the cluster were deleted',
+      found: missingObjects(spec, observed),
+      explains,
+      does: 'applies them again',
+    },
+    { title: 'Services are at wrong addresses', found: wrongAddresses(observed), explains, does: 'creates them again' },
+  ];
 }
 
 /** For people who removed the taints on purpose. */
@@ -199,7 +249,7 @@ export const drift: SituationRule = (spec, observed) => {
   if (!isPresent(kube) || kube.record === undefined) return [];
   const { machines } = withRecordedRules(spec, kube.record);
   const nodes = machines.filter((one) => isNode(one) && observed.machines[one.name]?.facts !== undefined);
-  const gone = nodes.filter(({ name }) => findByName(kube.nodes, name) === undefined);
+  const gone = nodes.map(({ name }) => name).filter((name) => findByName(kube.nodes, name) === undefined);
   const marks = nodes.flatMap((machine) => {
     const node = findByName(kube.nodes, machine.name);
     const wrong = node === undefined ? undefined : labelTaintDrift(machine, node);
@@ -210,40 +260,36 @@ export const drift: SituationRule = (spec, observed) => {
     return role === 'control-plane' && !takesWorkloads && node?.taints.length === 0;
   });
   const cordoned = kube.nodes.filter(({ cordonedFor }) => cordonedFor === CORDON_MARK).map(({ name }) => name);
-  const kinds: readonly (Pick<Finding, 'title' | 'found' | 'does' | 'layer' | 'on'> & OfPart)[] = [
+  const kinds: readonly DriftKind[] = [
     {
       part: 'node-labels',
       title: 'nodes are missing in Kubernetes',
       layer: 'kubelet',
-      on: gone.map(({ name }) => name),
-      found: gone.map(({ name }) => `${name} is running, but its Node was deleted`),
+      on: gone,
+      found: gone.map((name) => `${name} is running, but its Node was deleted`),
+      explains: explainsOn(gone, NEEDS_KUBELET),
       does: 'registers the nodes again, and replaces pods that lost their addresses',
     },
-    { title: 'services do not run', found: idleUnits(spec, observed), does: 'enables and starts the services' },
-    {
-      title: 'network rules or kernel settings are not applied',
-      found: runtimeDrift(spec, observed),
-      layer: 'pod-network',
-      on: driftedMachines(spec, observed),
-      does: 'loads them again',
-    },
-    { title: 'objects of the cluster were deleted', found: missingObjects(spec, observed), does: 'applies them again' },
-    { title: 'Services are at wrong addresses', found: wrongAddresses(observed), does: 'creates them again' },
+    ...machineDrift(spec, observed),
+    ...objectDrift(spec, observed),
     {
       part: 'node-labels',
       title: 'nodes do not have the labels or taints of their role',
       found: marks,
+      explains: [],
       does: `restores the labels and taints; pods that do not tolerate a taint are evicted first${isOpened ? KEEP_OPEN : ''}`,
     },
     {
       part: 'firewall',
       title: 'nodes joined by hand',
       found: newGuests(spec, observed),
+      explains: [],
       does: 'opens the firewalls of all machines for them, and gives them the pod network and serving certificates',
     },
     {
       title: 'a change was interrupted',
       found: cordoned.map((name) => `${name} is still cordoned`),
+      explains: [],
       does: 'resumes the change and uncordons the node',
     },
   ];
@@ -258,7 +304,8 @@ export const noPodNetwork: SituationRule = (spec, { kube }) => {
   const nodes = nodesWithoutNetwork(spec, ifPresent(kube)?.nodes);
   if (nodes[0] === undefined) return [];
   const about = { title: 'nodes have no pod network', found: [`${nodes.join(', ')}: no CNI configuration`] };
-  return [{ id: 'no-pod-network', ...about, ...adviceFor(spec).noPodNetwork(spec, nodes[0]) }];
+  const explains = explainsOn(nodes, ['nodes']);
+  return [{ id: 'no-pod-network', ...about, explains, ...adviceFor(spec).noPodNetwork(spec, nodes[0]) }];
 };
 
 const NETWORK_AGENT = /^(kube-proxy|kube-flannel|cilium|calico-node)/;
@@ -291,6 +338,10 @@ export const brokenAddons: SituationRule = (spec, observed) => {
       on: isPlaced ? nodes : [],
       // Where some of its pods run, the others may fail because of their nodes.
       ...(isPlaced && ready > 0 && { machines: [...new Set(nodes)] }),
+      explains: [
+        ...explainsAll(['addons', 'monitoring'], workloadKey(workload)),
+        ...(name === 'coredns' ? explainsAll(ready === 0 ? ['dns-spread', 'service-access'] : ['dns-spread']) : []),
+      ],
       title: `${name} does not run (${ready} of ${desired})`,
       found: [trouble.reason, ...(nodes.length === 0 ? [] : [`not ready on ${abbreviateNames([...new Set(nodes)])}`])],
     };

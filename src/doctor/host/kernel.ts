@@ -113,18 +113,24 @@ export const sysctlCheck: HostCheck = {
   onlyLocal: true,
   run: async (_ctx, { host }) => {
     const low: string[] = [];
+    const settings: string[] = [];
     const unread: string[] = [];
     for (const [name, need] of Object.entries(MINIMUM_SYSCTLS)) {
       const value = Number((await host.read(`/proc/sys/${name.replaceAll('.', '/')}`)) ?? Number.NaN);
       if (Number.isNaN(value)) unread.push(name);
-      if (value < need) low.push(`${name}=${need} (is ${value})`);
+      if (value < need) {
+        low.push(`${name}=${need} (is ${value})`);
+        settings.push(`${name}=${need}`);
+      }
     }
     const mounts = low.length === 0 ? '' : await host.read('/proc/self/mounts');
     if (mounts === undefined) return unchecked('/proc/self/mounts cannot be read');
     const isReadOnly = /^\S+ \/proc\/sys \S+ ro[,\s]/m.test(mounts);
-    const settings = low.map((text) => text.split(' ')[0]).join(' ');
     if (isReadOnly)
-      return failed(`too low and /proc/sys is read-only: ${low.join(', ')}`, `on the host: sysctl -w ${settings}`);
+      return failed(
+        `too low and /proc/sys is read-only: ${low.join(', ')}`,
+        `on the host: sysctl -w ${settings.join(' ')}`,
+      );
     if (unread.length > 0) return unchecked(`${unread.join(', ')} cannot be read`);
     if (low.length === 0) return ok('all are high enough');
     return ok(`quorate up raises ${low.join(', ')}, and quorate down restores them`);

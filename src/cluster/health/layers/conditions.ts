@@ -1,13 +1,13 @@
 // Health conditions that fail whenever their rules find something, so that `health` agrees with `diagnose`.
 import { controlPlanes, isNode } from '../../../spec/types.ts';
-import { type Condition, expectNoProblems, requireAllMachines, unchecked } from '../condition.ts';
-import type { Situation } from '../situations.ts';
+import { type Condition, expectNoProblems, type Problem, requireAllMachines, unchecked } from '../condition.ts';
+import { type Finding, problemOf } from './fold.ts';
 import { nodesUnderPressure } from './kubelet.ts';
 import { failedSandboxes, lostFlannelState } from './pod-network.ts';
 import { unresponsiveRuntimes } from './services.ts';
 import { overriddenManifests } from './static-pods.ts';
 
-const describe = ({ title, found }: Situation): string => `${title}: ${found.join('; ')}`;
+const withEvidence = (one: Finding): Problem => problemOf(one, `${one.title}: ${one.found.join('; ')}`);
 
 export const manifestsInEffect: Condition = {
   id: 'manifests',
@@ -17,7 +17,7 @@ export const manifestsInEffect: Condition = {
     requireAllMachines(
       controlPlanes(spec),
       observed,
-      expectNoProblems(overriddenManifests(spec, observed).map(describe), 'on every control plane'),
+      expectNoProblems(overriddenManifests(spec, observed).map(withEvidence), 'on every control plane'),
     ),
 };
 
@@ -35,7 +35,7 @@ export const podsStart: Condition = {
       observed,
       // Only `diagnose` masks the cluster's Secrets in the runtime's error.
       expectNoProblems(
-        found.map(({ title }) => title),
+        found.map((one) => problemOf(one, one.title)),
         'no repeated sandbox failures',
       ),
     );

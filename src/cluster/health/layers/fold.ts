@@ -1,4 +1,6 @@
 // Keeps the lowest broken layer of each machine, and lists what is broken above it as its consequences.
+
+import type { Problem } from '../condition.ts';
 import type { Situation } from '../situations.ts';
 
 /** Each layer needs those before it. */
@@ -17,6 +19,15 @@ export interface Finding extends Situation {
   readonly isEvidence?: true;
 }
 
+export const machinesOf = ({ machine, machines }: Situation): readonly string[] =>
+  machines ?? (machine ? [machine] : []);
+
+/** For a condition that fails whenever a rule finds something. */
+export function problemOf(finding: Finding, text: string): Problem {
+  const { on } = finding;
+  return { text, machines: on === undefined || on === 'any' ? machinesOf(finding) : on };
+}
+
 const rankOf = ({ layer = 'machine' }: Finding): number => LAYERS.indexOf(layer);
 
 /** The machines whose fault could explain a finding on `own`. Its own are the most likely. */
@@ -30,7 +41,8 @@ export function foldByLayer(findings: readonly Finding[]): readonly Situation[] 
   const lowest = new Map<string, Finding>();
   const causesOf = new Map<Finding, readonly Finding[]>();
   for (const finding of findings.filter(({ layer }) => layer).sort((a, b) => rankOf(a) - rankOf(b))) {
-    const { machine, machines = machine === undefined ? [] : [machine], on = machines, isContained, layer } = finding;
+    const machines = machinesOf(finding);
+    const { on = machines, isContained, layer } = finding;
     const names = on === 'any' ? brokenFor(machines, lowest) : on;
     const causes = names.flatMap((name) => lowest.get(name) ?? []);
     if (layer !== 'machine' && causes.length > 0 && causes.length === names.length) causesOf.set(finding, causes);
@@ -41,9 +53,12 @@ export function foldByLayer(findings: readonly Finding[]): readonly Situation[] 
     .filter((finding) => !causesOf.has(finding))
     .map((finding) => {
       const { on: _on, isContained: _contained, isLocal: _local, isEvidence: _evidence, ...situation } = finding;
-      const titles = [...causesOf].flatMap(([{ title, isEvidence }, causes]) =>
-        causes.includes(finding) && !isEvidence ? title : [],
-      );
-      return titles.length === 0 ? situation : { ...situation, consequences: [...new Set(titles)] };
+      const folded = [...causesOf].flatMap(([one, causes]) => (causes.includes(finding) ? one : []));
+      const titles = folded.flatMap(({ title, isEvidence }) => (isEvidence ? [] : title));
+      return {
+        ...situation,
+        explains: [finding, ...folded].flatMap(({ explains }) => explains),
+        ...(titles.length > 0 && { consequences: [...new Set(titles)] }),
+      };
     });
 }

@@ -9,6 +9,7 @@ import { isNode } from '../../../spec/types.ts';
 import { oneLine } from '../../kube/pod-trouble.ts';
 import { awaitsNetwork, lacksNetwork } from '../../kube/without-network.ts';
 import { inspectWith, type NextStep, onMachine } from '../../next-step.ts';
+import { explainsOn, NEEDS_KUBELET } from '../explains.ts';
 import type { SituationRule } from '../situations.ts';
 import { hasJustStarted, isRecent } from '../starting.ts';
 import {
@@ -53,6 +54,7 @@ export const unreadyNodes: SituationRule = onEachMachine((input): MachineFinding
       layer: isRuntime ? 'runtime' : lacksNetwork(node) ? 'pod-network' : lacksApi ? 'static-pods' : 'kubelet',
       title: `${name} is NotReady`,
       found: [oneLine(node.reason ?? 'the kubelet gives no reason'), ...damage],
+      explains: explainsOn([name], NEEDS_KUBELET),
       log: { unit },
       ...(damage.length > 0 ? RESTORE_FILES : (reloadCni(input) ?? showJournal(name, unit))),
     },
@@ -83,6 +85,7 @@ export const nodesUnderPressure: SituationRule = onEachMachine((input): MachineF
       layer: 'machine',
       title: `${name} has ${pressures.join(' and ')}`,
       found: ['its kubelet evicts pods, and refuses new ones', ...damageTo(input, kubelet)],
+      explains: explainsOn([name], ['pod-starts']),
       ...inspectWith(`quorate kubectl describe node ${name}`, 'shows its pods, their requests and the evictions'),
     },
   ];

@@ -7,6 +7,7 @@ import { CONFLIST_PATH, IPAM_DIR } from '../../../node/paths.ts';
 import { isOurs } from '../../../spec/owners.ts';
 import { repairWithUp } from '../../next-step.ts';
 import { abbreviateNames } from '../condition.ts';
+import { explainsOn, NEEDS_POD_NETWORK } from '../explains.ts';
 import type { SituationRule } from '../situations.ts';
 import { isRecent } from '../starting.ts';
 import {
@@ -63,7 +64,10 @@ export const lostFlannelState: SituationRule = onEachMachine((input): MachineFin
   const [{ name }, loss] = [input.machine, flannelLoss(input)];
   if (loss === undefined) return [];
   const repair = repairWithUp(`restarts flannel on ${name}, and replaces pods with an address outside its subnet`);
-  return [{ layer: 'pod-network', title: `the pod network of ${name} is not set up`, found: [loss], ...repair }];
+  const explains = explainsOn([name], ['pod-starts', ...NEEDS_POD_NETWORK]);
+  return [
+    { layer: 'pod-network', title: `the pod network of ${name} is not set up`, found: [loss], explains, ...repair },
+  ];
 });
 
 export const failedSandboxes: SituationRule = onEachMachine((input): MachineFinding[] => {
@@ -74,7 +78,8 @@ export const failedSandboxes: SituationRule = onEachMachine((input): MachineFind
     node,
   } = input;
   const failure = observed.inspection?.sandboxes?.find((one) => one.node === name && node?.ready);
-  const about = { title: `${name} cannot start pods`, isLocal: true } as const;
+  const explains = explainsOn([name], ['pod-starts', 'addons', 'monitoring']);
+  const about = { title: `${name} cannot start pods`, isLocal: true, explains } as const;
   const found = failure ? [`${failure.pod} got no sandbox in ${failure.attempts} attempts: ${failure.error}`] : [];
   const leak = addressLeak(input);
   if (leak !== undefined)

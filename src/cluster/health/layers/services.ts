@@ -2,10 +2,13 @@
 import { componentsOn } from '../../../node/catalogue.ts';
 import { containerd } from '../../../node/components/containerd.ts';
 import { kubelet } from '../../../node/components/kubelet.ts';
+import { NODE_BALANCER_UNIT } from '../../../node/components/node-balancer.ts';
 import { isUnitUnread } from '../../../node/facts.ts';
 import { WRITTEN_DIR } from '../../../node/paths.ts';
 import { onMachine, repairWith } from '../../next-step.ts';
+import type { ConditionId } from '../condition.ts';
 import { diagnosisFor } from '../diagnosis.ts';
+import { explainsOn, NEEDS_KUBELET, NEEDS_MEMBER } from '../explains.ts';
 import type { SituationRule } from '../situations.ts';
 import { isRecent } from '../starting.ts';
 import { missingCredentials } from './kubelet.ts';
@@ -17,6 +20,14 @@ import {
   RESTORE_FILES,
   showJournal,
 } from './machine.ts';
+
+/** What fails with the service of a load balancer. */
+const BALANCER_CONDITIONS: Readonly<Record<string, readonly ConditionId[]>> = {
+  'haproxy.service': ['backends', 'vip'],
+  'nginx.service': ['vip'],
+  'keepalived.service': ['vip'],
+  [NODE_BALANCER_UNIT]: ['node-balancers'],
+};
 
 /** In starting order. */
 function wantedServices({ spec, machine, facts }: MachineInput): readonly string[] {
@@ -32,11 +43,15 @@ export const brokenServices: SituationRule = onEachMachine((input) =>
     const kubeletAt = all.indexOf('kubelet.service');
     const layer = index === kubeletAt ? 'kubelet' : unit === 'containerd.service' ? 'runtime' : 'machine';
     // The kubelet does not need a service that starts after it.
-    return [{ layer, isContained: kubeletAt >= 0 && index > kubeletAt, ...explain(input, unit) }];
+    const isContained = kubeletAt >= 0 && index > kubeletAt;
+    const machines = [input.machine.name];
+    const dependents = BALANCER_CONDITIONS[unit] ?? (isContained ? [] : NEEDS_MEMBER);
+    const explains = [...explainsOn(machines, ['services'], unit), ...explainsOn(machines, dependents)];
+    return [{ layer, isContained, explains, ...describeService(input, unit) }];
   }),
 );
 
-function explain(input: MachineInput, unit: string): MachineFinding {
+function describeService(input: MachineInput, unit: string): Omit<MachineFinding, 'explains'> {
   const { spec, machine, facts } = input;
   const { state = 'inactive', crashes } = facts.units[unit] ?? {};
   const name = unit.replace(/\.service$/, '');
@@ -89,6 +104,7 @@ export const unresponsiveRuntimes: SituationRule = onEachMachine((input): Machin
     !wantedServices(input).includes(unit)
   )
     return [];
+  const explains = explainsOn([name], ['pod-starts', ...NEEDS_KUBELET]);
   if (facts.runtimeFault === 'timeout') {
     const restart = repairWith(
       onMachine(name, 'systemctl', 'restart', unit),
@@ -99,6 +115,7 @@ export const unresponsiveRuntimes: SituationRule = onEachMachine((input): Machin
         layer: 'runtime',
         title: `containerd hangs on ${name}`,
         found: ['a request for its images timed out'],
+        explains,
         ...restart,
       },
     ];
@@ -109,6 +126,7 @@ export const unresponsiveRuntimes: SituationRule = onEachMachine((input): Machin
       layer: 'runtime',
       title: `containerd runs on ${name}, but does not work`,
       found: ['a request for its images failed', ...damage],
+      explains,
       log: { unit },
       ...(damage.length > 0 ? RESTORE_FILES : showJournal(name, unit)),
     },

@@ -7,6 +7,7 @@ import type { MachineFacts } from '../../../node/facts.ts';
 import { isOurs } from '../../../spec/owners.ts';
 import { inspectWith, type NextStep, onMachine, repairWith } from '../../next-step.ts';
 import { clusterView } from '../../view.ts';
+import { type Explanation, explainsOn, NEEDS_API_SERVER, NEEDS_MEMBER } from '../explains.ts';
 import type { SituationRule } from '../situations.ts';
 import { hasJustStarted, isRecent } from '../starting.ts';
 import { missingPki } from './credentials.ts';
@@ -42,7 +43,11 @@ export const overriddenManifests: SituationRule = onEachMachine((input) =>
     const manifest = manifestOf(facts, pod);
     const differs =
       differingFlags.length === 0 ? [] : [`the process differs from ${manifest} in ${differingFlags.join(', ')}`];
-    const about = { layer: 'static-pods', isContained: isRunning(facts, pod) } as const;
+    const explains = [
+      ...explainsOn([machine.name], ['manifests']),
+      ...(isRunning(facts, pod) ? [] : explainsPod(machine.name, pod)),
+    ];
+    const about = { layer: 'static-pods', isContained: isRunning(facts, pod), explains } as const;
     // In an adopted cluster, a copy that does no harm yet is a note.
     if (copies.length > 0 && (isOurs(spec, 'control-plane') || differs.length > 0 || !isRunning(facts, pod))) {
       const found = copies.map((path) => `the kubelet also reads ${path}, and runs only one of the files`);
@@ -69,6 +74,12 @@ export const overriddenManifests: SituationRule = onEachMachine((input) =>
     ];
   }),
 );
+
+function explainsPod(machine: string, pod: StaticPod): readonly Explanation[] {
+  if (pod === 'etcd') return explainsOn([machine], NEEDS_MEMBER);
+  if (pod === 'kube-apiserver') return explainsOn([machine], NEEDS_API_SERVER);
+  return explainsOn([machine], ['control-plane-pods', 'leases'], pod);
+}
 
 function isBeingReplaced({ observed, facts }: MachineInput): boolean {
   return (
@@ -112,6 +123,7 @@ const brokenPods = (pods: readonly StaticPod[]): SituationRule =>
           isContained: pod !== 'etcd' && pod !== 'kube-apiserver',
           title: `${pod} is down on ${name}`,
           found: [symptom, ...damage],
+          explains: explainsPod(name, pod),
           ...(hasManifest && { log: { pod } }),
           ...(damage.length > 0 ? RESTORE_FILES : show),
         },

@@ -130,6 +130,7 @@ describe('the condition', () => {
     expect(servicesUsable.check(spec, observedWith({ attempts: [], error: 'perl: not found' }))).toEqual({
       state: 'failed',
       detail: 'w1: cannot check: perl: not found',
+      problems: [{ text: 'w1: cannot check: perl: not found', machines: ['w1'] }],
     });
   });
 

@@ -6,6 +6,7 @@ import { evaluate } from '../../../../src/cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../../src/cluster/health/health.ts';
 import { isolatedMachines } from '../../../../src/cluster/health/paths.ts';
 import { situationsOf } from '../../../../src/cluster/health/situations.ts';
+import { unexplainedProblems } from '../../../../src/cluster/health/unexplained.ts';
 import { workloadKey } from '../../../../src/cluster/kube/pod-trouble.ts';
 import type { ClusterInspection } from '../../../../src/cluster/observe/inspect-cluster.ts';
 import type { ProbedConnection } from '../../../../src/cluster/observe/network.ts';
@@ -311,12 +312,13 @@ describe('what `quorate diagnose` prints', () => {
     const problems = evaluate(HEALTH_CONDITIONS, spec, { ...observed, vipHolders: [] }).filter(
       ({ state }) => state === 'failed',
     );
-    const text = renderDiagnosis({ cluster: 'demo', situations: [], checks: [], problems }, PLAIN_THEME);
+    const unexplained = unexplainedProblems(spec, { ...observed, vipHolders: [] }, []);
+    const text = renderDiagnosis({ cluster: 'demo', situations: [], checks: [], problems, unexplained }, PLAIN_THEME);
     expect(text).not.toContain('needs no recovery');
     expect(text).toContain('failed: exactly one machine holds the virtual IP: no machine holds 10.88.0.10');
-    expect(renderDiagnosis({ cluster: 'demo', situations: [], checks: [], problems: [] }, PLAIN_THEME)).toContain(
-      'needs no recovery',
-    );
+    expect(
+      renderDiagnosis({ cluster: 'demo', situations: [], checks: [], problems: [], unexplained: [] }, PLAIN_THEME),
+    ).toContain('needs no recovery');
   });
 });
 

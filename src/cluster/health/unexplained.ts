@@ -1,0 +1,31 @@
+// The problems that no situation explains. Pure.
+import type { ClusterSpec } from '../../spec/types.ts';
+import type { Observation } from '../observe/observed.ts';
+import { type ConditionProblem, findProblems } from './condition.ts';
+import type { Explanation } from './explains.ts';
+import { HEALTH_CONDITIONS } from './health.ts';
+import type { Situation } from './situations.ts';
+
+/** A problem that is explained on some of its machines keeps only the others. */
+export function unexplainedProblems(
+  spec: ClusterSpec,
+  observed: Observation,
+  situations: readonly Situation[],
+): readonly ConditionProblem[] {
+  const explanations = situations.flatMap(({ explains }) => explains);
+  const left = findProblems(HEALTH_CONDITIONS, spec, observed).flatMap((one) => remainderOf(one, explanations) ?? []);
+  const isApiDown = observed.apiServers.length > 0 && observed.apiServers.every(({ ready }) => !ready);
+  const isOutageExplained = isApiDown && !left.some(({ condition }) => condition === 'api-servers');
+  return isOutageExplained ? left.filter(({ needsApi }) => !needsApi) : left;
+}
+
+function remainderOf(problem: ConditionProblem, explanations: readonly Explanation[]): ConditionProblem | undefined {
+  const matching = explanations.filter(
+    ({ conditions, subject }) =>
+      conditions.includes(problem.condition) && (subject === undefined || subject === problem.subject),
+  );
+  if (matching.some(({ machines }) => machines === undefined)) return undefined;
+  if (problem.machines.length === 0) return problem;
+  const machines = problem.machines.filter((name) => !matching.some((one) => one.machines?.includes(name)));
+  return machines.length === 0 ? undefined : { ...problem, machines };
+}
