@@ -44,6 +44,7 @@ const MANUAL: Readonly<Record<string, string>> = {
   'spec.networking.dnsDomain': IMMUTABLE,
   'spec.networking.podSubnet': IMMUTABLE,
   'spec.networking.serviceSubnet': IMMUTABLE,
+  'spec.networking.vxlanPort': IMMUTABLE,
 };
 /** The only list whose entries are independent of each other. */
 const NAMES = 'spec.certSANs';

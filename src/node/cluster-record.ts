@@ -40,6 +40,7 @@ const record = z.object({
   fips: z.boolean().optional(),
   /** The pod network that every node has reached. Absent: flannel. */
   cni: z.string().optional(),
+  vxlanPort: z.number().optional(),
   /** Cilium settings that must not change: agents with different values cannot reach each other. */
   cilium: z
     .object({
@@ -97,6 +98,7 @@ export function recordAfterChange(
   retired: readonly Pick<MachineSpec, 'name'>[] = [],
 ): ClusterRecord {
   const { kubernetesVersion } = spec;
+  const { vxlanPort } = spec.networking;
   const named = new Set([...spec.machines, ...retired].map(({ name }) => name));
   const stays = (before?.machines ?? []).filter(({ name }) => !named.has(name));
   const former = before?.kubernetesVersion === kubernetesVersion ? before.previousVersion : before?.kubernetesVersion;
@@ -108,6 +110,7 @@ export function recordAfterChange(
     etcdTopology: spec.etcd.topology,
     ...(spec.fips ? { fips: true } : {}),
     ...finishedNetwork(spec, before),
+    ...(vxlanPort === undefined ? {} : { vxlanPort }),
     machines: [...spec.machines, ...stays],
   };
 }

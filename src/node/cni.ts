@@ -5,7 +5,7 @@ import {
   CILIUM_HEALTH_PORT,
   CILIUM_OPERATOR_METRICS_PORT,
   HUBBLE_METRICS_PORT,
-  VXLAN_PORT,
+  vxlanPortOf,
 } from '../spec/ports.ts';
 import { type ClusterSpec, isNode, type MachineSpec, type ManagedPodNetwork, type Networking } from '../spec/types.ts';
 import { ciliumObjects } from './addons/cilium/index.ts';
@@ -36,7 +36,7 @@ const POD_NETWORKS: Readonly<Record<Networking['cni'], PodNetwork>> = {
   flannel: {
     objects: flannelObjects,
     guestObjects: unmanagedNodeFlannelObjects,
-    tunnelPorts: () => [VXLAN_PORT],
+    tunnelPorts: ({ networking }) => [vxlanPortOf(networking)],
     kernelModules: ['vxlan'],
     agent: {
       process: 'flanneld',
@@ -48,7 +48,7 @@ const POD_NETWORKS: Readonly<Record<Networking['cni'], PodNetwork>> = {
     objects: ciliumObjects,
     // Its DaemonSet installs everything that a node needs.
     guestObjects: () => [],
-    tunnelPorts: ({ networking }) => [networking.cilium?.tunnelPort ?? VXLAN_PORT],
+    tunnelPorts: ({ networking }) => [networking.cilium?.tunnelPort ?? vxlanPortOf(networking)],
     internalPorts: ({ monitoring }) => [
       CILIUM_HEALTH_PORT,
       ...(monitoring.enabled ? [CILIUM_AGENT_METRICS_PORT, CILIUM_OPERATOR_METRICS_PORT, HUBBLE_METRICS_PORT] : []),

@@ -20,6 +20,11 @@ const ELSEWHERE: readonly (UnrenderedSetting & { readonly isSet: IsSet })[] = [
     isSet: ({ networking }) => networking.cni === 'cilium',
   },
   {
+    setting: 'networking.vxlanPort',
+    instead: 'a HelmChartConfig for the pod network',
+    isSet: ({ networking }) => networking.vxlanPort !== undefined,
+  },
+  {
     setting: 'addons',
     instead: 'HelmChart objects and manifests in /var/lib/rancher/rke2/server/manifests',
     isSet: ({ addons }) => addons !== undefined,

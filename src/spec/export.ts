@@ -13,7 +13,7 @@ const MIB = 2 ** 20;
  */
 export function clusterFileText(spec: ClusterSpec): string {
   const { authority, port, name, vip } = spec.endpoint;
-  const { dnsDomain, cni, cilium } = spec.networking;
+  const { dnsDomain, cni, vxlanPort, cilium } = spec.networking;
   const podSubnet = podSubnets(spec.networking) || undefined;
   const serviceSubnet = serviceSubnets(spec.networking);
   const { enabled, alertmanagerConfig, runbookBaseURL } = spec.monitoring;
@@ -30,7 +30,14 @@ export function clusterFileText(spec: ClusterSpec): string {
       previousEndpoints: spec.previousEndpoints?.map(({ authority, type }) => ({ endpoint: authority, type })),
       certSANs: [...spec.certSANs],
       pki: spec.pki,
-      networking: { podSubnet, serviceSubnet, dnsDomain, cni, cilium: cni === 'cilium' ? ciliumOf(cilium) : undefined },
+      networking: {
+        podSubnet,
+        serviceSubnet,
+        dnsDomain,
+        cni,
+        vxlanPort,
+        cilium: cni === 'cilium' ? ciliumOf(cilium) : undefined,
+      },
       loadBalancer: {
         type: spec.endpoint.isRoundRobin ? 'none' : spec.loadBalancer.type,
         nodeLocal: spec.loadBalancer.nodeLocal ?? (spec.applicationFailover === 'fast' ? false : undefined),

@@ -18,6 +18,8 @@ export const HAPROXY_METRICS_PORT = 8404;
 export const NODE_EXPORTER_PORT = 9100;
 /** UDP; Linux' default for VXLAN, which flannel and Cilium use. IANA's is 4789. */
 export const VXLAN_PORT = 8472;
+/** Of `networking` in cluster.yaml, or of the cluster record. */
+export const vxlanPortOf = ({ vxlanPort }: { readonly vxlanPort?: number }): number => vxlanPort ?? VXLAN_PORT;
 /** Cilium's VXLAN port after a migration from flannel: Linux allows only one kind of VXLAN device per port. */
 export const SECOND_VXLAN_PORT = 8473;
 /** Cilium agents use this port to check connectivity to each other and to each other's pods. */

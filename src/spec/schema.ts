@@ -46,6 +46,13 @@ const networking = z.strictObject({
       'flannel to cilium.',
     'flannel',
   ),
+  vxlanPort: fieldDocs(
+    // Above are the NodePorts, and the ports that Linux gives to clients.
+    z.number().int().min(1024).max(29_999).optional(),
+    'UDP port of the tunnels of flannel or Cilium, from 1024 to 29999. Default: 8472, which VMware NSX can drop. It cannot ' +
+      'change in a running cluster. See docs/guides/pod-networks.md.',
+    8423,
+  ),
   cilium: fieldDocs(cilium.optional(), 'Settings of Cilium, with cni: cilium.', { kubeProxyReplacement: true }),
 });
 

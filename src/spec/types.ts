@@ -112,7 +112,7 @@ export interface CiliumSettings {
   readonly mesh?: MeshSettings;
   /** More keys of cilium-config, as the ConfigMap has them. */
   readonly extraConfig?: Readonly<Record<string, string>>;
-  /** UDP port of Cilium's tunnels after a migration from flannel, from the cluster record. Absent: VXLAN_PORT. */
+  /** UDP port of Cilium's tunnels after a migration from flannel, from the cluster record. Absent: vxlanPort. */
   readonly tunnelPort?: number;
 }
 
@@ -130,6 +130,8 @@ export interface Networking {
   readonly dnsDomain: string;
   /** Which pod network quorate brings: node/cni.ts. */
   readonly cni: ManagedPodNetwork | 'none';
+  /** As written. Ask vxlanPortOf what applies. */
+  readonly vxlanPort?: number;
   /** The previous CNI, while some nodes still run it. Found in the cluster (cluster/observe/former-network.ts). */
   readonly former?: ManagedPodNetwork;
   /** Set if and only if cni or former is cilium. */

@@ -5,21 +5,33 @@ import { manuallyJoinedNodes } from '../../cluster/observe/joined-by-hand.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { ClusterRecord } from '../../node/cluster-record.ts';
 import { isDualStack } from '../../spec/dual-stack.ts';
-import { SECOND_VXLAN_PORT, VXLAN_PORT } from '../../spec/ports.ts';
+import { SECOND_VXLAN_PORT, vxlanPortOf } from '../../spec/ports.ts';
 import type { ClusterSpec, Networking } from '../../spec/types.ts';
 import { MAX_CLUSTERS, MAX_CLUSTERS_KEY } from '../../spec/upstream/cilium.ts';
 import type { FieldChange } from './field-change.ts';
 
 const FIELD = 'spec.networking';
 
-/** The only migration is from flannel to Cilium. It can be reversed until the last node has migrated. */
 export function networkChanges(spec: ClusterSpec, observed: Observed): FieldChange[] {
+  return [...cniChanges(spec, observed), ...portChange(spec.networking, observed.kube?.record)];
+}
+
+function portChange(networking: Networking, record: ClusterRecord | undefined): FieldChange[] {
+  if (record === undefined || record.cni === 'none') return [];
+  const was = String(vxlanPortOf(record));
+  const is = String(vxlanPortOf(networking));
+  const why = "nodes on different ports could not reach each other's pods; build a new cluster, and move the workloads";
+  return was === is ? [] : [{ field: `${FIELD}.vxlanPort`, was, is, why }];
+}
+
+/** The only migration is from flannel to Cilium. It can be reversed until the last node has migrated. */
+function cniChanges(spec: ClusterSpec, observed: Observed): FieldChange[] {
   const { kube } = observed;
   if (kube?.record === undefined) return [];
   const { cni: was = 'flannel' } = kube.record;
   const { cni: is, cilium } = spec.networking;
   if (cilium?.mesh && (was === 'flannel' || kube.record.cilium?.tunnelPort !== undefined)) {
-    const why = `after flannel, tunnels use UDP port ${SECOND_VXLAN_PORT}, and a mesh uses ${VXLAN_PORT}; build a new cluster with Cilium`;
+    const why = `after flannel, tunnels use UDP port ${SECOND_VXLAN_PORT}, and a mesh uses ${vxlanPortOf(spec.networking)}; build a new cluster with Cilium`;
     return [{ field: `${FIELD}.cilium.mesh`, was: 'none', is: 'a mesh', why }];
   }
   if (was === is) return settingChanges(spec.networking, kube.record);

@@ -2,7 +2,7 @@
 import { imageReference } from '../../artifacts/catalog.ts';
 import { isDualStack } from '../../spec/dual-stack.ts';
 import { nodeEndpointEnv } from '../../spec/node-api.ts';
-import { VXLAN_PORT } from '../../spec/ports.ts';
+import { vxlanPortOf } from '../../spec/ports.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { http2KeepaliveEnv } from '../failover.ts';
 import type { KubeObject } from '../object.ts';
@@ -54,7 +54,7 @@ function networkConfiguration(spec: ClusterSpec): string {
     Network: spec.networking.podSubnet,
     ...(isDualStack(spec) ? { EnableIPv6: true, IPv6Network: spec.networking.podSubnetV6 } : {}),
     EnableNFTables: true,
-    Backend: { Type: 'vxlan', Port: VXLAN_PORT },
+    Backend: { Type: 'vxlan', Port: vxlanPortOf(spec.networking) },
   };
   return `${JSON.stringify(configuration, null, 2)}\n`;
 }

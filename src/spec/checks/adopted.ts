@@ -120,6 +120,7 @@ const RENDERED: readonly RenderedSetting[] = [
   [['kubelet'], 'set it in the ConfigMap kube-system/kubelet-config'],
   [['kubeProxy'], 'set it in the ConfigMap kube-system/kube-proxy'],
   [['networking', 'cni'], 'the pod network stays yours', 'none'],
+  [['networking', 'vxlanPort'], 'the pod network stays yours'],
   [['networking', 'cilium'], 'the pod network stays yours'],
   [['loadBalancer', 'preferLocal'], "kubeadm's control planes use their own API server", false],
   [['loadBalancer', 'nodeLocal'], 'how nodes reach the API stays yours', false],

@@ -12,7 +12,8 @@ export const OWNED_CILIUM_KEYS: OwnedNames = {
   ...setBy('kube-proxy-replacement', 'kubeProxyReplacement'),
   ...setBy('enable-hubble', 'hubble'),
   ...own('ipv4-native-routing-cidr', 'networking.podSubnet sets this value'),
-  ...own('tunnel-protocol tunnel-port route-metric', 'the firewall and health checks expect its VXLAN tunnels'),
+  ...own('tunnel-port', 'networking.vxlanPort sets this value', 'write vxlanPort: PORT below spec.networking'),
+  ...own('tunnel-protocol route-metric', 'the firewall and health checks expect its VXLAN tunnels'),
   ...own('ipam k8s-require-ipv4-pod-cidr ipv4-range', 'the controller manager gives each node its pod CIDR'),
   ...own('enable-ipv4 enable-ipv6 k8s-require-ipv6-pod-cidr', 'networking.podSubnet sets this value'),
   ...own(

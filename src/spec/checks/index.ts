@@ -14,7 +14,7 @@ import { checkMesh } from './mesh.ts';
 import { checkDnsNames, checkNames } from './names.ts';
 import { checkNetworks, checkPodSubnet, checkServiceSubnet } from './networks.ts';
 import { checkPinnedVersions } from './pinned-versions.ts';
-import { checkFailoverLimits, checkPodNetwork } from './pod-network.ts';
+import { checkFailoverLimits, checkPodNetwork, checkVxlanPort } from './pod-network.ts';
 import { checkPreviousEndpoints } from './previous-endpoints.ts';
 import { checkProxy, checkRegistries } from './registries.ts';
 import {
@@ -41,6 +41,7 @@ const CHECKS: readonly Check[] = [
   checkServiceSubnet,
   checkPodSubnet,
   checkPodNetwork,
+  checkVxlanPort,
   checkFailoverLimits,
   checkCilium,
   checkSnapshots,

@@ -1,3 +1,4 @@
+import { MEMBERLIST_PORT, SECOND_VXLAN_PORT } from '../ports.ts';
 import { type Finding, invalid, type SpecPath, warning } from '../problem.ts';
 import { wantsShortTcpTimeouts } from '../tcp-timeouts.ts';
 import type { SpecView } from './view.ts';
@@ -21,6 +22,24 @@ export function* checkPodNetwork({ spec }: SpecView): Iterable<Finding> {
     const message = 'spec.kubeProxy has no effect: Cilium serves Services, and there is no kube-proxy';
     const fix = 'remove it, or write: kubeProxyReplacement: false';
     yield invalid(['spec', 'kubeProxy'], message, fix, { at: 'key' });
+  }
+}
+
+const RESERVED_UDP_PORTS: Readonly<Record<number, string>> = {
+  [MEMBERLIST_PORT]: 'MetalLB',
+  [SECOND_VXLAN_PORT]: 'a migration from flannel to Cilium',
+};
+
+export function* checkVxlanPort({ spec }: SpecView): Iterable<Finding> {
+  const { cni, cilium, vxlanPort } = spec.networking ?? {};
+  if (typeof vxlanPort !== 'number') return;
+  const path = ['spec', 'networking', 'vxlanPort'];
+  const user = RESERVED_UDP_PORTS[vxlanPort];
+  if (cni === 'none' || cilium?.routing === 'native') {
+    const why = cni === 'none' ? 'the pod network is your own' : 'native routing has no tunnels';
+    yield invalid(path, `spec.networking.vxlanPort has no effect: ${why}`, 'remove it', { at: 'key' });
+  } else if (user !== undefined) {
+    yield invalid(path, `UDP port ${vxlanPort} is reserved for ${user}`, 'write: vxlanPort: 8423');
   }
 }
 

@@ -51,7 +51,7 @@ const mesh = z.strictObject({
 export const cilium = z.strictObject({
   routing: fieldDocs(
     z.enum(['tunnel', 'native']).optional(),
-    'How packets reach pods on other machines. tunnel: in VXLAN on UDP port 8472, through any network. native: by routes, ' +
+    'How packets reach pods on other machines. tunnel: in VXLAN on networking.vxlanPort, through any network. native: by routes, ' +
       'without encapsulation, for machines in one layer 2 network. Default: tunnel.',
     'tunnel',
   ),

@@ -8,7 +8,7 @@ import {
   CILIUM_OPERATOR_METRICS_PORT,
   HUBBLE_METRICS_PORT,
   KUBE_PROXY_HEALTH_PORT,
-  VXLAN_PORT,
+  vxlanPortOf,
 } from '../../../spec/ports.ts';
 import type { CiliumSettings, ClusterSpec } from '../../../spec/types.ts';
 import { http2KeepaliveEnv } from '../../failover.ts';
@@ -41,7 +41,7 @@ export function ciliumConfig(spec: ClusterSpec): Record<string, string> {
     'identity-allocation-mode': 'crd',
     // After a change of a pod's labels, its old policies would apply for up to 30 s more.
     'identity-max-jitter': '0s',
-    ...routing(cilium, podSubnet),
+    ...routing(cilium, podSubnet, vxlanPortOf(spec.networking)),
     ...services(cilium),
     // Without it, Cilium ignores that DNS prefers the pod on the same node.
     ...(spec.applicationFailover && { 'enable-service-topology': 'true' }),
@@ -106,11 +106,11 @@ function ipv6(podSubnet: string | undefined): Record<string, string> {
   };
 }
 
-function routing(settings: CiliumSettings, podSubnet: string): Record<string, string> {
+function routing(settings: CiliumSettings, podSubnet: string, port: number): Record<string, string> {
   const { routing: mode } = settings;
   const common = { 'routing-mode': mode, 'ipv4-native-routing-cidr': podSubnet, 'enable-ipv4-masquerade': 'true' };
   if (mode === 'native') return { ...common, 'auto-direct-node-routes': 'true' };
-  return { ...common, 'tunnel-protocol': 'vxlan', 'tunnel-port': String(VXLAN_PORT), ...tunnelSettings(settings) };
+  return { ...common, 'tunnel-protocol': 'vxlan', 'tunnel-port': String(port), ...tunnelSettings(settings) };
 }
 
 function services({ kubeProxyReplacement }: CiliumSettings): Record<string, string> {
