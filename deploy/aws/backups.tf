@@ -113,8 +113,9 @@ resource "aws_iam_user_policy" "backups" {
         Resource = [aws_s3_bucket.backups[0].arn]
       },
       {
+        # rclone checks each upload by its version.
         Effect   = "Allow"
-        Action   = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload"]
+        Action   = ["s3:GetObject", "s3:GetObjectVersion", "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload"]
         Resource = ["${aws_s3_bucket.backups[0].arn}/*"]
       },
     ]
