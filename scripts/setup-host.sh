@@ -22,6 +22,7 @@ pkg-config           pkg-config
 '
 check='
 age                  age
+ethtool              ethtool
 jq                   jq
 rclone               rclone
 shellcheck           shellcheck

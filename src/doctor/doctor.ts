@@ -13,6 +13,7 @@ import { HOST_CHECKS, type Host, type HostCheck, type HostResult, runHostCheck, 
 import { isLocal } from './host/types.ts';
 import { inspectionRequests, type MachineResult, runMachineChecks } from './machines/index.ts';
 import { probeMachines } from './machines/probes.ts';
+import { withQueries } from './machines/queries.ts';
 import { reachableMachines } from './machines/types.ts';
 import { checkPlan } from './obstacles.ts';
 
@@ -75,7 +76,8 @@ async function checkMachines(
   const seen = reachableMachines({ spec, observed });
   if (seen.length === 0) return { checks: answers, machines: observed.machines };
   const uninspected = seen.flatMap(({ machine, inspection }) => (inspection === undefined ? [machine.name] : []));
-  const results = [...answers, ...runMachineChecks(await probeMachines(ctx, cluster))];
+  const question = await withQueries(ctx, cluster.fleet, await probeMachines(ctx, cluster));
+  const results = [...answers, ...runMachineChecks(question)];
   return {
     machines: observed.machines,
     checks: await withRefusals(ctx, cluster, results),
@@ -102,7 +104,9 @@ async function withRefusals(
     const { id, title } = results.find((result) => result.id === data.check) ?? about;
     return [{ id, title, state: 'failed', evidence: message, fix: hint }];
   });
-  return [...results.filter(({ id, state }) => state !== 'ok' || !failures.some((one) => one.id === id)), ...failures];
+  const isContradicted = (result: MachineResult) =>
+    ['ok', 'not-applicable'].includes(stateOf(result)) && failures.some(({ id }) => id === result.id);
+  return [...results.filter((result) => !isContradicted(result)), ...failures];
 }
 
 function answerResults(spec: ClusterSpec, { machines }: Observation): readonly MachineResult[] {

@@ -42,6 +42,12 @@ export interface HostInspection {
   readonly disk?: { readonly writes: number; readonly p50Ms: number; readonly p99Ms: number };
   /** What the machine lacks and quorate cannot install: systemd, apt-get, kernel modules. */
   readonly missing: readonly string[];
+  /** Kernel modules that are not loaded, on a host without a list of its modules. */
+  readonly unlistedModules?: readonly string[];
+  /** VMware's network adapters. Checksum offload is on unless ethtool says otherwise. */
+  readonly vmxnet3?: readonly { readonly device: string; readonly offloads: boolean }[];
+  /** AppArmor stacks `unconfined` onto the profile that an unprivileged process changes to. */
+  readonly stacksAppArmor?: true;
 }
 
 /** The environment in which facts.sh runs look.pl. */
@@ -72,7 +78,12 @@ export function parseInspection(text: string): HostInspection | undefined {
   if (of('looked').length === 0) return undefined;
   const [disk] = of('disk');
   const tunnels = of('vxlan').map(([port, address = '']) => ({ port: Number(port), address }));
+  const unlistedModules = of('unlisted').flat();
+  const vmxnet3 = of('vmxnet3').map(([device = '', offload]) => ({ device, offloads: offload !== 'off' }));
   return {
+    ...(unlistedModules.length === 0 ? {} : { unlistedModules }),
+    ...(vmxnet3.length === 0 ? {} : { vmxnet3 }),
+    ...(of('apparmor-stacking').length === 0 ? {} : { stacksAppArmor: true }),
     ...(tunnels.length === 0 ? {} : { tunnels }),
     nameServers: Object.fromEntries(of('resolver').map(([path = '', ...servers]) => [path, servers])),
     firewalls: [...new Set(of('firewall').map(([name = '']) => name))],

@@ -12,7 +12,7 @@ import { count } from '../../core/terminal/format.ts';
 import { controlPlanes, machinesOf } from '../../spec/types.ts';
 import { failureTolerance, quorum } from '../../spec/voters.ts';
 import type { Host } from './host.ts';
-import { failed, type HostCheck, missingToolsFinding, ok, warning } from './types.ts';
+import { failed, type HostCheck, missingToolsFinding, ok, skipped, warning } from './types.ts';
 
 /** Needed for builds from source, beside Go. */
 const BUILD_PACKAGES = ['gcc', 'libc6-dev', 'libseccomp-dev', 'pkg-config'];
@@ -36,6 +36,8 @@ export const sourcesCheck: HostCheck = {
     const problems = spec.fips
       ? ['upstream publishes none for FIPS 140-3']
       : await problemsOf(ctx, host, upstreamUrls(missing.filter(isUpstreams)));
+    if (problems.length === 0 && !missing.every(isUpstreams))
+      return skipped(`${wanted}; to try ${spec.registries?.default}, run: quorate artifacts pull`);
     if (problems.length === 0) return ok(`${wanted}; upstream's releases and registries are reachable`);
     const evidence = `${wanted}, and some cannot be downloaded (${problems[0]})`;
     if ((await host.which('gcc')) === undefined) {

@@ -41,7 +41,7 @@ const CONFLICTS: readonly Conflict[] = [
 /** RKE2's known issues list the same services. */
 export const networkServicesCheck: HostCheck = {
   id: 'network-services',
-  title: "no service interferes with the cluster's network",
+  title: "no service on this host interferes with the cluster's network",
   onlyLinux: true,
   run: async (ctx, { host, spec }) => {
     if (!(await hostsClusterMachines(ctx, host, spec))) return skipped('no machine of the cluster is on this host');

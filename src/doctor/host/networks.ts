@@ -85,8 +85,9 @@ export const defaultRouteCheck: HostCheck = {
         'ip route add default via ROUTER',
       );
     }
+    if (!isLocal(spec)) return skipped('hosts over SSH have their own routes');
     const devices = [...new Set(defaults.map(({ device }) => device))].join(', ');
-    return ok(devices === '' ? fixed : `${fixed}; default route over ${devices}`);
+    return ok(`${fixed}; default route over ${devices}`);
   },
 };
 
@@ -108,10 +109,18 @@ export const vipCheck: HostCheck = {
       return isUp ? ok(`${vip}: the running cluster holds it`) : vipOfNoNetwork(ctx, host, vip, port);
     }
     const sign = await signOfLife(ctx, host, vip, port);
-    if (sign === undefined) return ok(`${vip} does not answer`);
-    return warning(`${vip} ${sign}: fine if this cluster is running already`, `if it is not: ${CHOOSE}`);
+    if (sign !== undefined)
+      return warning(`${vip} ${sign}: fine if this cluster is running already`, `if it is not: ${CHOOSE}`);
+    if (await isOnLink(ctx, host, vip)) return ok(`${vip} does not answer`);
+    return skipped(`this host is not in the network of ${vip}; the load balancers probe it`);
   },
 };
+
+/** ARP and VRRP cross no router. */
+async function isOnLink(ctx: Context, host: Host, address: string): Promise<boolean> {
+  const range = { name: 'vip', cidr: `${address}/32` };
+  return known(await readRoutes(ctx, host)).some((route) => route.isConnected && overlaps(route, range));
+}
 
 const CHOOSE =
   'write a free address into cluster.yaml: controlPlaneEndpoint, or loadBalancer.virtualIP if the endpoint is a DNS name';
@@ -167,16 +176,16 @@ export const portCheck: HostCheck = {
   run: async (ctx, { host, spec }) => {
     if (isLocal(spec)) return ok('local machines have their own ports');
     if (spec.loadBalancer.type === 'external') return skipped('the load balancer is external');
+    if (!(await isOneOfTheMachines(ctx, host, spec))) return skipped('no machine of the cluster is on this host');
     const { exitCode, stdout } = await host.run(ctx, ['ss', '-Hltn', 'sport', '=', `:${spec.endpoint.port}`]);
     if (exitCode !== 0) return unchecked('`ss` is not installed');
     if (await hasJoined(host, spec)) return ok('this host is a machine of the cluster, and uses it');
-    const isMachine = await isOneOfTheMachines(ctx, host, spec);
     const listeners = stdout
       .trim()
       .split('\n')
       .filter(Boolean)
       .map((line) => line.split(/\s+/)[3] ?? '');
-    if (!isMachine || listeners.length === 0) return ok(`this host does not need port ${spec.endpoint.port}`);
+    if (listeners.length === 0) return ok(`nothing listens at port ${spec.endpoint.port} on this host`);
     return warning(
       `port ${spec.endpoint.port} is taken here: ${listeners.join(', ')}`,
       `ss -ltnp 'sport = :${spec.endpoint.port}'`,
@@ -202,9 +211,10 @@ export const vrrpCheck: HostCheck = {
     if (spec.endpoint.vip === undefined || spec.loadBalancer.type === 'external')
       return skipped('the cluster does not use VRRP');
     if (isLocal(spec)) return ok('local machines have their own network');
-    if ((await host.which('tcpdump')) === undefined) {
-      return unchecked('needs tcpdump; on a control plane run: timeout 5 tcpdump -c 3 -ni any ip proto 112');
-    }
+    const byHand = 'on a control plane run: timeout 5 tcpdump -c 3 -ni any ip proto 112';
+    if ((await host.which('tcpdump')) === undefined) return unchecked(`needs tcpdump; ${byHand}`);
+    if (!host.hasProc || !(await isOnLink(ctx, host, spec.endpoint.vip)))
+      return unchecked(`needs a Linux host in the machines' network; ${byHand}`);
     const { exitCode, stdout } = await host.run(
       ctx,
       ['timeout', '3', 'tcpdump', '-l', '-c', '50', '-ni', 'any', 'ip', 'proto', '112'],
@@ -237,6 +247,8 @@ export interface HostNetwork {
   readonly device: string;
   /** This host's address on that network. */
   readonly source?: string;
+  /** The kernel made the route for an address of this host. A VPN adds its routes itself. */
+  readonly isConnected?: boolean;
 }
 
 /** A check that throws is reported as unchecked. */
@@ -249,8 +261,18 @@ function known<T>(answer: T | undefined): T {
 export async function readRoutes(ctx: Context, host: Host): Promise<readonly HostNetwork[] | undefined> {
   const { exitCode, stdout } = await host.run(ctx, ['ip', '-4', '-json', 'route', 'show']);
   if (exitCode !== 0) return undefined;
-  const routes = JSON.parse(stdout.trim() || '[]') as { dst?: string; dev?: string; prefsrc?: string }[];
-  return routes.map(({ dst = '', dev = '', prefsrc }) => ({ destination: dst, device: dev, source: prefsrc }));
+  const routes = JSON.parse(stdout.trim() || '[]') as {
+    dst?: string;
+    dev?: string;
+    prefsrc?: string;
+    protocol?: string;
+  }[];
+  return routes.map(({ dst = '', dev = '', prefsrc, protocol }) => ({
+    destination: dst,
+    device: dev,
+    source: prefsrc,
+    isConnected: protocol === 'kernel',
+  }));
 }
 
 /** IPv4 addresses; undefined if `ip` is not installed. */

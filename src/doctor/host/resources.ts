@@ -111,7 +111,7 @@ export const cpuCheck: HostCheck = {
 /** Swapping makes etcd miss its deadlines. */
 export const swapCheck: HostCheck = {
   id: 'swap',
-  title: 'swap is off',
+  title: 'swap is off on this host',
   onlyLinux: true,
   run: async (ctx, { host, spec }) => {
     if (!(await hostsClusterMachines(ctx, host, spec))) return skipped('no machine of the cluster is on this host');

@@ -9,7 +9,6 @@ import {
   type HostCheck,
   type HostCheckInput,
   type HostFinding,
-  isLocal,
   missingToolsFinding,
   ok,
   unchecked,
@@ -150,12 +149,11 @@ export const clockCheck: HostCheck = {
 /** Local machines copy this host's DNS servers. With a loopback address, CoreDNS would forward to itself. */
 export const resolverCheck: HostCheck = {
   id: 'resolver',
-  title: 'names can be resolved',
-  run: async (_ctx, { host, spec }) => {
+  title: 'this host has DNS servers for its machines',
+  onlyLocal: true,
+  run: async (_ctx, { host }) => {
     const conf = (await host.read('/etc/resolv.conf')) ?? '';
     const servers = [...conf.matchAll(/^nameserver\s+(\S+)/gm)].map(([, address]) => address ?? '');
-    // Machines over SSH have their own resolvers.
-    if (servers.length > 0 && !isLocal(spec)) return ok(servers.join(', '));
     if (servers.length === 0) {
       return warning(
         '/etc/resolv.conf has no nameserver: pods will resolve only cluster names',

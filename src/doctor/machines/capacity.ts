@@ -36,7 +36,7 @@ const LEAST_KERNEL = [5, 13] as const;
 
 type Wrong = Omit<MachineProblem, 'machine'>;
 
-function eachHost(
+export function eachHost(
   id: string,
   title: string,
   judge: (seen: ReachableMachine, question: MachineCheckInput) => Wrong | undefined,
@@ -168,7 +168,7 @@ export const machineSystemCheck = eachHost(
       const what = `is ${facts.arch}, for which quorate has no binaries`;
       return { state: unlessJoined(seen), what, fix: `use a machine with ${ARCHITECTURES.join(' or ')}` };
     }
-    if (isNode(machine) && isOld(facts.kernel)) {
+    if (isNode(machine) && isKernelBefore(facts.kernel, LEAST_KERNEL)) {
       const what = `runs Linux ${facts.kernel}; kube-proxy needs ${LEAST_KERNEL.join('.')} or later`;
       return { state: unlessJoined(seen), what, fix: `upgrade ${machine.name} to a current Debian or Ubuntu` };
     }
@@ -178,8 +178,8 @@ export const machineSystemCheck = eachHost(
   },
 );
 
-function isOld(kernel: string): boolean {
+export function isKernelBefore(kernel: string, version: readonly [number, number]): boolean {
   const [major = 0, minor = 0] = kernel.split('.').map(Number.parseFloat);
   if (!Number.isFinite(major) || major === 0) return false;
-  return major < LEAST_KERNEL[0] || (major === LEAST_KERNEL[0] && minor < LEAST_KERNEL[1]);
+  return major < version[0] || (major === version[0] && minor < version[1]);
 }

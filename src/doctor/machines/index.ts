@@ -11,14 +11,23 @@ import {
   machineSystemCheck,
 } from './capacity.ts';
 import { machineCgroupCheck } from './cgroups.ts';
+import { dnsServerCheck } from './dns.ts';
 import { addressCheck, foreignClusterCheck, identityCheck } from './identity.ts';
+import { appArmorCheck, vmxnet3Check } from './known-issues.ts';
 import { manifestsCheck } from './manifests.ts';
-import { dnsServerCheck, forwardingCheck, portsCheck, reachabilityCheck } from './network.ts';
+import { forwardingCheck, portsCheck, reachabilityCheck } from './network.ts';
 import { nativeRoutingCheck, serviceAddressesCheck, virtualIpNetworkCheck } from './on-link.ts';
 import { egressCheck } from './outside.ts';
 import { servicesCheck, virtualIpCheck } from './owner.ts';
 import { unattendedRebootCheck } from './reboots.ts';
-import type { LocalFix, MachineCheck, MachineCheckInput, MachineProblem } from './types.ts';
+import { whyLeftOut } from './scope.ts';
+import {
+  type LocalFix,
+  type MachineCheck,
+  type MachineCheckInput,
+  type MachineProblem,
+  reachableMachines,
+} from './types.ts';
 import { ufwClientsCheck } from './ufw.ts';
 import { uncheckedMachines } from './unchecked.ts';
 
@@ -35,6 +44,7 @@ export const MACHINE_CHECKS: readonly MachineCheck[] = [
   foreignClusterCheck,
   machineSystemCheck,
   machineCgroupCheck,
+  appArmorCheck,
   machineCpuCheck,
   machineMemoryCheck,
   machineDiskCheck,
@@ -46,6 +56,7 @@ export const MACHINE_CHECKS: readonly MachineCheck[] = [
   portsCheck,
   reachabilityCheck,
   forwardingCheck,
+  vmxnet3Check,
   ufwClientsCheck,
   dnsServerCheck,
   egressCheck,
@@ -67,18 +78,27 @@ export function machineProblems(question: MachineCheckInput): readonly MachineRe
 /** Like machineProblems, but includes the checks that passed or could not be run. */
 export function runMachineChecks(question: MachineCheckInput): readonly MachineResult[] {
   const problems = machineProblems(question);
-  const seen = question.spec.machines.map(({ name }) => name).filter((name) => question.observed.machines[name]?.facts);
-  return MACHINE_CHECKS.flatMap(({ id, title }): readonly MachineResult[] => {
+  return MACHINE_CHECKS.flatMap((check): readonly MachineResult[] => {
+    const { id, title } = check;
     const found = problems.filter((problem) => problem.id === id);
     const missing = uncheckedMachines(id, question);
-    if (missing.size === 0)
-      return found.length > 0 ? found : [{ id, title, state: 'ok', evidence: seen.join(', '), machines: seen }];
+    if (missing.size === 0) return found.length > 0 ? found : [passedOrSkipped(check, question)];
     const machines = [...missing.keys()];
     const evidence = [...new Set(missing.values())]
       .map((reason) => `${machines.filter((name) => missing.get(name) === reason).join(', ')}: ${reason}`)
       .join('; ');
     return [...found, { id, title, ...published('unknown'), evidence: `not checked on ${evidence}`, machines }];
   });
+}
+
+function passedOrSkipped({ id, title, caveat }: MachineCheck, question: MachineCheckInput): MachineResult {
+  const seen = reachableMachines(question);
+  const reasons = seen.map((one) => whyLeftOut(id, one, question.spec));
+  const machines = seen.flatMap(({ machine }, index) => (reasons[index] === undefined ? machine.name : []));
+  if (machines.length === 0)
+    return { id, title, ...published('not-applicable'), evidence: [...new Set(reasons)].join('; '), machines };
+  const note = caveat?.(question);
+  return { id, title, state: 'ok', evidence: `${machines.join(', ')}${note ? ` (${note})` : ''}`, machines };
 }
 
 function groupAlike(problems: readonly MachineProblem[]): (readonly MachineProblem[])[] {

@@ -1,4 +1,4 @@
-// DNS servers, ports and firewalls of machines.
+// Ports and firewalls of machines.
 
 import type { ConnectionProbe } from '../../cluster/connections/probe.ts';
 import { type Connection, portName } from '../../cluster/connections/required.ts';
@@ -13,7 +13,6 @@ import {
   type MachineProblem,
   type ReachableMachine,
   reachableMachines,
-  unlessJoined,
 } from './types.ts';
 import {
   droppedForwarding,
@@ -23,34 +22,6 @@ import {
   ufwCommand,
   ufwForwardingFix,
 } from './ufw.ts';
-
-const RESOLVED_PATH = '/run/systemd/resolve/resolv.conf';
-
-/** Pods get the machine's DNS servers. With a loopback address, CoreDNS forwards to itself and exits. */
-export const dnsServerCheck: MachineCheck = {
-  id: 'machine-name-servers',
-  title: "pods can reach every machine's DNS servers",
-  find: (question) =>
-    reachableMachines(question).flatMap((seen): MachineProblem[] => {
-      const { machine, facts, inspection } = seen;
-      if (inspection === undefined || !isNode(machine)) return [];
-      // The kubelet uses the same file (node/components/kubelet.ts).
-      const isResolved = facts.units['systemd-resolved.service']?.active === true;
-      const path = isResolved ? RESOLVED_PATH : '/etc/resolv.conf';
-      const servers = inspection.nameServers[path] ?? [];
-      const loopback = servers.filter((address) => address.startsWith('127.') || address === '::1');
-      const where = isResolved
-        ? 'DNS= in /etc/systemd/resolved.conf, then: systemctl restart systemd-resolved'
-        : '/etc/resolv.conf';
-      const fix = { action: `add a DNS server that pods can reach to ${where}` };
-      const base = { machine: machine.name, fix };
-      if (servers.length === 0)
-        return [{ ...base, state: unlessJoined(seen), what: `has no nameserver in ${path}: CoreDNS would exit there` }];
-      if (loopback.length === 0) return [];
-      const what = `has ${loopback.join(', ')} in ${path}, which pods cannot reach: CoreDNS would forward queries to itself and exit`;
-      return [{ ...base, state: loopback.length === servers.length ? unlessJoined(seen) : 'warning', what }];
-    }),
-};
 
 export const portsCheck: MachineCheck = {
   id: 'machine-ports',
@@ -75,6 +46,12 @@ const METRICS_PORTS = [`${NODE_EXPORTER_PORT}/tcp`, `${HAPROXY_METRICS_PORT}/tcp
 export const reachabilityCheck: MachineCheck = {
   id: 'machine-reachability',
   title: 'the machines reach each other',
+  caveat: (question) => {
+    const seen = reachableMachines(question);
+    if (seen.every(({ isNew }) => isNew)) return undefined;
+    const ports = seen.some(({ isNew }) => isNew) ? "the TCP ports that quorate's firewall admits" : 'TCP ports';
+    return `of joined machines, only ${ports}; for tunnels and VRRP: quorate health`;
+  },
   find: (question) => {
     const attempts = attemptsByMachine(question);
     return reachableMachines(question).flatMap((seen) => {

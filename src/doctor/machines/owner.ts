@@ -2,8 +2,15 @@
 
 import { runsThere } from '../../node/component.ts';
 import { containerd } from '../../node/components/containerd.ts';
+import { differsIn } from '../../spec/local-differences.ts';
 import { loadBalancers } from '../../spec/types.ts';
-import { type MachineCheck, type MachineProblem, reachableMachines } from './types.ts';
+import {
+  type MachineCheck,
+  type MachineCheckInput,
+  type MachineProblem,
+  type ReachableMachine,
+  reachableMachines,
+} from './types.ts';
 
 /** Services that quorate configures, and their directories. */
 const CONFIGURATION: Readonly<Record<string, string>> = {
@@ -40,16 +47,31 @@ export const servicesCheck: MachineCheck = {
     }),
 };
 
+/** Empty if a machine of the cluster may hold the address, and so would respond. */
+export function virtualIpToQuery(
+  { spec, observed }: MachineCheckInput,
+  { machine }: ReachableMachine,
+): readonly string[] {
+  const { vip } = spec.endpoint;
+  if (vip === undefined || differsIn('checks', machine) || !loadBalancers(spec).includes(machine)) return [];
+  const mayBeHeld = Object.values(observed.machines).some(({ facts }) => facts?.addresses.includes(vip) ?? true);
+  return mayBeHeld ? [] : [vip];
+}
+
 export const virtualIpCheck: MachineCheck = {
   id: 'machine-virtual-ip',
   title: 'the virtual IP is free',
-  find: ({ spec, observed }) => {
-    const { vip } = spec.endpoint;
-    if (vip === undefined || spec.loadBalancer.type === 'external') return [];
-    return reachableMachines({ spec, observed }).flatMap(({ machine, facts, isNew }): MachineProblem[] => {
-      if (!isNew || !facts.addresses.includes(vip)) return [];
-      const fix = 'choose a free address of the same network for spec.controlPlaneEndpoint in cluster.yaml';
-      return [{ machine: machine.name, state: 'failed', what: `already has the virtual IP ${vip}`, fix }];
+  find: (question) => {
+    const { vip } = question.spec.endpoint;
+    if (vip === undefined || question.spec.loadBalancer.type === 'external') return [];
+    const fix = 'choose a free address of the same network for spec.controlPlaneEndpoint in cluster.yaml';
+    return reachableMachines(question).flatMap(({ machine, facts, isNew, queries }): MachineProblem[] => {
+      if (isNew && facts.addresses.includes(vip))
+        return [{ machine: machine.name, state: 'failed', what: `already has the virtual IP ${vip}`, fix }];
+      if (queries?.arp[vip] !== 'responds') return [];
+      // Only a warning: a router with proxy ARP responds for free addresses too.
+      const what = `gets an ARP response for the virtual IP ${vip} from a device outside the cluster`;
+      return [{ machine: machine.name, state: 'warning', what, fix }];
     });
   },
 };

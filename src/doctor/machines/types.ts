@@ -12,6 +12,16 @@ export interface MachineCheckInput {
   readonly probes?: readonly ConnectionProbe[];
   /** New nodes that do not reach the owner's load balancer. */
   readonly withoutEndpoint?: readonly string[];
+  /** By machine name. Only `doctor` sends them. */
+  readonly queries?: Readonly<Record<string, MachineQueries>>;
+}
+
+/** By address. An address is absent if its query could not be sent. */
+export type QueryResults = Readonly<Record<string, 'responds' | 'silent'>>;
+
+interface MachineQueries {
+  readonly dns: QueryResults;
+  readonly arp: QueryResults;
 }
 
 export interface MachineProblem {
@@ -32,6 +42,8 @@ export interface MachineCheck {
   readonly id: string;
   readonly title: string;
   find(question: MachineCheckInput): readonly MachineProblem[];
+  /** What a pass does not show, although the title suggests it. */
+  caveat?(question: MachineCheckInput): string | undefined;
 }
 
 /** A machine that answered. */
@@ -41,15 +53,18 @@ export interface ReachableMachine {
   readonly inspection?: HostInspection;
   readonly ufwRules?: ObservedMachine['ufwRules'];
   readonly boot?: ObservedMachine['boot'];
+  readonly queries?: MachineQueries;
   /** The machine has not joined yet, so problems can be fixed before quorate writes to it. */
   readonly isNew: boolean;
 }
 
-export function reachableMachines({ spec, observed }: MachineCheckInput): readonly ReachableMachine[] {
+export function reachableMachines({ spec, observed, queries }: MachineCheckInput): readonly ReachableMachine[] {
   return spec.machines.flatMap((machine) => {
     const { facts, inspection, ufwRules, boot } = observed.machines[machine.name] ?? {};
     if (facts === undefined) return [];
-    return [{ machine, facts, isNew: isNewMachine(facts), inspection, ufwRules, boot }];
+    return [
+      { machine, facts, isNew: isNewMachine(facts), inspection, ufwRules, boot, queries: queries?.[machine.name] },
+    ];
   });
 }
 

@@ -1,31 +1,35 @@
 // The facts that each check needs. Without them a check finds no problem, although there may be one.
-import { differsIn } from '../../spec/local-differences.ts';
-import { type ClusterSpec, etcdMachines, isNode, loadBalancers } from '../../spec/types.ts';
+import { isUnitUnread } from '../../node/facts.ts';
+import { hasItsAddress } from './connections.ts';
+import { dnsServersToQuery } from './dns.ts';
+import { virtualIpToQuery } from './owner.ts';
+import { whyLeftOut } from './scope.ts';
 import { type MachineCheckInput, type ReachableMachine, reachableMachines } from './types.ts';
 
 /** Returns what is missing, or false. */
-type Need = (seen: ReachableMachine, spec: ClusterSpec) => string | false;
+type Need = (seen: ReachableMachine, question: MachineCheckInput) => string | false;
 
 export const NOT_INSPECTED = 'the inspection did not finish; it needs perl';
 
 const inspected: Need = ({ inspection }) => inspection === undefined && NOT_INSPECTED;
 const addresses: Need = ({ facts }) => facts.addresses.length === 0 && '`ip` lists no address';
-const networks: Need = (seen, spec) =>
-  addresses(seen, spec) || (seen.facts.interface === '' && 'no interface has its address');
-const rules: Need = ({ machine, facts }) => isNode(machine) && facts.tables === undefined && '`nft` cannot list rules';
+const networks: Need = (seen, question) =>
+  addresses(seen, question) ||
+  (seen.facts.interface === '' && 'no interface has its address') ||
+  (seen.facts.networks === undefined && '`ip` lists no network');
+const rules: Need = ({ facts }) => facts.tables === undefined && '`nft` cannot list rules';
 const ufw: Need = ({ inspection, ufwRules }) =>
   inspection?.firewalls.includes('ufw') === true && ufwRules === undefined && '`iptables` cannot list the rules of ufw';
 
-/** Local machines share this host, which has its own checks. */
-const ofHosts =
-  (need: Need): Need =>
-  (seen, spec) =>
-    !differsIn('checks', seen.machine) && need(seen, spec);
-
-const latency: Need = ({ machine, inspection }, spec) =>
-  inspection?.disk === undefined &&
-  etcdMachines(spec).some(({ name }) => name === machine.name) &&
-  'the disk was not measured';
+const kernel: Need = ({ facts }) => facts.kernel === '' && 'its kernel is unknown';
+const units: Need = ({ facts }) => Object.values(facts.units).some(isUnitUnread) && '`systemctl` cannot list services';
+const modules: Need = ({ inspection }) =>
+  inspection?.unlistedModules !== undefined &&
+  `/lib/modules does not say whether the kernel has ${inspection.unlistedModules.join(', ')}`;
+const dnsQueries: Need = (seen) =>
+  dnsServersToQuery(seen).some((address) => !seen.queries?.dns[address]) && 'the DNS query did not run; it needs bash';
+const arpQuery: Need = (seen, question) =>
+  virtualIpToQuery(question, seen).some((vip) => !seen.queries?.arp[vip]) && 'the virtual IP cannot be probed with ARP';
 
 /** By the id of the check. */
 const NEEDS: Readonly<Record<string, readonly Need[]>> = {
@@ -33,19 +37,22 @@ const NEEDS: Readonly<Record<string, readonly Need[]>> = {
     ({ facts }) => facts.bootId === '' && facts.machineId === '' && 'it has no machine-id or boot id',
   ],
   'machine-address': [addresses],
-  'machine-virtual-ip': [(seen, spec) => spec.endpoint.vip !== undefined && addresses(seen, spec)],
-  'machine-virtual-ip-network': [(seen, spec) => loadBalancers(spec).includes(seen.machine) && networks(seen, spec)],
-  'machine-service-addresses': [(seen, spec) => (spec.services?.addresses ?? []).length > 0 && networks(seen, spec)],
-  'machine-native-routing': [(seen, spec) => spec.networking.cilium?.routing === 'native' && networks(seen, spec)],
-  'machine-system': [ofHosts(inspected), ofHosts(({ facts }) => facts.kernel === '' && 'its kernel is unknown')],
-  'machine-disk': [ofHosts(({ facts }) => facts.disks.length === 0 && 'no file system was measured')],
-  'machine-disk-latency': [ofHosts(latency)],
+  'machine-virtual-ip': [addresses, arpQuery],
+  'machine-virtual-ip-network': [networks],
+  'machine-service-addresses': [networks],
+  'machine-native-routing': [networks],
+  'machine-system': [inspected, kernel, modules],
+  'machine-apparmor': [inspected],
+  'machine-vmxnet3': [inspected],
+  'machine-disk': [({ facts }) => facts.disks.length === 0 && 'no file system was measured'],
+  'machine-disk-latency': [({ inspection }) => inspection?.disk === undefined && 'the disk was not measured'],
+  'machine-services': [units],
   'machine-unattended-reboot': [({ boot }) => boot === null && 'its boot configuration cannot be read'],
   'machine-ports': [inspected],
-  'machine-reachability': [inspected, ufw],
+  'machine-reachability': [inspected, ufw, (seen) => !hasItsAddress(seen) && 'no interface has its address'],
   'machine-clients': [inspected, ufw],
   'machine-forwarding': [inspected, rules],
-  'machine-name-servers': [inspected],
+  'machine-name-servers': [inspected, units, dnsQueries],
   'machine-outside': [inspected],
 };
 
@@ -58,7 +65,8 @@ export function uncheckedMachines(id: string, question: MachineCheckInput): Read
       const machine = seen.get(name);
       const state = observed.machines[name]?.state ?? 'unreachable';
       if (machine === undefined) return state === 'absent' ? [] : [[name, state]];
-      const reason = NEEDS[id]?.map((need) => need(machine, spec)).find((missing) => missing !== false);
+      if (whyLeftOut(id, machine, spec) !== undefined) return [];
+      const reason = NEEDS[id]?.map((need) => need(machine, question)).find((missing) => missing !== false);
       return reason === undefined ? [] : [[name, reason]];
     }),
   );

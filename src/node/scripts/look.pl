@@ -43,9 +43,14 @@ say_fields('missing', 'apt-get') unless -x '/usr/bin/apt-get';
 say_fields('missing', 'seccomp in its kernel') unless grep { /^Seccomp:/ } lines('/proc/self/status');
 my $known = join('', map { lines("/lib/modules/$kernel/modules.$_") } 'dep', 'builtin');
 for my $module (split ' ', $modules) {
-  next if $known eq '' || -d "/sys/module/$module" || $known =~ m{/$module\.ko};
-  say_fields('missing', "the kernel module $module");
+  next if -d "/sys/module/$module" || $known =~ m{/$module\.ko};
+  say_fields($known eq '' ? ('unlisted', $module) : ('missing', "the kernel module $module"));
 }
+
+for my $device (map { m{([\w.-]+)$} } glob '/sys/bus/pci/drivers/vmxnet3/*/net/*') {
+  say_fields('vmxnet3', $device, map { /^tx-checksumming: (\w+)/ } qx(ethtool --show-offload $device 2>/dev/null));
+}
+say_fields('apparmor-stacking') if grep { /^1/ } lines('/proc/sys/kernel/apparmor_restrict_unprivileged_unconfined');
 
 say_fields('missing', "$_, which Cilium needs") for $try_bpf ? map { /(.+)/ } output_of($try_bpf) : ();
 

@@ -6,9 +6,10 @@ import type { ObservedMachine } from '../../../src/cluster/observe/observed.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
 import { HOST_CHECKS, type Host, runHostCheck } from '../../../src/doctor/host/index.ts';
-import { runMachineChecks } from '../../../src/doctor/machines/index.ts';
+import { MACHINE_CHECKS, runMachineChecks } from '../../../src/doctor/machines/index.ts';
+import { isNewMachine } from '../../../src/doctor/machines/types.ts';
 import type { MachineFacts } from '../../../src/node/facts.ts';
-import { fakeHost, SPEC } from '../../helpers/host.ts';
+import { ask, fakeHost, SPEC } from '../../helpers/host.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 
@@ -47,6 +48,26 @@ describe('a check of this host', () => {
     expect(wrong).toEqual([]);
     expect(asked).toBeGreaterThan(5);
   });
+
+  it('passes nothing about hosts in another network', async () => {
+    const host = fakeHost({ commands: { 'timeout 3 tcpdump': '', 'ss -Hltn': '' } });
+    const checks = HOST_CHECKS.filter(({ id }) => !REAL.includes(id));
+    const results = await Promise.all(checks.map((check) => runHostCheck(silentContext(), check, { host, spec })));
+    expect(results.flatMap(({ state, title }) => (state === 'ok' ? title : []))).toEqual([
+      'OpenSSH is installed',
+      'the programs that decrypt backups are installed',
+      'there is enough disk space for artifacts',
+      'the cluster survives the loss of a control plane',
+      "the cluster's subnets are free on this host",
+      "this host's clock is synchronised",
+    ]);
+  });
+
+  it.each(['vip', 'vrrp'])("%s passes in the machines' network", async (id) => {
+    const routes = '[{"dst":"10.88.0.0/24","dev":"eth0","protocol":"kernel"}]';
+    const commands = { 'timeout 3 tcpdump': '', 'ip -4 -json route show': routes };
+    expect(await ask(id, { commands }, spec)).toMatchObject({ state: 'ok' });
+  });
 });
 
 describe('a check of machines', () => {
@@ -55,13 +76,64 @@ describe('a check of machines', () => {
     ...{ listeners: {}, connectFailures: {}, disk: { writes: 500, p50Ms: 1, p99Ms: 4 } },
   };
 
-  async function uncheckedIf(change: Partial<ObservedMachine>, facts: Partial<MachineFacts> = {}) {
+  const networks = [{ device: 'host0', cidr: '10.88.0.0/24' }];
+  const responses = { dns: { '192.0.2.53': 'responds' }, arp: { '10.88.0.10': 'silent' } } as const;
+  const queries = Object.fromEntries(spec.machines.map(({ name }) => [name, responses]));
+
+  /** Five new hosts. The arguments change cp2. */
+  async function questionWith(change: Partial<ObservedMachine> = {}, facts: Partial<MachineFacts> = {}) {
     const { machines } = await healthyCluster(spec);
     const all = Object.entries(machines).map(([name, machine]) => {
-      const own = name === 'cp2' ? { facts: { ...machine.facts, ...facts }, ...change } : {};
+      const host = { ...machine.facts, cluster: undefined, units: {}, interface: 'host0', networks };
+      const own = name === 'cp2' ? { facts: { ...host, ...facts }, ...change } : { facts: host };
       return [name, { ...machine, inspection, ...own }];
     });
-    const results = runMachineChecks({ spec, observed: { machines: Object.fromEntries(all) } });
+    const proxy = { http: 'http://proxy.example.com:3128' };
+    return { spec: { ...spec, proxy }, observed: { machines: Object.fromEntries(all) }, queries };
+  }
+
+  it('passes only for machines whose facts it has read', async () => {
+    const { observed } = await questionWith();
+    const read = new Set<string>();
+    /** Every check reads these, to learn whether the machine has joined. */
+    const common = new Set<PropertyKey>();
+    const watched = <T extends object>(target: T, onRead: (key: PropertyKey) => unknown): T =>
+      new Proxy(target, {
+        get: (_target, key) => {
+          onRead(key);
+          return Reflect.get(target, key);
+        },
+      });
+    isNewMachine(watched(observed.machines.cp1.facts, (key) => common.add(key)));
+    for (const { name } of spec.machines) {
+      const machine = observed.machines[name];
+      for (const part of ['facts', 'inspection', 'boot'])
+        machine[part] = watched(machine[part] ?? {}, (key) => common.has(key) || read.add(name));
+    }
+    // A host without ufw has no rules to read, units are common facts, and any CPU suits a worker.
+    const exempt = ['machine-clients', 'machine-services', 'machine-cpu'];
+    const passed = runMachineChecks({ spec, observed, queries }).filter(({ state }) => state === 'ok');
+    const vacuous = passed.flatMap(({ id, machines }) => {
+      read.clear();
+      MACHINE_CHECKS.find((check) => check.id === id)?.find({ spec, observed, queries });
+      return exempt.includes(id) ? [] : machines.flatMap((name) => (read.has(name) ? [] : `${id} ${name}`));
+    });
+    expect(vacuous).toEqual([]);
+    expect(passed.length).toBeGreaterThan(12);
+  });
+
+  it('is skipped if it has nothing to examine', async () => {
+    const skipped = runMachineChecks({ ...(await questionWith()), spec }).filter(({ state }) => state === 'skipped');
+    expect(skipped.map(({ id }) => id.replace('machine-', ''))).toEqual([
+      'service-addresses',
+      'native-routing',
+      'manifests',
+      'outside',
+    ]);
+  });
+
+  async function uncheckedIf(change: Partial<ObservedMachine>, facts: Partial<MachineFacts> = {}) {
+    const results = runMachineChecks(await questionWith(change, facts));
     const open = results.filter(({ unchecked }) => unchecked);
     expect(results.filter(({ id, state }) => state === 'ok' && open.some((other) => other.id === id))).toEqual([]);
     return open.map(({ id, machines }) => `${id.replace('machine-', '')} ${machines}`);
@@ -73,13 +145,21 @@ describe('a check of machines', () => {
       'the inspection',
       { inspection: undefined },
       {},
-      'system disk-latency ports reachability forwarding clients name-servers outside',
+      'system apparmor disk-latency ports reachability forwarding vmxnet3 clients name-servers outside',
     ],
     ['the speed of the disk', { inspection: { ...inspection, disk: undefined } }, {}, 'disk-latency'],
     ['its file systems', {}, { disks: [] }, 'disk'],
     ['its addresses', {}, { addresses: [] }, 'address virtual-ip virtual-ip-network'],
     ['its ids', {}, { bootId: '', machineId: '' }, 'identity'],
     ['its kernel', {}, { kernel: '' }, 'system'],
+    ['its routes', {}, { networks: undefined }, 'virtual-ip-network'],
+    ['a list of modules', { inspection: { ...inspection, unlistedModules: ['vxlan'] } }, {}, 'system'],
+    [
+      'systemctl',
+      {},
+      { units: { 'haproxy.service': { state: 'unknown', active: false, enabled: false, activeSinceMs: 0 } } },
+      'services name-servers',
+    ],
     ['nft', {}, { tables: undefined }, 'forwarding'],
   ])('names the machine that lacks %s', async (_what, change, facts, ids) => {
     const expected = ids.split(' ').flatMap((id) => (id === '' ? [] : `${id} cp2`));

@@ -1,0 +1,47 @@
+// DNS and ARP queries from the machines. They can take seconds and only cause warnings, so `up` sends none.
+import { PROBE_CONCURRENCY } from '../../cluster/observe/network.ts';
+import { mapLimit } from '../../core/concurrency.ts';
+import type { Context } from '../../core/context.ts';
+import { throwIfAborted } from '../../core/wait.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import type { Machine } from '../../machines/machine.ts';
+import { renderScript } from '../../node/script.ts';
+import queryArp from '../../node/scripts/query-arp.sh';
+import queryDns from '../../node/scripts/query-dns.sh';
+import { dnsServersToQuery } from './dns.ts';
+import { virtualIpToQuery } from './owner.ts';
+import { type MachineCheckInput, type QueryResults, reachableMachines } from './types.ts';
+
+/** Throws only ABORTED. */
+export async function withQueries(
+  ctx: Context,
+  fleet: Pick<Fleet, 'machine'>,
+  question: MachineCheckInput,
+): Promise<MachineCheckInput> {
+  const entries = await mapLimit(reachableMachines(question), PROBE_CONCURRENCY, async (seen) => {
+    const machine = fleet.machine(seen.machine.name);
+    const [dns, arp] = await Promise.all([
+      query(ctx, machine, queryDns, dnsServersToQuery(seen)),
+      query(ctx, machine, queryArp, virtualIpToQuery(question, seen)),
+    ]);
+    return [seen.machine.name, { dns, arp }] as const;
+  });
+  return { ...question, queries: Object.fromEntries(entries) };
+}
+
+async function query(
+  ctx: Context,
+  machine: Machine,
+  script: string,
+  addresses: readonly string[],
+): Promise<QueryResults> {
+  const entries = await Promise.all(
+    addresses.map(async (address) => {
+      const argv = ['bash', '-c', renderScript(script), 'query', address];
+      const result = await machine.exec(ctx, argv, { timeoutMs: 30_000 }).catch(() => throwIfAborted(ctx));
+      const word = result ? result.stdout.trim() : '';
+      return word === 'responds' || word === 'silent' ? [[address, word] as const] : [];
+    }),
+  );
+  return Object.fromEntries(entries.flat());
+}
