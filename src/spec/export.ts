@@ -13,9 +13,6 @@ const MIB = 2 ** 20;
  */
 export function clusterFileText(spec: ClusterSpec): string {
   const { authority, port, name, vip } = spec.endpoint;
-  const { dnsDomain, cni, vxlanPort, cilium } = spec.networking;
-  const podSubnet = podSubnets(spec.networking) || undefined;
-  const serviceSubnet = serviceSubnets(spec.networking);
   const { enabled, alertmanagerConfig, runbookBaseURL } = spec.monitoring;
   const { featureGates, apiServer, controllerManager, scheduler, kubelet, kubeProxy } = spec;
   return writeYaml({
@@ -30,14 +27,7 @@ export function clusterFileText(spec: ClusterSpec): string {
       previousEndpoints: spec.previousEndpoints?.map(({ authority, type }) => ({ endpoint: authority, type })),
       certSANs: [...spec.certSANs],
       pki: spec.pki,
-      networking: {
-        podSubnet,
-        serviceSubnet,
-        dnsDomain,
-        cni,
-        vxlanPort,
-        cilium: cni === 'cilium' ? ciliumOf(cilium) : undefined,
-      },
+      networking: networkingOf(spec),
       loadBalancer: {
         type: spec.endpoint.isRoundRobin ? 'none' : spec.loadBalancer.type,
         nodeLocal: spec.loadBalancer.nodeLocal ?? (spec.applicationFailover === 'fast' ? false : undefined),
@@ -81,6 +71,20 @@ function etcdOf({ etcd: { topology, snapshots, extraArgs, memoryLimit } }: Clust
     snapshots: { schedule, retention, recipients: [...recipients], directory, s3: s3 && bucketOf(s3) },
     extraArgs,
     memoryLimit,
+  };
+}
+
+function networkingOf(spec: ClusterSpec) {
+  const { dnsDomain, cni, vxlanPort, cilium } = spec.networking;
+  const podSubnet = podSubnets(spec.networking) || undefined;
+  const serviceSubnet = serviceSubnets(spec.networking);
+  return {
+    podSubnet,
+    serviceSubnet,
+    dnsDomain,
+    cni,
+    vxlanPort,
+    cilium: cni === 'cilium' ? ciliumOf(cilium) : undefined,
   };
 }
 

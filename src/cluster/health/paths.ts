@@ -92,6 +92,16 @@ function losesOnlyTcp({ inspection }: Observation, unanswered: readonly ProbedCo
   );
 }
 
+function offloadDiagnosis(observed: Observation, machine: string): ConnectivityDiagnosis {
+  const device = observed.machines[machine]?.facts?.interface || 'flannel.1';
+  return {
+    why: 'the tunnel carries ARP but not TCP, so checksum offload is broken or a firewall drops forwarded packets',
+    kind: 'inspect',
+    does: 'shows checksum offload, a likely cause because the tunnel carries ARP but not TCP; the runbook turns it off',
+    command: onMachine(machine, 'ethtool', '--show-offload', device),
+  };
+}
+
 /** Uses the first failure with a known cause. If there is none, a firewall is the likely cause. */
 export function diagnoseConnectivity(
   spec: ClusterSpec,
@@ -113,15 +123,7 @@ export function diagnoseConnectivity(
       does: 'waits for its pod network',
       command: 'quorate health --wait',
     };
-  if (losesOnlyTcp(observed, unanswered)) {
-    const device = observed.machines[machine]?.facts?.interface || 'flannel.1';
-    return {
-      why: 'the tunnel carries ARP but not TCP, so checksum offload is broken or a firewall drops forwarded packets',
-      kind: 'inspect',
-      does: 'shows checksum offload, a likely cause because the tunnel carries ARP but not TCP; the runbook turns it off',
-      command: onMachine(machine, 'ethtool', '--show-offload', device),
-    };
-  }
+  if (losesOnlyTcp(observed, unanswered)) return offloadDiagnosis(observed, machine);
   switch (cause) {
     case 'agent':
       return {

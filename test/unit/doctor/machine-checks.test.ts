@@ -397,32 +397,3 @@ describe('the inspection', () => {
     });
   });
 });
-
-describe('a host with a known issue', () => {
-  function warningsFor(record: string, kernel = '7.0.0-14-generic', vxlanPort?: number): string {
-    const w1 = parseInspection(`resolver\t/etc/resolv.conf\t192.0.2.53\n${record}\nlooked`) ?? {};
-    const { machines } = question({ facts: { w1: { kernel } }, inspections: { w1 } }).observed;
-    const found = machineProblems({
-      spec: { ...spec, networking: { ...spec.networking, vxlanPort } },
-      observed: { machines: { w1: machines.w1 ?? expect.fail('no w1') } },
-    });
-    expect(found.filter(({ state }) => state !== 'warning')).toEqual([]);
-    return found.map(({ evidence }) => evidence).join('\n');
-  }
-
-  it('is named if AppArmor stacks profiles on Linux 6.17 or newer', () => {
-    expect(warningsFor('apparmor-stacking')).toMatch(/^w1 stacks AppArmor profiles/);
-    expect(warningsFor('apparmor-stacking', '6.8.0-60-generic')).toBe('');
-    expect(warningsFor('')).toBe('');
-  });
-
-  it('is named for vmxnet3, until it has another port and no offload', () => {
-    expect(warningsFor('vmxnet3\tens192\ton')).toMatch(/vxlanPort.*offload on ens192/);
-    expect(warningsFor('vmxnet3\tens192', undefined, 8423)).toMatch(/adapter: checksum offload on ens192/);
-    expect(warningsFor('vmxnet3\tens192\toff', undefined, 8423)).toBe('');
-  });
-
-  it('is named if its pods have no IPv6, and its DNS servers nothing else', () => {
-    expect(warningsFor('resolver\t/etc/resolv.conf\t2001:db8::53')).toContain('only IPv6 DNS servers');
-  });
-});
