@@ -21,9 +21,14 @@ const OF_THE_HOST = /no space left|permission denied|read-only file|too many ope
 const BOLT_DAMAGE =
   /page expected to be|invalid database|checksum error|freepages: failed|already freed|invalid (freelist page|page type)|file size too small|unexpected type\/flags/i;
 const ETCD_DAMAGE =
-  /^panic: |(crc|checksum) mismatch|data inconsistency|failed to (recover v3 backend|find database snapshot|(open|read) WAL)|raft log corrupted|wal: (file not found|max entry|slice bounds)/i;
+  /(crc|checksum) mismatch|data inconsistency|failed to (recover v3 backend|find database snapshot|(open|read) WAL)|raft log corrupted|wal: (file not found|max entry|slice bounds)/i;
 
 export const isDamagedDatabase = (error: string): boolean => BOLT_DAMAGE.test(error) && !OF_THE_HOST.test(error);
+
+/** For an error of etcd. */
+export function namesDamagedData(error: string): boolean {
+  return (BOLT_DAMAGE.test(error) || ETCD_DAMAGE.test(error)) && !OF_THE_HOST.test(error) && !OF_THE_PATH.test(error);
+}
 
 /** What shows that the thing itself is broken, after its name: `has lost its data`. */
 export function evidenceOf(spec: ClusterSpec, observed: Observation, loss: Loss): string | undefined {
@@ -40,8 +45,11 @@ export function evidenceOf(spec: ClusterSpec, observed: Observation, loss: Loss)
   if (member?.alarms.includes('CORRUPT')) return 'has data that differs from the other members (alarm CORRUPT)';
   if (!facts.hasEtcdData) return 'has lost its data';
   if (member?.isLearner) return 'has no vote, and only a partial copy of the data';
-  const isDamaged = error && (isDamagedDatabase(error) || (ETCD_DAMAGE.test(error) && !OF_THE_HOST.test(error)));
-  return isDamaged ? 'has damaged data' : undefined;
+  if (observed.damagedMembers?.includes(loss.machine)) return 'has damaged data';
+  if (error === undefined) return undefined;
+  // Any panic counts against one member, because the others run the same binary.
+  const isPanic = error.startsWith('panic: ') && !OF_THE_HOST.test(error);
+  return isPanic || namesDamagedData(error) ? 'has damaged data' : undefined;
 }
 
 /** What shows that an unreachable machine still runs. */

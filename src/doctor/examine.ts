@@ -6,6 +6,7 @@ import { explainsOn, NEEDS_MEMBER } from '../cluster/health/explains.ts';
 import { brokenPaths } from '../cluster/health/paths.ts';
 import { type Situation, situationsOf } from '../cluster/health/situations.ts';
 import { inspectWith } from '../cluster/next-step.ts';
+import { findDamagedMembers } from '../cluster/observe/damaged-members.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Observation } from '../cluster/observe/observed.ts';
 import { type PathFault, probePathFaults } from '../cluster/observe/path-faults.ts';
@@ -36,11 +37,13 @@ export async function examineMachines(
   observed: Observation,
   suspects: readonly string[] = [],
 ): Promise<MachineExamination> {
-  const [probed, faults] = await Promise.all([
+  const hasLeader = clusterView(fleet.spec, observed).leader !== undefined;
+  const [probed, faults, damagedMembers] = await Promise.all([
     probePeers(ctx, fleet, observed),
     probePathFaults(ctx, fleet, observed, [...cutOffMembers(fleet.spec, observed), ...suspects]),
+    hasLeader ? [] : findDamagedMembers(ctx, fleet, observed),
   ]);
-  const { situations, checks } = evaluateExamination(fleet.spec, observed, probed, faults);
+  const { situations, checks } = evaluateExamination(fleet.spec, { ...observed, damagedMembers }, probed, faults);
   const volumes = await lostVolumes(ctx, fleet, observed).catch((error: unknown) => {
     throwIfAborted(ctx);
     ctx.emit('warning', { text: `local volumes were not checked: ${firstLine(messageOf(error))}` });

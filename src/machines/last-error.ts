@@ -14,6 +14,11 @@ const INFO = /^I\d{4} |"level":"info"|level=info|^Flag --|^\s|^$/;
 /** HAProxy ends with summaries, after the line with the reason. */
 const SUMMARY = /Fatal errors found|Error\(s\) found in|Some protocols failed|Exiting\.|exit-on-failure/;
 
+/** Prints a unit's journal for lastErrorOfUnit. */
+export function unitLogArguments(unit: string, lines: number): readonly string[] {
+  return ['journalctl', `--unit=${unit}`, `--lines=${lines}`, '--output=short-iso', '--quiet'];
+}
+
 /** `journalctl -o short-iso` */
 const JOURNAL_PREFIX = /^\S+ \S+ \S+: /;
 const bySystemd = (line: string): boolean => /^\S+ \S+ systemd\[1\]: /.test(line);

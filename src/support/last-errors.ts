@@ -16,6 +16,7 @@ import {
   lastErrorOfPod,
   lastErrorOfUnit,
   shortenError,
+  unitLogArguments,
 } from '../machines/last-error.ts';
 import { podLogArguments } from '../machines/log.ts';
 import type { MachineFacts } from '../node/facts.ts';
@@ -74,18 +75,11 @@ export async function withLastErrors(
 const quotesApi = ({ id }: Situation): boolean => id === 'addon-broken' || id === 'node-broken';
 
 function commandsFor(log: LogSource): Readonly<Record<string, readonly string[]>> {
-  const journal = (unit: string) => [
-    'journalctl',
-    `--unit=${unit}`,
-    `--lines=${LINES}`,
-    '--output=short-iso',
-    '--quiet',
-  ];
-  if ('unit' in log) return { journal: journal(log.unit) };
+  if ('unit' in log) return { journal: unitLogArguments(log.unit, LINES) };
   return {
     pod: podLogArguments(log.pod, { lines: LINES, follow: false }),
     // The kubelet repeats an error that still holds.
-    journal: [...journal('kubelet.service'), '--since=-150s'],
+    journal: [...unitLogArguments('kubelet.service', LINES), '--since=-150s'],
   };
 }
 

@@ -3,6 +3,7 @@
 import { readSurvivor } from '../../cluster/etcd/survivors.ts';
 import { deleteNode } from '../../cluster/kube/cordon.ts';
 import { forceDeletePodsOn } from '../../cluster/kube/reconcile.ts';
+import { findDamagedMembers } from '../../cluster/observe/damaged-members.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView, standInHost } from '../../cluster/view.ts';
@@ -104,16 +105,19 @@ async function sortMembers(
     });
   }
   await refuseAnswering(ctx, fleet, names(lost.filter(hasData)));
-  const startable = names(lost.filter(hasData));
-  if (machines.filter(hasData).length >= quorum.needed && startable.length > 0) {
+  const damaged = await findDamagedMembers(ctx, fleet, observed);
+  const canStart = (machine: MachineSpec) => hasData(machine) && !damaged.includes(machine.name);
+  const startable = names(lost.filter(canStart));
+  if (machines.filter(canStart).length >= quorum.needed && startable.length > 0) {
     throw new QuorateError(
       'ETCD_QUORUM_AT_RISK',
       `${startable.join(', ')}: listed in --lost, but still has its etcd data`,
       {
-        hint: `start the member instead: quorate up; if its data is damaged, stop it first: quorate machine stop ${startable.join(' ')}`,
+        hint: 'its log shows no damage, so start the member instead: quorate up; to discard its data anyway, switch its machine off first',
       },
     );
   }
+  if (!hasLeader) refuseDamaged(names(survivors).filter((name) => damaged.includes(name)));
   const isUnfinished = standInHost(observed) !== undefined;
   if (!isUnfinished && (hasLeader || survivors.length >= quorum.needed)) {
     throw new QuorateError('ETCD_QUORUM_AT_RISK', 'the quorum is not lost: enough members are left', {
@@ -121,6 +125,14 @@ async function sortMembers(
     });
   }
   return { survivor, survivors, lost };
+}
+
+/** The recovery would wait for the votes of these survivors. Throws USAGE. */
+function refuseDamaged(survivors: readonly string[]): void {
+  if (survivors.length === 0) return;
+  throw new QuorateError('USAGE', `${survivors.join(', ')}: has damaged etcd data and is not listed in --lost`, {
+    hint: 'add it to --lost; to see the whole command: quorate diagnose',
+  });
 }
 
 /** Refuses if a member named as lost still responds: it may have newer data. Throws ETCD_QUORUM_AT_RISK. */

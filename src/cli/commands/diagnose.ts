@@ -3,6 +3,7 @@ import { type DriverOptions, openFleet } from '../../change/open-cluster.ts';
 import { isOverdue, nameOf } from '../../cluster/addon-checks/check.ts';
 import { reportedClaims } from '../../cluster/health/addon-checks.ts';
 import { type CheckedCondition, type ConditionProblem, evaluate } from '../../cluster/health/condition.ts';
+import { isLostQuorum } from '../../cluster/health/etcd-conditions.ts';
 import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
 import { healthNotes } from '../../cluster/health/notes.ts';
 import { totalLoss } from '../../cluster/health/quorum-situations.ts';
@@ -177,8 +178,16 @@ function renderFindings(
   unexplained: readonly ConditionProblem[],
   theme: Theme,
 ): string {
-  const blocks = situations.map((situation) => renderSituation(situation, theme));
-  return [...blocks, ...(unexplained.length === 0 ? [] : [renderUnexplained(unexplained, theme)])].join('\n\n');
+  const { style, glyphs } = theme;
+  const outage = unexplained.find(isLostQuorum);
+  const others = unexplained.filter((one) => !isLostQuorum(one));
+  return [
+    ...(outage === undefined
+      ? []
+      : [`${style.red(glyphs.failed)} ${style.bold('etcd reports no quorum')}: ${outage.text}`]),
+    ...situations.map((situation) => renderSituation(situation, theme)),
+    ...(others.length === 0 ? [] : [renderUnexplained(others, theme)]),
+  ].join('\n\n');
 }
 
 function renderUnexplained(unexplained: readonly ConditionProblem[], theme: Theme): string {

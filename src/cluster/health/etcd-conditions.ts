@@ -4,7 +4,17 @@ import { count } from '../../core/terminal/format.ts';
 import { etcdMachines } from '../../spec/types.ts';
 import { describeSide, splitSides, splitTitle } from '../etcd/split.ts';
 import { clusterView, type MemberView } from '../view.ts';
-import { type Condition, expectNoProblems, failed, ok, type Problem, problemOn, unknown } from './condition.ts';
+import {
+  type Condition,
+  type ConditionResult,
+  expectNoProblems,
+  failed,
+  failedWith,
+  ok,
+  type Problem,
+  problemOn,
+  unknown,
+} from './condition.ts';
 
 export const noSplitBrain: Condition = {
   id: 'etcd-history',
@@ -20,14 +30,18 @@ export const noSplitBrain: Condition = {
   },
 };
 
+const QUORUM = 'quorum';
+const noQuorum = (text: string): ConditionResult => failedWith([{ text, machines: [], subject: QUORUM }]);
+export const isLostQuorum = ({ subject }: Problem): boolean => subject === QUORUM;
+
 export const etcdQuorum: Condition = {
   id: 'etcd-quorum',
   title: 'etcd has a quorum',
   check: (spec, observed) => {
-    if (!isPresent(observed.etcd)) return failed('no etcd member answers');
+    if (!isPresent(observed.etcd)) return noQuorum('no etcd member answers');
     const { voters, up, needed, survives } = clusterView(spec, observed).quorum;
     const text = `${up} of ${voters} voters up, ${needed} needed`;
-    return survives < 0 ? failed(text) : ok(text);
+    return survives < 0 ? noQuorum(text) : ok(text);
   },
 };
 
@@ -54,7 +68,7 @@ export const etcdMembers: Condition = {
   id: 'etcd-members',
   title: 'every etcd member is a healthy voter',
   check: (spec, observed) => {
-    if (!isPresent(observed.etcd)) return failed('no etcd member answers');
+    if (!isPresent(observed.etcd)) return noQuorum('no etcd member answers');
     const { members, alarms, machine } = clusterView(spec, observed);
     const problems = [
       ...etcdMachines(spec).flatMap(({ name }) =>
@@ -77,9 +91,9 @@ export const etcdLeader: Condition = {
   id: 'etcd-leader',
   title: 'etcd members agree on the leader',
   check: (spec, observed) => {
-    if (!isPresent(observed.etcd)) return failed('no etcd member answers');
+    if (!isPresent(observed.etcd)) return noQuorum('no etcd member answers');
     const { members, leader } = clusterView(spec, observed);
-    if (leader === undefined) return failed('etcd has no leader');
+    if (leader === undefined) return noQuorum('etcd has no leader');
     const others = members.filter(({ status, follows }) => status !== undefined && follows !== leader.id);
     if (others.length === 0) return ok(leader.name);
     const texts = others.map(

@@ -30,5 +30,6 @@ export const NEEDS_API_SERVER: readonly ConditionId[] = ['api-servers', 'backend
 export const NEEDS_MEMBER: readonly ConditionId[] = ['etcd-members', 'etcd-leader', ...NEEDS_API_SERVER];
 export const NEEDS_MACHINE: readonly ConditionId[] = ['machines', 'vip', ...NEEDS_MEMBER];
 
-/** These fail in the whole cluster. */
-export const NEEDS_QUORUM: readonly ConditionId[] = ['etcd-quorum', 'endpoint', 'dns-spread', ...NEEDS_MEMBER];
+// These fail in the whole cluster.
+export const NEEDS_API: readonly ConditionId[] = ['endpoint', 'dns-spread', ...NEEDS_API_SERVER];
+export const NEEDS_QUORUM: readonly ConditionId[] = ['etcd-quorum', 'etcd-members', 'etcd-leader', ...NEEDS_API];

@@ -89,7 +89,10 @@ function silentMember(observed: Observation, machine: MachineSpec): Finding {
   };
 }
 
-export function memberLog({ machines }: Observation, { name }: MachineSpec): Pick<Situation, 'machine' | 'log'> {
+export function memberLog(
+  { machines }: Observation,
+  { name }: Pick<MachineSpec, 'name'>,
+): Pick<Situation, 'machine' | 'log'> {
   const unit = machines[name]?.facts?.layout.components.etcd?.unit;
   return { machine: name, log: unit === undefined ? { pod: 'etcd' } : { unit } };
 }

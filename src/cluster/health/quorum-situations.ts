@@ -10,6 +10,7 @@ import { quorum } from '../quorum.ts';
 import { clusterView, type MemberView, standInHost } from '../view.ts';
 import { diagnosisFor } from './diagnosis.ts';
 import { type Explanation, explainsAll, explainsOn, NEEDS_QUORUM } from './explains.ts';
+import { memberLog } from './member-situations.ts';
 import type { Situation, SituationRule } from './situations.ts';
 
 /** `down`: the machines that the situation reports as down. */
@@ -71,7 +72,10 @@ export const lostQuorum: SituationRule = (spec, observed) => {
     .sort((a, b) => b.raftTerm - a.raftTerm || indexOf(b) - indexOf(a));
   const answering = survivors.map(({ name }) => name);
   const off = carriers.filter(({ name }) => observed.machines[name]?.state === 'stopped');
-  const holding = carriers.filter(({ name }) => observed.machines[name]?.facts?.hasEtcdData);
+  const { damagedMembers = [] } = observed;
+  const holding = carriers.filter(
+    ({ name }) => observed.machines[name]?.facts?.hasEtcdData && !damagedMembers.includes(name),
+  );
   const unresponsive = carriers.filter(({ name }) => observed.machines[name]?.state === 'unreachable');
   const found = carriers.map((machine) => `${machine.name}: ${stateOf(observed, machine, answering)}`);
   const names = (machines: readonly MachineSpec[]) => machines.map(({ name }) => name);
@@ -79,22 +83,32 @@ export const lostQuorum: SituationRule = (spec, observed) => {
   // Machines that are off may hold the newest data.
   if (off.length > 0) return [someOff(names(off), found)];
   const isLost = ({ name }: MachineSpec) => evidenceOf(spec, observed, { what: 'member', machine: name }) !== undefined;
-  if (holding.length === 0 && carriers.every(isLost)) return [totalLoss(spec, found)];
+  if (holding.length === 0 && carriers.every(isLost)) return [withDamage(observed, totalLoss(spec, found))];
   // A member that has restarted responds to no client until it has a quorum.
   const [best] = [...answering, ...names(holding).filter((name) => runsEtcd(observed, name))];
   const lost = names(carriers).filter((name) => !names(holding).includes(name));
-  if (best !== undefined && holding.length < needed) return [permanentQuorumLoss(spec, observed, best, lost, found)];
+  if (best !== undefined && holding.length < needed)
+    return [withDamage(observed, permanentQuorumLoss(spec, observed, best, lost, found))];
   if (holding.length < needed && unresponsive.length > 0) return [unreachable(names(unresponsive), found)];
   return [
     {
       id: 'etcd-silent',
-      title: 'etcd does not answer, although its machines have data',
+      title: 'etcd reports no quorum, although its machines have data',
       found,
       explains: explainsAll(NEEDS_QUORUM),
       ...diagnosisFor(spec).startMembers(observed, names(holding)),
     },
   ];
 };
+
+/** Names the damaged members, and has the log of the first one quoted. */
+function withDamage(observed: Observation, situation: Situation): Situation {
+  const { damagedMembers: machines = [] } = observed;
+  const [name] = machines;
+  if (name === undefined) return situation;
+  const title = `the quorum is lost, and the etcd data of ${machines.join(' and ')} is damaged`;
+  return { ...situation, title, machines, ...memberLog(observed, { name }) };
+}
 
 function runsEtcd({ machines }: Observation, name: string): boolean {
   return machines[name]?.facts?.running.includes('etcd') === true;
@@ -184,5 +198,6 @@ function stateOf(observed: Observation, { name }: MachineSpec, answering: readon
   if (seen?.state === 'stopped') return 'is switched off';
   if (seen?.facts === undefined) return 'is unreachable';
   if (!seen.facts.hasEtcdData) return 'has no etcd data';
+  if (observed.damagedMembers?.includes(name)) return 'has damaged data; its member keeps exiting';
   return answering.includes(name) ? 'its member answers, without a leader' : 'has data; its member does not answer';
 }

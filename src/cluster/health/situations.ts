@@ -16,7 +16,7 @@ import { changedAddresses } from './address.ts';
 import { staleNodes } from './current.ts';
 import { observedDeadVoters } from './dead-voters.ts';
 import { diagnosisFor } from './diagnosis.ts';
-import { type Explanation, explainsAll, explainsOn, NEEDS_MACHINE } from './explains.ts';
+import { type Explanation, explainsAll, explainsOn, NEEDS_API, NEEDS_MACHINE } from './explains.ts';
 import { blockedFailoverPaths } from './failover.ts';
 import { unusableKubelets } from './kubelet-access.ts';
 import { lostCredentials } from './layers/credentials.ts';
@@ -164,17 +164,20 @@ function withoutLeader(spec: ClusterSpec, observed: Observation, causes: readonl
   const lost = lostQuorum(spec, observed);
   // Starting members does not help if a known cause keeps them down.
   if (lost.some(({ id }) => id !== 'etcd-silent')) return [...lost, ...causes];
-  if (causes.length > 0) return causes;
+  const isOnMember = ({ machine }: Finding) =>
+    machine === undefined || etcdMachines(spec).some(({ name }) => name === machine);
+  // They do not explain etcd's own conditions, so `diagnose` still reports the lost quorum.
+  const stoppingApi = (one: Finding): Finding =>
+    isOnMember(one) ? { ...one, explains: [...one.explains, ...explainsAll(NEEDS_API)] } : one;
+  if (causes.some(isOnMember)) return causes.map(stoppingApi);
   const below = [brokenServices, unresponsiveRuntimes, overriddenManifests, brokenEtcdPods].flatMap((rule) =>
     rule(spec, observed),
   );
-  const isExplained = below.some(
-    ({ machine, isContained }) => !isContained && etcdMachines(spec).some(({ name }) => name === machine),
-  );
+  if (below.some((one) => !one.isContained && isOnMember(one))) return [...below.map(stoppingApi), ...causes];
   const down =
     etcdMachines(spec).find(({ name }) => observed.machines[name]?.facts?.running.includes('etcd') === false) ??
     etcdMachines(spec)[0];
-  return isExplained ? below : [...lost.map((one) => ({ ...one, ...(down && memberLog(observed, down)) })), ...below];
+  return [...lost.map((one) => ({ ...one, ...(down && memberLog(observed, down)) })), ...causes, ...below];
 }
 
 const noSpace: SituationRule = (spec, observed) => {

@@ -70,6 +70,8 @@ export interface Observation {
   /** Whether Cilium's image in the cache of this host has Envoy. Absent if the image is not there, or not needed. */
   readonly cachedEnvoy?: boolean;
   readonly etcd?: Reading<ObservedEtcd>;
+  /** Machines whose member keeps exiting on damaged data. Only a diagnosis without an etcd leader checks this. */
+  readonly damagedMembers?: readonly string[];
   /** Probed from this host; absent before the cluster has a CA. */
   readonly endpoint?: EndpointProbe;
   readonly apiServers: readonly ObservedApiServer[];

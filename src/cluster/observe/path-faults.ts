@@ -25,7 +25,7 @@ export interface PathFault {
 const SIZES = [16, 500, 1_200, 1_440, 16_000];
 /** Of the workers that seem healthy, a few are enough to tell which end is at fault. */
 const OTHER_WORKERS = 3;
-const SCRIPT = renderScript(probeSizes, { SIZES: SIZES.join(' ') });
+export const SIZES_SCRIPT: string = renderScript(probeSizes, { SIZES: SIZES.join(' ') });
 
 /** Between each suspect and the control plane, in both directions. Throws only ABORTED. */
 export async function probePathFaults(
@@ -47,7 +47,7 @@ export async function probePathFaults(
       });
       if (targets.length === 0) return [];
       const addresses = targets.map(({ to, port }) => `${to.address} ${port}`);
-      const output = await run(ctx, fleet, from, ['bash', '-c', SCRIPT, 'probe-sizes', ...addresses]);
+      const output = await run(ctx, fleet, from, ['bash', '-c', SIZES_SCRIPT, 'probe-sizes', ...addresses]);
       return targets.flatMap(({ to, port }) => sizeFault(from, to, port, output) ?? []);
     }),
     unheardMembers(ctx, fleet, observed, suspects),
@@ -66,7 +66,8 @@ export function sizeFault(from: MachineSpec, to: MachineSpec, port: number, outp
   const lines = output.split('\n');
   const at = SIZES.findIndex((size) => !lines.includes(`${to.address} ${port} ${size}`));
   const [arrives, isLost] = [SIZES[at - 1], SIZES[at]];
-  return arrives && isLost ? { from: from.name, to: to.name, sizes: { port, arrives, isLost } } : undefined;
+  const isProven = lines.includes(`${to.address} ${port} ${isLost} lost`);
+  return arrives && isLost && isProven ? { from: from.name, to: to.name, sizes: { port, arrives, isLost } } : undefined;
 }
 
 /** Every etcd machine asks the suspects and its own member at the same time, so that a restart fools nobody. */
