@@ -1,9 +1,9 @@
 // The artifact cache on this host: artifacts/NAME/VERSION/[PLATFORM/]FILE. A file is valid only with its record,
 // FILE.json, which is written last.
-import { chmod, chown, mkdir, open, readFile, rename, rm, stat, statfs } from 'node:fs/promises';
+import { chmod, chown, mkdir, readFile, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
-import { writeAtomic } from '../core/atomic-file.ts';
+import { moveFile, writeAtomic } from '../core/atomic-file.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { sha256File } from '../core/file.ts';
@@ -168,19 +168,12 @@ export async function storeInCache(
     await makeOwn(key, temporary);
     const digest = sha256 ?? (await sha256File(temporary));
     await mkdir(dirname(path), { recursive: true });
-    await sync(temporary);
-    await rename(temporary, path);
-    await sync(dirname(path));
+    await moveFile(temporary, path);
     const { size, mtimeMs } = await stat(path);
     const record = { sha256: digest, sizeBytes: size, mtimeMs, tookMs: Math.round(tookMs), ...origin };
     await writeRecord(path, record);
     return { path, ...record };
   });
-}
-
-async function sync(path: string): Promise<void> {
-  const handle = await open(path, 'r');
-  await handle.sync().finally(() => handle.close());
 }
 
 async function readRecord(path: string): Promise<FileRecord | undefined> {

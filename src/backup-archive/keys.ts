@@ -1,7 +1,6 @@
-// Backup keys on this host (ADR 0012): identities, which decrypt what is encrypted to their recipients.
-import { randomBytes } from 'node:crypto';
-import { chmod, link, mkdir, open, readFile, rm, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, readFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
+import { createFile, writeAtomic } from '../core/atomic-file.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import { stateDir } from '../core/paths.ts';
@@ -65,20 +64,12 @@ export async function ensureIdentity(cluster: string, cipher: CipherName, ctx?: 
 async function writeOnce(path: string, text: string): Promise<boolean> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   await chmod(dirname(path), 0o700);
-  const temporary = `${path}.${randomBytes(6).toString('hex')}.tmp`;
   try {
-    const file = await open(temporary, 'wx', 0o600);
-    await file.writeFile(text);
-    await file.sync();
-    await file.close();
-    // Unlike rename(2), link(2) replaces nothing.
-    await link(temporary, path);
+    await createFile(path, text, 0o600);
     return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
     throw error;
-  } finally {
-    await rm(temporary, { force: true });
   }
 }
 
@@ -151,7 +142,7 @@ export async function findUncopiedKey(cluster: string, cipher: CipherName): Prom
 export async function confirmKeyCopy(cluster: string, cipher: CipherName): Promise<void> {
   const recipients = await Promise.all((await requireIdentities(cluster, cipher)).map(recipientOf));
   const text = `# Copies of these keys are kept elsewhere, says their owner (${new Date().toISOString()}).\n`;
-  await writeFile(copiedMark(cluster, cipher), `${text}${recipients.join('\n')}\n`, { mode: 0o600 });
+  await writeAtomic(copiedMark(cluster, cipher), `${text}${recipients.join('\n')}\n`, 0o600);
 }
 
 /** Copies the keys to a new private file. Returns its absolute path. Throws FILE_EXISTS, SEALING_KEY_UNUSABLE. */
@@ -161,7 +152,7 @@ export async function exportKey(cluster: string, cipher: CipherName, file: strin
   const content = await readFile(identityPath(cluster, cipher));
   try {
     await mkdir(dirname(target), { recursive: true });
-    await writeFile(target, content, { mode: 0o600, flag: 'wx' });
+    await createFile(target, content, 0o600);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EEXIST') {
       throw new QuorateError('FILE_EXISTS', `${target} already exists`, { hint: 'name another file' });

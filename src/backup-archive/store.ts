@@ -1,7 +1,8 @@
 // Where archives are stored: on each control plane, and in the bucket.
 
-import { rename, rm, writeFile } from 'node:fs/promises';
+import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { moveFile } from '../core/atomic-file.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { fileSize } from '../core/scratch.ts';
@@ -233,7 +234,7 @@ async function fetchFrom(
       await readFromBucket(ctx, snapshots.s3, label.archive, partial, timeoutMs);
     }
     await verifyAgainstLabel(ctx, partial, (await fileSize(partial)) ?? 0, label);
-    await rename(partial, path);
+    await moveFile(partial, path);
   } catch (error) {
     await rm(partial, { force: true });
     throw error;
@@ -242,7 +243,7 @@ async function fetchFrom(
   }
   const labelPath = join(directory, name + LABEL_SUFFIX);
   await writeFile(`${labelPath}.partial`, `${JSON.stringify(label, null, 2)}\n`);
-  await rename(`${labelPath}.partial`, labelPath);
+  await moveFile(`${labelPath}.partial`, labelPath);
   ctx.emit('artifact.ready', { artifact: name, source: 'download', durationMs: Date.now() - start });
   return path;
 }

@@ -1,7 +1,6 @@
 // `quorate restore`: replaces the state of the cluster with that of a backup, whatever its machines contain now.
 
 import { randomBytes } from 'node:crypto';
-import { writeFile } from 'node:fs/promises';
 import { type ArchiveMeta, CLUSTER_ENTRY } from '../backup-archive/format.ts';
 import {
   type ChangeOptions,
@@ -21,6 +20,7 @@ import { rollWorkers } from '../change/phases/roll-workers.ts';
 import { startMachines } from '../change/phases/start-machines.ts';
 import { readNamedCas } from '../cluster/company-ca/files.ts';
 import { observe } from '../cluster/observe/observe.ts';
+import { createFile } from '../core/atomic-file.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import { type Ca, createCa } from '../pki/certificate.ts';
@@ -222,7 +222,7 @@ export async function writeArchivedSpec(
   const found = await findBackup(ctx, fleet, wanted);
   const write = async ({ files, meta }: OpenBackup) => {
     try {
-      await writeFile(path, files.get(CLUSTER_ENTRY) ?? '', { flag: 'wx' });
+      await createFile(path, files.get(CLUSTER_ENTRY) ?? '');
       return { path, takenAt: meta.takenAt };
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;

@@ -2,6 +2,7 @@
 
 import { LABEL_SUFFIX, parseLabel, withoutSuffix } from '../backup-archive/format.ts';
 import { healthyMachines, runBackupUnit } from '../backup-archive/run-unit.ts';
+import { observeAfterBoot } from '../change/await-boot.ts';
 import { changeCluster } from '../change/change-cluster.ts';
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import { refreshMachineFiles } from '../change/phases/share-files.ts';
@@ -46,7 +47,7 @@ export interface SaveReport {
 export async function saveBackup(ctx: Context, spec: ClusterSpec, options: SaveOptions = {}): Promise<SaveReport> {
   const start = Date.now();
   const fleet = openFleet(ctx, spec, options);
-  const observed = await observe(ctx, fleet, { parts: ['etcd'] });
+  const observed = await observeAfterBoot(ctx, spec, 'etcd', () => observe(ctx, fleet, { parts: ['etcd'] }));
   const machine = chooseMachine(fleet, observed, options.machine);
   const settings = { verb: 'etcd snapshot save', isMinor: true };
   const state = await changeCluster(ctx, spec, settings, async () => {

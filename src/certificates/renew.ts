@@ -1,9 +1,9 @@
 // `quorate certs renew`: issues certificates again, one machine at a time. It needs nothing from the API, so it also
 // works after every certificate has expired.
 
-import { type ChangeOptions, type ChangeReport, changeCluster } from '../change/change-cluster.ts';
+import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../change/change-cluster.ts';
 import { awaitReloaded } from '../change/machine/await-certificates.ts';
-import { openFleet } from '../change/open-cluster.ts';
+import { observeWithRetries, openFleet } from '../change/open-cluster.ts';
 import { refuseNewNames } from '../change/phases/company-cas.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../change/step.ts';
 import { issueLeafCertificates } from '../change/steps/certificates.ts';
@@ -37,7 +37,9 @@ export function renewCertificates(
   validateCertificateFilter(spec, choice);
   return changeCluster(ctx, spec, { ...options, verb: 'certs renew' }, async ({ apply }) => {
     const fleet = openFleet(ctx, spec, options);
-    const observed = await observe(ctx, fleet);
+    // With expired certificates, no wait brings the cluster back.
+    const isExpired = hasExpired(spec, await observe(ctx, fleet, MACHINES_ONLY));
+    const observed = await (isExpired ? observe(ctx, fleet) : observeWithRetries(ctx, fleet));
     refuseExpiredCas(observed);
     const ofMesh = choice.machines ? [] : [meshRenewalPhase(choice.names, choice.withinDays)];
     const plan = isOurs(spec, 'pki')

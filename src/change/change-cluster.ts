@@ -35,6 +35,7 @@ import {
   skippedMachines,
   unplanned,
 } from './engine/plan.ts';
+import { syncMachines } from './engine/sync-machines.ts';
 import { createToolbox, type ToolboxOptions } from './engine/toolbox.ts';
 import { ensureReleaseKnown } from './known-release.ts';
 import { reportingCordons } from './lifecycle/failed-drain.ts';
@@ -142,8 +143,14 @@ function asOperator<T>(
     what: plan?.phases.map(({ title }) => title).join('; ') ?? what,
     hasApi: isPresent(observed.kube),
   };
+  const actAndSync = async (alone: Context): Promise<T> => {
+    const result = await act(alone);
+    // For work without steps, and for steps that change several machines.
+    await syncMachines(alone, fleet, observed);
+    return result;
+  };
   return withOperatorLock(ctx, fleet, observed, verb, (alone) =>
-    isLast ? act(alone) : withHistory(alone, fleet, run, () => act(alone)),
+    isLast ? actAndSync(alone) : withHistory(alone, fleet, run, () => actAndSync(alone)),
   );
 }
 

@@ -18,6 +18,7 @@ import { bakeNodeImage } from '../machines/local/index.ts';
 import type { MachineDriver } from '../machines/machine.ts';
 import { requireLevel } from '../spec/owners.ts';
 import type { ClusterSpec, DriverKind, MachineSpec } from '../spec/types.ts';
+import { observeAfterBoot } from './await-boot.ts';
 
 export interface DriverOptions {
   /** For tests; default: machines/drivers.ts. */
@@ -52,18 +53,21 @@ export function openFleet(ctx: Context, spec: ClusterSpec, options: FleetOptions
 const READ_DEADLINE_MS = 60_000;
 const READ_PAUSE_MS = 2_000;
 
-/** Observes everything; retries while etcd fails over or a serving cluster cannot be read. Throws only ABORTED. */
+/** Observes everything; retries while the cluster boots, fails over or cannot be read. Throws only ABORTED. */
 export async function observeWithRetries(
   ctx: Context,
   fleet: Fleet,
   inspections: ObserveOptions['inspections'] = {},
   nextBoot?: ObserveOptions['nextBoot'],
 ): Promise<Observation> {
-  const start = Date.now();
+  let start: number | undefined;
   for (;;) {
-    const observed = await observe(ctx, fleet, { inspections, nextBoot });
+    const observed = await observeAfterBoot(ctx, fleet.spec, 'cluster', () =>
+      observe(ctx, fleet, { inspections, nextBoot }),
+    );
     // After --timeout, every machine looks unreachable.
     throwIfAborted(ctx);
+    start ??= Date.now();
     const { kube, etcd } = observed;
     const isEtcdMissed = isPresent(kube) && isUnread(etcd) && !lacksEtcdctl(etcd) && isStarting(observed, 'etcd');
     const mayPass = hasFailedRead(observed) || isEtcdMissed || isFailingOver(fleet.spec, observed);

@@ -1,5 +1,6 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { syncFile } from '../core/atomic-file.ts';
 import { QuorateError } from '../core/errors.ts';
 
 /** Writes a file below the directory of --dir, and returns its path. `mode` is for new files. Throws USAGE. */
@@ -8,6 +9,7 @@ export async function writeOutputFile(directory: string, name: string, content: 
   try {
     await mkdir(dirname(path), { recursive: true });
     await writeFile(path, content, { mode });
+    await syncFile(path);
   } catch (cause) {
     throw new QuorateError('USAGE', `cannot write ${path}`, { cause, hint: 'pass another --dir' });
   }

@@ -28,6 +28,8 @@ export interface Machine {
   readFile(ctx: Context, path: string): Promise<Uint8Array | undefined>;
   /** Copies a large file from this host, atomically. */
   upload(ctx: Context, localPath: string, remotePath: string, mode: number): Promise<void>;
+  /** Makes what commands have written survive a power cut. Absent if the machine shares this host's disk. */
+  syncDisks?(ctx: Context): Promise<void>;
 }
 
 /** absent: never created. running: booted or booting. unreachable: unknown. */

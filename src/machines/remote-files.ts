@@ -31,6 +31,10 @@ const READ_SCRIPT = `if [ -e "$1" ]; then exec base64 -w 0 -- "$1"; else exit ${
 
 const UPLOAD_SCRIPT = renderScript(uploadFile, { TEMPORARY_PREFIX: PREFIX });
 
+const SYNC_SCRIPT = renderScript('. lib/sync-disks.sh\nsync_disks\n');
+/** Pods may have gigabytes of unwritten data on the same disk. */
+const SYNC_DEADLINE_MS = 120_000;
+
 /** One command for all files. */
 export async function writeFilesVia(exec: Exec, ctx: Context, files: readonly FileContent[]): Promise<void> {
   if (files.length === 0) return;
@@ -59,6 +63,10 @@ export async function uploadVia(exec: Exec, ctx: Context, local: string, remote:
     stdin: { file: local },
     timeoutMs: UPLOAD_DEADLINE_MS,
   });
+}
+
+export async function syncDisksVia(exec: Exec, ctx: Context): Promise<void> {
+  await exec(ctx, ['sh', '-c', SYNC_SCRIPT, 'sync-disks'], { timeoutMs: SYNC_DEADLINE_MS });
 }
 
 function absolute(path: string): string {

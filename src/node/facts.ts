@@ -177,7 +177,7 @@ export interface MachineFacts extends CgroupFacts {
   readonly isEtcdDiskAway?: boolean;
   /** `etcd` and `kube-apiserver`, if they run. */
   readonly running: readonly string[];
-  /** When its control plane components, kube-proxy and flanneld started, in epoch ms by its clock. */
+  /** When its init, control plane components, kube-proxy and flanneld started, in epoch ms by its clock. */
   readonly startedMs?: Readonly<Record<string, number>>;
   /** When a static pod's manifest was last added or removed, in epoch ms. */
   readonly manifestsChangedMs?: number;

@@ -37,8 +37,10 @@ import setDataAside from './scripts/lib/set-data-aside.sh';
 import standIns from './scripts/lib/stand-ins.sh';
 import stopProgram from './scripts/lib/stop-program.sh';
 import sync from './scripts/lib/sync.sh';
+import syncDisks from './scripts/lib/sync-disks.sh';
 import systemd from './scripts/lib/systemd.sh';
 import unmount from './scripts/lib/unmount.sh';
+import unpack from './scripts/lib/unpack.sh';
 
 /** Three heartbeats may be lost on a poor connection before another operator may take the lock. */
 export const LOCK_STALE_SECONDS = 45;
@@ -86,8 +88,10 @@ const LIBRARY: Readonly<Record<string, string>> = {
   'stand-ins': standIns,
   'stop-program': stopProgram,
   sync,
+  'sync-disks': syncDisks,
   systemd,
   unmount,
+  unpack,
 };
 
 /** Scripts write a timeout as `$((5 * TIME_FACTOR))`. Commands on machines get the variable (machines/commands.ts). */

@@ -29,6 +29,11 @@ export const LOCAL_DIFFERENCES = {
     ssh: "the kubelet has upstream's thresholds, in percent of the disk",
     reason: "this host's disk may be 90 % full of other files",
   },
+  sync: {
+    local: 'quorate syncs single files, so a power cut of this host can undo the last seconds of a change',
+    ssh: "quorate also syncs the host's file systems after each step",
+    reason: 'a sync of the shared disk waits for the writes of all other programs',
+  },
   checks: {
     local: '`quorate doctor` checks CPU, memory, disk and kernel once, on this host',
     ssh: 'it checks them on every host',

@@ -7,6 +7,7 @@ import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { exists } from '../../core/file.ts';
 import { cacheDir } from '../../core/paths.ts';
+import { syncTree } from '../../core/sync-tree.ts';
 import { makeStagingDir, mapDiskFullError, partialDir } from '../cache.ts';
 import { type ReleaseNetwork, redactUrl, releaseNetwork } from '../download/http.ts';
 import { downloadPublished } from '../download/releases.ts';
@@ -72,6 +73,7 @@ export async function ensureGo(ctx: Context, options: GoOptions = {}): Promise<s
         ...proxies.map((proxy) => () => fromProxy(ctx, network, release, proxy, staging, reports)),
       ]);
       await mapDiskFullError(target, () => mkdir(dirname(target), { recursive: true }));
+      await syncTree(ctx, tree);
       await rename(tree, target);
     });
     return go;

@@ -8,7 +8,8 @@ import {
   sign as signBytes,
   verify as verifyBytes,
 } from 'node:crypto';
-import { rm, writeFile } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
+import { createFile } from '../../core/atomic-file.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { expandHome } from '../../core/paths.ts';
 import { readUserText } from '../../core/user-text.ts';
@@ -38,7 +39,7 @@ export async function createSigningKey(path: string): Promise<SigningKey> {
 
 async function writeNew(path: string, content: string | Buffer, mode: number): Promise<void> {
   try {
-    await writeFile(path, content, { flag: 'wx', mode });
+    await createFile(path, content, mode);
   } catch (error) {
     const isThere = (error as NodeJS.ErrnoException).code === 'EEXIST';
     if (isThere) throw new QuorateError('FILE_EXISTS', `${path} already exists`, { hint: 'choose another file name' });

@@ -1,9 +1,9 @@
 // Writes a bundle to a directory. An interrupted write continues with the first file that is not there yet.
 import { createHash, type KeyObject } from 'node:crypto';
 import { constants } from 'node:fs';
-import { copyFile, mkdir, open, rm, stat, writeFile } from 'node:fs/promises';
+import { copyFile, mkdir, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { writeAtomic } from '../../core/atomic-file.ts';
+import { syncFile, writeAtomic } from '../../core/atomic-file.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { sha256File } from '../../core/file.ts';
@@ -76,8 +76,7 @@ async function put(ctx: Context, dir: string, { path, from, sha256 }: BundleFile
   await rm(target, { force: true });
   if (typeof from === 'string') await copyFile(from, target, constants.COPYFILE_FICLONE);
   else await writeFile(target, from.content);
-  const file = await open(target, 'r');
-  await file.sync().finally(() => file.close());
+  await syncFile(target);
   const written = await sha256File(target, ctx.signal);
   if (written === sha256) return;
   const text = `${target} has sha256 ${written} after copying, expected ${sha256}`;

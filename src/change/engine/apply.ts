@@ -13,6 +13,7 @@ import { checkQuorumGate } from './gate.ts';
 import { refuseImpossibleChanges } from './guard.ts';
 import { knownState } from './known-state.ts';
 import { Observer } from './observer.ts';
+import { syncMachines } from './sync-machines.ts';
 
 export interface ApplyResult {
   /** How many steps ran. */
@@ -96,7 +97,7 @@ export async function applyPhases(
       refuseImpossibleChanges(spec, observer.observed, phases);
     guarded = observer.observed;
     for (const { name, error } of Object.values(observer.observed.machines)) if (error) missed.set(name, error.message);
-    const steps = plan(phase);
+    const steps = plan(phase).map((step) => withSync(step, observer.observed));
     if (steps.length === 0) continue;
     const start = Date.now();
     results.push(...(await runPhase(ctx, tools, phase, steps)));
@@ -106,6 +107,16 @@ export async function applyPhases(
     observer.changed();
   }
   return end(false);
+}
+
+function withSync(step: Step, observed: Observation): Step {
+  if (step.machine === undefined) return step;
+  const run: Step['run'] = async (ctx, tools) => {
+    const result = await step.run(ctx, tools);
+    await syncMachines(ctx, tools.fleet, observed, step.machine);
+    return result;
+  };
+  return { ...step, run };
 }
 
 const sum = (phases: ApplyResult['phases']): number => phases.reduce((all, { steps }) => all + steps, 0);

@@ -84,14 +84,17 @@ export async function awaitKubeadm(ctx: Context, host: Machine): Promise<void> {
 }
 
 /** Only one runs on a host at a time. Throws COMMAND_FAILED. */
-export function runKubeadm(
+export async function runKubeadm(
   ctx: Context,
   host: Machine,
   [kubeadm = 'kubeadm', ...args]: readonly string[],
   files: readonly TextFile[] = [],
 ): Promise<string> {
   const what = ['kubeadm', ...args.filter((arg) => !arg.startsWith('-'))].join(' ');
-  return runWithFiles(ctx, host, what, ['flock', KUBERNETES_DIR, kubeadm, ...args], files);
+  const output = await runWithFiles(ctx, host, what, ['flock', KUBERNETES_DIR, kubeadm, ...args], files);
+  // kubeadm syncs none of its files.
+  await host.syncDisks?.(ctx);
+  return output;
 }
 
 /** Replaces an address where it is a whole word. */

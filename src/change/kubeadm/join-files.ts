@@ -111,9 +111,8 @@ export async function copyFiles(
   { files, directories }: Pick<JoinFiles, 'files' | 'directories'>,
 ): Promise<void> {
   const stdin = files.map(({ path }) => `wrote ${path}\n`).join('');
-  await host.exec(ctx, ['sh', '-c', 'cat >> "$0" && { [ $# = 0 ] || mkdir -p "$@"; }', JOINING_PATH, ...directories], {
-    stdin,
-  });
+  const script = 'cat >> "$0" && sync -d "$0" && { [ $# = 0 ] || mkdir -p "$@"; }';
+  await host.exec(ctx, ['sh', '-c', script, JOINING_PATH, ...directories], { stdin });
   await writeFiles(ctx, host, files);
 }
 

@@ -113,7 +113,7 @@ export async function installVersion(
     await writeFiles(ctx, host, await newSources(ctx, host, layout, version));
     await installWithApt(ctx, host, packages, held);
   }
-  const replace = 'cp -p "$1" "$2.new" && mv "$2.new" "$2"';
+  const replace = 'cp -p "$1" "$2.new" && sync -d "$2.new" && mv "$2.new" "$2"';
   for (const { name, path } of programs.filter((program) => program.package === undefined))
     await host.exec(ctx, ['sh', '-c', replace, 'install', stagedPath(name), path]);
 }

@@ -65,6 +65,8 @@ async function changeMachine(ctx: Context, tools: Toolbox, outage: Outage, chang
     throw error;
   }
   const finish = async () => {
+    // The rollback state may go only once the change is on disk.
+    await tools.fleet.machine(outage.machine.name).syncDisks?.(ctx);
     await attempt.finish?.();
     await bringBack(ctx, tools, outage);
   };

@@ -5,7 +5,7 @@ import type { Machine } from '../../machines/machine.ts';
 import { pathsOf, ROLLING_UPDATE_COMPONENTS } from '../../node/catalogue.ts';
 import { deleteCommand } from '../../node/delete.ts';
 import { BINARIES_STAMP } from '../../node/facts.ts';
-import { LAST_GOOD_DIR } from '../../node/paths.ts';
+import { LAST_GOOD_DIR, LAST_GOOD_MARK } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import keep from '../../node/scripts/keep-last-good.sh';
 import restore from '../../node/scripts/restore-last-good.sh';
@@ -45,5 +45,6 @@ export async function restoreRollbackState(ctx: Context, machine: Machine): Prom
 }
 
 export async function discardRollbackState(ctx: Context, machine: Machine): Promise<void> {
-  await machine.exec(ctx, deleteCommand(LAST_GOOD_DIR));
+  // The mark goes first, because it promises a complete copy.
+  await machine.exec(ctx, deleteCommand(LAST_GOOD_MARK, LAST_GOOD_DIR));
 }

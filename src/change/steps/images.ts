@@ -15,7 +15,7 @@ import type { Toolbox } from '../toolbox.ts';
 
 const IMAGES = ['ctr', '-n', 'k8s.io', 'images'];
 /** `ctr import` reads no compressed archives, so they are piped through gzip, which every Debian and Ubuntu has. */
-const IMPORT = [...IMAGES, 'import', '--local', '-'];
+export const IMPORT: readonly string[] = [...IMAGES, 'import', '--local', '--sync-fs', '-'];
 
 const STATIC_PODS = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'etcd'];
 

@@ -1,4 +1,4 @@
-import { lstat, writeFile } from 'node:fs/promises';
+import { lstat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
 import { adopt } from '../../adopt/adopt.ts';
@@ -9,7 +9,7 @@ import { kubeadmFindings } from '../../adopt/kubeadm-findings.ts';
 import { adoptionReport } from '../../adopt/report.ts';
 import { type SurveyOptions, survey } from '../../adopt/survey.ts';
 import type { Survey } from '../../adopt/surveyed.ts';
-import { replaceUserFile } from '../../core/atomic-file.ts';
+import { createFile, replaceUserFile } from '../../core/atomic-file.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { bareHost } from '../../core/host-port.ts';
@@ -109,7 +109,7 @@ export async function run(session: Session, { options: flags }: Invocation<Flags
   const isBlocked = blockers.length > 0;
   // The repair of a sick cluster needs the file. With a wrong host, the file would be wrong.
   const isWritten = !dryRun && kept === undefined && blockers.every(({ id }) => sick.some((one) => one.id === id));
-  if (isWritten) await (flags.force ? replaceUserFile(file, content) : writeFile(file, content, { flag: 'wx' }));
+  if (isWritten) await (flags.force ? replaceUserFile(file, content) : createFile(file, content));
   if (dryRun || isBlocked) {
     const printed = dryRun && kept === undefined ? content : undefined;
     const data = { ...report, adopted: false, file: kept || isWritten ? file : null, content };

@@ -1,6 +1,5 @@
-import { writeFile } from 'node:fs/promises';
 import { InvalidArgumentError, Option } from 'commander';
-import { replaceUserFile } from '../../core/atomic-file.ts';
+import { createFile, replaceUserFile } from '../../core/atomic-file.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { shellJoin } from '../../core/text.ts';
@@ -95,7 +94,7 @@ async function besideLocalClusters(ctx: Context, choices: InitOptions): Promise<
 
 async function writeNew(file: string, content: string, force: boolean): Promise<void> {
   try {
-    await writeFile(file, content, { flag: 'wx' });
+    await createFile(file, content);
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code !== 'EEXIST') throw cause;
     if (force) return replaceUserFile(file, content);

@@ -1,7 +1,8 @@
 // The mesh's CA on the operator's host, and the Secrets that hold it and its certificates in the cluster.
-import { createPrivateKey, randomUUID } from 'node:crypto';
-import { link, mkdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { createPrivateKey } from 'node:crypto';
+import { mkdir, readFile, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { createFile } from '../../core/atomic-file.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { expandHome } from '../../core/paths.ts';
 import { shellJoin } from '../../core/text.ts';
@@ -59,12 +60,10 @@ export async function observeCaFile(file: string): Promise<MeshCaFile> {
 /** Keeps a file that exists, so clusters that are built at once get the same CA. Throws CREDENTIALS_UNREADABLE. */
 export async function createCaFile(file: string): Promise<void> {
   const path = expandHome(file);
-  const temporary = `${path}.${randomUUID()}`;
   const { certificate, privateKey } = await createCa('clustermesh-ca', Date.now());
   try {
     await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-    await writeFile(temporary, certificate + privateKey, { mode: 0o600, flag: 'wx', flush: true });
-    await link(temporary, path).finally(() => rm(temporary));
+    await createFile(path, certificate + privateKey, 0o600);
   } catch (cause) {
     if (errnoOf(cause) === 'EEXIST') return;
     const hint = 'write a path that you can create in networking.cilium.mesh.caFile';

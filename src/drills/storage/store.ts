@@ -1,5 +1,5 @@
 // Runs of drills on this host: a directory for each, with its manifest, histories and reports. They outlive clusters.
-import { mkdir, open, readdir, readFile, rm } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { writeAtomic } from '../../core/atomic-file.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
@@ -83,13 +83,6 @@ export const recordingPathOf = (historyPath: string): string => historyPath.repl
 export async function writeDurably(path: string, text: string): Promise<void> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   await writeAtomic(path, text, 0o600);
-  // The rename is durable only once the directory is synced, too (fsync(2)).
-  const directory = await open(dirname(path), 'r');
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
-  }
 }
 
 export type ManifestInput = Omit<RunManifest, 'version' | 'id' | 'outcome' | 'endedAt' | 'reason'>;

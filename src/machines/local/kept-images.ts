@@ -7,6 +7,7 @@ import type { Context } from '../../core/context.ts';
 import { exists, readdirOrEmpty } from '../../core/file.ts';
 import { withLock } from '../../core/lock.ts';
 import { stateDir } from '../../core/paths.ts';
+import { syncTree } from '../../core/sync-tree.ts';
 import { clustersDir, layerDir, rootfsDir } from './layout.ts';
 import { listMachineDirs, type MachineRecord, readMachineRecord } from './records.ts';
 import { deleteTrees } from './trees.ts';
@@ -99,6 +100,7 @@ async function move(ctx: Context, from: string, to: string): Promise<void> {
     if ((error as NodeJS.ErrnoException).code !== 'EXDEV') throw error;
     const copy = join(dirname(to), `.${process.pid}.tmp`);
     await runCommand(ctx, ['cp', '--archive', '--no-target-directory', from, copy], { timeoutMs: COPY_DEADLINE_MS });
+    await syncTree(ctx, copy);
     await rename(copy, to);
   }
 }

@@ -8,6 +8,7 @@ import { QuorateError } from '../../core/errors.ts';
 import { exists } from '../../core/file.ts';
 import { withLock } from '../../core/lock.ts';
 import { cacheDir } from '../../core/paths.ts';
+import { syncTree } from '../../core/sync-tree.ts';
 import { count } from '../../core/terminal/format.ts';
 import { BINARIES_STAMP } from '../../node/facts.ts';
 import { buildStore, type CachedImage, type ImportTools } from './images-store.ts';
@@ -68,6 +69,7 @@ async function bake(ctx: Context, id: string, cached: readonly CachedArtifact[])
     await mkdir(store, { recursive: true, mode: 0o700 });
     await fillLayer(layer, cached.filter(isBinary));
     if (images.length > 0) await importImages(ctx, toolsFrom(cached), images, store);
+    for (const path of [layer, store]) await syncTree(ctx, path);
     await rename(store, storeDir);
     if ((await findImagePart('layers', id)) === undefined) await rename(layer, layerDir(id));
   } finally {

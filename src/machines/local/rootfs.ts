@@ -9,6 +9,7 @@ import { readdirOrEmpty } from '../../core/file.ts';
 import { withLock } from '../../core/lock.ts';
 import { cacheDir } from '../../core/paths.ts';
 import { lowerCaseProxies } from '../../core/proxy.ts';
+import { syncTree } from '../../core/sync-tree.ts';
 import { writeAptSources } from '../debian.ts';
 import {
   BASE_FILES,
@@ -23,7 +24,6 @@ import { digest, rootfsDir } from './layout.ts';
 import { deleteUnfinished } from './trees.ts';
 
 const BUILD_DEADLINE_MS = 30 * 60_000;
-const SYNC_DEADLINE_MS = 5 * 60_000;
 /** Stages of mmdebstrap, and the measured share of the time before each. */
 const STAGES: readonly (readonly [RegExp, number])[] = [
   [/running apt-get update/, 0.02],
@@ -67,7 +67,7 @@ async function buildImage(ctx: Context, id: string, codename: string): Promise<v
       runBootstrap(ctx, codename, temporary, config, update),
     );
     await customise(temporary);
-    await runCommand(ctx, ['sync', '--file-system', temporary], { timeoutMs: SYNC_DEADLINE_MS });
+    await syncTree(ctx, temporary);
     await rename(temporary, rootfsDir(id));
   } finally {
     await rm(config, { recursive: true, force: true });

@@ -5,7 +5,7 @@ import type { Context } from '../../core/context.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import { requireSuccess } from '../commands.ts';
 import type { Machine } from '../machine.ts';
-import { type Exec, machineFromExec } from '../remote-files.ts';
+import { type Exec, machineFromExec, syncDisksVia } from '../remote-files.ts';
 import { sshArgv } from './client.ts';
 import type { Connection } from './connection.ts';
 import { unreachableError } from './failures.ts';
@@ -40,7 +40,8 @@ export function sshMachine(machine: MachineSpec, connection: Connection): Machin
       if (maySudoHaveFailed(result, options)) await requireRoot(ctx, login);
       return requireSuccess(ctx, result, options.allowFailure);
     });
-  return machineFromExec(exec, { ...machine, isDistant: true });
+  const remote = machineFromExec(exec, { ...machine, isDistant: true });
+  return { ...remote, syncDisks: (ctx) => syncDisksVia(remote.exec, ctx) };
 }
 
 async function runCaptured(

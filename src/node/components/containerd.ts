@@ -13,6 +13,9 @@ const IMAGES = "plugins.'io.containerd.cri.v1.images'";
 
 const UNIT = 'containerd.service';
 
+/** systemd's default is 1024:524288. Servers that do not raise the soft limit fail under load. */
+const OPEN_FILES = { soft: 65_536, hard: 524_288 } as const;
+
 export const containerd: Component = {
   id: 'containerd',
   part: 'runtime',
@@ -39,6 +42,14 @@ export function containerdConfig(spec: ClusterSpec, facts: MachineFacts, machine
   return `version = 3
 root = '/var/lib/containerd'
 state = '/run/containerd'
+
+[plugins.'io.containerd.service.v1.diff-service']
+  # Otherwise a power cut leaves empty files in layers that containerd has recorded as unpacked.
+  sync_fs = true
+
+[${IMAGES}]
+  # The transfer service, which pulls by default, bypasses the diff service and never syncs.
+  use_local_image_pull = true
 
 [${IMAGES}.pinned_images]
   # Never garbage-collected: without it no pod starts.
@@ -116,6 +127,8 @@ RestartSec=1
 KillMode=process
 Delegate=yes
 TasksMax=infinity
+# Containers inherit this limit, and a pod has no field for it.
+LimitNOFILE=${Math.min(OPEN_FILES.soft, facts.nofileHard)}:${Math.min(OPEN_FILES.hard, facts.nofileHard)}
 ${facts.hasCapSysResource ? 'LimitNPROC=infinity\nLimitCORE=infinity\nOOMScoreAdjust=-999\n' : ''}
 [Install]
 WantedBy=multi-user.target

@@ -34,6 +34,7 @@ put_state() {
   printf '%s\n' "$before" | jq "$@" "$program" > "$state/.state.json.new"
   sync -d "$state/.state.json.new"
   mv -f "$state/.state.json.new" "$state/state.json"
+  sync_directories "$state"
 }
 
 # For the textfile collector of Debian's node exporter. A backup does not fail without it.

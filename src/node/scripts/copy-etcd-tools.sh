@@ -14,6 +14,7 @@ for name; do
     install -m 755 -- "$path" "$TOOLS_DIR/.$name"
     # A wrapper script needs its surroundings, and a dynamic binary its libraries.
     [ "$(head -c 2 "$TOOLS_DIR/.$name")" != '#!' ] && "$TOOLS_DIR/.$name" version >/dev/null 2>&1 || continue
+    sync -d "$TOOLS_DIR/.$name"
     mv -f "$TOOLS_DIR/.$name" "$TOOLS_DIR/$name"
     found=yes
     break

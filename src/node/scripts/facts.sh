@@ -30,6 +30,7 @@ while [ "$#" -gt 0 ] && [ "$1" != -- ]; do [ -e "$1" ] && paths="$paths $1"; shi
 shift
 fact now "$(date +%s%N)"
 started self /proc/$$/stat
+started init /proc/1/stat
 first_line hostname /proc/sys/kernel/hostname
 first_line kernel /proc/sys/kernel/osrelease
 fact arch "$(uname -m)"

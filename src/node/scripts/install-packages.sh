@@ -13,12 +13,18 @@ policy=/usr/sbin/policy-rc.d
 if [ ! -e $policy ] || grep -q 'quorate: nothing starts' $policy; then
   trap 'rm -f $policy' EXIT
   trap 'exit 1' HUP INT TERM
-  printf '#!/bin/sh\n# quorate: nothing starts while packages are installed\nexit 101\n' > $policy
-  chmod 755 $policy
+  # It applies only to this boot, because a power cut leaves it behind.
+  boot_id=/proc/sys/kernel/random/boot_id
+  printf '%s\n' '#!/bin/sh' '# quorate: nothing starts while packages are installed' \
+    "! grep -qx $(cat $boot_id) $boot_id || exit 101" > $policy.quorate
+  chmod 755 $policy.quorate
+  sync -d "$policy.quorate"
+  mv -f $policy.quorate $policy
 fi
 # The owner may run an HAProxy that is not from the package, beside the node-local one.
 owners=
 ! systemctl is-active --quiet haproxy.service || owners=haproxy
+begin_apt
 # shellcheck disable=SC2086 # a list
 if [ "$mode" = fetch ]; then
   # shellcheck disable=SC2119 # It has no options here.
@@ -26,10 +32,11 @@ if [ "$mode" = fetch ]; then
   apt --no-install-recommends --download-only install $packages || exit 45
   apt --no-install-recommends --no-download install $packages
 else
-  apt --no-install-recommends install "$@"
+  apt --no-install-recommends --reinstall install "$@"
   rm -f -- "$@"
 fi
 # quorate enables the services after it has configured them.
 for package in $packages; do
   case $package in "$owners") ;; haproxy|nginx|keepalived) systemctl disable --quiet "$package.service" ;; esac
 done
+end_apt

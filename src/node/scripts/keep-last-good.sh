@@ -4,6 +4,7 @@
 # the programs that it replaces, so one that is not in the copy has not been replaced yet.
 set -eu
 . lib/delete.sh
+. lib/sync.sh
 dir=$LAST_GOOD_DIR
 state=$1
 shift
@@ -19,7 +20,9 @@ keep_programs() {
     tar -rf "$dir/programs.tar.new" -T -
   sync -d "$dir/programs.tar.new"
   mv "$dir/programs.tar.new" "$dir/programs.tar"
+  sync_directories "$dir"
   cat "$dir/more" >> "$dir/programs"
+  sync -d "$dir/programs"
 }
 
 if [ -e "$LAST_GOOD_MARK" ]; then
@@ -36,5 +39,6 @@ else
   sync -d "$dir"/*
   : > "$LAST_GOOD_MARK"
   sync -d "$LAST_GOOD_MARK"
+  sync_directories "$dir"
 fi
 cat "$dir/state"

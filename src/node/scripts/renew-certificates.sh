@@ -5,6 +5,7 @@ set -u
 . lib/lock.sh
 . lib/renew.sh
 . lib/renewal-site.sh
+. lib/sync.sh
 
 umask 077
 days=${RENEW_BELOW_DAYS:-$DEFAULT_RENEW_BELOW_DAYS}
@@ -17,7 +18,8 @@ finish() {
   jq -n --arg at "$began" --arg outcome "$1" --arg error "${2:-}" --arg renewed "$renewed" \
     '{lastAttempt: $at, outcome: $outcome, renewed: ($renewed | split(" ") | map(select(. != "")))}
      + if $error == "" then {} else {error: $error} end' > "$RENEWAL_STATE_PATH.new" &&
-    chmod 0644 "$RENEWAL_STATE_PATH.new" && mv "$RENEWAL_STATE_PATH.new" "$RENEWAL_STATE_PATH"
+    chmod 0644 "$RENEWAL_STATE_PATH.new" && sync -d "$RENEWAL_STATE_PATH.new" &&
+    mv "$RENEWAL_STATE_PATH.new" "$RENEWAL_STATE_PATH" && sync_directories "${RENEWAL_STATE_PATH%/*}"
   echo "$1: renewed${renewed:- nothing}${2:+; $2}"
   [ "$1" = ok ]
   exit
@@ -29,7 +31,8 @@ while read -r name file issuer; do
   [ -f "$file" ] && expires_within "$file" "$days" || continue
   if ! can_renew "$file" "$issuer"; then keyless="$keyless $name"; continue; fi
   due="$due $name"
-  ! expires_within "$file" "$URGENT_BELOW_DAYS" || urgent=yes
+  ! expires_within "$file" "$URGENT_BELOW_DAYS" || urgent="a certificate expires within $URGENT_BELOW_DAYS days"
+  ! has_other_key "$file" || urgent="$file does not match its key"
 done <<EOT
 $CERTIFICATES
 EOT
@@ -62,7 +65,7 @@ problem() {
 reason=$(problem)
 if [ -n "$reason" ]; then
   [ -n "$urgent" ] || finish postponed "$reason"
-  echo "$reason; renewing anyway, because a certificate expires within $URGENT_BELOW_DAYS days" >&2
+  echo "$reason; renewing anyway, because $urgent" >&2
 fi
 
 # give_up REASON: certificates that were about to expire are not worth rolling back to.

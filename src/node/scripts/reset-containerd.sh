@@ -10,5 +10,5 @@ systemctl stop kubelet.service containerd.service
 aside=$root/before-reset-$(date -u +%Y%m%dT%H%M%SZ)
 mkdir "$aside"
 mv "$root"/io.containerd.* "$aside"
-sync
+sync -f "$root"
 echo "$aside"

@@ -1,8 +1,9 @@
 #!/bin/sh
-# Restores what was kept, and removes what came with the change. Running programs are unlinked, because they cannot be
-# overwritten ("text file busy"). Argument: the shutdown delay of the running API server, in seconds.
+# Restores what was kept, and removes what came with the change. Argument: the shutdown delay of the running API
+# server, in seconds.
 set -eu
 . lib/stop-program.sh
+. lib/unpack.sh
 dir=$LAST_GOOD_DIR
 [ -e "$LAST_GOOD_MARK" ] || { echo "there is no saved state to roll back to" >&2; exit 1; }
 cd /
@@ -35,12 +36,12 @@ done
   [ -z "$units" ] || systemctl disable --now $units
   rm -f $came
 }
-tar -C / --unlink-first -xf "$dir/files.tar"
+unpack_files "$dir/files.tar"
 if [ -s "$dir/programs" ]; then
   tar -tf "$dir/programs.tar" > "$dir/present"
   # shellcheck disable=SC2046 # a list
   rm -f $(grep -vxFf "$dir/present" "$dir/programs")
-  tar -C / --unlink-first -xf "$dir/programs.tar"
+  unpack_files "$dir/programs.tar"
 fi
 systemctl daemon-reload
 # Containers outlive containerd. All units restart, because a killed run may have changed any of them.

@@ -17,5 +17,6 @@ etcdutl snapshot restore "$SNAPSHOT_PATH" --data-dir "$data/restoring" "$@" >&2
 printf '%s\n' "$stamp" > "$RESTORED_PATH"
 sync -d "$RESTORED_PATH"
 : > "$data/${UNPROVED_MARK##*/}"
-sync -d "$data/${UNPROVED_MARK##*/}"
+sync -f "$data"
 mv -T "$data/restoring/member" "$data/member"
+sync -f "$data"

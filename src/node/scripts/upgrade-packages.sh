@@ -29,6 +29,8 @@ version_of() { dpkg-query -W -f='${Version}' "$1"; }
 minor_of() { printf '%s\n' "${1#*:}" | sed 's/^\([0-9]*\.[0-9]*\).*/\1/'; }
 pin() { printf 'Package: %s\nPin: version %s\nPin-Priority: %s\n\n' "$@"; }
 
+begin_apt
+trap end_apt EXIT
 [ "$mode" != download ] || apt -o APT::Update::Error-Mode=any update
 runtime=$(packages '^(containerd|cri-o|cri-docker|docker|moby-|(runc|crun|conmon)$)' containerd runc crun crio dockerd)
 names=$(packages '^(kube|containernetworking|cri-tools|etcd)' kubelet kubeadm etcd; [ -n "$scope" ] || echo "$runtime")
@@ -91,6 +93,6 @@ else
   done
   # In a session of its own, so that dpkg finishes even if quorate is killed. --no-download breaks file: sources.
   APT_LISTCHANGES_FRONTEND=none APT_LISTBUGS_FRONTEND=none UCF_FORCE_CONFFOLD=1 setsid --fork --wait \
-    apt-get -q -y -o "DPkg::Lock::Timeout=$lock_seconds" -o DPkg::Options::=--force-confold "$@" \
-    < /dev/null > "$log" 2>&1 || { tail -n 15 "$log" >&2; exit 1; }
+    apt-get -q -y -o "DPkg::Lock::Timeout=$lock_seconds" -o DPkg::Options::=--force-confold \
+    -o DPkg::Options::=--refuse-unsafe-io "$@" < /dev/null > "$log" 2>&1 || { tail -n 15 "$log" >&2; exit 1; }
 fi

@@ -8,6 +8,8 @@ mode=$2
 dir=${path%/*}/
 temporary=$dir$TEMPORARY_PREFIX$3.0
 [ -d "$dir" ] || mkdir -p -- "$dir"
+# Temporary files left by a power cut.
+find "$dir" -maxdepth 1 -name "$TEMPORARY_PREFIX*" -type f -mmin +10 -delete
 trap 'rm -f -- "$temporary"' EXIT
 trap 'exit 1' HUP INT TERM
 (umask 077; cat > "$temporary")

@@ -19,7 +19,12 @@ shift 2
   find $dirs -maxdepth 1 -name "$TEMPORARY_PREFIX*" -type f -mmin +10 -delete
   tar -x -p -m -f - -C /
   sync -d -- $temporaries
+  # A journal keeps renames in order only within its own file system.
+  file_systems=$(stat -L -c %d $dirs | sort -u | wc -l)
+  previous=${1%/*}/
   for temporary in $temporaries; do
+    [ "$file_systems" -eq 1 ] || [ "${1%/*}/" = "$previous" ] || sync_directories "$previous"
+    previous=${1%/*}/
     mv -fT -- "$temporary" "$1"
     shift
   done

@@ -172,6 +172,14 @@ describe('renew-certificates', () => {
     expect(run(env)).toMatchObject({ status: 0, state: { outcome: 'ok', renewed: SOME } });
   });
 
+  it('does not wait for an API server whose key was replaced just before a power cut', async () => {
+    await install(25, { names: ['apiserver'] });
+    const pki = join(dir, 'etc/kubernetes/pki');
+    expect(run({ SILENT: '10.0.0.1' }).state?.outcome).toBe('postponed');
+    cpSync(join(pki, 'front-proxy-ca.key'), join(pki, 'apiserver.key'));
+    expect(run({ SILENT: '10.0.0.1' }).state).toMatchObject({ outcome: 'ok', renewed: ['apiserver'] });
+  });
+
   it('renews expired certificates', async () => {
     await install(-3);
     expect(run({ SILENT: '10.0.0', ETCD_STATUS: '1' })).toMatchObject({

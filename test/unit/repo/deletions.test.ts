@@ -18,6 +18,9 @@ const ALLOWED: Readonly<Record<string, number>> = {
   // Only empty directories, and temporary files of one level.
   'node/scripts/wipe-machine.sh': 1,
   'node/scripts/write-files.sh': 1,
+  'node/scripts/upload-file.sh': 1,
+  // Only files that apt downloads again.
+  'node/scripts/lib/apt.sh': 1,
   // What students type on the machines of a lab.
   'lab/exercises/etcd-member.ts': 1,
   'lab/exercises/restore-etcd.ts': 1,

@@ -23,6 +23,8 @@ if [ "$mode" != install ]; then
   done
   options="-o Dir::Etc::SourceList=$work/etc/apt/sources.list -o Dir::Etc::SourceParts=$work/etc/apt/sources.list.d
     -o Dir::State::Lists=$work/lists -o Dir::Cache=$work -o Dir::Log=$work -o APT::Sandbox::User=root"
+else
+  begin_apt
 fi
 # shellcheck disable=SC2086 # a list
 try_update $options
@@ -42,6 +44,7 @@ case $mode in
     [ $# = 0 ] || install "$@" || code=$?
     # shellcheck disable=SC2086 # a list
     [ -z "${HOLD-}" ] || apt-mark hold $HOLD
+    end_apt
     exit $code ;;
   check) install --simulate "$@" ;;
   versions)

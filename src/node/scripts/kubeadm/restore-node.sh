@@ -1,6 +1,7 @@
 #!/bin/sh
 # Rolls back the files and programs of a kubeadm host. Argument: their tar archive.
 set -eu
+. lib/unpack.sh
 archive=$1
 cd /
 
@@ -24,4 +25,4 @@ systemctl stop kubelet.service
 # A new kubelet removes old pods only once its API server responds, but that API server needs their ports.
 if is_changed etcd || is_changed kube-apiserver; then stop_program kube-apiserver; fi
 if is_changed etcd; then stop_program etcd; fi
-tar --unlink-first -xf "$archive"
+unpack_files "$archive"

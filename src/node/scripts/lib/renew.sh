@@ -8,6 +8,11 @@ work=$kubernetes/.renewal
 
 # expires_within FILE DAYS: true also for a file that cannot be read.
 expires_within() { ! pem_of "$1" 2>/dev/null | openssl x509 -noout -checkend $(($2 * 86400)) >/dev/null 2>&1; }
+# has_other_key FILE: a power cut came between the renames of a key and its certificate.
+has_other_key() {
+  public=$(openssl pkey -pubout -in "${1%.crt}.key" 2>/dev/null </dev/null) &&
+    [ "$public" != "$(openssl x509 -noout -pubkey -in "$1" 2>/dev/null)" ]
+}
 fingerprint() { openssl x509 -noout -fingerprint -sha256 2>/dev/null; }
 
 # kubeadm works in a directory of its own (--rootfs), because it overwrites files in place. Its results are checked
@@ -35,5 +40,6 @@ renew() {
   before_replacing "$file" ${key:+"$key"} || return 1
   sync -f "$work"
   [ -z "$key" ] || mv "$work$key" "$(realpath "$key")" || return 1
-  mv "$work$file" "$(realpath "$file")"
+  mv "$work$file" "$(realpath "$file")" || return 1
+  sync -f "$file"
 }

@@ -74,7 +74,8 @@ stop_readers() {
 restore_saved() {
   files=$(cd "$saved" && find . -type f | cut -c 2- | sort -r) || return 1
   for file in $files; do
-    target=$(realpath "$file") && cp -p "$saved$file" "$target.quorate" && mv "$target.quorate" "$target" || return 1
+    target=$(realpath "$file") && cp -p "$saved$file" "$target.quorate" || return 1
+    sync -d "$target.quorate" && mv "$target.quorate" "$target" && sync -f "$target" || return 1
   done
   # shellcheck disable=SC2086 # a list
   stop_readers $files

@@ -33,4 +33,5 @@ set_data_aside() {
   while [ -e "$aside" ]; do aside=$aside-1; done
   install -d -m 0700 "$aside" && mv -T "$1/member" "$aside/member" || return 1
   rm -f "$unproved"
+  sync -f "$1"
 }

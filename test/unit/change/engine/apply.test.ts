@@ -5,7 +5,7 @@ import type { Phase, RepairPhase, Step } from '../../../../src/change/step.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import { EventBus, type QuorateEvent } from '../../../../src/core/events.ts';
-import { absentCluster, type Seen } from '../../../helpers/observed.ts';
+import { absentCluster, healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { skipPauses } from '../../../helpers/pauses.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { makeToolbox } from '../../../helpers/toolbox.ts';
@@ -138,5 +138,25 @@ describe('applying phases', () => {
       'step.finished',
       'phase.finished',
     ]);
+  });
+});
+
+describe("a step's machine", () => {
+  async function eventsWith(syncDisks: (log: string[]) => Promise<unknown>): Promise<readonly string[]> {
+    const log: string[] = [];
+    const ctx = { ...silentContext(), emit: (type: string) => void log.push(type) };
+    const fleet = { ...tools.fleet, machine: () => ({ syncDisks: () => syncDisks(log) }) as never };
+    const { machines } = await healthyCluster(makeSpec());
+    const steps = [step('cp1', 'write', () => void log.push('write'), { machine: 'cp1' })];
+    await applyPhases(ctx, { ...tools, fleet }, { ...observed, machines }, [phase('p', () => steps)]);
+    return log.slice(log.indexOf('write'), -1);
+  }
+
+  it('is synced before the step is reported as done', async () => {
+    expect(await eventsWith(async (log) => log.push('sync'))).toEqual(['write', 'sync', 'step.finished']);
+  });
+
+  it('gets a warning if its disk fails', async () => {
+    expect(await eventsWith(() => Promise.reject(new Error('EIO')))).toEqual(['write', 'warning', 'step.finished']);
   });
 });

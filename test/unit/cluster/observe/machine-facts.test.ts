@@ -189,7 +189,7 @@ describe('machine facts', () => {
     const text = execFileSync('unshare', [...PRIVATE, 'sh', '-c', withProgram, FACTS_SCRIPT], { encoding: 'utf8' });
     const toMs = Date.now();
     const { startedMs = {} } = parseMachineFacts(text, '127.0.0.1', { fromMs, toMs });
-    expect(Object.keys(startedMs)).toEqual(['kube-controller-manager']);
+    expect(Object.keys(startedMs)).toEqual(['init', 'kube-controller-manager']);
     // Times in /proc are exact to 10 ms.
     expect(startedMs['kube-controller-manager']).toBeGreaterThanOrEqual(fromMs - 10);
     expect(startedMs['kube-controller-manager']).toBeLessThanOrEqual(toMs - 990);
