@@ -16,7 +16,7 @@ import {
   KUBELET_PORT,
   NODE_EXPORTER_PORT,
   SCHEDULER_PORT,
-  VXLAN_PORT,
+  vxlanPortOf,
 } from '../../spec/ports.ts';
 import { balancerHosts } from '../../spec/previous-endpoints.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
@@ -186,7 +186,7 @@ function ipv6Rules(spec: ClusterSpec): string {
 
 /** Peers of a ClusterMesh get its tunnels and health checks. A network policy guards its NodePort. */
 function peerRules(spec: ClusterSpec): string {
-  const ports = [`udp dport ${VXLAN_PORT}`, `tcp dport ${CILIUM_HEALTH_PORT}`];
+  const ports = [`udp dport ${vxlanPortOf(spec.networking)}`, `tcp dport ${CILIUM_HEALTH_PORT}`];
   return peerNetworks(spec)
     .flatMap((from) => ports.map((port) => `        ip saddr ${from} ${port} accept\n`))
     .join('');
