@@ -60,7 +60,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        release: ["24.04", "26.04"]
+        release: ["22.04", "24.04", "26.04"]
     runs-on: ubuntu-${{ matrix.release }}
     timeout-minutes: 60
     steps:

@@ -13,6 +13,7 @@ import { type Note, policyNotes } from '../policies/notes.ts';
 import { unservedApplicationNotes } from './addon-checks.ts';
 import { abbreviateNames } from './condition.ts';
 import { diagnosisFor } from './diagnosis.ts';
+import { showJournal } from './layers/machine.ts';
 import { maintenanceNotes } from './maintenance.ts';
 import { type BootRisk, bootRisks } from './next-boot.ts';
 
@@ -47,9 +48,11 @@ function retryNotes(spec: ClusterSpec, { machines }: Observation): readonly Note
     const facts = machines[machine.name]?.facts;
     return facts && isRetryUnsupported(spec, machine, facts) ? machine.name : [];
   });
-  if (names.length === 0) return [];
-  const text = `${abbreviateNames(names)}: the kernel refuses the rules of ${RETRY_UNIT}, so connections to a dead node's pods fail until it is NotReady`;
-  return [{ id: 'service-retry', text, more: 'docs/guides/applications.md' }];
+  const [first] = names;
+  if (first === undefined) return [];
+  const text = `${abbreviateNames(names)}: nft could not load the rules of ${RETRY_UNIT}, so connections to a dead node's pods fail until it is NotReady`;
+  const { command: fix } = showJournal(first, RETRY_UNIT);
+  return [{ id: 'service-retry', text, fix, fixKind: 'inspect', more: 'docs/guides/applications.md' }];
 }
 
 function clockNotes(observed: Observation): readonly Note[] {

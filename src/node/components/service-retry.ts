@@ -64,7 +64,7 @@ export const serviceRetry: Component = {
   retires: true,
 };
 
-/** True if the unit has run, and the kernel refused its rules. */
+/** True if the unit has run, and nft or the kernel refused its rules. */
 export function isRetryUnsupported(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): boolean {
   const { units, tables, alteredTables = [] } = facts;
   if (!runsThere(serviceRetry, spec, machine) || units[RETRY_UNIT]?.state !== 'active') return false;
@@ -81,11 +81,12 @@ export function retryRules(spec: RetrySettings): string {
     wantsShortTcpTimeouts(spec) && spec.machines.filter(({ role }) => role === 'control-plane').length > 1;
   // After three retransmissions, `retrans` would take the place of `unack` if it were shorter than `established`.
   const ofApi = { ...kept, unack: 1, retrans: kept.established ?? KERNEL_ESTABLISHED_SECONDS };
+  // The sequence number alone identifies a SYN: nft 1.0.2 of Ubuntu 22.04 cannot concatenate it with a port.
   return replaceTable(
     'inet',
     NAME,
     `    set attempts {
-        typeof tcp sport . tcp sequence
+        typeof tcp sequence
         size 131072
         flags dynamic, timeout
         timeout 10s
@@ -115,7 +116,7 @@ function connectChain(prefix: string, others: Timeouts): string {
   return `${timeout('first_attempts', 1)}
 ${timeout('later_attempts', 5)}
     chain ${prefix}connect {
-        update @attempts { tcp sport . tcp sequence limit rate 1/hour burst 4 packets } ct timeout set "${prefix}first_attempts" accept
+        update @attempts { tcp sequence limit rate 1/hour burst 4 packets } ct timeout set "${prefix}first_attempts" accept
         ct timeout set "${prefix}later_attempts"
     }
 `;
