@@ -159,6 +159,10 @@ export interface MachineFacts extends CgroupFacts {
   readonly binaries: Readonly<Record<string, { readonly version: string; readonly sha256: string }>>;
   /** Each API server's status in the machine's HAProxy: UP, DOWN, `UP 1/2` … */
   readonly backends: Readonly<Record<string, string>>;
+  /** keepalived's state by virtual IP: MASTER, BACKUP or FAULT. Earlier releases of quorate do not record it. */
+  readonly vrrpStates?: Readonly<Record<string, string>>;
+  /** keepalived is configured, and no process listens for VRRP. */
+  readonly lacksVrrpSocket?: true;
   /** Installed Debian packages, of those that quorate may need. */
   readonly packages: readonly string[];
   /** Name of the cluster that the machine belongs to. */

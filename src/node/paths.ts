@@ -33,6 +33,8 @@ export const CONTAINERD_SOCKET = '/run/containerd/containerd.sock';
 export const HAPROXY_CONFIG_PATH = '/etc/haproxy/haproxy.cfg';
 export const NGINX_CONFIG_PATH = '/etc/nginx/nginx.conf';
 export const KEEPALIVED_CONFIG_PATH = '/etc/keepalived/keepalived.conf';
+/** Has a file with keepalived's state for each virtual IP. */
+export const VRRP_STATE_DIR = '/run/quorate-vrrp';
 /** A file for each unfinished step of an endpoint change (change/endpoint/). */
 export const ENDPOINT_PENDING_DIR = '/var/lib/quorate/endpoint/pending';
 /** What an endpoint change has replaced. */

@@ -41,6 +41,7 @@ import syncDisks from './scripts/lib/sync-disks.sh';
 import systemd from './scripts/lib/systemd.sh';
 import unmount from './scripts/lib/unmount.sh';
 import unpack from './scripts/lib/unpack.sh';
+import vrrp from './scripts/lib/vrrp.sh';
 
 /** Three heartbeats may be lost on a poor connection before another operator may take the lock. */
 export const LOCK_STALE_SECONDS = 45;
@@ -92,6 +93,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   systemd,
   unmount,
   unpack,
+  vrrp,
 };
 
 /** Scripts write a timeout as `$((5 * TIME_FACTOR))`. Commands on machines get the variable (machines/commands.ts). */

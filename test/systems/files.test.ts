@@ -5,9 +5,12 @@ import { INSTALL_SCRIPT } from '../../src/machines/apt/install.ts';
 import { APPROVE_PATH } from '../../src/node/components/approval.ts';
 import { backup } from '../../src/node/components/backup.ts';
 import { etcdService } from '../../src/node/components/etcd-service.ts';
+import { firewallRules } from '../../src/node/components/network.ts';
 import { exporter } from '../../src/node/components/node-exporter.ts';
+import { serviceRetry } from '../../src/node/components/service-retry.ts';
 import type { RenderedFile } from '../../src/node/file.ts';
 import { SYSCTL_PATH } from '../../src/node/kernel-settings.ts';
+import { masqueradeRules } from '../../src/node/masquerade.ts';
 import { certificatePath } from '../../src/pki/names.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
 import { makeSpec } from '../helpers/spec.ts';
@@ -15,21 +18,25 @@ import { describeBalancerConfigs } from '../support/balancer-configs.ts';
 import { ROOT } from '../support/cli.ts';
 import { Userland } from '../support/userland.ts';
 import { everyFile, filesOn, machineOf, makeFacts } from '../unit/node/helpers.ts';
+import { describeKeepalived } from './keepalived.ts';
 
 const RELEASES = ['bullseye', 'bookworm', 'trixie', 'sid'];
 /** Debian 11 has HAProxy 2.2, which lacks keepalive settings that 2.4 of Ubuntu 22.04 knows. */
 const hasOldHaproxy = (release: string) => release === 'bullseye';
 const monitoring = { enabled: true };
 const CLUSTERS: Readonly<Record<string, ClusterSpec>> = {
-  haproxy: makeSpec({ driver: 'ssh', overrides: { monitoring } }),
-  nginx: makeSpec({ driver: 'ssh', overrides: { monitoring, loadBalancer: { type: 'nginx' } } }),
+  haproxy: makeSpec({ driver: 'ssh', overrides: { monitoring, applicationFailover: 'fast' } }),
+  nginx: makeSpec({
+    driver: 'ssh',
+    overrides: { monitoring, applicationFailover: 'fast', loadBalancer: { type: 'nginx' } },
+  }),
 };
 
 function filesOf(spec: ClusterSpec): readonly RenderedFile[] {
   const [machine, facts] = [machineOf(spec, 'cp1'), makeFacts()];
   return [
     ...everyFile(spec, machine, facts),
-    ...filesOn(spec, machine, backup, exporter),
+    ...filesOn(spec, machine, backup, exporter, serviceRetry),
     ...filesOn(spec, { ...machine, role: 'etcd' }, etcdService),
   ];
 }
@@ -68,6 +75,7 @@ describe.each(RELEASES)('the programs of %s', (release) => {
   afterAll(() => userland?.remove());
 
   if (!hasOldHaproxy(release)) describeBalancerConfigs(() => userland);
+  describeKeepalived(() => userland);
 
   describe.each(Object.entries(CLUSTERS))('with %s', (_type, spec) => {
     const files = filesOf(spec);
@@ -100,16 +108,16 @@ describe.each(RELEASES)('the programs of %s', (release) => {
       expect(about, said).toEqual(['wrong.service']);
     });
 
-    it('load the firewall, again and again', async () => {
+    it('load the nftables rules, again and again', async () => {
       const rules = files.filter(({ path }) => path.endsWith('.nft')).map(({ path }) => path);
-      expect(rules).toHaveLength(2);
+      expect(rules).toHaveLength(3);
       const { exitCode, said } = await run(
         'for file in "$@" "$@"; do nft -f "$file"; done; nft list ruleset',
         ...rules,
       );
       expect({ exitCode, tables: said.match(/^table.*$/gm) }, said).toEqual({
         exitCode: 0,
-        tables: ['table inet quorate {', 'table ip quorate_masquerade {'],
+        tables: ['table inet quorate {', 'table ip quorate_masquerade {', 'table inet quorate_retry {'],
       });
     });
 
@@ -117,6 +125,18 @@ describe.each(RELEASES)('the programs of %s', (release) => {
       const scripts = files.filter(({ path, mode }) => mode === 0o755 || path.endsWith('.sh')).map(({ path }) => path);
       expect(await run('for file in "$@"; do sh -n "$file"; done', ...scripts)).toEqual({ exitCode: 0, said: '' });
     });
+  });
+
+  it('load the nftables rules of a dual-stack cluster', async () => {
+    const single = makeSpec();
+    const spec: ClusterSpec = {
+      ...single,
+      machines: single.machines.map((machine, index) => ({ ...machine, address6: `fd00::${index + 1}` })),
+      networking: { ...single.networking, podSubnetV6: 'fd01::/56', serviceSubnetV6: 'fd02::/112' },
+    };
+    const rules = firewallRules(spec) + masqueradeRules(spec);
+    const { said } = await userland.run(['sh', '-ec', 'nft -f -; nft list ruleset'], rules);
+    expect(said).toMatch(/^table inet quorate .*ip6 saddr.*table ip6 quorate_masquerade/s);
   });
 
   it('do what the unit tests of scripts expect', async () => {

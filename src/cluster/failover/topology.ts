@@ -1,6 +1,7 @@
 // Which component of the control plane depends on which, and the network paths between them. Pure.
 
-import { isUnitUnread } from '../../node/facts.ts';
+import { isKeepalivedInFault } from '../../node/components/keepalived.ts';
+import { isUnitUnread, type MachineFacts } from '../../node/facts.ts';
 import { apiServerPortOf } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes, loadBalancers, type MachineSpec } from '../../spec/types.ts';
 import type { Observation } from '../observe/observed.ts';
@@ -35,7 +36,7 @@ export interface Topology {
   /** By VRRP priority, highest first. Empty if it is on other hosts. `failing`: API servers that it does not use. */
   readonly balancers: readonly (Component & {
     readonly failing: readonly string[];
-    /** Why one of the owner's does not work. */
+    /** Why it does not work. For quorate's own, only while its services run. */
     readonly faults?: readonly { readonly text: string }[];
   })[];
   /** A load balancer that is cut off from all API servers gives up the virtual IP. */
@@ -58,13 +59,7 @@ export function topologyOf(spec: ClusterSpec, observed: Observation): Topology {
       isUp: ready,
       members: membersUsedBy(spec, observed, name)?.map(nameOf),
     })),
-    balancers: loadBalancers(spec).map(({ name }) => {
-      const { units = {}, backends = {} } = observed.machines[name]?.facts ?? {};
-      const runs = (unit: string) => units[`${unit}.service`]?.active || isUnitUnread(units[`${unit}.service`]);
-      const failing = Object.keys(backends).filter((server) => backends[server] === 'DOWN');
-      // A change of the type reaches one machine after the other.
-      return { name, isUp: runs('keepalived') && (runs('haproxy') || runs('nginx')), failing };
-    }),
+    balancers: loadBalancers(spec).map(({ name }) => ownBalancer(spec, name, observed.machines[name]?.facts)),
     hasHealthChecks: spec.loadBalancer.type === 'haproxy',
     vipHolders: observed.vipHolders,
     // quorate does not know which of the owner's machines would win, so any that works will do.
@@ -72,6 +67,18 @@ export function topologyOf(spec: ClusterSpec, observed: Observation): Topology {
     leader: leader && nameOf(leader),
     endpointMachine: endpointMachineOf(spec, observed),
   };
+}
+
+/** quorate's load balancer on one machine. */
+export function ownBalancer(spec: ClusterSpec, name: string, facts?: MachineFacts): Topology['balancers'][number] {
+  const { units = {}, backends = {} } = facts ?? {};
+  const runs = (unit: string) => units[`${unit}.service`]?.active || isUnitUnread(units[`${unit}.service`]);
+  const failing = Object.keys(backends).filter((server) => backends[server] === 'DOWN');
+  // A change of the type reaches one machine after the other.
+  const isUp = runs('keepalived') && (runs('haproxy') || runs('nginx'));
+  if (isUp && facts && isKeepalivedInFault(spec, facts))
+    return { name, isUp: false, failing, faults: [{ text: `keepalived on ${name} is in the FAULT state` }] };
+  return { name, isUp, failing };
 }
 
 /** The machine whose own address is the endpoint, or is all that the endpoint's name resolves to. */
@@ -111,7 +118,9 @@ export function failoverPaths(spec: ClusterSpec, observed: Observation): readonl
   const up = (machines: readonly MachineSpec[], components: readonly Component[]) =>
     machines.filter(({ name }) => components.some((one) => one.name === name && one.isUp));
   const servers = up(controlPlanes(spec), topology.apiServers);
-  const balancers = up(loadBalancers(spec), topology.balancers);
+  // A blocked path may be what keeps keepalived in FAULT.
+  const running = topology.balancers.map(({ name, isUp, faults }) => ({ name, isUp: isUp || faults !== undefined }));
+  const balancers = up(loadBalancers(spec), running);
   const standbys = balancers.filter(({ name }) => !observed.vipHolders.includes(name));
   const voters = clusterView(spec, observed).members.filter(({ isUp, isLearner }) => isUp && !isLearner);
   const between = (kind: Path['kind'], sources: typeof servers, targets: typeof servers, port?: number): Path[] =>

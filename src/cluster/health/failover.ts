@@ -8,7 +8,9 @@ import { type Tolerance, toleranceOf } from '../failover/tolerance.ts';
 import { canProbe, topologyOf } from '../failover/topology.ts';
 import { type Condition, failedWith, notApplicable, ok, type Problem, unchecked, unknown } from './condition.ts';
 import { explainsAll, explainsOn } from './explains.ts';
+import { problemOf } from './layers/fold.ts';
 import type { SituationRule } from './situations.ts';
+import { faultyStandbys } from './standbys.ts';
 
 /** Other conditions report an outage that has begun. */
 function problemsOf({ risks: all, paths }: Tolerance): readonly Problem[] {
@@ -27,7 +29,9 @@ export const failoverWorks: Condition = {
   check: (spec, observed) => {
     if (observed.inspection?.paths === undefined) return unchecked(observed, 'paths');
     const tolerance = toleranceOf(spec, observed);
-    const [problems, caveats] = [problemsOf(tolerance), toleranceCaveats(tolerance).join('; ')];
+    const faults = faultyStandbys(spec, observed).map((one) => problemOf(one, `${one.title} (${one.command})`));
+    const problems = [...problemsOf(tolerance), ...faults];
+    const caveats = toleranceCaveats(tolerance).join('; ');
     if (problems.length > 0) return failedWith(problems);
     if (!tolerance.verified)
       return tolerance.paths.some((path) => canProbe(spec, path)) ? unknown(caveats) : notApplicable(caveats);

@@ -30,6 +30,7 @@ import { brokenApiPaths } from './node-balancers.ts';
 import { brokenOwnersBalancer, floatingMachines } from './owners-endpoint.ts';
 import { lostQuorum, splitEtcd, unfinishedRecovery } from './quorum-situations.ts';
 import { unusableServices } from './service-access.ts';
+import { faultyStandbys } from './standbys.ts';
 import {
   brokenAddons,
   drift,
@@ -143,6 +144,7 @@ function findSituations(spec: ClusterSpec, observed: Observation, known: readonl
     ownersDrift,
     drift,
     blockedFailoverPaths,
+    faultyStandbys,
     brokenAddons,
     lostFlannelState,
     unreadyNodes,

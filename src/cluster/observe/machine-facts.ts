@@ -159,6 +159,8 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     ...parseImages(lines),
     ...parseBinaries(of('binaries')[0]?.[0] ?? '', lines('deleted')),
     backends: parseBackends(of('haproxy').map(([line = '']) => line)),
+    ...(of('vrrp').length === 0 ? {} : { vrrpStates: Object.fromEntries(of('vrrp')) }),
+    ...(facts['vrrp-socket'] === 'missing' ? { lacksVrrpSocket: true } : {}),
     packages: of('package').flatMap(([name = '', status]) => (status === 'installed' ? [name] : [])),
     ...(facts.cluster ? { cluster: facts.cluster } : {}),
     ...(of('foreign').length === 0

@@ -1,5 +1,6 @@
 // The virtual IP: VRRP between the load balancer machines.
 import { createHash } from 'node:crypto';
+import { basename } from 'node:path/posix';
 import { balancerHosts, ownBalancerType } from '../../spec/previous-endpoints.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { nodeBackend } from '../backend.ts';
@@ -7,8 +8,9 @@ import { balancerPlacement, boundAddresses } from '../balancing.ts';
 import { type Component, dropInPath } from '../component.ts';
 import type { MachineFacts } from '../facts.ts';
 import { scriptFile, textFile } from '../file.ts';
-import { KEEPALIVED_CONFIG_PATH, SCRIPTS_DIR } from '../paths.ts';
+import { KEEPALIVED_CONFIG_PATH, SCRIPTS_DIR, VRRP_STATE_DIR } from '../paths.ts';
 import { renderScript } from '../script.ts';
+import recordVrrpState from '../scripts/record-vrrp-state.sh';
 import virtualIpMetrics from '../scripts/virtual-ip-metrics.sh';
 import { CHECK_NGINX_PATH } from './nginx.ts';
 
@@ -24,6 +26,8 @@ const SHELL = '/usr/bin/sh';
 const UNIT = 'keepalived.service';
 /** keepalived runs this script when its state changes. */
 const VIRTUAL_IP_METRICS_PATH = `${SCRIPTS_DIR}/virtual-ip-metrics`;
+/** Beside the configuration, because `quorate release` leaves keepalived running. */
+const RECORD_STATE_PATH = '/etc/keepalived/quorate-record-state';
 
 export const keepalived: Component = {
   id: 'keepalived',
@@ -35,16 +39,24 @@ export const keepalived: Component = {
     scriptFile(VIRTUAL_IP_METRICS_PATH, ({ spec }) =>
       spec.monitoring.enabled ? renderScript(virtualIpMetrics) : undefined,
     ),
+    scriptFile(RECORD_STATE_PATH, () => renderScript(recordVrrpState)),
     textFile(KEEPALIVED_CONFIG_PATH, ({ whole, machine, facts }) => keepalivedConfig(whole, machine, facts), {
       reloads: UNIT,
       check: ['keepalived', '-t', '-f', '{}'],
     }),
-    textFile(dropInPath(UNIT), ({ spec }) => keepalivedDropIn(spec), { restarts: UNIT }),
+    // A restart would move the virtual IP, and no setting of the drop-in needs one.
+    textFile(dropInPath(UNIT), ({ spec, machine }) => keepalivedDropIn(spec, machine), { reloads: UNIT }),
   ],
   units: [UNIT],
   change: 'in place',
   retires: true,
 };
+
+/** A keepalived that could not bind the machine's address has no socket. That shows even without a recorded state. */
+export function isKeepalivedInFault({ endpoint: { vip } }: ClusterSpec, facts: MachineFacts): boolean {
+  if (vip === undefined || !facts.units[UNIT]?.active || facts.addresses.includes(vip)) return false;
+  return facts.vrrpStates?.[vip] === 'FAULT' || facts.lacksVrrpSocket === true;
+}
 
 /** 1 to 255. Clusters on one network must differ (openshift/installer #2966), so it depends on name and endpoint. */
 export function virtualRouterId(spec: ClusterSpec, authority: string = spec.endpoint.authority): number {
@@ -132,8 +144,14 @@ ${unicastBlock(machine.address, peersOf(spec, machine))}    virtual_ipaddress {
     track_script {
         ${ownBalancerType(spec)}
     }
-${isCurrent ? notifyLine(spec) : ''}}
+${recordLines(vip)}${isCurrent ? notifyLine(spec) : ''}}
 `;
+}
+
+function recordLines(vip: string): string {
+  return ['MASTER', 'BACKUP', 'FAULT']
+    .map((state) => `    notify_${state.toLowerCase()} "${SHELL} ${RECORD_STATE_PATH} ${vip} ${state}"\n`)
+    .join('');
 }
 
 function notifyLine({ monitoring }: ClusterSpec): string {
@@ -154,12 +172,15 @@ ${peers.map((peer) => `        ${peer}\n`).join('')}    }
 }
 
 /** Starts after the load balancer, so that the first check succeeds. */
-function keepalivedDropIn(spec: ClusterSpec): string {
+function keepalivedDropIn(spec: ClusterSpec, { address }: MachineSpec): string {
   return `[Unit]
 After=quorate-network.service ${ownBalancerType(spec)}.service
 StartLimitIntervalSec=0
 
 [Service]
+# Before 2.3.3, keepalived stays in FAULT if it starts without this address. After its start timeout, systemd tries again.
+ExecStartPre=/bin/sh -c 'until ip -o address show to ${address} | grep -q .; do echo "waiting for the address ${address}"; sleep 1; done'
+RuntimeDirectory=${basename(VRRP_STATE_DIR)}
 Restart=always
 RestartSec=1
 # With cgroup v1 systemd is not told that a killed service has no process left, and would wait 90 s before it starts it again (measured by a drill).

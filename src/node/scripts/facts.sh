@@ -11,6 +11,7 @@
 . lib/layout.sh
 . lib/programs.sh
 . lib/systemd.sh
+. lib/vrrp.sh
 
 fact() { printf 'fact\t%s\t%s\n' "$1" "$2"; }
 # first_line FACT FILE
@@ -244,6 +245,7 @@ command -v dpkg-query >/dev/null &&
   dpkg-query -W -f='package\t${Package}\t${db:Status-Status}\n' $HOST_PACKAGES 2>/dev/null
 for file in "$IPAM_DIR"/flannel/[0-9]*.*; do [ -f "$file" ] && printf 'reserved\t%s\n' "${file##*/}"; done
 endpoint_facts
+vrrp_facts
 encoded 'backup\tstate' "$BACKUP_STATE_DIR/state.json"
 encoded 'backup\trehearsal' "$BACKUP_STATE_DIR/rehearsal.json"
 encoded renewal "$RENEWAL_STATE_PATH"

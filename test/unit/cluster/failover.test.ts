@@ -144,6 +144,33 @@ it('the last load balancer may restart its API server, and may not reboot', asyn
   expect([refused(STACKED, seen, false), refused(STACKED, seen)]).toEqual([[], ['cp1']]);
 });
 
+describe('keepalived in FAULT', () => {
+  const FAULT = { vrrpStates: { [STACKED.endpoint.vip ?? '']: 'FAULT' } };
+
+  it.each([FAULT, { lacksVrrpSocket: true } as const])('is no standby: %j', async (facts) => {
+    const seen = await probed(STACKED, NONE, withFacts(/cp[23]/, facts));
+    expect([risksOf(STACKED, seen), refused(STACKED, seen)]).toEqual([['cp1 endpoint'], ['cp1']]);
+    expect(failoverWorks.check(STACKED, seen).detail).toContain('keepalived on cp3 is in the FAULT state');
+    expect(buildClusterState(STACKED, seen).situations.map(({ machine }) => machine)).toEqual(['cp2', 'cp3']);
+  });
+
+  it('is reported while another standby is left', async () => {
+    const { status, situations } = buildClusterState(STACKED, await probed(STACKED, NONE, withFacts(/cp3/, FAULT)));
+    expect([status.quorum.survives, status.warnings.map(({ id }) => id)]).toEqual([1, ['failover']]);
+    expect(situations).toMatchObject([{ command: 'quorate machine exec cp3 -- systemctl restart haproxy keepalived' }]);
+  });
+
+  it('does not hide the blocked path that causes it', async () => {
+    const seen = await probed(TWO_BALANCERS, /lb2 cp. 6443/, withFacts(/lb2/, FAULT));
+    expect(buildClusterState(TWO_BALANCERS, seen).situations[0]?.id).toBe('node-cut-off');
+  });
+
+  it('does not count for a former virtual IP', async () => {
+    const seen = await probed(STACKED, NONE, withFacts(/cp/, { vrrpStates: { '10.88.0.9': 'FAULT' } }));
+    expect(failoverWorks.check(STACKED, seen).state).toBe('ok');
+  });
+});
+
 it('an outage does not block its repair', async () => {
   const noApi = (seen: Seen) => ({ ...seen, apiServers: seen.apiServers.map((one) => ({ ...one, ready: false })) });
   const split = (seen: Seen) => ({ ...seen, vipHolders: ['cp1', 'cp2'] });

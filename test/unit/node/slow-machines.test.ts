@@ -58,7 +58,9 @@ describe('timeFactor in cluster.yaml', () => {
   });
 
   it('leaves failover as it is', () => {
-    const balancing = (spec: ClusterSpec) => files(spec).filter(({ path }) => /haproxy|keepalived/.test(path));
+    // keepalived does not wait for the script that records its state.
+    const balancing = (spec: ClusterSpec) =>
+      files(spec).filter(({ path }) => /haproxy|keepalived/.test(path) && !path.endsWith('record-state'));
     expect(balancing(USUAL).length).toBeGreaterThan(2);
     expect(balancing(SLOW)).toEqual(balancing(USUAL));
   });
