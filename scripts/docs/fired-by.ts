@@ -40,6 +40,7 @@ export const FIRED_BY: Readonly<Record<string, FiredBy>> = {
   NodeUnderPressure: none('raise `evictionHard` of a kubelet above what is free'),
   MachineDiskNearlyFull: drill('etcd-disk-full', 7),
   MachineMemoryLow: none('run a pod that takes most of the memory of its node'),
+  ConntrackTableNearlyFull: none('lower `net.netfilter.nf_conntrack_max` of a host to just above its count'),
 
   EtcdQuorumLost: drill(TWO_OFF, 3),
   EtcdNoLeader: drill(TWO_OFF, 3),

@@ -1,12 +1,16 @@
 // Kernel modules and settings, for machines and for the host of local machines.
 import { balancerHosts, ownBalancerType } from '../spec/previous-endpoints.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../spec/types.ts';
+import { isMap } from '../spec/values.ts';
 import { POD_NETWORK_MODULES, podNetworkOf } from './cni.ts';
 import type { MachineFacts } from './facts.ts';
+import { SCRIPTS_DIR } from './paths.ts';
 import { renderScript } from './script.ts';
 import prepareKernel from './scripts/prepare-kernel.sh';
+import tuneConnections from './scripts/tune-connections.sh';
 
 export const SYSCTL_PATH = '/etc/sysctl.d/90-quorate.conf';
+export const TUNE_CONNECTIONS_PATH = `${SCRIPTS_DIR}/tune-connections`;
 export const KERNEL_MODULES_PATH = '/etc/modules-load.d/quorate.conf';
 
 /** A leading dash: systemd-sysctl ignores keys that the kernel does not have. */
@@ -36,23 +40,37 @@ const CILIUM = [
   '-net.ipv4.conf.cilium_*.rp_filter = 0',
 ];
 
+type Sysctls = Readonly<Record<string, string>>;
+
+/** Linux has it since 6.15. */
+const RTO_CAP = 'net.ipv4.tcp_rto_max_ms';
+
+/** TCP gives up on a dead peer after about 100 s. */
+const TCP_WITHOUT_CAP: Sysctls = { 'net.ipv4.tcp_retries2': '8' };
+
 /**
- * TCP doubles the pause between retransmissions, up to two minutes. After a network failure of 12 s, etcd members
- * heard nothing of each other for another 10 s (measured). Linux has tcp_rto_max_ms since 6.15.
+ * TCP doubles the pause between retransmissions. After a network failure of 12 s, etcd members heard nothing of each
+ * other for another 10 s (measured). With the cap, each retry lasts a second, so the same 100 s need more retries.
  */
-const CONNECTIONS = [
-  '# What was lost is sent again every second, not ever more seldom, and a silent peer is given up.',
-  '-net.ipv4.tcp_rto_max_ms = 1000',
-  'net.ipv4.tcp_retries2 = 8',
-];
+const TCP_WITH_CAP: Sysctls = {
+  'net.ipv4.tcp_retries2': '100',
+  'net.ipv4.tcp_syn_retries': '100',
+  'net.ipv4.tcp_orphan_retries': '100',
+  [RTO_CAP]: '1000',
+};
+
+const CONNTRACK_MAX = 'net.netfilter.nf_conntrack_max';
+/** kube-proxy's defaults. kube-proxy itself would exit in a container, where the limit is read-only. */
+const CONNTRACK = { min: 131_072, perCore: 32_768 };
 
 const NGINX = [
   '# NGINX listens on the virtual IP while another machine holds it.',
   'net.ipv4.ip_nonlocal_bind = 1',
-  '# A dead API server is found by its open connections after eight seconds; NGINX has no times of its own for that.',
+  '# A dead API server is found by its open connections after 17 s; NGINX has no times of its own for that.',
+  '# They apply to the whole machine, so the probes must outlast a network outage of 10 s.',
   'net.ipv4.tcp_keepalive_time = 5',
   'net.ipv4.tcp_keepalive_intvl = 1',
-  'net.ipv4.tcp_keepalive_probes = 3',
+  'net.ipv4.tcp_keepalive_probes = 12',
 ];
 
 /** Kubernetes' pkg/kubelet/cm, setupKernelTunables. */
@@ -70,7 +88,6 @@ function sysctlLines(spec: ClusterSpec, machine: MachineSpec, advertised: readon
   const usesNginx = ownBalancerType(spec) === 'nginx' && balancerHosts(spec).some(({ name }) => name === machine.name);
   const isProtected = (machine.kubelet?.protectKernelDefaults ?? spec.kubelet?.protectKernelDefaults) === true;
   return [
-    ...CONNECTIONS,
     ...(isNode(machine) ? NETWORK : []),
     ...(machine.address6 === undefined ? [] : [...keepAdvertisements(advertised), ...IPV6]),
     ...(isNode(machine) && spec.networking.cni === 'cilium' ? CILIUM : []),
@@ -123,7 +140,8 @@ const SET_BY_COMPONENTS: readonly string[] = [
 
 /** What quorate, kube-proxy and Cilium set in a machine's own network namespace. */
 const SET_IN_NAMESPACE: readonly string[] = [
-  ...Object.keys(valuesOf([...CONNECTIONS, ...NETWORK, ...NGINX])),
+  ...Object.keys(TCP_WITH_CAP),
+  ...Object.keys(valuesOf([...NETWORK, ...NGINX])),
   'net.netfilter.nf_conntrack_tcp_timeout_established',
   'net.netfilter.nf_conntrack_tcp_timeout_close_wait',
   'net.ipv4.conf.all.route_localnet',
@@ -134,16 +152,45 @@ const SET_IN_NAMESPACE: readonly string[] = [
 export function prepareKernelScript(machine?: MachineSpec): string {
   const changed = [...Object.keys(MINIMUM_SYSCTLS), ...SET_BY_COMPONENTS, ...(machine ? SET_IN_NAMESPACE : [])];
   if (machine?.address6 !== undefined) changed.push(...Object.keys(valuesOf(IPV6)));
-  const minimums = machine === undefined || isNode(machine) ? Object.entries(MINIMUM_SYSCTLS) : [];
+  const minimums = machine === undefined || isNode(machine) ? MINIMUM_SYSCTLS : {};
   return renderScript(prepareKernel, {
     CHANGED_SETTINGS: [...new Set(changed)].join(' '),
-    MINIMUM_SETTINGS: minimums.map(([key, value]) => `${key}=${value}`).join(' '),
+    MINIMUM_SETTINGS: assignments(minimums),
   });
+}
+
+/** The script that applies what depends on the running kernel. A machine may boot another kernel at any time. */
+export function tuneConnectionsScript(): string {
+  return renderScript(tuneConnections, {
+    TCP_WITH_CAP: assignments(TCP_WITH_CAP),
+    TCP_WITHOUT_CAP: assignments(TCP_WITHOUT_CAP),
+    CONNTRACK_MIN: CONNTRACK.min,
+    CONNTRACK_PER_CORE: CONNTRACK.perCore,
+  });
+}
+
+function assignments(settings: Readonly<Record<string, string | number>>): string {
+  return Object.entries(settings)
+    .map(([key, value]) => `${key}=${value}`)
+    .join(' ');
+}
+
+/** False for the settings that releases without TUNE_CONNECTIONS_PATH set differently, until the machine's next `up`. */
+export function isSysctlDue(key: string, { files }: MachineFacts): boolean {
+  const isRevised = key in TCP_WITH_CAP || key === CONNTRACK_MAX || key === 'net.ipv4.tcp_keepalive_probes';
+  return !isRevised || TUNE_CONNECTIONS_PATH in files;
+}
+
+function minimumsOn({ kubeProxy }: ClusterSpec, machine: MachineSpec): Readonly<Record<string, number>> {
+  const isSetByProxy = isNode(machine) && isMap(kubeProxy?.conntrack) && Boolean(kubeProxy.conntrack.maxPerCore);
+  return { ...(isNode(machine) ? MINIMUM_SYSCTLS : {}), ...(isSetByProxy ? {} : { [CONNTRACK_MAX]: CONNTRACK.min }) };
 }
 
 /** What an observation reads of the kernel, for any machine of any cluster. */
 export const OBSERVED_SYSCTLS: readonly string[] = Object.keys({
-  ...valuesOf([...CONNECTIONS, ...NETWORK, ...IPV6, ...NGINX, ...KUBELET]),
+  ...TCP_WITH_CAP,
+  [CONNTRACK_MAX]: CONNTRACK.min,
+  ...valuesOf([...NETWORK, ...IPV6, ...NGINX, ...KUBELET]),
   ...MINIMUM_SYSCTLS,
 });
 export const OBSERVED_MODULES: readonly string[] = [
@@ -153,10 +200,12 @@ export const OBSERVED_MODULES: readonly string[] = [
 /** Settings and modules that the running kernel lacks. */
 export function kernelDrift(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): readonly string[] {
   const { sysctls = {}, unloadedModules = [] } = facts;
-  const wanted = wantedSysctls(spec, machine);
+  const wanted = { ...wantedSysctls(spec, machine), ...(RTO_CAP in sysctls ? TCP_WITH_CAP : TCP_WITHOUT_CAP) };
+  const minimums = minimumsOn(spec, machine);
   const settings = Object.entries(sysctls).flatMap(([key, value]) => {
+    if (!isSysctlDue(key, facts)) return [];
     if (key in wanted) return value === wanted[key] ? [] : [`${key} is ${value} instead of ${wanted[key]}`];
-    const least = isNode(machine) ? MINIMUM_SYSCTLS[key] : undefined;
+    const least = minimums[key];
     return least !== undefined && Number(value) < least ? [`${key} is ${value} instead of at least ${least}`] : [];
   });
   const modules = kernelModules(spec, machine).filter((name) => unloadedModules.includes(name));

@@ -1,4 +1,4 @@
-// The TCP timeouts of pods and the retry rules of nodes, on this kernel, in network namespaces without an uplink.
+// The TCP timeouts of pods and machines, and the retry rules of nodes, on this kernel, in network namespaces without an uplink.
 // All cases run side by side, for eleven minutes.
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
@@ -11,6 +11,7 @@ import type { Fleet } from '../../src/machines/fleet.ts';
 import { filesOf } from '../../src/node/component.ts';
 import { retryRules } from '../../src/node/components/service-retry.ts';
 import { tcpTimeouts } from '../../src/node/components/tcp-timeouts.ts';
+import { sysctlSettings, tuneConnectionsScript } from '../../src/node/kernel-settings.ts';
 import { demoSpec } from '../../src/spec/init.ts';
 import { SHORT_TCP_SYSCTLS } from '../../src/spec/tcp-timeouts.ts';
 import { artifactPath } from '../support/artifacts.ts';
@@ -27,6 +28,8 @@ interface Case {
   readonly seconds: number;
   /** Seconds between the requests of a busy connection. */
   readonly pause?: number;
+  /** Sets up both ends as machines instead of pods. */
+  readonly host?: string;
   readonly expected: 'works' | 'ETIMEDOUT' | 'ECONNRESET';
 }
 
@@ -44,7 +47,28 @@ const TEN_MINUTES = { seconds: 600, count: 3, expected: 'works' } as const;
 const OUTAGE = { fault: 'outage', seconds: 40, count: 11, expected: 'works' } as const;
 const POWER = { fault: 'power', seconds: 40, count: 11 } as const;
 
+/** Shows the script only what a kernel before 6.15 has. The default cap is that kernel's constant. */
+const WITHOUT_CAP = `PROC_SYS=$(mktemp -d -p /run); mkdir -p $PROC_SYS/net/ipv4
+ln -s /proc/sys/net/ipv4/tcp_*retries* $PROC_SYS/net/ipv4`;
+const KERNELS: Readonly<Record<string, string>> = {
+  'this kernel': tuneConnectionsScript(),
+  'a kernel without tcp_rto_max_ms': tuneConnectionsScript().replace(/^PROC_SYS=.*$/m, () => WITHOUT_CAP),
+};
+
+/** A machine with NGINX has the shortest timeouts. */
+function hostCases(kernel: string, script: string): readonly Case[] {
+  const settings = sysctlSettings({ ...spec, loadBalancer: { type: 'nginx' } }, machineOf(spec, 'cp1'));
+  const host = `echo '${settings.match(/^-?net\.ipv4\.tcp_.*/gm)?.join('\n')}' | sysctl -p -\n${script}`;
+  const kinds = ['busy', 'idle', 'query', 'stopped reader', 'connecting', 'closing'];
+  const dead = { ...POWER, kinds: ['busy', 'query'], expected: 'ETIMEDOUT' } as const;
+  return [
+    { title: `a host is cut off for 10 s, on ${kernel}`, ...APP, ...OUTAGE, count: 5, host, kinds },
+    { title: `a host has a dead peer, on ${kernel}`, ...APP, ...dead, host },
+  ];
+}
+
 const CASES: readonly Case[] = [
+  ...Object.entries(KERNELS).flatMap(([kernel, script]) => hostCases(kernel, script)),
   { title: 'a dead pod', ...APP, ...POWER, kinds: ['busy', 'query'], expected: 'ETIMEDOUT' },
   { title: 'a dead API server', ...API, ...POWER, kinds: ['busy'], expected: 'ECONNRESET' },
   { title: 'a link is down for 10 s', ...APP, ...OUTAGE, kinds: ['busy', 'idle', 'query', 'stopped reader'] },
@@ -94,6 +118,15 @@ describe('connections', () => {
       expect.soft(results, kind).toEqual(Array(one.count).fill(one.expected));
     }
   });
+});
+
+it("a new network namespace does not inherit a host's TCP settings", async () => {
+  const show = "sysctl -a -r 'tcp_.*(retries|rto_max)'";
+  const after = async (script: string, command: string) =>
+    (await execa('unshare', ['--net', 'sh', '-ec', `sh -s; ${command}`], { input: script })).stdout;
+  const stock = await after('', show);
+  expect(await after(tuneConnectionsScript(), show)).not.toBe(stock);
+  expect(await after(tuneConnectionsScript(), `unshare --net ${show}`)).toBe(stock);
 });
 
 /** A pod at 192.0.2.2, and a server that leaves its connections in the backlog. It ends with its standard input. */

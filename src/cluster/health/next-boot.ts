@@ -4,7 +4,7 @@ import { join, relative } from 'node:path/posix';
 import { shellJoin, shellQuote } from '../../core/text.ts';
 import { componentsOn, pathsOf } from '../../node/catalogue.ts';
 import type { MachineFacts } from '../../node/facts.ts';
-import { kernelModules, SYSCTL_PATH, wantedSysctls } from '../../node/kernel-settings.ts';
+import { isSysctlDue, kernelModules, SYSCTL_PATH, wantedSysctls } from '../../node/kernel-settings.ts';
 import { appliesIn, type OfPart } from '../../spec/owners.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import type { NextStep } from '../next-step.ts';
@@ -42,14 +42,14 @@ const changedFiles: Check = ({ spec, machine, facts }) => {
 };
 
 /** quorate-network.service sets sysctls last at boot, but a package upgrade can apply all files again. */
-const overriddenSysctls: Check = ({ spec, machine, boot }) => {
+const overriddenSysctls: Check = ({ spec, machine, facts, boot }) => {
   const last = new Map(
     boot.sysctls.map((line) => {
       const [key = '', value = ''] = line.text.split('=').map((part) => part.trim());
       return [key.replace(/^-/, '').replaceAll('/', '.'), { line, value }];
     }),
   );
-  const wanted = Object.entries(wantedSysctls(spec, machine));
+  const wanted = Object.entries(wantedSysctls(spec, machine)).filter(([key]) => isSysctlDue(key, facts));
   const own = boot.sysctls.filter(({ file }) => file === SYSCTL_PATH);
   const unset = wanted.filter(([key, value]) => !own.some(({ text }) => text.endsWith(`${key} = ${value}`)));
   if (unset.length > 0)

@@ -53,7 +53,7 @@ function proxyConfiguration(spec: ClusterSpec): object {
     mode: 'nftables',
     bindAddress: '0.0.0.0',
     clusterCIDR: podSubnets(spec.networking),
-    // 0 leaves the kernel's conntrack limit as it is: a container on a shared kernel may not change it.
+    // 0 leaves the conntrack limit to tune-connections.sh: a machine that is a container may not change it.
     conntrack: { maxPerCore: 0 },
     clientConnection: { kubeconfig: `${CONFIG_DIR}/kubeconfig.conf` },
     // CIS 4.3.1: metrics on the machine itself only.

@@ -32,6 +32,8 @@ import {
   prepareKernelScript,
   SYSCTL_PATH,
   sysctlSettings,
+  TUNE_CONNECTIONS_PATH,
+  tuneConnectionsScript,
 } from '../kernel-settings.ts';
 import { replaceTable, tableFamilies } from '../masquerade.ts';
 import { CLUSTER_PATH, FORMER_SETTINGS_PATH, LOADED_TABLES_DIR, SCRIPTS_DIR } from '../paths.ts';
@@ -54,6 +56,7 @@ export const network: Component = {
   files: [
     textFile(KERNEL_MODULES_PATH, modulesFile, EFFECT),
     scriptFile(PREPARE_KERNEL_PATH, ({ machine }) => prepareKernelScript(machine), EFFECT),
+    scriptFile(TUNE_CONNECTIONS_PATH, tuneConnectionsScript, EFFECT),
     textFile(
       SYSCTL_PATH,
       ({ whole, machine, facts }) => sysctlSettings(whole, machine, facts.advertisedInterfaces),
@@ -246,6 +249,7 @@ RemainAfterExit=yes
 RuntimeDirectory=${basename(LOADED_TABLES_DIR)}
 ExecStartPre=-/lib/systemd/systemd-modules-load
 ExecStartPre=-${PREPARE_KERNEL_PATH} ${FORMER_SETTINGS_PATH}
+ExecStartPre=-${TUNE_CONNECTIONS_PATH} ${FORMER_SETTINGS_PATH}
 ExecStartPre=-/lib/systemd/systemd-sysctl ${SYSCTL_PATH}
 ExecStart=/usr/sbin/nft -f ${FIREWALL_PATH}
 ${more.join('')}

@@ -16,6 +16,7 @@ const MACHINE_METRICS_PATH = `${SCRIPTS_DIR}/machine-metrics`;
 
 /** Only what rules and dashboards use: each collector costs time. */
 const COLLECTORS = [
+  'conntrack',
   'cpu',
   'diskstats',
   'filesystem',

@@ -2,9 +2,10 @@
 
 client pod - node (this namespace) - wire - server pod
 
-Standard input is JSON: the node's nftables rules, the plugin tuning and its configuration, and the case.
+Standard input is JSON: the node's nftables rules, the plugin tuning and its configuration, and the case. With
+`host`, both ends are machines, and run that script instead of the plugin.
 """
-import concurrent.futures, ctypes, errno, json, os, socket, subprocess, sys, time
+import concurrent.futures, ctypes, errno, json, os, socket, subprocess, sys, threading, time
 
 case = json.load(sys.stdin)
 SECONDS = case['seconds']
@@ -36,6 +37,9 @@ sh('ip netns exec wire nft -f -', '''table ip wire {
   chain forward { type filter hook forward priority 0; meta l4proto @down drop; }
 }''')
 for pod in ('client', 'server'):
+    if 'host' in case:
+        sh(f'ip netns exec {pod} sh -es /run/former-{pod}', case['host'])
+        continue
     chained = {**case['plugin'], 'cniVersion': '1.0.0', 'name': 'test', 'prevResult': {'cniVersion': '1.0.0'}}
     variables = f'CNI_COMMAND=ADD CNI_CONTAINERID={pod} CNI_NETNS=/run/netns/{pod} CNI_IFNAME=eth0 CNI_PATH=/'
     sh(f'{variables} {case["tuning"]}', json.dumps(chained))
@@ -91,6 +95,19 @@ def query(client, server):
     exchange(client, server, lambda: sleep_until(end))
 
 
+def connecting(client, _server):
+    has_failed.wait()
+    socket_in('client').connect(client.getpeername())
+
+
+def closing(client, server):
+    """The sender closes its socket during the fault, and leaves its last byte to the kernel."""
+    has_failed.wait()
+    server.sendall(b'!')
+    server.close()
+    receive(client, 1)
+
+
 def stopped_reader(size):
     def run(client, server):
         count = min(STREAM_BYTES // size, 200_000)
@@ -104,6 +121,8 @@ KINDS = {
     'busy': busy,
     'idle': idle,
     'query': query,
+    'connecting': connecting,
+    'closing': closing,
     'stopped reader': stopped_reader(1 << 16),
     'stopped reader of small writes': stopped_reader(100),
 }
@@ -121,7 +140,8 @@ def use(kind, port, delay):
     client.settimeout(SPREAD + SECONDS + 120)
     try:
         KINDS[kind](client, server)
-        exchange(client, server)
+        if kind != 'closing':
+            exchange(client, server)
         result = 'works'
     except OSError as error:
         result = errno.errorcode.get(error.errno, 'hangs')
@@ -129,6 +149,7 @@ def use(kind, port, delay):
 
 
 threads = concurrent.futures.ThreadPoolExecutor(1000)
+has_failed = threading.Event()
 start = time.monotonic()
 fault = start + SPREAD
 end = fault + SECONDS
@@ -138,5 +159,6 @@ sleep_until(fault)
 if FAULTS[case['fault']]:
     sh('ip netns exec wire nft -f -', FAULTS[case['fault']])
 fault = time.monotonic()
+has_failed.set()
 print(json.dumps([one.result() for one in uses]), flush=True)
 os._exit(0)

@@ -130,6 +130,8 @@ function machine(instance: string): Series {
     [series('node_filesystem_files', disk)]: always(6e6),
     [series('node_memory_MemAvailable_bytes', at)]: always(4e9),
     [series('node_memory_MemTotal_bytes', at)]: always(8e9),
+    [series('node_nf_conntrack_entries', at)]: always(2000),
+    [series('node_nf_conntrack_entries_limit', at)]: always(200_000),
     [series(MACHINE_METRICS.nodeCondition, { ...at, condition: 'Ready' })]: always(1),
     [series(MACHINE_METRICS.nodeCondition, { ...at, condition: 'DiskPressure' })]: always(0),
   };

@@ -48,4 +48,11 @@ export const NODE_CASES: readonly AlertCase[] = [
     fires: [{ labels: { instance: 'w1' }, summary: 'Machine w1 has only 5% of its memory available' }],
     quietWhen: ofW1('node_memory_MemAvailable_bytes', turns(4e9, 1e9)),
   },
+  {
+    alert: 'ConntrackTableNearlyFull',
+    when: ofW1('node_nf_conntrack_entries', turns(2000, 180_000)),
+    firesAt: '6m',
+    fires: [{ labels: { instance: 'w1' }, summary: 'The conntrack table of w1 is 90% full' }],
+    quietWhen: ofW1('node_nf_conntrack_entries', turns(2000, 150_000)),
+  },
 ];

@@ -7,7 +7,12 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { hostModules } from '../../../src/machines/local/host-needs.ts';
 import { flannelObjects } from '../../../src/node/addons/flannel.ts';
 import { networkUnit } from '../../../src/node/components/network.ts';
-import { kernelModules, prepareKernelScript, wantedSysctls } from '../../../src/node/kernel-settings.ts';
+import {
+  kernelModules,
+  prepareKernelScript,
+  tuneConnectionsScript,
+  wantedSysctls,
+} from '../../../src/node/kernel-settings.ts';
 import { renderScript } from '../../../src/node/script.ts';
 import restoreKernel from '../../../src/node/scripts/restore-kernel.sh';
 import { makeSpec } from '../../helpers/spec.ts';
@@ -72,8 +77,8 @@ describe('kernel settings', () => {
       writeFileSync(pathOf(key), `${value}\n`);
     }
   };
-  const values = () =>
-    Object.fromEntries(Object.keys(STOCK).map((key) => [key, readFileSync(pathOf(key), 'utf8').trim()]));
+  const values = (of: object = STOCK) =>
+    Object.fromEntries(Object.keys(of).map((key) => [key, readFileSync(pathOf(key), 'utf8').trim()]));
   const addBridge = (name: string) => mkdirSync(join(directory, 'net', name, 'bridge'), { recursive: true });
   const run = (script: string) => {
     const moved = script
@@ -106,6 +111,33 @@ describe('kernel settings', () => {
     expect(existsSync(file())).toBe(false);
     restore();
     expect(values()).toEqual(STOCK);
+  });
+
+  it('get more TCP retries only from a kernel that caps the pause between them', () => {
+    run(tuneConnectionsScript());
+    expect(values()).toEqual({ ...STOCK, 'net.ipv4.tcp_retries2': '8' });
+    set({ 'net.ipv4.tcp_rto_max_ms': '120000' });
+    run(tuneConnectionsScript());
+    const capped = { 'net.ipv4.tcp_retries2': '100', 'net.ipv4.tcp_rto_max_ms': '1000' };
+    expect(values(capped)).toEqual(capped);
+  });
+
+  it.each([
+    [1, 8192, 131_072, 32_768],
+    [16, 262_144, 524_288, 262_144],
+    [2, 1_000_000, 1_000_000, 1_000_000],
+  ])('with %i CPUs turn a conntrack limit of %i into %i, until they are restored', (cpus, before, max, buckets) => {
+    const table = (entries: number, size: number) => ({
+      'net.netfilter.nf_conntrack_max': String(entries),
+      'net.netfilter.nf_conntrack_buckets': String(size),
+    });
+    const stock = table(before, before);
+    set(stock);
+    prepare();
+    run(`getconf() { echo ${cpus}; }\n${tuneConnectionsScript()}`);
+    expect(values(stock)).toEqual(table(max, buckets));
+    restore();
+    expect({ ...values(), ...values(stock) }).toEqual({ ...STOCK, ...stock });
   });
 
   it('keep forwarding on for a Docker that was started since', () => {

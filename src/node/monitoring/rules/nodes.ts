@@ -48,5 +48,14 @@ export function nodeRules(): readonly AlertRule[] {
         'The kubelet will evict pods, or the kernel will kill processes. Start with: quorate kubectl top pods -A --sort-by memory.',
       runbook: 'node-short',
     }),
+    alert('ConntrackTableNearlyFull', {
+      severity: 'warning',
+      for: '5m',
+      expr: `max by (instance) (node_nf_conntrack_entries{${NODE}} / (node_nf_conntrack_entries_limit{${NODE}} > 0)) > 0.8`,
+      summary: 'The conntrack table of {{ $labels.instance }} is {{ $value | humanizePercentage }} full',
+      description:
+        'When the table is full, the kernel drops new connections. Raise net.netfilter.nf_conntrack_max on the machine.',
+      runbook: 'node-short',
+    }),
   ];
 }

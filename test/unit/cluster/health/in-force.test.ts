@@ -88,12 +88,34 @@ describe('what is not in force, or will not be after a reboot', () => {
       { sysctls: { 'fs.inotify.max_user_instances': '128', 'kernel.pid_max': '4194304' } },
       'fs.inotify.max_user_instances is 128 instead of at least 8192',
     ],
+    [
+      { sysctls: { 'net.ipv4.tcp_rto_max_ms': '1000', 'net.ipv4.tcp_retries2': '8' } },
+      'net.ipv4.tcp_retries2 is 8 instead of 100',
+    ],
+    [
+      { sysctls: { 'net.ipv4.tcp_retries2': '8', 'net.netfilter.nf_conntrack_max': '8192' } },
+      'net.netfilter.nf_conntrack_max is 8192 instead of at least 131072',
+    ],
     [{ unloadedModules: ['br_netfilter', 'vxlan'] }, 'kernel module vxlan is not loaded'],
   ])('makes the cluster unhealthy, and up repairs it: %j', (change, what) => {
     const observed = withFacts(healthy, 'w1', () => change);
     expect(failing(observed)).toEqual([`network-rules: w1: ${what}`]);
     expect(commands(observed)).toEqual([['changed-by-hand', 'quorate up']]);
     expect(planned(spec, observed)).toMatchObject([{ machine: 'w1', title: 'restart quorate-network', why: what }]);
+  });
+
+  it('leaves out the values of an earlier release, which up replaces', () => {
+    const sysctls = {
+      'net.ipv4.tcp_rto_max_ms': '1000',
+      'net.ipv4.tcp_retries2': '8',
+      'net.netfilter.nf_conntrack_max': '8192',
+    };
+    const observed = withFacts(healthy, 'w1', ({ files }) => ({
+      sysctls,
+      files: Object.fromEntries(Object.entries(files).filter(([path]) => !path.endsWith('/tune-connections'))),
+    }));
+    expect(failing(observed)).toEqual([]);
+    expect(planned(spec, observed)).toMatchObject([{ title: expect.stringContaining('restart quorate-network') }]);
   });
 
   it('includes a service that runs and is not enabled', () => {
