@@ -64,8 +64,10 @@ await_state MASTER`);
     });
 
     it('is seen in FAULT without a recorded state, if it could not bind the address', async () => {
-      const facts = await factsAfter('ip address flush dev eth0; start_nginx; start_keepalived; await_state FAULT');
-      expect(isKeepalivedInFault(spec, { ...facts, vrrpStates: {} })).toBe(true);
+      // Since 2.3.3, keepalived binds a missing address too.
+      const facts = await factsAfter(`ip address flush dev eth0; start_nginx; start_keepalived
+await_state '(FAULT|MASTER)'`);
+      expect(isKeepalivedInFault(spec, { ...facts, vrrpStates: {} })).toBe(facts.vrrpStates?.[vip] === 'FAULT');
     });
   });
 }
