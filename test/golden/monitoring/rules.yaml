@@ -88,6 +88,15 @@ groups:
         for: 10m
         labels:
           severity: warning
+      - alert: ConntrackTableNearlyFull
+        annotations:
+          description: When the table is full, the kernel drops new connections. Raise net.netfilter.nf_conntrack_max on the machine.
+          runbook_url: docs/runbooks/node-short.md
+          summary: The conntrack table of {{ $labels.instance }} is {{ $value | humanizePercentage }} full
+        expr: max by (instance) (node_nf_conntrack_entries{job="node-exporter"} / (node_nf_conntrack_entries_limit{job="node-exporter"} > 0)) > 0.8
+        for: 5m
+        labels:
+          severity: warning
   - name: quorate-etcd
     rules:
       - alert: EtcdQuorumLost
