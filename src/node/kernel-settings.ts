@@ -175,7 +175,7 @@ function assignments(settings: Readonly<Record<string, string | number>>): strin
     .join(' ');
 }
 
-/** False for the settings that releases without TUNE_CONNECTIONS_PATH set differently, until the machine's next `up`. */
+/** False for settings that releases without TUNE_CONNECTIONS_PATH set differently, until the next `up`. */
 export function isSysctlDue(key: string, { files }: MachineFacts): boolean {
   const isRevised = key in TCP_WITH_CAP || key === CONNTRACK_MAX || key === 'net.ipv4.tcp_keepalive_probes';
   return !isRevised || TUNE_CONNECTIONS_PATH in files;

@@ -1,4 +1,4 @@
-// The TCP timeouts of pods and machines, and the retry rules of nodes, on this kernel, in network namespaces without an uplink.
+// The TCP timeouts of pods and machines, and the retry rules of nodes, in network namespaces without an uplink.
 // All cases run side by side, for eleven minutes.
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';

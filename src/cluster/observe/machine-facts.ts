@@ -159,8 +159,7 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     ...parseImages(lines),
     ...parseBinaries(of('binaries')[0]?.[0] ?? '', lines('deleted')),
     backends: parseBackends(of('haproxy').map(([line = '']) => line)),
-    ...(of('vrrp').length === 0 ? {} : { vrrpStates: Object.fromEntries(of('vrrp')) }),
-    ...(facts['vrrp-socket'] === 'missing' ? { lacksVrrpSocket: true } : {}),
+    ...parseVrrp(of('vrrp'), facts['vrrp-socket']),
     packages: of('package').flatMap(([name = '', status]) => (status === 'installed' ? [name] : [])),
     ...(facts.cluster ? { cluster: facts.cluster } : {}),
     ...(of('foreign').length === 0
@@ -179,6 +178,13 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     ...(facts.envoy === undefined ? {} : { hasEnvoy: facts.envoy === 'yes' }),
     ...parseEndpointFacts(of('endpoint')),
     ...parseBackup(of('backup')),
+  };
+}
+
+function parseVrrp(states: string[][], socket?: string): Pick<MachineFacts, 'vrrpStates' | 'lacksVrrpSocket'> {
+  return {
+    ...(states.length === 0 ? {} : { vrrpStates: Object.fromEntries(states) }),
+    ...(socket === 'missing' ? { lacksVrrpSocket: true } : {}),
   };
 }
 
