@@ -57,11 +57,11 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/machines/local': 'main contract loss/cold-start clusters/reboot systems/main vm/laptop vm/laptop-docker',
   'src/machines/ssh': OVER_SSH,
   'src/node':
-    'main life look conformance systems clusters/settings clusters/external clusters/external-balancer clusters/subnets clusters/node-local contract/node-balancer contract/tcp-timeouts clusters/dual-stack clusters/failover vm/service-retry',
+    'main life look conformance systems clusters/settings clusters/external clusters/external-balancer clusters/subnets clusters/node-local contract/node-balancer contract/power-cut contract/tcp-timeouts clusters/dual-stack clusters/failover vm/service-retry',
   'src/node/addons': `main manual/applications clusters/reboot clusters/failover clusters/no-workers clusters/jobs ${CILIUM}`,
   'src/node/addons/aws': 'aws/cloud-controller',
   'src/node/monitoring': 'monitoring alerts',
-  'src/node/scripts': 'main systems contract/coreutils clusters/ssh loss/backups life adopt/restore vm',
+  'src/node/scripts': 'main systems contract/coreutils contract/power-cut clusters/ssh loss/backups life adopt/restore vm',
   'src/pki': 'main life clusters/rotate look/access',
   'src/rke2': 'aws/rke2-boot',
   'src/security': 'look/security reports/verdicts upgrades/first-release',
