@@ -52,7 +52,7 @@ describe('the steps of a machine that balances', () => {
     const nginx: ClusterSpec = { ...spec, loadBalancer: { type: 'nginx' } };
     const [step, ...others] = balancerSteps(nginx, absentCluster(nginx), machine('lb1'));
     expect(others).toEqual([]);
-    expect(step?.title).toBe('write nginx and keepalived configuration (5 files), start nginx, keepalived');
+    expect(step?.title).toBe('write nginx and keepalived configuration (6 files), start nginx, keepalived');
   });
 
   it('mark an intermediate CA as trusted before HAProxy checks its configuration, also on a new machine', async () => {
