@@ -81,7 +81,8 @@ function deployment(spec: ClusterSpec): KubeObject {
           priorityClassName: 'system-cluster-critical',
           serviceAccountName: NAME,
           tolerations: addonTolerations(spec),
-          volumes: [{ name: 'tmp-dir', emptyDir: {} }],
+          // It does not sync its certificate, and never starts again if a power cut leaves the file empty.
+          volumes: [{ name: 'tmp-dir', emptyDir: { medium: 'Memory', sizeLimit: '16Mi' } }],
         },
       },
     },

@@ -1223,7 +1223,9 @@ spec:
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
       volumes:
-        - emptyDir: {}
+        - emptyDir:
+            medium: Memory
+            sizeLimit: 16Mi
           name: tmp-dir
 ---
 apiVersion: policy/v1
