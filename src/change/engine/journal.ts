@@ -32,7 +32,7 @@ export function createJournal(redactor: Redactor, dir: string = runsDir()): Jour
   const end = () => {
     const last = stream;
     stream = undefined;
-    if (last && !isBroken) ended = Promise.all([ended, new Promise((resolve) => last.end(resolve))]);
+    if (last && !isBroken) ended = Promise.all([ended, new Promise<void>((resolve) => last.end().once('close', resolve))]);
   };
   return {
     onEvent: (event) => {
@@ -41,7 +41,8 @@ export function createJournal(redactor: Redactor, dir: string = runsDir()): Jour
         end();
         try {
           path = newFile(dir, event.t, event.data.verb, event.data.cluster);
-          stream = createWriteStream(path, { flags: 'a', mode: 0o600 });
+          // Without the flush, a power cut would make a finished run look interrupted.
+          stream = createWriteStream(path, { flags: 'a', mode: 0o600, flush: true });
           stream.on('error', () => {
             isBroken = true;
           });
