@@ -48,7 +48,7 @@ state = '/run/containerd'
   sync_fs = true
 
 [${IMAGES}]
-  # The transfer service, which pulls by default, bypasses the diff service and never syncs.
+  # The transfer service, which pulls by default, skips the diff service and never syncs.
   use_local_image_pull = true
 
 [${IMAGES}.pinned_images]
