@@ -5,7 +5,7 @@ import { runPower } from './power.ts';
 export const command: CommandDefinition = {
   kind: 'MachinePower',
   description:
-    'Simulates a power failure of a local machine: it drops off the network, then all its processes end at once, and nothing more is written to disk. It asks first if etcd would lose its quorum. Hosts over SSH are refused.',
+    'Simulates a power failure of a local machine: it drops off the network, then all its processes end at once. Unlike a real power cut, it loses no unsynced data: this host still writes its page cache to disk. It asks first if etcd would lose its quorum. Hosts over SSH are refused.',
   examples: [
     ['quorate machine kill cp1', 'the API stays available through the virtual IP'],
     ['quorate machine start cp1', 'it recovers by itself'],
