@@ -1,7 +1,7 @@
 # `make` lists the targets. Each one installs what it needs.
 .DEFAULT_GOAL := help
 # Suites that create their own clusters.
-SUITES = adopt aws assess contract systems install manual clusters look usage reports policies change loss drills monitoring upgrades histories alerts
+SUITES = adopt aws assess contract systems install manual clusters look usage reports policies power change loss drills monitoring upgrades histories alerts
 .PHONY: help setup setup-tests setup-install setup-aws up down status check test test-life test-slow test-full test-status test-all list-tests test-vm test-arm64 test-conformance test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess bench-backup drills docs lock newer release record-release site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
 # Chooses among the tests of a target: docs/development/testing.md.
@@ -43,7 +43,7 @@ check: node_modules/.ready ## types, lint and unit tests: no root, no network, a
 test: setup-tests ## run check and the slow unit tests, then the dashboard in a browser, load balancer configuration, and a real cluster (root)
 	@$(TEST) check slow browser balancers main
 
-test-life: setup-tests ## one cluster through every main operation, in under an hour; FROM=STEP starts there, ONLY="STEP..." runs those (root)
+test-life: setup-tests ## one cluster over SSH through every main operation, in under an hour; FROM=STEP starts there, ONLY="STEP..." runs those (root)
 	@QUORATE_TEST_STEPS='$(ONLY)' ONLY= $(TEST) life
 
 test-slow: node_modules/.ready ## the unit tests that check leaves out: no root, no network

@@ -76,9 +76,13 @@ const PROJECTS: readonly TestProjectInlineConfiguration['test'][] = [
     fileParallelism: false,
   },
   { name: 'balancers', include: ['test/balancers/*.test.ts'], ...ON_MACHINES },
-  ...Object.entries(SUITES).map(([name, { cluster, isShared }]) => ({
+  ...Object.entries(SUITES).map(([name, { cluster, isShared, hasSite }]) => ({
     name,
-    env: cluster === undefined ? {} : { QUORATE_TEST_CLUSTER: cluster },
+    env: {
+      ...(cluster !== undefined && { QUORATE_TEST_CLUSTER: cluster }),
+      // Outside the checkout, which the operator may be unable to read.
+      ...(hasSite && { QUORATE_TEST_SITE: `/var/lib/quorate-test-${name}` }),
+    },
     include: testsOf(import.meta.dirname, name).map(({ path }) => path),
     globalSetup: isShared ? [SHARED_CLUSTER] : [],
     ...ON_MACHINES,

@@ -14,6 +14,7 @@ export type Feature = { readonly [key in Environment]?: string } & { readonly ne
 export const NO = 'n/a';
 const ELSEWHERE = { ssh: NO, adopted: NO, vm: NO };
 const SSH = 'clusters/ssh';
+const LIFE = 'life/life';
 
 export const FEATURES: Readonly<Record<string, Feature>> = {
   '`up`, `health`, `down`': {
@@ -52,7 +53,12 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   },
   'a worker becomes a control plane': { local: 'clusters/promote', adopted: 'adopt/old adopt/oldest' },
   'an etcd member on a worker': { local: NO, ssh: NO, vm: NO, adopted: 'adopt/kubespray' },
-  'patch upgrade': { local: 'life/life' },
+  'patch upgrade': { ssh: LIFE },
+  'a power cut that loses unsynced data': {
+    local: NO,
+    ssh: `${LIFE} power/cuts`,
+    never: 'during a restore or a CA rotation; XFS; a drive that loses its cache',
+  },
   'patch of runc, containerd and etcd': {
     local: 'clusters/patches',
     never: 'workers, external etcd; adopted: `--runtime`',
@@ -60,15 +66,15 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   'automatic rollback': { local: 'upgrades/minor', adopted: 'adopt/upgrade', never: 'adopted: of a control plane' },
   '`upgrade --rollback`': { local: 'upgrades/minor' },
   'added and removed machines': {
-    local: 'life/life',
-    ssh: 'clusters/terraform',
+    local: 'histories/walk',
+    ssh: `${LIFE} clusters/terraform`,
     adopted: 'adopt/life adopt/joins',
     never: "adopted: cri-dockerd, joins with external etcd, copies of keepalived's static pod",
   },
-  '`machine replace`': { local: 'life/life clusters/settings', adopted: 'adopt/joins adopt/restore' },
+  '`machine replace`': { local: 'clusters/settings', ssh: LIFE, adopted: 'adopt/joins adopt/restore' },
   'node-local load balancers': {
-    local: 'life/life clusters/node-local clusters/rotate upgrades/minor',
-    ssh: 'clusters/subnets',
+    local: 'clusters/node-local clusters/rotate upgrades/minor',
+    ssh: `${LIFE} clusters/subnets`,
     adopted: NO,
     never: 'more than five nodes; a node that was joined by hand',
   },
@@ -80,29 +86,30 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     never: 'with Cilium or Calico; a DaemonSet with the variables of Cilium stands in',
   },
   '`machine reboot`': {
-    local: 'life/life clusters/reboot',
-    ssh: SSH,
+    local: 'clusters/reboot',
+    ssh: `${LIFE} ${SSH}`,
     adopted: 'adopt/life',
     never: 'a reboot into a new kernel',
   },
   '`applicationFailover`': {
     local: 'clusters/failover',
+    ssh: LIFE,
     adopted: NO,
     vm: 'vm/service-retry',
     never: 'CloudNativePG with Cilium; HTTP/2 backends of the gateway',
   },
   '`init --workers 0`': { local: 'clusters/no-workers' },
-  '`node drain`': { local: 'life/life' },
+  '`node drain`': { ssh: LIFE },
   '`node fence`': { local: 'clusters/reboot', ssh: SSH, never: 'a real `powerOffCommand`' },
   '`node fence --watch`': { local: 'clusters/fencing', never: 'a real BMC or hypervisor; hosts over SSH' },
-  'refusals with the API down, or a blocked etcd port': { local: 'life/life' },
+  'refusals with the API down, or a blocked etcd port': { ssh: LIFE },
   'etcd maintenance': { local: 'change/etcd', adopted: 'adopt/operate' },
   'external etcd and load balancers': {
     local: 'clusters/external',
     adopted: 'adopt/operate',
     never: 'adopted: a restore with external etcd',
   },
-  'certificate renewal': { local: 'life/life', adopted: 'adopt/restore' },
+  'certificate renewal': { local: 'histories/walk', ssh: LIFE, adopted: 'adopt/restore' },
   'rotation of CAs and keys': { local: 'clusters/rotate', adopted: NO },
   'access for people, join tokens': { local: 'look/access look/kubeadm' },
   backups: {
@@ -123,8 +130,8 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     never:
       "Velero's images and chart, for which v1.18.3 with newer Kubernetes libraries stands in; Amazon S3, Ceph and Backblaze, for which versitygw does; pods with `runAsNonRoot`; Longhorn, Rook",
   },
-  'a lost zone, and two': { local: 'life/life' },
-  'a lost quorum': { local: 'life/life', adopted: 'adopt/restore' },
+  'a lost zone, and two': { ssh: LIFE },
+  'a lost quorum': { local: 'histories/walk', ssh: LIFE, adopted: 'adopt/restore' },
   'a split etcd': { local: 'reports/split-brain' },
   drills: {
     local: 'drills/heal monitoring/alerts',
@@ -132,7 +139,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     adopted: 'adopt/operate',
     never: 'wrong clocks; adopted: all but `etcd-follower-kill`',
   },
-  'monitoring and alerts': { local: 'monitoring/alerts' },
+  'monitoring and alerts': { local: 'monitoring/alerts', ssh: LIFE },
   'a change from flannel to Cilium': { local: 'change/pod-network', adopted: NO },
   ClusterMesh: { local: 'clusters/mesh', never: "more than two clusters, a peer's return, a replaced CA" },
   'Cilium and network policies': {
@@ -148,6 +155,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   },
   'addresses for Services, the gateway': {
     local: 'main/main clusters/reboot',
+    ssh: LIFE,
     adopted: NO,
     never: "upstream's images; with Cilium; on a single machine",
   },
@@ -208,7 +216,8 @@ const INTRO = `Everything here ran on an amd64 host with Debian 12, cgroup v1 an
 built from source.
 
 - **Local machines** are containers with Debian 12 or 13. They share the host's kernel, clock and disk.
-- Hosts **over SSH** are such containers with sshd. Most of their tests use a
+- Hosts **over SSH** are such containers with sshd, and with a disk of their own that loses unsynced data in a
+  power cut. \`clusters/ssh\` uses a
   [stand-in for Ubuntu Server](../development/testing.md#the-stand-in-for-ubuntu).
 - **Adopted** clusters are [built by the real kubeadm](../development/suites.md#adoption) on such hosts.
 - The **stock kernel** is Debian 13's, in [an emulated VM](../development/suites.md#virtual-machines) with systemd, cgroup v2, AppArmor

@@ -1,7 +1,7 @@
 // Which suites or tests would show a fault in a source folder. The longest matching path counts.
 import type { Test } from './suites.ts';
 
-const ROLLS = 'main life clusters/settings upgrades change/endpoint clusters/rotate reports/kubelet-settings';
+const ROLLS = 'main life power clusters/settings upgrades change/endpoint clusters/rotate reports/kubelet-settings';
 const JOINS =
   'life change/etcd clusters/settings clusters/external clusters/terraform clusters/promote reports/address';
 const RESTORES = 'main life clusters/total-loss clusters/ssh clusters/fips clusters/large-database';
@@ -19,7 +19,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/backup/objects': 'clusters/objects clusters/deleted-namespace contract/restore adopt/upgrade',
   'src/backup/restore-kubeadm': 'adopt/restore adopt/adopt adopt/operate',
   'src/backup-archive': BACKUPS,
-  'src/certificates': 'life clusters/rotate usage/expired adopt/restore adopt/adopt adopt/operate',
+  'src/certificates': 'life power clusters/rotate usage/expired adopt/restore adopt/adopt adopt/operate',
   'src/change': `${ROLLS} ${JOINS} adopt/life clusters/interrupted histories`,
   'src/change/applications': 'clusters/failover clusters/reboot life upgrades/minor adopt/life',
   'src/change/by-hand': 'usage/changed-by-hand reports/kubelet-settings',
@@ -55,13 +55,14 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/lab': 'clusters/labs',
   'src/machines': 'main contract clusters/ssh',
   'src/machines/local': 'main contract loss/cold-start clusters/reboot systems/main vm/laptop vm/laptop-docker',
-  'src/machines/ssh': OVER_SSH,
+  'src/machines/ssh': `${OVER_SSH} life power`,
   'src/node':
     'main life look conformance systems clusters/settings clusters/external clusters/external-balancer clusters/subnets clusters/node-local contract/node-balancer contract/power-cut contract/tcp-timeouts clusters/dual-stack clusters/failover vm/service-retry',
   'src/node/addons': `main manual/applications clusters/reboot clusters/failover clusters/no-workers clusters/jobs ${CILIUM}`,
   'src/node/addons/aws': 'aws/cloud-controller',
   'src/node/monitoring': 'monitoring alerts',
-  'src/node/scripts': 'main systems contract/coreutils contract/power-cut clusters/ssh loss/backups life adopt/restore vm',
+  'src/node/scripts':
+    'main systems contract/coreutils contract/power-cut clusters/ssh loss/backups life power adopt/restore vm',
   'src/pki': 'main life clusters/rotate look/access',
   'src/rke2': 'aws/rke2-boot',
   'src/security': 'look/security reports/verdicts upgrades/first-release',
@@ -71,7 +72,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'scripts/ci': 'install clusters/ssh clusters/online drills/weekly',
   'scripts/release': 'install clusters/ssh',
   'test/adopt/support': 'adopt',
-  'test/life': 'life',
+  'test/life': 'life power',
   'test/vm/support': 'vm',
 };
 

@@ -3,13 +3,15 @@
 import { readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { ClusterName } from '../../test/support/clusters.ts';
-import { PREVIOUS_PATCH } from '../../test/support/versions.ts';
+import { PREVIOUS_PATCH, VERSION } from '../../test/support/versions.ts';
 
 export interface Suite {
   /** What test/support/cli.ts points to, if not the shared cluster. */
   readonly cluster?: ClusterName;
   /** Consecutive tests hand the cluster to each other. */
   readonly isShared?: boolean;
+  /** Its cluster has hosts over SSH, and an operator without root (test/support/site.ts). */
+  readonly hasSite?: boolean;
   /** Files outside the suite's folder. */
   readonly borrows?: readonly string[];
   /** Each step of a file needs the one before it, so the first failure ends the file. */
@@ -23,10 +25,15 @@ export interface Suite {
 }
 
 const SHARED = { cluster: 'e2e', isShared: true } as const;
+const AT_SITE: Suite = {
+  hasSite: true,
+  bails: true,
+  pulls: [VERSION, PREVIOUS_PATCH].map((version) => `--kubernetes-version ${version}`),
+};
 
 export const SUITES: Readonly<Record<string, Suite>> = {
   main: { cluster: 'main', bails: true, pulls: ['', 'agnhost'] },
-  life: { cluster: 'life', bails: true, pulls: ['', `--kubernetes-version ${PREVIOUS_PATCH}`] },
+  life: { cluster: 'life', ...AT_SITE },
   adopt: {},
   alerts: SHARED,
   arm64: { isApart: true },
@@ -45,6 +52,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   // A page of 500 machines is too slow for `make test`.
   monitoring: { ...SHARED, borrows: ['test/browser/large.test.ts'] },
   policies: { cluster: 'policies', isShared: true },
+  power: { cluster: 'power', ...AT_SITE },
   reports: SHARED,
   systems: { cluster: 'debian-13', borrows: ['test/main/main.test.ts'] },
   upgrades: {},
@@ -68,7 +76,7 @@ export const PARTS: Readonly<Record<string, readonly string[]>> = {
   upgrade: ['upgrades/minor'],
   network: ['change/pod-network'],
   addons: ['contract/helm', 'clusters/addons', 'clusters/jobs'],
-  ssh: ['clusters/ssh'],
+  ssh: ['clusters/ssh', 'power/cuts'],
   adoption: ['adopt/life'],
   recovery: ['adopt/restore'],
   kubeadm: ['adopt/joins', 'adopt/upgrade'],

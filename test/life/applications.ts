@@ -13,7 +13,7 @@ import { until } from '../support/wait.ts';
 import { print } from './step.ts';
 
 const SLOWLY = { everyMs: 2_000 };
-const START_POSTGRES = `[ -d /data/db ] || { rm -rf /data/new && initdb -A trust -D /data/new && mv /data/new /data/db; }
+const START_POSTGRES = `[ -d /data/db ] || { rm -rf /data/new && initdb -A trust -D /data/new && mv /data/new /data/db && sync /data; }
 echo 'host all all all trust' > /data/db/pg_hba.conf
 exec postgres -D /data/db -c listen_addresses='*' -c unix_socket_directories=`;
 
@@ -25,9 +25,9 @@ function workload(kind: string, name: string, replicas: number, container: objec
 }
 
 /** Returns the address of the database's Service. */
-export async function deployApplications(): Promise<string> {
+export async function deployDatabase(node: string): Promise<string> {
   const { reference, archive } = await postgresImage();
-  await importImage(CLUSTER_FILE, 'w2', archive);
+  await importImage(CLUSTER_FILE, node, archive);
   const postgres = {
     image: reference,
     command: ['bash', '-ec', START_POSTGRES],
@@ -38,20 +38,27 @@ export async function deployApplications(): Promise<string> {
   };
   const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
   const service = { type: 'LoadBalancer', selector: { app: 'db' }, ports: [{ port: 5432 }] };
-  await kubectl(['cordon', 'w1']);
   await apply(
     workload('StatefulSet', 'db', 1, postgres, { volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claim }] }),
     { apiVersion: 'v1', kind: 'Service', metadata: { name: 'db' }, spec: service },
   );
-  await untilReadyOn('db', ['w2']);
-  await kubectl(['uncordon', 'w1']);
-  const budget = { minAvailable: 1, selector: { matchLabels: { app: 'web' } } };
-  await apply(workload('Deployment', 'web', 2, { image: 'registry.k8s.io/pause:3.10.2' }), {
-    ...{ apiVersion: 'policy/v1', kind: 'PodDisruptionBudget' },
-    ...{ metadata: { name: 'web' }, spec: budget },
-  });
+  await untilReadyOn('db', [node]);
   const address = async () => (await kubectl(['get', 'service/db', '-o', 'jsonpath={..ingress[0].ip}'])) || undefined;
   return until('the database has an address', address, SLOWLY);
+}
+
+/** Returns the address of the database's Service. */
+export async function deployApplications(): Promise<string> {
+  await kubectl(['cordon', 'w1']);
+  const address = await deployDatabase('w2');
+  await kubectl(['uncordon', 'w1']);
+  await apply(workload('Deployment', 'web', 2, { image: 'registry.k8s.io/pause:3.10.2' }), {
+    apiVersion: 'policy/v1',
+    kind: 'PodDisruptionBudget',
+    metadata: { name: 'web' },
+    spec: { minAvailable: 1, selector: { matchLabels: { app: 'web' } } },
+  });
+  return address;
 }
 
 export async function readyPods(app: string): Promise<readonly V1Pod[]> {

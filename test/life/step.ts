@@ -3,6 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { type Document, parseDocument } from 'yaml';
 import type { StatusReport } from '../../src/cluster/status.ts';
 import { CLUSTER_FILE, json } from '../support/cli.ts';
+import { expectHealthy } from '../support/health.ts';
 import type { ApiClient } from './api-client.ts';
 import type { DatabaseClient } from './applications.ts';
 
@@ -29,6 +30,14 @@ export async function editFile(change: (document: Document) => void): Promise<vo
   const document = parseDocument(await readFile(CLUSTER_FILE, 'utf8'));
   change(document);
   await writeFile(CLUSTER_FILE, document.toString({ lineWidth: 0 }));
+}
+
+/** The cluster is healthy, and as cluster.yaml describes it. */
+export async function expectSound(): Promise<void> {
+  await expectHealthy();
+  const { phases } = await json<{ phases: readonly { steps: readonly { title: string }[] }[] }>('plan');
+  const planned = phases.flatMap((phase) => phase.steps.map(({ title }) => title));
+  if (planned.length > 0) throw new Error(`the plan is not empty:\n${planned.join('\n')}`);
 }
 
 export const status = (): Promise<StatusReport> => json<StatusReport>('status');

@@ -7,7 +7,6 @@ import { parseDocument } from 'yaml';
 import type { DrillReport } from '../../src/drills/judging/report-model.ts';
 import { page, section, shellLines } from '../helpers/pages.ts';
 import { LAUNCHER } from '../support/cli.ts';
-import { SHARED_DISK } from '../support/clusters.ts';
 import { useSshHosts } from '../support/ssh-hosts.ts';
 import { typeLine } from '../support/terminal.ts';
 
@@ -55,7 +54,6 @@ it('describes the cluster', async () => {
   const document = parseDocument(await readFile(file, 'utf8'));
   expect(document.toJS().spec.machines).toMatchObject(hosts.machines.map(({ address }) => ({ address })));
   document.setIn(['spec', 'monitoring', 'enabled'], true);
-  document.setIn(['spec', 'kubelet', 'evictionHard'], SHARED_DISK.kubelet.evictionHard);
   await writeFile(file, String(document));
 });
 

@@ -1,4 +1,4 @@
-import { CLUSTER_FILE, mustRun } from './cli.ts';
+import { CHECKOUT_LAUNCHER, CLUSTER_FILE, mustRun } from './cli.ts';
 
 const paths = new Map<string, Promise<string>>();
 
@@ -10,7 +10,9 @@ export function artifactPath(name: string): Promise<string> {
 }
 
 async function pull(name: string): Promise<string> {
-  const { stdout } = await mustRun(['artifacts', 'pull', name, '-f', CLUSTER_FILE, '-o', 'json']);
+  const { stdout } = await mustRun(['artifacts', 'pull', name, '-f', CLUSTER_FILE, '-o', 'json'], {
+    launcher: CHECKOUT_LAUNCHER,
+  });
   const { artifacts } = JSON.parse(stdout) as { artifacts: readonly { readonly path?: string }[] };
   return artifacts[0]?.path ?? Promise.reject(new Error(`the cache has no ${name}`));
 }

@@ -3,16 +3,19 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { execa } from 'execa';
 import { parse } from 'yaml';
-import { type ClusterName, clusterFile } from './clusters.ts';
+import { type ClusterName, clusterFile, clusterFileIn } from './clusters.ts';
 
 export { PREVIOUS_MINOR, PREVIOUS_PATCH, VERSION } from './versions.ts';
 
 export const ROOT = resolve(import.meta.dirname, '../..');
 /** QUORATE_TEST_LAUNCHER names the launcher of another checkout, to show that a test fails there. */
-export const LAUNCHER = resolve(ROOT, process.env.QUORATE_TEST_LAUNCHER ?? 'quorate');
+export const CHECKOUT_LAUNCHER = resolve(ROOT, process.env.QUORATE_TEST_LAUNCHER ?? 'quorate');
+/** The directory of the suite's site (site.ts), whose operator then runs the commands. */
+export const SITE: string | undefined = process.env.QUORATE_TEST_SITE;
+export const LAUNCHER = SITE === undefined ? CHECKOUT_LAUNCHER : `${SITE}/home/launcher`;
 /** The cluster that the tests of a project share. `env` in vitest.config.ts can name another one. */
 export const CLUSTER = (process.env.QUORATE_TEST_CLUSTER ?? 'e2e') as ClusterName;
-export const CLUSTER_FILE = clusterFile(CLUSTER);
+export const CLUSTER_FILE = SITE === undefined ? clusterFile(CLUSTER) : clusterFileIn(`${SITE}/work`, CLUSTER);
 const { spec } = parse(readFileSync(CLUSTER_FILE, 'utf8')) as { spec: { controlPlaneEndpoint: string } };
 export const ENDPOINT = `https://${spec.controlPlaneEndpoint}`;
 /** An address in the /24 of the cluster. */

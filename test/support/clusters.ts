@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { parseDocument } from 'yaml';
 import { type InitOptions, renderClusterYaml } from '../../src/spec/init.ts';
 import { isMap } from '../../src/spec/values.ts';
-import { PREVIOUS_MINOR } from './versions.ts';
+import { PREVIOUS_MINOR, PREVIOUS_PATCH } from './versions.ts';
 
 /** A machine as `init` writes it. */
 export interface Machine {
@@ -45,8 +45,11 @@ const ALONE = { controlPlanes: 1, workers: 0 };
 const NO_WORKERS = { workers: 0 };
 /** MetalLB and the provisioner would need more images, or a worker. */
 const NO_APPLICATIONS = { services: { addresses: [] }, storage: { local: false } };
-/** The disk of hosts over SSH is that of this host, which may be almost full of other files. */
-export const SHARED_DISK = { kubelet: { evictionHard: { 'nodefs.available': '1Gi', 'imagefs.available': '1Gi' } } };
+const withApplications = (subnet: string) => ({
+  services: { addresses: [`${subnet}.200-${subnet}.249`] },
+  storage: { local: true },
+});
+const LOW_DISK_THRESHOLDS = { kubelet: { evictionHard: { 'nodefs.available': '1Gi', 'imagefs.available': '1Gi' } } };
 const DUAL_STACK = { networking: { podSubnet: '10.42.0.0/16,fd42::/56', serviceSubnet: '10.43.0.0/16,fd43::/112' } };
 const SSH = { driver: 'ssh' } as const;
 const BEHIND_BALANCER = { ...SSH, loadBalancer: 'external' } as const;
@@ -54,7 +57,6 @@ const BEHIND_BALANCER = { ...SSH, loadBalancer: 'external' } as const;
 /** By name: the subnet, other options of `init`, and what differs. */
 const CLUSTERS = {
   main: ['10.88.0'],
-  life: ['10.88.1'],
   e2e: ['10.89.0'],
   conformance: ['10.172.0'],
   'debian-13': ['10.88.13', {}, { machines: () => ({ local: { os: 'debian-13' } }) }],
@@ -126,14 +128,20 @@ const CLUSTERS = {
     { ...BEHIND_BALANCER, workers: 1 },
     { controlPlaneEndpoint: '10.95.0.41:6443', loadBalancer: { preferLocal: true } },
   ],
+  life: ['10.88.1', SSH, { ...withApplications('10.88.1'), monitoring: { enabled: true } }],
+  power: ['10.88.2', { ...SSH, workers: 1, kubernetesVersion: PREVIOUS_PATCH }, withApplications('10.88.2')],
   portable: [
     '10.161.0',
     { ...SSH, ...SMALL },
-    { ...DUAL_STACK, machines: ({ address }) => ({ address6: `fd00:161::${address.slice(-2)}` }) },
+    {
+      ...DUAL_STACK,
+      ...LOW_DISK_THRESHOLDS,
+      machines: ({ address }) => ({ address6: `fd00:161::${address.slice(-2)}` }),
+    },
   ],
   unfit: ['10.93.41', { ...SSH, ...ALONE }],
-  'vm-single': ['172.29.79', { ...SSH, ...ALONE }],
-  'vm-worker': ['10.93.7', { ...SSH, ...SMALL }, { timeFactor: 10 }],
+  'vm-single': ['172.29.79', { ...SSH, ...ALONE }, LOW_DISK_THRESHOLDS],
+  'vm-worker': ['10.93.7', { ...SSH, ...SMALL }, { ...LOW_DISK_THRESHOLDS, timeFactor: 10 }],
 } as const satisfies Record<string, readonly [string, InitOptions?, Differences?]>;
 
 export type ClusterName = keyof typeof CLUSTERS;
@@ -143,13 +151,15 @@ export const CLUSTER_NAMES = Object.keys(CLUSTERS) as readonly ClusterName[];
 /** With what a test changes in it. */
 export function clusterYaml(name: ClusterName, ...changes: readonly Differences[]): string {
   const [subnet, options = {}, differences = {}]: readonly [string, InitOptions?, Differences?] = CLUSTERS[name];
-  const disk = options.driver === 'ssh' ? SHARED_DISK : {};
-  return fromInit({ ...options, name, subnet: `${subnet}.0/24` }, disk, differences, ...changes);
+  return fromInit({ ...options, name, subnet: `${subnet}.0/24` }, differences, ...changes);
 }
 
 /** Writes the file below coverage/clusters, and returns its path. */
 export function clusterFile(name: ClusterName, ...changes: readonly Differences[]): string {
-  const directory = resolve('coverage/clusters');
+  return clusterFileIn(resolve('coverage/clusters'), name, ...changes);
+}
+
+export function clusterFileIn(directory: string, name: ClusterName, ...changes: readonly Differences[]): string {
   const [path, temporary] = [`${directory}/${name}.yaml`, `${directory}/.${name}.${crypto.randomUUID()}`];
   mkdirSync(directory, { recursive: true });
   // Other test processes may be reading it.

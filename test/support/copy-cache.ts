@@ -3,11 +3,13 @@ import { mkdir, stat, utimes } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { execa } from 'execa';
 import { type ArtifactRequirements, rehearsalPrograms, requiredArtifacts } from '../../src/artifacts/catalog.ts';
+import { compressedArchive } from '../../src/artifacts/compressed.ts';
 import { pullArtifacts } from '../../src/artifacts/pull.ts';
+import type { CachedArtifact } from '../../src/artifacts/types.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { cacheDir } from '../../src/core/paths.ts';
 import { demoSpec } from '../../src/spec/init.ts';
-import { mustRun, VERSION } from './cli.ts';
+import { CHECKOUT_LAUNCHER, mustRun } from './cli.ts';
 
 export const OVER_SSH: ArtifactRequirements = demoSpec({ driver: 'ssh' });
 
@@ -16,10 +18,23 @@ export async function copy(from: string, to: string, ...options: readonly string
   await execa('cp', ['--archive', '--no-target-directory', ...options, from, to]);
 }
 
+/** Otherwise each operator would compress the same images again, before it sends them over SSH. */
+async function compressedImages(cached: readonly CachedArtifact[]): Promise<readonly string[]> {
+  const images = cached.filter(({ artifact }) => artifact.kind === 'image');
+  const paths = await Promise.all(images.map((image) => compressedArchive(silentContext(), image)));
+  return paths.filter((path) => path !== undefined);
+}
+
 /** Copies what a cluster and a rehearsal need to another cache. */
-export async function copyArtifacts(cache: string, needs: ArtifactRequirements = OVER_SSH): Promise<void> {
-  const wanted = [...requiredArtifacts(needs), ...rehearsalPrograms(VERSION)];
-  for (const { path } of await pullArtifacts(silentContext(), wanted, {})) {
+export async function copyArtifacts(
+  cache: string,
+  needs: ArtifactRequirements = OVER_SSH,
+  { withCompressed = false } = {},
+): Promise<void> {
+  const wanted = [...requiredArtifacts(needs), ...rehearsalPrograms(needs.kubernetesVersion)];
+  const cached = await pullArtifacts(silentContext(), wanted, {});
+  const paths = cached.map(({ path }) => path);
+  for (const path of withCompressed ? [...paths, ...(await compressedImages(cached))] : paths) {
     const target = join(cache, relative(cacheDir(), path));
     for (const suffix of ['', '.json']) await copy(`${path}${suffix}`, `${target}${suffix}`);
     // mke2fs drops fractions of a second, and quorate reads a file again when its time has changed.
@@ -27,5 +42,9 @@ export async function copyArtifacts(cache: string, needs: ArtifactRequirements =
     await utimes(target, seconds, seconds);
   }
   const names = wanted.map(({ name }) => name);
-  await mustRun(['artifacts', 'pull', ...new Set(names)], { env: { QUORATE_CACHE_DIR: cache } });
+  const version = ['--kubernetes-version', needs.kubernetesVersion];
+  await mustRun(['artifacts', 'pull', ...new Set(names), ...version], {
+    launcher: CHECKOUT_LAUNCHER,
+    env: { QUORATE_CACHE_DIR: cache },
+  });
 }

@@ -5,6 +5,8 @@ import { start } from './cli.ts';
 
 /** A place in a run: a phase has begun, then so many of its steps have ended, then so many commands. */
 export interface Place {
+  /** Counts from the start of the run, for a command without phases. */
+  readonly isInRun?: boolean;
   /** Its id, as in src/phases. */
   readonly phase?: string;
   readonly steps?: number;
@@ -18,6 +20,37 @@ export interface Interrupted {
   readonly output: string;
 }
 
+export interface Started {
+  readonly run: ReturnType<typeof start>;
+  /** False if the command ended before the place. */
+  readonly isAtPlace: boolean;
+  /** Their IDs. The set follows the run. */
+  readonly stepsInProgress: ReadonlySet<string>;
+}
+
+/** Starts `quorate ARGS`, and returns when it reaches the place. */
+export function startUntil(
+  args: readonly string[],
+  place: Place,
+  env: Readonly<Record<string, string>> = {},
+): Promise<Started> {
+  const run = start([...args, '--debug', '-o', 'json'], env);
+  const reaches = watchFor(place);
+  const stepsInProgress = new Set<string>();
+  return new Promise((resolve) => {
+    const lines = createInterface({ input: run.stderr });
+    lines.on('close', () => resolve({ run, stepsInProgress, isAtPlace: false }));
+    lines.on('line', (line) => {
+      // A kill can cut the last line short.
+      if (!line.startsWith('{"t"') || !line.endsWith('}}')) return;
+      const event = JSON.parse(line) as QuorateEvent;
+      if (event.code === 'step.started') stepsInProgress.add(event.data.step);
+      if (event.code === 'step.finished') stepsInProgress.delete(event.data.step);
+      if (reaches(event)) resolve({ run, stepsInProgress, isAtPlace: true });
+    });
+  });
+}
+
 /** Runs `quorate ARGS` and sends the signal when it reaches the place. */
 export async function interrupt(
   args: readonly string[],
@@ -25,18 +58,16 @@ export async function interrupt(
   signal: 'SIGKILL' | 'SIGINT' = 'SIGKILL',
   env: Readonly<Record<string, string>> = {},
 ): Promise<Interrupted> {
-  const run = start([...args, '--debug', '-o', 'json'], env);
-  const reaches = watchFor(place);
-  createInterface({ input: run.stderr }).on('line', (line) => {
-    if (line.startsWith('{"t"') && reaches(JSON.parse(line) as QuorateEvent)) run.kill(signal);
-  });
+  const { run, isAtPlace } = await startUntil(args, place, env);
+  if (isAtPlace) run.kill(signal);
   const { exitCode, signal: endedBy, all } = await run;
   return { exitCode, signal: endedBy, output: all };
 }
 
 /** Returns whether an event is the one that reaches the place: true once. */
-function watchFor({ phase, steps = 0, commands = 0 }: Place): (event: QuorateEvent) => boolean {
+function watchFor({ isInRun, phase, steps = 0, commands = 0 }: Place): (event: QuorateEvent) => boolean {
   const left = [
+    ...(isInRun ? ['run.started'] : []),
     ...(phase === undefined ? [] : ['phase.started']),
     ...Array<string>(steps).fill('step.finished'),
     ...Array<string>(commands).fill('command.finished'),

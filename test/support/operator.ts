@@ -3,10 +3,26 @@ import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { copyArtifacts } from './copy-cache.ts';
+import type { ArtifactRequirements } from '../../src/artifacts/catalog.ts';
+import { copyArtifacts, OVER_SSH } from './copy-cache.ts';
 import { logPath, type Ran, runLogged, succeeded } from './logged.ts';
 
 const USER = 'nobody';
+/** Options of setpriv. */
+export const AS_OPERATOR: readonly string[] = [`--reuid=${USER}`, '--regid=nogroup', '--clear-groups'];
+
+/** Becomes the operator's quorate, without the environment of the test. */
+function launcher(timeFactor: string): string {
+  return `#!/bin/sh
+cd "$(dirname "$0")" || exit
+exec /usr/bin/setpriv ${AS_OPERATOR.join(' ')} env -i HOME="$PWD" PATH="$PWD:/usr/bin:/bin" \\
+  QUORATE_SSH_CONFIG="$PWD/ssh_config" QUORATE_TIME_FACTOR='${timeFactor}' "$PWD/quorate/quorate" "$@"
+`;
+}
+
+export async function giveToOperator(directory: string): Promise<void> {
+  await execa('chown', ['-R', `${USER}:`, directory]);
+}
 
 export interface Operator {
   readonly home: string;
@@ -28,39 +44,32 @@ interface OperatorOptions {
   readonly install: (directory: string) => Promise<unknown>;
   readonly sshConfig?: string;
   readonly timeFactor?: string | undefined;
+  /** Default: a temporary directory. */
+  readonly home?: string;
+  /** The clusters whose artifacts are in the cache. */
+  readonly needs?: readonly ArtifactRequirements[];
 }
 
 /** `name`: of the log. */
 export async function makeOperator(
   name: string,
-  { key, install, sshConfig = '', timeFactor }: OperatorOptions,
+  { key, install, sshConfig = '', timeFactor = '', home: givenHome, needs = [OVER_SSH] }: OperatorOptions,
 ): Promise<Operator> {
-  const home = await mkdtemp(join(tmpdir(), 'quorate-operator-'));
+  const home = givenHome ?? (await mkdtemp(join(tmpdir(), 'quorate-operator-')));
   const at = (path: string) => join(home, path);
   await install(at('quorate'));
-  await copyArtifacts(at('.cache/quorate'));
+  for (const cluster of needs) await copyArtifacts(at('.cache/quorate'), cluster, { withCompressed: true });
   await copyFile(key, at('key'));
   await writeFile(
     at('ssh_config'),
     `UserKnownHostsFile ${at('known_hosts')}\nIdentityAgent none\nIdentityFile ${at('key')}\n${sshConfig}`,
   );
   await copyFile(process.execPath, at('node'));
-  await execa('chown', ['-R', `${USER}:`, home]);
-  const env = {
-    HOME: home,
-    PATH: `${home}:/usr/bin:/bin`,
-    QUORATE_SSH_CONFIG: at('ssh_config'),
-    QUORATE_TIME_FACTOR: timeFactor ?? '',
-  };
-  const asUser = [`--reuid=${USER}`, '--regid=nogroup', '--clear-groups', at('quorate/quorate')];
+  await writeFile(at('launcher'), launcher(timeFactor), { mode: 0o755 });
+  await giveToOperator(home);
   const log = logPath(name);
   const run: Operator['run'] = (args, input = '') =>
-    runLogged(log, `$ quorate ${args.join(' ')}`, ['/usr/bin/setpriv', ...asUser, ...args], {
-      cwd: home,
-      env,
-      extendEnv: false,
-      input,
-    });
+    runLogged(log, `$ quorate ${args.join(' ')}`, [at('launcher'), ...args], { input });
   const must: Operator['must'] = async (args, input) => succeeded(args.join(' '), await run(args, input));
   return {
     home,

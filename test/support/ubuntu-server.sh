@@ -4,7 +4,7 @@
 set -eu
 export DEBIAN_FRONTEND=noninteractive
 # shellcheck disable=SC1091 # on the machine
-. /etc/quorate/network.env
+. /etc/default/machine-network
 resolvers=$(awk '$1 == "nameserver" { printf "%s,", $2 }' /etc/resolv.conf)
 
 apt-get update -q
@@ -13,13 +13,6 @@ apt-get purge -qy haproxy keepalived 'nginx*' 'libnginx*' age rclone conntrack s
 apt-get install -qy --no-install-recommends sudo ufw unattended-upgrades needrestart systemd-resolved \
   libpam-systemd netplan-generator python3-dbus python3-gi
 
-# `down` deletes /etc/quorate, and a server's address does not come from there.
-mv /etc/quorate/network.env /etc/default/machine-network
-sed 's|/etc/quorate/network.env|/etc/default/machine-network|; s|/usr/lib/quorate/boot|/usr/sbin/machine-boot|' \
-  /etc/systemd/system/quorate-boot.service > /etc/systemd/system/machine-boot.service
-mv /usr/lib/quorate/boot /usr/sbin/machine-boot
-systemctl disable --now quorate-boot.service
-rm /etc/systemd/system/quorate-boot.service
 mkdir -p /etc/netplan
 (umask 077 && cat > /etc/netplan/50-cloud-init.yaml) <<EOF
 network:
@@ -34,7 +27,7 @@ EOF
 mkdir -p /etc/systemd/system/systemd-networkd.service.d
 printf '[Service]\nBindReadOnlyPaths=/sys\n' > /etc/systemd/system/systemd-networkd.service.d/no-udev.conf
 ln -sf ../run/systemd/resolve/stub-resolv.conf /etc/resolv.conf
-systemctl enable machine-boot.service systemd-networkd.service systemd-resolved.service ssh.socket ufw.service
+systemctl enable systemd-networkd.service systemd-resolved.service ssh.socket ufw.service
 
 # On Ubuntu, apt restarts services without asking.
 echo "\$nrconf{restart} = 'a';" > /etc/needrestart/conf.d/ubuntu.conf

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { Context } from '../../src/core/context.ts';
 import type { Machine } from '../../src/machines/machine.ts';
 import { ROOT } from './cli.ts';
+import ownBootUnit from './own-boot-unit.sh';
 import { sudoRs, uutils } from './ubuntu-tools.ts';
 
 /** They have sudo. root cannot log in. */
@@ -16,6 +17,7 @@ export async function makeLikeUbuntu(ctx: Context, machine: Machine): Promise<vo
   await machine.upload(ctx, join(directory, 'coreutils'), '/root/coreutils', 0o755);
   await machine.upload(ctx, await sudoRs(), '/root/sudo', 0o755);
   await machine.writeFiles(ctx, [{ path: '/root/utilities', content: `${utilities.join('\n')}\n`, mode: 0o644 }]);
+  await machine.exec(ctx, ['sh', '-c', ownBootUnit]);
   const script = await readFile(join(ROOT, 'test/support/ubuntu-server.sh'), 'utf8');
   await machine.exec(ctx, ['sh', '-c', script, 'ubuntu-server', ...ACCOUNTS], { timeoutMs: 30 * 60_000 });
 }

@@ -1,5 +1,5 @@
 // The shared cluster's file with something changed, in a file of its own: what an owner does who edits cluster.yaml.
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll } from 'vitest';
@@ -15,6 +15,8 @@ export async function variant(change: (document: Document) => void, of: string =
   change(document);
   const directory = await mkdtemp(join(tmpdir(), 'quorate-variant-'));
   directories.push(directory);
+  // The operator may not be root.
+  await chmod(directory, 0o755);
   const path = join(directory, 'cluster.yaml');
   await writeFile(path, String(document));
   return path;

@@ -21,7 +21,7 @@ const RENEW_AT_ONCE = `mkdir -p ${DROP_IN} && printf '[Service]\\nEnvironment=RE
 systemctl daemon-reload && systemctl start quorate-renew-certificates && rm -r ${DROP_IN} && systemctl daemon-reload`;
 
 /** Fingerprints by machine and name. Fails unless each port presents the certificate that is on the disk. */
-async function leaves(): Promise<ReadonlyMap<string, string>> {
+export async function leaves(): Promise<ReadonlyMap<string, string>> {
   const { certificates: all } = await json<{ certificates: readonly Certificate[] }>('certs', 'list');
   const served = all.flatMap((row) => row.served.map((port) => [port.fingerprint, row.fingerprint]));
   expect(served.length).toBeGreaterThan(8);
@@ -32,8 +32,10 @@ async function leaves(): Promise<ReadonlyMap<string, string>> {
   return new Map(rows.map(({ machine, name, fingerprint }) => [`${machine} ${name}`, fingerprint]));
 }
 
-const changed = (before: ReadonlyMap<string, string>, after: ReadonlyMap<string, string>) =>
-  [...after].filter(([key, fingerprint]) => before.get(key) !== fingerprint).map(([key]) => key);
+export const changedLeaves = (
+  before: ReadonlyMap<string, string>,
+  after: ReadonlyMap<string, string>,
+): readonly string[] => [...after].filter(([key, fingerprint]) => before.get(key) !== fingerprint).map(([key]) => key);
 
 /** API server and etcd reload their files, but a kubelet keeps what it has in memory. */
 async function expectStalePortFound(): Promise<void> {
@@ -55,12 +57,15 @@ export const certificates: Step = {
     expect(renewed.map(({ machine }) => machine)).toEqual(expect.arrayContaining([...CONTROL_PLANES]));
     expectOneAfterAnother(renewed);
     const second = await leaves();
-    expect(changed(first, second)).toEqual([...first.keys()]);
+    expect(changedLeaves(first, second)).toEqual([...first.keys()]);
 
     await mustOnMachine('cp2', RENEW_AT_ONCE);
     const state = JSON.parse(await mustOnMachine('cp2', 'cat /var/lib/quorate/renewal/state.json'));
     expect(state).toMatchObject({ outcome: 'ok', renewed: expect.arrayContaining(['apiserver']) });
-    const byTimer = changed(second, await until('every port presents its new certificate', leaves, { everyMs: 3_000 }));
+    const byTimer = changedLeaves(
+      second,
+      await until('every port presents its new certificate', leaves, { everyMs: 3_000 }),
+    );
     expect(byTimer.map((key) => key.split(' ')[0])).toEqual(state.renewed.map(() => 'cp2'));
 
     await expectStalePortFound();

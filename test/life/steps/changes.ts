@@ -16,6 +16,7 @@ import {
 import { expectHealthy, untilStatus } from '../../support/health.ts';
 import { expectOneAfterAnother, lastRun, stepsOf } from '../../support/journal.ts';
 import { kubectl } from '../../support/kubectl.ts';
+import { rack } from '../../support/site.ts';
 import { runningVersions, upgradeState } from '../../support/upgrade.ts';
 import { putWebPodsOnW1, readyPods } from '../applications.ts';
 import { editFile, type Step, status } from '../step.ts';
@@ -80,7 +81,8 @@ export const reboot: Step = {
     await expectRefusedWithFollowersApart(leader);
     await expectHealthy();
     expect(await bootId(leader)).toBe(before[0]);
-    await onCluster('machine', 'reboot', leader, 'w2', '--yes');
+    const rebooting = onCluster('machine', 'reboot', leader, 'w2', '--yes');
+    await Promise.all([rebooting, rack.asFirmware(rebooting, [leader, 'w2'])]);
     for (const node of [leader, 'w2']) expect(before, node).not.toContain(await bootId(node));
     const { machines } = await untilStatus({ quorum: { voters: 3, up: 3 } });
     expect(machines.filter(({ schedulable }) => !schedulable)).toEqual([]);

@@ -15,8 +15,9 @@ import { expectError } from '../../support/errors.ts';
 import { expectHealthy, untilStatus } from '../../support/health.ts';
 import { lastRun, stepsOf } from '../../support/journal.ts';
 import { kubectl } from '../../support/kubectl.ts';
-import { losePermanently, RECOVER_QUORUM } from '../../support/loss.ts';
+import { RECOVER_QUORUM } from '../../support/loss.ts';
 import { untilSituation } from '../../support/recover.ts';
+import { installHosts, rack } from '../../support/site.ts';
 import { until } from '../../support/wait.ts';
 import { putWebPodsOnW1, readyPods, untilReadyOn } from '../applications.ts';
 import { print, type Step, secondsSince } from '../step.ts';
@@ -35,12 +36,12 @@ export const zone: Step = {
     await putWebPodsOnW1();
     const before = await identities('db');
     const lostMs = Date.now();
-    await onCluster('machine', 'kill', 'cp1', 'w1', '--yes');
+    await rack.cutPower('cp1', 'w1');
     await api.untilWritten();
     await untilReadyOn('web', ['w2', 'w2']);
     print(`its pods run elsewhere after ${secondsSince(lostMs)}`);
     await database.untilWritten();
-    await onCluster('machine', 'start', 'cp1', 'w1');
+    await rack.switchOn('cp1', 'w1');
     await expectHealthy();
     expect(await identities('db')).toEqual(before);
   },
@@ -51,12 +52,12 @@ export const twoZones: Step = {
   title: 'zones b and c lose power, with the quorum and the database, and return',
   isOutage: true,
   run: async ({ api }) => {
-    await onCluster('machine', 'kill', 'cp2', 'cp3', 'w2', '--yes');
+    await rack.cutPower('cp2', 'cp3', 'w2');
     const isUnready = async () =>
       (await onMachine('cp1', `curl -fsk https://${ADDRESSES.cp1}:6443/readyz`)).exitCode === 22;
     await until("cp1's API server listens, but has no quorum", async () => (await isUnready()) || undefined);
     const bootMs = Date.now();
-    await onCluster('machine', 'start', 'cp2', 'cp3', 'w2');
+    await rack.switchOn('cp2', 'cp3', 'w2');
     await Promise.all(['cp2', 'cp3'].map((name) => mustOnMachine(name, AWAIT_ETCD)));
     print(`both etcd members respond ${secondsSince(bootMs)} after the power returned`);
     await api.untilWritten();
@@ -86,7 +87,10 @@ export const quorum: Step = {
   run: async ({ database }) => {
     expectError(await quorate(RECOVER_QUORUM), 'ETCD_QUORUM_AT_RISK', 6);
     // Both at once, perhaps with the leader: cp1 may not know yet that its last entries are committed.
-    await losePermanently(['cp2', 'cp3']);
+    await rack.destroy('cp2', 'cp3');
+    // Over SSH, only an empty disk proves that a member is lost.
+    expect(await untilSituation('quorum-lost-for-good')).toMatchObject({ kind: 'inspect' });
+    await installHosts(['cp2', 'cp3']);
     const { command } = await untilSituation('quorum-lost-for-good');
     expect(command).toBe('quorate recover quorum --survivor cp1 --lost cp2,cp3');
     const words = command.split(' ').slice(1);

@@ -14,16 +14,16 @@ import { expectError } from '../../support/errors.ts';
 import { untilStatus } from '../../support/health.ts';
 import { kubectl } from '../../support/kubectl.ts';
 import { countPromotions } from '../../support/learners.ts';
-import { losePermanently } from '../../support/loss.ts';
+import { installHosts, rack } from '../../support/site.ts';
 import { addMachines } from '../../support/variant.ts';
 import { editFile, type Step, status } from '../step.ts';
 
 const FIRST = [...CONTROL_PLANES, ...WORKERS];
 const FIVE = [...CONTROL_PLANES, 'cp4', 'cp5'];
 const ADDED = [
-  { name: 'cp4', role: 'control-plane', zone: 'a', address: addressOf(14), local: {} },
-  { name: 'cp5', role: 'control-plane', zone: 'b', address: addressOf(15), local: {} },
-  { name: 'w3', role: 'worker', zone: 'c', address: addressOf(23), local: {} },
+  { name: 'cp4', role: 'control-plane', zone: 'a', address: addressOf(14), ssh: { host: addressOf(14) } },
+  { name: 'cp5', role: 'control-plane', zone: 'b', address: addressOf(15), ssh: { host: addressOf(15) } },
+  { name: 'w3', role: 'worker', zone: 'c', address: addressOf(23), ssh: { host: addressOf(23) } },
 ];
 
 const nodes = async () => (await kubectl(['get', 'nodes', '-o', 'jsonpath={.items[*].metadata.name}'])).split(' ');
@@ -40,6 +40,7 @@ export const machines: Step = {
   name: 'machines',
   title: 'a worker and two control planes join, learners first, and leave again although one is dead',
   run: async () => {
+    await installHosts(ADDED.map(({ name }) => name));
     await editFile((document) => addMachines(document, ADDED));
     expect(await onCluster('plan')).toContain('3 voters, 4 with cp4');
     const promotions = await countPromotions(CLUSTER_FILE, CONTROL_PLANES);
@@ -49,7 +50,7 @@ export const machines: Step = {
     await expectBalancedOver(FIVE, await nodes());
     expect(await mustOnMachine('cp1', 'cat /etc/haproxy/haproxy.cfg')).toContain('server cp5');
 
-    await onCluster('machine', 'kill', 'cp5', '--yes');
+    await rack.cutPower('cp5');
     await editFile((document) => ADDED.map(() => document.deleteIn(['spec', 'machines', FIRST.length])));
     await onCluster('up', '--yes');
     await untilStatus({ quorum: { voters: 3, up: 3 } });
@@ -57,17 +58,19 @@ export const machines: Step = {
     await expectBalancedOver(CONTROL_PLANES, FIRST);
     const files = await mustOnMachine('cp1', 'cat /etc/haproxy/haproxy.cfg /etc/quorate/nftables/firewall.nft');
     for (const { address } of ADDED) expect(files).not.toContain(address);
+    await rack.destroy(...ADDED.map(({ name }) => name));
   },
 };
 
 export const replace: Step = {
   name: 'replace',
-  title: 'the holder of the virtual IP is lost with its disk and replaced, and a worker is reset and joins again',
+  title:
+    'the holder of the virtual IP loses its disk and is reinstalled and replaced, and a worker is reset and joins again',
   isOutage: true,
   run: async () => {
     const before = await status();
     const [holder = ''] = before.endpoint.vipHolders;
-    await losePermanently([holder]);
+    await installHosts([holder]);
     const refused = await quorate(['up', '--yes', '-f', CLUSTER_FILE]);
     expectError(refused, 'ETCD_MEMBER_LOST', 6);
     expect(refused.stderr).toContain(`quorate machine replace ${holder}`);

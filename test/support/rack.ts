@@ -1,0 +1,117 @@
+// Hosts with nothing but an operating system. Each has a disk of its own, and loses unsynced data with its power.
+import { mkdir, rm, symlink } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { execa } from 'execa';
+import { silentContext } from '../../src/core/context.ts';
+import { stateDir } from '../../src/core/paths.ts';
+import { createLocalDriver } from '../../src/machines/local/index.ts';
+import { linkName, machineLayout } from '../../src/machines/local/layout.ts';
+import { setLinkDown } from '../../src/machines/local/network.ts';
+import type { Machine, MachineProvider } from '../../src/machines/machine.ts';
+import type { ClusterSpec, MachineSpec } from '../../src/spec/types.ts';
+import { makeSpec, type SpecOptions } from '../helpers/spec.ts';
+import { asFirmware } from './firmware.ts';
+import { LoopDisk } from './loop-disk.ts';
+
+const ctx = silentContext();
+const driver = createLocalDriver();
+const power = driver.provider as MachineProvider;
+
+export class Rack {
+  readonly #spec: ClusterSpec;
+  readonly #disks: string;
+
+  constructor(options: SpecOptions) {
+    this.#spec = makeSpec({ ...options, driver: 'local' });
+    this.#disks = join(stateDir(), 'test-disks', this.#spec.name);
+  }
+
+  /** Also those that are not installed. */
+  get machines(): readonly MachineSpec[] {
+    return this.#spec.machines;
+  }
+
+  machine(name: string): MachineSpec {
+    const machine = this.machines.find((one) => one.name === name);
+    if (machine === undefined) throw new Error(`the rack has no host ${name}`);
+    return machine;
+  }
+
+  /** Runs commands without SSH. */
+  console(name: string): Machine {
+    return driver.machine(this.#spec, this.machine(name));
+  }
+
+  disk(name: string): LoopDisk {
+    return new LoopDisk(join(this.#disks, this.machine(name).name), { hasWriteCache: true });
+  }
+
+  /** Removes what an earlier run left, and makes the network. */
+  async prepare(): Promise<void> {
+    await this.remove();
+    await power.prepareHost(ctx, this.#spec);
+    await mkdir(this.#disks, { recursive: true, mode: 0o700 });
+  }
+
+  /** Boots the host from a new disk. */
+  async install(name: string, local: MachineSpec['local'] = this.machine(name).local): Promise<void> {
+    await this.destroy(name);
+    await power.create(ctx, this.#spec, { ...this.machine(name), local });
+    const disk = this.disk(name);
+    await disk.format();
+    // The driver's own records stay behind: it must find the host's processes when the disk is dead.
+    const { upper, work, binds } = machineLayout(this.#spec.name, name);
+    const directories = [upper, work, ...Object.values(binds)];
+    await execa('mv', [...directories, disk.path]);
+    for (const directory of directories) await symlink(join(disk.path, basename(directory)), directory);
+    await this.switchOn(name);
+  }
+
+  /** Saves what a test has set up on the host. */
+  async sync(name: string): Promise<void> {
+    await this.console(name).exec(ctx, ['sync', '--file-system', '/']);
+  }
+
+  /** The links go first, so that no peer and no client hears from a host whose disk has stopped. */
+  async cutPower(...names: readonly string[]): Promise<void> {
+    await Promise.all(names.map((name) => setLinkDown(ctx, linkName(this.#spec.name, name))));
+    await Promise.all(
+      names.map(async (name) => {
+        const disk = this.disk(name);
+        if (await disk.isMounted()) await disk.fail();
+        await power.kill(ctx, this.#spec, this.machine(name));
+        await disk.unmount();
+      }),
+    );
+  }
+
+  async switchOn(...names: readonly string[]): Promise<void> {
+    for (const name of names) await this.disk(name).mount();
+    await Promise.all(names.map((name) => power.start(ctx, this.#spec, this.machine(name))));
+  }
+
+  async reboot(name: string): Promise<void> {
+    await power.stop(ctx, this.#spec, this.machine(name));
+    await this.switchOn(name);
+  }
+
+  /** Boots these hosts whenever they reboot, until `done` is settled. */
+  asFirmware(done: Promise<unknown>, names: readonly string[]): Promise<void> {
+    return asFirmware(done, () => names.map((name) => power.start(ctx, this.#spec, this.machine(name))));
+  }
+
+  /** The hosts lose their power at once, and then their disks. */
+  async destroy(...names: readonly string[]): Promise<void> {
+    await this.cutPower(...names);
+    for (const name of names) {
+      await power.destroy(ctx, this.#spec, this.machine(name));
+      await this.disk(name).remove();
+    }
+  }
+
+  async remove(): Promise<void> {
+    await this.destroy(...this.machines.map(({ name }) => name));
+    await power.releaseHost(ctx, this.#spec);
+    await rm(this.#disks, { recursive: true, force: true });
+  }
+}
