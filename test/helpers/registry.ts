@@ -92,7 +92,7 @@ export function fakeRegistry(images: Readonly<Record<string, RemoteImage>>): Fak
     const keep = (place: string, type: string, body: string | Uint8Array) =>
       contents.set(`/v2/${repository}/${place}`, { type, body });
     keep(`manifests/${tag}`, index.type, index.text);
-    for (const { type, text } of Object.values(manifests)) keep(`manifests/${digestOf(text)}`, type, text);
+    for (const { type, text } of [index, ...Object.values(manifests)]) keep(`manifests/${digestOf(text)}`, type, text);
     for (const blob of blobs) keep(`blobs/${digestOf(blob)}`, 'application/octet-stream', blob);
   }
   const registry: FakeRegistry = {
