@@ -32,7 +32,8 @@ export function createJournal(redactor: Redactor, dir: string = runsDir()): Jour
   const end = () => {
     const last = stream;
     stream = undefined;
-    if (last && !isBroken) ended = Promise.all([ended, new Promise<void>((resolve) => last.end().once('close', resolve))]);
+    if (last && !isBroken)
+      ended = Promise.all([ended, new Promise<void>((resolve) => last.end().once('close', resolve))]);
   };
   return {
     onEvent: (event) => {
