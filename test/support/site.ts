@@ -75,7 +75,8 @@ export async function openSite(withoutPackages: readonly string[] = []): Promise
     home: workstation.path,
     key: KEY,
     install: installQuorate,
-    sshConfig: 'User ops\n',
+    // Both ends share this host's cores, which have instructions for AES.
+    sshConfig: 'User ops\nCiphers aes128-gcm@openssh.com\n',
     timeFactor: process.env.QUORATE_TIME_FACTOR,
     needs: versions.map((kubernetesVersion) => ({ ...spec, kubernetesVersion })),
   });
