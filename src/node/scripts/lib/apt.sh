@@ -28,6 +28,7 @@ apt() {
   done
 }
 # try_update OPTION...: one broken repository must not stop an installation from another. It may explain a later failure.
+# shellcheck disable=SC2120 # Other scripts pass options.
 try_update() {
   apt "$@" update 2> /dev/null || true
   printf '%s\n' "$output" | sed -n 's/^./update: &/p' >&2
@@ -49,6 +50,7 @@ end_apt() {
 repair_apt() {
   # apt syncs no download, and does not verify a list or package that it already has.
   find "${apt_lists:?}" "${apt_cache:?}" -maxdepth 2 -type f ! -name lock -cnewer "$apt_mark" -delete
+  # shellcheck disable=SC2119 # It has no options here.
   try_update
   # apt refuses to run before dpkg has replayed its journal.
   dpkg --force-confold --configure --pending > /dev/null 2>&1
