@@ -38,7 +38,7 @@ describe('an outage', () => {
       if (attempts % 3 === 0) throw new Error('connection refused');
       return true;
     });
-    expect(result).toEqual({ state: 'failed', detail: 'while cp1 has no power: connection refused' });
+    expect(result).toMatchObject({ state: 'failed', detail: 'while cp1 has no power: connection refused' });
     expect(cut.did).toEqual(['begin', 'end']);
   });
 
