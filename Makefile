@@ -43,7 +43,7 @@ check: node_modules/.ready ## types, lint and unit tests: no root, no network, a
 test: setup-tests ## run check and the slow unit tests, then the dashboard in a browser, load balancer configuration, and a real cluster (root)
 	@$(TEST) check slow browser balancers main
 
-test-life: setup-tests ## one cluster over SSH through every main operation, in under an hour; FROM=STEP starts there, ONLY="STEP..." runs those (root)
+test-life: setup-tests ## one cluster over SSH through every main operation; FROM=STEP starts there, ONLY="STEP..." runs those (root)
 	@QUORATE_TEST_STEPS='$(ONLY)' ONLY= $(TEST) life
 
 test-slow: node_modules/.ready ## the unit tests that check leaves out: no root, no network
