@@ -56,7 +56,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   'patch upgrade': { ssh: LIFE },
   'a power cut that loses unsynced data': {
     local: NO,
-    ssh: `${LIFE} power/cuts`,
+    ssh: `power/cuts ${LIFE}`,
     never: 'during a restore or a CA rotation; XFS; a drive that loses its cache',
   },
   'patch of runc, containerd and etcd': {
