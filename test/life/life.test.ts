@@ -33,7 +33,7 @@ afterAll(async () => {
 it('build: up creates the cluster, which runs a database and two more pods', async () => {
   const version = steps.includes(upgrade) ? PREVIOUS_PATCH : VERSION;
   await editFile((document) => document.setIn(['spec', 'kubernetesVersion'], version));
-  await openSite();
+  await openSite({ bare: ['cp1', 'w1'] });
   await onCluster('doctor');
   await onCluster('up', '--yes');
   database = new DatabaseClient(await deployApplications());

@@ -30,7 +30,7 @@ const random = new Random(SEED);
 const api = new ApiClient();
 let database: DatabaseClient | undefined;
 
-beforeAll(() => openSite(PACKAGES));
+beforeAll(() => openSite({ bare: HOSTS, withoutPackages: PACKAGES }));
 afterAll(async () => {
   await api.stop();
   await database?.stop();
@@ -58,7 +58,8 @@ async function cutDuring(args: readonly string[], place: Place): Promise<void> {
   await cutPower({ withWorkstation });
   const { exitCode, signal } = await run;
   print(`the interrupted command ended with ${exitCode ?? signal}`);
-  await onCluster(...args);
+  // A command that has reported success must need no second run.
+  if (exitCode !== 0) await onCluster(...args);
 }
 
 async function expectNothingLost(): Promise<void> {

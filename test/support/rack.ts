@@ -7,6 +7,7 @@ import { stateDir } from '../../src/core/paths.ts';
 import { createLocalDriver } from '../../src/machines/local/index.ts';
 import { linkName, machineLayout } from '../../src/machines/local/layout.ts';
 import { setLinkDown } from '../../src/machines/local/network.ts';
+import type { NodeImage } from '../../src/machines/local/node-image.ts';
 import type { Machine, MachineProvider } from '../../src/machines/machine.ts';
 import type { ClusterSpec, MachineSpec } from '../../src/spec/types.ts';
 import { makeSpec, type SpecOptions } from '../helpers/spec.ts';
@@ -53,10 +54,15 @@ export class Rack {
     await mkdir(this.#disks, { recursive: true, mode: 0o700 });
   }
 
-  /** Boots the host from a new disk. */
-  async install(name: string, local: MachineSpec['local'] = this.machine(name).local): Promise<void> {
+  /** Boots the host from a new disk, which has the binaries and container images of `image`. */
+  async install(
+    name: string,
+    local: MachineSpec['local'] = this.machine(name).local,
+    image?: NodeImage,
+  ): Promise<void> {
     await this.destroy(name);
-    await power.create(ctx, this.#spec, { ...this.machine(name), local });
+    const { provider } = image === undefined ? driver : createLocalDriver({ nodeImage: async () => image });
+    await provider?.create(ctx, this.#spec, { ...this.machine(name), local });
     const disk = this.disk(name);
     await disk.format();
     // The driver's own records stay behind: it must find the host's processes when the disk is dead.

@@ -2,9 +2,12 @@
 import { copyFile, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { execa } from 'execa';
+import { requiredArtifacts } from '../../src/artifacts/catalog.ts';
+import { pullArtifacts } from '../../src/artifacts/pull.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { exists } from '../../src/core/file.ts';
 import { signalQuietly } from '../../src/machines/local/cgroups.ts';
+import { bakeNodeImage, type NodeImage } from '../../src/machines/local/node-image.ts';
 import { loadSpec } from '../../src/spec/load.ts';
 import { addressOf, CHECKOUT_LAUNCHER, CLUSTER, CLUSTER_FILE, LAUNCHER, PREVIOUS_PATCH, SITE, VERSION } from './cli.ts';
 import { LoopDisk } from './loop-disk.ts';
@@ -32,10 +35,24 @@ export const rack = new Rack({
 /** The operator's home, with the backup key and the cache. */
 const workstation = new LoopDisk(dirname(LAUNCHER), { hasWriteCache: true });
 
-/** Each host gets an empty disk and a new host key, and the operator forgets its old key. */
-export async function installHosts(names: readonly string[], withoutPackages: readonly string[] = []): Promise<void> {
+interface Installation {
+  /** These hosts have only an operating system. The others also have the artifacts, which take a minute of CPU to send. */
+  readonly bare?: readonly string[];
+  readonly withoutPackages?: readonly string[];
+}
+
+async function nodeImage(): Promise<NodeImage> {
+  const { spec } = await loadSpec(CLUSTER_FILE);
+  return bakeNodeImage(ctx, await pullArtifacts(ctx, requiredArtifacts(spec), {}));
+}
+
+/** Each host gets a new disk and a new host key, and the operator forgets its old key. */
+export async function installHosts(
+  names: readonly string[],
+  { bare = [], withoutPackages = [] }: Installation = {},
+): Promise<void> {
   const key = (await readFile(`${KEY}.pub`, 'utf8')).trim();
-  for (const name of names) await rack.install(name);
+  for (const name of names) await rack.install(name, undefined, bare.includes(name) ? undefined : await nodeImage());
   await Promise.all(
     names.map(async (name) => {
       const host = rack.console(name);
@@ -58,7 +75,7 @@ async function installQuorate(directory: string): Promise<void> {
 }
 
 /** Installs the hosts of cluster.yaml. With QUORATE_TEST_KEEP, an earlier run's site only gets this quorate. */
-export async function openSite(withoutPackages: readonly string[] = []): Promise<void> {
+export async function openSite(installation: Installation): Promise<void> {
   const { spec } = await loadSpec(CLUSTER_FILE);
   if (!IS_KEPT || !(await workstation.isMounted())) {
     await stopWorkstation();
@@ -68,7 +85,7 @@ export async function openSite(withoutPackages: readonly string[] = []): Promise
     await execa('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', KEY]);
     await execa('sh', ['-c', 'apt-get download sudo && mv sudo_*.deb "$0"', SUDO], { cwd: DIRECTORY });
     const names = spec.machines.map(({ name }) => name);
-    await installHosts(names, withoutPackages);
+    await installHosts(names, installation);
   }
   const versions = spec.kubernetesVersion === PREVIOUS_PATCH ? [PREVIOUS_PATCH, VERSION] : [VERSION];
   await makeOperator(CLUSTER, {
