@@ -38,18 +38,22 @@ export async function examineMachines(
   suspects: readonly string[] = [],
 ): Promise<MachineExamination> {
   const hasLeader = clusterView(fleet.spec, observed).leader !== undefined;
-  const [probed, faults, damagedMembers] = await Promise.all([
+  const [probed, faults, damagedMembers, volumes] = await Promise.all([
     probePeers(ctx, fleet, observed),
     probePathFaults(ctx, fleet, observed, [...cutOffMembers(fleet.spec, observed), ...suspects]),
     hasLeader ? [] : findDamagedMembers(ctx, fleet, observed),
+    checkVolumes(ctx, fleet, observed),
   ]);
   const { situations, checks } = evaluateExamination(fleet.spec, { ...observed, damagedMembers }, probed, faults);
-  const volumes = await lostVolumes(ctx, fleet, observed).catch((error: unknown) => {
+  return { situations: [...situations, ...volumes], checks };
+}
+
+function checkVolumes(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Situation[]> {
+  return lostVolumes(ctx, fleet, observed).catch((error: unknown) => {
     throwIfAborted(ctx);
     ctx.emit('warning', { text: `local volumes were not checked: ${firstLine(messageOf(error))}` });
     return [];
   });
-  return { situations: [...situations, ...volumes], checks };
 }
 
 /** Probes connections between etcd machines if a member has no leader. */
@@ -60,7 +64,10 @@ async function probePeers(ctx: Context, fleet: Fleet, observed: Observation): Pr
   const inspections = Object.fromEntries(
     requests.filter(([name]) => etcdMachines(spec).some((one) => one.name === name)),
   );
-  return await observe(ctx, fleet, { parts: [], inspections });
+  // A machine that has not responded would cost its timeout again.
+  const reached = spec.machines.filter(({ name, role }) => role !== 'worker' && observed.machines[name]?.facts);
+  const probed = await observe(ctx, { ...fleet, machines: reached }, { parts: [], inspections, skipPins: true });
+  return { ...observed, machines: { ...observed.machines, ...probed.machines } };
 }
 
 /** `probed`: the same machines, with the results of their probes. Pure. */

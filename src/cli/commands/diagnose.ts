@@ -2,7 +2,12 @@ import { BUCKET, listArchives } from '../../backup-archive/store.ts';
 import { type DriverOptions, openFleet } from '../../change/open-cluster.ts';
 import { isOverdue, nameOf } from '../../cluster/addon-checks/check.ts';
 import { reportedClaims } from '../../cluster/health/addon-checks.ts';
-import { type CheckedCondition, type ConditionProblem, evaluate } from '../../cluster/health/condition.ts';
+import {
+  abbreviateNames,
+  type CheckedCondition,
+  type ConditionProblem,
+  evaluate,
+} from '../../cluster/health/condition.ts';
 import { isLostQuorum } from '../../cluster/health/etcd-conditions.ts';
 import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
 import { healthNotes } from '../../cluster/health/notes.ts';
@@ -21,6 +26,8 @@ import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { isPresent } from '../../core/reading.ts';
+import { sharing } from '../../core/sharing.ts';
+import { type Stages, withStages } from '../../core/stages.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { firstLine } from '../../core/text.ts';
@@ -65,7 +72,25 @@ export interface Diagnosis extends MachineExamination {
 /** Throws STORE_UNREACHABLE if the machines are empty and the bucket cannot be read. */
 export async function diagnose(ctx: Context, spec: ClusterSpec, options: DriverOptions = {}): Promise<Diagnosis> {
   const fleet = openFleet(ctx, spec, options);
-  const observed = await inspect(ctx, fleet);
+  return sharing(ctx, (own) => withStages(own, (stages) => diagnoseFleet(own, fleet, stages)));
+}
+
+function inspectInStages(ctx: Context, fleet: Fleet, stages: Stages): Promise<Observation> {
+  const pending = new Set(fleet.machines.map(({ name }) => name));
+  stages.begin('machines are inspected');
+  return inspect(ctx, fleet, {
+    onMachine: ({ name }) => {
+      pending.delete(name);
+      if (pending.size > 0) stages.update(`no response yet from ${abbreviateNames([...pending])}`);
+      else stages.begin('etcd and the API are queried');
+    },
+    onObserved: () => stages.begin('the network and add-ons are probed'),
+  });
+}
+
+async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages): Promise<Diagnosis> {
+  const { spec } = fleet;
+  const observed = await inspectInStages(ctx, fleet, stages);
   refuseForeignCluster(spec, observed);
   if (clusterView(spec, observed).life === 'new')
     return {
@@ -80,7 +105,11 @@ export async function diagnose(ctx: Context, spec: ClusterSpec, options: DriverO
   const undecided = problems.length > 0 ? [] : conditions.filter(({ unchecked }) => unchecked);
   const beforeProbes = situationsOf(spec, observed);
   const seemBroken = pathSuspects(spec, beforeProbes, unexplainedProblems(spec, observed, beforeProbes));
-  const { situations: found, checks } = await examineMachines(ctx, fleet, observed, seemBroken);
+  stages.begin('paths, logs and host settings are examined');
+  const [{ situations: found, checks }, claims] = await Promise.all([
+    examineMachines(ctx, fleet, observed, seemBroken),
+    claimNotes(ctx, fleet, observed),
+  ]);
   const situations = await withLastErrors(ctx, fleet, observed, found);
   const unexplained = unexplainedProblems(spec, observed, situations);
   const suspects = await examineSuspects(ctx, fleet, observed, situations, unexplained);
@@ -92,7 +121,7 @@ export async function diagnose(ctx: Context, spec: ClusterSpec, options: DriverO
     unexplained,
     ...(undecided.length === 0 ? {} : { undecided }),
     ...(suspects.length === 0 ? {} : { suspects }),
-    notes: [...healthNotes(spec, observed), ...(await claimNotes(ctx, fleet, observed))],
+    notes: [...healthNotes(spec, observed), ...claims],
   };
 }
 

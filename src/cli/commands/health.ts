@@ -11,6 +11,7 @@ import type { Note } from '../../cluster/policies/notes.ts';
 import { type CheckState, stateOf, worstOf } from '../../core/check.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
+import { sharing } from '../../core/sharing.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { unscaled } from '../../core/time-factor.ts';
@@ -65,15 +66,20 @@ const EXIT_CODES: Partial<Record<CheckState, number>> = { failed: FAMILIES.kube,
 export async function health(ctx: Context, spec: ClusterSpec, options: HealthOptions = {}): Promise<HealthReport> {
   const fleet = openFleet(ctx, spec, options);
   const { waitMs, successes = 1 } = options;
-  const { conditions, observed } =
-    waitMs === undefined
-      ? await checkOnce(ctx, fleet)
-      : await awaitHealthy(ctx, fleet, {
-          deadlineMs: unscaled(waitMs),
-          successes,
-          observeCluster: inspect,
-          needsAnswers: true,
-        });
+  if (waitMs === undefined) return sharing(ctx, async (own) => reportOf(own, fleet, await checkOnce(own, fleet)));
+  const last = await awaitHealthy(ctx, fleet, {
+    deadlineMs: unscaled(waitMs),
+    successes,
+    observeCluster: inspect,
+    needsAnswers: true,
+  });
+  return reportOf(ctx, fleet, last);
+}
+
+type Checked = Pick<Health, 'conditions' | 'observed'>;
+
+async function reportOf(ctx: Context, fleet: Fleet, { conditions, observed }: Checked): Promise<HealthReport> {
+  const { spec } = fleet;
   const healthy = EXIT_CODES[worstOf(conditions.map(stateOf))] === undefined;
   const { situations = [] } = healthy ? await examineMachines(ctx, fleet, observed) : {};
   return {
@@ -89,7 +95,7 @@ function noteOf({ id, title, kind, command }: Situation): Note {
   return { id: 'diagnosed', text: title, fix: command, fixKind: kind, more: `docs/runbooks/${id}.md` };
 }
 
-async function checkOnce(ctx: Context, fleet: Fleet): Promise<Pick<Health, 'conditions' | 'observed'>> {
+async function checkOnce(ctx: Context, fleet: Fleet): Promise<Checked> {
   const observed = await inspect(ctx, fleet);
   refuseForeignCluster(fleet.spec, observed);
   return { observed, conditions: evaluate(HEALTH_CONDITIONS, fleet.spec, observed) };

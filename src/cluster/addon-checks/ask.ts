@@ -1,7 +1,11 @@
 // A request to a Service from a node, as a client in the cluster sends it.
-import { QuorateError } from '../../core/errors.ts';
+
+import type { Context } from '../../core/context.ts';
+import { hasCode, QuorateError } from '../../core/errors.ts';
+import { firstResponse } from '../../core/late.ts';
 import { lastLine } from '../../core/text.ts';
 import { scaled } from '../../core/time-factor.ts';
+import type { MachineSpec } from '../../spec/types.ts';
 import { readyNodes } from '../observe/network.ts';
 import type { AddonCheckInput } from './check.ts';
 
@@ -15,12 +19,20 @@ export async function askFromMachine(
   args: readonly string[],
 ): Promise<{ readonly body: string; readonly error?: string }> {
   const curl = ['curl', '-sS', '--noproxy', '*', '--max-time', String(scaled(TIMEOUT_MS) / 1000), ...args];
-  let error: string | undefined;
-  for (const { name } of readyNodes(fleet.spec, observed).slice(0, NODES)) {
-    const { exitCode, stdout, stderr } = await fleet.machine(name).exec(ctx, curl, { allowFailure: true });
-    if (exitCode === 0) return { body: stdout };
-    error = lastLine(stderr).replace(/^curl: \(\d+\) /, '');
+  const nodes = readyNodes(fleet.spec, observed).slice(0, NODES);
+  if (nodes.length === 0) throw new QuorateError('MACHINE_UNREACHABLE', 'no node is Ready and answers');
+  const askFrom = async (own: Context, { name }: MachineSpec): Promise<string> => {
+    const { exitCode, stdout, stderr } = await fleet.machine(name).exec(own, curl, { allowFailure: true });
+    if (exitCode !== 0) throw new QuorateError('COMMAND_FAILED', lastLine(stderr).replace(/^curl: \(\d+\) /, ''));
+    return stdout;
+  };
+  // If one node could not send the request, the other's failure does not show that the Service is down.
+  const decisive = (errors: readonly unknown[]) =>
+    errors.find((one) => !hasCode(one, 'COMMAND_FAILED')) ?? errors.at(-1);
+  try {
+    return { body: await firstResponse(ctx, nodes, askFrom, decisive) };
+  } catch (error) {
+    if (!hasCode(error, 'COMMAND_FAILED')) throw error;
+    return { body: '', error: error.message };
   }
-  if (error === undefined) throw new QuorateError('MACHINE_UNREACHABLE', 'no node is Ready and answers');
-  return { body: '', error };
 }

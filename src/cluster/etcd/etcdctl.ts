@@ -3,6 +3,7 @@
 
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
+import { firstResponse } from '../../core/late.ts';
 import type { Unread } from '../../core/reading.ts';
 import { lastLine } from '../../core/text.ts';
 import { scaled, scaledFlags } from '../../core/time-factor.ts';
@@ -28,7 +29,12 @@ export function readEtcd(
   machines: readonly Machine[],
   off: readonly string[] = [],
 ): Promise<ObservedEtcd> {
-  return queryAnyMember(ctx, machines, (machine) => readEtcdFrom(ctx, machine, off));
+  return firstResponse(
+    ctx,
+    machines,
+    (own, machine) => readEtcdFrom(own, machine, off),
+    (errors) => unavailable(machines, errors),
+  );
 }
 
 /** Where etcd is a service, hosts may have no etcdctl before the adoption. A retry cannot help then. */
@@ -36,32 +42,35 @@ export function lacksEtcdctl({ unread }: Unread): boolean {
   return unread.data?.lacksEtcdctl === true;
 }
 
-/** Asks one machine after another until one answers. Throws ETCD_UNAVAILABLE with every reason. */
+/** Asks one machine after another until one answers, so `ask` may write. Throws ETCD_UNAVAILABLE with every reason. */
 export async function queryAnyMember<T>(
   ctx: Context,
   machines: readonly Machine[],
   ask: (machine: Machine) => Promise<T>,
 ): Promise<T> {
-  const reasons: string[] = [];
-  let timedOut = false;
-  let isAnyInstalled = machines.length === 0;
+  const errors: unknown[] = [];
   for (const machine of machines) {
     try {
       return await ask(machine);
     } catch (error) {
       if (ctx.signal.aborted) throw error;
-      reasons.push(`${machine.name}: ${lastLine(messageOf(error))}`);
-      timedOut ||= isTimeout(error);
-      isAnyInstalled ||= !(error instanceof QuorateError && error.data.exitCode === NOT_INSTALLED);
+      errors.push(error);
     }
   }
-  if (!isAnyInstalled)
-    throw new QuorateError('ETCD_UNAVAILABLE', 'etcdctl is not installed', {
+  throw unavailable(machines, errors);
+}
+
+/** `errors`: one for each machine. */
+function unavailable(machines: readonly Machine[], errors: readonly unknown[]): QuorateError {
+  const isNotInstalled = (error: unknown) => error instanceof QuorateError && error.data.exitCode === NOT_INSTALLED;
+  if (errors.length > 0 && errors.every(isNotInstalled))
+    return new QuorateError('ETCD_UNAVAILABLE', 'etcdctl is not installed', {
       hint: 'to install it: quorate up',
       data: { lacksEtcdctl: true },
     });
-  throw new QuorateError('ETCD_UNAVAILABLE', `no etcd member answers\n${reasons.map((r) => `  ${r}`).join('\n')}`, {
-    data: { timedOut },
+  const reasons = machines.map(({ name }, at) => `  ${name}: ${lastLine(messageOf(errors[at]))}`);
+  return new QuorateError('ETCD_UNAVAILABLE', `no etcd member answers\n${reasons.join('\n')}`, {
+    data: { timedOut: errors.some((error) => isTimeout(error)) },
   });
 }
 

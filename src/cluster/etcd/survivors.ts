@@ -1,7 +1,10 @@
 // Queries etcd members one by one when there is no quorum.
 
+import type { ExecResult } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
+import { prefetchIfLate } from '../../core/late.ts';
+import { isSharing, once } from '../../core/sharing.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { peerURL } from '../../node/etcd.ts';
 import { renderScript } from '../../node/script.ts';
@@ -47,40 +50,67 @@ export async function readSurvivor(ctx: Context, machine: Machine): Promise<Surv
     raftIndex: 0,
     members: [],
   };
-  try {
-    const [status, list] = await Promise.all([
-      machine.exec(ctx, etcdctl('endpoint', 'status', '-w', 'json'), TIMEOUT),
-      machine.exec(ctx, etcdctl('member', 'list', '--consistency=s', '-w', 'json'), TIMEOUT),
-    ]);
-    if (status.exitCode !== 0 || list.exitCode !== 0)
-      return { ...unreachable, members: await askPeerPort(ctx, machine) };
-    const [entry] = parseJson<EndpointStatus[]>(status.stdout);
-    const { members = [] } = parseJson<{ members?: (ListedMember & { ID: string })[] }>(list.stdout);
-    const own = entry?.Status;
-    const leaderId = toHex(own?.leader ?? '0');
-    const known = members.map((member) => toSurviving(member.ID, member));
-    const leader = known.find(({ id }) => id === leaderId);
-    return {
-      machine: machine.name,
-      id: toHex(own?.header?.member_id ?? '0'),
-      leader,
-      answers: own !== undefined,
-      hasLeader: leaderId !== '0',
-      raftTerm: Number(own?.raftTerm ?? 0),
-      raftIndex: Number(own?.raftAppliedIndex ?? 0),
-      members: known,
-      ...(own === undefined ? {} : { status: toStatus(own) }),
-    };
-  } catch (error) {
-    if (!hasCode(error, 'MACHINE_UNREACHABLE', 'COMMAND_TIMED_OUT', 'COMMAND_NOT_FOUND')) throw error;
-    return unreachable;
-  }
+  const [status, list] = await prefetchIfLate(
+    Promise.all([
+      askStatus(ctx, machine),
+      ask(ctx, machine, etcdctl('member', 'list', '--consistency=s', '-w', 'json')),
+    ]),
+    async () => isSharing(ctx) && askPeerPort(ctx, machine),
+  );
+  if (status === undefined || list === undefined) return unreachable;
+  if (status.exitCode !== 0 || list.exitCode !== 0) return { ...unreachable, members: await askPeerPort(ctx, machine) };
+  const [entry] = parseJson<EndpointStatus[]>(status.stdout);
+  const { members = [] } = parseJson<{ members?: (ListedMember & { ID: string })[] }>(list.stdout);
+  const own = entry?.Status;
+  const leaderId = toHex(own?.leader ?? '0');
+  const known = members.map((member) => toSurviving(member.ID, member));
+  const leader = known.find(({ id }) => id === leaderId);
+  return {
+    machine: machine.name,
+    id: toHex(own?.header?.member_id ?? '0'),
+    leader,
+    answers: own !== undefined,
+    hasLeader: leaderId !== '0',
+    raftTerm: Number(own?.raftTerm ?? 0),
+    raftIndex: Number(own?.raftAppliedIndex ?? 0),
+    members: known,
+    ...(own === undefined ? {} : { status: toStatus(own) }),
+  };
+}
+
+/** Undefined if the command did not run to its end. While sharing, a request that has failed is not sent again. */
+function ask(ctx: Context, machine: Machine, argv: readonly string[]): Promise<ExecResult | undefined> {
+  const run = async (own: Context): Promise<ExecResult | undefined> => {
+    try {
+      return await machine.exec(own, argv, TIMEOUT);
+    } catch (error) {
+      if (!hasCode(error, 'MACHINE_UNREACHABLE', 'COMMAND_TIMED_OUT', 'COMMAND_NOT_FOUND')) throw error;
+      return undefined;
+    }
+  };
+  return once(ctx, `member ${machine.name} ${argv.join(' ')}`, run, (result) => result?.exitCode === 0);
+}
+
+function askStatus(ctx: Context, machine: Machine): Promise<ExecResult | undefined> {
+  return ask(ctx, machine, etcdctl('endpoint', 'status', '-w', 'json'));
+}
+
+/** Whether the member serves a client on its own machine. */
+export async function respondsLocally(ctx: Context, machine: Machine): Promise<boolean> {
+  return (await askStatus(ctx, machine))?.exitCode === 0;
+}
+
+/** True if members say that they have no leader, or if only a minority runs. Timeouts alone prove neither. */
+export function confirmLostQuorum(survivors: readonly Survivor[]): boolean {
+  if (survivors.some(({ answers }) => answers)) return !survivors.some(({ hasLeader }) => hasLeader);
+  const running = survivors.filter(({ members }) => members.length > 0);
+  return running.some(({ members }) => 2 * running.length <= members.filter(({ isLearner }) => !isLearner).length);
 }
 
 /** A restarted member serves no clients until it has a quorum, but its peer port serves the member list. */
 async function askPeerPort(ctx: Context, machine: Machine): Promise<readonly SurvivingMember[]> {
   const argv = ['sh', '-c', renderScript(peerMembers), 'members', peerURL(machine)];
-  const { exitCode, stdout } = await machine.exec(ctx, argv, TIMEOUT);
+  const { exitCode, stdout = '' } = (await ask(ctx, machine, argv)) ?? {};
   if (exitCode !== 0 || !stdout.startsWith('[')) return [];
   return parseJson<(ListedMember & { id: string })[]>(stdout).map((member) => toSurviving(member.id, member));
 }

@@ -2,9 +2,11 @@
 
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
+import { firstResponse } from '../../core/late.ts';
 import { once } from '../../core/sharing.ts';
 import { isTimeout } from '../../core/timeout-error.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import type { Machine } from '../../machines/machine.ts';
 import { daysLeftByPath, describeExpiry, hasCaHash } from '../../pki/inspect.ts';
 import { identityOf } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -21,27 +23,29 @@ export function readOperatorKubeconfig(ctx: Context, fleet: Fleet, path?: string
 async function readFromAny(ctx: Context, fleet: Fleet, path?: string): Promise<string> {
   const { spec } = fleet;
   const paths = path === undefined ? clusterBackend(spec).adminKubeconfigs : [path];
-  const reasons: string[] = [];
-  let [isExpired, timedOut] = [false, false];
-  for (const machine of fleet.controlPlanes) {
-    try {
-      for (const candidate of paths) {
-        const text = Buffer.from((await machine.readFile(ctx, candidate)) ?? '').toString();
-        const problem = whyUnusable(spec, candidate, text);
-        if (problem === undefined) return text;
-        reasons.push(`${machine.name}: ${problem.text}`);
-        isExpired ||= problem.isExpired === true;
-      }
-    } catch (error) {
-      reasons.push(`${machine.name}: ${messageOf(error)}`);
-      timedOut ||= isTimeout(error);
+  let isExpired = false;
+  const readFrom = async (own: Context, machine: Machine): Promise<string> => {
+    const problems: string[] = [];
+    for (const candidate of paths) {
+      const text = Buffer.from((await machine.readFile(own, candidate)) ?? '').toString();
+      const problem = whyUnusable(spec, candidate, text);
+      if (problem === undefined) return text;
+      problems.push(problem.text);
+      isExpired ||= problem.isExpired === true;
     }
-  }
-  throw new QuorateError(
-    'API_UNREACHABLE',
-    `no control plane of ${spec.name} has a usable ${paths.at(-1)}\n${reasons.map((reason) => `  ${reason}`).join('\n')}`,
-    { hint: isExpired ? 'run: quorate certs renew' : undefined, data: { timedOut } },
-  );
+    throw new QuorateError('API_UNREACHABLE', problems.join('; '));
+  };
+  return firstResponse(ctx, fleet.controlPlanes, readFrom, (errors) => {
+    const reasons = fleet.controlPlanes.map(({ name }, at) => `  ${name}: ${messageOf(errors[at])}`);
+    return new QuorateError(
+      'API_UNREACHABLE',
+      `no control plane of ${spec.name} has a usable ${paths.at(-1)}\n${reasons.join('\n')}`,
+      {
+        hint: isExpired ? 'run: quorate certs renew' : undefined,
+        data: { timedOut: errors.some((error) => isTimeout(error)) },
+      },
+    );
+  });
 }
 
 function whyUnusable(spec: ClusterSpec, path: string, text: string): { text: string; isExpired?: true } | undefined {

@@ -29,7 +29,7 @@ import { readUnenforcedPolicies } from '../policies/unenforced.ts';
 import { type KubeletFailure, probeKubelets } from './kubelets.ts';
 import { inspectNetwork, type ProbedConnection, withOpenKubeletPort } from './network.ts';
 import { type ObserveOptions, observe } from './observe.ts';
-import type { Observation } from './observed.ts';
+import type { Observation, ObservedMachine } from './observed.ts';
 import { probeServicesFromNodes, type ServiceAccess } from './service-access.ts';
 
 /** A field is absent if its check could not run. */
@@ -61,20 +61,32 @@ export interface ClusterInspection {
 
 export type InspectionPart = Exclude<keyof ClusterInspection, 'errors'>;
 
+export interface InspectOptions extends Pick<ObserveOptions, 'onMachine' | 'skipPins'> {
+  /** Called when the machines, etcd and the API have been read, and the probes start. */
+  readonly onObserved?: () => void;
+}
+
 /**
  * Observes and inspects everything, for status commands. Without a quorum, `etcd` lists the members that still respond,
  * and has no leader. Throws only ABORTED.
  */
-export function inspect(
-  ctx: Context,
-  fleet: Fleet,
-  options: Pick<ObserveOptions, 'onMachine' | 'skipPins'> = {},
-): Promise<Observation> {
-  return sharing(ctx, (own) => inspectAll(own, fleet, { nextBoot: true, skipPins: true, ...options }));
+export function inspect(ctx: Context, fleet: Fleet, options: InspectOptions = {}): Promise<Observation> {
+  return sharing(ctx, (own) => inspectAll(own, fleet, options));
 }
 
-async function inspectAll(ctx: Context, fleet: Fleet, options: ObserveOptions): Promise<Observation> {
-  const observed = await inspectCluster(ctx, fleet, await observeStable(ctx, fleet, options));
+async function inspectAll(
+  ctx: Context,
+  fleet: Fleet,
+  { onObserved, ...options }: InspectOptions,
+): Promise<Observation> {
+  const stable = await observeStable(ctx, fleet, {
+    nextBoot: true,
+    skipPins: true,
+    acceptsLostQuorum: true,
+    ...options,
+  });
+  onObserved?.();
+  const observed = await inspectCluster(ctx, fleet, stable);
   if (isPresent(observed.etcd)) return observed;
   const carriers = etcdMachines(fleet.spec).filter(({ name }) => observed.machines[name]?.facts?.hasEtcdData);
   const etcd = await readSurvivors(
@@ -88,10 +100,15 @@ async function inspectAll(ctx: Context, fleet: Fleet, options: ObserveOptions): 
 
 /** A unit that has just restarted is either repaired or about to exit again. Only waiting tells which. */
 async function observeStable(ctx: Context, fleet: Fleet, options: ObserveOptions): Promise<Observation> {
-  const observed = await observe(ctx, fleet, options);
+  let factsReadMs = Date.now();
+  const onMachine = (machine: ObservedMachine): void => {
+    if (machine.facts !== undefined) factsReadMs = Date.now();
+    options.onMachine?.(machine);
+  };
+  const observed = await observe(ctx, fleet, { ...options, onMachine });
   const units = Object.values(observed.machines).flatMap(({ facts }) => Object.values(facts?.units ?? {}));
   if (!units.some(({ active, crashes }) => active && crashes !== undefined)) return observed;
-  await sleep(scaled(STABLE_MS), ctx);
+  await sleep(Math.max(0, factsReadMs + scaled(STABLE_MS) - Date.now()), ctx);
   return observe(ctx, fleet, { ...options, onMachine: undefined });
 }
 
@@ -154,7 +171,11 @@ export async function inspectCluster<O extends Observation>(
       inspection = { ...inspection, errors: { ...inspection.errors, [part]: firstLine(messageOf(error)) } };
     }
   };
-  await Promise.all(parts.filter((part) => part !== 'kubelets').map(add));
-  if (parts.includes('kubelets')) await add('kubelets');
+  const reads = new Map(parts.filter((part) => part !== 'kubelets').map((part) => [part, add(part)]));
+  const addKubelets = async (): Promise<void> => {
+    await reads.get('network');
+    if (parts.includes('kubelets')) await add('kubelets');
+  };
+  await Promise.all([...reads.values(), addKubelets()]);
   return { ...observed, inspection };
 }

@@ -9,6 +9,7 @@ import { forArchitectures } from '../../artifacts/platform.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
+import { prefetchIfLate } from '../../core/late.ts';
 import { isPresent, isUnread, type Unread, unread } from '../../core/reading.ts';
 import { sharing } from '../../core/sharing.ts';
 import { sleep, throwIfAborted } from '../../core/wait.ts';
@@ -24,6 +25,7 @@ import { observeChartFiles, observeCharts } from '../charts/observe.ts';
 import { observeNamedCas } from '../company-ca/files.ts';
 import { lacksEtcdctl, readEtcd } from '../etcd/etcdctl.ts';
 import { detectSplitBrain } from '../etcd/split.ts';
+import { confirmLostQuorum, readSurvivor } from '../etcd/survivors.ts';
 import type { ObservedEtcd } from '../etcd/types.ts';
 import { probeFailoverPaths } from '../failover/probe.ts';
 import { overFewConnections } from '../kube/client.ts';
@@ -61,6 +63,8 @@ export interface ObserveOptions {
   readonly parts?: readonly ObservedPart[];
   /** true: etcd is asked only once the cluster has formed. Until then it is slow, and holds nothing. */
   readonly isForming?: boolean;
+  /** true: etcd is not asked again once its members confirm a lost quorum. A change gives them longer to recover. */
+  readonly acceptsLostQuorum?: boolean;
   /** What to find out on machines besides their facts, by name. */
   readonly inspections?: Readonly<Record<string, InspectionRequest>>;
   /** true: also read what machines will boot with. */
@@ -122,7 +126,7 @@ async function observeParts(
   ctx: Context,
   fleet: Fleet,
   machines: Observation['machines'],
-  { parts = ['etcd', 'kube'], isForming }: ObserveOptions,
+  { parts = ['etcd', 'kube'], isForming, acceptsLostQuorum }: ObserveOptions,
 ): Promise<ApiPart & Pick<Observation, 'etcd'>> {
   const { spec } = fleet;
   const { hasFormed, unseen } = clusterView(spec, { machines });
@@ -132,7 +136,9 @@ async function observeParts(
       ? observeApi(ctx, fleet, machines)
       : { apiServers: notAsked(fleet, machines), kube: NO_API_SERVER };
   const [etcd, { kube, ...api }] = await Promise.all([
-    parts.includes('etcd') && !(isForming && isEmpty) ? observeEtcd(ctx, fleet, machines) : NOT_ASKED,
+    parts.includes('etcd') && !(isForming && isEmpty)
+      ? observeEtcd(ctx, fleet, machines, acceptsLostQuorum)
+      : NOT_ASKED,
     parts.includes('kube')
       ? readApi()
       : { apiServers: parts.length === 0 ? [] : notAsked(fleet, machines), kube: NOT_ASKED },
@@ -146,10 +152,8 @@ async function observeParts(
 }
 
 async function observeApi(ctx: Context, fleet: Fleet, machines: Record<string, ObservedMachine>): Promise<ApiPart> {
-  const [apiServers, endpoint] = await Promise.all([
-    observeApiServers(ctx, fleet, machines),
-    observeEndpoint(ctx, fleet, machines),
-  ]);
+  const probes = Promise.all([observeApiServers(ctx, fleet, machines), observeEndpoint(ctx, fleet, machines)]);
+  const [apiServers, endpoint] = await prefetchIfLate(probes, () => connectKube(ctx, fleet));
   const kube = apiServers.some(({ ready }) => ready)
     ? await observeKube(ctx, fleet, machines)
     : { kube: NO_API_SERVER };
@@ -261,6 +265,7 @@ async function observeEtcd(
   ctx: Context,
   fleet: Fleet,
   machines: Record<string, ObservedMachine>,
+  acceptsLostQuorum = false,
 ): Promise<ObservedEtcd | Unread> {
   const holders = etcdMachines(withLeavingMachines(fleet.spec, fleet.leaving)).flatMap(({ name }) => {
     const facts = machines[name]?.facts;
@@ -270,12 +275,15 @@ async function observeEtcd(
   const carriers = holders.map(({ machine }) => machine);
   const isUp = holders.some(({ facts }) => facts.running.includes('etcd'));
   const off = fleet.machines.filter(({ name }) => machines[name]?.state === 'stopped').map(({ address }) => address);
+  const askEachMember = () => Promise.all(carriers.map((machine) => readSurvivor(ctx, machine)));
   for (let attempt = 1; ; attempt++) {
-    const etcd = await readEtcd(ctx, carriers, off)
+    const etcd = await prefetchIfLate(readEtcd(ctx, carriers, off), askEachMember)
       .then((first) => detectSplitBrain(ctx, first, holders))
       .catch(unread);
     // etcd is running, so it may be electing a leader. Retry before anything decides that it is down.
     if (!isUnread(etcd) || lacksEtcdctl(etcd) || !isUp || attempt >= ETCD_ATTEMPTS) return etcd;
+    // The request has waited for its timeout, which is longer than an election.
+    if (acceptsLostQuorum && confirmLostQuorum(await askEachMember())) return etcd;
     await sleep(ETCD_PAUSE_MS, ctx);
   }
 }

@@ -9,6 +9,7 @@ import { apiServerPortOf } from '../../spec/owners.ts';
 import { ETCD_PEER_PORT, KUBELET_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import { type EndpointStatus, endpointStatusArgv, parseJson, toHex } from '../etcd/etcdctl.ts';
+import { respondsLocally } from '../etcd/survivors.ts';
 import { clusterView, runsEtcd } from '../view.ts';
 import { PROBE_CONCURRENCY } from './network.ts';
 import type { Observation } from './observed.ts';
@@ -83,7 +84,11 @@ async function unheardMembers(
       : [],
   );
   const silent = members.filter(({ isSilent }) => isSilent);
-  if (silent.length === 0) return [];
+  // A member that does not respond on its own machine says nothing about a path.
+  const responds = await Promise.all(
+    silent.map(({ machine }) => respondsLocally(ctx, fleet.machine(machine.name)).catch(() => throwIfAborted(ctx))),
+  );
+  if (!responds.includes(true)) return [];
   const heard = await Promise.all(
     members.map(async ({ machine, url }) => {
       const urls = new Set([url, ...silent.map((one) => one.url)]);

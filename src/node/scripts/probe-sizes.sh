@@ -23,13 +23,19 @@ probe() {
     esac
   done
   # A server that keeps crashing refuses or ignores requests of any size, and may be back by now.
-  [ "$timeouts" = 2 ] && arrives "$1" "$smallest" || return
+  [ "$timeouts" = 2 ] && [ "$2" != "$smallest" ] && arrives "$1" "$smallest" || return
   arrives "$1" "$2"
   [ $? = "$TIMED_OUT" ] && echo "$1 $2 lost"
 }
-for target; do
-  for size in $SIZES; do
-    probe "$target" "$size" &
+# A server that ignores the smallest request says nothing about larger ones.
+probe_target() {
+  probe "$1" "$smallest" || return
+  for size in ${SIZES#* }; do
+    probe "$1" "$size" &
   done
+  wait
+}
+for target; do
+  probe_target "$target" &
 done
 wait
