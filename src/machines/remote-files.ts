@@ -9,6 +9,7 @@ import { packFiles } from '../core/tar.ts';
 import { scaled } from '../core/time-factor.ts';
 import { abortError } from '../core/wait.ts';
 import { renderScript } from '../node/script.ts';
+import readFile from '../node/scripts/read-file.sh';
 import uploadFile from '../node/scripts/upload-file.sh';
 import writeFiles from '../node/scripts/write-files.sh';
 import { requireSuccess } from './commands.ts';
@@ -27,7 +28,7 @@ export const UPLOAD_DEADLINE_MS = 30 * 60_000;
 
 const WRITE_SCRIPT = renderScript(writeFiles, { TEMPORARY_PREFIX: PREFIX });
 
-const READ_SCRIPT = `if [ -e "$1" ]; then exec base64 -w 0 -- "$1"; else exit ${NO_SUCH_FILE}; fi`;
+const READ_SCRIPT = renderScript(readFile, { NO_SUCH_FILE });
 
 const UPLOAD_SCRIPT = renderScript(uploadFile, { TEMPORARY_PREFIX: PREFIX });
 

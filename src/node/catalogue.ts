@@ -11,6 +11,7 @@ import { defragmentation } from './components/defragmentation.ts';
 import { etcdFiles } from './components/etcd-files.ts';
 import { etcdService } from './components/etcd-service.ts';
 import { haproxy } from './components/haproxy.ts';
+import { hardwareProbe } from './components/hardware-probe.ts';
 import { keepalived } from './components/keepalived.ts';
 import { kubelet } from './components/kubelet.ts';
 import { machineFiles } from './components/machine-files.ts';
@@ -58,6 +59,7 @@ export const CATALOGUE: readonly Component[] = [
   nginx,
   keepalived,
   localApiServerRouting,
+  hardwareProbe,
   exporter,
   controllerManagerMetrics,
   schedulerMetrics,
@@ -90,12 +92,17 @@ export function allUnitsOf(component: Component): readonly string[] {
   return [...new Set([...(component.units ?? []), ...written])];
 }
 
-/** Units that are inactive or disabled. Timers that are not installed yet do not count. */
+/** The units that should run, in starting order. Timers and auxiliary units count only once they are installed. */
+export function expectedUnitsOn(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): readonly string[] {
+  return componentsOn(spec, machine).flatMap(({ units = [], isAuxiliary }) =>
+    units.filter((unit) => (unit.endsWith('.service') && !isAuxiliary) || facts.files[unitPath(unit)] !== undefined),
+  );
+}
+
+/** Expected units that are inactive or disabled. */
 export function inactiveUnitsOn(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): readonly string[] {
-  const wanted = componentsOn(spec, machine).flatMap(({ units = [] }) => units);
-  const isExpected = (unit: string) => unit.endsWith('.service') || facts.files[unitPath(unit)] !== undefined;
   const isIdle = (unit: string) => facts.units[unit]?.state !== 'active' || !facts.units[unit]?.enabled;
-  return wanted.filter((unit) => isIdle(unit) && isExpected(unit));
+  return expectedUnitsOn(spec, machine, facts).filter(isIdle);
 }
 
 /** How a machine's runtime state differs from its configuration. */

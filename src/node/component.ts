@@ -100,6 +100,8 @@ export interface Component {
   readonly change: 'rolled' | 'in place';
   /** Removed from machines where cluster.yaml no longer asks for it. */
   readonly retires?: true;
+  /** The cluster works without it, so a machine that has not got it yet is healthy. */
+  readonly isAuxiliary?: true;
 }
 
 /** A file, and the unit that has to notice when it changes. */

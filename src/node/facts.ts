@@ -1,6 +1,7 @@
 // What is known about a machine.
 import type { CgroupFacts } from './cgroup-facts.ts';
 import type { EndpointFacts } from './endpoint-facts.ts';
+import type { HardwareReport } from './hardware-report.ts';
 import type { AdoptedMark, Layout } from './layout.ts';
 
 /** Installed programs by path, as JSON. */
@@ -93,7 +94,7 @@ export interface LinkNetwork {
 }
 
 /** Read by one script in each observation (scripts/facts.sh). */
-export interface MachineFacts extends CgroupFacts {
+export interface MachineFacts extends CgroupFacts, HardwareReport {
   readonly hostname: string;
   /** On a control plane: the machines and nodes that it was last told of. */
   readonly admitted?: readonly { readonly name: string; readonly address: string }[];

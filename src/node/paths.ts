@@ -114,8 +114,12 @@ export const BACKUP_STATE_DIR = '/var/lib/quorate/backup';
 export const PLAIN_SNAPSHOTS = '/var/lib/quorate/snapshots/before-v*.db* /var/lib/quorate/restore/snapshot.db';
 /** RenewalState as JSON. */
 export const RENEWAL_STATE_PATH = '/var/lib/quorate/renewal/state.json';
-/** Metrics that quorate's own node exporter reads. */
-export const MACHINE_METRICS_DIR = '/var/lib/quorate/metrics';
+/** Metrics that quorate's own node exporter reads. They are in memory, so that a hung disk blocks no scrape. */
+export const MACHINE_METRICS_DIR = '/run/quorate-metrics';
+/** Those that must outlast a reboot. */
+export const KEPT_METRICS_DIR = '/var/lib/quorate/metrics';
+/** See hardware-report.ts. */
+export const HARDWARE_REPORT_PATH = '/run/quorate-hardware/report.prom';
 /** Metrics that Debian's packaged node exporter reads. */
 export const TEXTFILE_METRICS_DIR = '/var/lib/prometheus/node-exporter';
 

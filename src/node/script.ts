@@ -4,6 +4,7 @@ import { shellQuote } from '../core/text.ts';
 import { TIME_FACTOR_VARIABLE } from '../core/time-factor.ts';
 import { NEEDS_RESTART_TO_RELOAD } from '../pki/serving.ts';
 import { BINARIES_STAMP, PINNED_LABEL } from './facts.ts';
+import { REPORT_CONSTANTS } from './hardware-report.ts';
 import * as paths from './paths.ts';
 import layoutAwk from './scripts/layout.awk';
 import apt from './scripts/lib/apt.sh';
@@ -19,6 +20,7 @@ import etcdSandbox from './scripts/lib/etcd-sandbox.sh';
 import findEtcd from './scripts/lib/find-etcd.sh';
 import flannelAddress from './scripts/lib/flannel-address.sh';
 import foreign from './scripts/lib/foreign.sh';
+import hardwareReport from './scripts/lib/hardware-report.sh';
 import keptVolumes from './scripts/lib/kept-volumes.sh';
 import kernel from './scripts/lib/kernel.sh';
 import kubeletSetting from './scripts/lib/kubelet-setting.sh';
@@ -49,6 +51,7 @@ export const LOCK_STALE_SECONDS = 45;
 /** What every script can use, besides its own constants. */
 const CONSTANTS: ScriptConstants = {
   ...paths,
+  ...REPORT_CONSTANTS,
   BINARIES_STAMP,
   PINNED_LABEL,
   LAYOUT_AWK: layoutAwk.replace(/^ *#.*\n/gm, ''),
@@ -71,6 +74,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   'find-etcd': findEtcd,
   'flannel-address': flannelAddress,
   foreign,
+  'hardware-report': hardwareReport,
   'kept-volumes': keptVolumes,
   kernel,
   'kubelet-setting': kubeletSetting,

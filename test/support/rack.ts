@@ -4,6 +4,8 @@ import { basename, join } from 'node:path';
 import { execa } from 'execa';
 import { silentContext } from '../../src/core/context.ts';
 import { stateDir } from '../../src/core/paths.ts';
+import { allCgroups } from '../../src/machines/local/cgroups.ts';
+import { readHostFacts } from '../../src/machines/local/host-facts.ts';
 import { createLocalDriver } from '../../src/machines/local/index.ts';
 import { linkName, machineLayout } from '../../src/machines/local/layout.ts';
 import { setLinkDown } from '../../src/machines/local/network.ts';
@@ -47,6 +49,15 @@ export class Rack {
     return new LoopDisk(join(this.#disks, this.machine(name).name), { hasWriteCache: true });
   }
 
+  /** The host's port on the bridge. */
+  link(name: string): string {
+    return linkName(this.#spec.name, this.machine(name).name);
+  }
+
+  async cgroups(name: string): Promise<readonly string[]> {
+    return allCgroups(await readHostFacts(), this.#spec.name, this.machine(name).name);
+  }
+
   /** Removes what an earlier run left, and makes the network. */
   async prepare(): Promise<void> {
     await this.remove();
@@ -80,7 +91,7 @@ export class Rack {
 
   /** The links go first, so that no peer and no client hears from a host whose disk has stopped. */
   async cutPower(...names: readonly string[]): Promise<void> {
-    await Promise.all(names.map((name) => setLinkDown(ctx, linkName(this.#spec.name, name))));
+    await Promise.all(names.map((name) => setLinkDown(ctx, this.link(name))));
     await Promise.all(
       names.map(async (name) => {
         const disk = this.disk(name);

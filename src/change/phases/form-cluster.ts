@@ -1,10 +1,11 @@
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
+import { hardwareProbe } from '../../node/components/hardware-probe.ts';
 import { textFile } from '../../node/file.ts';
 import { FORMED_PATH } from '../../node/paths.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { managedFilesStep } from '../files/managed-files.ts';
-import { fileGroupInput } from '../files/node-groups.ts';
+import { componentSteps, fileGroupInput } from '../files/node-groups.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import { backupKeySteps } from '../steps/backup-key.ts';
 import { credentialSteps } from '../steps/bucket-credentials.ts';
@@ -37,7 +38,11 @@ export const formCluster: Phase = {
       ...spec.machines.flatMap((machine) => {
         const input = fileGroupInput(spec, observed, machine);
         if (input === undefined) return [];
-        return [...exporterSteps(input), ...(needsRollingUpdate(input) ? [] : metricsSocketSteps(input))];
+        return [
+          ...componentSteps(input, [hardwareProbe]),
+          ...exporterSteps(input),
+          ...(needsRollingUpdate(input) ? [] : metricsSocketSteps(input)),
+        ];
       }),
       ...backupKeySteps(spec, observed),
       ...credentialSteps(spec, observed),

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { archOfUname } from '../../artifacts/platform.ts';
+import type { ExecResult } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { firstLine, fromBase64, parseJson } from '../../core/text.ts';
@@ -19,11 +20,13 @@ import type {
   UnitState,
 } from '../../node/facts.ts';
 import { STABLE_MS } from '../../node/facts.ts';
+import { type HardwareReport, parseHardwareReport } from '../../node/hardware-report.ts';
 import { OBSERVED_MODULES, OBSERVED_SYSCTLS } from '../../node/kernel-settings.ts';
 import { parseAdoptedMark, parseLayout } from '../../node/layout.ts';
 import { renderScript } from '../../node/script.ts';
 import factsScript from '../../node/scripts/facts.sh';
 import listTables from '../../node/scripts/list-tables.sh';
+import { stallError } from './disk-writes.ts';
 import { type InspectionRequest, inspectionEnvironment, parseInspection } from './inspect-host.ts';
 import { DATA_DIRECTORIES, parseKernelFacts, WORKING_DIRECTORIES } from './kernel-facts.ts';
 import { parseNetworkFacts } from './network-facts.ts';
@@ -63,6 +66,7 @@ const rehearsalState: z.ZodType<RehearsalState> = z.object({
 const CAP_SYS_RESOURCE = 24n;
 /** The unit of times in /proc/PID/stat (USER_HZ is 100 on amd64 and arm64). */
 const TICK_MS = 10;
+const UNREADABLE = /(\/(?:etc|opt|usr|var)\/[\w/.@-]+)\W+(?:Input\/output error|Structure needs cleaning)/;
 
 /** Reads the facts in one command. Throws MACHINE_UNREACHABLE and what exec throws. */
 export async function readMachineFacts(ctx: Context, machine: Machine): Promise<MachineFacts> {
@@ -91,10 +95,8 @@ export async function inspectMachine(
     ...(nextBoot ? { NEXT_BOOT: NEXT_BOOT_SCRIPT } : {}),
     ...(skipPins ? { SKIP_PINS: 'yes' } : {}),
   };
-  const { stdout } = await machine.exec(ctx, argv, { timeoutMs: 30_000, env }).catch(withoutRecords);
-  // Anything not listed counts as absent, so truncated output would give wrong facts.
-  if (!stdout.includes('fact\tcomplete\tyes'))
-    throw new QuorateError('MACHINE_UNREACHABLE', `cannot collect facts of ${machine.name}: the output is truncated`);
+  const { stdout, stderr } = await machine.exec(ctx, argv, { timeoutMs: 30_000, env }).catch(withoutRecords);
+  refuseIncomplete(machine.name, { stdout, stderr });
   // Uses the whole interval, not the command's own duration: the SSH login can take a second.
   const facts = parseMachineFacts(stdout, machine.address, { fromMs: before, toMs: Date.now() });
   const inspection = request === undefined ? undefined : parseInspection(stdout);
@@ -105,6 +107,20 @@ export async function inspectMachine(
     ...(inspection === undefined ? {} : { inspection }),
     ...(nextBoot ? { boot: parseNextBoot(stdout) ?? null } : {}),
   };
+}
+
+/** Anything not listed counts as absent, so truncated output or an unreadable file would give wrong facts. */
+function refuseIncomplete(name: string, { stdout, stderr }: Pick<ExecResult, 'stdout' | 'stderr'>): void {
+  const path = UNREADABLE.exec(stderr)?.[1];
+  if (stdout.includes('fact\tcomplete\tyes') && path === undefined) return;
+  const hardware: HardwareReport =
+    path === undefined
+      ? parseHardwareReport(stdout)
+      : { diskWrites: [{ path, state: 'failing', stalledMs: 0, latencyMs: 0 }] };
+  throw (
+    stallError(name, hardware) ??
+    new QuorateError('MACHINE_UNREACHABLE', `cannot collect facts of ${name}: the output is truncated`)
+  );
 }
 
 /** A failed command's error ends with its output. Records can hold flags, and flags can hold secrets. */
@@ -128,6 +144,7 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
   const number = (name: string) => Number(facts[name] ?? 0);
   const network = parseNetworkFacts(of, address);
   const mtu = Number(of('mtu').find(([device]) => device === network.interface)?.[1]);
+  const admitted = of('admitted').map(([name = '', address = '']) => ({ name, address }));
   const clockSkewMs = skewOf(number('now') / 1e6, number(facts.end === undefined ? 'now' : 'end') / 1e6, at);
   return {
     hostname: facts.hostname ?? '',
@@ -139,6 +156,7 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     cpus: number('cpus'),
     memoryBytes: number('memory-kib') * 1024,
     ...parseKernelFacts(of),
+    ...parseHardwareReport(text),
     ...parseCgroupFacts(of('cgroup')),
     hasCapSysResource: ((BigInt(`0x${facts.capabilities || '0'}`) >> CAP_SYS_RESOURCE) & 1n) === 1n,
     nofileHard: facts.nofile === 'unlimited' ? 1_048_576 : number('nofile'),
@@ -166,9 +184,7 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
       ? {}
       : { foreign: of('foreign').map(([name = '', place = '']) => ({ name, place })) }),
     ...(of('adopted').length === 0 ? {} : { adopted: parseAdoptedMark(fromBase64(of('adopted')[0]?.[0] ?? '')) }),
-    ...(of('admitted').length === 0
-      ? {}
-      : { admitted: of('admitted').map(([name = '', address = '']) => ({ name, address })) }),
+    ...(admitted.length > 0 && { admitted }),
     layout: parseLayout(of('layout')),
     hasEtcdData: facts['etcd-data'] === 'yes',
     isEtcdDiskAway: facts['etcd-disk'] === 'away' || undefined,

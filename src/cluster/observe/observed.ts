@@ -7,6 +7,7 @@ import { isUnread, type Reading } from '../../core/reading.ts';
 import { firstLine } from '../../core/text.ts';
 import type { PowerState } from '../../machines/machine.ts';
 import type { MachineFacts } from '../../node/facts.ts';
+import type { HardwareReport } from '../../node/hardware-report.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import { quorum } from '../../spec/voters.ts';
 import type { ChartFiles, InstalledCharts } from '../charts/observe.ts';
@@ -21,7 +22,8 @@ import type { HostInspection } from './inspect-host.ts';
 import type { NextBoot } from './next-boot.ts';
 import type { StoredSettings } from './stored.ts';
 
-export interface ObservedMachine {
+/** It has a hardware report of its own only if it has no facts. */
+export interface ObservedMachine extends HardwareReport {
   readonly name: string;
   readonly state: PowerState;
   /** Present when it runs and answers. */

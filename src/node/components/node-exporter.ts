@@ -1,11 +1,12 @@
 // The node exporter is a systemd service, because it has to report machines whose kubelet or API server is down.
+import { dirname } from 'node:path';
 import { nodeExporter } from '../../artifacts/catalog.ts';
 import { hostPort } from '../../core/host-port.ts';
 import { NODE_EXPORTER_PORT } from '../../spec/ports.ts';
 import { isNode } from '../../spec/types.ts';
 import { type Component, type NodeInput, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
-import { MACHINE_METRICS_DIR, SCRIPTS_DIR } from '../paths.ts';
+import { HARDWARE_REPORT_PATH, KEPT_METRICS_DIR, MACHINE_METRICS_DIR, SCRIPTS_DIR } from '../paths.ts';
 import { renderScript } from '../script.ts';
 import machineMetrics from '../scripts/machine-metrics.sh';
 
@@ -43,7 +44,7 @@ export const exporter: Component = {
   ],
   units: [NODE_EXPORTER_UNIT, MACHINE_METRICS_TIMER],
   programs: ['node_exporter'],
-  data: [MACHINE_METRICS_DIR],
+  data: [MACHINE_METRICS_DIR, KEPT_METRICS_DIR],
   change: 'in place',
   retires: true,
 };
@@ -85,6 +86,7 @@ function exporterUnit({ spec, machine }: NodeInput): string {
     '--collector.disable-defaults',
     ...COLLECTORS.map((name) => `--collector.${name}`),
     `--collector.textfile.directory=${MACHINE_METRICS_DIR}`,
+    `--collector.textfile.directory=${dirname(HARDWARE_REPORT_PATH)}`,
     // Pods create hundreds of short-lived mounts and links. The root of a local machine is an overlay, which upstream
     // leaves out.
     quoted('--collector.filesystem.mount-points-exclude=^/(dev|proc|run|sys|var/lib/(containerd|kubelet)/.+)($|/)'),

@@ -8,6 +8,7 @@
 . lib/endpoint.sh
 . lib/etcd-disk.sh
 . lib/foreign.sh
+. lib/hardware-report.sh
 . lib/layout.sh
 . lib/programs.sh
 . lib/systemd.sh
@@ -25,6 +26,9 @@ started() {
   set -- "$1" ${stat##*) }
   printf 'started\t%s\t%s\n' "$1" "${21}"
 }
+
+# On a dead disk, the rest would hang, or take unreadable files for missing ones.
+hardware_report || exit 0
 
 paths=
 while [ "$#" -gt 0 ] && [ "$1" != -- ]; do [ -e "$1" ] && paths="$paths $1"; shift; done

@@ -94,11 +94,13 @@ metrics_of() {
 } > "$MACHINE_METRICS_DIR/.lines"
 # A rehearsal that fails does not undo the success before it.
 last=quorate_rehearsal_last_success_timestamp_seconds
-states=$MACHINE_METRICS_DIR/states.prom
+states=$KEPT_METRICS_DIR/states.prom
 grep -q "^$last " "$MACHINE_METRICS_DIR/.lines" || [ ! -f "$states" ] ||
   grep "^$last " "$states" >> "$MACHINE_METRICS_DIR/.lines"
 while read -r metric value; do
   printf '# TYPE %s gauge\n%s %s\n' "$metric" "$metric" "$value"
 done < "$MACHINE_METRICS_DIR/.lines" > "$new"
 publish states
+mkdir -p "$KEPT_METRICS_DIR"
+cp "$MACHINE_METRICS_DIR/states.prom" "$states"
 printf '%s\n' "$seen" > "$MACHINE_METRICS_DIR/.seen"

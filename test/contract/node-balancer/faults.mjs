@@ -125,6 +125,6 @@ async function onWorker() {
 
 await until('UP UP UP');
 await once(spawn('/machine-metrics', { stdio: 'ignore' }), 'exit');
-print(sh('tail -n 1 /var/lib/quorate/metrics/node-balancer.prom').trim());
+print(sh('tail -n 1 /run/quorate-metrics/node-balancer.prom').trim());
 await (process.argv[2] === 'worker' ? onWorker() : onControlPlane());
 process.exit(0);

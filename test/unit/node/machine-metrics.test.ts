@@ -26,6 +26,7 @@ function run(script: string, args: readonly string[] = [], env: NodeJS.ProcessEn
   const here = script
     .replaceAll('/etc/kubernetes', `${root}/etc/kubernetes`)
     .replaceAll('/run/reboot-required', `${root}/reboot-required`)
+    .replace('/run/quorate-metrics', `${root}/run/quorate-metrics`)
     .replace('BOOT_DIR=/boot', `BOOT_DIR=${root}/boot`)
     .replaceAll('/var/lib/', `${root}/var/lib/`);
   const result = spawnSync('sh', ['-c', here, 'script', ...args], {
@@ -35,7 +36,7 @@ function run(script: string, args: readonly string[] = [], env: NodeJS.ProcessEn
   expect(result).toMatchObject({ status: 0, stderr: '' });
 }
 
-const metrics = (name: string) => readFileSync(join(root, `var/lib/quorate/metrics/${name}.prom`), 'utf8');
+const metrics = (name: string) => readFileSync(join(root, `run/quorate-metrics/${name}.prom`), 'utf8');
 const samples = (name: string) =>
   metrics(name)
     .split('\n')
@@ -89,7 +90,7 @@ describe.skipIf(!hasTools)('what a machine tells of itself (needs jq and openssl
   it('is read again only when a file has become another one', () => {
     certificate('pki/apiserver.crt', 100);
     run(MACHINE_METRICS_SCRIPT);
-    const path = join(root, 'var/lib/quorate/metrics/certificates.prom');
+    const path = join(root, 'run/quorate-metrics/certificates.prom');
     writeFileSync(path, 'as it was\n');
     run(MACHINE_METRICS_SCRIPT);
     expect(metrics('certificates')).toBe('as it was\n');
@@ -124,7 +125,7 @@ describe.skipIf(!hasTools)('what a machine tells of itself (needs jq and openssl
 
   it.skipIf(!hasProgram('ip'))('is whether it holds the virtual IP, on machines that may', () => {
     run(MACHINE_METRICS_SCRIPT);
-    expect(existsSync(join(root, 'var/lib/quorate/metrics/held.prom'))).toBe(false);
+    expect(existsSync(join(root, 'run/quorate-metrics/held.prom'))).toBe(false);
     run(MACHINE_METRICS_SCRIPT, [], { VIRTUAL_IP: '127.0.0.1' });
     expect(samples('held')).toEqual(['quorate_virtual_ip_held 1']);
     expect(samples('taken')).toEqual(['quorate_virtual_ip_taken_total 0']);

@@ -1,5 +1,5 @@
 // systemd services that do not run: the runtime, the kubelet, and every other service in the catalogue.
-import { componentsOn } from '../../../node/catalogue.ts';
+import { componentsOn, expectedUnitsOn } from '../../../node/catalogue.ts';
 import { containerd } from '../../../node/components/containerd.ts';
 import { kubelet } from '../../../node/components/kubelet.ts';
 import { NODE_BALANCER_UNIT } from '../../../node/components/node-balancer.ts';
@@ -31,7 +31,7 @@ const BALANCER_CONDITIONS: Readonly<Record<string, readonly ConditionId[]>> = {
 
 /** In starting order. */
 function wantedServices({ spec, machine, facts }: MachineInput): readonly string[] {
-  const own = componentsOn(spec, machine).flatMap(({ units = [] }) => units);
+  const own = expectedUnitsOn(spec, machine, facts);
   return [...diagnosisFor(spec).ownersUnits(facts), ...own].filter((unit) => unit.endsWith('.service'));
 }
 

@@ -1,0 +1,54 @@
+// The probe is resident, because a machine with a dead disk may start no program and accept no login.
+import { basename, dirname } from 'node:path';
+import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
+import { scriptFile, textFile } from '../file.ts';
+import { CARRIER_WINDOW_SECONDS } from '../hardware-report.ts';
+import { ETCD_DATA_DIR, HARDWARE_REPORT_PATH, LOCAL_VOLUMES_DIR, SCRIPTS_DIR } from '../paths.ts';
+import { renderScript, type ScriptConstants } from '../script.ts';
+import script from '../scripts/hardware-probe.sh';
+
+const SCRIPT_PATH = `${SCRIPTS_DIR}/hardware-probe`;
+const UNIT = 'quorate-hardware-probe.service';
+const ROUND_SECONDS = 10;
+const DIRECTORIES = ['/var/lib', '/var/lib/kubelet', '/var/lib/containerd', ETCD_DATA_DIR, LOCAL_VOLUMES_DIR];
+
+export const hardwareProbe: Component = {
+  id: 'hardware-probe',
+  part: 'host',
+  what: 'hardware probe',
+  about: `Writes 4 KiB to each of the cluster's disks every ${ROUND_SECONDS} s, and counts the link's carrier losses.`,
+  runsOn: PLACEMENTS.all,
+  files: [scriptFile(SCRIPT_PATH, () => hardwareProbeScript(), { restarts: UNIT }), textFile(unitPath(UNIT), unit)],
+  units: [UNIT],
+  change: 'in place',
+  isAuxiliary: true,
+};
+
+export function hardwareProbeScript(overrides: ScriptConstants = {}): string {
+  return renderScript(script, {
+    PROBED_DIRECTORIES: DIRECTORIES.join(' '),
+    ROUND_SECONDS,
+    REPORT_SECONDS: ROUND_SECONDS / 2,
+    WINDOW_ROUNDS: CARRIER_WINDOW_SECONDS / ROUND_SECONDS,
+    ...overrides,
+  });
+}
+
+function unit({ machine }: NodeInput): string {
+  return `[Unit]
+Description=quorate: probe the disks and the link
+StartLimitIntervalSec=0
+
+[Service]
+Environment=ADDRESS=${machine.address}
+ExecStart=${SCRIPT_PATH}
+RuntimeDirectory=${basename(dirname(HARDWARE_REPORT_PATH))}
+Restart=always
+RestartSec=10
+# A write to a hung disk cannot be killed, and must not delay a shutdown.
+TimeoutStopSec=2
+
+[Install]
+WantedBy=multi-user.target
+`;
+}
