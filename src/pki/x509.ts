@@ -4,7 +4,7 @@
 import './reflect-metadata.ts';
 
 export { AsnConvert } from '@peculiar/asn1-schema';
-export { NameConstraints } from '@peculiar/asn1-x509';
+export { NameConstraints, PolicyConstraints } from '@peculiar/asn1-x509';
 export {
   AuthorityKeyIdentifierExtension,
   BasicConstraintsExtension,

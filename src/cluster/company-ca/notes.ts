@@ -3,6 +3,7 @@ import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
 import { count } from '../../core/terminal/format.ts';
 import { CA_WARNING_DAYS, isGenerated } from '../../pki/chain.ts';
+import { rejectionsOf } from '../../pki/company/strict-clients.ts';
 import { certificatesIn, daysLeft, describeExpiry, tryParseCertificate } from '../../pki/inspect.ts';
 import { CA_FIELDS, CA_NAMES, CA_TITLES, type CaName, certificatePath, chainPath } from '../../pki/names.ts';
 import { isOurs } from '../../spec/owners.ts';
@@ -71,8 +72,10 @@ function differenceNotes({ pki }: ClusterSpec, observed: Observation, { name, bu
 /** For `validate`, which also runs where the files are not. Throws CA_REFUSED. */
 export async function checkNamedCas(spec: ClusterSpec): Promise<readonly Note[]> {
   try {
-    await readNamedCas(spec);
-    return [];
+    // Only programs in Go see the other CAs.
+    const { ca } = await readNamedCas(spec);
+    const rejections = ca === undefined ? [] : await rejectionsOf(ca);
+    return rejections.map((text) => ({ id: 'ca-rejected-by-clients', text: `${text}; ask for a corrected CA`, more }));
   } catch (error) {
     if (!hasCode(error, 'CREDENTIALS_UNREADABLE')) throw error;
     return [{ id: 'ca-unchecked', text: `not checked: ${error.message}`, more }];

@@ -13,6 +13,7 @@ export interface Note {
     | 'ca-expiring'
     | 'ca-differs'
     | 'ca-unchecked'
+    | 'ca-rejected-by-clients'
     | 'mesh-peer'
     | 'mesh-certificates'
     | 'service-retry'
