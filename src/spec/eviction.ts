@@ -29,8 +29,7 @@ export function withEvictionRules(machines: readonly MachineSpec[], settings: Se
   const open = machines.filter(runsOrdinaryPods);
   const workers = open.filter(({ role }) => role === 'worker');
   // If these workers vanish together, the control planes are the minority, and no single zone explains it.
-  const workersDecide =
-    workers.length > open.length / 2 && new Set(workers.map(({ zone, name }) => zone ?? name)).size > 1;
+  const workersDecide = workers.length > open.length / 2 && new Set(workers.map(({ zone }) => zone)).size > 1;
   const steps = Math.max(1, Math.ceil(open.length / HOLD.forNodes));
   const holdSeconds = Math.round(HOLD.seconds * steps * (settings.timeFactor ?? 1));
   return machines.map((machine) => {

@@ -62,6 +62,8 @@ export const LOSSES: readonly Loss[] = [
   loss({ workers: 3, zones: '' }, 'workers', 'stay'),
   loss({ workers: 5, zones: '' }, 'worker1 worker2', 'move'),
   loss({ workers: 5, zones: '' }, 'worker1 worker2 worker3', 'stay'),
+  loss({ workers: 4, zones: '', isOpen: true }, 'worker1 worker2 worker3', 'move'),
+  loss({ workers: 4, zones: '', isOpen: true }, 'workers', 'stay'),
 ];
 
 /** The longest wait for its taint that `assess` predicts for each lost node. */
