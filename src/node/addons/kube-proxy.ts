@@ -3,7 +3,7 @@ import { imageReference } from '../../artifacts/catalog.ts';
 import type { ConfigFields } from '../../spec/component-settings.ts';
 import { podSubnets } from '../../spec/dual-stack.ts';
 import { nodeEndpoint } from '../../spec/node-api.ts';
-import { KUBE_PROXY_HEALTH_PORT } from '../../spec/ports.ts';
+import { KUBE_PROXY_HEALTH_PORT, KUBE_PROXY_METRICS_PORT } from '../../spec/ports.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { deepMerge } from '../../spec/values.ts';
 import { http2KeepaliveEnv } from '../failover.ts';
@@ -57,7 +57,7 @@ function proxyConfiguration(spec: ClusterSpec): object {
     conntrack: { maxPerCore: 0 },
     clientConnection: { kubeconfig: `${CONFIG_DIR}/kubeconfig.conf` },
     // CIS 4.3.1: metrics on the machine itself only.
-    metricsBindAddress: '127.0.0.1:10249',
+    metricsBindAddress: `127.0.0.1:${KUBE_PROXY_METRICS_PORT}`,
   };
   return deepMerge(own, settingsOf(spec));
 }
@@ -87,10 +87,19 @@ function proxyKubeconfig(spec: ClusterSpec): object {
   };
 }
 
+interface Server {
+  readonly host: string;
+  readonly port: number;
+}
+
 /** Where kube-proxy serves /livez, as seen from its node. */
-export function proxyHealthServer({ kubeProxy }: ClusterSpec): { readonly host: string; readonly port: number } {
-  const address = String(kubeProxy?.healthzBindAddress ?? '');
-  const [, host = address, port = KUBE_PROXY_HEALTH_PORT] = /^\[?([\d.]*|.*(?=\]))\]?:(\d+)$/.exec(address) ?? [];
+export function proxyHealthServer({ kubeProxy }: ClusterSpec): Server {
+  return serverAt(kubeProxy?.healthzBindAddress, KUBE_PROXY_HEALTH_PORT);
+}
+
+function serverAt(bindAddress: unknown, defaultPort: number): Server {
+  const address = String(bindAddress ?? '');
+  const [, host = address, port = defaultPort] = /^\[?([\d.]*|.*(?=\]))\]?:(\d+)$/.exec(address) ?? [];
   return { host: ['', '0.0.0.0', '::'].includes(host) ? '127.0.0.1' : host, port: Number(port) };
 }
 
@@ -120,8 +129,11 @@ function podSpec(spec: ClusterSpec): object {
           '--hostname-override=$(NODE_NAME)',
         ],
         env: [{ name: 'NODE_NAME', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } }, ...http2KeepaliveEnv()],
-        // Not /healthz, which also fails on a node that is being deleted.
-        ...restartWhenHung({ ...proxyHealthServer(spec), path: '/livez' }),
+        // The health server fails during a slow sync, which a restart would begin anew. The metrics server only responds.
+        ...restartWhenHung({
+          ...serverAt(spec.kubeProxy?.metricsBindAddress, KUBE_PROXY_METRICS_PORT),
+          path: '/healthz',
+        }),
         resources: { requests: { cpu: '50m', memory: '40Mi' } },
         securityContext: { privileged: true },
         volumeMounts: [

@@ -581,8 +581,8 @@ spec:
             failureThreshold: 4
             httpGet:
               host: 127.0.0.1
-              path: /livez
-              port: 10256
+              path: /healthz
+              port: 10249
             periodSeconds: 10
             terminationGracePeriodSeconds: 5
             timeoutSeconds: 5
@@ -597,8 +597,8 @@ spec:
             failureThreshold: 86400
             httpGet:
               host: 127.0.0.1
-              path: /livez
-              port: 10256
+              path: /healthz
+              port: 10249
             periodSeconds: 1
           volumeMounts:
             - mountPath: /var/lib/kube-proxy
