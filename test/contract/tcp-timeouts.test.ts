@@ -21,7 +21,7 @@ import { machineOf, makeFacts } from '../unit/node/helpers.ts';
 interface Case {
   readonly title: string;
   readonly address: string;
-  readonly fault: 'none' | 'outage' | 'power' | 'loss';
+  readonly fault: 'none' | 'outage' | 'power' | 'loss' | 'large replies';
   readonly kinds: readonly string[];
   /** Connections of each kind. */
   readonly count: number;
@@ -30,6 +30,8 @@ interface Case {
   readonly pause?: number;
   /** Sets up both ends as machines instead of pods. */
   readonly host?: string;
+  /** In place of the node's retry rules. */
+  readonly rules?: string;
   readonly expected: 'works' | 'ETIMEDOUT' | 'ECONNRESET';
 }
 
@@ -45,6 +47,7 @@ const API = { address: spec.networking.apiServiceIP };
 const QUIET = ['idle', 'query', 'stopped reader', 'stopped reader of small writes'];
 const TEN_MINUTES = { seconds: 600, count: 3, expected: 'works' } as const;
 const OUTAGE = { fault: 'outage', seconds: 40, count: 11, expected: 'works' } as const;
+const WATCH = { ...API, ...OUTAGE, fault: 'large replies', kinds: ['watch'] } as const;
 const POWER = { fault: 'power', seconds: 40, count: 11 } as const;
 
 /** Shows the script only what a kernel before 6.15 has. The default cap is that kernel's constant. */
@@ -70,9 +73,11 @@ function hostCases(kernel: string, script: string): readonly Case[] {
 const CASES: readonly Case[] = [
   ...Object.entries(KERNELS).flatMap(([kernel, script]) => hostCases(kernel, script)),
   { title: 'a dead pod', ...APP, ...POWER, kinds: ['busy', 'query'], expected: 'ETIMEDOUT' },
-  { title: 'a dead API server', ...API, ...POWER, kinds: ['busy'], expected: 'ECONNRESET' },
+  { title: 'a dead API server', ...API, ...POWER, kinds: ['busy', 'upload'], expected: 'ECONNRESET' },
+  { title: "an API server's large packets are lost for 4 s", ...WATCH },
+  { title: "an API server's large packets are lost for 4 s, without the rules", ...WATCH, rules: '' },
   { title: 'a link is down for 10 s', ...APP, ...OUTAGE, kinds: ['busy', 'idle', 'query', 'stopped reader'] },
-  { title: 'the link to an API server is down for 10 s', ...API, ...OUTAGE, kinds: ['idle', 'query'] },
+  { title: 'the link to an API server is down for 10 s', ...API, ...OUTAGE, kinds: ['idle', 'query', 'watch'] },
   { title: 'ten minutes', ...APP, ...TEN_MINUTES, fault: 'none', kinds: QUIET },
   { title: 'ten minutes with an API server', ...API, ...TEN_MINUTES, fault: 'none', kinds: ['busy', ...QUIET] },
   { title: '5 % packet loss', ...APP, ...TEN_MINUTES, fault: 'loss', kinds: ['busy', ...QUIET] },

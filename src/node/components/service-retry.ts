@@ -74,65 +74,67 @@ export function isRetryUnsupported(spec: ClusterSpec, machine: MachineSpec, fact
 type RetrySettings = Pick<ClusterSpec, 'kubeProxy' | 'networking' | 'machines' | 'applicationFailover' | 'tcpTimeouts'>;
 
 export function retryRules(spec: RetrySettings): string {
-  const kept = kubeProxyTimeouts(spec);
-  const api = spec.networking.apiServiceIP;
   // With a single API server, a client has nowhere else to go.
   const resetsApi =
     wantsShortTcpTimeouts(spec) && spec.machines.filter(({ role }) => role === 'control-plane').length > 1;
-  // After three retransmissions, `retrans` would take the place of `unack` if it were shorter than `established`.
-  const ofApi = { ...kept, unack: 1, retrans: kept.established ?? KERNEL_ESTABLISHED_SECONDS };
-  // The sequence number alone identifies a SYN: nft 1.0.2 of Ubuntu 22.04 cannot concatenate it with a port.
-  return replaceTable(
-    'inet',
-    NAME,
-    `    set attempts {
+  const reset = resetsApi ? resetRules(spec.networking.apiServiceIP) : '';
+  return replaceTable('inet', NAME, `${connectRules(kubeProxyTimeouts(spec))}${reset}`);
+}
+
+/** The sequence number alone identifies a segment: nft 1.0.2 of Ubuntu 22.04 cannot concatenate it with a port. */
+function segmentSet(name: string, seconds: number): string {
+  return `    set ${name} {
         typeof tcp sequence
         size 131072
         flags dynamic, timeout
-        timeout 10s
-    }
-${connectChain('', kept)}${resetsApi ? `${connectChain('api_', ofApi)}${resetChains(api)}` : ''}    chain postrouting {
-        type filter hook postrouting priority filter; policy accept;
-${resetsApi ? `        ${NEW_FLOW} ct original ip daddr ${api} goto api_connect\n` : ''}        ${NEW_FLOW} goto connect
-    }
-`,
-  );
+        timeout ${seconds}s
+    }`;
 }
-
-const NEW_FLOW = 'tcp flags & (syn | ack) == syn ct status dnat';
-const KERNEL_ESTABLISHED_SECONDS = 432_000;
 
 /** Seconds, by conntrack's state. */
 type Timeouts = Readonly<Record<string, number>>;
 
 /** From the fifth SYN on the entry lasts longer, or a slow endpoint would never be reached. */
-function connectChain(prefix: string, others: Timeouts): string {
-  const timeout = (name: string, seconds: number) => `    ct timeout ${prefix}${name} {
+function connectRules(others: Timeouts): string {
+  const timeout = (name: string, seconds: number) => `    ct timeout ${name} {
         protocol tcp
         policy = { ${Object.entries({ syn_sent: seconds, ...others })
           .map((entry) => entry.join(': '))
           .join(', ')} }
     }`;
-  return `${timeout('first_attempts', 1)}
+  return `${segmentSet('attempts', 10)}
+${timeout('first_attempts', 1)}
 ${timeout('later_attempts', 5)}
-    chain ${prefix}connect {
-        update @attempts { tcp sequence limit rate 1/hour burst 4 packets } ct timeout set "${prefix}first_attempts" accept
-        ct timeout set "${prefix}later_attempts"
+    chain connect {
+        update @attempts { tcp sequence limit rate 1/hour burst 4 packets } ct timeout set "first_attempts" accept
+        ct timeout set "later_attempts"
+    }
+    chain postrouting {
+        type filter hook postrouting priority filter; policy accept;
+        tcp flags & (syn | ack) == syn ct status dnat goto connect
     }
 `;
 }
 
-/** The entry of an unacknowledged request expires between two retransmissions. The second gets a reset, before DNAT. */
-function resetChains(api: string): string {
-  return ['prerouting', 'output']
-    .map(
-      (hook) => `    chain ${hook} {
+/** An IPv4 header and the longest TCP header. Acknowledgements repeat a sequence number without being retransmitted. */
+const LONGEST_BARE_ACK = 80;
+
+/** Resets a client that sends the same data at least four times, over more than 2 s. The chains run before DNAT. */
+function resetRules(api: string): string {
+  const hooked = (hook: string) => `    chain ${hook} {
         type filter hook ${hook} priority -110; policy accept;
-        ip daddr ${api} ct state new tcp flags & (syn | rst) == 0 reject with tcp reset
+        ip daddr ${api} tcp flags & psh == psh goto api_request
+        ip daddr ${api} ip length > ${LONGEST_BARE_ACK} goto api_request
+    }`;
+  return `${segmentSet('requests', 10)}
+${segmentSet('recent_requests', 2)}
+    chain api_request {
+        update @requests { tcp sequence limit rate over 1/hour burst 3 packets } tcp sequence != @recent_requests reject with tcp reset
+        add @recent_requests { tcp sequence }
     }
-`,
-    )
-    .join('');
+${hooked('prerouting')}
+${hooked('output')}
+`;
 }
 
 /** A policy replaces all TCP timeouts, also those that kube-proxy sets later. With 0, it leaves the kernel's. */

@@ -34,7 +34,12 @@ sh('nft -f -', case['rules'] + '''table ip proxy {
 }''')
 sh('ip netns exec wire nft -f -', '''table ip wire {
   set down { type inet_proto; flags timeout; }
-  chain forward { type filter hook forward priority 0; meta l4proto @down drop; }
+  set narrow { type inet_proto; flags timeout; }
+  chain forward {
+    type filter hook forward priority 0
+    meta l4proto @down drop
+    iifname server ip length > 500 meta l4proto @narrow drop
+  }
 }''')
 for pod in ('client', 'server'):
     if 'host' in case:
@@ -49,6 +54,7 @@ FAULTS = {
     'none': None,
     'outage': 'add element ip wire down { tcp timeout 10s }',
     'power': 'add element ip wire down { tcp }',
+    'large replies': 'add element ip wire narrow { tcp timeout 4s }',
     'loss': 'add rule ip wire forward numgen random mod 100 < 5 drop',
 }
 
@@ -95,6 +101,22 @@ def query(client, server):
     exchange(client, server, lambda: sleep_until(end))
 
 
+def watch(client, server):
+    """A large and a small event arrive during the fault, at a client that never sends anything."""
+    client.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 0)
+    has_failed.wait()
+    for size in (1000, 10):
+        server.sendall(bytes(size))
+        time.sleep(0.05)
+    receive(client, 1010)
+
+
+def upload(client, _server):
+    """A request of several segments, of which only the last has the flag PSH."""
+    has_failed.wait()
+    client.sendall(bytes(8000))
+
+
 def connecting(client, _server):
     has_failed.wait()
     socket_in('client').connect(client.getpeername())
@@ -121,6 +143,8 @@ KINDS = {
     'busy': busy,
     'idle': idle,
     'query': query,
+    'watch': watch,
+    'upload': upload,
     'connecting': connecting,
     'closing': closing,
     'stopped reader': stopped_reader(1 << 16),
