@@ -73,14 +73,25 @@ const TIMEOUT_MS = 15_000;
 const IDLE_MS = { new: 0, reused: 100, kept: 2_000 } as const;
 const HEADERS = { accept: 'application/json', 'accept-encoding': 'gzip', 'user-agent': 'quorate' };
 
-/** The server closed a reused connection before it responded. */
-class StaleConnection extends Error {}
+/** A load balancer closes the connections of a server that it takes for down. The next one goes to another server. */
+const ATTEMPTS = 3;
+
+/** The connection was closed before a response. */
+class ConnectionReset extends Error {
+  /** During the TLS handshake, so no server has seen the request. */
+  readonly isUnsent: boolean;
+
+  constructor(message: string, isUnsent: boolean) {
+    super(message);
+    this.isUnsent = isUnsent;
+  }
+}
 
 export function isIdempotent(request: ApiRequest): boolean {
   return request.isIdempotent ?? (request.method ?? 'GET') === 'GET';
 }
 
-/** `new`: each request has its own connection. `kept`: for one look at the cluster. None keeps the process alive. */
+/** `new`: one connection and one attempt each. `kept`: for one look at the cluster. None keeps the process alive. */
 export async function createTransport(
   target: ApiTarget,
   connections: keyof typeof IDLE_MS = 'reused',
@@ -99,16 +110,16 @@ export async function createTransport(
       const options = { ...(await optionsFor(target, path, request)), agent };
       const limit = scaledTimeout(request.timeoutMs ?? TIMEOUT_MS);
       const signal = request.signal ? AbortSignal.any([request.signal, limit.signal]) : limit.signal;
-      const attempt = (isNew: boolean): Promise<ApiResponse> => {
-        if (isNew) closeIdle();
-        return exchange(options, request.body, signal, onSocket);
+      const attempt = (number: number): Promise<ApiResponse> => {
+        // After a reset nobody knows whether a write arrived, so it never risks a stale connection.
+        if (number > 1 || !isIdempotent(request)) closeIdle();
+        return exchange(options, request.body, signal, onSocket).catch((error: unknown) => {
+          const isSafe = error instanceof ConnectionReset && (error.isUnsent || isIdempotent(request));
+          return isSafe && connections !== 'new' && number < ATTEMPTS ? attempt(number + 1) : Promise.reject(error);
+        });
       };
       try {
-        // After a reset nobody knows whether a write arrived, so it never risks a stale connection.
-        if (!isIdempotent(request)) return await attempt(true);
-        return await attempt(false).catch((error: unknown) =>
-          error instanceof StaleConnection ? attempt(true) : Promise.reject(error),
-        );
+        return await attempt(1);
       } finally {
         limit.end();
       }
@@ -190,12 +201,21 @@ async function exchange(
   if (payload !== undefined) request.setHeader('content-length', Buffer.byteLength(payload));
   const chunks: Buffer[] = [];
   let abort = (): void => {};
+  let isInHandshake = false;
+  request.on('socket', (socket) => {
+    // Only a socket that is still connecting is sure to report the end of its handshake.
+    isInHandshake = socket instanceof tls.TLSSocket && socket.connecting;
+    if (isInHandshake)
+      socket.once('secureConnect', () => {
+        isInHandshake = false;
+      });
+  });
   try {
     const { statusCode: status = 0, headers } = await new Promise<http.IncomingMessage>((resolve, reject) => {
       // A request that waits for a proxy has no socket yet, and would not report the abort itself.
       abort = () => reject(signal.reason);
       signal.addEventListener('abort', abort);
-      request.on('error', (error) => reject(connectionError(error, request.reusedSocket)));
+      request.on('error', (error) => reject(connectionError(error, isInHandshake)));
       request.on('response', (response) => {
         onSocket(response.socket);
         response.on('data', (chunk: Buffer) => chunks.push(chunk));
@@ -215,8 +235,8 @@ async function exchange(
   }
 }
 
-function connectionError(error: NodeJS.ErrnoException, isReused: boolean): Error {
-  if (isReused && (error.code === 'ECONNRESET' || error.code === 'EPIPE')) return new StaleConnection(error.message);
+function connectionError(error: NodeJS.ErrnoException, isUnsent: boolean): Error {
+  if (error.code === 'ECONNRESET' || error.code === 'EPIPE') return new ConnectionReset(error.message, isUnsent);
   // A name with several addresses has an error for each, and no message.
   return error instanceof AggregateError ? error.errors[0] : error;
 }

@@ -38,7 +38,7 @@ async function start(listener: RequestListener = (_request, response) => respons
   const server = `https://127.0.0.1:${(api.address() as AddressInfo).port}`;
   const connect = (more: Partial<ApiTarget> = {}) =>
     createKubeClient(ctx, targetOf(kubeconfigOf({ server, ca, cert, key, ...more })));
-  return { server, requests, closed, connect, kube: await connect() };
+  return { api, server, requests, closed, connect, kube: await connect() };
 }
 
 describe('connections', () => {
@@ -82,6 +82,21 @@ describe('connections', () => {
     await kube.get('Node', NODE);
     await expect(kube.request('write', '/', { method, body: {} })).rejects.toMatchObject({ code: 'API_UNREACHABLE' });
     expect([requests.length, kube.isBroken()]).toEqual([2, true]);
+  });
+
+  it.each(['GET', 'POST'] as const)('that a load balancer closes in the handshake do not fail a %s', async (method) => {
+    const { api, kube, requests } = await start();
+    api.once('connection', (socket) => socket.destroy());
+    await kube.request('request', '/', { method });
+    expect([requests.length, kube.isBroken()]).toEqual([1, false]);
+  });
+
+  it('that keep breaking carry a read three times, and a probe once', async () => {
+    const { kube, requests } = await start(({ socket }) => socket.destroy());
+    await expect(kube.get('Node', NODE)).rejects.toMatchObject({ code: 'API_UNREACHABLE' });
+    expect(requests).toHaveLength(3);
+    await expect((await createTransport(kube.target, 'new')).send('/readyz')).rejects.toThrow('socket hang up');
+    expect(requests).toHaveLength(4);
   });
 
   it('of probes are always new', async () => {
