@@ -4,7 +4,7 @@ import type { Problem } from '../cluster/health/condition.ts';
 import { machinesOf } from '../cluster/health/layers/fold.ts';
 import type { Situation, SituationId } from '../cluster/health/situations.ts';
 import type { Observation } from '../cluster/observe/observed.ts';
-import { type Comparison, compareWithPeers, type Suspect } from '../cluster/peers/gather.ts';
+import { type Comparison, compareWithPeers, readProfiles, type Suspect } from '../cluster/peers/gather.ts';
 import { clusterView } from '../cluster/view.ts';
 import type { Context } from '../core/context.ts';
 import { escapeControlCharacters } from '../core/terminal/escape.ts';
@@ -43,6 +43,39 @@ export function suspectNames(situations: readonly Situation[], unexplained: read
   return [...new Set([...withSymptom, ...unexplained.flatMap(({ machines }) => machines)])];
 }
 
+export interface ComparedMachines {
+  readonly broken: readonly MachineSpec[];
+  readonly healthy: readonly MachineSpec[];
+}
+
+/** A machine that is unreachable, or whose fault has a known cause, is in neither list. Pure. */
+export function machinesToCompare(
+  spec: ClusterSpec,
+  observed: Observation,
+  situations: readonly Situation[],
+  unexplained: readonly Problem[],
+): ComparedMachines {
+  const view = clusterView(spec, observed);
+  const reached = spec.machines.filter(({ name }) => observed.machines[name]?.facts !== undefined);
+  const all = suspectNames(situations, unexplained);
+  const names = all.filter((name) => observed.machines[name]?.facts !== undefined).slice(0, MOST_SUSPECTS);
+  const troubled = [...situations.flatMap(machinesOf), ...all];
+  return {
+    broken: reached.filter(({ name }) => names.includes(name)),
+    healthy: reached.filter(({ name }) => !troubled.includes(name) && view.machine(name).node?.ready !== false),
+  };
+}
+
+/** Reads settings while probes wait. Nobody waits for a machine that the probes then take out of the comparison. */
+export function prefetchProfiles(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observation,
+  { broken, healthy }: ComparedMachines,
+): void {
+  void Promise.allSettled([readProfiles(ctx, fleet, observed, [...broken, ...healthy], healthy)]);
+}
+
 /** Throws only ABORTED. */
 export async function examineSuspects(
   ctx: Context,
@@ -52,14 +85,9 @@ export async function examineSuspects(
   unexplained: readonly Problem[],
 ): Promise<readonly SuspectReport[]> {
   const { spec } = fleet;
-  const view = clusterView(spec, observed);
-  const reached = spec.machines.filter(({ name }) => observed.machines[name]?.facts !== undefined);
-  const all = suspectNames(situations, unexplained);
-  const names = all.filter((name) => observed.machines[name]?.facts !== undefined).slice(0, MOST_SUSPECTS);
+  const { broken, healthy } = machinesToCompare(spec, observed, situations, unexplained);
   const about = ({ name }: MachineSpec) => situations.filter((one) => isSymptom(one) && machinesOf(one).includes(name));
-  const suspects = reached.filter(({ name }) => names.includes(name)).map((one) => symptomsOf(one, about(one)));
-  const troubled = [...situations.flatMap(machinesOf), ...all];
-  const healthy = reached.filter(({ name }) => !troubled.includes(name) && view.machine(name).node?.ready !== false);
+  const suspects = broken.map((one) => symptomsOf(one, about(one)));
   const comparisons = await compareWithPeers(ctx, fleet, observed, suspects, healthy);
   return Promise.all(
     suspects.map(async ({ machine }, at): Promise<SuspectReport> => {

@@ -20,6 +20,7 @@ import { STEP_LABELS } from '../../cluster/next-step.ts';
 import { refuseForeignCluster } from '../../cluster/observe/foreign.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
+import { hazardNotes } from '../../cluster/peers/notes.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
@@ -33,7 +34,13 @@ import type { Theme } from '../../core/terminal/theme.ts';
 import { firstLine } from '../../core/text.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import { examineMachines, type MachineExamination } from '../../doctor/examine.ts';
-import { examineSuspects, pathSuspects, type SuspectReport } from '../../doctor/suspects.ts';
+import {
+  examineSuspects,
+  machinesToCompare,
+  pathSuspects,
+  prefetchProfiles,
+  type SuspectReport,
+} from '../../doctor/suspects.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { groupBy } from '../../spec/checks/view.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -65,7 +72,7 @@ export interface Diagnosis extends MachineExamination {
   readonly undecided?: readonly CheckedCondition[];
   /** Broken machines for which no repair is known. */
   readonly suspects?: readonly SuspectReport[];
-  /** As in `quorate health`. */
+  /** Hazardous differences between healthy machines, then the notes of `quorate health`. */
   readonly notes?: readonly Note[];
 }
 
@@ -104,8 +111,10 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages): Promis
   const problems = conditions.filter(({ state }) => state === 'failed');
   const undecided = problems.length > 0 ? [] : conditions.filter(({ unchecked }) => unchecked);
   const beforeProbes = situationsOf(spec, observed);
-  const seemBroken = pathSuspects(spec, beforeProbes, unexplainedProblems(spec, observed, beforeProbes));
+  const openProblems = unexplainedProblems(spec, observed, beforeProbes);
+  const seemBroken = pathSuspects(spec, beforeProbes, openProblems);
   stages.begin('paths, logs and host settings are examined');
+  prefetchProfiles(ctx, fleet, observed, machinesToCompare(spec, observed, beforeProbes, openProblems));
   const [{ situations: found, checks }, claims] = await Promise.all([
     examineMachines(ctx, fleet, observed, seemBroken),
     claimNotes(ctx, fleet, observed),
@@ -113,6 +122,8 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages): Promis
   const situations = await withLastErrors(ctx, fleet, observed, found);
   const unexplained = unexplainedProblems(spec, observed, situations);
   const suspects = await examineSuspects(ctx, fleet, observed, situations, unexplained);
+  const { healthy } = machinesToCompare(spec, observed, situations, unexplained);
+  const hazards = await hazardNotes(ctx, fleet, observed, healthy);
   return {
     cluster: spec.name,
     situations,
@@ -121,7 +132,7 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages): Promis
     unexplained,
     ...(undecided.length === 0 ? {} : { undecided }),
     ...(suspects.length === 0 ? {} : { suspects }),
-    notes: [...healthNotes(spec, observed), ...claims],
+    notes: [...hazards, ...healthNotes(spec, observed), ...claims],
   };
 }
 

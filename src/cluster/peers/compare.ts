@@ -2,8 +2,10 @@
 import { masked, secretRanges } from '../../core/secret-patterns.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import type { MachineFacts } from '../../node/facts.ts';
+import { groupBy } from '../../spec/checks/view.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { onMachine } from '../next-step.ts';
+import { type Deviation, deviationOf, isHazard, type Sample } from './deviation.ts';
 import { firewall } from './firewall.ts';
 import { kernel, mounts, space, sysctls } from './kernel.ts';
 import { links, resolvers, routes } from './network.ts';
@@ -11,8 +13,16 @@ import { files, services } from './software.ts';
 import { hostOf, parseSections, type Trait, type TraitSource } from './trait.ts';
 
 const SOURCES: readonly TraitSource[] = [
-  ...[firewall, routes, links, space, mounts],
-  ...[resolvers, sysctls, files, services, kernel],
+  firewall,
+  routes,
+  links,
+  space,
+  mounts,
+  resolvers,
+  sysctls,
+  files,
+  services,
+  kernel,
 ];
 
 export interface Profile {
@@ -44,6 +54,10 @@ export function profileOf(
   return { machine, facts, traits: new Map(read.map((source) => [source.area, byKey(source.read(host))])) };
 }
 
+export function unreadAreas({ traits }: Profile): readonly string[] {
+  return SOURCES.map(({ area }) => area).filter((area) => !traits.has(area));
+}
+
 /** The areas that the machine, or all of its peers, could not read. */
 export function uncomparedAreas(own: Profile, peers: readonly Profile[]): readonly string[] {
   return SOURCES.map(({ area }) => area).filter(
@@ -57,70 +71,57 @@ export interface Symptoms {
   readonly isNetwork: boolean;
 }
 
-interface Deviation {
-  readonly kind: 'extra' | 'missing' | 'changed';
-  /** The machine's own, unless it is missing. */
-  readonly trait: Trait;
-  readonly expected: string;
+/** A single trait, or lines of one file or table. */
+interface Group {
+  readonly source: TraitSource;
+  readonly name: string;
+  /** The heaviest first. */
+  readonly deviations: readonly Deviation[];
 }
 
 /** The most likely cause first. */
 export function differences(own: Profile, peers: readonly Profile[], symptoms: Symptoms): readonly Difference[] {
-  const ranked = SOURCES.flatMap(({ area, isNetwork }) => {
-    const able = peers.filter(({ traits }) => traits.has(area));
-    const keys = new Set([own, ...able].flatMap(({ traits }) => [...(traits.get(area)?.keys() ?? [])]));
-    const found = own.traits.has(area) ? [...keys].flatMap((key) => deviation(own, able, area, key) ?? []) : [];
-    const groups = new Map<string, Deviation[]>();
-    for (const one of found.sort((a, b) => b.trait.weight - a.trait.weight)) {
-      const name = one.trait.partOf ?? one.trait.text;
-      groups.set(name, [...(groups.get(name) ?? []), one]);
-    }
-    return [...groups].map(([name, group]) => {
-      const isNamed = (name.match(/\/[\w./-]{3,}/g) ?? []).some((path) => symptoms.text.includes(path));
-      const rank = (group[0]?.trait.weight ?? 0) + (isNamed ? 3 : 0) + (isNetwork && symptoms.isNetwork ? 2 : 0);
-      return { rank, difference: { area, ...describe(own.machine.name, name, group) } };
+  const groups = SOURCES.flatMap((source) => groupsOf(source, own, peers));
+  return groups.sort((a, b) => rankOf(b, symptoms) - rankOf(a, symptoms)).map((group) => differenceOf(own, group));
+}
+
+/** The differences that could cut the machine off, or stop it. */
+export function hazards(own: Profile, peers: readonly Profile[]): readonly Difference[] {
+  const groups = SOURCES.flatMap((source) => groupsOf(source, own, peers));
+  return groups.filter(({ deviations }) => deviations.some(isHazard)).map((group) => differenceOf(own, group));
+}
+
+function groupsOf(source: TraitSource, own: Profile, peers: readonly Profile[]): readonly Group[] {
+  const { area } = source;
+  if (!own.traits.has(area)) return [];
+  const readablePeers = peers.filter(({ traits }) => traits.has(area));
+  const keys = new Set([own, ...readablePeers].flatMap(({ traits }) => [...(traits.get(area)?.keys() ?? [])]));
+  const found = [...keys].flatMap((key) => {
+    const sampleOf = ({ machine, facts, traits }: Profile): Sample => ({
+      role: machine.role,
+      facts,
+      trait: traits.get(area)?.get(key),
     });
+    return deviationOf(sampleOf(own), readablePeers.map(sampleOf)) ?? [];
   });
-  return escapeControlCharacters(ranked.sort((a, b) => b.rank - a.rank).map(({ difference }) => difference));
+  found.sort((a, b) => b.trait.weight - a.trait.weight);
+  const byName = groupBy(found, ({ trait }) => trait.partOf ?? trait.text);
+  return [...byName].map(([name, deviations]) => ({ source, name, deviations }));
 }
 
-/**
- * Peers of the same role say what is expected, if they agree. One peer alone proves little, so the other roles are
- * heard too: what works for one of them, or varies among them, is harmless.
- */
-function deviation(own: Profile, peers: readonly Profile[], area: string, key: string): Deviation | undefined {
-  const traitOf = ({ traits }: Profile) => traits.get(area)?.get(key);
-  const trait = [own, ...peers].map(traitOf).find(Boolean) as Trait;
-  const isSetting = trait.value !== undefined;
-  const stateOf = (one: Profile) => (isSetting ? traitOf(one)?.value : String(traitOf(one) !== undefined));
-  const agree = (a: Profile, b: Profile) =>
-    stateOf(a) === stateOf(b) || (trait.follows === 'size' && isInProportion(a, b, stateOf(a), stateOf(b)));
-  const heard = peers.filter((peer) => stateOf(peer) !== undefined);
-  const alike = heard.filter(({ machine }) => machine.role === own.machine.role);
-  const [reference] = alike.length > 0 ? alike : heard;
-  if (reference === undefined || stateOf(own) === undefined || trait.isIntended) return undefined;
-  if (alike.length === 0 && (trait.follows === 'role' || !heard.every((peer) => agree(peer, reference))))
-    return undefined;
-  const witnesses = alike.length > 1 ? alike : heard;
-  const varies = witnesses.some((a) => witnesses.some((b) => a.machine.role === b.machine.role && !agree(a, b)));
-  if (varies || witnesses.some((peer) => agree(peer, own))) return undefined;
-  const kind = isSetting ? 'changed' : traitOf(own) ? 'extra' : 'missing';
-  return (trait.only ?? kind) === kind ? { kind, trait, expected: stateOf(reference) ?? '' } : undefined;
+function rankOf({ source, name, deviations }: Group, symptoms: Symptoms): number {
+  const isNamed = (name.match(/\/[\w./-]{3,}/g) ?? []).some((path) => symptoms.text.includes(path));
+  return (deviations[0]?.trait.weight ?? 0) + (isNamed ? 3 : 0) + (source.isNetwork && symptoms.isNetwork ? 2 : 0);
 }
 
-/** A limit that follows from a machine's size counts only if it is far from what that size explains. */
-function isInProportion(a: Profile, b: Profile, first = '', second = ''): boolean {
-  const ratio = (x: number, y: number) => Math.max(x, y, 1) / Math.max(Math.min(x, y), 1);
-  const size = Math.max(ratio(a.facts.cpus, b.facts.cpus), ratio(a.facts.memoryBytes, b.facts.memoryBytes));
-  const last = (value: string) => Number(value.split(' ').at(-1));
-  return ratio(last(first), last(second)) <= 4 * size;
+function differenceOf({ machine }: Profile, { source, name, deviations }: Group): Difference {
+  return escapeControlCharacters({ area: source.area, ...describe(machine.name, name, deviations) });
 }
 
 const SHOWN_LINES = 2;
 const LONGEST = 160;
 const LABELS = { extra: 'only here', missing: 'missing here' } as const;
 
-/** `group`: a single trait, or lines of one file or table, the heaviest first. */
 function describe(machine: string, name: string, group: readonly Deviation[]): Omit<Difference, 'area'> {
   const whole = group.find(({ trait }) => trait.partOf === undefined);
   const [first] = group as [Deviation];

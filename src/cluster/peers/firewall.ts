@@ -12,7 +12,8 @@ const SERVICE_RULE = /^-A KUBE-(SERVICES|EXTERNAL-SERVICES|NODEPORTS|PROXY-FIREW
 
 export const firewall: TraitSource = {
   area: 'firewall',
-  sections: ['links', 'nftables', 'iptables'],
+  // Without `programs`, an unreadable nft would pass for a machine without rules.
+  sections: ['links', 'nftables', 'iptables', 'programs'],
   isNetwork: true,
   read: (host) => {
     const { traits, tables } = iptablesTraits(host);
@@ -20,7 +21,14 @@ export const firewall: TraitSource = {
   },
 };
 
-const weightOf = (rule: string): number => (DROPS.test(rule) ? 9 : 4);
+/** Tables and chains whose rules come and go with a component's start, its pods or the virtual IP. */
+const OF_COMPONENT = /^(kube-|(old_)?cilium|flannel|keepalived)/i;
+
+/** `owner`: the name of an nftables table, or of an iptables chain. */
+function severityOf(owner: string, rule: string): Pick<Trait, 'weight' | 'hazardIf'> {
+  const blocks = /(^|\s)(drop|reject)(;|\s|$)/i.test(rule.replace(/"[^"]*"/g, ''));
+  return { weight: DROPS.test(rule) ? 9 : 4, hazardIf: blocks && !OF_COMPONENT.test(owner) ? 'extra' : undefined };
+}
 
 /** `tables`: those that nft lists as well, such as `ip filter`. */
 function iptablesTraits(host: Host): { readonly traits: readonly Trait[]; readonly tables: readonly string[] } {
@@ -36,12 +44,24 @@ function iptablesTraits(host: Host): { readonly traits: readonly Trait[]; readon
     const closed = /^:(\S+) DROP/.exec(line)?.[1];
     if (closed !== undefined) {
       const undo = () => [...command, '-P', closed, 'ACCEPT'];
-      traits.push({ key: `${partOf} ${closed}`, text: `policy DROP in chain ${closed} of ${partOf}`, weight: 9, undo });
+      traits.push({
+        key: `${partOf} ${closed}`,
+        text: `policy DROP in chain ${closed} of ${partOf}`,
+        weight: 9,
+        hazardIf: 'extra',
+        undo,
+      });
     }
     if (!line.startsWith('-A ') || GENERATED_CHAIN.test(line) || SERVICE_RULE.test(line)) continue;
     // A quoted comment would not survive the split into words.
     const undo = line.includes('"') ? undefined : () => [...command, '-D', ...wordsOf(line).slice(1)];
-    traits.push({ key: `${partOf} ${host.neutral(line)}`, text: line, partOf, weight: weightOf(line), undo });
+    traits.push({
+      key: `${partOf} ${host.neutral(line)}`,
+      text: line,
+      partOf,
+      ...severityOf(wordsOf(line)[1] ?? '', line),
+      undo,
+    });
   }
   return { traits, tables };
 }
@@ -61,7 +81,7 @@ function nftTraits(host: Host, known: readonly string[]): readonly Trait[] {
     const undo = () => ['nft', 'delete', 'table', family, name];
     traits.push(
       { key: partOf, text: partOf, weight: 4, undo },
-      { key: `${partOf} ${chain} ${host.neutral(rule)}`, text: rule, partOf, weight: weightOf(rule) },
+      { key: `${partOf} ${chain} ${host.neutral(rule)}`, text: rule, partOf, ...severityOf(name, rule) },
     );
   }
   return traits;

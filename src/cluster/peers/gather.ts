@@ -1,12 +1,14 @@
-// Reads broken machines and a few healthy peers, and compares them.
+// Reads the settings of machines, and compares broken ones with a few healthy peers.
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
+import { once } from '../../core/sharing.ts';
 import { firstLine } from '../../core/text.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { renderScript } from '../../node/script.ts';
 import describeHost from '../../node/scripts/describe-host.sh';
+import { groupBy } from '../../spec/checks/view.ts';
 import { isNode, type MachineSpec } from '../../spec/types.ts';
 import type { Observation } from '../observe/observed.ts';
 import { type Difference, differences, type Profile, profileOf, type Symptoms, uncomparedAreas } from './compare.ts';
@@ -14,7 +16,7 @@ import { type Difference, differences, type Profile, profileOf, type Symptoms, u
 export const DESCRIBE_HOST_SCRIPT: string = renderScript(describeHost);
 const PEERS_PER_ROLE = 3;
 const SHOWN = 5;
-const MACHINES_AT_ONCE = 8;
+const MACHINES_AT_ONCE = 32;
 
 export interface Comparison {
   readonly machine: string;
@@ -40,48 +42,80 @@ export async function compareWithPeers(
   suspects: readonly Suspect[],
   healthy: readonly MachineSpec[],
 ): Promise<readonly Comparison[]> {
-  const sample = healthy.filter((one) => healthy.filter(({ role }) => role === one.role).indexOf(one) < PEERS_PER_ROLE);
-  const peersOf = (own: MachineSpec) => sample.filter((peer) => isNode(peer) === isNode(own));
-  const wanted = suspects.flatMap(({ machine }) => (peersOf(machine).length > 0 ? [machine, ...peersOf(machine)] : []));
-  const read = new Map(
-    await mapLimit([...new Set(wanted)], MACHINES_AT_ONCE, async (machine) => {
-      return [machine.name, await readProfile(ctx, fleet, observed, machine)] as const;
-    }),
+  const read = await readProfiles(
+    ctx,
+    fleet,
+    observed,
+    suspects.map(({ machine }) => machine),
+    healthy,
   );
   return suspects.map(({ machine, ...symptoms }): Comparison => {
     const none = { machine: machine.name, peers: [], differences: [], omitted: 0 };
     const own = read.get(machine.name) ?? 'there is no healthy machine of its kind';
     if (typeof own === 'string') return { ...none, unchecked: [own] };
-    const results = peersOf(machine).flatMap(({ name }) => read.get(name) ?? []);
-    const [peers, failures] = [results.filter((one) => typeof one !== 'string'), results.filter(isFailure)];
+    const results = peersOf(machine, healthy).flatMap(({ name }) => read.get(name) ?? []);
+    const peers = results.filter(isProfile);
+    const failures = results.filter((one) => typeof one === 'string');
     if (peers.length === 0) return { ...none, unchecked: failures };
-    const [all, areas] = [differences(own, peers, symptoms), uncomparedAreas(own, peers)];
+    const all = differences(own, peers, symptoms);
     return {
       machine: machine.name,
       peers: peers.map((peer) => peer.machine.name),
       differences: all.slice(0, SHOWN),
       omitted: Math.max(0, all.length - SHOWN),
-      unchecked: [...failures, ...(areas.length > 0 ? [`${areas.join(', ')}: a command failed or timed out`] : [])],
+      unchecked: [...failures, ...whyUncompared(uncomparedAreas(own, peers))],
     };
   });
 }
 
-const isFailure = (result: Profile | string): result is string => typeof result === 'string';
+export function whyUncompared(areas: readonly string[]): readonly string[] {
+  return areas.length === 0 ? [] : [`${areas.join(', ')}: a file is unreadable, or a command failed or timed out`];
+}
 
-/** Or why it cannot be read. */
+/** A few other machines of each role. Nodes are compared only with nodes. */
+export function peersOf(own: MachineSpec, healthy: readonly MachineSpec[]): readonly MachineSpec[] {
+  const candidates = healthy.filter((peer) => peer.name !== own.name && isNode(peer) === isNode(own));
+  return [...groupBy(candidates, ({ role }) => role).values()].flatMap((peers) => peers.slice(0, PEERS_PER_ROLE));
+}
+
+/** A profile, or why it cannot be read. */
+export type ProfileReading = Profile | string;
+
+export const isProfile = (reading: ProfileReading | undefined): reading is Profile => typeof reading === 'object';
+
+/** By name: the machines that have peers, and those peers. While sharing, each is read once. Throws only ABORTED. */
+export async function readProfiles(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observation,
+  machines: readonly MachineSpec[],
+  healthy: readonly MachineSpec[],
+): Promise<ReadonlyMap<string, ProfileReading>> {
+  const wanted = machines.flatMap((machine) => {
+    const peers = peersOf(machine, healthy);
+    return peers.length > 0 ? [machine, ...peers] : [];
+  });
+  const entries = await mapLimit([...new Set(wanted)], MACHINES_AT_ONCE, async (machine) => {
+    const profile = await once(ctx, `profile ${machine.name}`, (own) => readProfile(own, fleet, observed, machine));
+    return [machine.name, profile] as const;
+  });
+  return new Map(entries);
+}
+
 async function readProfile(
   ctx: Context,
   fleet: Fleet,
   { machines }: Observation,
   machine: MachineSpec,
-): Promise<Profile | string> {
+): Promise<ProfileReading> {
   const facts = machines[machine.name]?.facts;
   if (facts === undefined) return `${machine.name} is unreachable`;
   const all = Object.values(machines).flatMap((one) => one.facts ?? []);
   try {
     const argv = ['sh', '-c', DESCRIBE_HOST_SCRIPT, 'describe-host'];
     const { stdout } = await fleet.machine(machine.name).exec(ctx, argv, { timeoutMs: 90_000, allowFailure: true });
-    return profileOf(fleet.spec, { machine, facts }, all, stdout);
+    const profile = profileOf(fleet.spec, { machine, facts }, all, stdout);
+    return profile.traits.size > 0 ? profile : `cannot read ${machine.name}: its commands fail`;
   } catch (error) {
     throwIfAborted(ctx);
     // Later lines are the script's output.

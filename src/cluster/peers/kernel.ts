@@ -30,7 +30,7 @@ export const sysctls: TraitSource = {
     const all = new Map(host.lines('sysctls').map((line) => [wordsOf(line)[0] ?? '', wordsOf(line).slice(2)]));
     const exhausted = (text: string, used: string, limit: string): Trait[] =>
       Number(all.get(used)?.[0]) >= 0.95 * Number(all.get(limit)?.[0])
-        ? [{ key: used, text: `${text} (${limit} is ${all.get(limit)})`, weight: 9, only: 'extra' }]
+        ? [{ key: used, text: `${text} (${limit} is ${all.get(limit)})`, weight: 9, only: 'extra', hazardIf: 'extra' }]
         : [];
     return [
       ...[...all].flatMap(([name, words]) => sysctlTrait(host, name, words.join(' '))),
@@ -54,9 +54,22 @@ function sysctlTrait(host: Host, name: string, value: string): readonly Trait[] 
       weight: (CRITICAL.test(name) ? 7 : 5) - (head === undefined ? 0 : own === 'all' ? 1 : 2),
       partOf: head === undefined ? undefined : `${head}*${tail}`,
       follows: SIZED.test(name) ? 'size' : OF_ROLE.test(name) ? 'role' : undefined,
+      hazardIf: sysctlHazard(name, value),
       undo: (wanted) => ['sysctl', '-w', `${name}=${wanted.replace(/ or .*/, '')}`],
     },
   ];
+}
+
+const NEEDED = /\.(ip_forward|bridge-nf-call-iptables|netfilter\.nf_conntrack_max|pid_max|inotify\.max_user_watches)$/;
+const FEW_PORTS = 1_000;
+
+function sysctlHazard(name: string, value: string): Trait['hazardIf'] {
+  if (name === 'net.ipv4.conf.all.rp_filter') return value === '1' ? 'changed' : undefined;
+  if (name === 'net.ipv4.ip_local_port_range') {
+    const [first, last] = wordsOf(value);
+    return Number(last) - Number(first) < FEW_PORTS ? 'changed' : undefined;
+  }
+  return NEEDED.test(name) ? 'lower' : undefined;
 }
 
 /** Most other modules are drivers, or load on first use. */
@@ -91,6 +104,8 @@ const TRANSIENT = new RegExp(
 );
 /** Elsewhere, a disk that only this machine has is no concern of the node. */
 const SYSTEM = /^\/($|(etc|opt|usr|var|run|sys|proc|dev|tmp)(\/|$))/;
+const NEEDS_WRITES = /^\/(run|etc\/(kubernetes|cni.*)|var(\/log(\/pods)?|\/lib(\/(kubelet|containerd|etcd))?)?)?$/;
+const NEEDS_EXEC = /^\/(opt(\/cni(\/bin)?)?|usr(\/local)?(\/s?bin)?)?$/;
 const OPPOSITES: Readonly<Record<string, string>> = { ro: 'rw', noexec: 'exec', nosuid: 'suid', nodev: 'dev' };
 const isNodes = (target: string): boolean => SYSTEM.test(target) && !TRANSIENT.test(target);
 
@@ -110,6 +125,8 @@ function mountTraits(line: string): readonly Trait[] {
   const all = `${options},${superOptions}`.replace('emergency_ro', 'ro').split(',');
   const flags = Object.keys(OPPOSITES).filter((flag) => all.includes(flag));
   const isRestricted = flags.includes('ro') || flags.includes('noexec');
+  const stopsNode =
+    (flags.includes('ro') && NEEDS_WRITES.test(target)) || (flags.includes('noexec') && NEEDS_EXEC.test(target));
   const value = flags.join(',') || 'none';
   const remount = (wanted: string) =>
     Object.entries(OPPOSITES).flatMap(([flag, not]) =>
@@ -119,6 +136,7 @@ function mountTraits(line: string): readonly Trait[] {
     key: `mount ${target}`,
     text: `mount ${target} (${[type, ...flags].join(', ')})`,
     weight: isRestricted ? 8 : type === 'tmpfs' ? 6 : 4,
+    hazardIf: stopsNode ? 'extra' : undefined,
     // One more disk does no harm.
     only: !isRestricted && root === '/' && /^(ext4|xfs|btrfs|zfs)$/.test(type) ? 'missing' : undefined,
   };
@@ -127,6 +145,7 @@ function mountTraits(line: string): readonly Trait[] {
     text: `the restriction of mount ${target}`,
     value,
     weight: isRestricted ? 8 : 4,
+    hazardIf: stopsNode ? 'changed' : undefined,
     undo: (wanted) => ['mount', '-o', ['remount', ...remount(wanted)].join(','), target],
   };
   const propagation = optional.some((field) => field.startsWith('shared:')) ? 'shared' : 'private';
@@ -145,7 +164,7 @@ export const space: TraitSource = {
         .filter(([, used]) => Number.parseInt(used, 10) >= 95 && isNodes(target))
         .map(([what, used]): Trait => {
           const text = `${target} with ${used} of its ${what} used`;
-          return { key: `${what} ${target}`, text, weight: 9, only: 'extra' };
+          return { key: `${what} ${target}`, text, weight: 9, only: 'extra', hazardIf: 'extra' };
         });
     }),
 };

@@ -16,13 +16,16 @@ export const links: TraitSource = {
       if (host.device(name) === undefined || DEFAULT_QDISCS.includes(kind)) return [];
       const undo = parent === 'root' ? () => ['tc', 'qdisc', 'del', 'dev', name, 'root'] : undefined;
       const text = line.replace(/ refcnt \d+/, '').trim();
-      return [{ key: `qdisc ${kind} ${host.device(name)}`, text, weight: kind === 'clsact' ? 3 : 8, undo }];
+      const hazardIf = kind === 'netem' || kind === 'tbf' ? 'extra' : undefined;
+      return [{ key: `qdisc ${kind} ${host.device(name)}`, text, weight: kind === 'clsact' ? 3 : 8, hazardIf, undo }];
     }),
     ...host.lines('neighbours').flatMap((line): Trait[] => {
       const [address = '', , name = ''] = wordsOf(line);
       const undo = () => ['ip', 'neigh', 'del', address, 'dev', name];
       const text = `permanent ARP entry for ${address} on ${name}`;
-      return host.device(name) === UPLINK ? [{ key: 'arp', text, weight: 7, only: 'extra', undo }] : [];
+      return host.device(name) === UPLINK
+        ? [{ key: 'arp', text, weight: 7, only: 'extra', hazardIf: 'extra', undo }]
+        : [];
     }),
   ],
 };
@@ -37,12 +40,15 @@ function linkTraits(host: Host, { ifname, flags = [], mtu, master, linkinfo }: L
   const state = !flags.includes('UP') ? 'down' : flags.includes('NO-CARRIER') && !isIdle ? 'without carrier' : 'up';
   const [stateKey, undo] = [`state ${device}${device === OTHER_NIC ? ` ${state}` : ''}`, () => set('up')];
   if (device === OTHER_NIC)
-    return state === 'up' ? [] : [{ key: stateKey, text: `${ifname} of ${master} is ${state}`, weight: 6 }];
+    return state === 'up'
+      ? []
+      : [{ key: stateKey, text: `${ifname} of ${master} is ${state}`, weight: 6, hazardIf: 'extra' }];
   const size: Trait = {
     key: `mtu ${device}`,
     text: `the MTU of ${ifname}`,
     value: String(mtu),
     weight: 8,
+    hazardIf: device === UPLINK ? 'changed' : undefined,
     undo: (value) => set('mtu', value),
   };
   return [
@@ -52,6 +58,7 @@ function linkTraits(host: Host, { ifname, flags = [], mtu, master, linkinfo }: L
 }
 
 const REJECTS = /\b(blackhole|unreachable|prohibit)\b/;
+const DEFAULT_ROUTE = /^default via ([\d.]+) dev \S+$/;
 /** Who added a route, and when, does not change where it leads. */
 const INCIDENTAL = / (proto|src|metric|pref|expires|scope|nhid|hoplimit) \S+| (linkdown|onlink)\b/g;
 
@@ -71,7 +78,8 @@ export const routes: TraitSource = {
       const [priority = '', ...words] = wordsOf(line);
       const undo = () => ['ip', 'rule', 'del', 'priority', priority.replace(':', ''), ...words];
       const text = `policy rule ${priority} ${words.join(' ')}`;
-      return { key: `rule ${host.neutral(words.join(' '))}`, text, weight: REJECTS.test(line) ? 9 : 7, undo };
+      const rule: Trait = { key: `rule ${host.neutral(words.join(' '))}`, text, weight: 7, undo };
+      return REJECTS.test(line) ? { ...rule, weight: 9, hazardIf: 'extra' } : rule;
     }),
   ],
 };
@@ -90,11 +98,18 @@ function routeTraits(host: Host, line: string): readonly Trait[] {
   if (key === 'learnt undefined') return [];
   const undo = () => ['ip', 'route', 'del', ...wordsOf(route)];
   const weight = REJECTS.test(line) || first === 'default' ? 9 : key.includes(PODS) ? 7 : 6;
-  const traits: Trait[] = [{ key: `route ${key}`, text: `route ${route}`, weight, undo }];
-  const gateway = /^default via ([\d.]+) dev \S+$/.exec(route)?.[1];
+  const traits: Trait[] = [
+    { key: `route ${key}`, text: `route ${route}`, weight, hazardIf: routeHazard(route, device), undo },
+  ];
+  const gateway = DEFAULT_ROUTE.exec(route)?.[1];
   const subnet = host.facts.networks?.find((one) => one.device === name)?.cidr;
   if (gateway === undefined || device !== UPLINK) return traits;
   return [...traits, { key: `gateway ${subnet}`, text: 'the default gateway', value: gateway, weight: 8 }];
+}
+
+function routeHazard(route: string, device: string | undefined): Trait['hazardIf'] {
+  if (REJECTS.test(route)) return 'extra';
+  return device === UPLINK && DEFAULT_ROUTE.test(route) ? 'missing' : undefined;
 }
 
 /** A connected network is harmless, unless it takes addresses of the cluster, as Docker's bridges can. */
@@ -108,7 +123,7 @@ function overlap({ spec, facts }: Host, destination: string, device: string): re
     return other !== undefined && cidrsOverlap(network, other);
   });
   const text = `route ${destination} dev ${device}, which overlaps ${taken}`;
-  return taken === undefined ? [] : [{ key: `overlap ${taken}`, text, weight: 8, only: 'extra' }];
+  return taken === undefined ? [] : [{ key: `overlap ${taken}`, text, weight: 8, only: 'extra', hazardIf: 'extra' }];
 }
 
 export const resolvers: TraitSource = {
@@ -124,7 +139,14 @@ export const resolvers: TraitSource = {
     const setting = (path: string, name: string, weight: number): Trait => {
       const values = of(path).flatMap(([first, ...rest]) => (first === name ? rest : []));
       const value = values.map((one) => (host.facts.addresses.includes(one) ? 'its own address' : one)).join(' ');
-      return { key: `${path} ${name}`, text: `${name.replace(':', '')} in ${path}`, value: value || 'none', weight };
+      const hazardIf = name === 'nameserver' && value === '' ? 'changed' : undefined;
+      return {
+        key: `${path} ${name}`,
+        text: `${name.replace(':', '')} in ${path}`,
+        value: value || 'none',
+        weight,
+        hazardIf,
+      };
     };
     return [
       ...['/etc/resolv.conf', '/run/systemd/resolve/resolv.conf'].flatMap((path) =>

@@ -8,6 +8,9 @@ import { type Host, type Trait, type TraitSource, wordsOf } from './trait.ts';
 const INFLUENTIAL =
   /^(firewalld|ufw|nftables|docker|NetworkManager|systemd-(networkd|resolved|timesyncd|oomd)|chrony|ntp|dbus|iscsid|multipathd|fapolicyd|fail2ban|dnsmasq|earlyoom)/;
 
+/** Units and processes without which a machine stops serving. ps cuts a name after 15 characters. */
+const ESSENTIAL = /^(kube(let|-[a-z-]+)|containerd|crio|etcd|flanneld|cilium-agent|keepalived)(\.service)?$/;
+
 export const services: TraitSource = {
   area: 'services',
   sections: ['units', 'unit-files', 'processes', 'limits', 'ports'],
@@ -17,7 +20,8 @@ export const services: TraitSource = {
       if (!state.startsWith('masked')) return [];
       const undo = () => ['systemctl', 'unmask', ...(state === 'masked' ? [] : ['--runtime']), unit];
       const weight = OBSERVED_UNITS.includes(unit) || INFLUENTIAL.test(unit) ? 8 : 4;
-      return [{ key: `masked ${unit}`, text: `masked unit ${unit}`, weight, only: 'extra', undo }];
+      const hazardIf = ESSENTIAL.test(unit) ? 'extra' : undefined;
+      return [{ key: `masked ${unit}`, text: `masked unit ${unit}`, weight, only: 'extra', hazardIf, undo }];
     }),
     ...lines('units').flatMap((line): Trait[] => {
       const [unit = '', , state] = wordsOf(line);
@@ -28,7 +32,14 @@ export const services: TraitSource = {
     }),
     ...lines('processes').map((line): Trait => {
       const name = wordsOf(line).slice(1).join(' ');
-      return { key: `stopped ${name}`, text: `process ${name}, stopped by a signal`, weight: 8, only: 'extra' };
+      const hazardIf = ESSENTIAL.test(name) ? 'extra' : undefined;
+      return {
+        key: `stopped ${name}`,
+        text: `process ${name}, stopped by a signal`,
+        weight: 8,
+        only: 'extra',
+        hazardIf,
+      };
     }),
     ...lines('limits').map((line): Trait => {
       const [program, what, value] = line.split('\t');
@@ -60,6 +71,9 @@ function listeners(lines: readonly string[]): readonly Trait[] {
   });
 }
 
+/** The archive of the CNI plugins also has LICENSE and README.md. */
+const HAS_PROGRAM_NAME = /\/[a-z][a-z\d-]*$/;
+
 export const files: TraitSource = {
   area: 'files',
   sections: ['links', 'files', 'directories', 'programs'],
@@ -82,7 +96,13 @@ export const files: TraitSource = {
       const value = `${real === name ? '' : `${real}, `}${size} bytes${isRunnable ? '' : ', not executable'}`;
       return [
         { key: `program ${name}`, text: `program ${path}`, weight: 7, only: 'missing' },
-        { key: `build ${name} ${host.facts.arch}`, text: name, value, weight: isRunnable ? 5 : 8 },
+        {
+          key: `build ${name} ${host.facts.arch}`,
+          text: name,
+          value,
+          weight: isRunnable ? 5 : 8,
+          hazardIf: isRunnable || !HAS_PROGRAM_NAME.test(path) ? undefined : 'changed',
+        },
       ];
     }),
   ],
@@ -102,7 +122,8 @@ function fileTraits({ facts, neutral }: Host, record: string): readonly Trait[] 
   };
   // The runtime watches this directory, and ignores other extensions.
   const undo = path.startsWith('/etc/cni/') ? () => ['mv', path, `${path}.disabled`] : undefined;
-  if (line === '') return [{ ...about, key: path, text: path, undo }];
+  const hazardIf = /^\/etc\/cni\/net\.d\/[^/]+\.(conf|conflist|json)$/.test(path) ? 'extra' : undefined;
+  if (line === '') return [{ ...about, key: path, text: path, hazardIf, undo }];
   const words = neutral(line).split(/\s+(?=--)/);
   return words.map((word) => ({ ...about, key: `${path} ${word}`, text: withoutValue(word), partOf: path }));
 }

@@ -17,6 +17,8 @@ export interface Trait {
   readonly partOf?: string;
   /** The other direction is harmless. */
   readonly only?: 'extra' | 'missing';
+  /** The deviation that could cut the machine off or stop it. Never one that pods or the virtual IP can cause. */
+  readonly hazardIf?: 'extra' | 'missing' | 'changed' | 'lower';
   /** role: it follows from the machine's role. size: the kernel derives the number from CPUs or memory. */
   readonly follows?: 'role' | 'size';
   /** It is as quorate wrote it for this machine. */

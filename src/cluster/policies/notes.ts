@@ -25,6 +25,7 @@ export interface Note {
     | 'alerts-not-sent'
     | 'virtual-ip-network'
     | 'api-unavailable'
+    | 'differs-from-peers'
     | 'next-boot'
     | 'pinned-version'
     | 'not-highly-available'

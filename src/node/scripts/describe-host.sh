@@ -5,8 +5,18 @@
 # section NAME SCRIPT. A dead mount or a stuck systemd must not cost the other sections.
 section() {
   echo "@$1"
-  LC_ALL=C timeout -s KILL $((8 * TIME_FACTOR)) bash -o pipefail -c "$2" 2>/dev/null </dev/null
+  # A process that hangs on a disk survives KILL. Behind cat, it does not keep this script's output open.
+  LC_ALL=C timeout -s KILL $((8 * TIME_FACTOR)) bash -o pipefail -c "{ $2; } | cat" 2>/dev/null </dev/null
   printf '\n@exit %s\n' "$?"
+}
+
+# file_section NAME SCRIPT. grep and find exit alike for a missing file and an unreadable one, so their errors decide.
+file_section() {
+  # shellcheck disable=SC2016 # the inner shell expands it
+  section "$1" 'exec 3>&1
+    { '"$2"'; [ $? -le 2 ]; } 2>&1 >&3 | while read -r error; do
+      case $error in *": No such file or directory" | *": Not a directory") ;; *) exit 1 ;; esac
+    done'
 }
 
 section links 'ip -details -json link show'
@@ -33,7 +43,9 @@ section swap 'cat /proc/swaps'
 section sysctls 'sysctl --all --ignore || [ $? = 1 ]'
 section modules '[ ! -e /proc/modules ] || cut -d " " -f 1 /proc/modules'
 section cmdline 'cat /proc/cmdline'
-section unit-files 'systemctl list-unit-files --no-legend --state=masked,masked-runtime'
+# systemctl list-unit-files would load every unit file.
+file_section unit-files 'find /etc/systemd/system -maxdepth 1 -lname /dev/null -printf "%f masked\n"
+  find /run/systemd/system -maxdepth 1 -lname /dev/null -printf "%f masked-runtime\n"'
 section units 'systemctl list-units --no-legend --plain --state=running,failed'
 section processes 'ps -e -o stat=,comm= | sed -n "/^[Tt]/p"'
 # shellcheck disable=SC2016 # the inner shell expands it
@@ -41,7 +53,7 @@ section limits 'for name in containerd crio kubelet; do
     pid=$(pgrep -ox $name) && sed -nE "s/^Max (open files|processes) +([^ ]+).*/$name\t\1\t\2/p" /proc/$pid/limits
   done; true'
 section ports 'ss --no-header --listening --tcp --numeric --processes'
-section resolvers 'grep -Hs . /etc/resolv.conf /run/systemd/resolve/resolv.conf /etc/nsswitch.conf /etc/hosts; true'
+file_section resolvers 'grep -Ha . /etc/resolv.conf /run/systemd/resolve/resolv.conf /etc/nsswitch.conf /etc/hosts'
 
 CONFIGURATION='/etc/cni/net.d /etc/containerd /etc/crio /etc/modprobe.d /etc/environment /etc/default/kubelet
   /etc/sysconfig/kubelet /var/lib/kubelet/config.yaml /var/lib/kubelet/kubeadm-flags.env /etc/systemd/system.conf
@@ -52,9 +64,13 @@ DIRECTORIES='/ /tmp /run /dev/null /dev/shm /etc/resolv.conf /etc/hosts /etc/cni
 export CONFIGURATION DIRECTORIES
 # shellcheck disable=SC2016 # the inner shell expands these
 {
-  section files 'find -L $CONFIGURATION -type f -size -65k ! -name "*kubeconfig*" ! -name "*.key" ! -name "*.pem" \
-    ! -name "*.cert" -printf "%p\t\n" -exec grep -IHZ . {} \; | tr "\0" "\t"; true'
-  section directories 'find -L $DIRECTORIES -maxdepth 0 -printf "%p\t%y\t%m\n"; true'
-  section programs 'for path in /opt/cni/bin/* $(type -P runc containerd containerd-shim-runc-v2 iptables nft mount); do
-    find -L "$path" -maxdepth 0 -type f -printf "%p\t%m\t%s\t" -exec readlink -f {} \;; done; true'
+  # A pattern matches nothing in a directory that cannot be listed.
+  file_section files 'ls /etc/systemd/system /run/systemd/system >/dev/null
+    find -L $CONFIGURATION -type f -size -65k ! -name "*kubeconfig*" ! -name "*.key" ! -name "*.pem" \
+      ! -name "*.cert" -printf "%p\t\n" -exec grep -IHZ . {} \; | tr "\0" "\t"'
+  file_section directories 'find -L $DIRECTORIES -maxdepth 0 -printf "%p\t%y\t%m\n"'
+  # type skips a program that it cannot read, so find checks the places where that program could be.
+  file_section programs 'names="runc containerd containerd-shim-runc-v2 iptables nft mount"
+    find -L $(for name in $names; do printf "%s/$name " ${PATH//:/ }; done) -maxdepth 0 -false
+    find -L /opt/cni/bin $(type -P $names) -maxdepth 1 -type f -printf "%p\t%m\t%s\t" -exec readlink -f {} \;'
 }
