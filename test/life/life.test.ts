@@ -10,12 +10,12 @@ import { chooseSteps, editFile, expectSound, type Step } from './step.ts';
 import { certificates } from './steps/certificates.ts';
 import { drain, reboot, setting, upgrade } from './steps/changes.ts';
 import { quorum, restore, twoZones, zone } from './steps/losses.ts';
-import { machines, replace } from './steps/machines.ts';
+import { machines, replace, worker } from './steps/machines.ts';
 import { forbiddenEdit, repair } from './steps/repairs.ts';
 
 const steps = chooseSteps(
   [
-    ...[drain, setting, machines, replace, certificates, reboot, upgrade],
+    ...[drain, setting, machines, worker, replace, certificates, reboot, upgrade],
     ...[repair, forbiddenEdit, zone, twoZones, quorum, restore],
   ],
   process.env,

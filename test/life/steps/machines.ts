@@ -23,8 +23,8 @@ const FIVE = [...CONTROL_PLANES, 'cp4', 'cp5'];
 const ADDED = [
   { name: 'cp4', role: 'control-plane', zone: 'a', address: addressOf(14), ssh: { host: addressOf(14) } },
   { name: 'cp5', role: 'control-plane', zone: 'b', address: addressOf(15), ssh: { host: addressOf(15) } },
-  { name: 'w3', role: 'worker', zone: 'c', address: addressOf(23), ssh: { host: addressOf(23) } },
 ];
+const W3 = { name: 'w3', role: 'worker', zone: 'c', address: addressOf(23), ssh: { host: addressOf(23) } };
 
 const nodes = async () => (await kubectl(['get', 'nodes', '-o', 'jsonpath={.items[*].metadata.name}'])).split(' ');
 
@@ -38,7 +38,7 @@ async function expectBalancedOver(planes: readonly string[], machines: readonly 
 
 export const machines: Step = {
   name: 'machines',
-  title: 'a worker and two control planes join, learners first, and leave again although one is dead',
+  title: 'two control planes join, learners first, and leave again although one is dead',
   run: async () => {
     await installHosts(ADDED.map(({ name }) => name));
     await editFile((document) => addMachines(document, ADDED));
@@ -59,6 +59,25 @@ export const machines: Step = {
     const files = await mustOnMachine('cp1', 'cat /etc/haproxy/haproxy.cfg /etc/quorate/nftables/firewall.nft');
     for (const { address } of ADDED) expect(files).not.toContain(address);
     await rack.destroy(...ADDED.map(({ name }) => name));
+  },
+};
+
+/** Apart from the control planes, because two cores do not carry eight hosts. */
+export const worker: Step = {
+  name: 'worker',
+  title: 'a worker joins and leaves',
+  run: async () => {
+    await installHosts([W3.name]);
+    await editFile((document) => addMachines(document, [W3]));
+    await onCluster('up', '--yes');
+    expect(await nodes()).toEqual([...FIRST, W3.name]);
+    await expectBalancedOver(CONTROL_PLANES, [W3.name]);
+
+    await editFile((document) => document.deleteIn(['spec', 'machines', FIRST.length]));
+    await onCluster('up', '--yes');
+    expect(await nodes()).toEqual(FIRST);
+    expect(await mustOnMachine('cp1', 'cat /etc/quorate/nftables/firewall.nft')).not.toContain(W3.address);
+    await rack.destroy(W3.name);
   },
 };
 
