@@ -1,13 +1,19 @@
 // What a valid cluster.yaml for real hosts still lacks for production. `validate` prints one line for each.
+import { componentVersions } from '../artifacts/components.ts';
 import type { Note } from '../cluster/policies/notes.ts';
 import { cidrContains, cidrOf, formatCidr, parseIPv4 } from '../spec/cidr.ts';
 import { DEFAULTS } from '../spec/defaults.ts';
+import { nodeLossOf, secondsToEviction, UPSTREAM_NODE_TIMINGS } from '../spec/node-timings.ts';
 import { appliesIn, type OfPart } from '../spec/owners.ts';
-import { type ClusterSpec, loadBalancers } from '../spec/types.ts';
+import { SECURITY_DEFAULTS } from '../spec/security-defaults.ts';
+import { type ClusterSpec, loadBalancers, workloadMachines } from '../spec/types.ts';
+import { isOlder } from '../spec/versions.ts';
 import { isLocal } from './host/types.ts';
 
 const NOTES: readonly (OfPart & { readonly note: (spec: ClusterSpec) => Note | undefined })[] = [
   { note: virtualIpNote },
+  { note: runcNote, part: 'runtime' },
+  { note: evictionNote, part: 'kubelet' },
   { note: backupNote },
   // The file of an adopted cluster cannot say what monitors it.
   { note: monitoringNote, part: 'monitoring' },
@@ -42,6 +48,22 @@ function virtualIpNote(spec: ClusterSpec): Note | undefined {
     fixKind: 'inspect',
     more: 'docs/concepts/load-balancers.md',
   };
+}
+
+function runcNote({ kubernetesVersion, versions }: ClusterSpec): Note | undefined {
+  const { runc } = componentVersions(kubernetesVersion, versions);
+  const fixed = SECURITY_DEFAULTS.versions.runc;
+  if (!isOlder(runc, fixed)) return undefined;
+  const text = `runc ${runc} has known CVEs; set versions.runc to ${fixed}`;
+  return { id: 'vulnerable-runc', text, more: 'docs/guides/upgrade-kubernetes.md' };
+}
+
+function evictionNote(spec: ClusterSpec): Note | undefined {
+  const seconds = secondsToEviction(nodeLossOf(spec));
+  // Other timings are the owner's choice, and the pods of a single node have nowhere to go.
+  if (seconds !== secondsToEviction(UPSTREAM_NODE_TIMINGS) || workloadMachines(spec).length < 2) return undefined;
+  const text = `the pods of a dead node move after ${Math.round(seconds / 60)} minutes; set applicationFailover to fast`;
+  return { id: 'slow-evictions', text, more: 'docs/guides/applications.md' };
 }
 
 function backupNote({ etcd }: ClusterSpec): Note | undefined {

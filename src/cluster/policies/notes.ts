@@ -22,6 +22,8 @@ export interface Note {
     | 'pods-not-limited'
     | 'backups-not-copied'
     | 'not-monitored'
+    | 'vulnerable-runc'
+    | 'slow-evictions'
     | 'alerts-not-sent'
     | 'virtual-ip-network'
     | 'api-unavailable'

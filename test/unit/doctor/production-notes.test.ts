@@ -14,6 +14,13 @@ it('the comments of init end each note', () => {
   expect(ids(edited.replace('# alertmanagerConfig:', 'alertmanagerConfig:'))).toEqual([]);
 });
 
+it.each([
+  [/^ {2}versions:.*/m, /^runc v[\d.]+ has known CVEs; set versions.runc/],
+  [/^ {2}applicationFailover:.*/m, /^the pods of a dead node move after 6 minutes/],
+])('a file without %s says what that costs', (line, text) => {
+  expect(notes(FILE.replace(line, ''))[0]?.text).toMatch(text);
+});
+
 it('a local cluster has none', () => {
   expect(ids(renderClusterYaml())).toEqual([]);
 });
