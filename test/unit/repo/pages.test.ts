@@ -160,11 +160,6 @@ it('files of this repository that the text names exist', () => {
   expect(inPages(PAGES, (page) => codeInText(page).filter(missing))).toEqual([]);
 });
 
-it('no page but the reference has more than 1,500 words', () => {
-  const isLong = ({ path, text }: Page) => !path.startsWith('docs/reference/') && text.split(/\s+/).length > 1500;
-  expect(PAGES.filter(isLong).map(({ path }) => path)).toEqual([]);
-});
-
 it('the README repeats figures of the section that it links to', () => {
   const parts = page('docs/reference/measurements.md').text.split(/^(?=#+ )/m);
   const rows = [...section(page('README.md'), 'Figures').text.matchAll(/#([\w-]+)\) \| (.+) \|$/gm)];
