@@ -20,6 +20,7 @@ export type ConditionId =
   | 'etcd-leader'
   | 'api-servers'
   | 'vip'
+  | 'addresses'
   | 'backends'
   | 'owners-balancer'
   | 'node-balancers'

@@ -19,6 +19,7 @@ import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
 import type { Observation } from '../observe/observed.ts';
 import { ADDON_CONDITIONS } from './addon-checks.ts';
 import { dnsSpread, monitoringRunning, workloadsReady } from './addons.ts';
+import { addressesUnique } from './address-conflicts.ts';
 import {
   apiUnavailable,
   type Condition,
@@ -308,6 +309,7 @@ export const HEALTH_CONDITIONS: readonly Condition[] = [
   etcdLeader,
   apiServersReady,
   oneVipHolder,
+  addressesUnique,
   backendsUp,
   ownersBalancerRuns,
   nodeBalancersWork,

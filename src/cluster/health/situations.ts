@@ -13,6 +13,7 @@ import type { Observation } from '../observe/observed.ts';
 import { clusterView } from '../view.ts';
 import { failingAddonChecks } from './addon-checks.ts';
 import { changedAddresses } from './address.ts';
+import { takenFloatingAddresses, takenMachineAddresses } from './address-conflicts.ts';
 import { staleNodes } from './current.ts';
 import { observedDeadVoters } from './dead-voters.ts';
 import { diagnosisFor } from './diagnosis.ts';
@@ -80,6 +81,7 @@ export type SituationId =
   | 'machine-down'
   | 'up-refused'
   | 'address-changed'
+  | 'address-conflict'
   | 'certificates-expired'
   | 'disk-nearly-full'
   | 'pods-refused'
@@ -116,12 +118,14 @@ function findSituations(spec: ClusterSpec, observed: Observation, known: readonl
   const apply = (rules: readonly SituationRule[]) => rules.flatMap((rule) => rule(spec, observed));
   const grave = apply([floatingMachines, unfinishedRecovery, splitEtcd]);
   if (grave.length > 0) return grave.slice(0, 1);
-  const causes = [...apply([foreignHosts, changedAddresses, expiredCertificates, machinesWithFullDisks]), ...known].map(
-    (cause): Finding => ({ ...cause, layer: 'machine' }),
-  );
+  const causes = [
+    ...apply([foreignHosts, takenMachineAddresses, changedAddresses, expiredCertificates, machinesWithFullDisks]),
+    ...known,
+  ].map((cause): Finding => ({ ...cause, layer: 'machine' }));
   if (leader === undefined) return withoutLeader(spec, observed, causes);
   const rules = [
     observedDeadVoters,
+    takenFloatingAddresses,
     brokenServices,
     unresponsiveRuntimes,
     overriddenManifests,

@@ -26,6 +26,7 @@ import { type WorkloadProblem, workloadProblems } from '../kube/pod-trouble.ts';
 import { readSandboxFailures, type SandboxFailure } from '../kube/sandbox-failures.ts';
 import { inspectPeers, type PeerStatus } from '../mesh/peers.ts';
 import { readUnenforcedPolicies } from '../policies/unenforced.ts';
+import { type AddressOwners, probeAddressOwners } from './address-owners.ts';
 import { type KubeletFailure, probeKubelets } from './kubelets.ts';
 import { inspectNetwork, type ProbedConnection, withOpenKubeletPort } from './network.ts';
 import { type ObserveOptions, observe } from './observe.ts';
@@ -46,6 +47,8 @@ export interface ClusterInspection {
   readonly paths?: readonly ProbedPath[];
   /** NetworkPolicies that have no effect: how many, by namespace. */
   readonly unenforcedPolicies?: Readonly<Record<string, number>>;
+  /** Who responds to ARP for the cluster's addresses. */
+  readonly addresses?: AddressOwners;
   readonly sandboxes?: readonly SandboxFailure[];
   readonly services?: ServiceAccess;
   /** Whether the nodes' Service rules and DNS match the API. */
@@ -116,6 +119,7 @@ const PARTS: readonly InspectionPart[] = [
   'workloads',
   'refusal',
   'sandboxes',
+  'addresses',
   'network',
   'kubelets',
   'paths',
@@ -127,7 +131,24 @@ const PARTS: readonly InspectionPart[] = [
   'peers',
 ];
 
-/** Adds the requested inspection results. All but `paths` need the API. Throws only ABORTED. */
+async function inspectWithoutApi<O extends Observation>(
+  ctx: Context,
+  fleet: Fleet,
+  observed: O,
+  parts: readonly InspectionPart[],
+): Promise<O> {
+  const [paths, addresses] = await Promise.all([
+    parts.includes('paths') && isPresent(observed.etcd) && probeFailoverPaths(ctx, fleet, observed),
+    parts.includes('addresses') && observed.kube !== undefined && probeAddressOwners(ctx, fleet, observed),
+  ]);
+  if (!paths && !addresses) return observed;
+  return {
+    ...observed,
+    inspection: { ...observed.inspection, ...(paths && { paths }), ...(addresses && { addresses }) },
+  };
+}
+
+/** Adds the requested inspection results. All but `paths` and `addresses` need the API. Throws only ABORTED. */
 export async function inspectCluster<O extends Observation>(
   ctx: Context,
   fleet: Fleet,
@@ -135,13 +156,7 @@ export async function inspectCluster<O extends Observation>(
   parts: readonly InspectionPart[] = PARTS.filter((part) => observed.inspection?.[part] === undefined),
 ): Promise<O> {
   const { kube: seen } = observed;
-  if (!isPresent(seen)) {
-    if (!parts.includes('paths') || !isPresent(observed.etcd)) return observed;
-    return {
-      ...observed,
-      inspection: { ...observed.inspection, paths: await probeFailoverPaths(ctx, fleet, observed) },
-    };
-  }
+  if (!isPresent(seen)) return inspectWithoutApi(ctx, fleet, observed, parts);
   let connection: Promise<KubeClient> | undefined;
   const connect = () => {
     connection ??= connectKube(ctx, fleet);
@@ -150,6 +165,7 @@ export async function inspectCluster<O extends Observation>(
   const read: { readonly [Part in InspectionPart]: () => Promise<ClusterInspection[Part]> } = {
     workloads: async () => workloadProblems(await connect(), seen.workloads),
     sandboxes: async () => readSandboxFailures(await connect(), observed.takenAtMs),
+    addresses: async () => probeAddressOwners(ctx, fleet, observed, await connect()),
     refusal: async () => dryRunPod(await connect()),
     network: async () => inspectNetwork(ctx, fleet, observed, await connect()),
     kubelets: async () => probeKubelets(ctx, await connect(), withOpenKubeletPort(inspection.network)),
