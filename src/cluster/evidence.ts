@@ -23,6 +23,8 @@ const BOLT_DAMAGE =
 const ETCD_DAMAGE =
   /(crc|checksum) mismatch|data inconsistency|failed to (recover v3 backend|find database snapshot|(open|read) WAL)|raft log corrupted|wal: (file not found|max entry|slice bounds)/i;
 
+export const isOfThePath = (error: string): boolean => OF_THE_PATH.test(error);
+
 export const isDamagedDatabase = (error: string): boolean => BOLT_DAMAGE.test(error) && !OF_THE_HOST.test(error);
 
 /** For an error of etcd. */

@@ -1,4 +1,5 @@
 // What is left when no repair is known for a machine: a reboot, then a rebuild. Each says what it costs.
+// node-faults.ts puts the repair of a node between them.
 import { backendOf } from '../change/backends.ts';
 import { isDeleted } from '../change/volumes/removal.ts';
 import { abbreviateNames } from '../cluster/health/condition.ts';
@@ -15,10 +16,10 @@ import { count } from '../core/terminal/format.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import { hasLevel } from '../spec/owners.ts';
-import { isNode, type MachineSpec } from '../spec/types.ts';
+import { type ClusterSpec, isNode, type MachineSpec } from '../spec/types.ts';
 
 export interface LastResort {
-  readonly action: 'reboot' | 'rebuild';
+  readonly action: 'reboot' | 'repair' | 'rebuild';
   /** Absent if it is not advised. `cost` then says why. */
   readonly command?: string;
   readonly cost: string;
@@ -50,14 +51,19 @@ export async function readHoldings(
   }
 }
 
+/** True if the quorum gate would refuse to restart the machine. Pure. */
+export function isVoteNeeded(spec: ClusterSpec, observed: Observation, name: string): boolean {
+  const view = clusterView(spec, observed);
+  return view.machine(name).member?.isUp === true && view.quorum.survives < 1 && view.quorum.voters > 1;
+}
+
 type Site = Pick<Fleet, 'spec' | 'provider'>;
 
 /** Pure. */
 export function reboot(site: Site, observed: Observation, machine: MachineSpec, held?: Holdings): LastResort {
   const { name } = machine;
-  const view = clusterView(site.spec, observed);
-  const { node, member } = view.machine(name);
-  if (member?.isUp && view.quorum.survives < 1 && view.quorum.voters > 1)
+  const { node, member } = clusterView(site.spec, observed).machine(name);
+  if (isVoteNeeded(site.spec, observed, name))
     return { action: 'reboot', cost: 'etcd needs the vote of its member; repair the other members first' };
   const isDrained = isPresent(observed.kube) && (node !== undefined || !isNode(machine));
   const plain = site.provider

@@ -2,6 +2,11 @@
 import { KUBERNETES_DIR } from '../pki/names.ts';
 import { ETCD_DATA_DIR } from './paths.ts';
 
+/** What the kubelet makes again in its directory, besides `pods`. Storage drivers may keep data in `plugins`. */
+export const KUBELET_STATE: string =
+  'pods-api plugins_registry device-plugins pod-resources checkpoints image_manager ' +
+  '*_manager_state actuated_pods_state allocated_pods_state graceful_node_shutdown_state';
+
 /** Shell globs, by directory. The files of the catalogue need no entry. */
 export const KNOWN_DIRECTORY_ENTRIES: Readonly<Record<string, string>> = {
   [ETCD_DATA_DIR]: 'member first-start* restoring restore-unproved removed-[0-9]* before-restore-[0-9]*',
@@ -9,10 +14,8 @@ export const KNOWN_DIRECTORY_ENTRIES: Readonly<Record<string, string>> = {
   [KUBERNETES_DIR]:
     'manifests pki enc parked .renewal kube-apiserver kube-scheduler admin.conf super-admin.conf ' +
     'kubelet.conf bootstrap-kubelet.conf controller-manager.conf scheduler.conf kube-proxy.conf',
-  '/var/lib/kubelet':
-    'pods pods-api plugins plugins_registry device-plugins pod-resources checkpoints image_manager ' +
-    '*_manager_state actuated_pods_state allocated_pods_state graceful_node_shutdown_state instance-config.yaml',
-  '/var/lib/containerd': 'io.containerd.* tmpmounts',
+  '/var/lib/kubelet': `pods plugins ${KUBELET_STATE} instance-config.yaml`,
+  '/var/lib/containerd': 'io.containerd.* tmpmounts quorate-saved-images',
   '/var/lib/cni': 'networks results',
   '/var/log/pods': '*_*_????????-????-????-????-???????????? *_*_????????????????????????????????',
   '/var/log/containers': `*_*_*-${'[0-9a-f]'.repeat(12)}*.log`,

@@ -16,6 +16,8 @@ export interface Host {
   /** After a reboot it stays down. */
   isDoomed?: boolean;
   required?: string;
+  /** The boot in which a repair has disabled the kubelet. */
+  heldAt?: number;
   /** What apt would upgrade. */
   upgrades: string[];
 }
@@ -64,7 +66,7 @@ export class RebootingCluster {
   boot(name: string): void {
     const host = this.host(name);
     Object.assign(host, { boots: host.boots + 1, isUp: !host.isDoomed, required: undefined });
-    if (host.isUp) this.#report(name);
+    if (host.isUp && host.heldAt === undefined) this.#report(name);
   }
 
   #report(name: string): void {
@@ -96,13 +98,19 @@ export class RebootingCluster {
     const checkQuorumGate: Toolbox['checkQuorumGate'] = async (_ctx, _what, { machine: name }) =>
       this.#did(`${name}: gate`);
     const probe = async () => ({ ready: true });
-    return { tools: { ...tools, fleet, kube: async () => api.kube, probe, checkQuorumGate }, close: api.close };
+    const artifacts = async () => [];
+    return {
+      tools: { ...tools, fleet, artifacts, kube: async () => api.kube, probe, checkQuorumGate },
+      close: api.close,
+    };
   }
 
   #run(name: string, argv: readonly string[]): { stdout?: string; stderr?: string; exitCode?: number } {
     const host = this.host(name);
     const [label, first] = argv[0] === 'sh' ? argv.slice(3) : argv;
     if (label === 'read-boot') return { stdout: `boot-${host.boots}\n${host.required ?? ''}\n` };
+    if (label === 'facts') return { stdout: 'fact\tarch\tx86_64\nfact\tcomplete\tyes\n' };
+    if (label === 'repair-node') return { exitCode: this.#repair(name, first) ? 0 : 1 };
     if (label === 'ip') return { stdout: this.vipHolder === name ? 'inet' : '' };
     if (label === 'running-api-server') return { stdout: '7 0s\n' };
     if (label === 'upgrade-packages' && first === 'download') return { stdout: host.upgrades.join('\n') };
@@ -117,6 +125,20 @@ export class RebootingCluster {
       return { stdout: '[{"Status":{"header":{"member_id":1},"leader":2,"version":"3.6.0"}}]' };
     this.#change(name, label, argv);
     return {};
+  }
+
+  #repair(name: string, stage: string | undefined): boolean {
+    const host = this.host(name);
+    const isIdle = host.heldAt !== undefined && host.heldAt < host.boots;
+    if (stage === 'is_idle') return isIdle;
+    if (stage === 'discard' && !isIdle) throw new Error(`pods run on ${name}`);
+    if (stage === 'hold') host.heldAt = host.boots;
+    if (stage === 'release') {
+      host.heldAt = undefined;
+      this.#report(name);
+    }
+    this.#did(`${name}: ${stage}`);
+    return true;
   }
 
   #change(name: string, label: string | undefined, argv: readonly string[]): void {

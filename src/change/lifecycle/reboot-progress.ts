@@ -12,8 +12,8 @@ const entry = z.object({
   upgraded: z.number().optional(),
   /** How far that upgrade took the container runtime. */
   runtime: z.string().optional(),
-  /** containerd's data was moved aside, so the machine lacks its images. */
-  isReset: z.boolean().optional(),
+  /** held: the kubelet may be disabled, so any run must finish the repair. renewed: only its start is left. */
+  repair: z.enum(['held', 'renewed']).optional(),
   /** What was unhealthy before the reboot, and is not waited for. */
   unhealthy: z.array(z.string()).optional(),
 });

@@ -1,4 +1,5 @@
 // The plan of `quorate machine reboot`: which machines, in which order, and what their users should know.
+import { whyNotRepairable } from '../../cluster/health/node-repair.ts';
 import { bootNotes } from '../../cluster/health/notes.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
@@ -17,6 +18,7 @@ import type { RebalanceReport } from '../applications/rebalance.ts';
 import { canDrain, componentsOf, isBroken } from '../lifecycle/out-of-service.ts';
 import { needsUpgrade, type RebootResult, type RebootSettings, rebootMachine } from '../lifecycle/reboot.ts';
 import { REBOOTS, type RebootProgress } from '../lifecycle/reboot-progress.ts';
+import { describeRepair, expectedAfterRepair, explainLosses, isWorthDraining } from '../lifecycle/repair.ts';
 import { inWorkerLanes } from '../lifecycle/worker-lanes.ts';
 import { explainEarlyStop } from '../machine/external-balancer.ts';
 import { incompletePlan } from '../plan-warnings.ts';
@@ -47,7 +49,8 @@ export function chooseReboots(
   const choices = machines.map((machine) => ({ machine, ...choose(spec, observed, machine, progress, request) }));
   const unfit = choices.find(({ action }) => action === 'skip');
   if (unfit === undefined || names.length === 0) return choices;
-  throw new QuorateError('MACHINE_UNFIT', `${unfit.machine.name} cannot be rebooted: ${unfit.why}`, {
+  const verb = request.repair ? 'repaired' : 'rebooted';
+  throw new QuorateError('MACHINE_UNFIT', `${unfit.machine.name} cannot be ${verb}: ${unfit.why}`, {
     hint: 'run: quorate diagnose',
   });
 }
@@ -57,10 +60,12 @@ function choose(
   observed: Observed,
   machine: MachineSpec,
   progress: RebootProgress,
-  { ifRequired, upgradePackages, runtime }: RebootSettings,
+  { ifRequired, upgradePackages, runtime, repair }: RebootSettings,
 ): Omit<RebootChoice, 'machine'> {
   const { facts, boot, state, error } = observed.machines[machine.name] ?? {};
   const entry = progress.get(machine.name);
+  const obstacle = repair && facts && whyNotRepairable(machine, facts);
+  if (obstacle) return { action: 'skip', why: obstacle };
   if (entry?.stage === 'started') return { action: 'resume', why: 'an interrupted run has begun with it' };
   if (facts === undefined) return { action: 'skip', why: error?.message ?? `it is ${state}` };
   const { node, member } = clusterView(spec, observed).machine(machine.name);
@@ -71,6 +76,7 @@ function choose(
   if (boot?.rebootRequired !== undefined) return { action: 'reboot', why: boot.rebootRequired };
   const isDone =
     entry?.stage === 'done' &&
+    (!repair || entry.repair !== undefined) &&
     (ifRequired || entry.bootId !== facts.bootId) &&
     !needsUpgrade(entry, { upgradePackages, runtime });
   if (isDone) return { action: 'done', why: `an interrupted run finished it at ${entry.at}` };
@@ -90,8 +96,11 @@ export function rebootPhases(
 ): readonly Phase<RebootResult | RebalanceReport | undefined>[] {
   const of = (action: RebootChoice['action'], ...roles: readonly MachineSpec['role'][]) =>
     choices.filter((one) => one.action === action && roles.includes(one.machine.role)).map(({ machine }) => machine);
-  const step = (spec: ClusterSpec, machine: MachineSpec, lane: string) =>
-    rebootStep(spec, seen, choices.find((one) => one.machine === machine) as RebootChoice, settings, lane);
+  const step = (spec: ClusterSpec, machine: MachineSpec, lane: string) => {
+    const choice = choices.find((one) => one.machine === machine) as RebootChoice;
+    const isRepairBegun = choice.action === 'resume' && progress.get(machine.name)?.repair !== undefined;
+    return rebootStep(spec, seen, choice, isRepairBegun ? { repair: true } : settings, lane);
+  };
   const resumed = of('resume', 'loadbalancer', 'etcd', 'control-plane');
   const fresh = choices.filter(({ action }) => action === 'reboot').map(({ machine }) => machine.name);
   return [
@@ -134,8 +143,8 @@ function rebootStep(
   lane: string,
 ): Step<RebootResult> {
   const { name } = machine;
-  const reset = settings.resetContainerd ? "move containerd's containers and images aside, and " : '';
-  const verb = `${reset}reboot${settings.ifRequired && settings.upgradePackages ? ' if required' : ''}`;
+  const { repair = false } = settings;
+  const verb = `reboot${settings.ifRequired && settings.upgradePackages ? ' if required' : ''}`;
   const title = settings.upgradePackages
     ? `upgrade packages${settings.runtime ? ' with the runtime' : ''}, and ${verb}`
     : verb;
@@ -147,20 +156,26 @@ function rebootStep(
   const components = componentsOf(spec, machine);
   const isGated = components.length > 0 || machine.role === 'loadbalancer';
   const disruption = isGated ? ({ machine: name, kind: 'restart', isOff: true } as const) : undefined;
-  const stops = { drain: isDrained ? {} : undefined, alsoStops: () => true, components, isOff: true };
-  const outage = { ...stops, machine, what: 'reboot', disruption, isRepair: isBroken(spec, seen, machine) };
+  const drain = repair ? { only: isWorthDraining } : {};
+  const stops = { drain: isDrained ? drain : undefined, alsoStops: () => true, components, isOff: true };
+  const expected = repair ? expectedAfterRepair(spec, seen, machine) : [];
+  const isRepair = repair || isBroken(spec, seen, machine);
+  const outage = { ...stops, machine, what: 'reboot', disruption, isRepair, expected };
   return {
     id: `${name}/reboot`,
     lane,
     machine: name,
-    title: action === 'resume' ? 'finish the reboot' : title,
+    title: repair ? 'reboot and repair the node' : action === 'resume' ? 'finish the reboot' : title,
     why,
     disruption,
-    ...(isDrained && action !== 'resume' ? { replacesPods: true as const } : {}),
+    // The broken node may be why the API admits no pods.
+    ...(isDrained && !repair && action !== 'resume' ? { replacesPods: true as const } : {}),
     // The warnings need no query, so a failed query must not drop them.
     explain: async (ctx, tools) => [
       ...warnings,
-      ...(isDrained ? await explainDrain(ctx, tools, name).catch(incompletePlan) : []),
+      ...(repair ? describeRepair(spec) : []),
+      ...(repair ? await explainLosses(ctx, tools, name).catch(incompletePlan) : []),
+      ...(isDrained && !repair ? await explainDrain(ctx, tools, name).catch(incompletePlan) : []),
       ...(machine.role === 'control-plane' && isUp
         ? await explainEarlyStop(ctx, tools.fleet, name).catch(incompletePlan)
         : []),

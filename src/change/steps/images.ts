@@ -19,7 +19,7 @@ export const IMPORT: readonly string[] = [...IMAGES, 'import', '--local', '--syn
 
 const STATIC_PODS = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'etcd'];
 
-function wantedImages(spec: ClusterSpec, machine: MachineSpec): ImageArtifact[] {
+export function wantedImages(spec: ClusterSpec, machine: MachineSpec): ImageArtifact[] {
   const images = isNode(machine) ? requiredArtifacts(spec).filter(isImage) : [];
   return machine.role === 'worker' ? images.filter(({ name }) => !STATIC_PODS.includes(name)) : images;
 }

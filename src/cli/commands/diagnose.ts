@@ -34,6 +34,7 @@ import type { Theme } from '../../core/terminal/theme.ts';
 import { firstLine } from '../../core/text.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import { examineMachines, type MachineExamination } from '../../doctor/examine.ts';
+import { withNodeRepairs } from '../../doctor/node-faults.ts';
 import {
   examineSuspects,
   machinesToCompare,
@@ -53,7 +54,7 @@ import { renderSuspect } from '../screens/suspects.ts';
 export const command: CommandDefinition = {
   kind: 'Diagnosis',
   description:
-    'Shows what has failed, and the command that repairs or inspects it. For each node it names the lowest broken layer (machine, runtime, kubelet, static pods, pod network, add-ons), and quotes the last error of that component, with secrets masked. It lists every failed health check that these findings do not explain. If it knows no repair, it shows how the machine differs from its healthy peers, and what a reboot or a rebuild costs. Changes nothing. Exits with 6 if it finds a cause, and with 7 if the cluster is unhealthy for another reason; with 12 if that could not be decided.',
+    'Shows what has failed, and the command that repairs or inspects it. For each node it names the lowest broken layer (machine, runtime, kubelet, static pods, pod network, add-ons), and quotes the last error of that component, with secrets masked. It lists every failed health check that these findings do not explain. If it knows no cause, it shows how the machine differs from its healthy peers, and what the repair of the node, a reboot or a rebuild costs. Changes nothing. Exits with 6 if it finds a cause, and with 7 if the cluster is unhealthy for another reason; with 12 if that could not be decided.',
   examples: [
     ['quorate diagnose', ''],
     ['quorate diagnose -o json', 'for a script that alerts someone'],
@@ -124,7 +125,7 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages): Promis
   const suspects = await examineSuspects(ctx, fleet, observed, situations, unexplained);
   const { healthy } = machinesToCompare(spec, observed, situations, unexplained);
   const hazards = await hazardNotes(ctx, fleet, observed, healthy);
-  return {
+  return withNodeRepairs<Diagnosis>(spec, observed, {
     cluster: spec.name,
     situations,
     checks,
@@ -133,7 +134,7 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages): Promis
     ...(undecided.length === 0 ? {} : { undecided }),
     ...(suspects.length === 0 ? {} : { suspects }),
     notes: [...hazards, ...healthNotes(spec, observed), ...claims],
-  };
+  });
 }
 
 async function claimNotes(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Note[]> {

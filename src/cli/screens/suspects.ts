@@ -4,7 +4,11 @@ import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import type { SuspectReport } from '../../doctor/suspects.ts';
 
-const LABELS = { reboot: 'if nothing else helps, reboot it', rebuild: 'if that fails too, rebuild it' } as const;
+const LABELS = {
+  reboot: 'if nothing else helps, reboot it',
+  repair: 'if that fails, repair it',
+  rebuild: 'if that fails too, rebuild it',
+} as const;
 
 export function renderSuspect(suspect: SuspectReport, { style, glyphs }: Theme): string {
   const { machine, peers, differences, omitted, unchecked, lastResorts } = suspect;

@@ -101,7 +101,7 @@ function findingsOf(currency: Currency): readonly Finding[] {
     const layer =
       cause === 'resolvers' ? {} : ({ layer: program === 'kube-proxy' ? 'pod-network' : 'add-ons' } as const);
     const explains = explainsOn(on, ['nodes-current']);
-    return { id: 'services-unreachable', title, found, on, explains, ...layer, ...next(lags, currency) };
+    return { id: 'services-unreachable', title, found, on, machines: on, explains, ...layer, ...next(lags, currency) };
   });
 }
 

@@ -1,10 +1,11 @@
 // Errors in a component's log that name their cause, and so have a repair.
-import { isOurs } from '../../spec/owners.ts';
+
 import type { ClusterSpec } from '../../spec/types.ts';
 import { evidenceOf, isDamagedDatabase } from '../evidence.ts';
 import { type NextStep, onMachine, repairWith } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
 import { damagedMember } from './member-situations.ts';
+import { nodeRepair } from './node-repair.ts';
 import type { Situation } from './situations.ts';
 
 const UNIT = 'containerd.service';
@@ -33,17 +34,11 @@ export function withKnownError(spec: ClusterSpec, observed: Observation, situati
   const file = /snapshots\/storage|prepare snapshot|create snapshot/.test([errors[0], crash].join())
     ? "the snapshotter's metadata.db"
     : 'io.containerd.metadata.v1.bolt/meta.db';
-  const images = isOurs(spec, 'runtime')
-    ? "It loads the cluster's own images again; your pods pull theirs"
-    : 'Pods pull their images again';
   return {
     ...situation,
     title: `the database of containerd is damaged on ${name}`,
     found: [`${file} in containerd's root directory cannot be read`, ...found],
-    ...repairWith(
-      `quorate machine reboot ${name} --reset-containerd`,
-      `moves containerd's data aside, and reboots. Local volumes and etcd's data stay. ${images}, so import again those that no registry has`,
-    ),
+    ...nodeRepair(machine.name),
   };
 }
 

@@ -1,4 +1,4 @@
-// Nodes that are Ready, and repeatedly fail to create pod sandboxes.
+// Nodes that are Ready, and repeatedly fail to create pod sandboxes or containers.
 import { mapLimit } from '../../core/concurrency.ts';
 import { scaled } from '../../core/time-factor.ts';
 import type { V1Pod } from './api-types.ts';
@@ -10,7 +10,8 @@ export interface SandboxFailure {
   readonly node: string;
   /** `namespace/name` of a pod that waits. */
   readonly pod: string;
-  readonly attempts: number;
+  /** Absent if the pod has its sandbox, and the runtime cannot create a container. */
+  readonly attempts?: number;
   /** The runtime's last error, masked. */
   readonly error: string;
   /** The CNI plugin has failed, not the runtime itself. */
@@ -22,6 +23,15 @@ const ATTEMPTS = 3;
 const WAITED_MS = 20_000;
 const PODS_PER_NODE = 3;
 const NODES_AT_ONCE = 8;
+
+/** containerd's databases and its files disagree. No pod's own settings cause that. */
+const DAMAGED_STORE =
+  /content digest \S+ not found|blob not found|snapshot \S+ does not exist|missing parent|failed to stat parent|\/snapshots\/\d+\S* (no such file|file exists)/;
+const DAMAGED_PROGRAM =
+  /exec format error|error while loading shared libraries|executable file not found|exec \S+ no such file|cannot start: (no such file|permission denied)|exit code 13[259]\b|ErrImageNeverPull/;
+
+/** For an image that is known to work. Any other may just be built wrongly. */
+export const isDamagedImage = (error: string): boolean => DAMAGED_STORE.test(error) || DAMAGED_PROGRAM.test(error);
 
 const sandboxOf = ({ status }: V1Pod) => status?.conditions?.find(({ type }) => type === 'PodReadyToStartContainers');
 const sandboxChangedMs = (pod: V1Pod): number => new Date(sandboxOf(pod)?.lastTransitionTime ?? 0).getTime();
@@ -44,7 +54,17 @@ export async function readSandboxFailures(kube: KubeClient, nowMs: number): Prom
       waiting.filter(({ spec }) => spec?.nodeName === node),
     ),
   );
-  return found.flatMap((failure) => failure ?? []);
+  return [...found.flatMap((failure) => failure ?? []), ...items.flatMap((pod) => containerFailure(pod, nowMs) ?? [])];
+}
+
+function containerFailure(pod: V1Pod, nowMs: number): SandboxFailure | undefined {
+  const { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
+  const error = [...initContainerStatuses, ...containerStatuses]
+    .map(({ state }) => state?.waiting?.message ?? '')
+    .find((message) => DAMAGED_STORE.test(message));
+  const node = pod.spec?.nodeName;
+  if (error === undefined || node === undefined || nowMs - sandboxChangedMs(pod) <= scaled(WAITED_MS)) return undefined;
+  return { node, pod: podName(pod), error: oneLine(error), isNetwork: false };
 }
 
 /** Such a pod can fail on a healthy node. */

@@ -32,7 +32,7 @@ t w1 systemd[1]: containerd.service: Failed with result 'exit-code'.\n`;
   const exited = withFacts(healthy, 'w1', () => ({ units: {} }));
   expect(
     [exited, healthy].map((seen) => withKnownError(spec, seen, situation as unknown as Situation, journal).command),
-  ).toEqual(['quorate machine reboot w1 --reset-containerd', '']);
+  ).toEqual(['quorate machine reboot w1 --repair', '']);
 });
 
 it.each(['allocated_pods_state', 'cpu_manager_state'])("the kubelet's damaged %s is moved aside", (file) => {

@@ -39,6 +39,7 @@ export const command: CommandDefinition = {
     ['quorate machine reboot worker1 worker2', ''],
     ['quorate machine reboot --upgrade-packages --if-required --yes', 'regular patching'],
     ['quorate machine reboot --upgrade-packages --runtime patch', 'also runc and containerd'],
+    ['quorate machine reboot worker1 --repair', 'a broken node'],
   ],
   takes: ['cluster', 'act'],
   arguments: [new Argument('[machines...]', 'names, as shown by quorate machine list; default: all')],
@@ -50,11 +51,14 @@ export const command: CommandDefinition = {
       'in an adopted cluster, also upgrade the container runtime; patch keeps its minor version',
     ).choices(RUNTIME_SCOPES),
     new Option(
-      '--reset-containerd',
-      "for a damaged database: move containerd's containers and images aside; volumes stay",
+      '--repair',
+      "for a broken node: discard the state of containerd, the kubelet and the pod network; persistent volumes and etcd's data stay, emptyDir volumes are lost",
     ).conflicts(['ifRequired', 'upgradePackages']),
+    new Option('--reset-containerd', 'an alias of --repair').conflicts(['ifRequired', 'upgradePackages']),
   ],
 };
+
+type RebootOptions = RebootSettings & { readonly resetContainerd?: boolean };
 
 export interface RebootReport extends RebalanceReport {
   readonly cluster: string;
@@ -126,9 +130,10 @@ function requireRunning(observed: Observation): Observed {
 
 export async function run(
   session: Session,
-  { args: [names], options }: Invocation<RebootSettings, [names: string[]]>,
+  { args: [names], options }: Invocation<RebootOptions, [names: string[]]>,
 ): Promise<Result> {
-  const { ifRequired, upgradePackages, runtime, resetContainerd } = options;
+  const { ifRequired, upgradePackages, runtime } = options;
+  const repair = options.repair ?? options.resetContainerd;
   const spec = await session.spec();
   if (runtime && isOurs(spec, 'runtime'))
     throw new QuorateError(
@@ -140,11 +145,11 @@ export async function run(
     );
   if (runtime && !upgradePackages)
     throw new QuorateError('USAGE', '--runtime needs --upgrade-packages', { hint: 'add --upgrade-packages' });
-  if (resetContainerd && names.length !== 1)
-    throw new QuorateError('USAGE', '--reset-containerd needs the name of one machine', {
-      hint: 'find the machine with the damaged database: quorate diagnose',
+  if (repair && names.length !== 1)
+    throw new QuorateError('USAGE', '--repair needs the name of one machine', {
+      hint: 'find the broken node: quorate diagnose',
     });
-  const request = { names, ifRequired, upgradePackages, runtime, resetContainerd };
+  const request = { names, ifRequired, upgradePackages, runtime, repair };
   const report = await rebootMachines(session.ctx, spec, request, { confirm: confirmPlan(session) });
   const exitCode = report.skipped.length === 0 ? 0 : FAMILIES.incomplete;
   return { data: report, text: (theme) => renderReboots(report, theme), exitCode };
@@ -173,10 +178,10 @@ function describeHeldBack({ name, reason, version, available }: HeldBack): strin
 export function renderReboots(report: RebootReport, theme: Theme): string {
   const { machines, skipped, durationMs } = report;
   const { style, glyphs, waitedMs } = theme;
-  const lines = machines.map(({ name, rebooted, upgraded, earlier }) => {
+  const lines = machines.map(({ name, rebooted, repaired, upgraded, earlier }) => {
     const what = rebooted ? 'rebooted' : earlier === undefined ? 'needs no reboot' : `not rebooted again: ${earlier}`;
     const packages = upgraded === undefined ? '' : `, ${count(upgraded, 'package')} upgraded`;
-    return `${style.green(glyphs.ok)} ${name}: ${what}${packages}`;
+    return `${style.green(glyphs.ok)} ${name}: ${what}${repaired ? ' and repaired' : ''}${packages}`;
   });
   return [
     ...lines,

@@ -80,7 +80,8 @@ export const failedSandboxes: SituationRule = onEachMachine((input): MachineFind
   const failure = observed.inspection?.sandboxes?.find((one) => one.node === name && node?.ready);
   const explains = explainsOn([name], ['pod-starts', 'addons', 'monitoring']);
   const about = { title: `${name} cannot start pods`, isLocal: true, explains } as const;
-  const found = failure ? [`${failure.pod} got no sandbox in ${failure.attempts} attempts: ${failure.error}`] : [];
+  const lacks = failure?.attempts === undefined ? 'container' : `sandbox in ${failure.attempts} attempts`;
+  const found = failure ? [`${failure.pod} got no ${lacks}: ${failure.error}`] : [];
   const leak = addressLeak(input);
   if (leak !== undefined)
     return [

@@ -21,7 +21,9 @@ vi.useFakeTimers({ toFake: ['Date'] });
 const spec = makeSpec();
 let healthy: Seen;
 beforeAll(async () => {
-  healthy = ledBy(await healthyCluster(spec), 'cp2');
+  const { kube, ...seen } = ledBy(await healthyCluster(spec), 'cp2');
+  const proxy = { kind: 'DaemonSet', namespace: 'kube-system', name: 'kube-proxy', desired: 5, ready: 5 } as const;
+  healthy = { ...seen, kube: kube && { ...kube, workloads: [...kube.workloads, proxy] } };
 });
 
 function observe(cluster: RebootingCluster): Seen {
@@ -127,6 +129,58 @@ describe('a run', () => {
     await expect(reboot(cluster)).rejects.toMatchObject({ code: 'ETCD_QUORUM_AT_RISK' });
     expect(cluster.log).toEqual([]);
   });
+});
+
+describe('a repair', () => {
+  const request = { names: ['w1'], repair: true };
+
+  it('passes the quorum gate, and discards nothing before the boot', async () => {
+    const cluster = new RebootingCluster(spec);
+    await reboot(cluster, { ...request, names: ['cp1'] });
+    const stages = linesOf(cluster, /gate|hold|reboot|discard|release/).map((line) => line.replace('cp1: ', ''));
+    expect(stages).toEqual(['gate', 'gate', 'hold', 'reboot', 'discard', 'release']);
+  });
+
+  it('evicts pods that serve, and is blocked by no other', async () => {
+    const cluster = new RebootingCluster(spec);
+    const stuck = podOn('w1', 'stuck-1', 'ReplicaSet');
+    Object.assign(stuck.metadata ?? {}, { deletionTimestamp: new Date().toISOString() });
+    const unready = { ...podOn('w1', 'unready-1', 'ReplicaSet'), status: {} };
+    cluster.pods = [podOn('w1', 'web-1', 'ReplicaSet'), podOn('w1', 'bare'), stuck, unready];
+    await reboot(cluster, request);
+    expect(linesOf(cluster, /evict|reboot/)).toEqual(['evict web-1', 'w1: reboot']);
+  });
+
+  it('fails if an add-on that works elsewhere stays broken', async () => {
+    const cluster = new RebootingCluster(spec);
+    const { metadata, ...pod } = podOn('w1', 'kube-proxy-1', 'DaemonSet');
+    cluster.pods = [{ ...pod, metadata: { ...metadata, namespace: 'kube-system' }, status: {} }];
+    for (const _run of [1, 2])
+      await expect(reboot(cluster, request)).rejects.toThrow('not ready: DaemonSet kube-system/kube-proxy');
+    expect(linesOf(cluster, /discard/)).toHaveLength(2);
+  });
+
+  it.each(['nothing', 'a power cut', 'a start of the kubelet'])(
+    'resumes after any kill and %s',
+    async (event) => {
+      for (let killAt = 0; ; killAt++) {
+        const cluster = new RebootingCluster(spec);
+        const killed = await reboot(cluster, request, killAt).catch((error: unknown) => ({ error }));
+        if (!('error' in killed)) return expect(killAt).toBeGreaterThan(10);
+        cluster.onChange = () => {};
+        // A plain reboot must not leave the kubelet disabled either.
+        const repair = cluster.host('w1').heldAt === undefined;
+        if (event === 'a power cut') cluster.boot('w1');
+        if (event === 'a start of the kubelet') cluster.host('w1').heldAt = undefined;
+        await reboot(cluster, { ...request, repair });
+        expect(cluster.log).toContain('w1: discard');
+        expect([cluster.host('w1').heldAt, cluster.progress]).toEqual([undefined, undefined]);
+        expect(cluster.nodes.w1?.spec?.unschedulable).toBeFalsy();
+        if (event === 'nothing') expect(cluster.host('w1').boots).toBe(1);
+      }
+    },
+    120_000,
+  );
 });
 
 describe('a run that is killed', () => {
