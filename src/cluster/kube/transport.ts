@@ -6,6 +6,7 @@ import { isIP, type Socket } from 'node:net';
 import tls from 'node:tls';
 import { gunzipSync } from 'node:zlib';
 import { bareHost } from '../../core/host-port.ts';
+import { withOwnSignal } from '../../core/own-signal.ts';
 import { scaledTimeout } from '../../core/scaled-timeout.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { clientContext, trustedCas, trusting } from '../../core/tls.ts';
@@ -109,11 +110,12 @@ export async function createTransport(
     send: async (path, request = {}) => {
       const options = { ...(await optionsFor(target, path, request)), agent };
       const limit = scaledTimeout(request.timeoutMs ?? TIMEOUT_MS);
-      const signal = request.signal ? AbortSignal.any([request.signal, limit.signal]) : limit.signal;
+      const signals = request.signal ? [request.signal, limit.signal] : [limit.signal];
       const attempt = (number: number): Promise<ApiResponse> => {
         // After a reset nobody knows whether a write arrived, so it never risks a stale connection.
         if (number > 1 || !isIdempotent(request)) closeIdle();
-        return exchange(options, request.body, signal, onSocket).catch((error: unknown) => {
+        const response = withOwnSignal(signals, (signal) => exchange(options, request.body, signal, onSocket));
+        return response.catch((error: unknown) => {
           const isSafe = error instanceof ConnectionReset && (error.isUnsent || isIdempotent(request));
           return isSafe && connections !== 'new' && number < ATTEMPTS ? attempt(number + 1) : Promise.reject(error);
         });
