@@ -42,6 +42,7 @@ nmap                 nmap
 psql                 postgresql-client
 ssh                  openssh-client
 strace               strace
+telnet               telnet
 mkfs.ext4            e2fsprogs
 xfs_io               xfsprogs
 '

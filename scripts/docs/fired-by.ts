@@ -93,6 +93,8 @@ export const FIRED_BY: Readonly<Record<string, FiredBy>> = {
   RehearsalFailed: none('it needs a damaged backup'),
   RehearsalOverdue: none('it fires after 90 days'),
 
+  FenceCheckFailed: none('give a fence device a wrong password'),
+  NodeCannotBeFenced: none('unplug a worker that has no second fence device'),
   FenceWatcherDown: none('stop `quorate node fence --watch`'),
 
   TargetDown: drill('worker-kubelet-stop', 12),

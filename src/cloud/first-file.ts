@@ -1,6 +1,7 @@
 // Writes the first cluster.yaml for machines that Terraform created.
 import { writeYaml } from '../core/yaml.ts';
 import { type Edit, valueAt } from '../spec/edit.ts';
+import { FENCING_YAML, NEW_UNHEALTHY } from '../spec/fencing.ts';
 import { APPLICATION_FAILOVER_YAML } from '../spec/init.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../spec/releases.ts';
 import { SECURITY_DEFAULTS, SECURITY_DEFAULTS_YAML } from '../spec/security-defaults.ts';
@@ -33,7 +34,7 @@ spec:
   kubernetesVersion: ${DEFAULT_KUBERNETES_VERSION}
   controlPlaneEndpoint: ${writeYaml(endpoint).trim()}
   ${balancer}
-${more.join('')}${APPLICATION_FAILOVER_YAML}${SECURITY_DEFAULTS_YAML}  machines:
+${more.join('')}${APPLICATION_FAILOVER_YAML}${FENCING_YAML}${SECURITY_DEFAULTS_YAML}  machines:
 ${machines.map((machine) => `    - ${inline(machine)}\n`).join('')}`;
 }
 
@@ -46,5 +47,6 @@ export function missingDefaults(text: string): readonly Edit[] {
   const isEndpointNeeded = valueAt(text, ['spec', 'loadBalancer', 'nodeLocal']) === false;
   const isAdopted = valueAt(text, ['spec', 'adopted']) !== undefined;
   const failover = isEndpointNeeded || isAdopted ? [] : [{ path: ['spec', 'applicationFailover'], value: 'fast' }];
-  return [...failover, ...security].filter(({ path }) => valueAt(text, path) === undefined);
+  const fencing = isAdopted ? [] : [{ path: ['spec', 'fencing', 'unhealthy'], value: NEW_UNHEALTHY }];
+  return [...failover, ...fencing, ...security].filter(({ path }) => valueAt(text, path) === undefined);
 }

@@ -5,7 +5,7 @@ import { mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { toQuorateError } from '../core/errors.ts';
 import { throwIfAborted } from '../core/wait.ts';
-import { type FenceDevice, fenceDevicesOf } from '../spec/fencing.ts';
+import { allFenceDevices, type FenceDevice } from '../spec/fencing.ts';
 import { type ClusterSpec, workloadMachines } from '../spec/types.ts';
 import type { MachineResult } from './machines/index.ts';
 
@@ -19,12 +19,12 @@ export async function checkFenceDevices(
   spec: ClusterSpec,
   machines: Observation['machines'],
 ): Promise<readonly MachineResult[]> {
-  const devices = [...fenceDevicesOf(spec)];
+  const devices = allFenceDevices(spec);
   if (devices.length === 0) return [];
   const results = await mapLimit(devices, PARALLEL, ([name, device]) =>
     checkDevice(ctx, spec, name, device, machines[name]?.facts !== undefined),
   );
-  const names = devices.map(([name]) => name);
+  const names = [...new Set(devices.map(([name]) => name))];
   const orFine = (
     problems: readonly MachineResult[],
     about: typeof RESPOND,

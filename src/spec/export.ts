@@ -3,6 +3,7 @@ import { writeYaml } from '../core/yaml.ts';
 import { applicationSettings } from './applications.ts';
 import { withoutValues } from './charts.ts';
 import { podSubnets, serviceSubnets } from './dual-stack.ts';
+import { fencingPolicy } from './fencing.ts';
 import type { ClusterSpec, MachineSpec } from './types.ts';
 
 const MIB = 2 ** 20;
@@ -42,7 +43,7 @@ export function clusterFileText(spec: ClusterSpec): string {
       tcpTimeouts: spec.tcpTimeouts,
       timeFactor: spec.timeFactor,
       rollingUpdate: spec.rollingUpdate,
-      fencing: spec.fencing?.expectWatcher && { expectWatcher: true },
+      fencing: fencingPolicy(spec.fencing),
       // Clusters created before the monitoring field existed store this text on their control planes without the field.
       monitoring:
         enabled || alertmanagerConfig || runbookBaseURL ? { enabled, alertmanagerConfig, runbookBaseURL } : undefined,

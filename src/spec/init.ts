@@ -4,6 +4,7 @@ import { hostPort } from '../core/host-port.ts';
 import { writeYaml } from '../core/yaml.ts';
 import { type Cidr, cidrOf, cidrsOverlap, formatCidr, nthAddress, parseCidr } from './cidr.ts';
 import { DEFAULTS, DEMO, FIRST_MACHINE_OFFSET, LOCAL_PREFIX_LENGTH, VIP_OFFSET } from './defaults.ts';
+import { FENCING_YAML } from './fencing.ts';
 import { parseSpec } from './load.ts';
 import type { Problem } from './problem.ts';
 import { DEFAULT_KUBERNETES_VERSION } from './releases.ts';
@@ -143,7 +144,7 @@ ${APPLICATION_FAILOVER_YAML}  # Prometheus and Alertmanager in the cluster, and 
     enabled: false
     # Where alerts go (docs/guides/monitoring.md).
     # alertmanagerConfig: ~/alertmanager.yml
-${applicationLines(options, network)}${SECURITY_DEFAULTS_YAML}  # Control planes run only the cluster's own pods, unless this is true.
+${FENCING_YAML}${applicationLines(options, network)}${SECURITY_DEFAULTS_YAML}  # Control planes run only the cluster's own pods, unless this is true.
   allowSchedulingOnControlPlanes: ${options.workers === 0}
   # ${countComment(options)}
 ${isLocal ? '' : `  # ${LOGIN_COMMENT}\n`}  machines:

@@ -10,7 +10,7 @@ import { expandHome } from '../core/paths.ts';
 import { proxyPasswords } from '../core/proxy.ts';
 import { decodeText } from '../core/user-text.ts';
 import { clusterFileText } from '../spec/export.ts';
-import { fenceDevicesOf } from '../spec/fencing.ts';
+import { allFenceDevices } from '../spec/fencing.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import type { Collection } from './collection.ts';
 import { learnArguments, learnObjects } from './from-api.ts';
@@ -36,7 +36,7 @@ export async function learnFromHost(collection: Collection, spec: ClusterSpec): 
     ...[registries?.credentialsFile, etcd.snapshots.s3?.credentialsFile, monitoring.alertmanagerConfig],
     spec.networking.cilium?.mesh?.caFile,
     ...machines.map(({ ssh }) => ssh?.keyPath),
-    ...[...fenceDevicesOf(spec).values()].map(({ passwordFile }) => passwordFile && entryPath(spec, passwordFile)),
+    ...allFenceDevices(spec).map(([, { passwordFile }]) => passwordFile && entryPath(spec, passwordFile)),
     ...addons.map(({ credentialsFile }) => credentialsFile && entryPath(spec, credentialsFile)),
   ];
   for (const path of new Set(files.filter((one) => one !== undefined))) {

@@ -1,19 +1,19 @@
-// Debian's fence agents: fence_ipmilan against OpenIPMI's simulator, and fence_redfish against a small service.
+// Debian's fence agents: fence_ipmilan against OpenIPMI's simulator, and the others against mocks.
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { json } from 'node:stream/consumers';
-import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { readPower, setPower } from '../../src/change/fencing/agent.ts';
 import type { Observation } from '../../src/cluster/observe/observed.ts';
 import { checkFenceDevices } from '../../src/doctor/fence-devices.ts';
-import { createCa } from '../../src/pki/certificate.ts';
 import type { FenceDevice } from '../../src/spec/fencing.ts';
+import { renderClusterYaml } from '../../src/spec/init.ts';
+import { parseSpec } from '../../src/spec/load.ts';
 import { recordingContext } from '../helpers/context.ts';
 import { makeSpec } from '../helpers/spec.ts';
-import { BMC_OPTIONS, BMC_PASSWORD, startBmc } from '../support/bmc.ts';
+import { BMC_OPTIONS, BMC_PASSWORD, type Chassis, startBmc } from '../support/bmc.ts';
+import { startPdu } from '../support/pdu.ts';
+import { makeLibvirtHost, startProxmox, startRedfish } from '../support/power-apis.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-agents-'));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -21,6 +21,11 @@ const spec = makeSpec({ overrides: { file: join(directory, 'cluster.yaml') } });
 const ctx = recordingContext();
 writeFileSync(join(directory, 'password'), `${BMC_PASSWORD}\n`);
 writeFileSync(join(directory, 'wrong'), 'another-password\n');
+
+beforeEach(() => {
+  vi.stubEnv('no_proxy', '127.0.0.1');
+  return () => void vi.unstubAllEnvs();
+});
 
 const deviceOf = (agent: string, options: object): FenceDevice => ({
   agent,
@@ -42,7 +47,6 @@ it('switches off and on over IPMI, and no command line or event has the password
   writeFileSync(join(directory, 'ipmitool'), `#!/bin/sh\necho "$@" >> ${calls}\nexec /usr/bin/ipmitool "$@"\n`);
   chmodSync(join(directory, 'ipmitool'), 0o700);
   vi.stubEnv('PATH', `${directory}:${process.env.PATH}`);
-  onTestFinished(() => void vi.unstubAllEnvs());
   expect(await readPower(ctx, spec, device)).toBe('on');
   await setPower(ctx, spec, device, 'off');
   expect([machine.isOn, await readPower(ctx, spec, device)]).toEqual([false, 'off']);
@@ -73,24 +77,65 @@ it('takes no error for "off"', async () => {
   expect(await errorOf({})).toContain('timed out');
 });
 
-it('switches off over Redfish, and ssl_insecure: false checks the certificate', async () => {
-  const { certificate: cert, privateKey: key } = await createCa('bmc', Date.now());
-  const system = { PowerState: 'On', Actions: { '#ComputerSystem.Reset': { target: '/reset' } } };
-  const server = createServer({ cert, key }, async (request, response) => {
-    if (request.headers.authorization !== `Basic ${btoa(`admin:${BMC_PASSWORD}`)}`)
-      return response.writeHead(401).end();
-    const { ResetType } = (request.method === 'POST' ? await json(request) : {}) as { ResetType?: string };
-    if (ResetType === 'ForceOff') system.PowerState = 'Off';
-    return response.end(JSON.stringify(system));
-  });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  onTestFinished(() => server.close().closeAllConnections());
-  vi.stubEnv('no_proxy', '127.0.0.1');
-  const options = { ip: '127.0.0.1', ipport: (server.address() as AddressInfo).port, username: 'admin' };
-  const device = (ssl_insecure: boolean) => deviceOf('fence_redfish', { ...options, systems_uri: '/1', ssl_insecure });
-  await expect(readPower(ctx, spec, device(false))).rejects.toThrow('CERTIFICATE_VERIFY_FAILED');
-  await setPower(ctx, spec, device(true), 'off');
-  expect(system.PowerState).toBe('Off');
+function runningChassis(): Chassis {
+  const machine = { isOn: true };
+  return { isOn: async () => machine.isOn, set: async (isOn) => void Object.assign(machine, { isOn }) };
+}
+
+/** Each returns the options that lead to it. */
+const MOCKS: Readonly<Record<string, (chassis: Chassis, plug: string) => Promise<object>>> = {
+  fence_ipmilan: async (chassis) => {
+    const bmc = await startBmc(chassis);
+    onTestFinished(bmc.stop);
+    return { ipport: bmc.port, cipher: BMC_OPTIONS.cipher };
+  },
+  fence_redfish: async (chassis) => ({ ipport: await startRedfish(chassis) }),
+  fence_pve: async (chassis, plug) => ({ ipport: await startProxmox(chassis, plug) }),
+  fence_virsh: async (chassis, plug) => {
+    const { sshPath, isOn } = makeLibvirtHost(directory, plug);
+    chassis.isOn = isOn;
+    writeFileSync(join(directory, 'fence-key'), '');
+    vi.stubEnv('HOME', directory);
+    return { ssh_path: sshPath };
+  },
+  fence_apc: async (chassis, plug) => {
+    const pdu = await startPdu([...Array.from({ length: Number(plug) - 1 }, runningChassis), chassis]);
+    onTestFinished(pdu.stop);
+    return { ipport: pdu.port };
+  },
+};
+
+const guide = readFileSync(join(import.meta.dirname, '../../docs/guides/fence.md'), 'utf8');
+const ROWS = [...guide.matchAll(/^\| `(fence_\w+)`.*\| `(.+)` \| `(.+)` \|$/gm)].map(([, agent = '', shared, own]) => ({
+  agent,
+  shared,
+  own,
+}));
+
+it("has a mock for each row of the guide's table", () => {
+  expect(guide.match(/(?<=^\| `)fence_\w+/gm)).toEqual(Object.keys(MOCKS));
+  expect(ROWS.map(({ agent }) => agent)).toEqual(Object.keys(MOCKS));
+});
+
+it.each(ROWS)('switches off and on with the row of $agent', async ({ agent, shared, own }) => {
+  const settings = `fencing: { agent: ${agent}, options: { ${shared}, ${own} } },`;
+  const written = parseSpec(renderClusterYaml().replace('name: worker1,', `$& ${settings}`)).spec;
+  const options = written.fencing?.devices?.worker1?.options ?? {};
+  const chassis = runningChassis();
+  const ofMock = await MOCKS[agent]?.(chassis, options.plug ?? '');
+  const device = deviceOf(agent, { ...options, ...ofMock, ip: '127.0.0.1', shell_timeout: 50, login_timeout: 50 });
+  // A check and a fence can ask at the same time.
+  expect(await Promise.all([readPower(ctx, spec, device), readPower(ctx, spec, device)])).toEqual(['on', 'on']);
+  await setPower(ctx, spec, device, 'off');
+  expect(await chassis.isOn()).toBe(false);
+  await setPower(ctx, spec, device, 'on');
+  expect(await chassis.isOn()).toBe(true);
+});
+
+it('checks the certificate with ssl_insecure: false', async () => {
+  const options = { ip: '127.0.0.1', ipport: await startRedfish(runningChassis()), username: 'admin' };
+  const device = deviceOf('fence_redfish', { ...options, ssl_insecure: false });
+  await expect(readPower(ctx, spec, device)).rejects.toThrow('CERTIFICATE_VERIFY_FAILED');
 });
 
 it('doctor finds a device that two machines name, and one that is off while its machine runs', async () => {

@@ -4,10 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { readHistory } from '../../src/change/engine/history.ts';
+import { readRecords } from '../../src/change/fencing/records.ts';
 import type { WatchReport } from '../../src/change/fencing/report.ts';
-import { watchNodes } from '../../src/change/fencing/watch.ts';
+import { type WatchOptions, watchNodes } from '../../src/change/fencing/watch.ts';
+import { type FenceOptions, fenceNode } from '../../src/change/machine/fence-node.ts';
 import type { KubeClient } from '../../src/cluster/kube/client.ts';
-import { isFenced } from '../../src/cluster/kube/fence.ts';
+import { isFenced, removeOutOfService, taintOutOfService } from '../../src/cluster/kube/fence.ts';
 import { readFenceWatcher } from '../../src/cluster/kube/fence-watcher.ts';
 import { readNode } from '../../src/cluster/kube/read-node.ts';
 import { silentContext } from '../../src/core/context.ts';
@@ -25,6 +27,12 @@ vi.mock('../../src/cluster/observe/observe.ts', () => ({
       machines.map(({ name }) => [name, { name, state: 'running', facts: { running: [], files: {} } }]),
     ),
   }),
+}));
+
+const hungDisks = vi.hoisted(() => new Set<string>());
+vi.mock('../../src/cluster/observe/disk-writes.ts', () => ({
+  readDiskWrites: async (_ctx: unknown, _fleet: Fleet, name: string) =>
+    hungDisks.has(name) ? [{ path: '/', state: 'hung', stalledMs: 90_000, latencyMs: 1 }] : [],
 }));
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-watcher-'));
@@ -49,12 +57,15 @@ const machine = (_spec: ClusterSpec, { name, address }: MachineSpec) => ({
   name,
   address,
   exec: async (_ctx: unknown, argv: readonly string[]) => {
-    if (boots.get(name) === undefined) throw new QuorateError('MACHINE_UNREACHABLE', name);
+    const isOff = powerOf(name) === 'off';
+    if (isOff || boots.get(name) === undefined) throw new QuorateError('MACHINE_UNREACHABLE', name);
     const stdout = { 'read-boot': `${boots.get(name)}\n`, 'lock-holder': lockHolder }[argv[3] ?? ''] ?? '';
     return { exitCode: argv[0] === 'timeout' ? 124 : 0, stdout, stderr: '' };
   },
 });
-const fleet = createFleet(spec, () => ({ machine }) as unknown as MachineDriver);
+const fleetWith = (fencing: ClusterSpec['fencing']) =>
+  createFleet({ ...spec, fencing }, () => ({ machine }) as unknown as MachineDriver);
+let fleet = fleetWith(spec.fencing);
 
 async function setNode(
   name: string,
@@ -71,10 +82,10 @@ async function setNode(
   await plane.request('PATCH', path, { spec: { taints } });
 }
 
-function startWatcher(isDryRun = false) {
+function startWatcher(isDryRun = false, more: Partial<WatchOptions> = {}) {
   const [reports, over] = [[] as WatchReport[], new AbortController()];
   const onReport = (report: WatchReport) => void reports.push(report);
-  const options = { afterMs: 1, isDryRun, open: async () => fleet, connect: async () => kube, onReport };
+  const options = { afterMs: 1, isDryRun, open: async () => fleet, connect: async () => kube, onReport, ...more };
   const ended = watchNodes({ ...silentContext(), signal: over.signal }, options);
   const stop = () => {
     over.abort();
@@ -88,13 +99,31 @@ function startWatcher(isDryRun = false) {
         const found = reports.find(({ event, refusal }) => event === what || refusal === what);
         return found ?? Promise.reject(new Error(JSON.stringify(reports)));
       },
-      { deadlineMs: 90_000 },
+      { deadlineMs: 300_000 },
     );
-  return { reported, stop };
+  return { reported, reports, stop };
 }
 
 const eventsOf = async (name: string) =>
   (await kube.list('Event', { fieldSelector: `involvedObject.name=${name}` })).items.map(({ reason }) => reason).sort();
+
+const untilCover = (cover: object) =>
+  until(
+    'the Lease has that cover',
+    async () => {
+      expect(await readFenceWatcher(kube)).toMatchObject(cover);
+      return true;
+    },
+    { everyMs: 1_000 },
+  );
+const covering = (name: string) => ({ nodes: expect.arrayContaining([name]) });
+const byHand = (name: string, confirm: FenceOptions['confirm'] = async () => {}) =>
+  fenceNode(silentContext(), { fleet, kube: async () => kube }, name, { confirm });
+
+async function revive(name: string, bootId: string): Promise<void> {
+  writeFileSync(powerFile(name), 'on');
+  await setNode(name, 'True', bootId);
+}
 
 beforeAll(async () => {
   vi.stubEnv('QUORATE_RUNTIME_DIR', directory);
@@ -112,8 +141,10 @@ afterAll(async () => {
 });
 
 it('writes and switches nothing in a dry run', async () => {
+  const watcher = startWatcher(true);
+  await watcher.reported('Watching');
   await setNode('w1', 'Unknown');
-  const { message } = await startWatcher(true).reported('DryRun');
+  const { message } = await watcher.reported('DryRun');
   expect(message).toBe('would switch it off with fence_dummy, fence it, and switch it on');
   const maps = (await kube.list('ConfigMap')).items.filter(({ metadata }) => metadata?.name?.startsWith('quorate'));
   expect([powerOf('w1'), await eventsOf('w1'), await readFenceWatcher(kube), maps]).toEqual(['on', [], undefined, []]);
@@ -121,9 +152,11 @@ it('writes and switches nothing in a dry run', async () => {
 
 it("waits for another operator's run, then cycles the machine, and another watcher unfences it", async () => {
   lockHolder = JSON.stringify({ id: '1', who: 'ann@laptop', verb: 'up', process: { pid: 7 } });
+  await setNode('w1', 'True', 'first');
   const watcher = startWatcher();
+  await untilCover({ state: 'alive', ...covering('w1') });
+  await setNode('w1', 'Unknown');
   expect((await watcher.reported('other-run')).message).toContain('ann@laptop is running quorate up');
-  expect(await readFenceWatcher(kube)).toMatchObject({ state: 'alive', nodes: expect.arrayContaining(['w1']) });
   lockHolder = '';
   await watcher.reported('PoweredOn');
   await watcher.stop();
@@ -147,8 +180,81 @@ it('remembers a shutdown that the kubelet has announced, also as another watcher
   await setNode('w2', 'True', 'second');
 });
 
-it('fences with powerOffCommand, and leaves the machine off', async () => {
+it('waits for a machine that may be booting, because another has booted since its last heartbeat', async () => {
   await setNode('w3', 'Unknown');
+  expect((await startWatcher().reported('booting')).message).toContain('w2 has just booted');
+});
+
+it('fences with powerOffCommand, and leaves the machine off', async () => {
+  fleet = fleetWith({ ...spec.fencing, bootTime: '1s' });
   expect((await startWatcher().reported('Fenced')).message).toContain('it stays off');
   expect([isFenced(await readNode(kube, 'w3')), powerOf('w3')]).toEqual([true, 'off']);
+});
+
+it('follows an edit of cluster.yaml, and neither covers nor trusts a device that says "off"', async () => {
+  const watcher = startWatcher();
+  await watcher.reported('Watching');
+  fleet = fleetWith({ bootTime: '1s', devices: { w1: deviceOf('wrong-plug') } });
+  expect((await watcher.reported('CheckFailed')).message).toContain('reports "off" while the node is Ready');
+  await setNode('w1', 'Unknown');
+  expect((await watcher.reported('untrusted')).message).toContain('quorate node fence w1 --confirm w1');
+  await untilCover({ nodes: expect.not.arrayContaining(['w1']), problems: [{ node: 'w1' }], unfenceable: ['w1'] });
+  const decline: FenceOptions['confirm'] = (_evidence, _pods, _warnings, device) => Promise.reject(device);
+  await expect(byHand('w1', decline)).rejects.toMatchObject({ isTrusted: false });
+  expect(isFenced(await readNode(kube, 'w1'))).toBe(false);
+  await revive('w1', 'second');
+});
+
+it('restarts a machine with a hung disk once, through its second device, although two watchers run', async () => {
+  const w1 = { agent: 'fence_none', options: {}, fallback: deviceOf('w1') };
+  fleet = fleetWith({ bootTime: '1s', unhealthy: { diskStalled: '1s' }, devices: { w1 } });
+  const watchers = [startWatcher(), startWatcher()];
+  const events = () => watchers.flatMap(({ reports }) => reports.map(({ event }) => event));
+  await untilCover({ ...covering('w1'), problems: [{ node: 'w1' }] });
+  hungDisks.add('w1');
+  await until('w1 is switched on', async () => events().find((event) => event === 'PoweredOn'));
+  hungDisks.clear();
+  await setNode('w1', 'True', 'third');
+  await until('w1 is unfenced', async () => events().find((event) => event === 'Unfenced'));
+  expect(events().filter((event) => event === 'PoweringOff')).toHaveLength(1);
+});
+
+it('fences a machine with a hung disk by hand, but not if it answers after its device has switched', async () => {
+  await expect(byHand('w1')).rejects.toThrow('still answers');
+  hungDisks.add('w1');
+  expect(await byHand('w1')).toMatchObject({ evidence: 'agent' });
+  await revive('w1', 'fourth');
+  await removeOutOfService(kube, 'w1');
+  writeFileSync(powerFile('swapped'), 'on');
+  fleet = fleetWith({ devices: { w1: deviceOf('swapped') } });
+  await expect(byHand('w1')).rejects.toThrow('reports "off", but it runs commands');
+  expect(isFenced(await readNode(kube, 'w1'))).toBe(false);
+  hungDisks.clear();
+});
+
+it('unfences a node after a year, by the record of an earlier release', async () => {
+  await taintOutOfService(kube, await readNode(kube, 'w2'));
+  const stored = { at: '2025-01-01T00:00:00.000Z', bootId: 'second', restarts: false, attemptsMs: [1] };
+  const data = {
+    w2_progress: JSON.stringify({ ...stored, step: 'boot' }),
+    gone_progress: JSON.stringify({ ...stored, step: 'off' }),
+    cp1_progress: JSON.stringify(stored),
+  };
+  await plane.request('PATCH', '/api/v1/namespaces/kube-system/configmaps/quorate-fencing', { data });
+  const records = await readRecords(kube);
+  expect(['gone', 'w2', 'cp1'].map((name) => records.get('progress', name)?.phase)).toEqual([
+    'powered-off',
+    'awaiting-boot',
+    'finished',
+  ]);
+  await revive('w2', 'third');
+  expect((await startWatcher().reported('Unfenced')).node).toBe('w2');
+});
+
+it('reads its credentials again when the API refuses them', async () => {
+  const get = () => Promise.reject(new QuorateError('KUBE_FAILED', 'Unauthorized', { data: { status: 401 } }));
+  const clients: KubeClient[] = [{ ...kube, get }];
+  const watcher = startWatcher(true, { connect: async () => clients.pop() ?? kube });
+  expect((await watcher.reported('Paused')).message).toContain('Unauthorized');
+  await watcher.reported('Watching');
 });

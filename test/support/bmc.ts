@@ -1,4 +1,4 @@
-// OpenIPMI's simulator as the BMC of one machine, on loopback.
+// OpenIPMI's simulator as the BMC of one machine.
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -36,10 +36,10 @@ case "$1 $2" in
 esac
 `;
 
-const configuration = (directory: string, port: number) => `name "bmc"
+const configuration = (directory: string, address: string, port: number) => `name "bmc"
 set_working_mc 0x20
   startlan 1
-    addr 127.0.0.1 ${port}
+    addr ${address} ${port}
     priv_limit admin
     allowed_auths_admin md5
     guid a123456789abcdefa123456789abcdef
@@ -49,18 +49,23 @@ set_working_mc 0x20
 `;
 const COMMANDS = 'mc_setbmc 0x20\nmc_add 0x20 0 no-device-sdrs 0x23 9 8 0x9f 0x1291 0xf02\nmc_enable 0x20\n';
 
-async function freePort(): Promise<number> {
-  const socket = createSocket('udp4').bind(0, '127.0.0.1');
+async function freePort(address: string): Promise<number> {
+  const socket = createSocket('udp4').bind(0, address);
   await once(socket, 'listening');
   const { port } = socket.address();
   await once(socket.close(), 'close');
   return port;
 }
 
-export async function startBmc(chassis: Chassis): Promise<Bmc> {
-  const [directory, port] = [mkdtempSync(join(tmpdir(), 'quorate-bmc-')), await freePort()];
+export async function startBmc(chassis: Chassis, address = '127.0.0.1'): Promise<Bmc> {
+  const [directory, port] = [mkdtempSync(join(tmpdir(), 'quorate-bmc-')), await freePort(address)];
   const at = (name: string) => join(directory, name);
-  const files = { control: CONTROL, 'lan.conf': configuration(directory, port), commands: COMMANDS, requests: '' };
+  const files = {
+    control: CONTROL,
+    'lan.conf': configuration(directory, address, port),
+    commands: COMMANDS,
+    requests: '',
+  };
   for (const [name, text] of Object.entries(files)) writeFileSync(at(name), text, { mode: 0o700 });
   mkdirSync(at('state'));
   const switched = () => [...readFileSync(at('requests'), 'utf8').matchAll(/\d/g)].map(([to]) => (+to ? 'on' : 'off'));
@@ -81,7 +86,8 @@ export async function startBmc(chassis: Chassis): Promise<Bmc> {
       await publish();
     }
   })();
-  const socket = `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`;
+  const host = Buffer.from(address.split('.').map(Number).reverse()).toString('hex');
+  const socket = `${host}:${port.toString(16).padStart(4, '0')}`.toUpperCase();
   await until('ipmi_sim listens', async () => readFileSync('/proc/net/udp', 'utf8').includes(socket) || undefined, {
     deadlineMs: 30_000,
   });

@@ -10,6 +10,7 @@ import { createLocalDriver } from '../../src/machines/local/index.ts';
 import { linkName, machineLayout } from '../../src/machines/local/layout.ts';
 import { setLinkDown } from '../../src/machines/local/network.ts';
 import type { NodeImage } from '../../src/machines/local/node-image.ts';
+import { liveSupervisor } from '../../src/machines/local/supervisor.ts';
 import type { Machine, MachineProvider } from '../../src/machines/machine.ts';
 import type { ClusterSpec, MachineSpec } from '../../src/spec/types.ts';
 import { makeSpec, type SpecOptions } from '../helpers/spec.ts';
@@ -105,6 +106,10 @@ export class Rack {
   async switchOn(...names: readonly string[]): Promise<void> {
     for (const name of names) await this.disk(name).mount();
     await Promise.all(names.map((name) => power.start(ctx, this.#spec, this.machine(name))));
+  }
+
+  async isOn(name: string): Promise<boolean> {
+    return (await liveSupervisor(machineLayout(this.#spec.name, name).supervisor)) !== undefined;
   }
 
   async reboot(name: string): Promise<void> {

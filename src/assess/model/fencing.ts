@@ -10,7 +10,17 @@ const SWITCHING: Duration = { min: 5, max: 60 };
 
 export const FENCED = 'it needs the fence watcher, and a fence device that responds';
 
-const areAllReady = memo(({ nodes }: Cluster) => [...nodes.values()].every(({ ready }) => ready));
+/** A cordoned node in repair does not hold the watcher back. */
+const hasNoOtherLoss = memo(({ nodes }: Cluster) =>
+  [...nodes.values()].every(({ ready, recorded }) => ready || recorded.unschedulable),
+);
+
+/** To follow the reason why a pod stays down. Empty unless a watcher runs, and leaves out a lost node. */
+export function uncoveredRemark({ cluster, nodes }: Disruption): string {
+  const watcher = cluster.recording.evidence?.fenceWatcher;
+  const left = watcher && [...nodes].find(({ recorded }) => !watcher.nodes.includes(recorded.name));
+  return left ? `, and the fence watcher does not cover ${left.recorded.name}` : '';
+}
 
 /**
  * From NotReady until the group's pod can start elsewhere, if it needs a fence and gets one. Only for a single lost
@@ -18,7 +28,7 @@ const areAllReady = memo(({ nodes }: Cluster) => [...nodes.values()].every(({ re
  */
 export function fenceDelay({ cluster, kind, nodes }: Disruption, group: Group): Duration | undefined {
   const watcher = cluster.recording.evidence?.fenceWatcher;
-  if (watcher === undefined || kind !== 'loss' || nodes.size !== 1 || !areAllReady(cluster)) return undefined;
+  if (watcher === undefined || kind !== 'loss' || nodes.size !== 1 || !hasNoOtherLoss(cluster)) return undefined;
   const isCovered = [...nodes].every(
     ({ recorded }) => watcher.nodes.includes(recorded.name) && !recorded.unschedulable,
   );

@@ -14,7 +14,7 @@ import {
 } from './cluster.ts';
 import type { Disruption } from './disruption.ts';
 import { type Forecast, lateness, type Remedy, staysDown, unknown } from './effects.ts';
-import { fenceDelay } from './fencing.ts';
+import { fenceDelay, uncoveredRemark } from './fencing.ts';
 import { add, append, cached } from './maps.ts';
 import { type FailedFilter, type Placement, type Placements, place, type Uncertainty } from './placement.ts';
 import { type Pool, poolOf } from './pools.ts';
@@ -237,7 +237,10 @@ export class Forecasts {
     }
     if (this.noReplacement?.outcome === 'stays-down') return this.noReplacement;
     if (workload.controller === 'stateful' && !fenceDelay(this.disruption, group))
-      return staysDown('statefulset', `a StatefulSet does not replace a pod on a lost node ${OUT_OF_SERVICE}`);
+      return staysDown(
+        'statefulset',
+        `a StatefulSet does not replace a pod on a lost node ${OUT_OF_SERVICE}${uncoveredRemark(this.disruption)}`,
+      );
     if (pods.some((pod) => evicted.has(pod))) return undefined;
     if (tolerationSeconds(group) === Infinity)
       return staysDown(
@@ -281,7 +284,10 @@ export class Forecasts {
     if (placement.placed === 'none') return unschedulable(group, placement.filter, this.disruption);
     // The old pod stays Terminating, so the attach/detach controller's six-minute timeout never starts.
     if (this.disruption.kind === 'loss' && volumesOf(group).exclusive && !fenceDelay(this.disruption, group))
-      return staysDown('volume-attached', `its volume stays attached to the lost node ${OUT_OF_SERVICE}`);
+      return staysDown(
+        'volume-attached',
+        `its volume stays attached to the lost node ${OUT_OF_SERVICE}${uncoveredRemark(this.disruption)}`,
+      );
     return placement.placed === 'maybe'
       ? UNCERTAIN[placement.uncertainty]
       : (whyUncertain(group) ?? this.noReplacement);

@@ -6,82 +6,73 @@ import { timeoutSignal } from '../../core/time-factor.ts';
 import { formatDuration } from '../../core/wait.ts';
 import { changeCluster } from '../change-cluster.ts';
 import { withOperatorLock } from '../engine/operator-lock.ts';
-import { fenceNode, unfenceNode } from '../machine/fence-node.ts';
-import { type Action, type Decision, decide, isAction, progressBefore } from './decide.ts';
-import { type Progress, writeRecord } from './records.ts';
+import { cutPower, fenceWarnings, releasePods, unfenceNode } from '../machine/fence-node.ts';
+import { type Decision, decide, isAction } from './decide.ts';
+import { type Gathered, gatherEvidence } from './evidence.ts';
 import { type Reporter, WATCH_VERB } from './report.ts';
-import { type Gathered, gatherEvidence, type Sample, type SampledNode } from './situation.ts';
+import { carryOut, type Effects } from './sequence.ts';
+import type { Sample, SampledNode } from './situation.ts';
+import { switchOnWith } from './switching.ts';
 
 /** The node is Ready by then, so only its former pods can hold it up. */
 const UNFENCE_DEADLINE_MS = 60_000;
 
-export interface Acting {
+export interface Case {
   readonly reporter: Reporter;
-  /** Reads the API again. */
-  resample(): Promise<Sample>;
+  readonly sample: Sample;
+  readonly node: SampledNode;
+  readonly evidence: Gathered;
 }
 
 /** Decides again under the lock, because another watcher may have acted. Throws LOCKED, and what the fence throws. */
-export function act(
-  ctx: Context,
-  acting: Acting,
-  { fleet }: Sample,
-  name: string,
-  before: Gathered,
-): Promise<Decision> {
+export function act(ctx: Context, before: Case, resample: () => Promise<Sample>): Promise<Decision> {
+  const { fleet } = before.sample;
   return changeCluster(ctx, fleet.spec, { verb: WATCH_VERB }, () =>
-    withOperatorLock(ctx, fleet, before.observed, WATCH_VERB, async (alone): Promise<Decision> => {
-      const sample = await acting.resample();
-      const node = findByName(sample.nodes, name);
-      if (node === undefined) return { action: 'wait' };
-      const decision = decide(sample, node, await gatherEvidence(alone, sample, node, before));
-      if (isAction(decision)) await carryOut(alone, { ...acting, sample, node }, decision);
+    withOperatorLock(ctx, fleet, before.evidence.observed, WATCH_VERB, async (alone): Promise<Decision> => {
+      const evidence = await gatherEvidence(alone, before.sample, before.node, before.evidence);
+      const sample = await resample();
+      const node = findByName(sample.nodes, before.node.name);
+      if (node === undefined || !isSameCase(node, before.node)) return { action: 'wait' };
+      const decision = decide(sample, node, evidence);
+      const effects = effectsOn(alone, { ...before, sample, node, evidence });
+      if (isAction(decision)) await carryOut(effects, sample.nowMs, node, decision);
       return decision;
     }),
   );
 }
 
-interface Case extends Acting {
-  readonly sample: Sample;
-  readonly node: SampledNode;
+/** The evidence depends on whether the node is fenced, and on which devices are trusted. */
+function isSameCase(node: SampledNode, before: SampledNode): boolean {
+  const devices = ({ trusted }: SampledNode) => trusted.map(({ deviceId }) => deviceId).join();
+  return node.isFenced === before.isFenced && devices(node) === devices(before);
 }
 
-async function carryOut(ctx: Context, one: Case, decision: Action): Promise<void> {
-  const { sample, node, reporter } = one;
-  if (decision.action === 'fence') {
-    const progress = progressBefore(sample, node, decision);
-    await fence(ctx, one, progress);
-    return start(ctx, one, progress);
-  }
-  if (node.progress === undefined) return;
-  if (decision.action === 'start') return start(ctx, one, node.progress);
-  if (decision.action === 'unfence') {
-    const limited = { ...ctx, signal: AbortSignal.any([ctx.signal, timeoutSignal(UNFENCE_DEADLINE_MS)]) };
-    await unfenceNode(limited, toolsOf(sample), node.name);
-    await reporter.action(sample, node.name, 'Unfenced', 'it is Ready with a new boot ID, and takes pods again');
-  }
-  await writeRecord(sample.kube, 'progress', node.name, { ...node.progress, step: undefined });
-}
-
-const toolsOf = ({ fleet, kube }: Sample) => ({ fleet, kube: async () => kube });
-
-async function fence(ctx: Context, { sample, node, reporter }: Case, progress: Omit<Progress, 'at'>): Promise<void> {
-  const { name, power, unreachableMs = 0 } = node;
-  const confirm = async (_evidence: unknown, _pods: unknown, warnings: readonly string[]) => {
-    // The write also proves that etcd has its quorum now.
-    await writeRecord(sample.kube, 'progress', name, progress);
-    const text = `unreachable for ${formatDuration(unreachableMs)}; switching it off with ${power?.title}`;
-    await reporter.action(sample, name, 'PoweringOff', [text, ...warnings].join('; '));
+function effectsOn(ctx: Context, { reporter, sample, node, evidence }: Case): Effects {
+  const { fleet, kube, records } = sample;
+  const { name, fault, unreachableMs = 0 } = node;
+  const { switches, signs } = evidence;
+  const hasAnswered = signs.length > 0 || node.unreachableMs === undefined;
+  return {
+    record: (progress) => records.write('progress', name, progress),
+    switchOff: async () => {
+      const why = fault?.why ?? `unreachable for ${formatDuration(unreachableMs)}`;
+      const parts = [why, `switching it off with ${switches[0]?.title}`, ...(await fenceWarnings(kube, name))];
+      await reporter.action(sample, name, 'PoweringOff', parts.join('; '));
+      await cutPower(ctx, sample, node.observed, { switches, hasAnswered });
+    },
+    taint: async (restarts) => {
+      const deleted = await releasePods(kube, name);
+      const rest = restarts ? '' : '; it stays off until somebody switches it on';
+      await reporter.action(sample, name, 'Fenced', `it is off; ${count(deleted.length, 'pod')} deleted${rest}`);
+    },
+    switchOn: async () => {
+      const used = await switchOnWith(ctx, node.trusted);
+      await reporter.action(sample, name, 'PoweredOn', `switched on with ${used}`);
+    },
+    unfence: async () => {
+      const limited = { ...ctx, signal: AbortSignal.any([ctx.signal, timeoutSignal(UNFENCE_DEADLINE_MS)]) };
+      await unfenceNode(limited, { fleet, kube: async () => kube }, name);
+      await reporter.action(sample, name, 'Unfenced', 'it is Ready with a new boot ID, and takes pods again');
+    },
   };
-  const { deleted } = await fenceNode(ctx, toolsOf(sample), name, { mayKill: true, confirm });
-  const rest = progress.restarts ? '' : '; it stays off until somebody switches it on';
-  await reporter.action(sample, name, 'Fenced', `it is off; ${count(deleted.length, 'pod')} deleted${rest}`);
-}
-
-async function start(ctx: Context, { sample, node, reporter }: Case, progress: Omit<Progress, 'at'>): Promise<void> {
-  if (progress.restarts && node.power?.on !== undefined) {
-    await node.power.on(ctx);
-    await reporter.action(sample, node.name, 'PoweredOn', `switched on with ${node.power.title}`);
-  }
-  await writeRecord(sample.kube, 'progress', node.name, { ...progress, step: 'boot' });
 }

@@ -10,16 +10,17 @@ import { findProgram } from '../../core/file.ts';
 import { hostInstall } from '../../core/package-hints.ts';
 import { workDir } from '../../core/paths.ts';
 import { createScratchDir } from '../../core/scratch.ts';
+import { Semaphore } from '../../core/semaphore.ts';
 import { lastLine } from '../../core/text.ts';
-import { type FenceDevice, fenceDevicesOf } from '../../spec/fencing.ts';
+import { allFenceDevices, type FenceDevice } from '../../spec/fencing.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 
 type Action = 'status' | 'off' | 'on';
 
 /** Agents give up sooner by themselves, unless their options say otherwise. Cloud instances take minutes to stop. */
 const DEADLINE_MS: Readonly<Record<Action, number>> = { status: 60_000, off: 600_000, on: 600_000 };
-/** Python's warnings would bury the agent's error. */
-const QUIET = { PYTHONWARNINGS: 'ignore' };
+/** Python's warnings would bury the agent's error. fence_virsh takes a translated "running" for "off". */
+const AGENT_ENV = { PYTHONWARNINGS: 'ignore', LC_ALL: 'C' };
 /** Given a password, fence_ipmilan would put it on the command line of ipmitool. */
 const IPMITOOL = '#!/bin/sh\nexec ipmitool "$@" -f "$QUORATE_PASSWORD_FILE"\n';
 const FALSE = /^(0|no|off|false)$/i;
@@ -44,13 +45,17 @@ async function runAgent(ctx: Context, spec: ClusterSpec, device: FenceDevice, ac
   const program = await requireProgram(device.agent, 'fence-agents');
   const known = await readParameters(ctx, program, device);
   // Some agents only check whether a switch such as ssl_insecure is there.
-  const given = Object.entries(device.options).filter(([name, value]) => !(known.get(name) && FALSE.test(value)));
+  const given = Object.entries(device.options)
+    .filter(([name, value]) => !(known.get(name) && FALSE.test(value)))
+    .map(([name, value]) => `${name}=${name === 'identity_file' ? entryPath(spec, value) : value}`);
   const scratch = await createScratchDir(workDir(), 'fence');
   try {
     const { lines, env } = await passwordInput(ctx, spec, device, known, scratch.path);
-    const stdin = [...given.map(([name, value]) => `${name}=${value}`), ...lines, `action=${action}`, ''].join('\n');
-    const options = { stdin, env: { ...QUIET, ...env }, allowFailure: true, timeoutMs: DEADLINE_MS[action] };
-    const { exitCode, stdout, stderr } = await runCommand(ctx, [program], options);
+    const stdin = [...given, ...lines, `action=${action}`, ''].join('\n');
+    const options = { stdin, env: { ...AGENT_ENV, ...env }, allowFailure: true, timeoutMs: DEADLINE_MS[action] };
+    const { exitCode, stdout, stderr } = await sessionsOf(device, known).use(ctx, () =>
+      runCommand(ctx, [program], options),
+    );
     const errors = [...stderr.matchAll(/ERROR: (.+)/g)].map(([, text]) => text);
     const said = errors[0] ?? (lastLine(stderr) || lastLine(stdout) || `exit code ${exitCode}`);
     return { exitCode, stdout, failure: deviceError(device, `failed: ${ctx.redactor.redact(said)}`) };
@@ -59,13 +64,23 @@ async function runAgent(ctx: Context, spec: ClusterSpec, device: FenceDevice, ac
   }
 }
 
+const sessions = new Map<string, Semaphore>();
+
+/** A PDU serves many machines, and its console often allows one session. */
+function sessionsOf(device: FenceDevice, parameters: ReadonlyMap<string, boolean>): Semaphore {
+  const key = JSON.stringify([device.agent, placeOf(device).host, device.options.ipport]);
+  const found = sessions.get(key) ?? new Semaphore(parameters.has('telnet_path') ? 1 : Infinity);
+  sessions.set(key, found);
+  return found;
+}
+
 /** The agent's parameters, and whether each is a switch that is off by default. Agents ignore unknown ones. */
 async function readParameters(
   ctx: Context,
   program: string,
   device: FenceDevice,
 ): Promise<ReadonlyMap<string, boolean>> {
-  const { stdout } = await runCommand(ctx, [program, '-o', 'metadata'], { env: QUIET, allowFailure: true });
+  const { stdout } = await runCommand(ctx, [program, '-o', 'metadata'], { env: AGENT_ENV, allowFailure: true });
   // Agents that cut a machine off its storage have no reboot.
   if (!['on', 'off', 'reboot', 'status'].every((action) => stdout.includes(`<action name="${action}"`)))
     throw deviceError(device, 'does not switch power', 'use an agent such as fence_ipmilan or fence_redfish');
@@ -137,7 +152,7 @@ const USUAL_PORTS = ['22', '443', '623', '8006'];
 /** Groups of machines that name one device. It would report "off" for a machine that runs. */
 export async function sharedDevices(spec: ClusterSpec): Promise<readonly (readonly string[])[]> {
   const users = new Map<string, string[]>();
-  for (const [name, device] of fenceDevicesOf(spec)) {
+  for (const [name, device] of allFenceDevices(spec)) {
     const { host = '', plugs } = placeOf(device);
     const { ipport = '', systems_uri = '', target, status_file } = device.options;
     const address = (host && (await lookup(host, 4).catch(() => undefined))?.address) || host.toLowerCase();
@@ -145,7 +160,7 @@ export async function sharedDevices(spec: ClusterSpec): Promise<readonly (readon
     const place = [address, USUAL_PORTS.includes(ipport) ? '' : ipport, systems_uri.replace(/\/$/, '')];
     for (const plug of plugs.length === 0 ? [''] : new Set(plugs)) {
       const key = JSON.stringify([...place, target, status_file, plug]);
-      users.set(key, [...(users.get(key) ?? []), name]);
+      users.set(key, [...new Set(users.get(key)).add(name)]);
     }
   }
   return [...users.values()].filter((names) => names.length > 1);

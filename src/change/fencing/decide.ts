@@ -1,14 +1,14 @@
-// What the fence watcher does about one node. All its safety rules are here. Pure.
+// What the fence watcher does about one node. Pure.
+import { abbreviateNames } from '../../cluster/health/condition.ts';
 import { mayDisrupt, type QuorumView } from '../../cluster/quorum.ts';
 import { formatDuration } from '../../core/wait.ts';
-import type { Power } from './power.ts';
+import type { Fault } from './faults.ts';
 import type { Progress } from './records.ts';
+import { isOff, type PowerReading } from './switching.ts';
 
-/** A machine that fails again after this many fences needs a person. */
-export const MAX_ATTEMPTS = 3;
-export const ATTEMPTS_WINDOW_MS = 24 * 3_600_000;
-/** Servers may test their memory for ten minutes. */
-export const RETURN_MS = 15 * 60_000;
+/** A machine that fails again after this many restarts needs a person. */
+const MAX_RESTARTS = 3;
+const RESTARTS_WINDOW_MS = 24 * 3_600_000;
 
 export interface WatchedNode {
   readonly name: string;
@@ -17,7 +17,12 @@ export interface WatchedNode {
   readonly isReady: boolean;
   /** For how long this watcher has seen it unreachable, without a gap. */
   readonly unreachableMs?: number;
+  readonly fault?: Fault;
   readonly bootId: string;
+  /** When a watcher saw it back from a boot that nobody had planned. */
+  readonly unplannedBootMs?: number;
+  /** When its devices were last seen in a long outage of their own, during this outage of the node. */
+  readonly devicesDownMs?: number;
   readonly isCordoned: boolean;
   readonly isFenced: boolean;
   /** If quorate has fenced it. */
@@ -25,9 +30,9 @@ export interface WatchedNode {
   /** Its kubelet has announced the end of this boot. */
   readonly wasShutDown: boolean;
   /** What quorate can do with its power. */
-  readonly control: 'none' | 'off' | 'off-and-on';
+  readonly control: 'none' | 'untrusted' | 'off' | 'off-and-on';
   readonly progress?: Progress;
-  /** What has been reported since it was last Ready. */
+  /** What has been reported since it last worked. */
   readonly refused: readonly string[];
 }
 
@@ -35,6 +40,8 @@ export interface WatchedNode {
 export interface Situation {
   readonly nowMs: number;
   readonly afterMs: number;
+  /** The time that a machine may need from power-on to Ready. */
+  readonly bootMs: number;
   readonly nodes: readonly WatchedNode[];
 }
 
@@ -46,11 +53,15 @@ export interface Evidence {
   /** Without voters if the node has no etcd member. */
   readonly votes: QuorumView;
   readonly signs: readonly string[];
-  readonly power: Power | { readonly error: string };
+  /** When its kubelet last renewed its Lease. */
+  readonly heartbeatMs?: number;
+  /** From the first trusted switch that responds. */
+  readonly power: PowerReading;
 }
 
 export type RefusalReason =
   | 'alive'
+  | 'booting'
   | 'cordoned'
   | 'device'
   | 'failed'
@@ -61,9 +72,20 @@ export type RefusalReason =
   | 'not-back'
   | 'one-at-a-time'
   | 'other-run'
+  | 'shared-fault'
   | 'stopped'
   | 'too-many'
+  | 'untrusted'
   | 'voter';
+
+/** After these refusals, only a person can fence the node. */
+export const NEEDS_PERSON: ReadonlySet<string> = new Set<RefusalReason>([
+  'device',
+  'failed',
+  'gave-up',
+  'no-device',
+  'untrusted',
+]);
 
 export interface Refusal {
   readonly action: 'refuse';
@@ -71,10 +93,16 @@ export interface Refusal {
   readonly why: string;
 }
 
-/** fence: switch off, then taint. start: switch on if `restarts`. close: forget the progress. */
-export type Action =
-  | { readonly action: 'fence'; readonly restarts: boolean; readonly isAttempt: boolean }
-  | { readonly action: 'start' | 'unfence' | 'close' };
+/** Switch off, then taint. */
+export interface Fence {
+  readonly action: 'fence';
+  readonly restarts: boolean;
+  /** Another watcher has cut the power, and has counted that. */
+  readonly isCounted: boolean;
+}
+
+/** start: switch on. close: forget the progress. */
+export type Action = Fence | { readonly action: 'start' | 'unfence' | 'close' };
 
 /** check: decide again with evidence. */
 export type Decision = Action | Refusal | { readonly action: 'wait' } | { readonly action: 'check' };
@@ -83,8 +111,15 @@ export function isAction(decision: Decision): decision is Action {
   return !['wait', 'check', 'refuse'].includes(decision.action);
 }
 
-const WAIT: Decision = { action: 'wait' };
+/** Somebody knows why the node is down, so its loss says nothing about the others. */
+export function isExplained({ isCordoned, isFenced, wasShutDown, refused }: WatchedNode): boolean {
+  return isCordoned || isFenced || wasShutDown || refused.includes('stopped');
+}
+
 const refuse = (reason: RefusalReason, why: string): Refusal => ({ action: 'refuse', reason, why });
+const WAIT: Decision = { action: 'wait' };
+const CLOSE: Decision = { action: 'close' };
+const STOPPED = refuse('stopped', 'somebody has shut it down');
 
 /** Without `evidence`, it never returns an action. */
 export function decide(situation: Situation, node: WatchedNode, evidence?: Evidence): Decision {
@@ -99,94 +134,131 @@ export function decide(situation: Situation, node: WatchedNode, evidence?: Evide
 
 type Step = Decision | ((evidence: Evidence) => Decision);
 
+export const isOpen = (progress?: Progress): progress is Progress =>
+  progress !== undefined && progress.phase !== 'finished';
+
+function isLost({ afterMs }: Situation, { unreachableMs }: WatchedNode): boolean {
+  return unreachableMs !== undefined && unreachableMs >= afterMs;
+}
+
 function nextStep(situation: Situation, node: WatchedNode): Step {
-  const { progress, unreachableMs } = node;
-  if (progress?.step !== undefined && node.fencedBoot === progress.bootId) return afterFence(situation, node, progress);
-  // Somebody has removed the taint.
-  if (progress?.step === 'boot') return () => ({ action: 'close' });
-  // A node stays Ready for a while after its power is cut.
-  if (progress?.step === 'off' && unreachableMs === undefined)
-    return ({ signs }) => (signs.length > 0 ? { action: 'close' } : WAIT);
-  if (unreachableMs === undefined || unreachableMs < situation.afterMs) return WAIT;
+  const { progress } = node;
+  if (isOpen(progress)) {
+    if (node.fencedBoot === progress.bootId) return afterFence(situation, node, progress);
+    // Somebody has removed the taint, or has started the machine.
+    if (progress.phase === 'awaiting-boot' || progress.bootId !== node.bootId) return () => CLOSE;
+    // A node stays Ready for a while after its power is cut.
+    if (!isLost(situation, node)) return ({ signs }) => (signs.length > 0 ? CLOSE : WAIT);
+  }
+  if (!isLost(situation, node) && node.fault === undefined) return WAIT;
   return whyNotFence(situation, node) ?? ((evidence) => fenceOrRefuse(situation, node, evidence));
 }
 
-function afterFence({ nowMs }: Situation, node: WatchedNode, { step, restarts, bootId, at }: Progress): Step {
+function afterFence({ nowMs, bootMs }: Situation, node: WatchedNode, { phase, restarts, bootId, at }: Progress): Step {
   if (node.isReady && node.bootId !== bootId) return () => ({ action: 'unfence' });
-  if (step === 'off') return ({ power }) => (restarts && whyNotSwitch(power)) || { action: 'start' };
-  if (!restarts || nowMs - Date.parse(at) < RETURN_MS) return WAIT;
-  return refuse('not-back', `it is not Ready with a new boot ID after ${formatDuration(RETURN_MS)}, and stays fenced`);
+  // Before `powered-off`, the taint is a person's, who may be working on the machine.
+  if (!restarts || phase === 'powering-off') return WAIT;
+  if (phase === 'powered-off') return ({ power }) => whyNotSwitch(power) ?? { action: 'start' };
+  if (nowMs - Date.parse(at) < bootMs) return WAIT;
+  return refuse('not-back', `it is not Ready with a new boot ID after ${formatDuration(bootMs)}, and stays fenced`);
 }
 
-const STOPPED = refuse('stopped', 'somebody has shut it down');
-
-function whyNotFence({ nodes, nowMs }: Situation, node: WatchedNode): Refusal | undefined {
+function whyNotFence(situation: Situation, node: WatchedNode): Refusal | undefined {
+  const { nodes } = situation;
   if (node.isFenced) return refuse('fenced', 'somebody else has fenced it');
-  if (node.wasShutDown && !node.isCordoned) return STOPPED;
+  if (node.isCordoned) return undefined;
+  if (node.wasShutDown) return STOPPED;
   if (node.control === 'none') return refuse('no-device', 'cluster.yaml has no fence device for it');
+  if (node.control === 'untrusted')
+    return refuse('untrusted', 'its fence device has not lately reported "on" while the node was Ready');
+  if (!isLost(situation, node)) return whyNotStopRunning(situation, node);
   const tooMany = whyTooMany(nodes);
   if (tooMany !== undefined) return refuse('too-many', `${tooMany}, which points to the network`);
-  const busy = nodes.find((other) => other.name !== node.name && isInProgress(other.progress, nowMs));
-  return busy && refuse('one-at-a-time', `${busy.name} has not returned yet`);
+  // The machines of a lost zone cannot return, so they do not wait for each other.
+  const isInZone = ({ zone }: WatchedNode) => zone !== undefined && zone === node.zone;
+  const others = hasZones(nodes) ? nodes.filter((other) => !isInZone(other)) : nodes;
+  return whyWaitFor(situation, others);
 }
 
-function fenceOrRefuse({ nowMs }: Situation, node: WatchedNode, { signs, votes, power }: Evidence): Decision {
+/** A machine that answers may still serve, so it is switched off only while it is the only one in trouble. */
+function whyNotStopRunning(situation: Situation, { fault }: WatchedNode): Refusal | undefined {
+  if (fault === undefined || fault.sharedWith.length === 0) return whyWaitFor(situation, situation.nodes);
+  return refuse('shared-fault', `${fault.why}, but ${abbreviateNames(fault.sharedWith)} had a fault at the same time`);
+}
+
+function whyWaitFor({ nowMs, bootMs }: Situation, others: readonly WatchedNode[]): Refusal | undefined {
+  const restarting = others.find(
+    ({ progress, isFenced, isCordoned }) =>
+      isFenced && !isCordoned && isOpen(progress) && progress.restarts && nowMs - Date.parse(progress.at) < bootMs,
+  );
+  return restarting && refuse('one-at-a-time', `${restarting.name} has not returned yet`);
+}
+
+function fenceOrRefuse(situation: Situation, node: WatchedNode, evidence: Evidence): Decision {
   const { name, progress } = node;
-  if (signs.length > 0 && progress?.step === 'off') return { action: 'close' };
-  if (signs.length > 0) return refuse('alive', `it still answers: ${signs.join('; ')}`);
+  const { signs, votes, power } = evidence;
+  if (signs.length > 0 && isOpen(progress)) return CLOSE;
   const { allowed, reason } = mayDisrupt(votes, { kind: 'restart', machine: name });
   if (!allowed) return refuse('voter', `the quorum needs its vote: ${reason}`);
-  if (votes.voters.some((voter) => voter.name === name && voter.up)) return refuse('alive', 'its etcd member votes');
-  const refusal = whyNotSwitch(power);
+  const refusal = whyAlive(situation, node, evidence) ?? whyNotSwitch(power) ?? whyBooting(situation, node, evidence);
   if (refusal !== undefined) return refusal;
-  const isOff = power === 'off' || power === 'crashed';
-  if (isOff && progress?.step === 'off' && progress.bootId === node.bootId)
-    return { action: 'fence', restarts: progress.restarts, isAttempt: false };
-  if (recentAttempts(progress, nowMs).length >= MAX_ATTEMPTS || node.refused.includes('gave-up'))
-    return refuse('gave-up', `it has failed again after ${MAX_ATTEMPTS} attempts within a day`);
+  if (isOff(power) && isOpen(progress))
+    return { action: 'fence', restarts: progress.restarts, isCounted: progress.phase === 'powered-off' };
   // A machine that is found off may be under repair, so it stays off.
-  return { action: 'fence', restarts: node.control === 'off-and-on' && power !== 'off', isAttempt: true };
+  const restarts = node.control === 'off-and-on' && power !== 'off';
+  const isWornOut =
+    recentRestarts(progress, situation.nowMs).length >= MAX_RESTARTS || node.refused.includes('gave-up');
+  if (restarts && isWornOut)
+    return refuse('gave-up', `it has failed again after ${MAX_RESTARTS} restarts within a day`);
+  return { action: 'fence', restarts, isCounted: false };
 }
 
-function whyNotSwitch(power: Evidence['power']): Refusal | undefined {
+function whyAlive(situation: Situation, node: WatchedNode, { signs, votes, power }: Evidence): Refusal | undefined {
+  const isVoting = votes.voters.some(({ name, up }) => name === node.name && up);
+  const found = isVoting ? [...signs, 'its etcd member votes'] : signs;
+  if (found.length === 0) return undefined;
+  if (node.fault === undefined) return refuse('alive', `it still answers: ${found.join('; ')}`);
+  if (isOff(power)) return refuse('untrusted', `its fence device reports "off", but ${found.join('; ')}`);
+  return whyNotStopRunning(situation, node);
+}
+
+function whyNotSwitch(power: PowerReading): Refusal | undefined {
   if (typeof power === 'object') return refuse('device', power.error);
   return power === 'stopped' ? STOPPED : undefined;
 }
 
+/** A server in POST looks like one that hangs. Only its surroundings show that its power has just returned. */
+function whyBooting({ nodes, nowMs, bootMs }: Situation, node: WatchedNode, evidence: Evidence): Refusal | undefined {
+  const { power, heartbeatMs = 0 } = evidence;
+  if (isOff(power)) return undefined;
+  const isRecent = (ms = -Infinity) => nowMs - ms < bootMs;
+  const grace = `so it gets ${formatDuration(bootMs)} to boot`;
+  if (isRecent(node.devicesDownMs)) return refuse('booting', `its fence device is back from an outage, ${grace}`);
+  const peer = nodes.find(
+    ({ name, unplannedBootMs = -Infinity }) =>
+      name !== node.name && unplannedBootMs > heartbeatMs && isRecent(unplannedBootMs),
+  );
+  return peer && refuse('booting', `${peer.name} has just booted, as after a power cut, ${grace}`);
+}
+
+const hasZones = (nodes: readonly WatchedNode[]): boolean => new Set(nodes.flatMap(({ zone }) => zone ?? [])).size > 1;
+
 /** Workers are also counted alone, because a zone's control plane would make room for a worker of another zone. */
 function whyTooMany(nodes: readonly WatchedNode[]): string | undefined {
   const workers = nodes.filter(({ isWorker }) => isWorker);
-  const hasZones = new Set(nodes.flatMap(({ zone }) => zone ?? [])).size > 1;
   for (const [noun, group] of [['workers', workers] as const, ['nodes', nodes] as const]) {
-    const lost = group.filter(({ unreachableMs }) => unreachableMs !== undefined).length;
+    const unreachable = group.filter(({ unreachableMs }) => unreachableMs !== undefined);
+    const lost = unreachable.filter((node) => !isExplained(node)).length;
     if (lost <= 1) continue;
-    if (lost === group.length) return `all ${lost} ${noun} are unreachable`;
+    if (unreachable.length === group.length) return `all ${group.length} ${noun} are unreachable`;
     const sizes = new Map<string, number>();
-    for (const { zone } of hasZones ? group : []) if (zone !== undefined) sizes.set(zone, (sizes.get(zone) ?? 0) + 1);
+    for (const { zone } of hasZones(nodes) ? group : [])
+      if (zone !== undefined) sizes.set(zone, (sizes.get(zone) ?? 0) + 1);
     if (lost > Math.max(...sizes.values())) return `${lost} ${noun} are unreachable, more than one zone has`;
   }
   return undefined;
 }
 
-function isInProgress(progress: Progress | undefined, nowMs: number): boolean {
-  const isMoving = progress?.step === 'off' || (progress?.step === 'boot' && progress.restarts);
-  return isMoving && nowMs - Date.parse(progress.at) < RETURN_MS;
-}
-
-function recentAttempts(progress: Progress | undefined, nowMs: number): readonly number[] {
-  return (progress?.attemptsMs ?? []).filter((ms) => nowMs - ms < ATTEMPTS_WINDOW_MS);
-}
-
-/** What is recorded before the power is switched off. */
-export function progressBefore(
-  { nowMs }: Situation,
-  { progress, bootId }: WatchedNode,
-  { restarts, isAttempt }: Extract<Action, { action: 'fence' }>,
-): Omit<Progress, 'at'> {
-  return {
-    step: 'off',
-    bootId,
-    restarts,
-    attemptsMs: [...recentAttempts(progress, nowMs), ...(isAttempt ? [nowMs] : [])],
-  };
+export function recentRestarts(progress: Progress | undefined, nowMs: number): number[] {
+  return (progress?.attemptsMs ?? []).filter((ms) => nowMs - ms < RESTARTS_WINDOW_MS);
 }

@@ -1,5 +1,5 @@
-// Shows that a fence watcher is alive: with a Lease for `status` and `assess`, and a metric for the alert.
-import { renewWatcherLease } from '../../cluster/kube/fence-watcher.ts';
+// Shows that a fence watcher is alive, and what it covers: a Lease for `status` and `assess`, metrics for alerts.
+import { type Cover, renewWatcherLease } from '../../cluster/kube/fence-watcher.ts';
 import type { Context } from '../../core/context.ts';
 import { renderScript } from '../../node/script.ts';
 import publishHeartbeat from '../../node/scripts/fence-watcher-metric.sh';
@@ -11,15 +11,11 @@ const METRIC_DEADLINE_MS = 10_000;
 const PUBLISH = renderScript(publishHeartbeat);
 
 /** Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function beat(ctx: Context, { fleet, kube, nodes, afterMs }: Sample): Promise<void> {
-  const covered = nodes.filter(({ control, refused }) => control !== 'none' && !refused.includes('gave-up'));
-  await renewWatcherLease(kube, {
-    holder: operatorName(),
-    afterSeconds: Math.ceil(afterMs / 1000),
-    nodes: covered.map(({ name }) => name),
-  });
+export async function beat(ctx: Context, { fleet, kube, afterMs }: Sample, cover: Cover): Promise<void> {
+  await renewWatcherLease(kube, { holder: operatorName(), afterSeconds: Math.ceil(afterMs / 1000), ...cover });
   if (!fleet.spec.fencing?.expectWatcher || !fleet.spec.monitoring.enabled) return;
-  const argv = ['sh', '-c', PUBLISH, 'fence-watcher'];
+  const failed = cover.problems.map(({ node }) => node);
+  const argv = ['sh', '-c', PUBLISH, 'fence-watcher', failed.join(' '), cover.unfenceable.join(' ')];
   // Not awaited: one control plane is enough, and the alert reports it if none is reached.
   for (const plane of fleet.controlPlanes) plane.exec(ctx, argv, { timeoutMs: METRIC_DEADLINE_MS }).catch(() => {});
 }

@@ -1,4 +1,4 @@
-// The ways to switch a machine off: its fence device, the driver of local machines, or spec.powerOffCommand.
+// The ways to switch a machine off: its fence devices, the driver of local machines, or spec.powerOffCommand.
 import { dirname, resolve } from 'node:path';
 import type { ObservedNode } from '../../cluster/kube/types.ts';
 import { runCommand } from '../../core/command.ts';
@@ -8,62 +8,31 @@ import { findByName } from '../../core/per-object.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { MachineProvider } from '../../machines/machine.ts';
-import { type FenceDevice, fenceDevicesOf } from '../../spec/fencing.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { describeDevice, readPower, setPower, sharedDevices } from './agent.ts';
+import { deviceSwitches } from './devices.ts';
+import type { Records } from './records.ts';
+import { confirmHint, type PowerSwitch } from './switching.ts';
+import { trustedSwitches } from './trust.ts';
 
 /** Cloud instances take minutes to stop. */
 const COMMAND_DEADLINE_MS = 600_000;
 
-/** off: nobody knows why. stopped: it was shut down. crashed: it lost its power. unknown: a command cannot tell. */
-export type Power = 'on' | 'off' | 'stopped' | 'crashed' | 'unknown';
-
-export interface PowerSwitch {
-  readonly evidence: 'agent' | 'driver' | 'command';
-  /** For messages. */
-  readonly title: string;
-  status(ctx: Context): Promise<Power>;
-  /** Returns only once the machine is off. */
-  off(ctx: Context): Promise<void>;
-  readonly on?: (ctx: Context) => Promise<void>;
-}
-
-/** Undefined if only a person can switch the node's machine off. */
-export function powerSwitchOf(fleet: Fleet, node: ObservedNode): PowerSwitch | undefined {
-  const { spec, provider } = fleet;
-  const [machine, device] = [findByName(spec.machines, node.name), fenceDevicesOf(spec).get(node.name)];
+/** In the order of use. Empty if only a person can switch the node's machine off. */
+export function powerSwitchesOf({ spec, provider }: Fleet, node: ObservedNode): readonly PowerSwitch[] {
+  const machine = findByName(spec.machines, node.name);
   const driver = provider && machine && driverSwitch(provider, spec, machine);
-  if (device !== undefined) return agentSwitch(spec, node.name, device, driver);
-  return driver ?? (spec.powerOffCommand && commandSwitch(spec, node));
+  const devices = deviceSwitches(spec, node.name, driver);
+  if (devices.length > 0) return devices;
+  if (driver !== undefined) return [driver];
+  return spec.powerOffCommand === undefined ? [] : [commandSwitch(spec, node)];
 }
 
-function agentSwitch(spec: ClusterSpec, name: string, device: FenceDevice, driver?: PowerSwitch): PowerSwitch {
-  const set = async (ctx: Context, to: 'on' | 'off') => {
-    await refuseSharedDevice(spec, name);
-    await setPower(ctx, spec, device, to);
-  };
-  return {
-    evidence: 'agent',
-    title: describeDevice(device),
-    status: async (ctx) => {
-      await refuseSharedDevice(spec, name);
-      const power = await readPower(ctx, spec, device);
-      // The driver knows why a machine is off.
-      const cause = power === 'off' ? await driver?.status(ctx) : undefined;
-      if (cause !== 'on') return cause ?? power;
-      throw new QuorateError('FENCE_DEVICE_FAILED', `${describeDevice(device)} reports "off", but ${name} runs`);
-    },
-    off: (ctx) => set(ctx, 'off'),
-    on: (ctx) => set(ctx, 'on'),
-  };
-}
-
-async function refuseSharedDevice(spec: ClusterSpec, name: string): Promise<void> {
-  const names = (await sharedDevices(spec)).find((group) => group.includes(name));
-  if (names === undefined) return;
-  throw new QuorateError('FENCE_DEVICE_FAILED', `${names.join(' and ')} have the same fence device`, {
-    hint: 'give each machine its own ip or plug in cluster.yaml',
-  });
+export function trustedNow(
+  switches: readonly PowerSwitch[],
+  node: ObservedNode,
+  records: Records,
+): readonly PowerSwitch[] {
+  return trustedSwitches(switches, records.get('trust', node.name)?.seenOnMs ?? {}, node.lastReadyMs ?? Date.now());
 }
 
 function driverSwitch(provider: MachineProvider, spec: ClusterSpec, machine: MachineSpec): PowerSwitch {
@@ -102,7 +71,7 @@ async function runPowerOffCommand(ctx: Context, spec: ClusterSpec, node: Observe
   } catch (cause) {
     throwIfAborted(ctx);
     throw new QuorateError('FENCE_REFUSED', `${node.name} is not fenced: powerOffCommand failed: ${messageOf(cause)}`, {
-      hint: `switch the machine off by other means, then: quorate node fence ${node.name} --confirm ${node.name}`,
+      hint: confirmHint(node.name),
       cause,
     });
   }

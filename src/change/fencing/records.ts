@@ -4,45 +4,90 @@ import type { KubeClient } from '../../cluster/kube/client.ts';
 import { progressMap } from '../../cluster/kube/progress-map.ts';
 
 const at = z.string();
+/** Earlier releases stored a step. They counted a restart before the step `off`. */
+const PHASE_OF_STEP = { off: 'powered-off', boot: 'awaiting-boot', none: 'finished' } as const;
+
 const KINDS = {
-  /** Written only under the operator lock. off: the power may be off. boot: the node is fenced, and may return. */
-  progress: z.object({
-    at,
-    step: z.enum(['off', 'boot']).optional(),
-    bootId: z.string(),
-    restarts: z.boolean(),
-    attemptsMs: z.array(z.number()),
-  }),
-  /** The reasons that have been reported. */
+  /** Written only under the operator lock. */
+  progress: z
+    .object({
+      at,
+      phase: z.enum(['powering-off', 'powered-off', 'awaiting-boot', 'finished']).optional(),
+      step: z.enum(['off', 'boot']).optional(),
+      bootId: z.string(),
+      /** The watcher switches the machine on again. */
+      restarts: z.boolean(),
+      /** When the power was cut for a restart. */
+      attemptsMs: z.array(z.number()),
+    })
+    .transform(({ phase, step, ...rest }) => ({ ...rest, phase: phase ?? PHASE_OF_STEP[step ?? 'none'] })),
+  /** The reasons that have been reported, the latest last. */
   refused: z.object({ at, reasons: z.array(z.string()) }),
   /** The boot whose end the kubelet has announced. */
   shutdown: z.object({ at, bootId: z.string() }),
+  /** The node's latest boot. It is unplanned if the node was neither new, cordoned nor fenced. */
+  boot: z.object({ at, bootId: z.string(), isUnplanned: z.boolean() }),
+  /** By device ID: when the device reported "on" while the node was Ready. */
+  trust: z.object({ at, seenOnMs: z.record(z.string(), z.number()) }),
 };
 
 type Kind = keyof typeof KINDS;
 type Entry<K extends Kind> = z.infer<(typeof KINDS)[K]>;
+type Stored = { readonly at: string };
 export type Progress = Entry<'progress'>;
-export type Records = <K extends Kind>(kind: K, node: string) => Entry<K> | undefined;
 
-const MAP = progressMap('quorate-fencing', 'what the fence watcher did', z.looseObject({ at }));
+/** Records do not expire, because a repair can take any time. */
+const MAP = progressMap('quorate-fencing', 'what the fence watcher did', z.looseObject({ at }), Infinity);
 /** Each kind has its own key, so that a write without the lock cannot undo one under it. */
 const keyOf = (kind: Kind, node: string): string => `${node}_${kind}`;
 
-/** All three throw API_UNREACHABLE, KUBE_FAILED. */
+/** `get` returns what was stored when the records were read. The others throw API_UNREACHABLE, KUBE_FAILED. */
+export interface Records {
+  get<K extends Kind>(kind: K, node: string): Entry<K> | undefined;
+  write<K extends Kind>(kind: K, node: string, entry: Omit<Entry<K>, 'at'>): Promise<void>;
+  remove(kind: Kind, node: string): Promise<void>;
+  /** Removes the records of all other nodes. */
+  keepOnly(nodes: readonly string[]): Promise<void>;
+}
+
+export type ReadRecords = (kube: KubeClient) => Promise<Records>;
+
+function parse<K extends Kind>(kind: K, stored: Stored | undefined): Entry<K> | undefined {
+  return stored && (KINDS[kind].safeParse(stored).data as Entry<K> | undefined);
+}
+
+/** Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function readRecords(kube: KubeClient): Promise<Records> {
   const entries = await MAP.read(kube);
-  return (kind, node) => KINDS[kind].safeParse(entries.get(keyOf(kind, node))).data as Entry<typeof kind> | undefined;
+  return {
+    get: (kind, node) => parse(kind, entries.get(keyOf(kind, node))),
+    write: (kind, node, entry) => MAP.write(kube, { [keyOf(kind, node)]: entry }),
+    remove: (kind, node) => MAP.remove(kube, keyOf(kind, node)),
+    keepOnly: async (nodes) => {
+      const kept = new Set(nodes);
+      for (const key of entries.keys()) if (!kept.has(key.replace(/_\w+$/, ''))) await MAP.remove(kube, key);
+    },
+  };
 }
 
-export function writeRecord<K extends Kind>(
-  kube: KubeClient,
-  kind: K,
-  node: string,
-  entry: Omit<Entry<K>, 'at'>,
-): Promise<void> {
-  return MAP.write(kube, { [keyOf(kind, node)]: entry });
-}
-
-export function removeRecord(kube: KubeClient, kind: Kind, node: string): Promise<void> {
-  return MAP.remove(kube, keyOf(kind, node));
+/** Reads the cluster's records, and keeps all changes in memory. */
+export function dryRunRecords(): ReadRecords {
+  const changed = new Map<string, Stored | undefined>();
+  return async (kube) => {
+    const stored = await readRecords(kube);
+    return {
+      get: (kind, node) => {
+        // A dry run also reports what another watcher has reported.
+        const isOwn = kind === 'refused' || changed.has(keyOf(kind, node));
+        return isOwn ? parse(kind, changed.get(keyOf(kind, node))) : stored.get(kind, node);
+      },
+      write: async (kind, node, entry) => {
+        changed.set(keyOf(kind, node), { ...entry, at: new Date().toISOString() });
+      },
+      remove: async (kind, node) => {
+        changed.set(keyOf(kind, node), undefined);
+      },
+      keepOnly: async () => {},
+    };
+  };
 }

@@ -6,9 +6,9 @@ import { messageOf } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import { operatorName, recordMoment } from '../engine/history.ts';
-import type { Action, Refusal, RefusalReason } from './decide.ts';
-import { removeRecord, writeRecord } from './records.ts';
+import { type Action, NEEDS_PERSON, type Refusal, type RefusalReason } from './decide.ts';
 import type { Sample, SampledNode } from './situation.ts';
+import { confirmHint } from './switching.ts';
 
 export const WATCH_VERB = 'node fence --watch';
 /** The API's limit for the note of an Event. */
@@ -21,8 +21,8 @@ export interface WatchReport {
   readonly timeMs: number;
   /** Absent if it is about the watcher. */
   readonly node?: string;
-  /** For a node, also the reason of its Event. */
-  readonly event: Done | 'FenceRefused' | 'DryRun' | 'Watching' | 'Paused';
+  /** For an action or refusal, also the reason of its Event. */
+  readonly event: Done | 'FenceRefused' | 'CheckFailed' | 'CheckPassed' | 'DryRun' | 'Watching' | 'Paused';
   readonly refusal?: RefusalReason;
   readonly message: string;
 }
@@ -35,13 +35,12 @@ export interface Refused extends Refusal {
 export class Reporter {
   readonly #ctx: Context;
   readonly #onReport: (report: WatchReport) => void;
-  /** Only for a dry run, which writes nothing. */
-  readonly #said: Map<string, Set<string>> | undefined;
+  readonly #isDryRun: boolean;
 
   constructor(ctx: Context, onReport: (report: WatchReport) => void, isDryRun: boolean) {
     this.#ctx = ctx;
     this.#onReport = onReport;
-    this.#said = isDryRun ? new Map() : undefined;
+    this.#isDryRun = isDryRun;
   }
 
   say(report: Omit<WatchReport, 'timeMs'>): void {
@@ -56,23 +55,25 @@ export class Reporter {
     ]);
   }
 
-  wouldDo({ name, power }: SampledNode, decision: Action): void {
+  async wouldDo({ records }: Sample, { name, refused }: SampledNode, decision: Action, device?: string): Promise<void> {
     const { action } = decision;
+    if (action === 'close' || refused.includes(action)) return;
     const then = action === 'fence' && decision.restarts ? ', and switch it on' : '';
-    const what = action === 'fence' ? `switch it off with ${power?.title}, fence it${then}` : `${action} it`;
-    if (action !== 'close' && this.#isNew(name, action))
-      this.say({ node: name, event: 'DryRun', message: `would ${what}` });
+    const what = action === 'fence' ? `switch it off with ${device}, fence it${then}` : `${action} it`;
+    this.say({ node: name, event: 'DryRun', message: `would ${what}` });
+    await records.write('refused', name, { reasons: [...refused, action] });
   }
 
-  async refusals({ kube }: Sample, all: readonly Refused[]): Promise<void> {
+  async refusals({ kube, records }: Sample, all: readonly Refused[]): Promise<void> {
     const byText = new Map<string, string[]>();
     for (const { node, reason, why } of all) {
-      const { name, refused } = node;
-      if (this.#said ? !this.#isNew(name, reason) : refused.includes(reason)) continue;
-      this.say({ node: name, event: 'FenceRefused', refusal: reason, message: why });
-      if (this.#said) continue;
-      await this.#event(kube, name, 'FenceRefused', why);
-      await writeRecord(kube, 'refused', name, { reasons: [...refused, reason] });
+      const { name, refused, isFenced } = node;
+      if (refused.at(-1) === reason) continue;
+      await records.write('refused', name, { reasons: [...refused.filter((one) => one !== reason), reason] });
+      if (refused.includes(reason)) continue;
+      const message = NEEDS_PERSON.has(reason) && !isFenced ? `${why}; ${confirmHint(name)}` : why;
+      this.say({ node: name, event: 'FenceRefused', refusal: reason, message });
+      if (!this.#isDryRun) await this.#event(kube, name, 'FenceRefused', message);
       byText.set(why, [...(byText.get(why) ?? []), name]);
     }
     // One line for all nodes, or a large outage would push everything else out of the history.
@@ -80,20 +81,13 @@ export class Reporter {
   }
 
   /** The node's outage is over. */
-  async recovered({ kube }: Sample, { name, refused }: SampledNode): Promise<void> {
-    if (this.#said) this.#said.delete(name);
-    else if (refused.length > 0) await removeRecord(kube, 'refused', name);
+  async recovered({ records }: Sample, { name, refused }: SampledNode): Promise<void> {
+    if (refused.length > 0) await records.remove('refused', name);
   }
 
   async history(kube: KubeClient, outcome: 'ok' | 'refused', text: string): Promise<void> {
     const what = this.#ctx.redactor.redact(text);
-    if (!this.#said) await this.#attempt('the history', recordMoment(kube, { verb: WATCH_VERB, outcome, what }));
-  }
-
-  #isNew(node: string, key: string): boolean {
-    const said = this.#said?.get(node) ?? new Set();
-    this.#said?.set(node, said);
-    return !said.has(key) && Boolean(said.add(key));
+    if (!this.#isDryRun) await this.#attempt('the history', recordMoment(kube, { verb: WATCH_VERB, outcome, what }));
   }
 
   #event(kube: KubeClient, name: string, reason: Done | 'FenceRefused', text: string): Promise<void> {

@@ -1,8 +1,9 @@
-// `quorate node fence --watch`: a loop that fences and restarts the machines of unreachable nodes.
+// `quorate node fence --watch`: a loop that fences and restarts machines that are dead or cannot work.
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { releaseWatcherLease } from '../../cluster/kube/fence-watcher.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
+import { withOwnSignal } from '../../core/own-signal.ts';
 import { count } from '../../core/terminal/format.ts';
 import { firstLine } from '../../core/text.ts';
 import { timeoutSignal } from '../../core/time-factor.ts';
@@ -10,18 +11,25 @@ import { formatDuration, sleep, throwIfAborted } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { operatorName } from '../engine/history.ts';
 import { act } from './act.ts';
+import { Checks } from './checks.ts';
+import { Chore } from './chore.ts';
 import { type Decision, decide, isAction } from './decide.ts';
+import { gatherEvidence } from './evidence.ts';
 import { beat } from './heartbeat.ts';
+import { dryRunRecords, readRecords } from './records.ts';
 import { Reporter, type WatchReport } from './report.ts';
-import { gatherEvidence, type Sample, type SampledNode, Sampler } from './situation.ts';
+import { type Sample, type SampledNode, Sampler } from './situation.ts';
 
 const ROUND_MS = 2_000;
-/** Large clusters are read less often, but within the time that a node shows its shutdown. */
-const LONGEST_ROUND_MS = 10_000;
-const ROUND_MS_PER_MACHINE = 20;
 const BEAT_MS = 10_000;
-/** Between two checks of a node that was refused. It doubles with each action that fails. */
+const DISKS_MS = 10_000;
+const CHECKS_MS = 60_000;
+/** Larger clusters are read less often, but within the time that a node shows its shutdown. */
+const MACHINES_AT_FULL_PACE = 100;
+const MAX_STRETCH = 5;
+/** Between two examinations of a node. It doubles with each action that fails. */
 const RECHECK_MS = 10_000;
+const MAX_DOUBLINGS = 4;
 const RELEASE_DEADLINE_MS = 5_000;
 
 export interface WatchOptions {
@@ -42,7 +50,9 @@ class Watcher {
   readonly #ctx: Context;
   readonly #options: WatchOptions;
   readonly #sampler: Sampler;
-  readonly reporter: Reporter;
+  readonly #reporter: Reporter;
+  readonly #checks: Checks;
+  readonly #chores = { round: new Chore(), checks: new Chore(), disks: new Chore() };
   readonly #pauses = new Map<string, { readonly untilMs: number; readonly failures: number }>();
   #fleet: Fleet | undefined;
   #kube: KubeClient | undefined;
@@ -52,43 +62,63 @@ class Watcher {
   constructor(ctx: Context, options: WatchOptions) {
     this.#ctx = ctx;
     this.#options = options;
-    this.#sampler = new Sampler(options.afterMs, options.isDryRun);
-    this.reporter = new Reporter(ctx, options.onReport, options.isDryRun);
+    this.#sampler = new Sampler(options.afterMs, options.isDryRun ? dryRunRecords() : readRecords);
+    this.#reporter = new Reporter(ctx, options.onReport, options.isDryRun);
+    this.#checks = new Checks(this.#reporter);
   }
 
   /** Nodes are read also while a round waits for a device, so that no shutdown and no heartbeat is missed. */
   async run(): Promise<void> {
-    const ctx = this.#ctx;
-    let round: Promise<void> | undefined;
-    while (!ctx.signal.aborted) {
-      const wasIdle = round === undefined;
+    const { round, checks, disks } = this.#chores;
+    while (!this.#ctx.signal.aborted) {
+      // A sample from before the end of a chore lacks what that chore has recorded.
+      const idle = [round, checks, disks].filter(({ isRunning }) => !isRunning);
       const sample = await this.#poll().catch((error: unknown) => this.#pause(error));
-      if (sample !== undefined && wasIdle)
-        round = this.#round(sample)
-          .catch((error: unknown) => this.#pause(error))
-          .finally(() => {
-            round = undefined;
-          });
-      const pauseMs = ROUND_MS_PER_MACHINE * (this.#fleet?.machines.length ?? 0);
-      await sleep(Math.min(LONGEST_ROUND_MS, Math.max(ROUND_MS, pauseMs)), ctx).catch(() => {});
+      const stretch = Math.min(MAX_STRETCH, Math.max(1, (this.#fleet?.machines.length ?? 0) / MACHINES_AT_FULL_PACE));
+      const start = (chore: Chore, intervalMs: number, work: (ctx: Context) => Promise<void>): void => {
+        if (idle.includes(chore)) chore.startIfDue(intervalMs * stretch, () => this.#orPause(work));
+      };
+      if (sample !== undefined) {
+        start(round, 0, (ctx) => this.#round(ctx, sample));
+        start(checks, CHECKS_MS, (ctx) => this.#checks.run(ctx, sample));
+        start(disks, DISKS_MS, (ctx) => this.#sampler.readDisks(ctx, sample));
+      }
+      await sleep(ROUND_MS * stretch, this.#ctx).catch(() => {});
     }
-    await round;
+    await Promise.all([round, checks, disks].map((chore) => chore.finished()));
     await this.#release().catch(() => {});
   }
 
-  async resample(): Promise<Sample> {
-    this.#fleet ??= await this.#options.open();
-    if (this.#kube === undefined || this.#kube.isBroken())
-      this.#kube = await this.#options.connect(this.#ctx, this.#fleet);
-    return this.#sampler.sample(this.#fleet, this.#kube);
+  async #orPause(work: (ctx: Context) => Promise<void>): Promise<void> {
+    try {
+      await withOwnSignal([this.#ctx.signal], (signal) => work({ ...this.#ctx, signal }));
+    } catch (error) {
+      this.#pause(error);
+    }
+  }
+
+  async #reopen(): Promise<Fleet> {
+    const fleet = await this.#options.open();
+    if (fleet === this.#fleet) return fleet;
+    // An edit may have changed the endpoint or a device.
+    this.#fleet = fleet;
+    this.#kube = undefined;
+    this.#chores.checks.makeDue();
+    return fleet;
+  }
+
+  async #sample(): Promise<Sample> {
+    const fleet = this.#fleet ?? (await this.#reopen());
+    if (this.#kube === undefined || this.#kube.isBroken()) this.#kube = await this.#options.connect(this.#ctx, fleet);
+    return this.#sampler.sample(fleet, this.#kube);
   }
 
   async #poll(): Promise<Sample> {
     const nowMs = performance.now();
     const isDue = nowMs - this.#beatMs >= BEAT_MS;
-    if (isDue) this.#fleet = await this.#options.open();
-    const sample = await this.resample();
-    if (isDue && !this.#options.isDryRun) await beat(this.#ctx, sample);
+    if (isDue) await this.#reopen();
+    const sample = await this.#sample();
+    if (isDue && !this.#options.isDryRun) await beat(this.#ctx, sample, this.#checks.cover(sample));
     if (isDue) this.#beatMs = nowMs;
     if (this.#state !== 'watching') await this.#resume(sample);
     return sample;
@@ -102,53 +132,63 @@ class Watcher {
     if (typeof this.#state === 'object') return;
     const why = firstLine(messageOf(error));
     this.#state = { since: new Date(), why };
-    this.reporter.say({ event: 'Paused', message: `nothing is fenced meanwhile: ${why}` });
+    this.#reporter.say({ event: 'Paused', message: `nothing is fenced meanwhile: ${why}` });
   }
 
   async #resume({ kube, nodes, afterMs, nowMs }: Sample): Promise<void> {
     const before = this.#state;
     this.#state = 'watching';
-    const covered = nodes.filter(({ control }) => control !== 'none').length;
+    const switchable = nodes.filter(({ control }) => control !== 'none').length;
     const verb = this.#options.isDryRun ? 'would be' : 'is';
-    const message = `${covered} of ${count(nodes.length, 'node')}; one that is unreachable for ${formatDuration(afterMs)} ${verb} fenced`;
-    this.reporter.say({ event: 'Watching', message });
+    const message = `${switchable} of ${count(nodes.length, 'node')}; one that is unreachable for ${formatDuration(afterMs)} ${verb} fenced`;
+    this.#reporter.say({ event: 'Watching', message });
     if (typeof before === 'object' && nowMs - before.since.getTime() >= afterMs)
-      await this.reporter.history(kube, 'refused', `paused since ${before.since.toISOString()}: ${before.why}`);
+      await this.#reporter.history(kube, 'refused', `paused since ${before.since.toISOString()}: ${before.why}`);
   }
 
-  async #round(sample: Sample): Promise<void> {
+  async #round(ctx: Context, sample: Sample): Promise<void> {
     const decisions = sample.nodes.map((node) => ({ ...decide(sample, node), node }));
-    await this.reporter.refusals(
+    await this.#reporter.refusals(
       sample,
       decisions.filter((one) => one.action === 'refuse'),
     );
     for (const { node } of decisions.filter(({ action, node }) => action === 'wait' && node.isReady)) {
       this.#pauses.delete(node.name);
-      await this.reporter.recovered(sample, node);
+      await this.#reporter.recovered(sample, node);
     }
-    // One check in a round, because it outdates the sample. Nodes take turns.
+    // One node in a round, because its evidence outdates the sample. Nodes take turns, so fences precede restarts.
     const dueMs = ({ name }: SampledNode) => this.#pauses.get(name)?.untilMs ?? 0;
     const suspects = decisions.flatMap(({ action, node }) => (action === 'check' ? node : []));
     const [node] = suspects.sort((a, b) => dueMs(a) - dueMs(b));
     if (node === undefined || performance.now() < dueMs(node)) return;
-    const decision = await this.#check(sample, node);
-    if (decision.action === 'refuse') await this.reporter.refusals(sample, [{ ...decision, node }]);
+    const decision = await this.#examine(ctx, sample, node);
+    if (decision.action === 'refuse') await this.#reporter.refusals(sample, [{ ...decision, node }]);
+    if (decision.action === 'unfence') this.#chores.checks.makeDue();
   }
 
-  async #check(sample: Sample, node: SampledNode): Promise<Decision> {
+  async #examine(ctx: Context, sample: Sample, node: SampledNode): Promise<Decision> {
     let { failures } = this.#pauses.get(node.name) ?? { failures: 0 };
+    const resample = async (): Promise<Sample> => {
+      if (node.fault !== undefined) await this.#sampler.readDisks(ctx, sample);
+      return this.#sample();
+    };
     try {
-      const evidence = await gatherEvidence(this.#ctx, sample, node);
+      const evidence = await gatherEvidence(ctx, sample, node);
+      this.#sampler.notePower(node.name, evidence.power);
       const decision = decide(sample, node, evidence);
       if (!isAction(decision)) return decision;
-      if (!this.#options.isDryRun) return await act(this.#ctx, this, sample, node.name, evidence);
-      this.reporter.wouldDo(node, decision);
-      return decision;
+      if (this.#options.isDryRun) {
+        await this.#reporter.wouldDo(sample, node, decision, evidence.switches[0]?.title);
+        return { action: 'wait' };
+      }
+      const done = await act(ctx, { reporter: this.#reporter, sample, node, evidence }, resample);
+      if (isAction(done)) failures = 0;
+      return done;
     } catch (error) {
-      throwIfAborted(this.#ctx);
+      throwIfAborted(ctx);
       const why = firstLine(messageOf(error));
       if (hasCode(error, 'LOCKED')) return { action: 'refuse', reason: 'other-run', why };
-      failures += 1;
+      failures = Math.min(failures + 1, MAX_DOUBLINGS);
       return { action: 'refuse', reason: 'failed', why };
     } finally {
       this.#pauses.set(node.name, { untilMs: performance.now() + RECHECK_MS * 2 ** failures, failures });

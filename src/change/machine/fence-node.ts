@@ -7,13 +7,17 @@ import { drainActionFor, MIRROR_ANNOTATION, podName, podsOnNode } from '../../cl
 import { readNode } from '../../cluster/kube/read-node.ts';
 import type { ObservedNode } from '../../cluster/kube/types.ts';
 import { claimsOf, isOnNode, readVolumes } from '../../cluster/kube/volumes.ts';
+import { readDiskWrites } from '../../cluster/observe/disk-writes.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { type PowerSwitch, powerSwitchOf } from '../fencing/power.ts';
+import { describeStall, stalledDisk } from '../../node/disk-writes.ts';
+import { powerSwitchesOf, trustedNow } from '../fencing/power.ts';
+import { readRecords } from '../fencing/records.ts';
+import { cannotSwitchOff, firstResponding, type PowerSwitch, switchOff, WrongOffError } from '../fencing/switching.ts';
 import { planWarning } from '../plan-warnings.ts';
 import { isEvictedByTaints } from '../steps/settle-node.ts';
 import type { Toolbox } from '../toolbox.ts';
@@ -30,10 +34,23 @@ export type FenceEvidence = PowerSwitch['evidence'] | 'operator';
 export interface FenceOptions {
   /** The operator has seen that the machine is off, so the power command is not needed. */
   readonly isKnownOff?: boolean;
-  /** A local machine that runs without a sign of life is killed. Default: it is refused. */
-  readonly mayKill?: boolean;
-  /** Called before any change. For `operator`, it must get the evidence. Throws to decline. */
-  readonly confirm: (evidence: FenceEvidence, pods: readonly string[], warnings: readonly string[]) => Promise<void>;
+  /** Called before any change. For `operator` and an untrusted device, it must get the evidence. Throws to decline. */
+  readonly confirm: (
+    evidence: FenceEvidence,
+    pods: readonly string[],
+    warnings: readonly string[],
+    device?: ChosenDevice,
+  ) => Promise<void>;
+}
+
+export interface ChosenDevice {
+  readonly title: string;
+  readonly isTrusted: boolean;
+}
+
+interface Connected {
+  readonly fleet: Fleet;
+  readonly kube: KubeClient;
 }
 
 export interface FenceReport {
@@ -48,7 +65,7 @@ export async function fenceNode(
   ctx: Context,
   { fleet, kube: connect }: Pick<Toolbox, 'fleet' | 'kube'>,
   name: string,
-  { isKnownOff, mayKill, confirm }: FenceOptions,
+  { isKnownOff, confirm }: FenceOptions,
 ): Promise<FenceReport> {
   const kube = await connect(ctx);
   const [node, heartbeat, pods] = await Promise.all([
@@ -56,25 +73,81 @@ export async function fenceNode(
     readHeartbeat(kube, name),
     strandedPods(kube, name),
   ]);
-  const found = isKnownOff ? undefined : powerSwitchOf(fleet, node);
-  const power = found?.evidence === 'driver' && !mayKill ? undefined : found;
-  const isLocal = power === undefined && (await isOffByDriver(ctx, fleet, name));
-  const evidence = power?.evidence ?? (isLocal ? 'driver' : 'operator');
-  if (!isLocal) {
-    ctx.emit('note', { text: `checking that ${name} does not answer` });
-    const signs = [machineSigns(ctx, fleet, node, power !== undefined), watchLease(ctx, kube, node, heartbeat)];
-    refuseAlive(name, (await Promise.all(signs)).flat());
-  }
-  await confirm(evidence, pods.map(podName), await warningsOf(kube, pods));
+  // `machine kill` cuts the power of a local machine.
+  const all = isKnownOff ? [] : powerSwitchesOf(fleet, node).filter(({ evidence }) => evidence !== 'driver');
+  const isLocal = all.length === 0 && (await isOffByDriver(ctx, fleet, name));
+  const signs = isLocal ? [] : await signsOf(ctx, { fleet, kube }, node, all.length > 0);
+  const canStop = signs.length > 0 && all.length > 0 && findByName(fleet.machines, name) !== undefined;
+  const deadDisk = canStop ? stalledDisk(await readDiskWrites(ctx, fleet, name)) : undefined;
+  if (deadDisk === undefined) refuseAlive(name, signs);
+  const { switches, device } = await chooseSwitches(ctx, kube, node, all);
+  const evidence = switches[0]?.evidence ?? (isLocal ? 'driver' : 'operator');
+  const ofDisk = deadDisk === undefined ? [] : [`${name} still answers, but ${describeStall(deadDisk)}`];
+  await confirm(evidence, pods.map(podName), [...ofDisk, ...(await fenceWarnings(kube, name))], device);
   // The machine may have started while the operator was reading.
   if (isLocal) await isOffByDriver(ctx, fleet, name);
-  else refuseAlive(name, [await leaseSign(kube, name, heartbeat)]);
-  await power?.off(ctx);
+  else if (deadDisk === undefined) refuseAlive(name, [await leaseSign(kube, name, heartbeat)]);
+  if (switches.length > 0) await cutPower(ctx, { fleet, kube }, node, { switches, hasAnswered: signs.length > 0 });
+  return { node: name, evidence, deleted: await releasePods(kube, name) };
+}
+
+async function signsOf(
+  ctx: Context,
+  { fleet, kube }: Connected,
+  node: ObservedNode,
+  canSwitch: boolean,
+): Promise<readonly string[]> {
+  ctx.emit('note', { text: `checking that ${node.name} does not answer` });
+  const heartbeat = await readHeartbeat(kube, node.name);
+  const signs = await Promise.all([machineSigns(ctx, fleet, node, canSwitch), watchLease(ctx, kube, node, heartbeat)]);
+  return signs.flat().filter((sign) => sign !== undefined);
+}
+
+/** The trusted switches if one of them responds, or else one untrusted device. Throws FENCE_DEVICE_FAILED. */
+async function chooseSwitches(
+  ctx: Context,
+  kube: KubeClient,
+  node: ObservedNode,
+  all: readonly PowerSwitch[],
+): Promise<{ readonly switches: readonly PowerSwitch[]; readonly device?: ChosenDevice }> {
+  if (all[0]?.evidence !== 'agent') return { switches: all };
+  const trusted = trustedNow(all, node, await readRecords(kube));
+  const responding = await firstResponding(ctx, [...trusted, ...all.filter((one) => !trusted.includes(one))]);
+  if (typeof responding.power === 'object') throw cannotSwitchOff(node.name, responding.power.error);
+  const usable = responding.switches.filter((one) => trusted.includes(one));
+  const isTrusted = usable.length > 0;
+  const switches = isTrusted ? usable : responding.switches.slice(0, 1);
+  return { switches, device: { title: switches.map(({ title }) => title).join(' or '), isTrusted } };
+}
+
+/** A machine that has answered must stop answering. A device that is proven wrong loses its trust. */
+export async function cutPower(
+  ctx: Context,
+  cluster: Connected,
+  node: ObservedNode,
+  { switches, hasAnswered }: { readonly switches: readonly PowerSwitch[]; readonly hasAnswered: boolean },
+): Promise<void> {
+  try {
+    const used = await switchOff(ctx, node.name, switches);
+    const signs = hasAnswered ? await signsOf(ctx, cluster, node, false) : [];
+    if (signs.length > 0) throw new WrongOffError(node.name, used, signs.join('; '));
+  } catch (error) {
+    if (error instanceof WrongOffError && error.deviceId !== undefined) {
+      const records = await readRecords(cluster.kube);
+      const { [error.deviceId]: _wrong, ...seenOnMs } = records.get('trust', node.name)?.seenOnMs ?? {};
+      await records.write('trust', node.name, { seenOnMs });
+    }
+    throw error;
+  }
+}
+
+/** Taints the node of a machine that is off, and returns the pods that it has deleted. */
+export async function releasePods(kube: KubeClient, name: string): Promise<readonly string[]> {
   await taintOutOfService(kube, await readNode(kube, name));
   // Kubernetes would delete them too, but only once the node is NotReady, and then every 20 s (podgc).
   const stranded = await strandedPods(kube, name);
   await mapLimit(stranded, PARALLEL, (pod) => forceDelete(kube, pod));
-  return { node: name, evidence, deleted: stranded.map(podName) };
+  return stranded.map(podName);
 }
 
 /** False if quorate does not control the machine's power. Throws FENCE_REFUSED if any of its processes runs. */
@@ -116,7 +189,8 @@ async function forceDelete(kube: KubeClient, pod: V1Pod): Promise<void> {
   }
 }
 
-async function warningsOf(kube: KubeClient, pods: readonly V1Pod[]): Promise<readonly string[]> {
+export async function fenceWarnings(kube: KubeClient, node: string): Promise<readonly string[]> {
+  const pods = await strandedPods(kube, node);
   const bare = pods.filter((pod) => drainActionFor(pod) === 'unmanaged').map(podName);
   const bound = await planWarning(
     "the pods' volumes",

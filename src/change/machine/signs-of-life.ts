@@ -3,7 +3,7 @@ import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
 import { isUnreachable } from '../../cluster/kube/fence.ts';
 import type { ObservedNode } from '../../cluster/kube/types.ts';
 import type { Context } from '../../core/context.ts';
-import { hasCode, messageOf } from '../../core/errors.ts';
+import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import { firstLine } from '../../core/text.ts';
 import { scaled } from '../../core/time-factor.ts';
@@ -16,6 +16,8 @@ const CONNECT_SECONDS = 3;
 const ASK_DEADLINE_MS = 10_000;
 /** The kubelet replies to plain HTTP with an error. */
 const KNOCK = String.raw`exec 3<> "/dev/tcp/$1/$2" || exit; echo connected; printf 'GET / HTTP/1.0\r\n\r\n' >&3; read -r <&3; exit 0`;
+
+export const RENEWS_LEASE = 'its kubelet renews its Lease';
 
 /** The kubelet's Lease. */
 export interface Heartbeat {
@@ -41,7 +43,7 @@ export async function readHeartbeat(kube: KubeClient, name: string): Promise<Hea
 /** Compares two readings of the Lease, because the node's clock may be wrong. */
 export async function leaseSign(kube: KubeClient, name: string, before?: Heartbeat): Promise<string | undefined> {
   const now = await readHeartbeat(kube, name);
-  return now?.renewedMs === before?.renewedMs ? undefined : 'its kubelet renews its Lease';
+  return now?.renewedMs === before?.renewedMs ? undefined : RENEWS_LEASE;
 }
 
 /** Watches the Lease for one interval, unless Kubernetes has already missed several. */
@@ -119,7 +121,8 @@ async function knock(ctx: Context, plane: Machine, address: string): Promise<'re
     return stdout.includes('connected') ? 'accepts' : undefined;
   } catch (error) {
     throwIfAborted(ctx);
-    if (hasCode(error, 'MACHINE_UNREACHABLE', 'COMMAND_TIMED_OUT')) return undefined;
-    throw error;
+    if (!(error instanceof QuorateError) || error.code === 'HOST_TOOL_MISSING') throw error;
+    // A control plane that is down, or has a new host key, must not keep other nodes from being fenced.
+    return undefined;
   }
 }

@@ -6,7 +6,6 @@ import { openFleet } from '../../change/open-cluster.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
-import { checkFenceDevices } from '../../doctor/fence-devices.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { API_VERSION, type Session } from '../command.ts';
@@ -15,10 +14,13 @@ export interface FenceWatchSettings {
   readonly afterMs: number;
   readonly isDryRun: boolean;
   /** Throws unless the operator has allowed the powerOffCommand of this specification. */
-  allow(spec: ClusterSpec): void;
+  requireAllowedCommand(spec: ClusterSpec): void;
 }
 
-export async function runFenceWatch(session: Session, { allow, ...settings }: FenceWatchSettings): Promise<void> {
+export async function runFenceWatch(
+  session: Session,
+  { requireAllowedCommand, ...settings }: FenceWatchSettings,
+): Promise<void> {
   const { ctx } = session;
   let last: Fleet | undefined;
   const open = async (): Promise<Fleet> => {
@@ -27,7 +29,7 @@ export async function runFenceWatch(session: Session, { allow, ...settings }: Fe
     if (last !== undefined && last.spec.name !== spec.name)
       throw new QuorateError('USAGE', `the cluster file no longer describes ${last.spec.name}`);
     const fleet = openFleet(ctx, spec);
-    if (!settings.isDryRun && fleet.provider === undefined) allow(spec);
+    if (!settings.isDryRun && fleet.provider === undefined) requireAllowedCommand(spec);
     last = fleet;
     return fleet;
   };
@@ -36,8 +38,6 @@ export async function runFenceWatch(session: Session, { allow, ...settings }: Fe
     throw new QuorateError('FENCE_REFUSED', `no machine of ${spec.name} has a fence device`, {
       hint: 'add them to cluster.yaml: docs/guides/fence.md',
     });
-  for (const { state, evidence } of await checkFenceDevices(ctx, spec, {}))
-    if (state !== 'ok') ctx.emit('warning', { text: evidence });
   if (spec.monitoring.enabled && !spec.fencing?.expectWatcher && !settings.isDryRun)
     ctx.emit('warning', {
       text: 'no alert fires if this watcher stops; set fencing.expectWatcher, and run: quorate up',

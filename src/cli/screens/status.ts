@@ -202,7 +202,10 @@ function fencingLines({ fenceWatcher: watcher }: StatusReport, { style }: Theme)
   if (watcher.state === 'unknown') return [`${style.yellow('unknown')}: the API is unreachable`];
   if (watcher.state === 'alive') {
     const what = `${count(watcher.nodes.length, 'node')}, fenced after ${watcher.afterSeconds} s`;
-    return [`${style.green('a watcher is alive')} as ${watcher.holder}: ${what}`];
+    const failed = new Set([...watcher.problems.map(({ node }) => node), ...watcher.unfenceable]);
+    const left = [...failed].filter((node) => !watcher.nodes.includes(node)).sort();
+    const warning = left.length === 0 ? [] : [style.yellow(`not covered: ${left.join(', ')}`)];
+    return [`${style.green('a watcher is alive')} as ${watcher.holder}: ${what}`, ...warning];
   }
   const last = watcher.state === 'dead' ? `: ${watcher.holder} was last seen ${age(watcher.renewedAgoMs)} ago` : '';
   return [`${style.yellow('no watcher is alive')}${last}; run: quorate node fence --watch`];

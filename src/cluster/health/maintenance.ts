@@ -3,8 +3,10 @@
 import { findByName } from '../../core/per-object.ts';
 import { ifPresent } from '../../core/reading.ts';
 import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_REBOOT } from '../../node/node-labels.ts';
+import { devicesOf } from '../../spec/fencing.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { fencedBootOf, isFenced } from '../kube/fence.ts';
+import { confirmFenceCommand, fencedBootOf, isFenced } from '../kube/fence.ts';
+import type { Cover } from '../kube/fence-watcher.ts';
 import type { ObservedNode } from '../kube/types.ts';
 import type { Observation, ObservedMachine } from '../observe/observed.ts';
 import type { Note } from '../policies/notes.ts';
@@ -14,12 +16,27 @@ const REBOOT_PAGE = 'docs/runbooks/reboot-required.md';
 const FENCE_PAGE = 'docs/guides/fence.md';
 
 export function maintenanceNotes(spec: ClusterSpec, observed: Observation): readonly Note[] {
-  const ofNodes = spec.machines.flatMap(({ name }) => {
+  const watcher = ifPresent(observed.kube)?.fenceWatcher;
+  const cover = watcher?.state === 'alive' ? watcher : undefined;
+  const ofNodes = spec.machines.flatMap(({ name, ssh }) => {
     const node = findByName(ifPresent(observed.kube)?.nodes, name);
     const machine = observed.machines[name];
-    return node === undefined || machine === undefined ? [] : [...fenceNotes(node, machine), ...unfinishedReboot(node)];
+    if (node === undefined || machine === undefined) return [];
+    const hasNoSwitch = ssh !== undefined && devicesOf(spec, name).length === 0 && spec.powerOffCommand === undefined;
+    const needsPerson = hasNoSwitch || cover?.unfenceable.includes(name) === true;
+    return [...fenceNotes(node, machine, needsPerson), ...unfinishedReboot(node)];
   });
-  return [...ofNodes, ...requiredReboots(spec, observed)];
+  return [...ofNodes, ...(cover ? failedChecks(cover) : []), ...requiredReboots(spec, observed)];
+}
+
+function failedChecks({ nodes, problems }: Cover): readonly Note[] {
+  return problems.map(({ node, message }) => ({
+    id: 'fence-check-failed',
+    text: `the fence watcher ${nodes.includes(node) ? 'has one device left for' : 'does not cover'} ${node}: ${message}`,
+    fix: 'quorate doctor',
+    fixKind: 'inspect',
+    more: FENCE_PAGE,
+  }));
 }
 
 /** Machines with the same reason share one note. */
@@ -40,7 +57,7 @@ function unfinishedReboot({ name, labels }: ObservedNode): readonly Note[] {
   return [{ id: 'reboot-unfinished', text, fix: `quorate machine reboot ${name}`, more: REBOOT_PAGE }];
 }
 
-function fenceNotes(node: ObservedNode, { facts, state }: ObservedMachine): readonly Note[] {
+function fenceNotes(node: ObservedNode, { facts, state }: ObservedMachine, needsPerson: boolean): readonly Note[] {
   const { name } = node;
   if (isFenced(node)) {
     const about = { id: 'node-fenced', more: FENCE_PAGE } as const;
@@ -54,5 +71,8 @@ function fenceNotes(node: ObservedNode, { facts, state }: ObservedMachine): read
   const isReserved = node.taints.some(({ key }) => key === 'node-role.kubernetes.io/control-plane');
   if (!isDead || isReserved) return [];
   const text = `${name} is down: its pods wait for their eviction, and those of StatefulSets until it returns or is fenced`;
-  return [{ id: 'node-down', text, fix: `quorate node fence ${name}`, more: FENCE_PAGE }];
+  const down = { id: 'node-down', more: FENCE_PAGE } as const;
+  if (!needsPerson) return [{ ...down, text, fix: `quorate node fence ${name}` }];
+  const advice = 'quorate cannot switch it off, so first make sure that it is off';
+  return [{ ...down, text: `${text}; ${advice}`, fix: confirmFenceCommand(name) }];
 }

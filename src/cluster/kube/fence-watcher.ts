@@ -10,9 +10,23 @@ const SETTINGS_ANNOTATION = 'quorate/fence-watcher';
 /** Five missed heartbeats, or some and a clock that is off. */
 const WATCHER_LEASE_SECONDS = 60;
 
-const settings = z.object({ afterSeconds: z.number(), nodes: z.array(z.string()) });
+const settings = z.object({
+  afterSeconds: z.number(),
+  nodes: z.array(z.string()),
+  problems: z.array(z.object({ node: z.string(), message: z.string() })).default([]),
+  unfenceable: z.array(z.string()).default([]),
+});
 
-export interface FenceWatcher {
+export interface Cover {
+  /** Those that the watcher can switch off, by its latest checks. */
+  readonly nodes: readonly string[];
+  /** Failed checks. A node with a second device that works is covered all the same. */
+  readonly problems: readonly { readonly node: string; readonly message: string }[];
+  /** Nodes that have failed, and that only a person can fence. */
+  readonly unfenceable: readonly string[];
+}
+
+export interface FenceWatcher extends Cover {
   /** `root@ops1` */
   readonly holder: string;
   /** As it was when the Lease was read. */
@@ -20,8 +34,6 @@ export interface FenceWatcher {
   readonly renewedAgoMs: number;
   /** How long a node is unreachable before it is fenced. */
   readonly afterSeconds: number;
-  /** Those that it can switch off. */
-  readonly nodes: readonly string[];
 }
 
 /** Among the Leases of kube-system. */
@@ -43,7 +55,7 @@ export async function readFenceWatcher(kube: KubeClient): Promise<FenceWatcher |
 /** Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function renewWatcherLease(
   kube: KubeClient,
-  { holder, ...rest }: Pick<FenceWatcher, 'holder' | 'afterSeconds' | 'nodes'>,
+  { holder, ...rest }: Cover & Pick<FenceWatcher, 'holder' | 'afterSeconds'>,
 ): Promise<void> {
   // The API wants microseconds.
   const renewTime = new Date().toISOString().replace('Z', '000Z');

@@ -12,6 +12,9 @@ export const OUT_OF_SERVICE = {
 /** On nodes that quorate has fenced: the boot that was declared over. */
 const FENCED_BOOT_LABEL = 'quorate/fenced-boot-id';
 
+/** With it, a person states that the machine is off. */
+export const confirmFenceCommand = (node: string): string => `quorate node fence ${node} --confirm ${node}`;
+
 export function isFenced({ taints }: ObservedNode): boolean {
   return taints.some(({ key }) => key === OUT_OF_SERVICE.key);
 }

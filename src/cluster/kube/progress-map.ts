@@ -29,6 +29,7 @@ export function progressMap<T extends { readonly at: string }>(
   name: string,
   what: string,
   schema: z.ZodType<T>,
+  maxAgeMs: number = RESUMABLE_MS,
 ): ProgressMap<T> {
   const place = { namespace: 'kube-system', name };
   const patch = (kube: KubeClient, data: object) =>
@@ -37,7 +38,7 @@ export function progressMap<T extends { readonly at: string }>(
   return {
     read: async (kube) => {
       const found = await unlessMissing(kube.get('ConfigMap', place));
-      const oldestMs = Date.now() - RESUMABLE_MS;
+      const oldestMs = Date.now() - maxAgeMs;
       return new Map(
         Object.entries(found?.data ?? {}).flatMap(([machine, text]) => {
           const { data } = schema.safeParse(parseJson(text));

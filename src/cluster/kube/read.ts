@@ -171,6 +171,8 @@ export function toNode(node: V1Node): ObservedNode {
   const pressures = (node.status?.conditions ?? []).flatMap(({ type, status }) =>
     type.endsWith('Pressure') && status === 'True' ? [type] : [],
   );
+  // After an outage of the API, the transition is much later than the last heartbeat.
+  const lastReadyMs = Math.min(Date.parse(ready?.lastHeartbeatTime ?? ''), Date.parse(ready?.lastTransitionTime ?? ''));
   const isCordoned = node.spec?.unschedulable === true;
   const cordonedFor = isCordoned ? node.metadata?.annotations?.[CORDONED_BY_ANNOTATION] : undefined;
   return {
@@ -195,6 +197,7 @@ export function toNode(node: V1Node): ObservedNode {
       ...(value === undefined ? {} : { value }),
     })),
     ...(ready?.status === 'True' ? {} : { reason: ready?.message ?? 'the kubelet has not reported yet' }),
+    ...(ready?.status === 'True' || Number.isNaN(lastReadyMs) ? {} : { lastReadyMs }),
     ...(pressures.length === 0 ? {} : { pressures }),
   };
 }

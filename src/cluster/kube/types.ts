@@ -25,6 +25,8 @@ export interface ObservedNode {
   readonly labels: Readonly<Record<string, string>>;
   readonly taints: readonly { readonly key: string; readonly value?: string; readonly effect: string }[];
   readonly reason?: string;
+  /** Of a node that is not Ready, in epoch milliseconds. It can be early by the kubelet's reporting interval. */
+  readonly lastReadyMs?: number;
   /** DiskPressure, MemoryPressure, PIDPressure. */
   readonly pressures?: readonly string[];
 }

@@ -35,6 +35,7 @@ export interface Note {
     | 'stray-manifest'
     | 'reboot-required'
     | 'reboot-unfinished'
+    | 'fence-check-failed'
     | 'node-down'
     | 'node-fenced';
   readonly text: string;

@@ -46,6 +46,9 @@ export const MACHINE_METRICS = {
   nodeCondition: 'quorate_node_condition',
   /** On control planes: the last heartbeat of a fence watcher. */
   fenceWatcherSeen: 'quorate_fence_watcher_last_seen_timestamp_seconds',
+  /** With that heartbeat, 1 for each such `node`. */
+  fenceCheckFailed: 'quorate_fence_check_failed',
+  fenceImpossible: 'quorate_fence_impossible',
   /** API servers that the node's own load balancer can use. 0 while it does not respond. */
   nodeBalancerServers: 'quorate_node_balancer_servers_up',
   /** 1 while this machine holds the virtual IP, else 0. */

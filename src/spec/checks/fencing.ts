@@ -1,6 +1,7 @@
 // A cluster.yaml can come from elsewhere, and `doctor` runs its fence agents. So no option may run a program.
 import { optionName } from '../fencing.ts';
 import { type Finding, invalid, type SpecPath } from '../problem.ts';
+import { durationMs } from '../upstream/kinds.ts';
 import type { SpecView } from './view.ts';
 
 const REFUSED: readonly (readonly [names: RegExp, why: string, fix: string])[] = [
@@ -15,17 +16,31 @@ const REFUSED: readonly (readonly [names: RegExp, why: string, fix: string])[] =
   [/^pcmk_/, 'belongs to Pacemaker', "remove it; name a virtual machine in its machine's option plug"],
 ];
 
+/** The disk probes of two machines can notice one fault half a minute apart. */
+const SHORTEST_FAULT_MS = 60_000;
+
 /** Agents paste values into command lines. */
 const WORD = /^[\w@/~[][\w@./:+=,~!\\[\]-]*$/;
 
 export function* checkFencing({ spec, machines }: SpecView): Iterable<Finding> {
   yield* checkOptions(['spec', 'fencing', 'options'], spec.fencing?.options);
+  for (const [key, value] of Object.entries(spec.fencing?.unhealthy ?? {})) {
+    if ((durationMs(value) ?? Infinity) >= SHORTEST_FAULT_MS) continue;
+    const message = `${key} is too short to see whether other machines have the same fault`;
+    yield invalid(['spec', 'fencing', 'unhealthy', key], message, 'write 1m or more');
+  }
   for (const { draft, path, title } of machines) {
-    if (!draft.fencing) continue;
-    yield* checkOptions([...path, 'fencing', 'options'], draft.fencing.options);
-    if (draft.fencing.agent !== undefined || spec.fencing?.agent !== undefined) continue;
-    const fix = 'add agent: fence_ipmilan, here or in spec.fencing';
-    yield invalid([...path, 'fencing'], `the fence device of ${title} has no agent`, fix, { at: 'key' });
+    const devices = [
+      { device: draft.fencing, place: [...path, 'fencing'] },
+      { device: draft.fencing?.fallback, place: [...path, 'fencing', 'fallback'] },
+    ];
+    for (const { device, place } of devices) {
+      if (!device) continue;
+      yield* checkOptions([...place, 'options'], device.options);
+      if (device.agent !== undefined || spec.fencing?.agent !== undefined) continue;
+      const fix = 'add agent: fence_ipmilan, here or in spec.fencing';
+      yield invalid(place, `the fence device of ${title} has no agent`, fix, { at: 'key' });
+    }
   }
 }
 

@@ -5,7 +5,7 @@ import { fieldDocs, label, patternString, text } from './field.ts';
 
 const NOT_A_SHARE = 'is not a number of workers (1 or more) or a percentage ("1%" to "100%")';
 
-const duration = () =>
+export const duration = () =>
   patternString(/^(?=.*[1-9])(\d{1,3}h)?(\d{1,4}m)?(\d{1,5}s)?$/, 'is not a duration such as 90s, 10m or 1h30m');
 
 const waitRule = z.strictObject({

@@ -39,6 +39,10 @@ spec:
     enabled: false
     # Where alerts go (docs/guides/monitoring.md).
     # alertmanagerConfig: ~/alertmanager.yml
+  # For quorate node fence --watch, which restarts dead machines through their BMC (docs/guides/fence.md).
+  fencing:
+    # It also restarts a machine that answers, if only that one has such a fault for this long.
+    unhealthy: { diskStalled: 1m, notReady: 5m }
   # For applications (docs/guides/storage-and-ingress.md).
   # Free addresses of the machines' network, which MetalLB gives to Services of type LoadBalancer.
   services:

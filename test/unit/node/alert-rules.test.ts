@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { FIRED_BY } from '../../../scripts/docs/fired-by.ts';
 import { SCENARIOS } from '../../../src/drills/scenarios/index.ts';
+import { MACHINE_METRICS } from '../../../src/node/monitoring/names.ts';
 import { inhibitions } from '../../../src/node/monitoring/rules/inhibitions.ts';
 import { alertsOf, ruleGroups } from '../../../src/node/monitoring/rules.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
@@ -84,7 +85,8 @@ describe('rules', () => {
     const groups = ruleGroups(spec);
     const recorded = groups.flatMap(({ rules }) => rules.flatMap((rule) => ('record' in rule ? [rule.record] : [])));
     const exposed = Object.keys(HEALTHY).map((series) => series.replace(/\{.*/, ''));
-    expect(missingMetrics(ruleExpressions(groups), [...exposed, ...recorded])).toEqual([]);
+    const onlyOnFailure = [MACHINE_METRICS.fenceCheckFailed, MACHINE_METRICS.fenceImpossible];
+    expect(missingMetrics(ruleExpressions(groups), [...exposed, ...recorded, ...onlyOnFailure])).toEqual([]);
   });
 
   it('inhibit only alerts that exist', () => {

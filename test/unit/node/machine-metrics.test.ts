@@ -134,11 +134,16 @@ describe.skipIf(!hasTools)('what a machine tells of itself (needs jq and openssl
   });
 });
 
-it("publishes the time of the fence watcher's heartbeat", () => {
+it("publishes the time of the fence watcher's heartbeat, and the nodes that it reports", () => {
   const before = Math.floor(Date.now() / 1000);
-  run(renderScript(fenceWatcherMetric));
+  run(renderScript(fenceWatcherMetric), ['w1 w2', 'w2']);
   const [name, seconds] = samples('fence-watcher')[0]?.split(' ') ?? [];
   expect([name, Number(seconds) >= before]).toEqual([MACHINE_METRICS.fenceWatcherSeen, true]);
+  expect(samples('fence-watcher').slice(1)).toEqual([
+    'quorate_fence_check_failed{node="w1"} 1',
+    'quorate_fence_check_failed{node="w2"} 1',
+    'quorate_fence_impossible{node="w2"} 1',
+  ]);
 });
 
 it('writes every metric that alerts and dashboards read', () => {

@@ -38,7 +38,7 @@ it("the export has every field, but the command and the fence devices for the op
     expect(parseSpec(clusterFileText(spec)).spec, name).toEqual({
       ...spec,
       powerOffCommand: undefined,
-      fencing: spec.fencing?.expectWatcher && { expectWatcher: true },
+      fencing: spec.fencing?.devices ? undefined : spec.fencing,
     });
 });
 

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { Argument, Option } from 'commander';
 import { changeCluster } from '../../../change/change-cluster.ts';
-import { describeDevice } from '../../../change/fencing/agent.ts';
+import { confirmHint } from '../../../change/fencing/switching.ts';
 import { type FenceOptions, type FenceReport, fenceNode } from '../../../change/machine/fence-node.ts';
 import { openFleet } from '../../../change/open-cluster.ts';
 import { abbreviateNames } from '../../../cluster/health/condition.ts';
@@ -10,7 +10,6 @@ import { hasCode, QuorateError } from '../../../core/errors.ts';
 import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { scaled } from '../../../core/time-factor.ts';
-import { fenceDevicesOf } from '../../../spec/fencing.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { parseDuration } from '../../duration.ts';
@@ -30,7 +29,7 @@ const DEFAULT_AFTER_SECONDS = 30;
 export const command: CommandDefinition = {
   kind: 'NodeFence',
   description:
-    'Gives a dead node the out-of-service taint and deletes its pods, so that they start elsewhere at once, also those of StatefulSets. A pod must not run twice, so it needs evidence that the machine is off: the driver of local machines, a fence device or powerOffCommand in cluster.yaml, or the name of the node, typed by you. --yes is no evidence. A node that still answers is refused. With --watch it runs until it is stopped, and asks nothing: it switches the machine of an unreachable node off, fences the node, switches the machine on, and unfences the node when it is back (-o json: one document per line).',
+    'Gives a dead node the out-of-service taint and deletes its pods, so that they start elsewhere at once, also those of StatefulSets. A pod must not run twice, so it needs evidence that the machine is off: the driver of local machines, a fence device that a watcher has checked, powerOffCommand in cluster.yaml, or the name of the node, typed by you. --yes is no evidence. A node that still answers is refused, unless its disk takes no writes and quorate can switch it off. With --watch it runs until it is stopped, and asks nothing: it switches the machine of an unreachable node off, fences the node, switches the machine on, and unfences the node when it is back (-o json: one document per line).',
   examples: [
     ['quorate node fence worker1', ''],
     ['quorate node fence worker1 --confirm worker1', 'you have seen that it is off'],
@@ -59,28 +58,32 @@ export function fenceQuestion(
   node: string,
   flags: FenceFlags,
 ): FenceOptions['confirm'] {
-  return async (evidence, pods, warnings) => {
+  return async (evidence, pods, warnings, device) => {
     const moved = `${count(pods.length, 'pod')} will be deleted${pods.length === 0 ? '' : `: ${abbreviateNames(pods)}`}`;
     if (evidence === 'driver' && flags.confirm === undefined)
       return session.confirm(`${node} is off. ${moved}. Fence it?`, { warnings });
-    const device = evidence === 'agent' ? fenceDevicesOf(spec).get(node) : undefined;
-    if (device !== undefined)
-      return session.confirm(`${moved}. Switch ${node} off with ${describeDevice(device)}, and fence it?`, {
-        warnings,
-      });
+    if (device?.isTrusted)
+      return session.confirm(`${moved}. Switch ${node} off with ${device.title}, and fence it?`, { warnings });
     if (evidence === 'command') {
-      const shown = JSON.stringify(spec.powerOffCommand);
-      if (isAllowed(session, shown, node, flags)) return warn(session, warnings);
-      return session.confirm(`${moved}. Run ${shown} on this host to switch ${node} off, and fence it?`, { warnings });
+      if (flags.allowCommand === undefined && canAsk(session)) {
+        const shown = JSON.stringify(spec.powerOffCommand);
+        return session.confirm(`${moved}. Run ${shown} on this host to switch ${node} off, and fence it?`, {
+          warnings,
+        });
+      }
+      requireAllowedCommand(spec, node, flags);
+      return warn(session, warnings);
     }
-    const risk = `if ${node} still runs, its pods will run twice and can corrupt their data`;
-    const question = `${moved}. If you have seen that it is off, type ${node}:`;
+    const doubt = device ? `no watcher has lately seen ${device.title} report "on" while ${node} was Ready; ` : '';
+    const risk = `${doubt}if ${node} still runs, its pods will run twice and can corrupt their data`;
+    const claim = device
+      ? `you are sure that ${device.title} switches this machine off`
+      : 'you have seen that it is off';
+    const question = `${moved}. If ${claim}, type ${node}:`;
     await session.confirmName(question, node, flags.confirm, { warnings: [...warnings, risk] }).catch((cause) => {
       if (!hasCode(cause, 'CONFIRMATION_NEEDED')) throw cause;
       const text = `nothing proves that ${node} is off, and --yes is no evidence: ${risk}`;
-      throw new QuorateError('CONFIRMATION_NEEDED', text, {
-        hint: `check its power, then: quorate node fence ${node} --confirm ${node}`,
-      });
+      throw new QuorateError('CONFIRMATION_NEEDED', text, { hint: confirmHint(node) });
     });
   };
 }
@@ -89,15 +92,16 @@ function warn({ ctx }: Session, warnings: readonly string[]): void {
   for (const text of warnings) ctx.emit('warning', { text });
 }
 
-/**
- * cluster.yaml may come from a backup or a machine, so its command runs only for someone who has seen it. False: the
- * question will show it.
- */
-function isAllowed({ options, io }: Session, shown: string, target: string, flags: FenceFlags): boolean {
+function canAsk({ options, io }: Session): boolean {
+  return !options.yes && options.output !== 'json' && io.stdin.isTTY === true;
+}
+
+/** cluster.yaml may come from a backup or a machine, so its command runs only for someone who has seen it. */
+function requireAllowedCommand({ powerOffCommand }: ClusterSpec, target: string, flags: FenceFlags): void {
+  if (powerOffCommand === undefined) return;
+  const shown = JSON.stringify(powerOffCommand);
   const digest = createHash('sha256').update(shown).digest('hex').slice(0, 32);
-  if (flags.allowCommand === digest) return true;
-  const canAsk = !flags.watch && !options.yes && options.output !== 'json' && io.stdin.isTTY;
-  if (flags.allowCommand === undefined && canAsk) return false;
+  if (flags.allowCommand === digest) return;
   throw new QuorateError(
     'CONFIRMATION_NEEDED',
     `powerOffCommand would run on this host, and is not allowed yet: ${shown}`,
@@ -139,8 +143,7 @@ async function watch(session: Session, flags: FenceFlags): Promise<number> {
   await runFenceWatch(session, {
     afterMs: flags.after ?? scaled(DEFAULT_AFTER_SECONDS * 1000),
     isDryRun: flags.dryRun === true,
-    allow: ({ powerOffCommand }) =>
-      void (powerOffCommand && isAllowed(session, JSON.stringify(powerOffCommand), '--watch', flags)),
+    requireAllowedCommand: (spec) => requireAllowedCommand(spec, '--watch', flags),
   });
   return 0;
 }

@@ -1,8 +1,13 @@
-// The alert about the fence watcher, for clusters that expect one.
+// The alerts about the fence watcher, for clusters that expect one.
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { MACHINE_METRICS } from '../names.ts';
 import type { AlertRule } from '../rules.ts';
 import { alert } from './alert.ts';
+
+/** A control plane that the watcher does not reach keeps its old metrics. */
+function reported(metric: string): string {
+  return `max by (node) (${metric} == 1 and on (instance) time() - ${MACHINE_METRICS.fenceWatcherSeen} < 120)`;
+}
 
 export function fencingRules({ fencing }: ClusterSpec): readonly AlertRule[] {
   if (!fencing?.expectWatcher) return [];
@@ -16,6 +21,23 @@ export function fencingRules({ fencing }: ClusterSpec): readonly AlertRule[] {
       summary: 'No fence watcher is running',
       description:
         "Pods of StatefulSets on a dead node will wait for a person. Start with the log of quorate node fence --watch on the operator's host.",
+      runbook: 'machine-down',
+    }),
+    alert('FenceCheckFailed', {
+      severity: 'warning',
+      for: '5m',
+      expr: reported(MACHINE_METRICS.fenceCheckFailed),
+      summary: 'The fence watcher cannot use a device or the login of {{ $labels.node }}',
+      description: 'If the node dies, pods of its StatefulSets may wait for a person. Start with quorate status.',
+      runbook: 'machine-down',
+    }),
+    alert('NodeCannotBeFenced', {
+      severity: 'critical',
+      for: '1m',
+      expr: reported(MACHINE_METRICS.fenceImpossible),
+      summary: '{{ $labels.node }} has failed, and the watcher cannot fence it',
+      description:
+        'Pods of its StatefulSets wait for a person. Make sure that the machine is off, then run quorate node fence {{ $labels.node }} --confirm {{ $labels.node }}',
       runbook: 'machine-down',
     }),
   ];

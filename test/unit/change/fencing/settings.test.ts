@@ -4,21 +4,24 @@ import { evidenceOf } from '../../../../src/assess/collect/own-cluster.ts';
 import { predictService } from '../../../../src/assess/model/index.ts';
 import { sharedDevices } from '../../../../src/change/fencing/agent.ts';
 import { renderStatus } from '../../../../src/cli/screens/status.ts';
+import { maintenanceNotes } from '../../../../src/cluster/health/maintenance.ts';
 import { fenceWatcherIn } from '../../../../src/cluster/kube/fence-watcher.ts';
 import type { ObservedKube } from '../../../../src/cluster/kube/types.ts';
 import { statusReport } from '../../../../src/cluster/status.ts';
 import { makeTheme } from '../../../../src/core/terminal/theme.ts';
 import { ruleFile } from '../../../../src/node/monitoring/rules.ts';
 import { clusterFileText } from '../../../../src/spec/export.ts';
+import { devicesOf, FENCING_YAML, unhealthyLimits } from '../../../../src/spec/fencing.ts';
 import { renderClusterYaml } from '../../../../src/spec/init.ts';
 import { parseSpec } from '../../../../src/spec/load.ts';
 import { HOSTNAME, inDomain, threeZones } from '../../../helpers/assess/recordings.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
+import { withDead } from '../phases/scenario.ts';
 
 function specWith(shared: object, ...own: readonly object[]) {
   const text = renderClusterYaml()
-    .replace('  machines:', `  fencing: ${JSON.stringify(shared)}\n  machines:`)
+    .replace(FENCING_YAML, `  fencing: ${JSON.stringify(shared)}\n`)
     .replace(/name: worker(\d),/g, (all, n) => (own[n - 1] ? `${all} fencing: ${JSON.stringify(own[n - 1])},` : all));
   return parseSpec(text).spec;
 }
@@ -34,7 +37,7 @@ describe('a fence device', () => {
   });
 
   it('changes nothing on machines, and adds no alert', () => {
-    const [plain, spec] = [parseSpec(renderClusterYaml()).spec, specWith(IPMI, { options: { ip: '192.0.2.1' } })];
+    const [plain, spec] = [specWith({}), specWith(IPMI, { options: { ip: '192.0.2.1' } })];
     expect([clusterFileText(spec), ruleFile(spec)]).toEqual([clusterFileText(plain), ruleFile(plain)]);
   });
 
@@ -48,6 +51,14 @@ describe('a fence device', () => {
     [{ ip: '-v' }, 'is not one word'],
   ])('cannot have %o', (options, message) => {
     expect(() => specWith(IPMI, { options })).toThrow(message);
+  });
+
+  it('can have a fallback, with the same checks', async () => {
+    const own = (ip: string, options: object) => ({ options: { ip }, fallback: { agent: 'fence_apc', options } });
+    const spec = specWith(IPMI, own('192.0.2.1', { plug: 4 }), own('192.0.2.2', { plug: 4 }));
+    expect(devicesOf(spec, 'worker1')[1]).toEqual({ agent: 'fence_apc', options: { plug: '4' } });
+    expect(await sharedDevices(spec)).toEqual([['worker1', 'worker2']]);
+    expect(() => specWith(IPMI, own('192.0.2.1', { telnet_path: '/x' }))).toThrow('would run a program');
   });
 
   it('needs an agent', () => {
@@ -67,10 +78,15 @@ describe('a fence device', () => {
   });
 });
 
+it('init asks to restart machines that cannot work, and a limit is at least a minute', () => {
+  expect(unhealthyLimits(parseSpec(renderClusterYaml()).spec)).toEqual({ diskStalledMs: 60_000, notReadyMs: 300_000 });
+  expect(() => specWith({ unhealthy: { diskStalled: '20s' } })).toThrow('diskStalled is too short');
+});
+
 describe('a watcher', () => {
   const spec = makeSpec();
-  async function observedWith(agoSeconds: number | undefined) {
-    const annotations = { 'quorate/fence-watcher': JSON.stringify({ afterSeconds: 30, nodes: ['w1'] }) };
+  async function observedWith(agoSeconds: number | undefined, more: object = {}) {
+    const annotations = { 'quorate/fence-watcher': JSON.stringify({ afterSeconds: 30, nodes: ['w1'], ...more }) };
     const renewTime = new Date(Date.now() - (agoSeconds ?? 0) * 1000).toISOString() as never;
     const lease = {
       metadata: { name: 'quorate-fence-watcher', annotations },
@@ -94,6 +110,13 @@ describe('a watcher', () => {
     expect(evidenceOf(spec, observed).fenceWatcher !== undefined).toBe(ago === 5);
   });
 
+  it('names a node that it cannot fence, with the reason and the command', async () => {
+    const observed = await observedWith(5, { problems: [{ node: 'w2', message: 'timed out' }], unfenceable: ['w2'] });
+    const text = renderStatus(statusReport(spec, observed), makeTheme({ isTTY: false, env: {} }));
+    expect(text).toMatch(/not covered: w2\n.*does not cover w2: timed out/s);
+    expect(maintenanceNotes(spec, withDead(observed, 'w2'))[0]?.fix).toBe('quorate node fence w2 --confirm w2');
+  });
+
   it('brings back a StatefulSet of one lost node that it covers, unless its volume is local', () => {
     const predict = (nodes: string[], lost: string[], volume: object = {}) => {
       const { recording } = threeZones()
@@ -107,7 +130,10 @@ describe('a watcher', () => {
       seconds: { min: 40 + 30 + 5 + 5 + 1, max: 60 + 30 + 60 + 60 + 15 },
       why: expect.stringContaining('fence watcher'),
     });
-    expect(predict(['w2'], ['w1']).cause).toBe('statefulset');
+    expect(predict(['w2'], ['w1'])).toMatchObject({
+      cause: 'statefulset',
+      why: expect.stringContaining('the fence watcher does not cover w1'),
+    });
     expect(predict(['w1', 'w2'], ['w1', 'w2']).cause).toBe('statefulset');
     expect(predict(['w1'], ['w1'], { source: 'local', nodeAffinity: inDomain(HOSTNAME, 'w1') }).cause).toBe(
       'local-volume',

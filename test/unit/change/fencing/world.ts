@@ -1,60 +1,117 @@
-// Machines, Kubernetes and people, as the fence watcher's decision meets them. It knows the truth behind the evidence.
+// Machines, devices, Kubernetes and people, as the fence watcher meets them. It knows the truth behind the evidence.
 import {
-  type Decision,
   decide,
   type Evidence,
   isAction,
-  progressBefore,
+  isExplained,
+  type Situation,
   type WatchedNode,
 } from '../../../../src/change/fencing/decide.ts';
+import { Faults } from '../../../../src/change/fencing/faults.ts';
 import type { Progress } from '../../../../src/change/fencing/records.ts';
+import { carryOut, type Effects } from '../../../../src/change/fencing/sequence.ts';
+import {
+  firstResponding,
+  type PowerReading,
+  type PowerSwitch,
+  type Responding,
+  readSwitch,
+  switchOff,
+  switchOnWith,
+} from '../../../../src/change/fencing/switching.ts';
+import { type SeenOn, seenOnAfter, trustedSwitches } from '../../../../src/change/fencing/trust.ts';
+import { silentContext } from '../../../../src/core/context.ts';
+import { QuorateError } from '../../../../src/core/errors.ts';
+import type { DiskWrites } from '../../../../src/node/disk-writes.ts';
+import type { UnhealthyLimits } from '../../../../src/spec/fencing.ts';
 
+export const MINUTE = 60_000;
 export const AFTER_MS = 30_000;
+export const BOOT_MS = 15 * MINUTE;
+export const LIMITS = { diskStalledMs: MINUTE, notReadyMs: 5 * MINUTE };
 const GRACE_MS = 17_000;
+const ctx = silentContext();
+const DEVICE_ERROR = new QuorateError('FENCE_DEVICE_FAILED', 'timed out');
+const KILLED = new QuorateError('ABORTED', 'killed');
 
-export interface Box {
+export type Effect = 'off' | 'taint' | 'on' | 'unfence';
+
+export interface Device {
+  /** stuck: it reports the truth, and switches nothing. */
+  mode: 'ok' | 'silent' | 'stuck' | 'says-off' | 'says-on';
+  /** When a check last found it "on", unless it has lied since. */
+  checkedMs: number;
+}
+
+export class Box {
   readonly name: string;
-  readonly zone?: string;
+  readonly zone: string | undefined;
   readonly isWorker: boolean;
   /** no-kubelet: it answers. only-etcd: nothing but its member does. dead: hung or cut off, with power. */
-  state: 'up' | 'no-kubelet' | 'only-etcd' | 'dead' | 'off';
-  offBy?: 'watcher' | 'button' | 'shutdown';
+  state: 'up' | 'no-kubelet' | 'only-etcd' | 'dead' | 'off' = 'up';
+  /** supply: its BMC is off too. */
+  offBy?: 'watcher' | 'button' | 'shutdown' | 'supply';
+  disk: 'ok' | 'hung' | 'full' | 'slow' = 'ok';
+  stalledMs = 0;
   /** Since its last heartbeat. */
-  silentMs: number;
-  boots: number;
-  reportedBoots: number;
-  isCordoned: boolean;
-  isDeviceDown: boolean;
-  fence?: { readonly by: 'watcher' | 'person'; readonly boot: string };
+  silentMs = 0;
+  boots = 0;
+  reportedBoots = 0;
+  unplannedBootMs?: number;
+  devicesDownMs?: number;
+  isCordoned = false;
+  readonly bmc: Device = { mode: 'ok', checkedMs: -Infinity };
+  readonly pdu: Device = { mode: 'ok', checkedMs: -Infinity };
+  isOutletOn = true;
+  fence?: { readonly by: 'watcher' | 'person'; readonly boot: number };
   progress?: Progress;
-  refused: string[];
-  /** When a watcher cut its power. */
-  readonly cuts: number[];
+  seenOn: SeenOn = {};
+  refused: string[] = [];
+  /** When a watcher ended each boot for a restart. */
+  readonly restarts = new Map<number, number>();
+
+  constructor(name: string, zone: string | undefined) {
+    this.name = name;
+    this.zone = zone;
+    this.isWorker = name.startsWith('w');
+  }
+
+  get isUnreachable(): boolean {
+    return this.silentMs >= GRACE_MS;
+  }
+
+  get answers(): boolean {
+    return this.state === 'up' || this.state === 'no-kubelet';
+  }
+
+  get votes(): boolean {
+    return !this.isWorker && (this.answers || this.state === 'only-etcd');
+  }
+
+  responds(device: Device): boolean {
+    return device.mode !== 'silent' && (device === this.pdu || (this.isOutletOn && this.offBy !== 'supply'));
+  }
+
+  boot(): void {
+    Object.assign(this, { state: 'up', offBy: undefined, isOutletOn: true, disk: 'ok', stalledMs: 0 });
+    this.boots += 1;
+  }
 }
 
 export class World {
   nowMs = 0;
   isOtherRun = false;
   isWatcherCutOff = false;
+  limits: UnhealthyLimits = {};
   readonly boxes: readonly Box[];
   readonly log: string[] = [];
+  readonly #faults = new Faults();
   /** Called before each effect of a watcher. */
-  before: (effect: 'off' | 'taint' | 'on' | 'unfence', box: Box) => void = () => {};
+  before: (effect: Effect, box: Box) => void = () => {};
 
   constructor(planes: number, workers: number, zones: number) {
     const group = (stem: string, length: number) =>
-      Array.from(
-        { length },
-        (_, index): Box => ({
-          ...{
-            name: `${stem}${index + 1}`,
-            zone: zones === 0 ? undefined : `z${index % zones}`,
-            isWorker: stem === 'w',
-          },
-          ...{ state: 'up', silentMs: 0, boots: 0, reportedBoots: 0, isCordoned: false, isDeviceDown: false },
-          ...{ refused: [], cuts: [] },
-        }),
-      );
+      Array.from({ length }, (_, index) => new Box(`${stem}${index + 1}`, zones ? `z${index % zones}` : undefined));
     this.boxes = [...group('cp', planes), ...group('w', workers)];
   }
 
@@ -62,80 +119,131 @@ export class World {
     return this.boxes.find((one) => one.name === name) as Box;
   }
 
-  isUnreachable = ({ silentMs }: Box): boolean => silentMs >= GRACE_MS;
-  votes = ({ isWorker, state }: Box): boolean => !isWorker && state !== 'dead' && state !== 'off';
-
   hasQuorum(): boolean {
-    return this.boxes.filter(this.votes).length * 2 > this.boxes.filter(({ isWorker }) => !isWorker).length;
+    return this.boxes.filter(({ votes }) => votes).length * 2 > this.boxes.filter(({ isWorker }) => !isWorker).length;
   }
 
   pass(ms: number): void {
+    this.#situation();
     this.nowMs += ms;
     for (const box of this.boxes) {
-      if (box.state === 'up') Object.assign(box, { silentMs: 0, reportedBoots: box.boots, refused: [] });
-      else box.silentMs += ms;
+      box.stalledMs = box.disk === 'hung' ? box.stalledMs + ms : 0;
+      box.silentMs = box.state === 'up' ? 0 : box.silentMs + ms;
+      if (box.state !== 'up' || box.reportedBoots === box.boots) continue;
+      box.reportedBoots = box.boots;
+      box.unplannedBootMs = box.fence || box.isCordoned ? undefined : this.nowMs;
     }
   }
 
-  boot(box: Box): void {
-    Object.assign(box, { state: 'up', offBy: undefined, boots: box.boots + 1 });
+  async checkDevices(): Promise<void> {
+    for (const box of this.boxes.filter(({ isUnreachable, fence }) => !isUnreachable && !fence)) {
+      const readings = new Map<string, PowerReading>();
+      for (const id of ['bmc', 'pdu'] as const) {
+        readings.set(id, await readSwitch(ctx, this.#switch(box, id)));
+        if (readings.get(id) === 'on') box[id].checkedMs = this.nowMs;
+        if (box[id].mode === 'says-off') box[id].checkedMs = -Infinity;
+      }
+      box.seenOn = seenOnAfter(box.seenOn, { nowMs: this.nowMs, readings, isAlive: box.answers });
+    }
   }
 
   /** One round of a watcher, which is killed after `steps` writes and switches. */
-  round(steps = Number.POSITIVE_INFINITY): void {
-    let nodes: readonly WatchedNode[] | undefined;
-    for (const box of this.boxes) {
-      nodes ??= this.boxes.map((one) => this.#node(one));
-      const situation = { nowMs: this.nowMs, afterMs: AFTER_MS, nodes };
-      const node = this.#node(box);
+  async round(steps = Number.POSITIVE_INFINITY): Promise<void> {
+    let left = steps;
+    const step = () => {
+      if (--left < 0) throw KILLED;
+    };
+    let situation = this.#situation();
+    for (const [index, box] of this.boxes.entries()) {
+      const node = situation.nodes[index] as WatchedNode;
       const first = decide(situation, node);
       if (isAction(first)) throw new Error(`${first.action} without evidence`);
-      const decision = first.action === 'check' ? decide(situation, node, this.#evidence(box)) : first;
+      if (first.action === 'wait' && node.isReady) box.refused = [];
+      const evidence = first.action === 'check' ? await this.#evidence(box) : undefined;
+      const decision = decide(situation, node, evidence);
       if (decision.action === 'refuse') box.refused.push(decision.reason);
-      const planned = decision.action === 'fence' ? progressBefore(situation, node, decision) : box.progress;
-      const effects = planned === undefined || !isAction(decision) ? [] : this.#effects(box, decision, planned);
-      for (const effect of effects.slice(0, steps)) effect();
-      if (effects.length > steps) return;
-      if (effects.length > 0) nodes = undefined;
+      if (evidence === undefined || !isAction(decision)) continue;
+      await carryOut(this.#effects(box, evidence, step), this.nowMs, node, decision).catch((error: unknown) => {
+        if (!(error instanceof QuorateError)) throw error;
+        if (error !== KILLED) box.refused.push('failed');
+      });
+      situation = this.#situation();
     }
   }
 
-  #effects(box: Box, { action }: Decision, progress: Omit<Progress, 'at'>): readonly (() => void)[] {
-    const write = (step: Progress['step']) => () => {
-      box.progress = { ...progress, step, at: new Date(this.nowMs).toISOString() };
+  #did(effect: Effect, box: Box): void {
+    this.before(effect, box);
+    this.log.push(`${box.name} ${effect}`);
+  }
+
+  #effects(box: Box, { switches }: Responding, step: () => void): Effects {
+    return {
+      record: async (progress) => {
+        step();
+        box.progress = { ...progress, at: new Date(this.nowMs).toISOString() };
+      },
+      switchOff: async () => {
+        step();
+        await switchOff(ctx, box.name, switches);
+      },
+      taint: async (restarts) => {
+        step();
+        this.#did('taint', box);
+        box.fence = { by: 'watcher', boot: box.reportedBoots };
+        if (restarts) box.restarts.set(box.reportedBoots, this.nowMs);
+      },
+      switchOn: async () => {
+        step();
+        await switchOnWith(ctx, this.#trusted(box));
+      },
+      unfence: async () => {
+        step();
+        this.#did('unfence', box);
+        box.fence = undefined;
+      },
     };
-    const effect = (name: Parameters<World['before']>[0], isNeeded: () => boolean, change: () => unknown) => () => {
-      if (!isNeeded()) return;
-      this.before(name, box);
-      this.log.push(`${box.name} ${name}`);
-      change();
+  }
+
+  #switch(box: Box, id: 'bmc' | 'pdu'): PowerSwitch {
+    const device = box[id];
+    const status = async () => {
+      if (!box.responds(device)) throw DEVICE_ERROR;
+      const isOn = id === 'pdu' ? box.isOutletOn : box.state !== 'off';
+      return device.mode === 'says-on' || (isOn && device.mode !== 'says-off') ? 'on' : 'off';
     };
-    const cut = () => Object.assign(box, { state: 'off', offBy: 'watcher' }).cuts.push(this.nowMs);
-    const off = effect('off', () => box.state !== 'off', cut);
-    const fence = { by: 'watcher', boot: `boot-${box.reportedBoots}` };
-    const taint = effect(
-      'taint',
-      () => true,
-      () => Object.assign(box, { fence }),
-    );
-    const on = effect(
-      'on',
-      () => progress.restarts && box.state === 'off',
-      () => this.boot(box),
-    );
-    const unfence = effect(
-      'unfence',
-      () => true,
-      () => Object.assign(box, { fence: undefined }),
-    );
-    if (action === 'fence') return [write('off'), off, taint, on, write('boot')];
-    if (action === 'start') return [on, write('boot')];
-    if (action === 'unfence') return [unfence, write(undefined)];
-    return action === 'close' ? [write(undefined)] : [];
+    // Like an agent, it does nothing if the device reports that state already.
+    const set = async (to: 'on' | 'off') => {
+      if ((await status()) === to) return;
+      if (device.mode !== 'ok') throw DEVICE_ERROR;
+      this.#did(to, box);
+      if (to === 'on') box.boot();
+      else Object.assign(box, { state: 'off', offBy: 'watcher', isOutletOn: id !== 'pdu' });
+    };
+    return { evidence: 'agent', title: id, deviceId: id, status, off: () => set('off'), on: () => set('on') };
+  }
+
+  #trusted(box: Box): readonly PowerSwitch[] {
+    return trustedSwitches([this.#switch(box, 'bmc'), this.#switch(box, 'pdu')], box.seenOn, this.nowMs - box.silentMs);
+  }
+
+  #situation(): Situation {
+    const watched = this.boxes.map((box) => this.#node(box));
+    const symptoms = watched
+      .filter((node) => !isExplained(node))
+      .map(({ name, bootId, isReady }) => ({
+        name,
+        bootId,
+        isReady,
+        hasDiskPressure: false,
+        disks: disksOf(this.box(name)),
+      }));
+    const faults = this.#faults.update(this.nowMs, symptoms, this.limits);
+    const nodes = watched.map((node) => Object.assign(node, { fault: faults.get(node.name) }));
+    return { nowMs: this.nowMs, afterMs: AFTER_MS, bootMs: BOOT_MS, nodes };
   }
 
   #node(box: Box): WatchedNode {
-    const { name, zone, isWorker, isCordoned, progress, refused, fence } = box;
+    const { name, zone, isWorker, isCordoned, progress, refused, fence, unplannedBootMs, devicesDownMs } = box;
     return {
       name,
       zone,
@@ -143,25 +251,32 @@ export class World {
       isCordoned,
       progress,
       refused,
-      control: 'off-and-on',
-      isReady: !this.isUnreachable(box),
-      unreachableMs: this.isUnreachable(box) ? box.silentMs - GRACE_MS : undefined,
+      unplannedBootMs,
+      devicesDownMs,
+      control: this.#trusted(box).length === 0 ? 'untrusted' : 'off-and-on',
+      isReady: !box.isUnreachable,
+      unreachableMs: box.isUnreachable ? box.silentMs - GRACE_MS : undefined,
       bootId: `boot-${box.reportedBoots}`,
       isFenced: fence !== undefined,
-      fencedBoot: fence?.boot,
+      fencedBoot: fence && `boot-${fence.boot}`,
       wasShutDown: box.offBy === 'shutdown',
     };
   }
 
-  #evidence(box: Box): Evidence {
-    const planes = this.boxes.filter(({ isWorker }) => !isWorker);
-    const isAlive = box.state === 'up' || box.state === 'no-kubelet';
+  async #evidence(box: Box): Promise<Evidence & Responding> {
+    const voters = this.boxes.filter(({ isWorker }) => !isWorker).map(({ name, votes }) => ({ name, up: votes }));
     return {
+      ...(await firstResponding(ctx, this.#trusted(box))),
       noQuorum: this.isWatcherCutOff || !this.hasQuorum() ? 'no quorum' : undefined,
       otherRun: this.isOtherRun ? 'up' : undefined,
-      votes: { voters: planes.map((one) => ({ name: one.name, up: this.votes(one) })), learners: [], plannedDown: [] },
-      signs: isAlive && !this.isWatcherCutOff ? ['it runs commands'] : [],
-      power: box.isDeviceDown ? { error: 'timed out' } : box.state === 'off' ? 'off' : 'on',
+      votes: { voters, learners: [], plannedDown: [] },
+      signs: box.answers && !this.isWatcherCutOff ? ['it runs commands'] : [],
+      heartbeatMs: this.nowMs - box.silentMs,
     };
   }
+}
+
+function disksOf({ answers, disk, stalledMs }: Box): readonly DiskWrites[] | undefined {
+  if (!answers) return undefined;
+  return [{ path: '/', state: disk === 'slow' ? 'ok' : disk, stalledMs, latencyMs: disk === 'slow' ? 8_000 : 2 }];
 }

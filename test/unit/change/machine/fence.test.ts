@@ -2,14 +2,20 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
-import { type FenceOptions, fenceNode, unfenceNode } from '../../../../src/change/machine/fence-node.ts';
+import {
+  type ChosenDevice,
+  type FenceEvidence,
+  type FenceOptions,
+  fenceNode,
+  unfenceNode,
+} from '../../../../src/change/machine/fence-node.ts';
 import { returnNodes } from '../../../../src/change/phases/return-nodes.ts';
 import { fenceQuestion } from '../../../../src/cli/commands/node/fence.ts';
 import type { Io } from '../../../../src/cli/io.ts';
 import { openSession } from '../../../../src/cli/session.ts';
 import { maintenanceNotes } from '../../../../src/cluster/health/maintenance.ts';
 import { OUT_OF_SERVICE } from '../../../../src/cluster/kube/fence.ts';
-import type { QuorateError } from '../../../../src/core/errors.ts';
+import { QuorateError } from '../../../../src/core/errors.ts';
 import type { MachineProvider, MachineStatus } from '../../../../src/machines/machine.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
 import { recordingContext } from '../../../helpers/context.ts';
@@ -82,6 +88,14 @@ describe('a fence', () => {
     expect(await fenced.then(({ evidence }) => evidence).catch(({ code }: QuorateError) => code)).toBe(outcome);
   });
 
+  it('goes on although one control plane refuses the login', async () => {
+    const { ctx, tools } = await withDeadWorker();
+    const exec = () => Promise.reject(new QuorateError('SSH_AUTH_FAILED', 'cp1 refuses the key'));
+    const controlPlanes = tools.fleet.controlPlanes.map((plane) => (plane.name === 'cp1' ? { ...plane, exec } : plane));
+    const report = await fenceNode(ctx, { ...tools, fleet: { ...tools.fleet, controlPlanes } }, 'w1', agree);
+    expect(report.deleted).toEqual(['shop/db-0']);
+  });
+
   it('warns of pods that nothing recreates', async () => {
     const { cluster, ctx, tools } = await withDeadWorker();
     cluster.pods.push(podOn('w1', 'debug'));
@@ -122,12 +136,12 @@ describe('the power command', () => {
 });
 
 describe('with --yes', () => {
-  async function ask(evidence: 'driver' | 'command' | 'operator', flags = {}, powerOffCommand = ['./off']) {
+  async function ask(evidence: FenceEvidence, flags = {}, powerOffCommand = ['./off'], device?: ChosenDevice) {
     const stream = { write: () => true, on: () => {}, off: () => {} };
     const io = { stdin: {}, stdout: stream, stderr: stream, env: {} } as unknown as Io;
     const { session, close } = openSession(io, { yes: true, output: 'plain' } as never, false);
     const question = fenceQuestion(session, makeSpec({ overrides: { powerOffCommand } }), 'w1', flags);
-    return question(evidence, [], [])
+    return question(evidence, [], [], device)
       .catch((error: QuorateError) => error)
       .finally(close);
   }
@@ -137,6 +151,11 @@ describe('with --yes', () => {
     expect(await ask('operator')).toMatchObject({ hint: expect.stringContaining('node fence w1 --confirm w1') });
     expect(await ask('operator', { confirm: 'w2' })).toMatchObject({ code: 'ABORTED' });
     expect(await ask('operator', { confirm: 'w1' })).toBeUndefined();
+  });
+
+  it('a device is enough only if it is trusted', async () => {
+    expect(await ask('agent', {}, [], { title: 'BMC', isTrusted: true })).toBeUndefined();
+    expect((await ask('agent', {}, [], { title: 'BMC', isTrusted: false }))?.hint).toContain('--confirm w1');
   });
 
   it('a command runs only with the digest that was shown beside it', async () => {

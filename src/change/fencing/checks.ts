@@ -1,0 +1,124 @@
+// Checks the devices and logins of Ready nodes, so that a watcher that cannot fence says so before a node dies.
+import { isDeepStrictEqual } from 'node:util';
+import type { Cover } from '../../cluster/kube/fence-watcher.ts';
+import { mapLimit } from '../../core/concurrency.ts';
+import type { Context } from '../../core/context.ts';
+import { messageOf } from '../../core/errors.ts';
+import { findByName } from '../../core/per-object.ts';
+import { firstLine } from '../../core/text.ts';
+import { throwIfAborted } from '../../core/wait.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import { lockedMachines } from '../engine/operator-lock.ts';
+import { readHeartbeat, watchLease } from '../machine/signs-of-life.ts';
+import { sharedDevices } from './agent.ts';
+import { isExplained, NEEDS_PERSON } from './decide.ts';
+import { describeShared } from './devices.ts';
+import { whyCutOff } from './evidence.ts';
+import type { Reporter } from './report.ts';
+import type { Sample, SampledNode } from './situation.ts';
+import { type PowerReading, readSwitch } from './switching.ts';
+import { seenOnAfter } from './trust.ts';
+
+const PARALLEL = 8;
+const LOGIN_DEADLINE_MS = 20_000;
+/** Hundreds of messages must fit into an annotation. */
+const LONGEST_MESSAGE = 300;
+
+interface Result {
+  readonly isLoggedIn: boolean;
+  readonly canSwitch: boolean;
+  readonly problems: readonly string[];
+}
+
+export class Checks {
+  readonly #results = new Map<string, Result>();
+  readonly #reporter: Reporter;
+
+  constructor(reporter: Reporter) {
+    this.#reporter = reporter;
+  }
+
+  /** A node that is not Ready keeps its last result. Throws API_UNREACHABLE, KUBE_FAILED. */
+  async run(ctx: Context, sample: Sample): Promise<void> {
+    const { fleet, nodes, records } = sample;
+    await records.keepOnly(nodes.map(({ name }) => name));
+    const needed = [...lockedMachines(fleet), ...nodes.filter(({ control }) => control !== 'none')];
+    const names = new Set(needed.map(({ name }) => name));
+    for (const name of this.#results.keys()) if (!names.has(name)) this.#results.delete(name);
+    const shared = await sharedDevices(fleet.spec);
+    await mapLimit([...names], PARALLEL, async (name) => {
+      const node = findByName(nodes, name);
+      if (node !== undefined && (!node.isReady || node.isFenced)) return;
+      const group = shared.find((machines) => machines.includes(name));
+      if (node !== undefined && group === undefined) this.#note(name, await checkNode(ctx, sample, node));
+      else this.#note(name, await checkLogin(ctx, fleet, name, group === undefined ? [] : [describeShared(group)]));
+    });
+  }
+
+  #note(node: string, result: Result): void {
+    const before = this.#results.get(node)?.problems ?? [];
+    this.#results.set(node, result);
+    if (isDeepStrictEqual(before, result.problems)) return;
+    if (result.problems.length > 0)
+      this.#reporter.say({ node, event: 'CheckFailed', message: result.problems.join('; ') });
+    else this.#reporter.say({ node, event: 'CheckPassed', message: 'its login and devices work again' });
+  }
+
+  cover({ fleet, nodes }: Sample): Cover {
+    const cutOff = whyCutOff(fleet, (name) => this.#results.get(name)?.isLoggedIn !== false);
+    const unfenceable = nodes.filter((node) => !isExplained(node) && NEEDS_PERSON.has(node.refused.at(-1) ?? ''));
+    const covered = nodes.filter((node) => {
+      const result = this.#results.get(node.name);
+      return result?.isLoggedIn && result.canSwitch && node.trusted.length > 0 && !unfenceable.includes(node);
+    });
+    const failed = [...this.#results].filter(([name, { problems }]) => {
+      const node = findByName(nodes, name);
+      const isInRepair = node !== undefined && !node.isReady && isExplained(node);
+      return problems.length > 0 && !isInRepair;
+    });
+    return {
+      nodes: cutOff === undefined ? covered.map(({ name }) => name) : [],
+      problems: failed.map(([node, { problems }]) => ({
+        node,
+        message: problems.join('; ').slice(0, LONGEST_MESSAGE),
+      })),
+      // Control planes often have no device, because they run no StatefulSet.
+      unfenceable: unfenceable
+        .filter(({ isWorker, control }) => isWorker || control !== 'none')
+        .map(({ name }) => name),
+    };
+  }
+}
+
+async function checkLogin(ctx: Context, fleet: Fleet, name: string, problems: readonly string[] = []): Promise<Result> {
+  try {
+    await fleet.machine(name).exec(ctx, ['true'], { timeoutMs: LOGIN_DEADLINE_MS });
+    return { isLoggedIn: true, canSwitch: false, problems };
+  } catch (error) {
+    throwIfAborted(ctx);
+    const problem = `cannot log in: ${ctx.redactor.redact(firstLine(messageOf(error)))}`;
+    return { isLoggedIn: false, canSwitch: false, problems: [...problems, problem] };
+  }
+}
+
+async function checkNode(ctx: Context, sample: Sample, node: SampledNode): Promise<Result> {
+  const { fleet, kube, records, nowMs } = sample;
+  const { name, switches, observed } = node;
+  const readings = new Map<string, PowerReading>();
+  const problems: string[] = [];
+  for (const one of switches) {
+    if (one.deviceId === undefined) continue;
+    const reading = await readSwitch(ctx, one);
+    readings.set(one.deviceId, reading);
+    if (typeof reading === 'object') problems.push(reading.error);
+    else if (reading !== 'on') problems.push(`${one.title} reports "off" while the node is Ready`);
+  }
+  const login = await checkLogin(ctx, fleet, name, problems);
+  const renewsLease = async () =>
+    (await watchLease(ctx, kube, observed, await readHeartbeat(kube, name))) !== undefined;
+  const isAlive = login.isLoggedIn || ([...readings.values()].includes('off') && (await renewsLease()));
+  const before = records.get('trust', name)?.seenOnMs ?? {};
+  const seenOnMs = seenOnAfter(before, { nowMs, readings, isAlive });
+  if (!isDeepStrictEqual(before, seenOnMs)) await records.write('trust', name, { seenOnMs });
+  return { ...login, canSwitch: problems.length < switches.length };
+}

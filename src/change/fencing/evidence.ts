@@ -1,0 +1,57 @@
+// Asks machines and devices about a node that the fence watcher suspects.
+import { observe } from '../../cluster/observe/observe.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
+import { clusterView, runsEtcd } from '../../cluster/view.ts';
+import type { Context } from '../../core/context.ts';
+import { findByName } from '../../core/per-object.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import { lockedMachines, otherOperator } from '../engine/operator-lock.ts';
+import { machineSigns, RENEWS_LEASE, readHeartbeat } from '../machine/signs-of-life.ts';
+import { type Evidence, isOpen } from './decide.ts';
+import type { Sample, SampledNode } from './situation.ts';
+import { firstResponding, type Responding } from './switching.ts';
+
+export interface Gathered extends Evidence, Responding {
+  /** The machines that hold the operator lock. */
+  readonly observed: Observation;
+}
+
+/** Any two majorities share a machine, so the lock keeps two watchers apart. */
+export function whyCutOff(fleet: Fleet, isReached: (machine: string) => boolean): string | undefined {
+  const servers = lockedMachines(fleet);
+  const reached = servers.filter(({ name }) => isReached(name)).length;
+  if (reached > servers.length / 2) return undefined;
+  return `the watcher reaches only ${reached} of ${servers.length} control-plane machines`;
+}
+
+/** `before`: from just before this run took the lock. Devices that did not respond then are not asked again. */
+export async function gatherEvidence(
+  ctx: Context,
+  { fleet, kube, nodes }: Sample,
+  node: SampledNode,
+  before?: Gathered,
+): Promise<Gathered> {
+  const { spec } = fleet;
+  const machine = findByName(spec.machines, node.name);
+  const isVoter = machine !== undefined && runsEtcd(spec, machine);
+  // Unreachable and faulty nodes would only add their timeouts.
+  const machines = lockedMachines(fleet).filter(({ name }) => {
+    const { unreachableMs, fault } = findByName(nodes, name) ?? {};
+    return unreachableMs === undefined && fault === undefined;
+  });
+  // A login would wait for a hung disk, and Kubernetes hears from this machine anyway.
+  const isKnownToRun = node.unreachableMs === undefined && !isOpen(node.progress);
+  const [observed, answers, responding] = await Promise.all([
+    observe(ctx, { ...fleet, machines }, { parts: isVoter ? ['etcd'] : [], skipPins: true }),
+    node.isFenced || isKnownToRun ? [] : machineSigns(ctx, fleet, node.observed, true),
+    firstResponding(ctx, before?.switches ?? node.trusted),
+  ]);
+  const heartbeatMs = (await readHeartbeat(kube, node.name))?.renewedMs;
+  const signs = before === undefined || before.heartbeatMs === heartbeatMs ? answers : [...answers, RENEWS_LEASE];
+  const { leader, votes } = clusterView(spec, observed);
+  const noQuorum =
+    whyCutOff(fleet, (name) => observed.machines[name]?.facts !== undefined) ??
+    (isVoter && leader === undefined ? 'etcd reports no leader' : undefined);
+  const otherRun = before === undefined ? await otherOperator(ctx, fleet, observed) : undefined;
+  return { ...responding, observed, signs, heartbeatMs, votes, noQuorum, otherRun };
+}

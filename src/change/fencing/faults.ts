@@ -1,0 +1,90 @@
+// Finds machines that answer but cannot work (fencing.unhealthy). It reads no clock and no machine itself.
+import { formatDuration } from '../../core/wait.ts';
+import { type DiskWrites, describeStall, stalledDisk } from '../../node/disk-writes.ts';
+import type { UnhealthyLimits } from '../../spec/fencing.ts';
+
+/** A disk that was readable this recently, and is not any more, may hang too. */
+const LOST_DISK_MS = 600_000;
+/** A write that takes this long can make a node NotReady. */
+const SLOW_WRITE_MS = 1_000;
+
+export interface Symptoms {
+  readonly name: string;
+  readonly bootId: string;
+  readonly isReady: boolean;
+  readonly hasDiskPressure: boolean;
+  /** Undefined: unknown. */
+  readonly disks?: readonly DiskWrites[];
+}
+
+export interface Fault {
+  readonly why: string;
+  /** Other nodes that had a fault within the same time. */
+  readonly sharedWith: readonly string[];
+}
+
+/** Monotonic times of one node. */
+interface Times {
+  readonly bootId: string;
+  readonly watchedSinceMs: number;
+  /** When it was last Ready, or had a disk that was only full or slow. */
+  excusedMs: number;
+  diskReadMs: number;
+  suspectMs: number;
+}
+
+export class Faults {
+  #times = new Map<string, Times>();
+
+  /** All disks may have hung while the API could not be read, so each limit starts again. */
+  forget(): void {
+    this.#times.clear();
+  }
+
+  /** `nodes`: without those that are cordoned, fenced or shut down. Returns faults that have lasted for their limit. */
+  update(nowMs: number, nodes: readonly Symptoms[], limits: UnhealthyLimits): ReadonlyMap<string, Fault> {
+    const timed = nodes.map((node) => ({ node, times: this.#advance(nowMs, node) }));
+    this.#times = new Map(timed.map(({ node, times }) => [node.name, times]));
+    const faults = new Map<string, Fault>();
+    for (const { node, times } of timed) {
+      const due = dueFault(nowMs, node, times, limits);
+      if (due === undefined) continue;
+      // Machines recover from a shared fault one by one, and the last must not look like the only one.
+      const others = timed.filter((other) => other.node !== node && nowMs - other.times.suspectMs < due.limitMs);
+      faults.set(node.name, { why: due.why, sharedWith: others.map((other) => other.node.name) });
+    }
+    return faults;
+  }
+
+  #advance(nowMs: number, node: Symptoms): Times {
+    const { name, bootId, isReady, disks } = node;
+    let times = this.#times.get(name);
+    if (times?.bootId !== bootId) {
+      const suspectMs = times?.suspectMs ?? -Infinity;
+      times = { bootId, watchedSinceMs: nowMs, excusedMs: nowMs, diskReadMs: -Infinity, suspectMs };
+    }
+    if (disks !== undefined) times.diskReadMs = nowMs;
+    const isStalled = stalledDisk(disks) !== undefined;
+    const isDiskLost = disks === undefined && nowMs - times.diskReadMs < LOST_DISK_MS;
+    if (isReady || (isFullOrSlow(node) && !isStalled)) times.excusedMs = nowMs;
+    if (!isReady || isStalled || isDiskLost) times.suspectMs = nowMs;
+    return times;
+  }
+}
+
+function isFullOrSlow({ hasDiskPressure, disks = [] }: Symptoms): boolean {
+  return hasDiskPressure || disks.some(({ state, latencyMs }) => state === 'full' || latencyMs >= SLOW_WRITE_MS);
+}
+
+function dueFault(
+  nowMs: number,
+  { disks }: Symptoms,
+  { watchedSinceMs, excusedMs }: Times,
+  { diskStalledMs = Infinity, notReadyMs = Infinity }: UnhealthyLimits,
+): { readonly why: string; readonly limitMs: number } | undefined {
+  const disk = stalledDisk(disks);
+  if (disk !== undefined && Math.min(disk.stalledMs, nowMs - watchedSinceMs) >= diskStalledMs)
+    return { why: describeStall(disk), limitMs: diskStalledMs };
+  if (nowMs - excusedMs < notReadyMs) return undefined;
+  return { why: `NotReady for ${formatDuration(nowMs - excusedMs)}`, limitMs: notReadyMs };
+}

@@ -1,0 +1,42 @@
+// The order of records and effects in each action. A watcher can be killed between any two, and another continues.
+import { type Action, type Fence, recentRestarts, type WatchedNode } from './decide.ts';
+import type { Progress } from './records.ts';
+
+/** For one node. */
+export interface Effects {
+  record(progress: Omit<Progress, 'at'>): Promise<void>;
+  /** Throws unless the machine is off. */
+  switchOff(): Promise<void>;
+  taint(restarts: boolean): Promise<void>;
+  switchOn(): Promise<void>;
+  unfence(): Promise<void>;
+}
+
+export async function carryOut(effects: Effects, nowMs: number, node: WatchedNode, decision: Action): Promise<void> {
+  if (decision.action === 'fence') return fence(effects, nowMs, node, decision);
+  if (node.progress === undefined) return;
+  if (decision.action === 'start') await effects.switchOn();
+  if (decision.action === 'unfence') await effects.unfence();
+  await effects.record({ ...node.progress, phase: decision.action === 'start' ? 'awaiting-boot' : 'finished' });
+}
+
+async function fence(
+  effects: Effects,
+  nowMs: number,
+  node: WatchedNode,
+  { restarts, isCounted }: Fence,
+): Promise<void> {
+  const before = { bootId: node.bootId, restarts, attemptsMs: recentRestarts(node.progress, nowMs) };
+  // The write also proves that etcd has its quorum now.
+  await effects.record({ ...before, phase: isCounted ? 'powered-off' : 'powering-off' });
+  try {
+    await effects.switchOff();
+  } catch (error) {
+    // If the machine is found off later, a person may have done that, and it must stay off.
+    await effects.record({ ...before, phase: 'finished' });
+    throw error;
+  }
+  const attemptsMs = restarts && !isCounted ? [...before.attemptsMs, nowMs] : before.attemptsMs;
+  await effects.record({ ...before, attemptsMs, phase: 'powered-off' });
+  await effects.taint(restarts);
+}
