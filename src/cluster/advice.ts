@@ -14,7 +14,6 @@ interface Advice {
   podNetwork(spec: ClusterSpec): string;
   noPodNetwork(spec: ClusterSpec, node: string): NextStep;
   otherDnsServer?(dnsServiceIP: string): string;
-  editedAddon?(namespace: string, object: string): NextStep;
   /** For hosts of another cluster. `wipe`: the advice that deletes it, which comes last. */
   foreignHosts(hosts: readonly MachineFacts[], wipe: string): string;
   readonly afterManualJoin?: string;
@@ -44,12 +43,6 @@ const own: Advice = {
     command: 'quorate kubectl apply -f NETWORK.yaml',
   }),
   otherDnsServer: (ip) => `CoreDNS is at ${ip}: start that DNS server, or remove clusterDNS from cluster.yaml`,
-  editedAddon: (namespace, object) => ({
-    kind: 'repair',
-    does: `restores the version that quorate ships; to keep your own version, correct it: quorate kubectl -n ${namespace} edit ${object}`,
-    command: `quorate kubectl -n ${namespace} delete ${object} && quorate up`,
-    needsUp: true,
-  }),
   foreignHosts: (hosts, wipe) => {
     const [mark] = hosts.flatMap(({ adopted }) => adopted ?? []);
     if (mark) return `cluster ${mark.name} is adopted: use its file, or write it again: quorate adopt; ${wipe}`;

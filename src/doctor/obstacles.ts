@@ -1,5 +1,5 @@
 // Everything that `quorate up` would refuse. `up`, `plan` and `doctor` all ask here, so they agree.
-import { planOrRefuse, runPrechecks } from '../change/change-cluster.ts';
+import { type ChangePlan, planOrRefuse, runPrechecks } from '../change/change-cluster.ts';
 import type { PlannedPhase } from '../change/engine/plan.ts';
 import type { ToolboxOptions } from '../change/engine/toolbox.ts';
 import type { OpenCluster } from '../change/open-cluster.ts';
@@ -21,11 +21,16 @@ export interface CheckedPhases {
 }
 
 /** Changes nothing. Throws only ABORTED. */
-export async function checkPlan(ctx: Context, cluster: OpenCluster, options: ToolboxOptions): Promise<CheckedPhases> {
+export async function checkPlan(
+  ctx: Context,
+  cluster: OpenCluster,
+  options: ToolboxOptions,
+  plan: ChangePlan = UP_PHASES,
+): Promise<CheckedPhases> {
   let planned: readonly PlannedPhase[] = [];
   const check = async () => {
-    planned = await planOrRefuse(ctx, cluster, UP_PHASES, options);
-    await runPrechecks(ctx, cluster, UP_PHASES, planned, options);
+    planned = await planOrRefuse(ctx, cluster, plan, options);
+    await runPrechecks(ctx, cluster, plan, planned, options);
   };
   const refusals = await collectObstacles([check]);
   return { planned, refusals };

@@ -1,33 +1,34 @@
 // The steps that apply and delete the objects of the catalogue of add-ons.
 
 import { readFile } from 'node:fs/promises';
+import { inputOf } from '../../cluster/addon-input.ts';
+import { objectName } from '../../cluster/edits/edit.ts';
+import { readersOf, restartWorkloads } from '../../cluster/edits/readers.ts';
 import { abbreviateNames } from '../../cluster/health/condition.ts';
 import { addonDigest, addonKey, MANAGED_SELECTOR, objectOfKey, stampAddon } from '../../cluster/kube/addons.ts';
 import { applyAddonObject, isForeign, releaseIfEdited } from '../../cluster/kube/apply-addon.ts';
 import { deleteAddons } from '../../cluster/kube/delete-addons.ts';
+import { describeWorkload } from '../../cluster/kube/stale-pods.ts';
 import { readVolumes } from '../../cluster/kube/volumes.ts';
-import { manuallyJoinedNodes } from '../../cluster/observe/joined-by-hand.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { count } from '../../core/terminal/format.ts';
 import { waitFor } from '../../core/wait.ts';
-import type { Addon, AddonInput, ObjectName } from '../../node/addons/addon.ts';
+import type { Addon, ObjectName } from '../../node/addons/addon.ts';
 import { addonsOf, monitoring, networking } from '../../node/addons/catalogue.ts';
 import { addonObjects, removableObjects, type Stages, stagesOf } from '../../node/addons/index.ts';
 import { isUpstreamPatch, parseManifest, patchUpstream } from '../../node/addons/upstream.ts';
 import type { KubeObject } from '../../node/object.ts';
-import { MESH_CA } from '../../pki/mesh.ts';
-import { certificatePath } from '../../pki/names.ts';
-import { type ClusterSpec, controlPlanes, isNode } from '../../spec/types.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
 import { incompletePlan } from '../plan-warnings.ts';
 import { SERVING_LANE, type Step, type StepDetail } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { affected, volumeDetail } from '../volumes/affected.ts';
 import { machineOf } from '../volumes/removal.ts';
 import { explainLosses } from './addon-losses.ts';
-import { alertmanagerConfigSteps, expectedConfig } from './alertmanager-config.ts';
+import { alertmanagerConfigSteps } from './alertmanager-config.ts';
 import { ciliumRolloutSteps } from './cilium-rollout.ts';
 
 /** Parallel requests. More would only queue in a new API server. */
@@ -87,34 +88,31 @@ function applySteps(observed: Observed, stages: Stages, { id, lane }: Addon['ste
   const stale = stages.map((stage) => stage.filter((object) => digests[addonKey(object)] !== addonDigest(object)));
   const objects = stale.flat();
   if (objects.length === 0) return [];
+  const isApplied = (object: KubeObject) => addonKey(object) in digests;
+  const isInstalled = observed.kube?.record !== undefined && stages.flat().some(isApplied);
+  const missing = isInstalled ? objects.filter((object) => !isApplied(object)) : [];
+  // The tokens of running pods are void once their ServiceAccount has been deleted.
+  const accounts = missing.filter(({ kind }) => kind === 'ServiceAccount');
+  const tokenUsers = async (ctx: Context, tools: Pick<Toolbox, 'kube'>) =>
+    accounts.length === 0 ? [] : readersOf(await tools.kube(ctx), accounts);
   return [
     {
       id,
       lane,
       title: `apply ${count(objects.length, 'object')} (${kindsOf(objects)})`,
       why: observed.kube === undefined ? 'the cluster is new' : 'missing or differ from what this release ships',
-      explain: explainLosses(
-        objects.filter((object) => addonKey(object) in digests),
-        'changed',
-      ),
-      run: (ctx, tools) => applyAll(ctx, tools, stale, deadlineMs),
+      explain: async (ctx, tools) => [
+        ...missing.map((object) => `${objectName(addonKey(object))} is missing`),
+        ...(await tokenUsers(ctx, tools)).map((one) => `restart the pods of ${describeWorkload(one)}`),
+        ...((await explainLosses(objects.filter(isApplied), 'changed')?.(ctx, tools)) ?? []),
+      ],
+      run: async (ctx, tools) => {
+        const restarted = await tokenUsers(ctx, tools);
+        await applyAll(ctx, tools, stale, deadlineMs);
+        if (restarted.length > 0) await restartWorkloads(await tools.kube(ctx), restarted);
+      },
     },
   ];
-}
-
-/** cluster-info contains the CA certificate, which a new cluster does not have yet. */
-function inputOf(spec: ClusterSpec, observed: Observed): AddonInput {
-  const path = certificatePath('ca');
-  const pems = controlPlanes(spec).map(({ name }) => observed.machines[name]?.facts?.certificates[path]);
-  const guests = manuallyJoinedNodes(spec, observed).map(({ name }) => name);
-  return {
-    caCertificate: pems.find((pem) => pem !== undefined) ?? '',
-    alertmanagerConfig: expectedConfig(spec, observed),
-    meshCa: observed.kube?.meshCertificates?.[MESH_CA] ?? observed.meshCaFile?.certificate,
-    hasEnvoy: hasEnvoy(spec, observed),
-    guests: guests.sort(),
-    applied: Object.keys(observed.kube?.addons ?? {}).map(objectOfKey),
-  };
 }
 
 /** Throws ADDON_CONFLICT if applying an add-on would overwrite an installation of the user's. */
@@ -253,21 +251,4 @@ function kindsOf(objects: readonly KubeObject[]): string {
     .filter(({ kind }) => kind === 'DaemonSet' || kind === 'Deployment')
     .map(({ metadata }) => metadata?.name ?? '');
   return names.length === 0 ? [...new Set(objects.map(({ kind }) => kind))].join(', ') : `with ${names.join(', ')}`;
-}
-
-/** Whether all nodes have Envoy. false: some node lacks it, or will. undefined: unknown, so nothing changes. */
-export function hasEnvoy(
-  { machines: planned, networking: { cilium } }: ClusterSpec,
-  observed: Observed,
-): boolean | undefined {
-  if (cilium === undefined) return undefined;
-  const nodes = planned.filter(isNode).map(({ name }) => {
-    const { state, facts } = observed.machines[name] ?? {};
-    if (facts?.hasEnvoy !== undefined) return facts.hasEnvoy;
-    // A node without an agent will get this host's cached image.
-    const answers = facts !== undefined || state === 'absent';
-    return answers && observed.cachedEnvoy === false ? false : undefined;
-  });
-  if (nodes.includes(false)) return false;
-  return nodes.includes(undefined) ? undefined : true;
 }

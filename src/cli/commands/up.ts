@@ -9,6 +9,7 @@ export const command: CommandDefinition = {
     ['quorate up', 'the demo, or ./cluster.yaml'],
     ['quorate up --single', 'the demo on one machine, with little memory'],
     ['quorate up -f prod.yaml --dry-run', 'only show what would be done'],
+    ['quorate up --restore-objects', 'also undo edits made with kubectl'],
     ['quorate up --yes -o json', 'in a script'],
   ],
   takes: ['cluster', 'act'],

@@ -4,9 +4,11 @@ import { describePlan } from '../../change/change-cluster.ts';
 import type { PlanReport } from '../../change/engine/plan.ts';
 import { ensureReleaseKnown } from '../../change/known-release.ts';
 import { type FleetOptions, openCluster } from '../../change/open-cluster.ts';
-import { UP_PHASES } from '../../change/phases/index.ts';
+import { type RestoreRequest, upPlan } from '../../change/phases/restore-objects.ts';
 import { warnOfCas } from '../../cluster/company-ca/notes.ts';
+import { editNotes } from '../../cluster/edits/notes.ts';
 import { diagnosisFor } from '../../cluster/health/diagnosis.ts';
+import { inspectCluster } from '../../cluster/observe/inspect-cluster.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
@@ -21,22 +23,30 @@ import { renderPlan } from '../screens/plan-screen.ts';
 export interface CheckedPlan extends PlanReport {
   /** failed: `up` refuses to start. warning: `up` works, but the user should know a consequence. */
   readonly checks: readonly MachineResult[];
-  /** Choices that cluster.yaml leaves open. */
+  /** Choices that cluster.yaml leaves open, and edited objects. */
   readonly notes: readonly Note[];
 }
 
+interface PlanOptions extends FleetOptions {
+  readonly restore?: RestoreRequest;
+}
+
 /** Compares the cluster with its specification. Writes nothing but a scratch file that measures the disks of etcd. */
-export async function plan(ctx: Context, spec: ClusterSpec, options: FleetOptions = {}): Promise<CheckedPlan> {
+export async function plan(ctx: Context, spec: ClusterSpec, options: PlanOptions = {}): Promise<CheckedPlan> {
   await ensureReleaseKnown(ctx, spec, options);
   const inspections = inspectionRequests(spec, { onlyNew: false, diskMs: QUICK_DISK_TEST_MS });
   const { fleet, observed } = await openCluster(ctx, spec, options, inspections);
-  const question = await probeMachines(ctx, { fleet, observed });
+  const [question, inspected, phases] = await Promise.all([
+    probeMachines(ctx, { fleet, observed }),
+    inspectCluster(ctx, fleet, observed, options.restore ? [] : ['edits']),
+    upPlan(ctx, { fleet, observed }, options.restore),
+  ]);
   const checks = machineProblems(question);
   warnOfCas(ctx, spec, observed);
-  const { planned, refusals } = await checkPlan(ctx, { fleet, observed }, options);
+  const { planned, refusals } = await checkPlan(ctx, { fleet, observed }, options, phases);
   refusePlan(ctx, question, checks, refusals);
-  const report = await describePlan(ctx, { fleet, observed }, UP_PHASES, planned);
-  const notes = diagnosisFor(spec).planNotes(spec, observed);
+  const report = await describePlan(ctx, { fleet, observed }, phases, planned);
+  const notes = [...diagnosisFor(spec).planNotes(spec, observed), ...editNotes(inspected)];
   return { ...report, checks, notes };
 }
 
@@ -44,10 +54,10 @@ export async function plan(ctx: Context, spec: ClusterSpec, options: FleetOption
 export async function showPlan(
   session: Session,
   spec: ClusterSpec,
-  wipeForeign: readonly string[],
+  options: PlanOptions,
   failsOnSteps = false,
 ): Promise<Result> {
-  const report = await plan(session.ctx, spec, { wipeForeign });
+  const report = await plan(session.ctx, spec, options);
   const isRefused = report.checks.some(({ state }) => state === 'failed');
   return {
     data: report,

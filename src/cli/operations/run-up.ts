@@ -1,6 +1,8 @@
 // The options and the handler that `up` and `apply` share.
 import { Option } from 'commander';
+import type { RestoreRequest } from '../../change/phases/restore-objects.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
+import { QuorateError } from '../../core/errors.ts';
 import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../bundle/options.ts';
 import { changeResult, confirmPlan } from '../change.ts';
 import type { Invocation, Result, Session } from '../command.ts';
@@ -17,6 +19,11 @@ export const UP_DESCRIPTION =
 
 export const UP_OPTIONS = [
   new Option('--dry-run', 'show the plan and change nothing'),
+  new Option(
+    '--restore-objects [objects...]',
+    'undo manual edits of the objects that quorate ships: all, or those named as KIND/NAME',
+  ),
+  new Option('--remove-added-fields', 'with --restore-objects: also remove fields that quorate does not set'),
   ...BUNDLE_OPTIONS,
   wipeForeignOption(),
 ];
@@ -25,15 +32,28 @@ interface UpFlags extends BundleFlags {
   readonly single?: boolean;
   readonly dryRun?: boolean;
   readonly wipeForeign?: readonly string[];
+  readonly restoreObjects?: true | readonly string[];
+  readonly removeAddedFields?: boolean;
+}
+
+function restoreFromFlags({ restoreObjects, removeAddedFields = false }: UpFlags): RestoreRequest | undefined {
+  if (restoreObjects !== undefined)
+    return { names: restoreObjects === true ? [] : restoreObjects, removesAdded: removeAddedFields };
+  if (!removeAddedFields) return undefined;
+  throw new QuorateError('USAGE', '--remove-added-fields needs --restore-objects', {
+    hint: 'see what it would remove: quorate up --restore-objects --remove-added-fields --dry-run',
+  });
 }
 
 export async function runUp(session: Session, { options }: Invocation<UpFlags>): Promise<Result> {
   const { single = false, dryRun, wipeForeign = [] } = options;
+  const restore = restoreFromFlags(options);
   const spec = await session.spec({ showWarnings: true, single });
-  if (dryRun) return showPlan(session, spec, wipeForeign);
+  if (dryRun) return showPlan(session, spec, { wipeForeign, restore });
   const report = await up(session.ctx, spec, {
     ...bundleFromFlags(options),
     wipeForeign,
+    restore,
     confirm: confirmPlan(session),
   });
   const hasBrokenNode = report.conditions.some(({ id, state }) => state === 'failed' && OF_NODES.includes(id));

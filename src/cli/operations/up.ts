@@ -6,7 +6,7 @@ import { uncopiedKey } from '../../backup/backup-key.ts';
 import type { UncopiedKey } from '../../backup-archive/keys.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster } from '../../change/change-cluster.ts';
 import { openCluster } from '../../change/open-cluster.ts';
-import { UP_PHASES } from '../../change/phases/index.ts';
+import { type RestoreRequest, upPlan } from '../../change/phases/restore-objects.ts';
 import { warnOfCas } from '../../cluster/company-ca/notes.ts';
 import type { Context } from '../../core/context.ts';
 import { inspectionRequests } from '../../doctor/machines/index.ts';
@@ -24,6 +24,8 @@ export interface UpReport extends ChangeReport {
 export interface UpOptions extends ChangeOptions {
   /** Machines from which another cluster's data may be deleted. */
   readonly wipeForeign?: readonly string[];
+  /** Manual edits of shipped objects to undo. */
+  readonly restore?: RestoreRequest;
   /** For benchmarks, whose machines are not real. */
   readonly stock?: typeof prefetchArtifacts;
 }
@@ -36,7 +38,7 @@ export function up(ctx: Context, spec: ClusterSpec, options: UpOptions, verb = '
     await rememberArchitectures(spec, cluster.observed.machines);
     warnOfCas(ctx, spec, cluster.observed);
     await preflight(ctx, cluster, options);
-    const { report } = await apply(cluster, UP_PHASES);
+    const { report } = await apply(cluster, await upPlan(ctx, cluster, options.restore));
     const key = await uncopiedKey(spec, cluster.observed);
     const { stock = prefetchArtifacts, bundle } = options;
     const mayBuild = report.changes > 0;

@@ -30,9 +30,10 @@ export function renderPlan(report: PlanReport & Checked, theme: Theme): string {
   return [...above, '', ...phases, '', `${count(report.changes, 'step')}${refusal}`].join('\n');
 }
 
-function withoutSteps({ skipped, incomplete }: PlanReport, refusedUntil: string | undefined): string {
+function withoutSteps({ skipped, incomplete, notes }: PlanReport & Checked, refusedUntil: string | undefined): string {
   if (incomplete !== undefined) return 'no step can be planned from what was read; find the cause: quorate diagnose';
   if (refusedUntil !== undefined) return `no steps; quorate up refuses to run ${refusedUntil}`;
+  if (notes?.some(({ id }) => id === 'object-edited')) return 'nothing to change: quorate up keeps the edits above';
   return `nothing to change${skipped.length > 0 ? ' on the reachable machines' : ': the cluster matches cluster.yaml'}`;
 }
 

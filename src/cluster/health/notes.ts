@@ -4,6 +4,7 @@ import { shellJoin } from '../../core/text.ts';
 import { isRetryUnsupported, RETRY_UNIT } from '../../node/components/service-retry.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { caNotes } from '../company-ca/notes.ts';
+import { editNotes } from '../edits/notes.ts';
 import type { UnavailableApi } from '../kube/api-services.ts';
 import { meshNotes } from '../mesh/notes.ts';
 import { hostClockProblem } from '../observe/clocks.ts';
@@ -25,6 +26,8 @@ export function healthNotes(spec: ClusterSpec, observed: Observation): readonly 
     ...caNotes(spec, observed),
     ...unservedApplicationNotes(observed),
     ...apiNotes(observed),
+    ...editNotes(observed),
+    ...admissionNotes(observed),
     ...bootNotes(spec, observed),
     ...policyNotes(observed),
     ...meshNotes(spec, observed),
@@ -58,6 +61,13 @@ function retryNotes(spec: ClusterSpec, { machines }: Observation): readonly Note
 function clockNotes(observed: Observation): readonly Note[] {
   const text = hostClockProblem(observed);
   return text === undefined ? [] : [{ id: 'host-clock', text, more: 'docs/runbooks/clock-skew.md' }];
+}
+
+function admissionNotes({ inspection }: Observation): readonly Note[] {
+  const why = inspection?.errors?.blockedWrites;
+  if (why === undefined) return [];
+  const text = `cannot check webhooks and admission policies: ${why}`;
+  return [{ id: 'admission-unchecked', text, more: 'docs/runbooks/writes-blocked.md' }];
 }
 
 const API = { id: 'api-unavailable', more: 'docs/runbooks/api-unavailable.md' } as const;

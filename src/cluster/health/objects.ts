@@ -30,9 +30,11 @@ const wantedKeys = memoizeByObject((spec: ClusterSpec) =>
 );
 
 /** `DaemonSet kube-system/kube-proxy` for each object that was deleted; none while the cluster is being built. */
-export function missingObjects(spec: ClusterSpec, { kube }: Observation): readonly string[] {
+export function missingObjects(spec: ClusterSpec, { kube, inspection }: Observation): readonly string[] {
+  // An object that has only lost its label is an edit.
+  const edited = inspection?.edits?.edits.map(({ key }) => key);
   // The record is written once everything has been applied.
-  return isPresent(kube) && kube.record !== undefined ? absentFrom(kube, spec) : [];
+  return isPresent(kube) && kube.record !== undefined ? absentFrom(kube, spec, edited) : [];
 }
 
 export function wrongAddresses({ kube }: Pick<Observation, 'kube'>): readonly string[] {
@@ -41,9 +43,9 @@ export function wrongAddresses({ kube }: Pick<Observation, 'kube'>): readonly st
   );
 }
 
-function absentFrom(kube: ObservedKube, spec: ClusterSpec): readonly string[] {
+function absentFrom(kube: ObservedKube, spec: ClusterSpec, except: readonly string[] = []): readonly string[] {
   return wantedKeys(withRecordedRules(spec, kube.record))
-    .filter((key) => !(key in kube.addons))
+    .filter((key) => !(key in kube.addons) && !except.includes(key))
     .map((key) => {
       const [kind, namespace, name] = key.split('/');
       return `${kind} ${namespace === '' ? '' : `${namespace}/`}${name}`;

@@ -14,6 +14,7 @@ import { clusterView } from '../view.ts';
 import { failingAddonChecks } from './addon-checks.ts';
 import { changedAddresses } from './address.ts';
 import { takenFloatingAddresses, takenMachineAddresses } from './address-conflicts.ts';
+import { withApiCauses } from './api-causes.ts';
 import { staleNodes } from './current.ts';
 import { observedDeadVoters } from './dead-voters.ts';
 import { diagnosisFor } from './diagnosis.ts';
@@ -85,6 +86,7 @@ export type SituationId =
   | 'certificates-expired'
   | 'disk-nearly-full'
   | 'pods-refused'
+  | 'writes-blocked'
   | 'node-broken'
   | 'node-cut-off'
   | 'services-unreachable'
@@ -108,7 +110,7 @@ export function situationsOf(
   observed: Observation,
   known: readonly Situation[] = [],
 ): readonly Situation[] {
-  return foldByLayer(findSituations(spec, observed, known));
+  return withApiCauses(spec, observed, foldByLayer(findSituations(spec, observed, known)));
 }
 
 function findSituations(spec: ClusterSpec, observed: Observation, known: readonly Situation[]): readonly Finding[] {

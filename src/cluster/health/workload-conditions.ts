@@ -231,10 +231,10 @@ function objectDrift(spec: ClusterSpec, observed: Observation): readonly DriftKi
   const explains = explainsAll(['objects']);
   return [
     {
-      title: 'objects of the cluster were deleted',
+      title: 'objects of the cluster are missing',
       found: missingObjects(spec, observed),
       explains,
-      does: 'applies them again',
+      does: 'applies them; they were deleted, or are new in cluster.yaml or in this release',
     },
     { title: 'Services are at wrong addresses', found: wrongAddresses(observed), explains, does: 'creates them again' },
   ];
@@ -330,7 +330,7 @@ export const brokenAddons: SituationRule = (spec, observed) => {
     const isStarting =
       isRecent(observed, trouble.startingSinceMs) ||
       (isPlaced && nodes.every((node) => isNodeStarting(observed, node)));
-    if (isStarting && trouble.edited.length === 0) return [];
+    if (isStarting) return [];
     const isNetwork = kind === 'DaemonSet' && NETWORK_AGENT.test(name);
     const about = {
       id: 'addon-broken' as const,
@@ -345,11 +345,6 @@ export const brokenAddons: SituationRule = (spec, observed) => {
       title: `${name} does not run (${ready} of ${desired})`,
       found: [trouble.reason, ...(nodes.length === 0 ? [] : [`not ready on ${abbreviateNames([...new Set(nodes)])}`])],
     };
-    const [edited] = trouble.edited.toSorted(
-      (a, b) => Number(b.startsWith('configmap/')) - Number(a.startsWith('configmap/')),
-    );
-    const undo = edited === undefined ? undefined : adviceFor(spec).editedAddon?.(namespace, edited);
-    if (undo !== undefined) return [{ ...about, found: [...about.found, `${edited} was changed by hand`], ...undo }];
     if (trouble.reason.includes('were unschedulable') && cordoned.length > 0)
       return [
         {

@@ -3,14 +3,19 @@
 
 import { hasCode, messageOf } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
+import { scaled } from '../../core/time-factor.ts';
 import type { NextStep } from '../next-step.ts';
 import type { V1Pod } from './api-types.ts';
 import { httpStatus, type KubeClient } from './client.ts';
 import { MIRROR_ANNOTATION } from './pods.ts';
 import type { ApiRequest } from './transport.ts';
+import { listWebhooks } from './webhooks.ts';
 
 const NAMESPACE = 'kube-system';
 const CONFLICT = 409;
+const TIMED_OUT = 504;
+/** Longer than a webhook's default timeout, and shorter than the client's. */
+export const POD_TIMEOUT_MS = 13_000;
 /** A mirror pod outlives its Node for a while. NodeRestriction then rejects its copy, and no other pod. */
 const NODE_GONE = /^nodes? "[^"]+" not found$|\bnode \S+ UID mismatch/;
 
@@ -20,6 +25,7 @@ export interface PodRefusal {
   readonly reason: string;
   /** The object that refuses them, where it is known. */
   readonly by?: AdmissionBlocker;
+  readonly isTimeout?: true;
 }
 
 /** An object that rejects pods, as kubectl names it. */
@@ -31,7 +37,7 @@ export interface AdmissionBlocker {
 }
 
 /** The command that lets the API admit pods again, and what it does. */
-export function admissionWorkaround({ by }: PodRefusal): NextStep {
+export function admissionWorkaround({ by }: Pick<PodRefusal, 'by'>): NextStep {
   if (by === undefined) {
     return {
       command: `quorate kubectl -n ${NAMESPACE} get events --field-selector type=Warning`,
@@ -69,23 +75,30 @@ export async function dryRunPod(kube: KubeClient): Promise<PodRefusal | null | u
 async function dryRun(kube: KubeClient, body: V1Pod): Promise<PodRefusal | null | undefined> {
   try {
     const headers = asKubelet(body.spec?.nodeName);
-    await kube.create('create a pod (dry run)', 'Pod', body, { query: { dryRun: 'All' }, headers });
+    const query = { dryRun: 'All', timeout: serverTimeout(POD_TIMEOUT_MS) };
+    await kube.create('create a pod (dry run)', 'Pod', body, { query, headers });
     return null;
   } catch (error) {
     // Admission runs before the name conflict is detected, so a conflict means that the pod was admitted.
     if (httpStatus(error) === CONFLICT) return null;
-    if (hasCode(error, 'API_UNREACHABLE'))
-      return { reason: 'the API does not answer when a pod is created: a webhook may be holding it up' };
+    if (hasCode(error, 'API_UNREACHABLE') || httpStatus(error) === TIMED_OUT)
+      return {
+        reason: 'the API does not answer when a pod is created: a webhook may be holding it up',
+        isTimeout: true,
+      };
     if (!hasCode(error, 'KUBE_FAILED')) throw error;
-    return explain(kube, String(error.data.reason ?? firstLine(messageOf(error))));
+    return explainRefusal(kube, String(error.data.reason ?? firstLine(messageOf(error))));
   }
 }
+
+/** For the parameter `timeout`. If the client timed out instead, its other requests would fail too. */
+export const serverTimeout = (ms: number): string => `${Math.round(scaled(ms))}ms`;
 
 /**
  * Impersonates the kubelet: its permissions apply, and webhooks may exempt it (kubernetes.io, "Dynamic Admission
  * Control", matchConditions).
  */
-function asKubelet(node: string | undefined): ApiRequest['headers'] {
+export function asKubelet(node: string | undefined): ApiRequest['headers'] {
   return node === undefined ? {} : { 'impersonate-user': `system:node:${node}`, 'impersonate-group': 'system:nodes' };
 }
 
@@ -115,21 +128,34 @@ function plainPod(): V1Pod {
   };
 }
 
-/**
- * Interprets the API's rejection message (k8s.io/apiserver, plugin/webhook/errors and policy/validating; kubernetes,
- * resourcequota/controller.go).
- */
-async function explain(kube: KubeClient, said: string): Promise<PodRefusal | null | undefined> {
+interface NamedBlocker {
+  /** `webhook`, or the resource of a policy's binding. */
+  readonly resource: string;
+  readonly name: string;
+  /** Why a webhook could not be called. */
+  readonly failure?: string;
+}
+
+/** The webhook or policy that a rejection names (k8s.io/apiserver, plugin/webhook/errors and plugin/policy). */
+export function blockerIn(said: string): NamedBlocker | undefined {
+  const [, down, failure] = /failed calling webhook "([^"]+)": (.*)/s.exec(said) ?? [];
+  const webhook = down ?? /admission webhook "([^"]+)" denied/.exec(said)?.[1];
+  if (webhook !== undefined) return { resource: 'webhook', name: webhook, failure };
+  const [, kind, name] = /(ValidatingAdmissionPolicy|policy) \S+ with binding ['"]([^'"]+)/.exec(said) ?? [];
+  if (name === undefined) return undefined;
+  return { resource: `${kind === 'policy' ? 'mutating' : 'validating'}admissionpolicybinding`, name };
+}
+
+/** Interprets the API's rejection message, also that of a quota (kubernetes, resourcequota/controller.go). */
+export async function explainRefusal(kube: KubeClient, said: string): Promise<PodRefusal | null | undefined> {
   if (said.includes('does not support dry run')) return undefined;
-  const [, webhook, failure] = /failed calling webhook "([^"]+)": (.*)/s.exec(said) ?? [];
-  if (webhook !== undefined) {
-    const why = (failure ?? '').replace(/^failed to call webhook: (\w+ "[^"]*": )?/, '');
-    return { reason: `webhook ${webhook} does not answer: ${why}`, ...(await webhookObject(kube, webhook)) };
+  const blocker = blockerIn(said);
+  if (blocker?.resource === 'webhook') {
+    const why = blocker.failure?.replace(/^failed to call webhook: (\w+ "[^"]*": )?/, '');
+    const by = (await listWebhooks(kube)).find(({ name }) => name === blocker.name)?.by;
+    return { reason: why === undefined ? said : `webhook ${blocker.name} does not answer: ${why}`, ...(by && { by }) };
   }
-  const [, denying] = /admission webhook "([^"]+)" denied/.exec(said) ?? [];
-  if (denying !== undefined) return { reason: said, ...(await webhookObject(kube, denying)) };
-  const [, binding] = /ValidatingAdmissionPolicy '[^']+' with binding '([^']+)'/.exec(said) ?? [];
-  if (binding !== undefined) return refusedBy(said, { resource: 'validatingadmissionpolicybinding', name: binding });
+  if (blocker !== undefined) return refusedBy(said, blocker);
   const [, quota] = /(?:exceeded|failed) quota: ([^,:]+)/.exec(said) ?? [];
   if (quota === undefined) return { reason: said };
   // A quota that is full but not exceeded is fine: the old pod makes room for its replacement.
@@ -172,17 +198,3 @@ const UNITS: Readonly<Record<string, number>> = {
   Gi: 2 ** 30,
   Ti: 2 ** 40,
 };
-
-/** The webhook configuration that defines a webhook, which is the object that users can edit. */
-async function webhookObject(kube: KubeClient, webhook: string): Promise<{ readonly by?: AdmissionBlocker }> {
-  const [validating, mutating] = await Promise.all([
-    kube.list('ValidatingWebhookConfiguration'),
-    kube.list('MutatingWebhookConfiguration'),
-  ]);
-  const found = [
-    ...validating.items.map((item) => ({ resource: 'validatingwebhookconfiguration', item })),
-    ...mutating.items.map((item) => ({ resource: 'mutatingwebhookconfiguration', item })),
-  ].find(({ item }) => item.webhooks?.some(({ name }) => name === webhook));
-  const name = found?.item.metadata?.name;
-  return found === undefined || name === undefined ? {} : { by: { resource: found.resource, name } };
-}

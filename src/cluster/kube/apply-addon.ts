@@ -3,7 +3,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import type { Seed } from '../../node/addons/addon.ts';
 import type { KubeObject } from '../../node/object.ts';
 import { DIGEST_ANNOTATION, MANAGED_BY, MANAGED_LABEL } from './addons.ts';
-import type { KubernetesObject } from './api-types.ts';
+import type { KubernetesObject, V1Secret } from './api-types.ts';
 import { httpStatus, type KubeClient, unlessMissing } from './client.ts';
 import { deleteIfMisplaced } from './fixed-addresses.ts';
 import type { Reference } from './objects.ts';
@@ -40,16 +40,33 @@ export async function isForeign(kube: KubeClient, object: KubeObject): Promise<b
 /** Takes quorate's label off a seed that the user has edited, and returns true; otherwise it may be deleted. */
 export async function releaseIfEdited(kube: KubeClient, reference: Reference): Promise<boolean> {
   const found = await readObject(kube, reference);
-  if (found === undefined || found.metadata?.annotations?.[CREATED_ANNOTATION] === contentDigest(found)) return false;
+  if (found === undefined || isAsPlanted(found)) return false;
   await mark(kube, reference, null, null);
   return true;
 }
+
+/** True for a seed that nobody has edited. */
+export function isAsPlanted(found: KubernetesObject): boolean {
+  return found.metadata?.annotations?.[CREATED_ANNOTATION] === contentDigest(found);
+}
+
+/** What a restore applies over `found`. A seed keeps its random value, and leaves another default class alone. */
+export async function asRestored(kube: KubeClient, shipped: KubeObject, found: KubernetesObject): Promise<KubeObject> {
+  if (!('seed' in shipped)) return shipped;
+  const { seed, ...object } = shipped as Seed;
+  const annotations = { ...object.metadata.annotations, ...(await keptDefault(kube, object)) };
+  const { randomKey: key } = seed;
+  const random = key && { data: { [key]: (found as V1Secret).data?.[key] || btoa(randomValue()) } };
+  return { ...object, ...random, metadata: { ...object.metadata, annotations } };
+}
+
+const randomValue = (): string => randomBytes(32).toString('base64');
 
 async function plant(kube: KubeClient, { seed, ...object }: Seed): Promise<void> {
   const { annotations } = object.metadata;
   if ((await readObject(kube, object)) !== undefined)
     return await mark(kube, object, MANAGED_BY[MANAGED_LABEL], annotations?.[DIGEST_ANNOTATION] ?? '');
-  const random = seed.randomKey && { stringData: { [seed.randomKey]: randomBytes(32).toString('base64') } };
+  const random = seed.randomKey && { stringData: { [seed.randomKey]: randomValue() } };
   const wanted = { ...annotations, ...(await keptDefault(kube, object)) };
   const create = (more: object, dryRun?: 'All') => {
     const metadata = { ...object.metadata, annotations: { ...wanted, ...more } };
@@ -64,7 +81,7 @@ async function plant(kube: KubeClient, { seed, ...object }: Seed): Promise<void>
 async function keptDefault(kube: KubeClient, { apiVersion, kind, metadata }: Reference): Promise<object> {
   const key = Object.keys(metadata.annotations ?? {}).find((name) => name.endsWith('/is-default-class'));
   if (key === undefined) return {};
-  const classes = await listKind(kube, [apiVersion, kind]);
+  const classes = (await listKind(kube, [apiVersion, kind])).filter((one) => one.metadata?.name !== metadata.name);
   return classes.some((other) => other.metadata?.annotations?.[key] === 'true') ? { [key]: 'false' } : {};
 }
 

@@ -3,7 +3,6 @@
 import { hasCode } from '../../core/errors.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { shortenError, withoutHeader } from '../../machines/last-error.ts';
-import { MANAGED_SELECTOR } from './addons.ts';
 import type { CoreV1Event, V1ContainerStatus, V1Pod } from './api-types.ts';
 import type { KubeClient } from './client.ts';
 import { RESOURCES } from './kinds.ts';
@@ -18,8 +17,6 @@ type Workload = KubeState['workloads'][number];
 export interface WorkloadProblem {
   /** One line. */
   readonly reason: string;
-  /** The workload's objects that were edited since quorate applied them, such as `configmap/coredns`. */
-  readonly edited: readonly string[];
   /** The node of each unready pod; undefined for a pod that is not scheduled. */
   readonly nodes: readonly (string | undefined)[];
   /** Since when its pods have been starting, in epoch milliseconds. Absent if one of them has crashed. */
@@ -51,15 +48,11 @@ export async function workloadProblems(
     workloads.filter(lacksReadyReplicas).map(async (workload): Promise<[string, WorkloadProblem]> => {
       const object = await kube.get(workload.kind, workload);
       const unready = await unreadyPods(kube, workload, object);
-      const [reason, edited] = await Promise.all([
-        workloadReason(kube, workload, object, unready[0]),
-        editedObjects(kube, workload, object),
-      ]);
+      const reason = await workloadReason(kube, workload, object, unready[0]);
       return [
         workloadKey(workload),
         {
           reason: oneLine(reason),
-          edited,
           nodes: unready.map(({ spec }) => spec?.nodeName),
           startingSinceMs: startingSince(unready),
         },
@@ -71,24 +64,12 @@ export async function workloadProblems(
 
 /** The fields of a Deployment or DaemonSet that are read here. */
 interface WorkloadObject {
-  readonly metadata?: Managed;
   readonly spec?: {
     readonly selector?: { readonly matchLabels?: Readonly<Record<string, string>> };
-    readonly template?: {
-      readonly spec?: { readonly volumes?: readonly { readonly configMap?: { readonly name?: string } }[] };
-    };
   };
   readonly status?: {
     readonly conditions?: readonly { readonly type: string; readonly status: string; readonly message?: string }[];
   };
-}
-
-interface Managed {
-  readonly managedFields?: readonly {
-    readonly manager?: string;
-    readonly subresource?: string;
-    readonly fieldsV1?: object;
-  }[];
 }
 
 /** Those with the most restarts first. */
@@ -189,35 +170,6 @@ export async function lastWarning(
 
 export function timeOf({ lastTimestamp, eventTime, metadata }: CoreV1Event): number {
   return new Date(lastTimestamp ?? eventTime ?? metadata.creationTimestamp ?? 0).getTime();
-}
-
-/** Field managers that update quorate's objects automatically. Any other manager counts as a manual edit. */
-const CONTROLLERS = ['quorate', 'kube-controller-manager', 'kube-apiserver', 'kubelet'];
-
-/**
- * The workload itself and the ConfigMaps that it mounts, where another client has changed what quorate applied.
- */
-async function editedObjects(
-  kube: KubeClient,
-  { kind, name, namespace }: Workload,
-  object: WorkloadObject,
-): Promise<readonly string[]> {
-  const mounted = (object.spec?.template?.spec?.volumes ?? []).flatMap(({ configMap }) => configMap?.name ?? []);
-  const maps =
-    mounted.length === 0 ? { items: [] } : await kube.list('ConfigMap', { namespace, labelSelector: MANAGED_SELECTOR });
-  return [
-    ...(isEdited(object.metadata) ? [`${kind.toLowerCase()}/${name}`] : []),
-    ...maps.items.flatMap(({ metadata }) =>
-      mounted.includes(metadata?.name ?? '') && isEdited(metadata) ? [`configmap/${metadata?.name}`] : [],
-    ),
-  ];
-}
-
-function isEdited({ managedFields = [] }: Managed = {}): boolean {
-  return managedFields.some(
-    ({ manager = '', subresource = '', fieldsV1 = {} }) =>
-      !CONTROLLERS.includes(manager) && subresource !== 'status' && ('f:spec' in fieldsV1 || 'f:data' in fieldsV1),
-  );
 }
 
 function restartsOf({ status }: V1Pod): number {

@@ -15,11 +15,14 @@ import { etcdMachines } from '../../spec/types.ts';
 import { type AddonCheckResults, checkAddons } from '../addon-checks/index.ts';
 import { clusterBackend } from '../backend.ts';
 import { type Currency, inspectCurrency } from '../current/inspect.ts';
+import type { ObjectEdits } from '../edits/edit.ts';
+import { findEdits } from '../edits/find.ts';
 import { readSurvivors } from '../etcd/survivors.ts';
 import { probeFailoverPaths } from '../failover/probe.ts';
 import type { ProbedPath } from '../failover/topology.ts';
 import { dryRunPod, type PodRefusal } from '../kube/admission.ts';
 import { readUnavailableApis, type UnavailableApi } from '../kube/api-services.ts';
+import type { BlockedWrite } from '../kube/blocked-writes.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { connectKube } from '../kube/connect.ts';
 import { type WorkloadProblem, workloadProblems } from '../kube/pod-trouble.ts';
@@ -27,6 +30,7 @@ import { readSandboxFailures, type SandboxFailure } from '../kube/sandbox-failur
 import { inspectPeers, type PeerStatus } from '../mesh/peers.ts';
 import { readUnenforcedPolicies } from '../policies/unenforced.ts';
 import { type AddressOwners, probeAddressOwners } from './address-owners.ts';
+import { probeAdmission } from './admission.ts';
 import { type KubeletFailure, probeKubelets } from './kubelets.ts';
 import { inspectNetwork, type ProbedConnection, withOpenKubeletPort } from './network.ts';
 import { type ObserveOptions, observe } from './observe.ts';
@@ -39,6 +43,10 @@ export interface ClusterInspection {
   readonly workloads?: Readonly<Record<string, WorkloadProblem>>;
   /** Why the API rejects new pods in kube-system; null if it admits them. */
   readonly refusal?: PodRefusal | null;
+  /** Writes that a webhook or an admission policy blocks. */
+  readonly blockedWrites?: readonly BlockedWrite[];
+  /** Manual edits of the objects that quorate ships. */
+  readonly edits?: ObjectEdits;
   /** Connections between nodes. */
   readonly network?: readonly ProbedConnection[];
   /** Kubelets with an open port that the API server cannot use. */
@@ -118,6 +126,8 @@ async function observeStable(ctx: Context, fleet: Fleet, options: ObserveOptions
 const PARTS: readonly InspectionPart[] = [
   'workloads',
   'refusal',
+  'blockedWrites',
+  'edits',
   'sandboxes',
   'addresses',
   'network',
@@ -167,6 +177,8 @@ export async function inspectCluster<O extends Observation>(
     sandboxes: async () => readSandboxFailures(await connect(), observed.takenAtMs),
     addresses: async () => probeAddressOwners(ctx, fleet, observed, await connect()),
     refusal: async () => dryRunPod(await connect()),
+    blockedWrites: async () => probeAdmission(ctx, fleet, { ...observed, kube: seen }, await connect()),
+    edits: async () => findEdits(await connect(), fleet.spec, { ...observed, kube: seen }),
     network: async () => inspectNetwork(ctx, fleet, observed, await connect()),
     kubelets: async () => probeKubelets(ctx, await connect(), withOpenKubeletPort(inspection.network)),
     paths: () => probeFailoverPaths(ctx, fleet, observed),

@@ -12,7 +12,7 @@ export { bootstrapTokenSecret } from '../bootstrap-token.ts';
 export type Stages = readonly (readonly KubeObject[])[];
 
 /** Kinds that hold users' objects, so they come first and are never deleted. */
-const CONTAINERS = ['Namespace', 'CustomResourceDefinition'];
+export const CONTAINERS = ['Namespace', 'CustomResourceDefinition'];
 const PREREQUISITES = [
   ...['ServiceAccount', 'ClusterRole', 'ClusterRoleBinding', 'Role', 'RoleBinding'],
   ...['ConfigMap', 'Secret'],

@@ -26,7 +26,7 @@ function withBrokenProxy(reason: string, nodes: readonly string[]): Seen {
   const workloads = [
     { kind: 'DaemonSet', namespace: 'kube-system', name: 'kube-proxy', desired: 5, ready: 5 - nodes.length } as const,
   ];
-  const inspection = { workloads: { 'DaemonSet kube-system/kube-proxy': { reason, nodes, edited: [] } } };
+  const inspection = { workloads: { 'DaemonSet kube-system/kube-proxy': { reason, nodes } } };
   return { ...healthy, kube: { ...kube, workloads }, inspection };
 }
 

@@ -76,7 +76,11 @@ it('checks fail when the API refuses lists', async () => {
     'service-access',
     'nodes-current',
   ]);
-  expect(healthNotes(spec, observed)).toMatchObject([{ text: expect.stringMatching(/^cannot check APIServices: /) }]);
+  expect(healthNotes(spec, observed)).toMatchObject([
+    { text: expect.stringMatching(/^cannot check APIServices: /) },
+    { id: 'objects-unchecked' },
+    { id: 'admission-unchecked' },
+  ]);
 });
 
 it('an aggregated API that is down is a note with a command', async () => {

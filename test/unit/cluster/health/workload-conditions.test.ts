@@ -128,10 +128,7 @@ describe('deleted RBAC permissions', () => {
 });
 
 describe('an add-on whose pods do not run', () => {
-  const broken = (
-    trouble: { reason: string; edited: readonly string[] },
-    nodes: readonly (string | undefined)[] = [],
-  ): Seen => {
+  const broken = (trouble: { reason: string }, nodes: readonly (string | undefined)[] = []): Seen => {
     const workloads = kubeOf(healthy).workloads.map((workload) => ({ ...workload, ready: 0 }));
     return {
       ...healthy,
@@ -140,16 +137,13 @@ describe('an add-on whose pods do not run', () => {
     };
   };
 
-  it('says why, and goes back to what is shipped where somebody has changed it', () => {
-    const observed = broken({ reason: "Unknown directive 'forwrad'", edited: ['configmap/coredns'] });
+  it('says why', () => {
+    const observed = broken({ reason: "Unknown directive 'forwrad'" });
     expect(failing(observed)).toEqual(["addons: coredns 0/2 (Unknown directive 'forwrad')"]);
-    expect(commands(observed)).toEqual([
-      ['addon-broken', 'quorate kubectl -n kube-system delete configmap/coredns && quorate up'],
-    ]);
   });
 
   it('names the nodes that are cordoned when no other takes it', () => {
-    const observed = broken({ reason: 'unschedulable: 2 node(s) were unschedulable', edited: [] });
+    const observed = broken({ reason: 'unschedulable: 2 node(s) were unschedulable' });
     expect(commands(withNode(observed, 'w1', { schedulable: false }))).toEqual([
       ['addon-broken', 'quorate node uncordon w1'],
     ]);
@@ -166,9 +160,7 @@ describe('an add-on whose pods do not run', () => {
       machines: { ...healthy.machines, w2: { ...w2, name: 'w2', state: 'stopped' as const } },
       kube: { ...kube, workloads },
       inspection: {
-        workloads: Object.fromEntries(
-          workloads.map((one) => [workloadKey(one), { reason: '', edited: [], nodes: [] }]),
-        ),
+        workloads: Object.fromEntries(workloads.map((one) => [workloadKey(one), { reason: '', nodes: [] }])),
       },
     };
     expect(commands(observed)).toEqual([['machine-down', 'quorate machine start w2']]);
@@ -180,14 +172,14 @@ describe('an add-on whose pods do not run', () => {
     [['w2', undefined], true],
     [['w2'], true],
   ])('with two pods missing, unready pods on %j and w2 down, is blamed: %s', (nodes, isBlamed) => {
-    const observed = broken({ reason: 'Node is not ready', edited: ['configmap/coredns'] }, nodes);
-    const machines = { ...healthy.machines, w2: { ...healthy.machines.w2, name: 'w2', state: 'stopped' as const } };
+    const observed = broken({ reason: 'Node is not ready' }, nodes);
+    const machines = { ...healthy.machines, w2: { name: 'w2', state: 'stopped' as const } };
     const found = commands({ ...observed, machines }).map(([id]) => id);
     expect(found).toEqual(['machine-down', ...(isBlamed ? ['addon-broken'] : [])]);
   });
 
   it('shows what its pods have been through otherwise', () => {
-    expect(commands(broken({ reason: 'OOMKilled', edited: [] }))).toEqual([
+    expect(commands(broken({ reason: 'OOMKilled' }))).toEqual([
       ['addon-broken', 'quorate kubectl -n kube-system describe deployment coredns'],
     ]);
   });

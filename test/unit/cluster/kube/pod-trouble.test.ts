@@ -12,12 +12,11 @@ interface Scene {
   readonly events?: readonly { readonly involvedObject: { readonly kind: string } }[];
   readonly conditions?: readonly object[];
   readonly log?: string;
-  readonly managers?: readonly object[];
 }
 
 const WORKLOAD = { kind: 'Deployment', namespace: 'kube-system', name: 'coredns', desired: 2, ready: 0 } as const;
 
-async function trouble({ pods = [], events = [], conditions = [], log, managers = [] }: Scene, workload = WORKLOAD) {
+async function trouble({ pods = [], events = [], conditions = [], log }: Scene, workload = WORKLOAD) {
   api = await startApi(silentContext(), ({ path, query }) => {
     if (path.endsWith('/log')) return log === undefined ? undefined : { body: log };
     if (path.endsWith('/pods')) return { body: { kind: 'PodList', items: pods } };
@@ -25,10 +24,6 @@ async function trouble({ pods = [], events = [], conditions = [], log, managers 
       const kind = /involvedObject\.kind=(\w+)/.exec(query.get('fieldSelector') ?? '')?.[1];
       const items = events.filter(({ involvedObject }) => (kind ?? involvedObject.kind) === involvedObject.kind);
       return { body: { kind: 'EventList', items } };
-    }
-    if (path.endsWith('/configmaps')) {
-      const metadata = { name: 'coredns', managedFields: managers };
-      return { body: { kind: 'ConfigMapList', items: [{ metadata }, { metadata: { ...metadata, name: 'other' } }] } };
     }
     if (path === '/apis/apps/v1') {
       const kinds = ['Deployment', 'DaemonSet'].map((kind) => ({
@@ -38,8 +33,7 @@ async function trouble({ pods = [], events = [], conditions = [], log, managers 
       }));
       return { body: { kind: 'APIResourceList', groupVersion: 'apps/v1', resources: kinds } };
     }
-    const template = { spec: { volumes: [{ configMap: { name: 'coredns' } }] } };
-    const spec = { selector: { matchLabels: { 'k8s-app': 'kube-dns' } }, template };
+    const spec = { selector: { matchLabels: { 'k8s-app': 'kube-dns' } } };
     return {
       body: {
         apiVersion: 'apps/v1',
@@ -127,14 +121,5 @@ describe('a workload that lacks ready pods', () => {
     const events = [{ message: 'Error creating: refused', metadata: {}, involvedObject: { kind: 'DaemonSet' } }];
     const daemonSet = { ...WORKLOAD, kind: 'DaemonSet' } as unknown as typeof WORKLOAD;
     expect((await trouble({ events }, daemonSet))?.reason).toBe('Error creating: refused');
-  });
-
-  it('names what somebody has changed, and takes controllers for nobody', async () => {
-    const own = { manager: 'quorate', fieldsV1: { 'f:data': {} } };
-    const status = { manager: 'x', subresource: 'status', fieldsV1: { 'f:spec': {} } };
-    expect((await trouble({ managers: [own, status] }))?.edited).toEqual([]);
-    await api.close();
-    const person = { manager: 'kubectl-edit', fieldsV1: { 'f:data': {} } };
-    expect((await trouble({ managers: [own, person] }))?.edited).toEqual(['configmap/coredns']);
   });
 });

@@ -1,0 +1,32 @@
+// Whether admission lets the control plane, the nodes and the add-ons write.
+import type { Context } from '../../core/context.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import { apiServerPortOf } from '../../spec/owners.ts';
+import { staleLeases } from '../health/health.ts';
+import { type BlockedWrite, findBlockedWrites } from '../kube/blocked-writes.ts';
+import type { KubeClient } from '../kube/client.ts';
+import { connectTo, readOperatorKubeconfig } from '../kube/connect.ts';
+import { electionWrites, nodeWrites, podWrites } from '../kube/vital-writes.ts';
+import type { Observed } from './observed.ts';
+
+/** Throws the errors of KubeClient. */
+export function probeAdmission(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observed,
+  kube: KubeClient,
+): Promise<readonly BlockedWrite[]> {
+  const connectOne = async (): Promise<KubeClient> => {
+    const ready = observed.apiServers.find((server) => server.ready)?.machine;
+    const host = fleet.controlPlanes.find(({ name }) => name === ready)?.address;
+    if (host === undefined) return kube;
+    return connectTo(ctx, fleet, await readOperatorKubeconfig(ctx, fleet), { host, port: apiServerPortOf(fleet.spec) });
+  };
+  const { nodes = [], workloads = [] } = observed.kube ?? {};
+  const election = electionWrites(Object.keys(staleLeases(observed)));
+  // Writes of nodes take longer to time out, so they share the first stage only if they could explain something.
+  const first = nodes.every(({ ready }) => ready)
+    ? [election, nodeWrites(nodes)]
+    : [[...election, ...nodeWrites(nodes)]];
+  return findBlockedWrites(ctx, kube, connectOne, [...first, podWrites(workloads)]);
+}
