@@ -32,6 +32,8 @@ const TWO_OFF = 'control-planes-two-power-off';
 export const FIRED_BY: Readonly<Record<string, FiredBy>> = {
   ControlPlaneDown: drill(ONE_OFF, 7),
   MachineDown: drill('worker-power-off', 7),
+  DiskStalled: none('freeze a file system of a test machine with `fsfreeze`'),
+  LinkFlaps: none('take the switch port of a machine down and up three times'),
   EtcdDiskNearlyFull: drill('etcd-disk-full', 7),
   RebootRequired: none('create /run/reboot-required on a machine'),
   ClockSkew: drill('clock-forward', 7),

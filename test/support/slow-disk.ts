@@ -6,9 +6,9 @@ import { exists } from '../../src/core/file.ts';
 import type { Mend } from './link-faults.ts';
 import type { Rack } from './rack.ts';
 
-/** A write of 4 KiB takes 400 ms. */
-const BYTES_PER_SECOND = 10_240;
-const V1_LIMIT = 'blkio.throttle.write_bps_device';
+/** A write takes a third of a second. */
+const WRITES_PER_SECOND = 3;
+const V1_LIMIT = 'blkio.throttle.write_iops_device';
 
 /** The fault also ends when the host stops. */
 export async function slowDisk(rack: Rack, name: string): Promise<Mend> {
@@ -21,8 +21,8 @@ export async function slowDisk(rack: Rack, name: string): Promise<Mend> {
         if (await exists(file)) throw error;
       });
   };
-  await limit(String(BYTES_PER_SECOND), `wbps=${BYTES_PER_SECOND}`);
-  return () => limit('0', 'wbps=max');
+  await limit(String(WRITES_PER_SECOND), `wiops=${WRITES_PER_SECOND}`);
+  return () => limit('0', 'wiops=max');
 }
 
 /** In cgroup v1, a limit does not cover the groups below. */

@@ -7,6 +7,7 @@ import {
   type CheckedCondition,
   type ConditionProblem,
   evaluate,
+  findProblems,
 } from '../../cluster/health/condition.ts';
 import { isLostQuorum } from '../../cluster/health/etcd-conditions.ts';
 import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
@@ -19,6 +20,7 @@ import { pendingClaimNotes } from '../../cluster/kube/pending-claims.ts';
 import { STEP_LABELS } from '../../cluster/next-step.ts';
 import { refuseForeignCluster } from '../../cluster/observe/foreign.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
+import { probeLinks } from '../../cluster/observe/links.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { hazardNotes } from '../../cluster/peers/notes.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
@@ -54,7 +56,7 @@ import { renderSuspect } from '../screens/suspects.ts';
 export const command: CommandDefinition = {
   kind: 'Diagnosis',
   description:
-    'Shows what has failed, and the command that repairs or inspects it. For each node it names the lowest broken layer (machine, runtime, kubelet, static pods, pod network, add-ons), and quotes the last error of that component, with secrets masked. It lists every failed health check that these findings do not explain. If it knows no cause, it shows how the machine differs from its healthy peers, and what the repair of the node, a reboot or a rebuild costs. Changes nothing. Exits with 6 if it finds a cause, and with 7 if the cluster is unhealthy for another reason; with 12 if that could not be decided.',
+    'Shows what has failed, and the command that repairs or inspects it. A disk that hangs, fails or is slow, and a link that loses packets or flaps, come first. For each node it names the lowest broken layer (machine, runtime, kubelet, static pods, pod network, add-ons), and quotes the last error of that component, with secrets masked. It lists every failed health check that these findings do not explain. If it knows no cause, it shows how the machine differs from its healthy peers, and what the repair of the node, a reboot or a rebuild costs. Changes nothing. Exits with 6 if it finds a cause, and with 7 if the cluster is unhealthy for another reason; with 12 if that could not be decided.',
   examples: [
     ['quorate diagnose', ''],
     ['quorate diagnose -o json', 'for a script that alerts someone'],
@@ -83,10 +85,10 @@ export async function diagnose(ctx: Context, spec: ClusterSpec, options: DriverO
   return sharing(ctx, (own) => withStages(own, (stages) => diagnoseFleet(own, fleet, stages)));
 }
 
-function inspectInStages(ctx: Context, fleet: Fleet, stages: Stages): Promise<Observation> {
+async function inspectInStages(ctx: Context, fleet: Fleet, stages: Stages): Promise<Observation> {
   const pending = new Set(fleet.machines.map(({ name }) => name));
   stages.begin('machines are inspected');
-  return inspect(ctx, fleet, {
+  const observed = await inspect(ctx, fleet, {
     onMachine: ({ name }) => {
       pending.delete(name);
       if (pending.size > 0) stages.update(`no response yet from ${abbreviateNames([...pending])}`);
@@ -94,6 +96,9 @@ function inspectInStages(ctx: Context, fleet: Fleet, stages: Stages): Promise<Ob
     },
     onObserved: () => stages.begin('the network and add-ons are probed'),
   });
+  if (clusterView(fleet.spec, observed).life === 'new') return observed;
+  const troubled = findProblems(HEALTH_CONDITIONS, fleet.spec, observed).flatMap(({ machines }) => machines);
+  return probeLinks(ctx, fleet, observed, troubled);
 }
 
 async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages): Promise<Diagnosis> {

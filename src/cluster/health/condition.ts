@@ -11,6 +11,7 @@ import type { Observation } from '../observe/observed.ts';
 export type ConditionId =
   | 'machines'
   | 'clocks'
+  | 'disk-writes'
   | 'disks'
   | 'services'
   | 'network-rules'

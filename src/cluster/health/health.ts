@@ -43,6 +43,7 @@ import { diskSpaceAvailable } from './disks.ts';
 import { backendsUp, endpointAnswers, oneVipHolder } from './endpoint.ts';
 import { etcdLeader, etcdMembers, etcdQuorum, noSplitBrain } from './etcd-conditions.ts';
 import { failoverWorks } from './failover.ts';
+import { disksTakeWrites } from './hardware/disks.ts';
 import { kubeletsUsable } from './kubelet-access.ts';
 import { manifestsInEffect, podsStart } from './layers/conditions.ts';
 import { endpointRecordsMatch, nodeBalancersWork } from './node-balancers.ts';
@@ -300,6 +301,7 @@ const certificatesValid: Condition = {
 export const HEALTH_CONDITIONS: readonly Condition[] = [
   machinesAnswer,
   clocksAgree,
+  disksTakeWrites,
   diskSpaceAvailable,
   unitsRun,
   rulesLoaded,

@@ -22,6 +22,8 @@ interface Fault {
   readonly what: string;
   /** Absent if another diagnosis has the cause. */
   readonly next?: NextStep;
+  /** The control planes that it does not reach. */
+  readonly targets?: readonly string[];
 }
 
 function faultOn(spec: ClusterSpec, observed: Observation, name: string): Fault | undefined {
@@ -48,6 +50,7 @@ function faultOn(spec: ClusterSpec, observed: Observation, name: string): Fault 
   const log = onMachine(name, 'journalctl', '-u', NODE_BALANCER_UNIT, '-n', '20');
   return {
     what: `cannot use the ready API server of ${unused.join(', ')}`,
+    targets: unused,
     next: inspectWith(log, 'shows why its checks fail, such as a firewall that blocks port 6443'),
   };
 }
@@ -65,9 +68,10 @@ function faultsOf(spec: ClusterSpec, observed: Observation): readonly SharedFaul
     group.nodes.push(name);
     groups.set(fault.what, group);
   }
-  return [...groups.values()].map(({ what, next, nodes }) => ({
+  return [...groups.values()].map(({ what, next, targets, nodes }) => ({
     what: `the load balancer on ${abbreviateNames(nodes)} ${what}`,
     next,
+    targets,
     nodes,
   }));
 }
@@ -113,7 +117,7 @@ export function brokenApiPaths(spec: ClusterSpec, observed: Observation): readon
   const id = 'load-balancer-trouble';
   const hasServer = (name: string): boolean =>
     Object.values(observed.machines[name]?.facts?.endpoint?.nodeBackends ?? {}).some((state) => state.startsWith('UP'));
-  const ofNodes = faultsOf(spec, observed).flatMap(({ what, next, nodes }): Finding[] =>
+  const ofNodes = faultsOf(spec, observed).flatMap(({ what, next, targets, nodes }): Finding[] =>
     next === undefined
       ? []
       : [
@@ -124,6 +128,7 @@ export function brokenApiPaths(spec: ClusterSpec, observed: Observation): readon
             explains: explainsOn(nodes, ['node-balancers']),
             layer: 'kubelet',
             machines: nodes,
+            ...(targets && { targets }),
             isContained: nodes.every(hasServer),
             ...next,
           },

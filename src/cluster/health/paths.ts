@@ -155,7 +155,7 @@ export function diagnoseConnectivity(
         kind: 'inspect',
         does:
           other === undefined
-            ? 'shows the firewall of the machine; the runbook has the ports that have to be open'
+            ? `shows its firewall; the runbook has the ports that the network must pass. To move its pods meanwhile: quorate node drain ${machine}`
             : `shows the firewall of ${machine}; check the firewall of ${other} as well`,
         command: `quorate machine exec ${machine} -- nft list ruleset`,
       };

@@ -1,4 +1,6 @@
 // Situations in which etcd has no leader, or more than one history.
+
+import { stalledDisk } from '../../node/disk-writes.ts';
 import { STAND_IN_DIR } from '../../node/paths.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import { adviceFor } from '../advice.ts';
@@ -196,6 +198,7 @@ function stateOf(observed: Observation, { name }: MachineSpec, answering: readon
   const seen = observed.machines[name];
   if (seen?.state === 'absent') return 'does not exist';
   if (seen?.state === 'stopped') return 'is switched off';
+  if (stalledDisk(seen?.diskWrites)) return 'has a disk that takes no writes';
   if (seen?.facts === undefined) return 'is unreachable';
   if (!seen.facts.hasEtcdData) return 'has no etcd data';
   if (observed.damagedMembers?.includes(name)) return 'has damaged data; its member keeps exiting';

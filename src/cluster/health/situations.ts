@@ -20,6 +20,7 @@ import { observedDeadVoters } from './dead-voters.ts';
 import { diagnosisFor } from './diagnosis.ts';
 import { type Explanation, explainsAll, explainsOn, NEEDS_API, NEEDS_MACHINE } from './explains.ts';
 import { blockedFailoverPaths } from './failover.ts';
+import { foldUnderHardware, hardwareFaults, isHardwareFault } from './hardware/findings.ts';
 import { unusableKubelets } from './kubelet-access.ts';
 import { lostCredentials } from './layers/credentials.ts';
 import { type Finding, foldByLayer, type Layer } from './layers/fold.ts';
@@ -57,6 +58,8 @@ export interface Situation extends NextStep {
   readonly machine?: string;
   /** Set if the cause may be on any of several machines, or between them. */
   readonly machines?: readonly string[];
+  /** Set if those machines fail to reach these. */
+  readonly targets?: readonly string[];
   readonly layer?: Layer;
   /** What else is broken in higher layers of the same machines. */
   readonly consequences?: readonly string[];
@@ -75,6 +78,9 @@ export type SituationId =
   | 'quorum-lost-machines-down'
   | 'quorum-lost-for-good'
   | 'etcd-silent'
+  | 'disk-stalled'
+  | 'link-faulty'
+  | 'disk-slow'
   | 'etcd-member-lost'
   | 'etcd-stuck-learner'
   | 'etcd-nospace'
@@ -110,7 +116,7 @@ export function situationsOf(
   observed: Observation,
   known: readonly Situation[] = [],
 ): readonly Situation[] {
-  return withApiCauses(spec, observed, foldByLayer(findSituations(spec, observed, known)));
+  return withApiCauses(spec, observed, foldUnderHardware(foldByLayer(findSituations(spec, observed, known))));
 }
 
 function findSituations(spec: ClusterSpec, observed: Observation, known: readonly Situation[]): readonly Finding[] {
@@ -121,7 +127,8 @@ function findSituations(spec: ClusterSpec, observed: Observation, known: readonl
   const grave = apply([floatingMachines, unfinishedRecovery, splitEtcd]);
   if (grave.length > 0) return grave.slice(0, 1);
   const causes = [
-    ...apply([foreignHosts, takenMachineAddresses, changedAddresses, expiredCertificates, machinesWithFullDisks]),
+    ...apply([foreignHosts, takenMachineAddresses, hardwareFaults]),
+    ...apply([changedAddresses, expiredCertificates, machinesWithFullDisks]),
     ...known,
   ].map((cause): Finding => ({ ...cause, layer: 'machine' }));
   if (leader === undefined) return withoutLeader(spec, observed, causes);
@@ -162,9 +169,13 @@ function findSituations(spec: ClusterSpec, observed: Observation, known: readonl
     failingAddonChecks,
     failedBackups,
   ];
-  const isExplained = ({ machine, layer }: Situation) =>
-    layer === undefined && machine !== undefined && causes.some((one) => one.machine === machine);
-  return [...causes, ...apply(rules).filter((situation) => !isExplained(situation))];
+  return [...causes, ...apply(rules).filter((situation) => !isHidden(situation, causes))];
+}
+
+/** Hardware faults list their symptoms instead. */
+function isHidden({ machine, layer }: Situation, causes: readonly Finding[]): boolean {
+  if (layer !== undefined || machine === undefined) return false;
+  return causes.some((one) => one.machine === machine && !isHardwareFault(one));
 }
 
 function withoutLeader(spec: ClusterSpec, observed: Observation, causes: readonly Finding[]): readonly Finding[] {

@@ -166,7 +166,7 @@ export const isolatedNodes: SituationRule = (spec, observed) =>
         other === undefined
           ? `${machine} is cut off from other nodes`
           : `${machine} and ${other} are cut off from each other`,
-      found: [...unanswered.map(pathWords), ...(isKnown ? [why] : [])],
+      found: [...new Set(unanswered.map(pathWords)), ...(isKnown ? [why] : [])],
       explains: explainsOn(endsOf(found), ['kubelets', 'pod-network']),
       machine,
       ...(other !== undefined && { machines: [machine, other], on: [machine] }),

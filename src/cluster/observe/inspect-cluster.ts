@@ -31,6 +31,7 @@ import { inspectPeers, type PeerStatus } from '../mesh/peers.ts';
 import { readUnenforcedPolicies } from '../policies/unenforced.ts';
 import { type AddressOwners, probeAddressOwners } from './address-owners.ts';
 import { probeAdmission } from './admission.ts';
+import { withHardwareReports } from './disk-writes.ts';
 import { type KubeletFailure, probeKubelets } from './kubelets.ts';
 import { inspectNetwork, type ProbedConnection, withOpenKubeletPort } from './network.ts';
 import { type ObserveOptions, observe } from './observe.ts';
@@ -97,7 +98,11 @@ async function inspectAll(
     ...options,
   });
   onObserved?.();
-  const observed = await inspectCluster(ctx, fleet, stable);
+  const [inspected, machines] = await Promise.all([
+    inspectCluster(ctx, fleet, stable),
+    withHardwareReports(ctx, fleet, stable.machines),
+  ]);
+  const observed = { ...inspected, machines };
   if (isPresent(observed.etcd)) return observed;
   const carriers = etcdMachines(fleet.spec).filter(({ name }) => observed.machines[name]?.facts?.hasEtcdData);
   const etcd = await readSurvivors(

@@ -19,6 +19,7 @@ import type { ObservedApiServer, ObservedKube } from '../kube/types.ts';
 import type { MeshCaFile } from '../mesh/ca.ts';
 import type { ClusterInspection } from './inspect-cluster.ts';
 import type { HostInspection } from './inspect-host.ts';
+import type { PingResult } from './links.ts';
 import type { NextBoot } from './next-boot.ts';
 import type { StoredSettings } from './stored.ts';
 
@@ -74,6 +75,8 @@ export interface Observation {
   readonly etcd?: Reading<ObservedEtcd>;
   /** Machines whose member keeps exiting on damaged data. Only a diagnosis without an etcd leader checks this. */
   readonly damagedMembers?: readonly string[];
+  /** Only a diagnosis measures packet loss. */
+  readonly pings?: readonly PingResult[];
   /** Probed from this host; absent before the cluster has a CA. */
   readonly endpoint?: EndpointProbe;
   readonly apiServers: readonly ObservedApiServer[];

@@ -23,6 +23,22 @@ groups:
         for: 5m
         labels:
           severity: warning
+      - alert: DiskStalled
+        annotations:
+          description: "For a minute, the disk has hung, returned errors or been read-only. The node and its pods may still be Ready. Start with: quorate diagnose."
+          runbook_url: docs/runbooks/disk-stalled.md
+          summary: A disk of {{ $labels.instance }} takes no writes
+        expr: max by (instance) (quorate_disk_stalled_seconds{job="node-exporter"}) >= 60
+        labels:
+          severity: critical
+      - alert: LinkFlaps
+        annotations:
+          description: "Its network interface has lost the carrier at least 3 times within 2 minutes. Start with: quorate diagnose."
+          runbook_url: docs/runbooks/link-faulty.md
+          summary: The link of {{ $labels.instance }} flaps
+        expr: max_over_time(quorate_link_recent_carrier_losses{job="node-exporter"}[2m]) >= 3
+        labels:
+          severity: warning
       - alert: EtcdDiskNearlyFull
         annotations:
           description: "An etcd member that cannot write exits, and does not start until there is space. Check df and du on the machine: images, logs and backups take the most."

@@ -1,5 +1,7 @@
 // The series of a healthy cluster of three control planes and two workers, as promtool writes them: a sample every 15
 // seconds, for an hour.
+
+import { HARDWARE_METRICS } from '../../../src/node/hardware-report.ts';
 import { JOBS, MACHINE_METRICS } from '../../../src/node/monitoring/names.ts';
 
 /** Series by name and labels, with their values in promtool's notation: `1x240` is 241 times 1. */
@@ -104,6 +106,8 @@ function care(instance: string): Series {
   const certificate = (name: string) =>
     series(MACHINE_METRICS.certificateNotAfter, { ...at, name, path: `/etc/kubernetes/pki/${name}.crt` });
   return {
+    [series(HARDWARE_METRICS.stalled, { ...at, path: '/var/lib' })]: always(0),
+    [series(HARDWARE_METRICS.carrierLosses, at)]: always(0),
     [series(MACHINE_METRICS.rebootRequired, at)]: always(0),
     [certificate('apiserver')]: always(300 * DAY),
     // Made 30 days ago.

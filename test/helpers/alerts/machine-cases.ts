@@ -1,3 +1,4 @@
+import { HARDWARE_METRICS } from '../../../src/node/hardware-report.ts';
 import { JOBS, MACHINE_METRICS } from '../../../src/node/monitoring/names.ts';
 import type { AlertCase } from './case.ts';
 import { always, crashes, ends, grows, HEALTHY, NEVER, powerOff, type Series, series, turns } from './healthy.ts';
@@ -34,6 +35,21 @@ export const MACHINE_CASES: readonly AlertCase[] = [
     firesAt: '6m',
     fires: [{ labels: { instance: 'w1' }, summary: 'Machine w1 is down' }],
     quietWhen: powerOff('cp3'),
+  },
+  {
+    alert: 'DiskStalled',
+    when: { [series(HARDWARE_METRICS.stalled, { ...node('w1'), path: '/var/lib' })]: grows(15) },
+    firesAt: '1m',
+    fires: [{ labels: { instance: 'w1' }, summary: 'A disk of w1 takes no writes' }],
+    // A storage path fails over.
+    quietWhen: { [series(HARDWARE_METRICS.stalled, { ...node('w1'), path: '/var/lib' })]: '0x2 25 40 0x235' },
+  },
+  {
+    alert: 'LinkFlaps',
+    when: { [series(HARDWARE_METRICS.carrierLosses, node('w1'))]: turns(0, 3) },
+    firesAt: '1m',
+    fires: [{ labels: node('w1'), summary: 'The link of w1 flaps' }],
+    quietWhen: { [series(HARDWARE_METRICS.carrierLosses, node('w1'))]: turns(0, 2) },
   },
   {
     alert: 'EtcdDiskNearlyFull',

@@ -5,6 +5,7 @@ import { ETCD_DATA_DIR } from '../../paths.ts';
 import { JOBS, MACHINE_METRICS } from '../names.ts';
 import type { AlertRule, RecordingRule } from '../rules.ts';
 import { alert } from './alert.ts';
+import { hardwareAlerts } from './hardware.ts';
 
 /** Jobs that are tied to one machine: if none of them responds, the machine is down. */
 const ON_MACHINES = [
@@ -32,6 +33,7 @@ export function machineRules(spec: ClusterSpec): readonly (AlertRule | Recording
   return [
     { record: MACHINE_UP, expr: `max by (instance, zone) (up{job=~"${ON_MACHINES}"})` },
     ...down(spec),
+    ...hardwareAlerts(),
     ...worn(),
   ];
 }

@@ -217,6 +217,7 @@ describe('workers', () => {
       'w3/identity',
       'w3/kubelet',
       'w3/labels',
+      'w3/hardware-probe',
     ]);
     expect(budget(more, facing(more, healthyThree))).toEqual([]);
   });

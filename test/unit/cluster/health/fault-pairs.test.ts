@@ -12,13 +12,14 @@ import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
 import { suspectNames } from '../../../../src/doctor/suspects.ts';
 import type { UnitState } from '../../../../src/node/facts.ts';
 import { rootDisk } from '../../../helpers/disks.ts';
+import { withLatency, withLoss, withStall } from '../../../helpers/hardware.ts';
 import { API_DOWN, healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { withDead, withFacts, withMembers, withNode } from '../../change/phases/scenario.ts';
 
 // Five members keep their quorum through any two faults.
 const spec = makeSpec({ controlPlanes: 5 });
-const healthy = await healthyCluster(spec);
+const healthy = spec.machines.map(({ name }) => name).reduce(withLatency(2), await healthyCluster(spec));
 /** cp1 leads etcd and holds the virtual IP. */
 const FOLLOWERS = ['cp2', 'cp3', 'cp4', 'cp5'];
 
@@ -66,6 +67,11 @@ const WITH_RULE = {
   'disabled HAProxy': withUnit('haproxy.service', { enabled: false }),
   'hanging runtime': (seen, name) => withFacts(seen, name, () => ({ runtimeFault: 'timeout' })),
   'full disk': (seen, name) => withFacts(seen, name, () => ({ disks: [rootDisk(0)] })),
+  'hung disk': (seen, name) => withStall('hung')(silentMember(unreadyApi(seen, name), name), name),
+  'failing disk': (seen, name) => withStall('failing')(withDead(unreadyApi(seen, name), name), name),
+  'slow disk': (seen, name) => withLatency(400)(unreadyApi(bootedLongAgo(seen, name), name), name),
+  'lossy link': (seen, name) => withLoss(unreadyApi(bootedLongAgo(seen, name), name), name),
+  'flapping link': (seen, name) => withFacts(silentMember(seen, name), name, () => ({ carrierLosses: 9 })),
   'flushed firewall': (seen, name) => withFacts(seen, name, () => ({ tables: [] })),
 } satisfies Record<string, Fault>;
 

@@ -1,0 +1,87 @@
+// Disks that take no writes, or take them slowly.
+import { formatDuration } from '../../../core/terminal/format.ts';
+import { type DiskWrites, describeStall, stalledDisk } from '../../../node/disk-writes.ts';
+import type { Observation } from '../../observe/observed.ts';
+import {
+  abbreviateNames,
+  type Condition,
+  failedWith,
+  notApplicable,
+  ok,
+  problemOn,
+  requireAllMachines,
+} from '../condition.ts';
+import { explainsOn, NEEDS_MACHINE, NEEDS_MEMBER } from '../explains.ts';
+import type { Situation, SituationRule } from '../situations.ts';
+import { CHECK_SHARED_STORAGE, cutPower, takeOutOfService } from './advice.ts';
+
+/** 25 times what etcd asks of a disk, and beyond the seek times of a busy hard disk. */
+const SLOW_MS = 250;
+/** Machines that share a busy disk are slow together, and none of them is to blame. */
+const TIMES_SLOWER = 4;
+
+function disksOf({ machines }: Observation, name: string): readonly DiskWrites[] {
+  return (machines[name]?.facts ?? machines[name])?.diskWrites ?? [];
+}
+
+export const disksTakeWrites: Condition = {
+  id: 'disk-writes',
+  title: 'disks take writes',
+  check: (spec, observed) => {
+    const names = spec.machines.map(({ name }) => name);
+    const problems = names.flatMap((name) => {
+      const disk = stalledDisk(disksOf(observed, name));
+      return disk === undefined ? [] : problemOn(name, `${name}: ${describeStall(disk)}`);
+    });
+    if (problems.length > 0) return failedWith(problems);
+    const unprobed = names.filter((name) => disksOf(observed, name).length === 0);
+    const result =
+      unprobed.length === 0 ? ok('on every machine') : notApplicable(`no probe runs on ${abbreviateNames(unprobed)}`);
+    return requireAllMachines(spec.machines, observed, result);
+  },
+};
+
+export const stalledDisks: SituationRule = (spec, observed) => {
+  const stalled = spec.machines.flatMap((machine) => {
+    const disk = stalledDisk(disksOf(observed, machine.name));
+    return disk === undefined ? [] : { machine, disk };
+  });
+  return stalled.map(
+    ({ machine, disk }): Situation => ({
+      id: 'disk-stalled',
+      machine: machine.name,
+      title: describeStall(disk, `a disk of ${machine.name}`),
+      found: [`it holds ${disk.path}`],
+      explains: explainsOn([machine.name], ['disk-writes', 'pod-starts', ...NEEDS_MACHINE]),
+      ...(stalled.length > 1 ? CHECK_SHARED_STORAGE : cutPower(spec, observed, machine)),
+    }),
+  );
+};
+
+export const slowDisks: SituationRule = (spec, observed) => {
+  const slowest = spec.machines.flatMap((machine) => {
+    const disks = disksOf(observed, machine.name);
+    const [disk] = disks.filter(({ state }) => state === 'ok').sort((a, b) => b.latencyMs - a.latencyMs);
+    return disk === undefined || stalledDisk(disks) ? [] : { machine, ...disk };
+  });
+  return slowest
+    .filter(({ latencyMs }) => latencyMs >= SLOW_MS)
+    .flatMap(({ machine, path, latencyMs }): readonly Situation[] => {
+      const others = slowest.flatMap((one) => (one.machine === machine ? [] : one.latencyMs)).sort((a, b) => a - b);
+      const usualMs = others[Math.floor(others.length / 2)];
+      if (usualMs === undefined || latencyMs < TIMES_SLOWER * usualMs) return [];
+      return [
+        {
+          id: 'disk-slow',
+          machine: machine.name,
+          title: `a disk of ${machine.name} is slow: a synced write takes ${formatDuration(latencyMs)}`,
+          found: [
+            `that is the fastest of the last three writes to ${path}`,
+            `the median of the other machines is ${formatDuration(usualMs)}`,
+          ],
+          explains: explainsOn([machine.name], ['machines', 'pod-starts', ...NEEDS_MEMBER]),
+          ...takeOutOfService(spec, observed, machine, 'slow'),
+        },
+      ];
+    });
+};
