@@ -6,9 +6,7 @@ import { drainActionFor, hasEnded, isReady, podName, podsOnNode } from '../../cl
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { scaled } from '../../core/time-factor.ts';
-import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { resetsCni } from '../machine/repair-node.ts';
 import type { StepDetail } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { componentsOf } from './out-of-service.ts';
@@ -28,16 +26,6 @@ export function expectedAfterRepair(spec: ClusterSpec, { kube }: Observed, machi
   return [
     ...componentsOf(spec, machine).map((component) => `kube-system/${component}-${machine.name}`),
     ...(kube?.workloads ?? []).filter(({ ready }) => ready > 0).map(workloadKey),
-  ];
-}
-
-export function describeRepair(spec: ClusterSpec): readonly StepDetail[] {
-  return [
-    "discards containers, images, the kubelet's checkpoints and pod directories, and the pod network's state",
-    ...(isOurs(spec, 'runtime') ? ["installs damaged binaries and the cluster's images again"] : []),
-    ...(resetsCni(spec) ? ["renames CNI configurations that are not quorate's to NAME.disabled"] : []),
-    "keeps persistent volumes, etcd's data, certificates, logs and the Node",
-    { warning: 'an image that no registry has is lost if containerd cannot export it' },
   ];
 }
 

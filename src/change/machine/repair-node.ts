@@ -15,6 +15,7 @@ import carryImages from '../../node/scripts/carry-images.sh';
 import repairNode from '../../node/scripts/repair-node.sh';
 import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import type { StepDetail } from '../step.ts';
 import { imageSteps, wantedImages } from '../steps/images.ts';
 import { installBinaries } from '../steps/software.ts';
 import type { Toolbox } from '../toolbox.ts';
@@ -79,7 +80,17 @@ export async function isNodeIdle(ctx: Context, remote: Machine): Promise<boolean
   return (await remote.exec(ctx, [...REPAIR_NODE, 'is_idle'], { allowFailure: true })).exitCode === 0;
 }
 
-export function resetsCni(spec: ClusterSpec): boolean {
+export function describeRepair(spec: ClusterSpec): readonly StepDetail[] {
+  return [
+    "discards containers, images, the kubelet's checkpoints and pod directories, and the pod network's state",
+    ...(isOurs(spec, 'runtime') ? ["installs damaged binaries and the cluster's images again"] : []),
+    ...(resetsCni(spec) ? ["renames CNI configurations that are not quorate's to NAME.disabled"] : []),
+    "keeps persistent volumes, etcd's data, certificates, logs and the Node",
+    { warning: 'an image that no registry has is lost if containerd cannot export it' },
+  ];
+}
+
+function resetsCni(spec: ClusterSpec): boolean {
   return isOurs(spec, 'pod-network') && spec.networking.cni !== 'none' && spec.networking.former === undefined;
 }
 
