@@ -87,7 +87,7 @@ function nodeOfAddon({ inspection }: Observation, situation: Situation): string 
   const isEverywhere = situation.machines === undefined && trouble.nodes.length > 1;
   if (isDamagedImage(trouble.reason) && !isEverywhere) return trouble.nodes[0];
   const [name, ...others] = machinesOf(situation);
-  return others.length === 0 && trouble.edited.length === 0 ? name : undefined;
+  return others.length === 0 ? name : undefined;
 }
 
 function withRepair(input: MachineInput, situation: Situation): Situation {

@@ -8,6 +8,7 @@ import { objectOfKey } from '../kube/addons.ts';
 import { admissionWorkaround } from '../kube/admission.ts';
 import type { BlockedWrite } from '../kube/blocked-writes.ts';
 import { workloadKey } from '../kube/pod-trouble.ts';
+import { isDamagedImage } from '../kube/sandbox-failures.ts';
 import { repairWith, repairWithUp } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
 import { abbreviateNames, type ConditionId, type Problem } from './condition.ts';
@@ -146,7 +147,10 @@ function withEdits(spec: ClusterSpec, observed: Observation, situations: Situati
     ...repairWithUp('undoes these edits; to keep an edit, correct it with quorate kubectl edit instead'),
     command: restoreCommand(suspects),
   };
-  const symptoms = situations.filter((one) => one.id === 'addon-broken' && onlyInspects(one, explains));
+  // A damaged image keeps its finding, because it has a repair of its own.
+  const symptoms = situations.filter(
+    (one) => one.id === 'addon-broken' && onlyInspects(one, explains) && !one.found.some(isDamagedImage),
+  );
   const isLikely = !isOfOneMachine(problemsOf(explains));
   // A plain `up` would wait for the broken add-on in vain.
   return insert(
