@@ -1,7 +1,7 @@
-#!/bin/bash
+#!/bin/sh
 # Packs what a rack host needs for the fence watcher into tools.tar. The file "status" lists the host's packages.
 # Arguments: an installed quorate, Node.js, and the private key of the user ops.
-set -euo pipefail
+set -eu
 mkdir -p debs/partial root/opt root/usr/local/bin
 apt-get install -qy --download-only --no-install-recommends -o Debug::NoLocking=true \
   -o Dir::State::status="$PWD/status" -o Dir::Cache="$PWD" -o Dir::Cache::archives=debs \

@@ -29,7 +29,7 @@ export async function installManagementHost(rack: Rack, name: string, quorate: s
   const directory = await mkdtemp(join(tmpdir(), 'quorate-management-'));
   try {
     await writeFile(join(directory, 'status'), await run(host, 'cat /var/lib/dpkg/status'));
-    await execa('bash', ['-c', packTools, 'pack-tools', quorate, process.execPath, key], { cwd: directory });
+    await execa('sh', ['-c', packTools, 'pack-tools', quorate, process.execPath, key], { cwd: directory });
     await host.upload(ctx, join(directory, 'tools.tar'), '/root/tools.tar', 0o600);
     await run(host, 'tar -C / --keep-directory-symlink -xf /root/tools.tar; rm /root/tools.tar');
   } finally {
