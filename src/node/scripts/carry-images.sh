@@ -14,9 +14,15 @@ images() (
   timeout "$seconds" ctr -n k8s.io images "$@" < /dev/null
 )
 
+# The file `incomplete` makes the repair keep containerd's old data, which may be the last copy of an image.
+give_up() {
+  echo "$1"
+  (umask 077 && mkdir -p "$saved" && : > "$saved/incomplete" && sync -f "$saved")
+}
+
 save() {
   if ! list=$(images $((20 * TIME_FACTOR)) ls); then
-    echo 'containerd does not list its images, so import again those that no registry has'
+    give_up 'containerd does not list its images, so import again those that no registry has'
     return
   fi
   printf '%s\n' "$list" | while read -r image _ digest labels; do
@@ -24,7 +30,7 @@ save() {
     case " $* " in *" $image "*) continue ;; esac
     # The kubelet's pulls also record the name with the digest.
     case $list in *"${image%:*}@$digest"*) continue ;; esac
-    save_image "$image" "$labels" || echo "cannot save the image $image, so import it again"
+    save_image "$image" "$labels" || give_up "cannot save the image $image, so import it again"
   done
   [ ! -d "$saved" ] || { rm -f "$saved/partial"; sync -f "$saved"; }
 }

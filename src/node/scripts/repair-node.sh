@@ -45,14 +45,14 @@ has_other_users() {
 discard_runtime() {
   set -- "$root"/io.containerd.*
   [ -e "$1" ] && is_disposable "$@" || return 0
-  if [ -e "$BINARIES_STAMP" ] && ! has_other_users; then
+  if [ -e "$BINARIES_STAMP" ] && [ ! -e "$root/quorate-saved-images/incomplete" ] && ! has_other_users; then
     delete_trees "$@"
     return
   fi
   # Inside, because the directory may be a mount point.
   aside=$(mktemp -d "$root/before-reset-XXXXXX")
   mv "$@" "$aside"
-  echo "other programs may use containerd, so its old data is in $aside; delete it once all containers run"
+  echo "containerd's old data may still be needed, and is in $aside; delete it once all containers run"
 }
 
 # discard KUBELET_DIRECTORY

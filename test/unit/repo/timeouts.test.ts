@@ -100,7 +100,6 @@ describe('timeouts follow the time factor', () => {
         'src/drills/probes/etcd.ts': 'etcdctl() scales it',
         'src/node/addons/': "upstream's settings",
         'src/node/components/nginx.ts': 'failover',
-        'src/node/components/service-retry.ts': "follows TCP's retransmissions",
         'src/node/etcd-keys.ts': 'ten minutes for one page of keys',
       }),
     ).toEqual([]);

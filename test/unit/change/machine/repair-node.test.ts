@@ -81,7 +81,7 @@ describe.skipIf(!canChroot())('a repair (needs user namespaces)', () => {
     );
     const { stdout } = host.run([...CARRY_IMAGES, 'save', 'own:1']);
     expect(stdout).toBe('cannot save the image damaged:1, so import it again\n');
-    discard();
+    expect(discard().stdout).toContain('before-reset-');
     host.run([...CARRY_IMAGES, 'restore']);
     expect(host.get('/loaded')).toBe('imported:1\n');
   });
