@@ -7,7 +7,7 @@ import { print } from './step.ts';
 
 /** All hosts share two cores and one physical disk. */
 const OF_SHARED_HOST = ['EtcdSlowDisk', 'EtcdSlowCommits', 'EtcdRequestsSlow', 'EtcdPeersSlow', 'ApiServerSlow'];
-/** These count events of the last 5 to 60 minutes, so they rightly remember the test's own faults. */
+/** These count events of the last 2 to 60 minutes, so they rightly remember the test's own faults. */
 const OF_EARLIER_FAULTS = [
   'EtcdLeaderChanges',
   'EtcdProposalsFail',
@@ -16,6 +16,7 @@ const OF_EARLIER_FAULTS = [
   'ControllerManagerLeaderChanges',
   'SchedulerLeaderChanges',
   'VirtualIpFlaps',
+  'LinkFlaps',
 ];
 
 interface Expectation {

@@ -7,19 +7,45 @@ import { expectOnlyWatchdog } from './alerts.ts';
 import { ApiClient } from './api-client.ts';
 import { DatabaseClient, deployApplications } from './applications.ts';
 import { chooseSteps, editFile, expectSound, type Step } from './step.ts';
+import { apiRepair } from './steps/api-repair.ts';
 import { certificates } from './steps/certificates.ts';
 import { drain, reboot, setting, upgrade } from './steps/changes.ts';
+import { allDisksHang, hungDisk, lyingDevice, secondDevice } from './steps/fencing.ts';
+import { halfDead } from './steps/half-dead.ts';
 import { quorum, restore, twoZones, zone } from './steps/losses.ts';
 import { machines, replace, worker } from './steps/machines.ts';
+import { nodeRepair } from './steps/node-repair.ts';
+import { peers } from './steps/peers.ts';
 import { forbiddenEdit, repair } from './steps/repairs.ts';
 
-const steps = chooseSteps(
-  [
-    ...[drain, setting, machines, worker, replace, certificates, reboot, upgrade],
-    ...[repair, forbiddenEdit, zone, twoZones, quorum, restore],
-  ],
-  process.env,
-);
+const USUAL: readonly Step[] = [
+  drain,
+  setting,
+  machines,
+  worker,
+  replace,
+  certificates,
+  reboot,
+  upgrade,
+  repair,
+  forbiddenEdit,
+  zone,
+  twoZones,
+  quorum,
+  restore,
+];
+/** Together they would double the test's time. */
+const BY_NAME: readonly Step[] = [
+  peers,
+  nodeRepair,
+  apiRepair,
+  ...halfDead,
+  lyingDevice,
+  secondDevice,
+  hungDisk,
+  allDisksHang,
+];
+const steps = chooseSteps(USUAL, BY_NAME, process.env);
 
 const api = new ApiClient();
 let database: DatabaseClient;

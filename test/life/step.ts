@@ -16,13 +16,17 @@ export interface Step {
   readonly run: (clients: { readonly api: ApiClient; readonly database: DatabaseClient }) => Promise<void>;
 }
 
-export function chooseSteps(all: readonly Step[], env: NodeJS.ProcessEnv): readonly Step[] {
+/** ONLY=all also chooses the steps of `byName`. */
+export function chooseSteps(usual: readonly Step[], byName: readonly Step[], env: NodeJS.ProcessEnv): readonly Step[] {
+  const all = [...usual, ...byName];
   const { FROM = '', QUORATE_TEST_STEPS = '' } = env;
   const names = all.map(({ name }) => name);
   const only = QUORATE_TEST_STEPS.split(/[\s,]+/).filter(Boolean);
-  const unknown = [FROM, ...only].find((name) => !['', 'build', ...names].includes(name));
+  const unknown = [FROM, ...only].find((name) => !['', 'build', 'all', ...names].includes(name));
   if (unknown !== undefined) throw new Error(`there is no step ${unknown}. The steps: build ${names.join(' ')}`);
-  return all.slice(Math.max(0, names.indexOf(FROM))).filter(({ name }) => only.length === 0 || only.includes(name));
+  const isChosen = (step: Step) =>
+    only.length === 0 ? usual.includes(step) : only.includes('all') || only.includes(step.name);
+  return all.slice(Math.max(0, names.indexOf(FROM))).filter(isChosen);
 }
 
 /** Edits cluster.yaml in place, as its owner does. */
