@@ -9,7 +9,7 @@ import { renderErrorsPage } from './errors.ts';
 import { renderEventsPage } from './events.ts';
 import { renderMachinesPage } from './machines.ts';
 import { renderSecurityPage } from './security.ts';
-import { renderTestedPage, TESTED_PAGE } from './tested.ts';
+import { renderTestedPages } from './tested-summary.ts';
 
 /** Every generated page by its path from the top of the checkout. `eventsSource` is the text of src/core/events.ts. */
 export async function renderReference(eventsSource: string): Promise<Readonly<Record<string, string>>> {
@@ -22,6 +22,6 @@ export async function renderReference(eventsSource: string): Promise<Readonly<Re
     'docs/reference/alerts.md': renderAlertsPage(),
     'docs/reference/machines.md': renderMachinesPage(),
     'docs/reference/security.md': renderSecurityPage(),
-    [TESTED_PAGE]: renderTestedPage(readRecord('.')),
+    ...renderTestedPages(readRecord('.')),
   };
 }

@@ -1,8 +1,6 @@
-// docs/reference/tested.md: which tests run each feature, with their results from test/results.json.
+// docs/development/test-record.md: which tests run each feature, with their results from test/results.json.
 import { type TestRecord, UNKNOWN_COMMIT } from '../test/record.ts';
 import { page, table } from './markdown.ts';
-
-export const TESTED_PAGE = 'docs/reference/tested.md';
 
 const ENVIRONMENTS = { local: 'local machines', ssh: 'over SSH', adopted: 'adopted', vm: 'stock kernel' } as const;
 type Environment = keyof typeof ENVIRONMENTS;
@@ -230,11 +228,11 @@ results are outdated. It compares the files, because a rebase has replaced some 
 "No record" means that the test exists, but the record has no result for it. "Never" means that no test runs the feature
 there.`;
 
-export function renderTestedPage(record: TestRecord): string {
+export function renderRecordPage(record: TestRecord): string {
   const rows = Object.entries(FEATURES).map(([name, feature]) => [
     name,
     ...Object.keys(ENVIRONMENTS).map((key) => cellOf(feature[key as Environment], record)),
     feature.never ?? '',
   ]);
-  return page('What has been run', INTRO, [table(['feature', ...Object.values(ENVIRONMENTS), 'never run'], rows)]);
+  return page('Test record', INTRO, [table(['feature', ...Object.values(ENVIRONMENTS), 'never run'], rows)]);
 }

@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import { cpus, loadavg } from 'node:os';
 import { clusterFile } from '../../test/support/clusters.ts';
-import { renderTestedPage, TESTED_PAGE } from '../docs/tested.ts';
+import { renderTestedPages } from '../docs/tested-summary.ts';
 import { readRecord, writeRecord } from './record.ts';
 import { choose, type Runner, remaining, runTests } from './regression.ts';
 import { forgetResults, formatTime, Recorder, readResults } from './results.ts';
@@ -41,7 +41,7 @@ const runner: Runner = {
     if (UNUSUAL.length > 0) return;
     const existing = Object.entries(tests).filter(([name]) => TESTS.some((test) => test.name === name));
     writeRecord('.', { next, tests: Object.fromEntries(existing) });
-    writeFileSync(TESTED_PAGE, renderTestedPage(readRecord('.')));
+    for (const [path, text] of Object.entries(renderTestedPages(readRecord('.')))) writeFileSync(path, text);
   },
 };
 

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { cellOf, FEATURES, testsIn } from '../../../scripts/docs/tested.ts';
+import { answerOf } from '../../../scripts/docs/tested-summary.ts';
 import { COVERS, folderOf } from '../../../scripts/test/covers.ts';
 import { type Entry, RECORD_PATH, readRecord, UNKNOWN_COMMIT, writeRecord } from '../../../scripts/test/record.ts';
 import { choose, remaining, runTests } from '../../../scripts/test/regression.ts';
@@ -51,6 +52,13 @@ describe('the tables', () => {
     const cells = ['a b', 'c d', undefined].map((names) => cellOf(names, record));
     expect(cells).toEqual(['a: **passed** at `c1`; b: **failed** at `c2`', 'c: no record; d: no record', 'never']);
     expect(cellOf('a', { tests: { a: entry('passed', UNKNOWN_COMMIT) } })).toContain('not in the history');
+  });
+
+  it('tell users yes only if a test has passed and none has failed', () => {
+    const entry = (outcome: Entry['outcome']): Entry => ({ outcome, commit: 'c1', seconds: 0, sources: '' });
+    const record = { tests: { a: entry('passed'), b: entry('failed'), c: entry('skipped') } };
+    const answers = ['a d', 'a b', 'c d', undefined, 'n/a'].map((names) => answerOf(names, record));
+    expect(answers).toEqual(['yes', 'failed', 'no', 'no', 'n/a']);
   });
 });
 
