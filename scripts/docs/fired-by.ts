@@ -35,6 +35,7 @@ export const FIRED_BY: Readonly<Record<string, FiredBy>> = {
   DiskStalled: none('freeze a file system of a test machine with `fsfreeze`'),
   LinkFlaps: none('take the switch port of a machine down and up three times'),
   EtcdDiskNearlyFull: drill('etcd-disk-full', 7),
+  ReplicasOnOneNode: none('stop all workers but one until their pods have moved, and start them again'),
   RebootRequired: none('create /run/reboot-required on a machine'),
   ClockSkew: drill('clock-forward', 7),
 

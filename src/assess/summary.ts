@@ -14,6 +14,7 @@ import { evidenceOf, recordOwnCluster } from './collect/own-cluster.ts';
 import type { Findings, Tally } from './findings.ts';
 import { applicationsOf } from './model/applications.ts';
 import { buildModel } from './model/build.ts';
+import { movedWorkload, restorableSpreads } from './model/crowding.ts';
 import { downNow } from './model/down.ts';
 import { everyFailure, type Simulated, simulate, tally } from './model/failures.ts';
 import { unknownsOf } from './model/limits.ts';
@@ -29,6 +30,8 @@ export interface AssessmentSummary {
   /** Both are absent if the cluster was not assessed. */
   readonly losses?: Tally;
   readonly recordedAt?: string;
+  /** The workloads that `quorate up --rebalance` would spread. Absent if there are none. */
+  readonly crowded?: readonly string[];
 }
 
 export function notAssessed(why: string): AssessmentSummary {
@@ -64,7 +67,9 @@ export async function summarize(ctx: Pick<Context, 'signal'>, recording: Recordi
     down.length > 0
       ? `Down now: ${listOf(down, 'and', 2)}`
       : `${headline({ losses, verdict, scenarios: [] })}${names && `: ${names}`}`;
-  return { verdict, text: escapeControlCharacters(text), losses, recordedAt: recording.recordedAt };
+  const crowded = escapeControlCharacters([...new Set(restorableSpreads(cluster).map(movedWorkload))]);
+  const { recordedAt } = recording;
+  return { verdict, text: escapeControlCharacters(text), losses, recordedAt, ...(crowded.length > 0 && { crowded }) };
 }
 
 export interface Limits {

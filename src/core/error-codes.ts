@@ -424,7 +424,7 @@ export const ERRORS = {
   },
   MACHINE_FAILED: {
     family: 'machine',
-    meaning: 'a local machine could not be created, started or stopped',
+    meaning: 'a machine could not be created, started or stopped',
     hint: 'run: quorate machine logs NAME',
   },
   REBOOT_FAILED: {

@@ -57,7 +57,7 @@ export interface MachineProvider {
   create(ctx: Context, spec: ClusterSpec, machine: MachineSpec): Promise<void>;
   /** Returns when the machine has booted. Throws MACHINE_FAILED. */
   start(ctx: Context, spec: ClusterSpec, machine: MachineSpec): Promise<void>;
-  /** Shuts down, and kills after `timeoutMs` (default 30 000). */
+  /** Shuts down, and kills after `timeoutMs` (default: the kubelet's grace period and 30 s). */
   stop(ctx: Context, spec: ClusterSpec, machine: MachineSpec, timeoutMs?: number): Promise<void>;
   /** Simulates a power cut: the link goes down first, so that no peer receives a RST. */
   kill(ctx: Context, spec: ClusterSpec, machine: MachineSpec): Promise<void>;

@@ -96,7 +96,7 @@ export function describeExpiry(days: number): string {
 }
 
 /** When each certificate of a machine expires; undefined for unreadable ones. */
-const endsByPath = memoizeByObject((certificates: Readonly<Record<string, string>>) =>
+export const endsByPath = memoizeByObject((certificates: Readonly<Record<string, string>>) =>
   Object.entries(certificates).map(([path, pem]) => ({ path, endsMs: endOf(pem) })),
 );
 

@@ -16,7 +16,7 @@ interface Settings {
   readonly timeFactor?: number | undefined;
 }
 
-function runsOrdinaryPods({ role, takesWorkloads, taints }: MachineSpec): boolean {
+export function runsOrdinaryPods({ role, takesWorkloads, taints }: MachineSpec): boolean {
   const isClosed = taints.some(
     ({ key, effect }) => key === 'node-role.kubernetes.io/control-plane' && effect !== 'PreferNoSchedule',
   );

@@ -12,7 +12,7 @@ export const LOCAL_DIFFERENCES = {
   power: {
     local: 'quorate creates, boots and deletes the machine',
     ssh: 'quorate installs on the host, and removes what it installed',
-    reason: 'quorate does not own a host or control its power',
+    reason: 'quorate does not own a host, and switches it on only through a fence device',
   },
   software: {
     local: 'a new machine starts with packages, binaries and images on its disk',

@@ -44,8 +44,8 @@ it('after kill -9 of quorate and of all machines, as by a reboot of this host, q
   await expectNothingLeft();
 });
 
-/** The kubelet has 20 s to end its pods (shutdownGracePeriod); then the machine goes down. */
-const GONE_BY_MS = 30_000;
+/** The kubelet has 70 s to end its pods (shutdownGracePeriod); then the machine goes down. */
+const GONE_BY_MS = 80_000;
 
 describe('quorate ends while a machine is on its way down', () => {
   it.each(['SIGKILL', 'SIGINT'] as const)('%s: once it is healed the machine runs, and goes on to', async (signal) => {

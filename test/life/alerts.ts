@@ -17,6 +17,8 @@ const OF_EARLIER_FAULTS = [
   'SchedulerLeaderChanges',
   'VirtualIpFlaps',
   'LinkFlaps',
+  // Steps put both web pods on one worker.
+  'ReplicasOnOneNode',
 ];
 
 interface Expectation {

@@ -1,5 +1,14 @@
 // At the end of a run, spreads the workloads that its drains have crowded, and names those that stay so. ADR 0023.
 import { type Cluster, servingPods } from '../../assess/model/cluster.ts';
+import {
+  type Batch,
+  movedWorkload,
+  nextBatch,
+  restorableSpreads,
+  type Spread,
+  spreadsOf,
+  whyNotMoved,
+} from '../../assess/model/crowding.ts';
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
 import { CORDON_MARK } from '../../cluster/kube/cordon.ts';
@@ -11,7 +20,6 @@ import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { type Batch, movedWorkload, nextBatch, type Spread, spreadsOf, whyNotMoved } from './crowding.ts';
 import { finishEarlierRuns, throughGate } from './gate.ts';
 import { waitsForApplications } from './objects.ts';
 import { AWAITED } from './record.ts';
@@ -22,6 +30,9 @@ import { belongsTo, PARALLEL, readWorkloads } from './workloads.ts';
 
 /** A cordon would make operators move their primaries, and could leave a pod Pending. */
 const AVOID = { key: 'quorate/rebalance', effect: 'PreferNoSchedule' } as const;
+
+/** A key of the spread record that is no node's name. */
+const REQUESTED = '_requested';
 
 /** How pods ask other tools to leave them alone. */
 const OPT_OUTS: readonly (readonly [key: string, value: RegExp])[] = [
@@ -69,7 +80,7 @@ export async function rebalance(ctx: Context, tools: Toolbox): Promise<Rebalance
   const entries = await SPREAD.read(await tools.kube(ctx));
   const wanted = new Set([...entries.values()].flatMap(({ spreads }) => spreads));
   await avoidOnly(ctx, tools, []);
-  const report = wanted.size === 0 ? {} : await restore(ctx, tools, wanted);
+  const report = wanted.size === 0 ? {} : await restore(ctx, tools, wanted, rebalances(tools.fleet.spec));
   const kube = await tools.kube(ctx);
   // An interrupted run still has to bring its node back, and can then do more.
   const isUnfinished = (await readNodes(kube)).some(({ cordonedFor }) => cordonedFor === CORDON_MARK);
@@ -77,11 +88,34 @@ export async function rebalance(ctx: Context, tools: Toolbox): Promise<Rebalance
   return report;
 }
 
+/** Spreads every workload that can be, whatever has crowded it. Throws APPLICATIONS_NOT_READY. */
+export async function rebalanceAll(ctx: Context, tools: Toolbox): Promise<RebalanceReport> {
+  await avoidOnly(ctx, tools, []);
+  const cluster = await readModel(ctx, tools);
+  for (const spread of spreadsOf(cluster)) {
+    const { workload, kind, topology, crowdedIn } = spread;
+    if (crowdedIn === undefined || kind !== 'replicas' || topology !== 'node') continue;
+    const reason = whyNotMoved(cluster, spread);
+    if (reason !== undefined) ctx.emit('warning', { text: `${workload} stays on ${crowdedIn}: ${reason}` });
+  }
+  const wanted = restorableSpreads(cluster).map(({ id }) => id);
+  if (wanted.length === 0) return {};
+  // With the record, any later run removes the taints of an interrupted one.
+  await SPREAD.write(await tools.kube(ctx), { [REQUESTED]: { spreads: wanted } });
+  const report = await restore(ctx, tools, new Set(wanted), waitsForApplications(tools.fleet.spec));
+  await SPREAD.remove(await tools.kube(ctx), REQUESTED);
+  return report;
+}
+
 /** By workload: why its eviction was refused, or undefined if it was not. */
 type Attempts = Map<string, string | undefined>;
 
-async function restore(ctx: Context, tools: Toolbox, wanted: ReadonlySet<string>): Promise<RebalanceReport> {
-  const isOn = rebalances(tools.fleet.spec);
+async function restore(
+  ctx: Context,
+  tools: Toolbox,
+  wanted: ReadonlySet<string>,
+  isOn: boolean,
+): Promise<RebalanceReport> {
   const attempts: Attempts = new Map();
   const tried = new Map<string, string>();
   await finishEarlierRuns(ctx, tools, [...(await AWAITED.read(await tools.kube(ctx))).keys()]);

@@ -3,11 +3,11 @@ import * as z from 'zod';
 import { recordCluster } from '../../assess/collect/record.ts';
 import { buildModel } from '../../assess/model/build.ts';
 import { type Cluster, isSeen } from '../../assess/model/cluster.ts';
+import { spreadsOf } from '../../assess/model/crowding.ts';
 import { type ProgressMap, progressMap, SPREAD_MAP } from '../../cluster/kube/progress-map.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { spreadsOf } from './crowding.ts';
 
 const entry = z.object({ at: z.string(), spreads: z.array(z.string()) });
 
@@ -16,7 +16,7 @@ export const SPREAD: ProgressMap<z.infer<typeof entry>> = progressMap(SPREAD_MAP
 const NEEDED = ['nodes', 'pods', 'namespaces', 'deployments', 'replicaSets', 'statefulSets', 'budgets'] as const;
 
 /** Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function readModel(ctx: Context, tools: Toolbox): Promise<Cluster> {
+export async function readModel(ctx: Context, tools: Pick<Toolbox, 'kube'>): Promise<Cluster> {
   const recording = await recordCluster(ctx, () => tools.kube(ctx));
   const unread = NEEDED.filter((kind) => !isSeen(recording, kind));
   if (unread.length === 0) return buildModel(recording);

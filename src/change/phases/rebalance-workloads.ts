@@ -1,4 +1,6 @@
-import { explainRebalance, type RebalanceReport, rebalance } from '../applications/rebalance.ts';
+import { movedWorkload, restorableSpreads } from '../../assess/model/crowding.ts';
+import { explainRebalance, type RebalanceReport, rebalance, rebalanceAll } from '../applications/rebalance.ts';
+import { readModel } from '../applications/spread-record.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 
 const step: Step<RebalanceReport> = {
@@ -17,4 +19,22 @@ export const rebalanceWorkloads: Phase<RebalanceReport> = {
   needs: 'api',
   needsRunningCluster: true,
   plan: (_spec, { kube }) => (kube?.hasSpreadRecord ? [step] : []),
+};
+
+const requestedStep: Step<RebalanceReport> = {
+  id: 'rebalance-all',
+  lane: step.lane,
+  title: 'evict one pod of each stateless workload that is crowded on one node or zone',
+  why: '--rebalance',
+  explain: async (ctx, tools) => [...new Set(restorableSpreads(await readModel(ctx, tools)).map(movedWorkload))],
+  run: rebalanceAll,
+};
+
+/** For `up --rebalance`. */
+export const rebalanceOnRequest: Phase<RebalanceReport> = {
+  id: 'rebalance-on-request',
+  title: 'Spread crowded workloads',
+  needs: 'api',
+  needsRunningCluster: true,
+  plan: (_spec, { kube }) => (kube === undefined ? [] : [requestedStep]),
 };

@@ -24,12 +24,14 @@ export const UP_OPTIONS = [
     'undo manual edits of the objects that quorate ships: all, or those named as KIND/NAME',
   ),
   new Option('--remove-added-fields', 'with --restore-objects: also remove fields that quorate does not set'),
+  new Option('--rebalance', 'also spread stateless workloads that are crowded on one node or zone').conflicts('dryRun'),
   ...BUNDLE_OPTIONS,
   wipeForeignOption(),
 ];
 
 interface UpFlags extends BundleFlags {
   readonly single?: boolean;
+  readonly rebalance?: boolean;
   readonly dryRun?: boolean;
   readonly wipeForeign?: readonly string[];
   readonly restoreObjects?: true | readonly string[];
@@ -55,6 +57,7 @@ export async function runUp(session: Session, { options }: Invocation<UpFlags>):
     wipeForeign,
     restore,
     confirm: confirmPlan(session),
+    rebalance: options.rebalance,
   });
   const hasBrokenNode = report.conditions.some(({ id, state }) => state === 'failed' && OF_NODES.includes(id));
   const result = { ...(hasBrokenNode && { exitCode: FAMILIES.kube }), ...changeResult(report) };

@@ -6,6 +6,7 @@ import { uncopiedKey } from '../../backup/backup-key.ts';
 import type { UncopiedKey } from '../../backup-archive/keys.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster } from '../../change/change-cluster.ts';
 import { openCluster } from '../../change/open-cluster.ts';
+import { rebalanceOnRequest } from '../../change/phases/rebalance-workloads.ts';
 import { type RestoreRequest, upPlan } from '../../change/phases/restore-objects.ts';
 import { warnOfCas } from '../../cluster/company-ca/notes.ts';
 import type { Context } from '../../core/context.ts';
@@ -26,6 +27,8 @@ export interface UpOptions extends ChangeOptions {
   readonly wipeForeign?: readonly string[];
   /** Manual edits of shipped objects to undo. */
   readonly restore?: RestoreRequest;
+  /** Also spreads the workloads that this run has not crowded. */
+  readonly rebalance?: boolean;
   /** For benchmarks, whose machines are not real. */
   readonly stock?: typeof prefetchArtifacts;
 }
@@ -38,7 +41,9 @@ export function up(ctx: Context, spec: ClusterSpec, options: UpOptions, verb = '
     await rememberArchitectures(spec, cluster.observed.machines);
     warnOfCas(ctx, spec, cluster.observed);
     await preflight(ctx, cluster, options);
-    const { report } = await apply(cluster, await upPlan(ctx, cluster, options.restore));
+    const plan = await upPlan(ctx, cluster, options.restore);
+    const rest = options.rebalance ? [...(plan.rest ?? []), rebalanceOnRequest] : plan.rest;
+    const { report } = await apply(cluster, { ...plan, rest });
     const key = await uncopiedKey(spec, cluster.observed);
     const { stock = prefetchArtifacts, bundle } = options;
     const mayBuild = report.changes > 0;

@@ -1,5 +1,6 @@
 // Draws the status of a cluster.
 
+import { listOf } from '../../assess/report/words.ts';
 import type { AssessmentSummary } from '../../assess/summary.ts';
 import type { UncopiedKey } from '../../backup-archive/keys.ts';
 import { toleranceCaveats } from '../../cluster/failover/describe.ts';
@@ -48,7 +49,7 @@ export function renderStatus(report: ShownStatus, theme: Theme): string {
       [quorumLine(report, theme), ...(report.failover ? toleranceCaveats(report.failover) : [])],
       theme,
     ),
-    section('Workloads', workloadLines(report, theme), theme),
+    section('Workloads', [...workloadLines(report, theme), ...crowdedLines(report, theme)], theme),
     section('To fix', wayOutLines(report, theme), theme),
     ...(report.news ?? []).map(({ title, lines }) => section(title, lines, theme)),
     section('Endpoint', [endpointLine(report, theme)], theme),
@@ -107,6 +108,12 @@ function workloadLines({ assessment, endpoint }: ShownStatus, { style }: Theme):
   const text = `${assessment.text.charAt(0).toLowerCase()}${assessment.text.slice(1)}`;
   if (assessment.verdict === 'survives') return [style.green(text)];
   return [`${style.yellow(text)}${endpoint.ready ? '; run: quorate assess' : ''}`];
+}
+
+function crowdedLines({ assessment }: ShownStatus, { style }: Theme): string[] {
+  if (assessment?.crowded === undefined) return [];
+  const text = `crowded on one node or zone: ${listOf(assessment.crowded, 'and', 4)}`;
+  return [`${style.yellow(text)}; run: quorate up --rebalance`];
 }
 
 function endpointLine({ endpoint }: StatusReport, { style }: Theme): string {

@@ -14,6 +14,7 @@ import { type Note, policyNotes } from '../policies/notes.ts';
 import { unservedApplicationNotes } from './addon-checks.ts';
 import { abbreviateNames } from './condition.ts';
 import { diagnosisFor } from './diagnosis.ts';
+import { shutdownNotes } from './graceful-shutdown.ts';
 import { showJournal } from './layers/machine.ts';
 import { maintenanceNotes } from './maintenance.ts';
 import { type BootRisk, bootRisks } from './next-boot.ts';
@@ -29,6 +30,7 @@ export function healthNotes(spec: ClusterSpec, observed: Observation): readonly 
     ...editNotes(observed),
     ...admissionNotes(observed),
     ...bootNotes(spec, observed),
+    ...shutdownNotes(spec, observed),
     ...policyNotes(observed),
     ...meshNotes(spec, observed),
     ...retryNotes(spec, observed),

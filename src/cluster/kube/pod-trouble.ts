@@ -84,7 +84,9 @@ async function unreadyPods(
     namespace,
     labelSelector: labels.map(([key, value]) => `${key}=${value}`).join(','),
   });
-  return pods.items.filter((candidate) => !isReady(candidate)).sort((a, b) => restartsOf(b) - restartsOf(a));
+  // The pods that a node's shutdown has ended stay listed beside their replacements.
+  const current = pods.items.filter(({ status }) => status?.reason !== 'Terminated');
+  return current.filter((candidate) => !isReady(candidate)).sort((a, b) => restartsOf(b) - restartsOf(a));
 }
 
 async function workloadReason(

@@ -53,6 +53,8 @@ export interface NextBoot {
   readonly rebootRequired?: string;
   /** unattended-upgrades may reboot the machine. */
   readonly rebootsUnattended?: boolean;
+  /** For how long logind delays a shutdown for the kubelet. Absent if logind did not respond in time. */
+  readonly inhibitSeconds?: number;
 }
 
 /** Undefined if the script did not run to its end. */
@@ -76,6 +78,7 @@ export function parseNextBoot(output: string): NextBoot | undefined {
     isContainer: of('container').length > 0,
     rebootRequired: words('required')[0],
     rebootsUnattended: of('unattended').length > 0,
+    inhibitSeconds: words('inhibited').map((microseconds) => Number(microseconds) / 1e6)[0],
   };
 }
 

@@ -32,6 +32,7 @@ export interface Note {
     | 'objects-unchecked'
     | 'admission-unchecked'
     | 'next-boot'
+    | 'graceful-shutdown'
     | 'pinned-version'
     | 'not-highly-available'
     | 'not-in-file'

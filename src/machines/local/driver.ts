@@ -30,7 +30,7 @@ import {
   readMachineRecord,
 } from './records.ts';
 import { ensureBaseImage } from './rootfs.ts';
-import { STOP_DEADLINE_MS } from './start-plan.ts';
+import { stopDeadlineOf } from './start-plan.ts';
 import { liveSupervisor } from './supervisor.ts';
 
 export interface LocalOptions {
@@ -73,7 +73,8 @@ function createProvider(options: LocalOptions): MachineProvider {
       const { bridge } = await readyHost(ctx, spec);
       await bootMachine(ctx, spec, machine, await layersOf(ctx, record, nodeImage), bridge);
     },
-    stop: (ctx, spec, machine, timeoutMs = STOP_DEADLINE_MS) => shutDown(ctx, spec.name, machine.name, timeoutMs),
+    stop: (ctx, spec, machine, timeoutMs = stopDeadlineOf(spec, machine)) =>
+      shutDown(ctx, spec.name, machine.name, timeoutMs),
     kill: (ctx, spec, machine) => kill(ctx, spec.name, machine.name),
     destroy: (ctx, spec, machine) => destroy(ctx, spec.name, machine.name),
     status: (_ctx, spec) => {

@@ -23,7 +23,7 @@ import { readHostFacts } from './host-facts.ts';
 import { linkName, type MachineLayout, machineLayout } from './layout.ts';
 import { nsenterArgv } from './local-machine.ts';
 import { removeLink, setLinkDown } from './network.ts';
-import { STOP_DEADLINE_MS, startArgv } from './start-plan.ts';
+import { startArgv, stopDeadlineOf } from './start-plan.ts';
 import { findInitPid, liveSupervisor } from './supervisor.ts';
 
 /** A machine boots in half a second; during a build it has taken twenty times as long. */
@@ -47,7 +47,7 @@ export async function bootMachine(
 ): Promise<void> {
   const layout = machineLayout(spec.name, machine.name);
   // An interrupted stop: the machine would go down a moment after it was reported as running.
-  if (await isShuttingDown(ctx, layout)) await untilOff(ctx, spec.name, machine.name, STOP_DEADLINE_MS);
+  if (await isShuttingDown(ctx, layout)) await untilOff(ctx, spec.name, machine.name, stopDeadlineOf(spec, machine));
   const start = Date.now();
   const isOff = (await liveSupervisor(layout.supervisor)) === undefined;
   if (isOff) {

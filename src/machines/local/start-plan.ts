@@ -3,7 +3,8 @@ import { scaled } from '../../core/time-factor.ts';
 import { renderScript } from '../../node/script.ts';
 import detach from '../../node/scripts/detach.sh';
 import launchMachine from '../../node/scripts/launch-machine.sh';
-import type { MachineSpec } from '../../spec/types.ts';
+import { shutdownSeconds } from '../../spec/kubelet-values.ts';
+import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { managedCgroups, unitName } from './cgroups.ts';
 import type { HostFacts } from './host-facts.ts';
 import { hostMachineName, type MachineLayout } from './layout.ts';
@@ -19,8 +20,13 @@ interface StartInput {
   readonly cpuWeight?: number;
 }
 
-/** logind gives the kubelet 20 s for its pods. */
-export const STOP_DEADLINE_MS = 30_000;
+/** For systemd to stop a machine's units. */
+const UNITS_DEADLINE_MS = 30_000;
+
+/** logind first waits for the kubelet to stop its pods. */
+export function stopDeadlineOf(spec: ClusterSpec, machine: MachineSpec): number {
+  return shutdownSeconds(spec, machine) * 1000 + UNITS_DEADLINE_MS;
+}
 
 const LAUNCH_SCRIPT = renderScript(launchMachine);
 
@@ -56,7 +62,7 @@ function unitProperties({ facts, machine, layout, cpuWeight }: StartInput): read
     'Delegate=yes',
     'KillMode=mixed',
     // When this host shuts down, an API server whose etcd is gone would hold it up for systemd's 90 s.
-    `TimeoutStopSec=${scaled(STOP_DEADLINE_MS)}ms`,
+    `TimeoutStopSec=${scaled(UNITS_DEADLINE_MS)}ms`,
     'TasksMax=infinity',
     // If one process runs out of memory, the machine continues.
     'OOMPolicy=continue',

@@ -9,14 +9,13 @@ import {
 } from '../../pki/names.ts';
 import type { ConfigFields } from '../../spec/component-settings.ts';
 import { nodeAddresses } from '../../spec/dual-stack.ts';
-import { KUBELET_SHUTDOWN, SHARED_DISK_SETTINGS } from '../../spec/kubelet-values.ts';
+import { KUBELET_SHUTDOWN, SHARED_DISK_SETTINGS, shutdownSeconds } from '../../spec/kubelet-values.ts';
 import { differsIn } from '../../spec/local-differences.ts';
 import { nodeTimingsOf } from '../../spec/node-timings.ts';
 import { KUBELET_HEALTH_PORT } from '../../spec/ports.ts';
 import { RETRIES_SYSCTL } from '../../spec/tcp-timeouts.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { durationMs } from '../../spec/upstream/kinds.ts';
-import { deepMerge, isMap } from '../../spec/values.ts';
+import { deepMerge } from '../../spec/values.ts';
 import { parseVersion } from '../../spec/versions.ts';
 import { CIPHER_SUITES } from '../cipher-suites.ts';
 import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
@@ -180,12 +179,7 @@ const UNATTENDED_UPGRADES_DELAY_SECONDS = 30;
 
 /** The kubelet switches graceful node shutdown off if logind allows less time than the pods get. */
 function logindDropIn({ spec, machine }: NodeInput): string | undefined {
-  const settings = { ...spec.kubelet, ...machine.kubelet };
-  const periods = [settings.shutdownGracePeriodByPodPriority].flat().filter(isMap);
-  const seconds = Math.max(
-    Math.ceil((durationMs(settings.shutdownGracePeriod) ?? 0) / 1000),
-    periods.reduce((sum, period) => sum + Number(period.shutdownGracePeriodSeconds ?? 0), 0),
-  );
+  const seconds = shutdownSeconds(spec, machine);
   if (seconds <= UNATTENDED_UPGRADES_DELAY_SECONDS) return undefined;
   return `# Written by quorate.\n[Login]\nInhibitDelayMaxSec=${seconds}\n`;
 }
@@ -214,6 +208,9 @@ Description=kubelet: the Kubernetes node agent
 Documentation=https://kubernetes.io/docs/
 Wants=network-online.target containerd.service
 After=network-online.target containerd.service quorate-network.service
+# For graceful node shutdown. Installing dbus does not start it.
+Wants=dbus.service systemd-logind.service
+After=dbus.service systemd-logind.service
 StartLimitIntervalSec=0
 
 [Service]

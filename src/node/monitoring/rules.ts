@@ -12,6 +12,7 @@ import { loadBalancerRules } from './rules/load-balancers.ts';
 import { machineRules } from './rules/machines.ts';
 import { nodeRules } from './rules/nodes.ts';
 import { selfMonitoringRules } from './rules/self.ts';
+import { workloadRules } from './rules/workloads.ts';
 
 /**
  * critical: the cluster is down, or the next failure takes it down. warning: someone has to act. none: a sign of
@@ -48,6 +49,7 @@ export function ruleGroups(spec: ClusterSpec): readonly RuleGroup[] {
     { name: 'quorate-control-plane', rules: controlPlaneRules(spec) },
     { name: 'quorate-load-balancers', rules: loadBalancerRules(spec) },
     { name: 'quorate-pod-network', rules: ciliumRules(spec) },
+    { name: 'quorate-workloads', rules: workloadRules(spec) },
     { name: 'quorate-care', rules: maintenanceRules(spec) },
     { name: 'quorate-fencing', rules: fencingRules(spec) },
     { name: 'quorate-monitoring', rules: selfMonitoringRules() },

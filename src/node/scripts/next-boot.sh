@@ -57,4 +57,13 @@ fi
 reason=$(reboot_reason)
 [ -z "$reason" ] || say required "$reason"
 case $(apt-config shell on Unattended-Upgrade::Automatic-Reboot/b) in *true*) say unattended ;; esac
+# A kubelet that fails to take its inhibitor lock logs one line, and never tries again.
+logind() {
+  timeout $((3 * TIME_FACTOR)) busctl "$1" org.freedesktop.login1 /org/freedesktop/login1 org.freedesktop.login1.Manager "$2"
+} 2>/dev/null
+case $(logind call ListInhibitors || echo "exit $?") in
+  *'"shutdown" "kubelet"'*) delay=$(logind get-property InhibitDelayMaxUSec) && say inhibited "${delay#t }" ;;
+  'exit 124') ;;
+  *) say inhibited 0 ;;
+esac
 say complete

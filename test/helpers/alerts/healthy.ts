@@ -26,6 +26,10 @@ export function up(job: string, instance: string): string {
   return series('up', { job, instance });
 }
 
+export function containerLog(instance: string, pod: string): string {
+  return series('kubelet_container_log_filesystem_used_bytes', { job: JOBS.kubelet, instance, namespace: 'shop', pod });
+}
+
 /** The same value all the time. */
 export const always = (value: number) => `${value}x240`;
 /** A counter that grows by so much every 15 seconds. */
@@ -127,6 +131,7 @@ function machine(instance: string): Series {
   return {
     [up(JOBS.node, instance)]: always(1),
     [up(JOBS.kubelet, instance)]: always(1),
+    [series('process_start_time_seconds', { job: JOBS.kubelet, instance })]: always(-HOUR),
     [series('node_time_seconds', at)]: '0+15x240',
     [series('node_filesystem_avail_bytes', disk)]: always(40e9),
     [series('node_filesystem_size_bytes', disk)]: always(100e9),
@@ -183,6 +188,7 @@ export const HEALTHY: Series = Object.assign(
   ...MACHINES.map(machine),
   ...CONTROL_PLANES.map(controlPlane),
   ...MACHINES.map(cilium),
+  ...['w1', 'w2'].map((name) => ({ [containerLog(name, `web-5d8f7c9b64-${name}xxx`)]: always(4096) })),
   { [up(JOBS.ciliumOperator, '10.88.0.11:9963')]: always(1) },
   ...['prometheus-0', 'prometheus-1'].map(prometheus),
 );

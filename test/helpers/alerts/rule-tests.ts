@@ -13,6 +13,7 @@ import { FENCING_CASES } from './fencing-cases.ts';
 import { HEALTHY, type Series } from './healthy.ts';
 import { CARE_CASES, MACHINE_CASES } from './machine-cases.ts';
 import { NODE_CASES } from './node-cases.ts';
+import { WORKLOAD_CASES } from './workload-cases.ts';
 
 /** Every alert but Watchdog, which fires always and has no quiet side. */
 export const ALERT_CASES: readonly AlertCase[] = [
@@ -22,6 +23,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
   ...LOAD_BALANCER_CASES,
   ...MACHINE_CASES,
   ...NODE_CASES,
+  ...WORKLOAD_CASES,
   ...CARE_CASES,
   ...CILIUM_CASES,
   ...FENCING_CASES,

@@ -60,6 +60,14 @@ describe('the summary', () => {
     });
   });
 
+  it('gives status the command for workloads that can be spread', async () => {
+    const cluster = threeZones().app('web', ['w1', 'w1']).app('db', ['w2', 'w2'], { kind: 'StatefulSet' });
+    const assessment = await summarize(ctx, cluster.recording);
+    expect(renderStatus({ ...statusReport(spec, healthy), assessment }, PLAIN_THEME)).toContain(
+      'crowded on one node or zone: Deployment shop/web; run: quorate up --rebalance',
+    );
+  });
+
   it('keeps control characters from the terminal', async () => {
     const { text } = await summarize(ctx, threeZones().app('web\u001b[2J', ['w1']).recording);
     expect(text).toContain('web\\u{1b}[2J');

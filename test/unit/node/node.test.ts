@@ -57,17 +57,25 @@ describe('kubelet configuration', () => {
   });
 
   it.each([
-    [{}, undefined],
+    [{}, '70'],
     [{ shutdownGracePeriod: '30s' }, undefined],
     [{ shutdownGracePeriod: '1m30s' }, '90'],
     [
-      { shutdownGracePeriodByPodPriority: [{ shutdownGracePeriodSeconds: 20 }, { shutdownGracePeriodSeconds: 25 }] },
+      {
+        shutdownGracePeriod: '0s',
+        shutdownGracePeriodByPodPriority: [{ shutdownGracePeriodSeconds: 20 }, { shutdownGracePeriodSeconds: 25 }],
+      },
       '45',
     ],
   ])("with %j raises logind's limit above that of unattended-upgrades to %s", (settings, seconds) => {
     const files = filesOn({ ...spec, kubelet: settings }, machineOf(spec, 'w1'), kubeletComponent);
     const dropIn = files.find(({ path }) => path.includes('logind.conf.d'));
     expect(/InhibitDelayMaxSec=(\d+)/.exec(String(dropIn?.content))?.[1]).toBe(seconds);
+  });
+
+  it('starts after dbus and logind, which do not run on a host that has just got dbus', () => {
+    const unit = filesOn(spec, machineOf(spec, 'w1'), kubeletComponent).find(({ path }) => path.endsWith('.service'));
+    for (const key of ['Wants', 'After']) expect(unit?.content).toContain(`${key}=dbus.service systemd-logind.service`);
   });
 
   it('leaves out the restart period where the kubelet would refuse it (before v1.35)', () => {

@@ -125,7 +125,7 @@ describe.skipIf(!hasProgram('apt-get'))('apt (needs apt-get)', () => {
     ['//Unattended-Upgrade::Automatic-Reboot "true";\nUnattended-Upgrade::Automatic-Reboot-WithUsers "true";', false],
     ['Unattended-Upgrade::Automatic-Reboot "false";', false],
   ])('reboots by itself with %j: %s', (text, expected) => {
-    const env = system([], {});
+    const env = { ...system([], {}), DBUS_SYSTEM_BUS_ADDRESS: 'unix:path=/nonexistent' };
     write('etc/apt/apt.conf.d/50unattended-upgrades', `${text}\n`);
     const { stdout } = spawnSync('sh', ['-c', NEXT_BOOT_SCRIPT], { env, encoding: 'utf8' });
     expect(parseNextBoot(stdout)?.rebootsUnattended).toBe(expected);

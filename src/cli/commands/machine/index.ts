@@ -4,7 +4,7 @@ export const machine: CommandGroup = {
   name: 'machine',
   summary: 'list, start, stop, reboot and enter the machines of the cluster',
   description:
-    'A machine is a host that runs a node. Machines that quorate created on this host can be started, shut down, and killed as in a power failure. You can run commands on any of them.',
+    'A machine is a host that runs a node. You can shut down, reboot and run commands on any of them. Machines that quorate created on this host can also be killed as in a power failure.',
   examples: [
     ['quorate machine list', ''],
     ['quorate machine kill cp1', 'pull the plug: the API stays available'],

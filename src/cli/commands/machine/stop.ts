@@ -5,10 +5,11 @@ import { runPower } from './power.ts';
 export const command: CommandDefinition = {
   kind: 'MachinePower',
   description:
-    'Shuts local machines down cleanly; without names, all of them. It asks first if etcd would lose its quorum. Hosts over SSH are refused; to restart those, run `quorate machine reboot`.',
+    'Shuts machines down cleanly, without a drain. Without names it shuts down the whole cluster: it saves a backup, stops the applications whatever their PodDisruptionBudgets say, then the workers, then the control planes. With --timeout, slow stages are cut short so that the later ones still run. It asks first, except for local machines whose loss keeps the quorum. It exits with 12 if a machine may still run.',
   examples: [
     ['quorate machine stop worker1', ''],
-    ['quorate machine stop --yes', 'all machines, before you shut down this host'],
+    ['quorate machine stop', 'the whole cluster'],
+    ['quorate machine stop --yes --timeout 5m', 'from a UPS'],
   ],
   takes: ['cluster', 'act'],
   arguments: [new Argument('[machines...]', 'names, as shown by quorate machine list')],

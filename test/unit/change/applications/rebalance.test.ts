@@ -1,12 +1,13 @@
 // The end of a run. The simulated scheduler takes the first node without a taint, so every roll crowds.
 import { describe, expect, it } from 'vitest';
 import { buildModel } from '../../../../src/assess/model/build.ts';
-import { movedWorkload, nextBatch, spreadsOf, whyNotMoved } from '../../../../src/change/applications/crowding.ts';
+import { movedWorkload, nextBatch, spreadsOf, whyNotMoved } from '../../../../src/assess/model/crowding.ts';
+import { rebalanceAll } from '../../../../src/change/applications/rebalance.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import { type AppOptions, Builder, HOSTNAME, ZONE } from '../../../helpers/assess/recordings.ts';
 import { skipPauses } from '../../../helpers/pauses.ts';
 import { type App, SimulatedApi } from '../../../helpers/simulated-api.ts';
-import { roll, WORKERS } from './scene.ts';
+import { roll, toolsOn, WORKERS } from './scene.ts';
 
 skipPauses();
 
@@ -84,6 +85,16 @@ describe('a run', () => {
     const { error } = await roll(api, ['w2'], { timeout: '20s' });
     expect([error?.code, api.ready('web'), taints(api)]).toEqual(['APPLICATIONS_NOT_READY', 1, []]);
   });
+});
+
+it('up --rebalance spreads what no run has crowded, and says why a workload stays', async () => {
+  const nodes = ['w1', 'w1'];
+  const api = new SimulatedApi(TWO, [web({ nodes, minAvailable: 1 }), web({ name: 'db', nodes, kind: 'StatefulSet' })]);
+  const { ctx, tools } = toolsOn(api, { rebalance: false });
+  expect(await rebalanceAll(ctx, tools)).toEqual({ rebalanced: [WEB] });
+  expect([api.nodesOf('web'), api.nodesOf('db'), taints(api), api.maps]).toEqual(['w1 w2', 'w1 w1', [], {}]);
+  expect(JSON.stringify(ctx.events)).toContain('StatefulSet shop/db stays on w1');
+  expect(await rebalanceAll(ctx, tools)).toEqual({});
 });
 
 function judge({ recording }: Builder) {

@@ -17,12 +17,16 @@ const healthy = await healthyCluster(spec);
 const machine = spec.machines.find(({ name }) => name === 'w1') ?? expect.fail('is there');
 const facts = healthy.machines.w1?.facts ?? expect.fail('responds');
 const ROOT_MOUNT = '20 1 8:1 / / rw shared:1 - ext4 /dev/sda1 rw';
+const LOGIND = `#!/bin/sh
+case $1 in call) echo 'a(ssssuu) 1 "shutdown" "kubelet" "" "delay" 0 7' ;; *) echo 't 70000000' ;; esac
+`;
 
 let host: RootedMachine;
 beforeEach(() => {
   host = new RootedMachine();
   host.put(SYSCTL_PATH, sysctlSettings(spec, machine));
   host.put('/proc/self/mountinfo', `${ROOT_MOUNT}\n`);
+  host.put('/bin/busctl', LOGIND, 0o755);
   host.put('/bin/blkid', '#!/bin/sh\necho 12-ab\n', 0o755);
   host.put(
     '/bin/systemctl',
@@ -45,6 +49,12 @@ async function expectFixed(what: string, other: Partial<BootRiskInput> = {}): Pr
   await run(found[0]?.fix as readonly string[]);
   expect(await risks(other)).toEqual([]);
 }
+
+it('reads for how long logind waits for the kubelet', async () => {
+  expect((await read()).inhibitSeconds).toBe(70);
+  host.put('/bin/busctl', '#!/bin/sh\necho "a(ssssuu) 0"\n', 0o755);
+  expect((await read()).inhibitSeconds).toBe(0);
+});
 
 describe('sysctls', () => {
   it.each([

@@ -1,20 +1,20 @@
 // Which workloads depend on one node or zone, and which evictions end that. Pure.
-import { budgetsOf, refuses } from '../../assess/model/budgets.ts';
-import { stateSign } from '../../assess/model/caution.ts';
+import { budgetsOf, refuses } from './budgets.ts';
+import { stateSign } from './caution.ts';
 import {
   type Cluster,
   type Group,
   type MemberSet,
   type Node,
+  objectName,
   type Pod,
   replicasOf,
   servingPods,
   staysOnNode,
   workloadsOf,
-} from '../../assess/model/cluster.ts';
-import { isPerNode, memberSetOf, memberSets, neededBy } from '../../assess/model/patterns.ts';
-import { place } from '../../assess/model/placement.ts';
-import { nameOf } from './workloads.ts';
+} from './cluster.ts';
+import { isPerNode, memberSetOf, memberSets, neededBy } from './patterns.ts';
+import { place } from './placement.ts';
 
 /** Pods that should not share a node or a zone. */
 export interface Spread {
@@ -69,15 +69,15 @@ function replicaSpread(
   for (const domain of nodes.flatMap((node) => (topology === 'node' ? node.name : (node.zone ?? []))))
     counts.set(domain, (counts.get(domain) ?? 0) + 1);
   const [crowdedIn] = [...counts].find(([, pods]) => nodes.length - pods < needed) ?? [];
-  const [workload, kind] = [nameOf(name), needed > 1 ? 'majority' : 'replicas'] as const;
+  const [workload, kind] = [objectName(name), needed > 1 ? 'majority' : 'replicas'] as const;
   return { id: `${kind} ${topology} ${workload}`, workload, kind, topology, nodes: namesOf(nodes), crowdedIn, groups };
 }
 
 function operatorSpread({ name, operator, primary }: MemberSet): Spread {
   const [operators, primaries] = [namesOf(nodesOf(operator)), namesOf(nodesOf(primary))];
   return {
-    id: `operator node ${nameOf(name)}`,
-    workload: nameOf(name),
+    id: `operator node ${objectName(name)}`,
+    workload: objectName(name),
     kind: 'operator',
     topology: 'node',
     nodes: [...operators, ...primaries],
@@ -88,7 +88,7 @@ function operatorSpread({ name, operator, primary }: MemberSet): Spread {
 
 /** The workload that loses a pod: for a database, its operator. */
 export function movedWorkload({ groups }: Spread): string {
-  return nameOf(replacedPod(groups).group.workload.name);
+  return objectName(replacedPod(groups).group.workload.name);
 }
 
 /** A crowded spread has a ready pod. */
@@ -130,7 +130,7 @@ export function whyNotMoved(cluster: Cluster, spread: Spread): string | undefine
   if (spec.schedulerName !== undefined || spec.uses !== undefined)
     return `quorate cannot predict where ${it} is scheduled`;
   const degraded = operatedSets(cluster, spread).find(({ groups, size }) => servingPods(groups).length < size);
-  if (degraded !== undefined) return `${nameOf(degraded.name)} is degraded, and needs its operator`;
+  if (degraded !== undefined) return `${objectName(degraded.name)} is degraded, and needs its operator`;
   const budget = budgetsOf(group).find((one) => refuses(one, pod));
   if (budget !== undefined) return `PodDisruptionBudget ${budget.recorded.name} allows no eviction`;
   if (fits(cluster, { avoided: avoidedNodes(cluster, spread), spreads: [spread] })) return undefined;
@@ -155,4 +155,9 @@ export function nextBatch(cluster: Cluster, crowded: readonly Spread[]): Batch |
     if (fits(cluster, { avoided, spreads: [...spreads, spread] })) spreads.push(spread);
   }
   return { avoided, spreads };
+}
+
+/** The crowded spreads that one eviction would restore. */
+export function restorableSpreads(cluster: Cluster): readonly Spread[] {
+  return spreadsOf(cluster).filter((one) => one.crowdedIn !== undefined && whyNotMoved(cluster, one) === undefined);
 }

@@ -1,0 +1,33 @@
+// Notes about nodes whose pods would not get their time in a shutdown.
+import { findByName } from '../../core/per-object.ts';
+import { ifPresent } from '../../core/reading.ts';
+import { shutdownSeconds } from '../../spec/kubelet-values.ts';
+import { isOurs } from '../../spec/owners.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import type { Observation } from '../observe/observed.ts';
+import type { Note } from '../policies/notes.ts';
+import { abbreviateNames } from './condition.ts';
+
+const ABOUT = { id: 'graceful-shutdown', more: 'docs/guides/shutdown.md' } as const;
+
+export function shutdownNotes(spec: ClusterSpec, { machines, kube }: Observation): readonly Note[] {
+  if (!isOurs(spec, 'kubelet')) return [];
+  const delayOf = (name: string): number | undefined => machines[name]?.boot?.inhibitSeconds;
+  const names = spec.machines
+    // A kubelet takes its lock before it reports Ready.
+    .filter(({ name }) => findByName(ifPresent(kube)?.nodes, name)?.ready)
+    .filter((machine) => (delayOf(machine.name) ?? Infinity) < shutdownSeconds(spec, machine))
+    .map(({ name }) => name);
+  const unlocked = names.filter((name) => delayOf(name) === 0);
+  const limited = names.filter((name) => delayOf(name) !== 0);
+  const notes: Note[] = [];
+  if (unlocked.length > 0) {
+    const text = `${abbreviateNames(unlocked)}: the kubelet has no inhibitor lock, so a shutdown gives pods no time to stop`;
+    notes.push({ ...ABOUT, text, fix: `quorate machine exec ${unlocked[0]} -- systemctl restart kubelet` });
+  }
+  if (limited.length > 0) {
+    const text = `${abbreviateNames(limited)}: logind's InhibitDelayMaxSec is shorter than the time that pods should get to stop`;
+    notes.push({ ...ABOUT, text, fix: 'quorate plan', fixKind: 'inspect' });
+  }
+  return notes;
+}

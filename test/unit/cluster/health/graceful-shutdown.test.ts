@@ -1,0 +1,19 @@
+import { expect, it } from 'vitest';
+import { shutdownNotes } from '../../../../src/cluster/health/graceful-shutdown.ts';
+import { parseNextBoot } from '../../../../src/cluster/observe/next-boot.ts';
+import { healthyCluster } from '../../../helpers/observed.ts';
+import { makeSpec } from '../../../helpers/spec.ts';
+
+const spec = makeSpec();
+const healthy = await healthyCluster(spec);
+
+it.each([
+  [70_000_000, {}, []],
+  [30_000_000, {}, [expect.stringContaining("w1: logind's InhibitDelayMaxSec is shorter")]],
+  [0, {}, [expect.stringContaining('w1: the kubelet has no inhibitor lock')]],
+  [0, { shutdownGracePeriod: '0s' }, []],
+])('compares a delay of %i microseconds with the settings %j', (delay, kubelet, texts) => {
+  const boot = parseNextBoot(`boot\tinhibited\t${delay}\nboot\tcomplete`);
+  const machines = { ...healthy.machines, w1: { name: 'w1', state: 'running', boot } as const };
+  expect(shutdownNotes({ ...spec, kubelet }, { ...healthy, machines }).map(({ text }) => text)).toEqual(texts);
+});
