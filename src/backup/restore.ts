@@ -33,6 +33,7 @@ import { isOurs } from '../spec/owners.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { parseVersion } from '../spec/versions.ts';
 import { findBackup, type OpenBackup, type OpenBackupOptions, withOpenBackup } from './open-backup.ts';
+import { replaceOldAddresses, restartMovedPods } from './restore/addresses.ts';
 import { compareData, restoreMembers } from './restore/etcd.ts';
 import { fenceControlPlanes, newRevision } from './restore/fence.ts';
 import { apiReadyTime, resumeNodes, startApiServers, verifyRestore } from './restore/start.ts';
@@ -112,6 +113,7 @@ async function ownPlan(
     prepareHost,
     startMachines,
     fenceControlPlanes(source),
+    replaceOldAddresses,
     // The API is fenced, so there is nothing to ask.
     { ...prepareMachines, needs: undefined },
     restoreMembers(source),
@@ -120,7 +122,7 @@ async function ownPlan(
     checkRestoredVolumes(meta.takenAt),
     resumeNodes(source),
   ];
-  const rest = [formCluster, returnMachines, rollWorkers, finishChange, verifyRestore(source)];
+  const rest = [formCluster, restartMovedPods, returnMachines, rollWorkers, finishChange, verifyRestore(source)];
   return { plan: { phases, rest, ignoresApi: true } };
 }
 

@@ -1,5 +1,6 @@
 // After a power cut, hosts accept logins long before their cluster runs. A plan from that moment would repair what is
 // only starting, on all control planes at once.
+import { findMove, swappedHosts } from '../cluster/moved-hosts.ts';
 import type { Observation } from '../cluster/observe/observed.ts';
 import { clusterView } from '../cluster/view.ts';
 import type { Context } from '../core/context.ts';
@@ -41,6 +42,8 @@ export function whyBooting(spec: ClusterSpec, observed: Observation, needs: Need
     (one) => hasJustBooted(observed, one) && observed.machines[one.name]?.facts?.hasEtcdData,
   );
   if (booted.length <= members.length / 2) return undefined;
+  // Hosts at new addresses do not start by themselves.
+  if (findMove(spec, observed) !== undefined || swappedHosts(spec, observed).length > 0) return undefined;
   const view = clusterView(spec, observed);
   if (view.leader === undefined) return 'etcd has no leader';
   const late = booted.find(({ name }) => !view.machine(name).member?.isUp);

@@ -81,6 +81,8 @@ export interface ChangePlan<T = unknown> {
   readonly ignoresApi?: boolean;
   /** The plan repairs a broken cluster, so it waits for no application. Default: ignoresApi. */
   readonly isRepair?: boolean;
+  /** What the caller plans afterwards. */
+  readonly incomplete?: string;
 }
 
 export interface AppliedChange<T> {
@@ -241,7 +243,7 @@ export async function describePlan(
 ): Promise<PlanReport> {
   const report = planReport(fleet.spec, observed, await explainPlan(ctx, fleet, planned));
   const [gap] = unplanned(fleet.spec, observed, [...plan.phases, ...(plan.rest ?? [])]);
-  if (gap === undefined) return report;
+  if (gap === undefined) return plan.incomplete === undefined ? report : { ...report, incomplete: plan.incomplete };
   return { ...report, incomplete: plan.ignoresApi ? 'the other steps depend on what the API then shows' : gap.why };
 }
 

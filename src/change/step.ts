@@ -62,6 +62,8 @@ interface PhaseOf<T, O> {
   readonly lacks?: (observed: Observation) => string | undefined;
   /** The machine that the phase removes. It may come back with another address. */
   readonly retires?: string;
+  /** Its change configures hosts for the new addresses that they have in cluster.yaml. */
+  readonly takesNewAddresses?: true;
   /** Absent: every cluster. phases/index.ts sets it from the owner of the part that the phase changes. */
   readonly appliesTo?: (spec: ClusterSpec) => boolean;
   /** The list has the phase earlier too, so plans show it only there. */

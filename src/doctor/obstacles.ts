@@ -1,4 +1,5 @@
 // Everything that `quorate up` would refuse. `up`, `plan` and `doctor` all ask here, so they agree.
+import { movePlan } from '../change/move/plan.ts';
 import { type ChangePlan, planOrRefuse, runPrechecks } from '../change/change-cluster.ts';
 import type { PlannedPhase } from '../change/engine/plan.ts';
 import type { ToolboxOptions } from '../change/engine/toolbox.ts';
@@ -25,7 +26,7 @@ export async function checkPlan(
   ctx: Context,
   cluster: OpenCluster,
   options: ToolboxOptions,
-  plan: ChangePlan = UP_PHASES,
+  plan: ChangePlan = movePlan(cluster) ?? UP_PHASES,
 ): Promise<CheckedPhases> {
   let planned: readonly PlannedPhase[] = [];
   const check = async () => {

@@ -9,7 +9,8 @@ export const KUBELET_STATE: string =
 
 /** Shell globs, by directory. The files of the catalogue need no entry. */
 export const KNOWN_DIRECTORY_ENTRIES: Readonly<Record<string, string>> = {
-  [ETCD_DATA_DIR]: 'member first-start* restoring restore-unproved removed-[0-9]* before-restore-[0-9]*',
+  [ETCD_DATA_DIR]:
+    'member first-start* restoring restore-unproved removed-[0-9]* before-restore-[0-9]* before-move-[0-9]*',
   [`${ETCD_DATA_DIR}/member`]: 'snap wal',
   [KUBERNETES_DIR]:
     'manifests pki enc parked .renewal kube-apiserver kube-scheduler admin.conf super-admin.conf ' +

@@ -29,6 +29,7 @@ import lease from './scripts/lib/lease.sh';
 import lock from './scripts/lib/lock.sh';
 import machineFiles from './scripts/lib/machine-files.sh';
 import metrics from './scripts/lib/metrics.sh';
+import movedPeers from './scripts/lib/moved-peers.sh';
 import ownHost from './scripts/lib/own-host.sh';
 import podNetworks from './scripts/lib/pod-networks.sh';
 import programs from './scripts/lib/programs.sh';
@@ -83,6 +84,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   lock,
   'machine-files': machineFiles,
   metrics,
+  'moved-peers': movedPeers,
   'own-host': ownHost,
   'pod-networks': podNetworks,
   programs,

@@ -81,7 +81,7 @@ export async function putWebPodsOnW1(): Promise<void> {
 
 /** Like a connection pool of one, with a query timeout. */
 export class DatabaseClient {
-  readonly #psql: readonly string[];
+  #psql: readonly string[] = [];
   readonly #acknowledged: number[] = [];
   readonly #ending = new AbortController();
   readonly #running: Promise<void>;
@@ -91,8 +91,13 @@ export class DatabaseClient {
   #lastMs: number | undefined;
 
   constructor(address: string) {
-    this.#psql = ['-XqAt', '-v', 'ON_ERROR_STOP=1', `host=${address} user=postgres sslmode=disable connect_timeout=2`];
+    this.connectTo(address);
     this.#running = this.#run();
+  }
+
+  /** For the next connection. */
+  connectTo(address: string): void {
+    this.#psql = ['-XqAt', '-v', 'ON_ERROR_STOP=1', `host=${address} user=postgres sslmode=disable connect_timeout=2`];
   }
 
   async #run(): Promise<void> {

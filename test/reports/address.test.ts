@@ -22,7 +22,7 @@ describe.each(['w1', 'cp2'] as const)('%s has another address', (name) => {
 ip address add ${NEW}/24 dev host0
 ip address delete ${ADDRESSES[name]}/24 dev host0`,
     );
-    const way = `into cluster.yaml, then: quorate machine replace ${name}`;
+    const way = 'into cluster.yaml, then: quorate up';
     expect((await untilSituation('address-changed', `${name} has lost its address`)).does).toContain(way);
     const plan = await quorate(['plan', '-f', CLUSTER_FILE]);
     expect(plan.stdout).toContain(`write ${NEW} ${way}`);
@@ -33,8 +33,7 @@ ip address delete ${ADDRESSES[name]}/24 dev host0`,
       for (const [index, machine] of MACHINES.entries())
         document.setIn(['spec', 'machines', index, 'address'], machine === name ? NEW : ADDRESSES[machine]);
     });
-    expect((await quorate(['up', '--yes', '-f', edited])).stderr).toContain(`quorate machine replace ${name}`);
-    await mustRun(['machine', 'replace', name, '--yes', '-f', edited]);
+    await mustRun(['up', '--yes', '-f', edited]);
     await expectHealthy(edited);
     expect(await kubectl(['get', 'node', name, '-o', 'jsonpath={.status.addresses[0].address}'])).toBe(NEW);
     await mustRun(['machine', 'replace', name, '--yes', '-f', CLUSTER_FILE]);

@@ -1,9 +1,11 @@
 // The product as a user has it: the launcher, its output, its exit code.
-import { readFileSync } from 'node:fs';
+
+import { readFileSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { execa } from 'execa';
 import { parse } from 'yaml';
 import { type ClusterName, clusterFile, clusterFileIn } from './clusters.ts';
+import { SiteAddresses } from './site-addresses.ts';
 
 export { PREVIOUS_MINOR, PREVIOUS_PATCH, VERSION } from './versions.ts';
 
@@ -17,18 +19,32 @@ export const LAUNCHER = SITE === undefined ? CHECKOUT_LAUNCHER : `${SITE}/home/l
 export const CLUSTER = (process.env.QUORATE_TEST_CLUSTER ?? 'e2e') as ClusterName;
 export const CLUSTER_FILE = SITE === undefined ? clusterFile(CLUSTER) : clusterFileIn(`${SITE}/work`, CLUSTER);
 const { spec } = parse(readFileSync(CLUSTER_FILE, 'utf8')) as { spec: { controlPlaneEndpoint: string } };
-export const ENDPOINT = `https://${spec.controlPlaneEndpoint}`;
+export const siteAddresses = new SiteAddresses(spec.controlPlaneEndpoint.replace(/\.\d+:\d+$/, ''), SITE);
+if (SITE !== undefined) writeFileSync(CLUSTER_FILE, siteAddresses.translate(readFileSync(CLUSTER_FILE, 'utf8')));
+/** As it was when the test began. */
+export const ENDPOINT = `https://${siteAddresses.translate(spec.controlPlaneEndpoint)}`;
 /** An address in the /24 of the cluster. */
-export const addressOf = (host: number) => spec.controlPlaneEndpoint.replace(/\d+:\d+$/, String(host));
+export const addressOf = (host: number) => siteAddresses.of(host);
 export const CONTROL_PLANES = ['cp1', 'cp2', 'cp3'] as const;
 export const WORKERS = ['w1', 'w2'] as const;
+/** They follow the hosts' moves. */
 export const ADDRESSES = {
-  cp1: addressOf(11),
-  cp2: addressOf(12),
-  cp3: addressOf(13),
-  w1: addressOf(21),
-  w2: addressOf(22),
-} as const;
+  get cp1() {
+    return addressOf(11);
+  },
+  get cp2() {
+    return addressOf(12);
+  },
+  get cp3() {
+    return addressOf(13);
+  },
+  get w1() {
+    return addressOf(21);
+  },
+  get w2() {
+    return addressOf(22);
+  },
+};
 
 export interface CliResult {
   readonly exitCode: number;

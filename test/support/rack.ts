@@ -1,4 +1,5 @@
 // Hosts with nothing but an operating system. Each has a disk of its own, and loses unsynced data with its power.
+
 import { mkdir, rm, symlink } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { execa } from 'execa';
@@ -6,16 +7,19 @@ import { silentContext } from '../../src/core/context.ts';
 import { stateDir } from '../../src/core/paths.ts';
 import { allCgroups } from '../../src/machines/local/cgroups.ts';
 import { readHostFacts } from '../../src/machines/local/host-facts.ts';
+import { ensureNat } from '../../src/machines/local/firewall.ts';
 import { createLocalDriver } from '../../src/machines/local/index.ts';
 import { linkName, machineLayout } from '../../src/machines/local/layout.ts';
-import { setLinkDown } from '../../src/machines/local/network.ts';
+import { machineNetworkOf, setLinkDown } from '../../src/machines/local/network.ts';
 import type { NodeImage } from '../../src/machines/local/node-image.ts';
 import { liveSupervisor } from '../../src/machines/local/supervisor.ts';
+import { readClusterRecord } from '../../src/machines/local/records.ts';
 import type { Machine, MachineProvider } from '../../src/machines/machine.ts';
 import type { ClusterSpec, MachineSpec } from '../../src/spec/types.ts';
 import { makeSpec, type SpecOptions } from '../helpers/spec.ts';
 import { asFirmware } from './firmware.ts';
 import { LoopDisk } from './loop-disk.ts';
+import { until } from './wait.ts';
 
 const ctx = silentContext();
 const driver = createLocalDriver();
@@ -110,6 +114,39 @@ export class Rack {
 
   async isOn(name: string): Promise<boolean> {
     return (await liveSupervisor(machineLayout(this.#spec.name, name).supervisor)) !== undefined;
+  }
+
+  /** Cuts the power of these hosts, and boots them at these addresses. They need own-boot-unit.sh and an SSH server. */
+  async bootAt(addresses: Readonly<Record<string, string>>): Promise<void> {
+    for (const [name, address] of Object.entries(addresses)) {
+      const gateway = address.replace(/\d+$/, '1');
+      await this.#addSubnet(gateway);
+      const content = `ADDRESS=${address}\nPREFIX_LENGTH=24\nGATEWAY=${gateway}\n`;
+      await this.console(name).writeFiles(ctx, [{ path: '/etc/default/machine-network', content, mode: 0o644 }]);
+    }
+    const names = Object.keys(addresses);
+    await this.cutPower(...names);
+    for (const name of names) await this.disk(name).mount();
+    await Promise.all(names.map((name) => this.#bootUntilLogin(name)));
+  }
+
+  /** The first subnet stays on the bridge, so that no packet for an old address leaves this host. */
+  async #addSubnet(gateway: string): Promise<void> {
+    const home = machineNetworkOf(this.#spec);
+    if (gateway === home.gateway) return;
+    const { bridge = '' } = (await readClusterRecord(this.#spec.name)) ?? {};
+    const { podSubnet, serviceSubnet } = this.#spec.networking;
+    await execa('ip', ['address', 'replace', `${gateway}/24`, 'broadcast', '+', 'dev', bridge]);
+    await ensureNat(ctx, bridge, `{ ${home.subnet}, ${gateway.replace(/1$/, '0')}/24 }`, [podSubnet, serviceSubnet]);
+  }
+
+  /** The boot itself does not finish while keepalived waits for the host's old address. */
+  async #bootUntilLogin(name: string): Promise<void> {
+    const waiting = new AbortController();
+    const booted = power.start({ ...ctx, signal: waiting.signal }, this.#spec, this.machine(name));
+    const script = 'for unit in machine-boot ssh systemd-user-sessions; do systemctl is-active $unit || exit; done';
+    const login = until(`${name} accepts logins`, () => this.console(name).exec(ctx, ['sh', '-c', script]));
+    await Promise.race([login, booted.then(() => login)]).finally(() => waiting.abort());
   }
 
   async reboot(name: string): Promise<void> {

@@ -9,7 +9,16 @@ import { exists } from '../../src/core/file.ts';
 import { signalQuietly } from '../../src/machines/local/cgroups.ts';
 import { bakeNodeImage, type NodeImage } from '../../src/machines/local/node-image.ts';
 import { loadSpec } from '../../src/spec/load.ts';
-import { addressOf, CHECKOUT_LAUNCHER, CLUSTER, CLUSTER_FILE, LAUNCHER, PREVIOUS_PATCH, SITE, VERSION } from './cli.ts';
+import {
+  CHECKOUT_LAUNCHER,
+  CLUSTER,
+  CLUSTER_FILE,
+  LAUNCHER,
+  PREVIOUS_PATCH,
+  SITE,
+  siteAddresses,
+  VERSION,
+} from './cli.ts';
 import { LoopDisk } from './loop-disk.ts';
 import { AS_OPERATOR, giveToOperator, makeOperator } from './operator.ts';
 import ownBootUnit from './own-boot-unit.sh';
@@ -27,7 +36,7 @@ const ctx = silentContext();
 /** With room for hosts that join later. */
 export const rack = new Rack({
   name: `${CLUSTER}-rack`,
-  prefix: addressOf(0).replace(/\.0$/, ''),
+  prefix: siteAddresses.prefixes[0],
   controlPlanes: 5,
   workers: 3,
 });
@@ -62,10 +71,16 @@ export async function installHosts(
       await rack.sync(name);
     }),
   );
+  const places = names.map((name) => [name, siteAddresses.translate(rack.machine(name).address)] as const);
+  await rack.bootAt(Object.fromEntries(places.filter(([name, address]) => address !== rack.machine(name).address)));
+  await forgetHostKeys(places.map(([, address]) => address));
+}
+
+export async function forgetHostKeys(addresses: readonly string[]): Promise<void> {
   const knownHosts = join(workstation.path, 'known_hosts');
   if (!(await exists(knownHosts))) return;
-  for (const name of names)
-    await execa('setpriv', [...AS_OPERATOR, 'ssh-keygen', '-f', knownHosts, '-R', rack.machine(name).address]);
+  for (const address of addresses)
+    await execa('setpriv', [...AS_OPERATOR, 'ssh-keygen', '-f', knownHosts, '-R', address]);
 }
 
 async function installQuorate(directory: string): Promise<void> {

@@ -1,5 +1,6 @@
 // The last part of a restore: starts the API servers, restarts everything on nodes that has seen the old state, and
 // checks that none of the old state is left.
+import { isCurrent } from '../../change/endpoint/addresses.ts';
 import { managedFilesStep } from '../../change/files/managed-files.ts';
 import { fileGroupInput, startupFileGroup } from '../../change/files/node-groups.ts';
 import { nodeBalancerSteps } from '../../change/phases/node-balancers.ts';
@@ -7,6 +8,7 @@ import { type Phase, SERIAL_LANE, type Step } from '../../change/step.ts';
 import { balancerSteps } from '../../change/steps/load-balancers.ts';
 import type { Toolbox } from '../../change/toolbox.ts';
 import { databaseDeadlineMs } from '../../cluster/etcd/deadline.ts';
+import { parseClusterConfiguration } from '../../cluster/kube/cluster-configuration.ts';
 import { connectTo, readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
 import { deleteNode } from '../../cluster/kube/cordon.ts';
 import { applyObject } from '../../cluster/kube/objects.ts';
@@ -21,6 +23,7 @@ import {
 } from '../../cluster/kube/reconcile.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
+import { findByName } from '../../core/per-object.ts';
 import { waitFor } from '../../core/wait.ts';
 import { recordAfterChange, recordObject } from '../../node/cluster-record.ts';
 import { renderScript } from '../../node/script.ts';
@@ -29,6 +32,7 @@ import podSandboxes from '../../node/scripts/pod-sandboxes.sh';
 import { isOurs } from '../../spec/owners.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { controlPlanes, isNode, loadBalancers } from '../../spec/types.ts';
+import type { MovedSinceBackup } from './addresses.ts';
 import { newRevision, type RestoreSource } from './fence.ts';
 
 /** Three API servers at once need half a minute on two cores. */
@@ -125,9 +129,9 @@ export function resumeNodes(source: Pick<RestoreSource, 'meta'>): Phase {
 }
 
 /** Only nodes in the restored record: other nodes may have been joined manually. */
-async function removeOldNodes(ctx: Context, { fleet, ...tools }: Toolbox): Promise<void> {
+async function removeOldNodes(ctx: Context, { fleet, ...tools }: Toolbox): Promise<MovedSinceBackup> {
   const kube = await tools.kube(ctx);
-  const { record, nodes } = await readKube(kube);
+  const { record, nodes, clusterConfiguration } = await readKube(kube);
   const named = new Set(fleet.spec.machines.map(({ name }) => name));
   const retired = (record?.machines ?? []).filter(({ name }) => !named.has(name));
   for (const { name } of retired) {
@@ -138,6 +142,11 @@ async function removeOldNodes(ctx: Context, { fleet, ...tools }: Toolbox): Promi
   }
   // Update the record: the restored record would make quorate refuse changed addresses and roles.
   await applyObject(kube, recordObject(recordAfterChange(fleet.spec, record, retired)));
+  const moved = fleet.spec.machines.filter(
+    ({ name, address }) => (findByName(record?.machines, name)?.address ?? address) !== address,
+  );
+  const hasNewEndpoint = !isCurrent(fleet.spec, parseClusterConfiguration(clusterConfiguration).controlPlaneEndpoint);
+  return { movedMachines: moved.map(({ name }) => name), hasNewEndpoint };
 }
 
 /** Kubelets look for orphaned pods every two seconds, and give each its grace period (30 s by default). */

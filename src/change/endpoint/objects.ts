@@ -6,7 +6,7 @@ import {
   PORT_VARIABLE,
   SERVER_LINE,
 } from '../../cluster/kube/api-users.ts';
-import type { KubeClient } from '../../cluster/kube/client.ts';
+import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
 import { strategicPatch } from '../../cluster/kube/resources.ts';
 import { rolloutProblem } from '../../cluster/kube/stale-pods.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
@@ -67,8 +67,7 @@ async function move(ctx: Context, tools: Toolbox, observed: Observed, user: ApiU
   const point = async (address: string, time: string) => {
     const kube = await tools.kube(ctx);
     await setAddress(kube, user, address, `${from} ${time}`);
-    const restart = { spec: { template: { metadata: { annotations: { [RESTART_ANNOTATION]: time } } } } };
-    for (const reader of user.kind === 'ConfigMap' ? user.readers : []) await patch(kube, reader, restart);
+    for (const reader of user.kind === 'ConfigMap' ? user.readers : []) await patch(kube, reader, restartAt(time));
   };
   const finish = async () =>
     patch(await tools.kube(ctx), user, { metadata: { annotations: { [MOVING_ANNOTATION]: null } } });
@@ -86,6 +85,17 @@ async function move(ctx: Context, tools: Toolbox, observed: Observed, user: ApiU
     () => point(from, now()).then(finish),
   );
   await finish();
+}
+
+function restartAt(time: string): Readonly<Record<string, object>> {
+  return { spec: { template: { metadata: { annotations: { [RESTART_ANNOTATION]: time } } } } };
+}
+
+/** For an endpoint that has gone: kube-proxy reads its ConfigMap only when it starts. Does not wait for the rollout. */
+export async function restartKubeProxy(spec: ClusterSpec, kube: KubeClient): Promise<void> {
+  if (spec.loadBalancer.nodeLocal) return;
+  const proxy: Named = { kind: 'DaemonSet', namespace: 'kube-system', name: 'kube-proxy' };
+  await unlessMissing(patch(kube, proxy, restartAt(new Date().toISOString())));
 }
 
 /** A rollout that cannot finish stays marked, so that the old address counts as used and the next run checks again. */

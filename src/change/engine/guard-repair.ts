@@ -22,7 +22,7 @@ export function refuseChangesWithoutApi(spec: ClusterSpec, observed: Observation
   });
 }
 
-function newVersion({ machines, kubernetesVersion: is }: ClusterSpec, known: Observed): readonly FieldChange[] {
+export function newVersion({ machines, kubernetesVersion: is }: ClusterSpec, known: Observed): readonly FieldChange[] {
   const { record } = known.kube ?? {};
   const installed = controlPlaneVersions(machines, known);
   const was = installed.at(-1) ?? record?.kubernetesVersion;
@@ -35,7 +35,10 @@ function newVersion({ machines, kubernetesVersion: is }: ClusterSpec, known: Obs
   return [{ field: 'spec.kubernetesVersion', was, is, why: 'it needs a backup, drains and a check of every node' }];
 }
 
-function newPodNetwork({ networking: { cni: is } }: ClusterSpec, { kube, stored }: Observed): readonly FieldChange[] {
+export function newPodNetwork(
+  { networking: { cni: is } }: ClusterSpec,
+  { kube, stored }: Observed,
+): readonly FieldChange[] {
   const was = kube?.record && (kube.record.cni ?? 'flannel');
   if (was === undefined || was === is || stored?.copies.some(({ networking }) => networking.cni === is)) return [];
   return [{ field: 'spec.networking.cni', was, is, why: 'a migration needs drains and a check of every node' }];

@@ -3,8 +3,9 @@
 import { adviceFor } from '../../cluster/advice.ts';
 import { isMemberAt, peerAddress } from '../../cluster/etcd/members.ts';
 import { refuseSplit } from '../../cluster/etcd/split.ts';
-import { rejoinCommand } from '../../cluster/health/address.ts';
+import { changedAddressHint } from '../../cluster/health/address.ts';
 import { parseClusterConfiguration } from '../../cluster/kube/cluster-configuration.ts';
+import { findMove, type Move } from '../../cluster/moved-hosts.ts';
 import { hasReadApi, type Observation, type Observed } from '../../cluster/observe/observed.ts';
 import { clusterView, runsEtcd, standInHost } from '../../cluster/view.ts';
 import type { ErrorCode } from '../../core/error-codes.ts';
@@ -23,6 +24,7 @@ import { refuseTaintedPromotions } from '../lifecycle/join.ts';
 import type { Phase } from '../step.ts';
 import type { FieldChange } from './field-change.ts';
 import { adoptedNameChange, changesVersion } from './guard-adopted.ts';
+import { refuseSwappedHosts, refuseUnfinishedMove, refuseUnsafeMove } from './guard-move.ts';
 import { networkChanges } from './guard-network.ts';
 import { refuseChangesWithoutApi, refuseUncheckedFile } from './guard-repair.ts';
 import { refuseEtcdJump } from './guard-versions.ts';
@@ -35,37 +37,49 @@ import { versionChange } from './version-change.ts';
  */
 export function refuseImpossibleChanges(spec: ClusterSpec, observed: Observation, phases: readonly Phase[] = []): void {
   refuseFailedLogins(spec, observed);
+  refuseSwappedHosts(spec, observed);
   refuseSplit(observed);
   refuseUnmounted(spec, observed);
   const known = knownState(spec, observed);
+  // `diagnose` passes no phases, and asks on behalf of `up`.
+  const isDiagnosis = phases.length === 0;
+  const mayMove = isDiagnosis || phases.some(({ takesNewAddresses }) => takesNewAddresses);
+  if (!mayMove) refuseUnfinishedMove(spec, observed, phases);
+  const move = mayMove ? findMove(spec, observed) : undefined;
+  if (move && known) refuseUnsafeMove(spec, known, move);
   const changes = [
     ...(known ? builtChanges(spec, known) : []),
     ...adoptedNameChange(spec, observed),
-    ...(known ? recordedChanges(spec, known, phases) : []),
-    ...totalChange(spec, observed),
+    ...(known ? recordedChanges(spec, known, phases, move) : []),
+    ...(move ? [] : totalChange(spec, observed)),
   ];
   if (changes.length > 0) {
     const texts = changes.map(({ field, was, is, why }) => `  ${field}: ${was} to ${is}: ${why}`);
-    const [moved] = changes.flatMap(({ addressOf }) => spec.machines.filter(({ name }) => name === addressOf));
+    const moved = changes.flatMap(({ addressOf }) => spec.machines.filter(({ name }) => name === addressOf));
     throw new QuorateError('IMMUTABLE_CHANGE', `these fields cannot change in a running cluster\n${texts.join('\n')}`, {
       data: { changes },
-      hint: moved && `undo the edit; or join it at the new address: ${rejoinCommand(spec, moved).command}`,
+      hint: changedAddressHint(spec, observed, moved),
     });
   }
   refuseForeignMachines(spec, observed);
   if (known === undefined) return;
-  refuseEndpointChange(spec, known);
+  // The old endpoint has gone with the old addresses.
+  if (!move?.isWhole) refuseEndpointChange(spec, known);
   refuseSkew(spec, known);
-  if (hasReadApi(observed)) return;
+  if (move) refuseUncheckedFile(spec, observed, known);
+  if (move || hasReadApi(observed)) return;
   // Other commands, such as `certs renew`, install no version, pod network or endpoint.
   const installs = phases.some(({ startsApi }) => startsApi);
   if (installs && clusterView(spec, observed).hasFormed) refuseUncheckedFile(spec, observed, known);
-  // `diagnose` passes no phases, and asks on behalf of `up`.
-  if (installs || phases.length === 0) refuseChangesWithoutApi(spec, observed, known);
+  if (installs || isDiagnosis) refuseChangesWithoutApi(spec, observed, known);
 }
 
-function recordedChanges(spec: ClusterSpec, observed: Observed, phases: readonly Phase[]): FieldChange[] {
-  return [...networkChanges(spec, observed), ...fipsChange(spec, observed), ...machineChanges(spec, observed, phases)];
+function recordedChanges(spec: ClusterSpec, observed: Observed, phases: readonly Phase[], move?: Move): FieldChange[] {
+  return [
+    ...networkChanges(spec, observed),
+    ...fipsChange(spec, observed),
+    ...machineChanges(spec, observed, phases, move),
+  ];
 }
 
 /**
@@ -172,8 +186,8 @@ function fipsChange(spec: ClusterSpec, { kube }: Observed): FieldChange[] {
   return [{ field: 'spec.fips', was: `${was}`, is: `${is}`, why }];
 }
 
-/** A machine cannot change its address, role or driver under the same name, except from worker to control plane. */
-function machineChanges(spec: ClusterSpec, observed: Observed, phases: readonly Phase[]): FieldChange[] {
+/** A machine keeps its address, role and driver, unless its host moves, or it goes from worker to control plane. */
+function machineChanges(spec: ClusterSpec, observed: Observed, phases: readonly Phase[], move?: Move): FieldChange[] {
   const record = observed.kube?.record;
   if (record === undefined) return [];
   const why = 'remove the machine (apply the file without it), then add it again';
@@ -183,9 +197,10 @@ function machineChanges(spec: ClusterSpec, observed: Observed, phases: readonly 
     const isPromoted = old.role === 'worker' && now.role === 'control-plane';
     if (isPromoted && !phases.some(({ retires }) => retires === old.name)) refuseTaintedPromotions([now]);
     const isRetired = phases.some(({ retires }) => retires === old.name);
+    const takesAddress = isRetired || move?.hosts.some(({ machine }) => machine === now);
     return (['address', 'address6', 'role', 'driver'] as const).flatMap((field) => {
       const [was, is] = [old[field], now[field]];
-      if (!was || !is || was === is || (field.startsWith('address') ? isRetired : field === 'role' && isPromoted))
+      if (!was || !is || was === is || (field.startsWith('address') ? takesAddress : field === 'role' && isPromoted))
         return [];
       const reason = field === 'address' ? 'certificates, firewalls and etcd members contain it' : why;
       return [

@@ -57,7 +57,7 @@ function trustsOthers({ certificates, embeddedCas }: MachineFacts, caBundle: str
   );
 }
 
-async function writeTrust(
+export async function writeTrust(
   ctx: Context,
   tools: Toolbox,
   spec: ClusterSpec,

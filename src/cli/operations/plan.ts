@@ -1,5 +1,6 @@
 // Makes and shows the plan of `up`.
 
+import { movePlan } from '../../change/move/plan.ts';
 import { describePlan } from '../../change/change-cluster.ts';
 import type { PlanReport } from '../../change/engine/plan.ts';
 import { ensureReleaseKnown } from '../../change/known-release.ts';
@@ -39,7 +40,7 @@ export async function plan(ctx: Context, spec: ClusterSpec, options: PlanOptions
   const [question, inspected, phases] = await Promise.all([
     probeMachines(ctx, { fleet, observed }),
     inspectCluster(ctx, fleet, observed, options.restore ? [] : ['edits']),
-    upPlan(ctx, { fleet, observed }, options.restore),
+    movePlan({ fleet, observed }) ?? upPlan(ctx, { fleet, observed }, options.restore),
   ]);
   const checks = machineProblems(question);
   warnOfCas(ctx, spec, observed);

@@ -1,5 +1,6 @@
 // Builds a cluster or brings it in line with cluster.yaml, for `up`, `apply` and `upgrade`.
 
+import { movePlan } from '../../change/move/plan.ts';
 import { rememberArchitectures } from '../../artifacts/architectures.ts';
 import { type ComponentOrigins, prefetchArtifacts } from '../../artifacts/stock.ts';
 import { uncopiedKey } from '../../backup/backup-key.ts';
@@ -41,13 +42,26 @@ export function up(ctx: Context, spec: ClusterSpec, options: UpOptions, verb = '
     await rememberArchitectures(spec, cluster.observed.machines);
     warnOfCas(ctx, spec, cluster.observed);
     await preflight(ctx, cluster, options);
-    const plan = await upPlan(ctx, cluster, options.restore);
+    const move = movePlan(cluster);
+    const moved = move && (await apply(cluster, move));
+    const current = moved ? await openCluster(ctx, spec, options) : cluster;
+    const plan = await upPlan(ctx, current, options.restore);
     const rest = options.rebalance ? [...(plan.rest ?? []), rebalanceOnRequest] : plan.rest;
-    const { report } = await apply(cluster, { ...plan, rest });
+    const applied = await apply(current, { ...plan, rest });
+    const report = moved ? afterMove(moved.report, applied.report) : applied.report;
     const key = await uncopiedKey(spec, cluster.observed);
     const { stock = prefetchArtifacts, bundle } = options;
     const mayBuild = report.changes > 0;
     const components = isOurs(spec, 'kubelet') ? await stock(ctx, spec, { bundle, mayBuild }) : undefined;
     return { ...report, components, ...(key === undefined ? {} : { backupKey: key }) };
   });
+}
+
+function afterMove(move: ChangeReport, rest: ChangeReport): ChangeReport {
+  return {
+    ...rest,
+    changes: move.changes + rest.changes,
+    phases: [...move.phases, ...rest.phases],
+    durationMs: move.durationMs + rest.durationMs,
+  };
 }

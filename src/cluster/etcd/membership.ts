@@ -58,6 +58,11 @@ export async function removeMember(ctx: Context, via: Machine, id: string): Prom
   }
 }
 
+/** Needs a quorum. Throws COMMAND_FAILED. */
+export async function updatePeerUrl(ctx: Context, via: Machine, id: string, peerUrl: string): Promise<void> {
+  await via.exec(ctx, etcdctl('member', 'update', id, `--peer-urls=${peerUrl}`), TIMEOUT);
+}
+
 /** Transfers leadership, so that stopping the old leader causes no election. Only the leader accepts this request. */
 export async function moveLeader(ctx: Context, leader: Machine, toId: string): Promise<void> {
   await leader.exec(ctx, etcdctl('move-leader', toId), TIMEOUT);

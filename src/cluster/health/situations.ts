@@ -12,7 +12,7 @@ import { clusterBackups } from '../observe/backup-attempts.ts';
 import type { Observation } from '../observe/observed.ts';
 import { clusterView } from '../view.ts';
 import { failingAddonChecks } from './addon-checks.ts';
-import { changedAddresses } from './address.ts';
+import { changedAddresses, movedCluster } from './address.ts';
 import { takenFloatingAddresses, takenMachineAddresses } from './address-conflicts.ts';
 import { withApiCauses } from './api-causes.ts';
 import { staleNodes } from './current.ts';
@@ -124,7 +124,7 @@ function findSituations(spec: ClusterSpec, observed: Observation, known: readonl
   if (life === 'new') return [];
   const { foreignHosts, ownersDrift } = diagnosisFor(spec);
   const apply = (rules: readonly SituationRule[]) => rules.flatMap((rule) => rule(spec, observed));
-  const grave = apply([floatingMachines, unfinishedRecovery, splitEtcd]);
+  const grave = apply([floatingMachines, unfinishedRecovery, splitEtcd, movedCluster]);
   if (grave.length > 0) return grave.slice(0, 1);
   const causes = [
     ...apply([foreignHosts, takenMachineAddresses, hardwareFaults]),

@@ -65,7 +65,7 @@ function changedKeyError({ machine, host }: SshTarget, stderr: string): QuorateE
   const file = /^Offending \S+ key in (.+):\d+$/m.exec(stderr)?.[1];
   const remove = shellJoin(['ssh-keygen', '-R', entry, ...(file === undefined ? [] : ['-f', file])]);
   return new QuorateError('SSH_HOST_KEY_CHANGED', `cannot log in to ${machine}: the host key of ${entry} has changed`, {
-    hint: `this may be an attack; after a reinstallation, remove the old key: ${remove}`,
+    hint: `this may be an attack; after a reinstallation or a change of addresses, remove the old key: ${remove}`,
     data: { machine, host },
   });
 }

@@ -13,6 +13,7 @@ others=
 . lib/flannel-address.sh
 . lib/foreign.sh
 . lib/kernel.sh
+. lib/moved-peers.sh
 . lib/programs.sh
 . lib/remove-cilium.sh
 . lib/stand-ins.sh
@@ -152,6 +153,7 @@ for table in 'inet quorate' 'ip quorate_masquerade' 'ip kube-proxy' 'ip6 kube-pr
   # shellcheck disable=SC2086 # two words
   nft delete table $table 2>/dev/null
 done
+end_peer_redirects 2>/dev/null
 # Rules of the kubelet, and of kube-proxy in iptables mode.
 drop_rules KUBE-
 for link in cni0 flannel.1 flannel-v6.1; do ip link delete "$link" 2>/dev/null; done

@@ -45,12 +45,12 @@ describe.each(['w1', 'cp2'])('%s gets another address', (name) => {
     const { situations, checks } = evaluateExamination(spec, moved(''), moved(''));
     const { fix = '', evidence } = checks.find(({ id }) => id === 'machine-address') ?? expect.fail();
     expect(situations).toMatchObject([{ title: `${name} has lost its address`, does: expect.stringContaining(fix) }]);
-    expect(fix).toContain(`write ${NEW_ADDRESS} into cluster.yaml, then: quorate machine replace ${name}`);
+    expect(fix).toContain(`write ${NEW_ADDRESS} into cluster.yaml, then: quorate up`);
     expect(evidence).not.toContain('10.42.');
   });
 
-  it('with the new address in cluster.yaml, up and recover name machine replace, which accepts it', () => {
-    const observed = moved('eth0');
+  it('with the new address in cluster.yaml and no proof of the host, up and recover name machine replace, which accepts it', () => {
+    const observed = withFacts(moved('eth0'), name, { certificates: {} });
     expect(advice(observed, edited)[0]).toBe(`address-changed: quorate machine replace ${name}`);
     expect(() => planOf(edited, observed, UP_PHASES)).toThrow(
       expect.objectContaining({ code: 'IMMUTABLE_CHANGE', hint: expect.stringContaining(`machine replace ${name}`) }),

@@ -1,0 +1,65 @@
+// Stops a host's components, and starts them with the addresses of cluster.yaml.
+
+import { runsEtcd } from '../../cluster/view.ts';
+import type { Context } from '../../core/context.ts';
+import { runsThere } from '../../node/component.ts';
+import { etcdService } from '../../node/components/etcd-service.ts';
+import { haproxy } from '../../node/components/haproxy.ts';
+import { keepalived } from '../../node/components/keepalived.ts';
+import { kubelet } from '../../node/components/kubelet.ts';
+import { nginx } from '../../node/components/nginx.ts';
+import { renderScript } from '../../node/script.ts';
+import stopForMove from '../../node/scripts/stop-for-move.sh';
+import { expectedCertificates, kubeletCertificates } from '../../pki/expected.ts';
+import { isNode, type MachineSpec } from '../../spec/types.ts';
+import { managedFilesStep } from '../files/managed-files.ts';
+import { type FileGroupInput, startupFileGroup } from '../files/node-groups.ts';
+import { nodeBalancerSteps } from '../phases/node-balancers.ts';
+import { issueLeafCertificates } from '../steps/certificates.ts';
+import { balancerSteps } from '../steps/load-balancers.ts';
+import { writeTrust } from '../steps/node-trust.ts';
+import { packageSteps } from '../steps/packages.ts';
+import { softwareSteps } from '../steps/software.ts';
+import type { Toolbox } from '../toolbox.ts';
+import { withFormerAddresses } from './members.ts';
+
+/** As the kernel names them. */
+const CONTROL_PLANE_PROGRAMS = ['kube-apiserver', 'kube-controller', 'kube-scheduler'];
+
+export async function stopComponents(ctx: Context, { fleet }: Toolbox, machine: MachineSpec): Promise<void> {
+  const units = [keepalived, haproxy, nginx, kubelet, etcdService]
+    .filter((component) => runsThere(component, fleet.spec, machine))
+    .flatMap((component) => component.units ?? []);
+  const programs = [
+    ...(machine.role === 'control-plane' ? CONTROL_PLANE_PROGRAMS : []),
+    ...(runsEtcd(fleet.spec, machine) ? ['etcd'] : []),
+  ];
+  const argv = ['sh', '-c', renderScript(stopForMove), 'stop-for-move', units.join(' '), programs.join(' ')];
+  await fleet.machine(machine.name).exec(ctx, argv, { timeoutMs: 240_000 });
+}
+
+/** All certificates and kubeconfigs: most contain an address, and the others may have expired in transit. */
+export async function issueCredentials(
+  ctx: Context,
+  tools: Toolbox,
+  machine: MachineSpec,
+  former: readonly string[] = [],
+): Promise<void> {
+  const { spec } = tools.fleet;
+  const leaves = expectedCertificates(spec, machine).map((leaf) => withFormerAddresses(leaf, former));
+  if (leaves.length > 0) await issueLeafCertificates(ctx, tools, spec, machine, leaves);
+  if (isNode(machine)) await writeTrust(ctx, tools, spec, machine, kubeletCertificates(machine));
+}
+
+/** `input`: observed after stopComponents. */
+export async function startComponents(ctx: Context, tools: Toolbox, input: FileGroupInput): Promise<void> {
+  const { spec, observed, machine, facts } = input;
+  const steps = [
+    ...packageSteps(spec, observed, machine),
+    ...softwareSteps(spec, observed, machine),
+    ...nodeBalancerSteps(spec, observed, [machine]),
+    ...balancerSteps(spec, observed, machine),
+    ...managedFilesStep(machine, facts, startupFileGroup(input)),
+  ];
+  for (const step of steps) await step.run(ctx, tools);
+}

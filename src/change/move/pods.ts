@@ -1,0 +1,44 @@
+// Restarts the pods that have their node's old address.
+
+import type { V1Pod } from '../../cluster/kube/api-types.ts';
+import { hasEnded, MIRROR_ANNOTATION, podsOnNode } from '../../cluster/kube/pods.ts';
+import { readNode } from '../../cluster/kube/read-node.ts';
+import { waitFor } from '../../core/wait.ts';
+import { renderScript } from '../../node/script.ts';
+import restartPods from '../../node/scripts/restart-pods.sh';
+import type { MachineSpec } from '../../spec/types.ts';
+import { API_DEADLINE_MS } from '../engine/observer.ts';
+import type { Step } from '../step.ts';
+
+/**
+ * A kubelet takes the address for its pods from the Node, so pods that start before it has updated the Node get the old
+ * one. They restart in place: a new pod might need an admission webhook, and that needs the pod network.
+ */
+export function restartPodsStep({ name, address }: MachineSpec): Step {
+  return {
+    id: `${name}/pods`,
+    lane: name,
+    machine: name,
+    title: "restart the pods that use the host's network or address",
+    why: 'they read the address when they start',
+    run: async (ctx, tools) => {
+      const condition = `the Node ${name} has the address ${address}`;
+      await waitFor(ctx, { condition, deadlineMs: API_DEADLINE_MS, intervalMs: 1_000 }, async () => {
+        const node = await readNode(await tools.kube(ctx), name);
+        return node.address === address || `it has ${node.address}`;
+      });
+      const pods = (await podsOnNode(await tools.kube(ctx), name)).filter(holdsNodeAddress);
+      const uids = pods.flatMap(({ metadata }) => metadata?.uid ?? []);
+      const argv = ['sh', '-c', renderScript(restartPods), 'restart-pods', ...uids];
+      await tools.fleet.machine(name).exec(ctx, argv, { timeoutMs: 120_000 });
+    },
+  };
+}
+
+/** Static pods have the address in their manifests. A pod with another restart policy might not start again. */
+export function holdsNodeAddress(pod: V1Pod): boolean {
+  const { hostNetwork = false, restartPolicy = 'Always', containers = [], initContainers = [] } = pod.spec ?? {};
+  if (hasEnded(pod) || restartPolicy !== 'Always' || pod.metadata?.annotations?.[MIRROR_ANNOTATION]) return false;
+  const variables = [...initContainers, ...containers].flatMap(({ env = [] }) => env);
+  return hostNetwork || variables.some(({ valueFrom }) => valueFrom?.fieldRef?.fieldPath.startsWith('status.hostIP'));
+}
