@@ -77,16 +77,23 @@ export function addressDigest({ endpoint, machines }: ClusterSpec): string {
   return createHash('sha256').update(`${endpoint.authority} ${addresses}`).digest('hex');
 }
 
-export function formerAddresses({ address }: MachineSpec, facts: MachineFacts): readonly string[] {
-  const certified = [certificatePath('etcd/peer'), KUBELET_SERVER_LINK.path].flatMap((path) => {
-    const sans = tryParseCertificate(facts.certificates[path])?.sans ?? [];
-    return sans.includes(address) ? [] : sans.filter((san) => parseIPv4(san) !== undefined && san !== '127.0.0.1');
-  });
+/** Of each certificate with the machine's name. A file that was copied from another machine is only damage. */
+function ownSans({ name }: MachineSpec, { certificates }: MachineFacts): readonly (readonly string[])[] {
+  return [certificatePath('etcd/peer'), KUBELET_SERVER_LINK.path]
+    .map((path) => tryParseCertificate(certificates[path])?.sans ?? [])
+    .filter((sans) => sans.includes(name));
+}
+
+export function formerAddresses(machine: MachineSpec, facts: MachineFacts): readonly string[] {
+  const { address } = machine;
+  const certified = ownSans(machine, facts)
+    .flatMap((sans) => (sans.includes(address) ? [] : sans))
+    .filter((san) => parseIPv4(san) !== undefined && san !== '127.0.0.1');
   return [...new Set([...(moveMarkOf(facts)?.addresses ?? []), ...certified])].filter((one) => one !== address);
 }
 
 /** The machine that the host's kubelet or etcd member runs as. */
-export function certifiedName({ certificates }: MachineFacts): string | undefined {
+function certifiedName({ certificates }: MachineFacts): string | undefined {
   const pem = certificates[KUBELET_CLIENT_LINK.path] ?? certificates[certificatePath('etcd/peer')];
   return tryParseCertificate(pem)?.commonName.replace('system:node:', '');
 }
@@ -117,7 +124,8 @@ export function swappedHosts(
   const names = new Set(spec.machines.map(({ name }) => name));
   return spec.machines.flatMap((machine) => {
     const facts = machines[machine.name]?.facts;
-    const is = facts?.cluster === spec.name ? certifiedName(facts) : undefined;
+    if (facts?.cluster !== spec.name || ownSans(machine, facts).length > 0) return [];
+    const is = certifiedName(facts);
     return is === undefined || is === machine.name || !names.has(is) ? [] : { machine, is };
   });
 }

@@ -6,8 +6,8 @@ import { execa } from 'execa';
 import { silentContext } from '../../src/core/context.ts';
 import { stateDir } from '../../src/core/paths.ts';
 import { allCgroups } from '../../src/machines/local/cgroups.ts';
-import { readHostFacts } from '../../src/machines/local/host-facts.ts';
 import { ensureNat } from '../../src/machines/local/firewall.ts';
+import { readHostFacts } from '../../src/machines/local/host-facts.ts';
 import { createLocalDriver } from '../../src/machines/local/index.ts';
 import { linkName, machineLayout } from '../../src/machines/local/layout.ts';
 import { machineNetworkOf, setLinkDown } from '../../src/machines/local/network.ts';
@@ -128,6 +128,8 @@ export class Rack {
     await this.cutPower(...names);
     for (const name of names) await this.disk(name).mount();
     await Promise.all(names.map((name) => this.#bootUntilLogin(name)));
+    // Another host may have had one of the addresses.
+    for (const address of Object.values(addresses)) await execa('ip', ['neighbour', 'flush', 'to', address]);
   }
 
   /** The first subnet stays on the bridge, so that no packet for an old address leaves this host. */

@@ -10,6 +10,7 @@ import {
   CLUSTER,
   CLUSTER_FILE,
   CONTROL_PLANES,
+  mustOnMachine,
   onCluster,
   quorate,
   siteAddresses,
@@ -44,7 +45,13 @@ async function identities(): Promise<readonly string[]> {
 /** The hosts lose their power, and boot at the addresses that cluster.yaml has for them. */
 async function carry(names: readonly Name[]): Promise<void> {
   await rack.bootAt(Object.fromEntries(names.map((name) => [name, ADDRESSES[name]])));
+  await acceptHosts(names);
+}
+
+/** With the key of a host that had the address before, SSH itself would refuse the login. */
+async function acceptHosts(names: readonly Name[]): Promise<void> {
   await forgetHostKeys(names.map((name) => ADDRESSES[name]));
+  await Promise.all(names.map((name) => until(`the operator reaches ${name}`, () => mustOnMachine(name, 'true'))));
 }
 
 /** What the owner does with kubeconfigs and DNS. */
@@ -85,8 +92,7 @@ export const swapped: Step = {
     const before = await files();
     await rack.bootAt({ cp3: w1, w1: cp3 });
     try {
-      // With the old keys, SSH itself would refuse both hosts.
-      await forgetHostKeys([cp3, w1]);
+      await acceptHosts(['cp3', 'w1']);
       const { stderr } = await quorate(UP);
       expect(stderr).toContain('code: FOREIGN_MACHINE');
       expect(stderr).toContain(`the host at ${cp3} is w1, not cp3`);
@@ -161,6 +167,7 @@ export const restoreElsewhere: Step = {
     siteAddresses.moveSubnet(CLUSTER_FILE);
     await carry(['w2']);
     await installHosts(lost);
+    await acceptHosts(lost);
     const startMs = Date.now();
     await onCluster('restore', join(directory, archive), '--confirm', CLUSTER);
     print(`the restore took ${secondsSince(startMs)}`);

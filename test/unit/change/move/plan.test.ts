@@ -15,7 +15,7 @@ import type { MachineFacts } from '../../../../src/node/facts.ts';
 import { EMPTY_LAYOUT } from '../../../../src/node/layout.ts';
 import { kubeletCertificates } from '../../../../src/pki/expected.ts';
 import { issueCertificates } from '../../../../src/pki/issue.ts';
-import { KUBELET_SERVER_LINK } from '../../../../src/pki/names.ts';
+import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_SERVER_LINK } from '../../../../src/pki/names.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
 import { API_DOWN, healthyCluster, healthyFleet } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
@@ -71,6 +71,15 @@ const refusal = (code: string, text: string, hint = '') =>
 
 it('a healthy cluster has no move', () => {
   expect(findMove(old, healthy)).toBeUndefined();
+});
+
+it.each([certificatePath('etcd/peer'), KUBELET_CLIENT_LINK.path])("another machine's %s is only repaired", (path) => {
+  const copied = factsOf(healthy, 'cp1').certificates[path] ?? expect.fail();
+  const observed = withFacts(healthy, 'cp2', {
+    certificates: { ...factsOf(healthy, 'cp2').certificates, [path]: copied },
+  });
+  expect(findMove(old, observed)).toBeUndefined();
+  expect(makePlan(old, observed).flatMap((one) => one.steps)).toMatchObject([{ id: 'cp2/certificates' }]);
 });
 
 describe('all hosts are in another subnet', () => {
