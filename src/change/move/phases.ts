@@ -109,8 +109,10 @@ function on({ machine: { name } }: MovingHost, id: string): Pick<Step, 'id' | 'l
   return { id: `${name}/${id}`, lane: name, machine: name };
 }
 
-function markOf({ machine, facts, former }: MovingHost, { takenAtMs }: Observation): MoveMark {
-  return { addresses: [...former, machine.address], since: moveMarkOf(facts)?.since ?? Math.floor(takenAtMs / 1000) };
+function markOf({ machine, facts, former, isStarted }: MovingHost, { takenAtMs }: Observation): MoveMark {
+  const { since = Math.floor(takenAtMs / 1000), startedWith } = moveMarkOf(facts) ?? {};
+  // A host that starts a second time keeps its digest, or the hosts that are done would move again.
+  return { addresses: [...former, machine.address], since, ...(isStarted && { startedWith }) };
 }
 
 function stopStep({ observed, move }: Scene, host: MovingHost): Step {
