@@ -1,8 +1,9 @@
 // Everything that `quorate up` would refuse. `up`, `plan` and `doctor` all ask here, so they agree.
-import { movePlan } from '../change/move/plan.ts';
+
 import { type ChangePlan, planOrRefuse, runPrechecks } from '../change/change-cluster.ts';
 import type { PlannedPhase } from '../change/engine/plan.ts';
 import type { ToolboxOptions } from '../change/engine/toolbox.ts';
+import { movePlan } from '../change/move/plan.ts';
 import type { OpenCluster } from '../change/open-cluster.ts';
 import { UP_PHASES } from '../change/phases/index.ts';
 import type { Context } from '../core/context.ts';

@@ -1,9 +1,9 @@
 // Makes and shows the plan of `up`.
 
-import { movePlan } from '../../change/move/plan.ts';
 import { describePlan } from '../../change/change-cluster.ts';
 import type { PlanReport } from '../../change/engine/plan.ts';
 import { ensureReleaseKnown } from '../../change/known-release.ts';
+import { movePlan } from '../../change/move/plan.ts';
 import { type FleetOptions, openCluster } from '../../change/open-cluster.ts';
 import { type RestoreRequest, upPlan } from '../../change/phases/restore-objects.ts';
 import { warnOfCas } from '../../cluster/company-ca/notes.ts';

@@ -1,11 +1,11 @@
 // Builds a cluster or brings it in line with cluster.yaml, for `up`, `apply` and `upgrade`.
 
-import { movePlan } from '../../change/move/plan.ts';
 import { rememberArchitectures } from '../../artifacts/architectures.ts';
 import { type ComponentOrigins, prefetchArtifacts } from '../../artifacts/stock.ts';
 import { uncopiedKey } from '../../backup/backup-key.ts';
 import type { UncopiedKey } from '../../backup-archive/keys.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster } from '../../change/change-cluster.ts';
+import { movePlan } from '../../change/move/plan.ts';
 import { openCluster } from '../../change/open-cluster.ts';
 import { rebalanceOnRequest } from '../../change/phases/rebalance-workloads.ts';
 import { type RestoreRequest, upPlan } from '../../change/phases/restore-objects.ts';

@@ -3,10 +3,10 @@ import { replaceOldAddresses, restartMovedPods } from '../../../../src/backup/re
 import { whyBooting } from '../../../../src/change/await-boot.ts';
 import { planOf } from '../../../../src/change/change-cluster.ts';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
+import { MOVE_PLAN } from '../../../../src/change/move/plan.ts';
 import { holdsNodeAddress } from '../../../../src/change/move/pods.ts';
 import { moveWarnings } from '../../../../src/change/move/warnings.ts';
 import { withObserved } from '../../../../src/change/step.ts';
-import { MOVE_PLAN } from '../../../../src/change/move/plan.ts';
 import { changedAddressHint } from '../../../../src/cluster/health/address.ts';
 import { addressDigest, findMove, MOVE_MARK } from '../../../../src/cluster/moved-hosts.ts';
 import type { Observation } from '../../../../src/cluster/observe/observed.ts';
