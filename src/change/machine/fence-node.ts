@@ -46,6 +46,8 @@ export interface FenceOptions {
 export interface ChosenDevice {
   readonly title: string;
   readonly isTrusted: boolean;
+  /** It reports "on" now, so it is no device that always reports "off". */
+  readonly isOn?: boolean;
 }
 
 interface Connected {
@@ -117,7 +119,10 @@ async function chooseSwitches(
   const usable = responding.switches.filter((one) => trusted.includes(one));
   const isTrusted = usable.length > 0;
   const switches = isTrusted ? usable : responding.switches.slice(0, 1);
-  return { switches, device: { title: switches.map(({ title }) => title).join(' or '), isTrusted } };
+  return {
+    switches,
+    device: { title: switches.map(({ title }) => title).join(' or '), isTrusted, isOn: responding.power === 'on' },
+  };
 }
 
 /** A machine that has answered must stop answering. A device that is proven wrong loses its trust. */
