@@ -45,7 +45,7 @@ export const rack = new Rack({
 const workstation = new LoopDisk(dirname(LAUNCHER), { hasWriteCache: true });
 
 interface Installation {
-  /** These hosts have only an operating system. The others also have the artifacts, which take a minute of CPU to send. */
+  /** These hosts have only an operating system. The others also have the artifacts, which are slow to send. */
   readonly bare?: readonly string[];
   readonly withoutPackages?: readonly string[];
 }
