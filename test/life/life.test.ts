@@ -14,9 +14,11 @@ import { allDisksHang, hungDisk, lyingDevice, secondDevice } from './steps/fenci
 import { halfDead } from './steps/half-dead.ts';
 import { quorum, restore, twoZones, zone } from './steps/losses.ts';
 import { machines, replace, worker } from './steps/machines.ts';
+import { moveHost, moveSite, restoreElsewhere, swapped } from './steps/move.ts';
 import { nodeRepair } from './steps/node-repair.ts';
 import { peers } from './steps/peers.ts';
 import { forbiddenEdit, repair } from './steps/repairs.ts';
+import { poweroff, shutdown } from './steps/shutdown.ts';
 
 const USUAL: readonly Step[] = [
   drain,
@@ -44,6 +46,12 @@ const BY_NAME: readonly Step[] = [
   secondDevice,
   hungDisk,
   allDisksHang,
+  poweroff,
+  shutdown,
+  swapped,
+  moveHost,
+  moveSite,
+  restoreElsewhere,
 ];
 const steps = chooseSteps(USUAL, BY_NAME, process.env);
 
