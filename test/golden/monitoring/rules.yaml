@@ -386,6 +386,17 @@ groups:
         expr: sum(increase(quorate_virtual_ip_taken_total[15m])) >= 4
         labels:
           severity: warning
+  - name: quorate-workloads
+    rules:
+      - alert: ReplicasOnOneNode
+        annotations:
+          description: "Kubernetes does not move pods to a node that has returned. Start with: quorate up --rebalance."
+          runbook_url: docs/runbooks/replicas-on-one-node.md
+          summary: All pods of Deployment {{ $labels.namespace }}/{{ $labels.deployment }} run on {{ $labels.instance }}
+        expr: count by (namespace, deployment, instance) (label_replace(group by (namespace, pod, instance) (kubelet_container_log_filesystem_used_bytes{job="kubelet",pod=~"(.+)-[4-9bcdf]{6,10}-[a-z0-9]{5}"}), "deployment", "$1", "pod", "(.+)-[4-9bcdf]{6,10}-[a-z0-9]{5}")) > 1 and on (namespace, deployment) count by (namespace, deployment) (count by (namespace, deployment, instance) (label_replace(group by (namespace, pod, instance) (kubelet_container_log_filesystem_used_bytes{job="kubelet",pod=~"(.+)-[4-9bcdf]{6,10}-[a-z0-9]{5}"}), "deployment", "$1", "pod", "(.+)-[4-9bcdf]{6,10}-[a-z0-9]{5}"))) == 1 and on () time() - max(process_start_time_seconds{job="kubelet"}) < 86400 unless on () up{job="kubelet"} == 0
+        for: 15m
+        labels:
+          severity: warning
   - name: quorate-care
     rules:
       - alert: CertificateEndsSoon

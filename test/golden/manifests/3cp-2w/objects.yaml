@@ -335,7 +335,7 @@ data:
     readOnlyPort: 0
     rotateCertificates: true
     serverTLSBootstrap: true
-    shutdownGracePeriod: 20s
+    shutdownGracePeriod: 70s
     shutdownGracePeriodCriticalPods: 10s
     tlsCipherSuites:
       - TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256
