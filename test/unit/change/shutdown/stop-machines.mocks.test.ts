@@ -33,7 +33,8 @@ skipPauses(0);
 const spec = makeSpec();
 const healthy = await healthyCluster(spec);
 const ALL = spec.machines.map(({ name }) => name);
-const POWER_OFF = ['w1', 'w2', 'cp1', 'cp2', 'cp3'].map((name) => `poweroff ${name}`);
+/** The machines of one role stop at once, in any order. */
+const POWER_OFF = ['w', 'w', 'cp', 'cp', 'cp'].map((stem) => expect.stringContaining(`poweroff ${stem}`));
 
 class Site {
   readonly log: string[] = [];
