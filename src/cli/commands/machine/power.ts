@@ -4,7 +4,13 @@ import { type ChangeSettings, changeCluster } from '../../../change/change-clust
 import { quorumRiskOfStopping } from '../../../change/engine/gate.ts';
 import { type DriverOptions, machineNamed, openFleet } from '../../../change/open-cluster.ts';
 import { startHosts } from '../../../change/shutdown/start-hosts.ts';
-import { type StopOptions, type StopReport, servesApi, stopMachines } from '../../../change/shutdown/stop-machines.ts';
+import {
+  type SkippedMachine,
+  type StopOptions,
+  type StopReport,
+  servesApi,
+  stopMachines,
+} from '../../../change/shutdown/stop-machines.ts';
 import { observe } from '../../../cluster/observe/observe.ts';
 import { mapLimit } from '../../../core/concurrency.ts';
 import type { Context } from '../../../core/context.ts';
@@ -45,7 +51,12 @@ export function powerMachines(
   // Like a real power failure, this may happen at any time, even during an `up`.
   const settings: ChangeSettings = { verb: `machine ${verb}`, isMinor: verb === 'kill' };
   return changeCluster(ctx, spec, settings, async () => {
-    if (verb === 'stop') return { verb, ...(await stopMachines(ctx, fleet, machines, options)) };
+    if (verb === 'stop') {
+      const report = await stopMachines(ctx, fleet, machines, options);
+      // The driver knows that these machines still run. Of a host, that is only unknown.
+      if (provider !== undefined && report.skipped !== undefined) throw notStopped(report.skipped);
+      return { verb, ...report };
+    }
     if (provider === undefined) return { verb, ...(await startHosts(ctx, spec, taken)) };
     if (verb === 'kill' && machines.some(servesApi)) {
       ctx.emit('note', { text: 'checking whether etcd keeps its quorum' });
@@ -61,6 +72,12 @@ export function powerMachines(
     });
     return { verb, machines: taken };
   });
+}
+
+function notStopped(machines: readonly SkippedMachine[]): QuorateError {
+  const text = machines.map(({ name, reason }) => `${name} did not stop: ${reason}`).join('; ');
+  const hint = `to cut the power: quorate machine kill ${machines.map(({ name }) => name).join(' ')}`;
+  return new QuorateError('MACHINE_FAILED', text, { hint });
 }
 
 export async function runPower(
