@@ -95,17 +95,19 @@ function applySteps(observed: Observed, stages: Stages, { id, lane }: Addon['ste
   const accounts = missing.filter(({ kind }) => kind === 'ServiceAccount');
   const tokenUsers = async (ctx: Context, tools: Pick<Toolbox, 'kube'>) =>
     accounts.length === 0 ? [] : readersOf(await tools.kube(ctx), accounts);
+  const losses = explainLosses(objects.filter(isApplied), 'changed');
+  const withMissing: Step['explain'] = async (ctx, tools) => [
+    ...missing.map((object) => `${objectName(addonKey(object))} is missing`),
+    ...(await tokenUsers(ctx, tools)).map((one) => `restart the pods of ${describeWorkload(one)}`),
+    ...((await losses?.(ctx, tools)) ?? []),
+  ];
   return [
     {
       id,
       lane,
       title: `apply ${count(objects.length, 'object')} (${kindsOf(objects)})`,
       why: observed.kube === undefined ? 'the cluster is new' : 'missing or differ from what this release ships',
-      explain: async (ctx, tools) => [
-        ...missing.map((object) => `${objectName(addonKey(object))} is missing`),
-        ...(await tokenUsers(ctx, tools)).map((one) => `restart the pods of ${describeWorkload(one)}`),
-        ...((await explainLosses(objects.filter(isApplied), 'changed')?.(ctx, tools)) ?? []),
-      ],
+      explain: missing.length > 0 ? withMissing : losses,
       run: async (ctx, tools) => {
         const restarted = await tokenUsers(ctx, tools);
         await applyAll(ctx, tools, stale, deadlineMs);
