@@ -1,5 +1,6 @@
 // Finds the webhooks and admission policies that block vital writes, by sending those writes as dry runs.
 import type { Context } from '../../core/context.ts';
+import { hasCode } from '../../core/errors.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { sleep } from '../../core/wait.ts';
 import { MANAGED_BY, MANAGED_LABEL } from './addons.ts';
@@ -76,12 +77,18 @@ async function tryWrites(
 async function dryRun(kube: KubeClient, write: VitalWrite): Promise<{ isLate: boolean; message: string }> {
   const request = await write.request(kube);
   if (request === undefined) return { isLate: false, message: '' };
-  const response = await kube.attempt(`write ${write.what} (dry run)`, write.path, {
-    ...request,
-    headers: { ...request.headers, ...write.headers },
-    query: { dryRun: 'All', timeout: serverTimeout(write.timeoutMs) },
-  });
-  return { isLate: response.status === TIMED_OUT, message: statusOf(response).message ?? '' };
+  try {
+    const response = await kube.attempt(`write ${write.what} (dry run)`, write.path, {
+      ...request,
+      headers: { ...request.headers, ...write.headers },
+      query: { dryRun: 'All', timeout: serverTimeout(write.timeoutMs) },
+    });
+    return { isLate: response.status === TIMED_OUT, message: statusOf(response).message ?? '' };
+  } catch (error) {
+    // An API server closes the connection if its timeout comes while the handler begins to respond.
+    if (hasCode(error, 'API_UNREACHABLE')) return { isLate: true, message: '' };
+    throw error;
+  }
 }
 
 /** A timeout names no webhook, so this repeats the writes and sees whose slow calls increase. */
