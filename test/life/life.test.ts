@@ -35,6 +35,7 @@ const USUAL: readonly Step[] = [
   twoZones,
   quorum,
   restore,
+  hungDisk,
 ];
 /** Together they would double the test's time. */
 const BY_NAME: readonly Step[] = [
@@ -44,7 +45,6 @@ const BY_NAME: readonly Step[] = [
   ...halfDead,
   lyingDevice,
   secondDevice,
-  hungDisk,
   allDisksHang,
   poweroff,
   shutdown,
