@@ -18,7 +18,8 @@ describe('scripts for machines', () => {
   it.each(names)('%s is valid shell, and whole in one file', (name) => {
     const text = renderScript(readFileSync(join(DIRECTORY, name), 'utf8'), {}, library);
     expect(text).not.toMatch(/^\. lib\//m);
-    expect(spawnSync('sh', ['-n'], { input: text, encoding: 'utf8' })).toMatchObject({ status: 0, stderr: '' });
+    const shell = text.startsWith('#!/bin/bash') ? 'bash' : 'sh';
+    expect(spawnSync(shell, ['-n'], { input: text, encoding: 'utf8' })).toMatchObject({ status: 0, stderr: '' });
   });
 
   it('get the constants that they use, whatever is in them', () => {
