@@ -21,6 +21,7 @@ const TAKEN = 75;
 const BEAT_MS = 10_000;
 /** This command reboots all machines that hold its lock, so its heartbeats take the lock again. */
 export const REBOOT_VERB = 'machine reboot';
+export const STOP_VERB = 'machine stop';
 
 interface Holder {
   /** Unique to the run. */
@@ -148,8 +149,8 @@ async function keep(
         if (exitCode === TAKEN)
           lost.abort(new QuorateError('LOCKED', `${name}: another operator has taken over the cluster`));
       } catch (error) {
-        // The reboot's own wait reports a machine that stays down.
-        if (holder.verb === REBOOT_VERB) return;
+        // These runs take machines down, and report their state themselves.
+        if (holder.verb === REBOOT_VERB || holder.verb === STOP_VERB) return;
         ctx.emit('note', { text: `${name}: the lock's heartbeat failed: ${messageOf(error)}` });
       }
     }),

@@ -13,7 +13,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { endsByPath } from '../../pki/inspect.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import { quorumRiskOfStopping } from '../engine/gate.ts';
-import { withOperatorLock } from '../engine/operator-lock.ts';
+import { STOP_VERB, withOperatorLock } from '../engine/operator-lock.ts';
 import { isOperatorHost } from '../machine/boot.ts';
 import { leaveBalancer } from '../machine/external-balancer.ts';
 import { pauseScheduler } from './pause-scheduler.ts';
@@ -75,7 +75,7 @@ export async function stopMachines(
   const risks = isWhole ? [describeOutage(shutdown)] : risksOfSome(shutdown);
   if (risks.length > 0) await confirm(risks.join('; '));
   // A fence watcher does nothing while another run has the lock.
-  const report = await withOperatorLock(ctx, fleet, observed, 'machine stop', async (alone) => {
+  const report = await withOperatorLock(ctx, fleet, observed, STOP_VERB, async (alone) => {
     if (isWhole) return stopCluster(alone, shutdown);
     await leaveBalancer(alone, fleet, observed, names);
     return powerOffInOrder(alone, shutdown);
