@@ -10,6 +10,7 @@ import { FACTS_SCRIPT } from '../../src/cluster/observe/machine-facts.ts';
 import { SERVICES_SCRIPT } from '../../src/cluster/observe/service-access.ts';
 import type { Context } from '../../src/core/context.ts';
 import { SYSCTL_PATH, wantedSysctls } from '../../src/node/kernel-settings.ts';
+import askByArp from '../../src/node/scripts/ask-by-arp.pl';
 import { type ClusterSpec, controlPlanes } from '../../src/spec/types.ts';
 import { clockText } from '../../test/helpers/facts-text.ts';
 import { createFakeDriver, type FakeDriver } from '../../test/helpers/fake-machines/driver.ts';
@@ -63,6 +64,15 @@ function networkRules(spec: ClusterSpec): FakeRule[] {
     {
       when: ({ argv }) => argv[2] === SERVICES_SCRIPT,
       answer: { stdout: `used\tpod\t${spec.networking.dnsServiceIP}\tok\t${spec.networking.apiServiceIP}\n` },
+    },
+    {
+      when: ({ argv }) => argv[2] === askByArp,
+      answer: ({ argv }) => ({
+        stdout: argv
+          .slice(4)
+          .map((address) => `owner\t${address}\tmac-of-${address}\n`)
+          .join(''),
+      }),
     },
     { when: ({ argv }) => argv[2] === COPIES_SCRIPT, answer: { stdout: '@end\n' } },
     {

@@ -12,6 +12,7 @@ import type { Act, Sized } from '../../../bench/growth/run.ts';
 import { growthSpec, growthYaml } from '../../../bench/growth/spec.ts';
 import { setStage } from '../../../bench/growth/stage.ts';
 import { silentContext } from '../../../src/core/context.ts';
+import askByArp from '../../../src/node/scripts/ask-by-arp.pl';
 import { parseSpec } from '../../../src/spec/load.ts';
 import type { FakeDriver } from '../../helpers/fake-machines/driver.ts';
 import { loopbackNetwork } from '../../helpers/loopback.ts';
@@ -57,7 +58,10 @@ describe(`${MACHINES} machines that are as they should be`, () => {
     const counted = counting(driver);
     await perform(verb, spec, counted.driver, directory);
     const workers = spec.machines.filter(({ role }) => role === 'worker');
-    const counts = new Set(workers.map(({ name }) => driver.inside(spec, name).commands.length));
+    const commands = workers.map(({ name }) => driver.inside(spec, name).commands);
+    // Only two machines of a subnet ask for the owners of addresses.
+    expect(commands.flat().filter(({ argv }) => argv[2] === askByArp).length).toBeLessThanOrEqual(2);
+    const counts = new Set(commands.map((own) => own.filter(({ argv }) => argv[2] !== askByArp).length));
     // Facts; and for a verdict on health, Services, their rules and the connections between nodes.
     expect([...counts]).toEqual([{ plan: 1, up: 4, status: 4 }[verb]]);
     expect(counted.mostAtOnce()).toBeGreaterThan(MACHINES / 2);
