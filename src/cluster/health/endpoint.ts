@@ -24,6 +24,10 @@ export const oneVipHolder: Condition = {
       return requireAllMachines(loadBalancers(spec), observed, ok(`${vipHolders[0]} holds ${endpoint.vip}`));
     if (vipHolders.length > 1) return failed(`${vipHolders.join(' and ')} hold it`, vipHolders);
     const candidates = loadBalancers(spec).map(({ name }) => name);
+    const unread = candidates.filter((name) => observed.machines[name]?.state === 'unreachable');
+    // keepalived and HAProxy run on from memory when a disk dies.
+    if (unread.length > 0 && observed.endpoint?.ready)
+      return failed(`${endpoint.vip} responds, but no reachable machine holds it`, unread);
     return failed(`no machine holds ${endpoint.vip}`, candidates);
   },
 };

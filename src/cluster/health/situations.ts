@@ -116,7 +116,7 @@ export function situationsOf(
   observed: Observation,
   known: readonly Situation[] = [],
 ): readonly Situation[] {
-  return withApiCauses(spec, observed, foldUnderHardware(foldByLayer(findSituations(spec, observed, known))));
+  return withApiCauses(spec, observed, foldUnderHardware(spec, foldByLayer(findSituations(spec, observed, known))));
 }
 
 function findSituations(spec: ClusterSpec, observed: Observation, known: readonly Situation[]): readonly Finding[] {

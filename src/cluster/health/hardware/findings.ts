@@ -1,4 +1,5 @@
 // A bad disk or link makes components look broken. It is reported first, with those findings as its consequences.
+import { type ClusterSpec, etcdMachines } from '../../../spec/types.ts';
 import { machinesOf } from '../layers/fold.ts';
 import type { Situation, SituationId, SituationRule } from '../situations.ts';
 import { slowDisks, stalledDisks } from './disks.ts';
@@ -20,20 +21,25 @@ export const hardwareFaults: SituationRule = (spec, observed) =>
 
 export const isHardwareFault = ({ id }: Situation): boolean => CAUSES.includes(id);
 
-function follows(situation: Situation, { id, machine }: Situation): boolean {
+function follows(spec: ClusterSpec, situation: Situation, { id, machine }: Situation): boolean {
   const isOnlyThere = (names: readonly string[] = []) => names.length > 0 && names.every((name) => name === machine);
   const machines = machinesOf(situation);
   // A read-only file system is also reported as one without space.
   if (situation.id === 'disk-nearly-full') return id === 'disk-stalled' && isOnlyThere(machines);
   if (!SYMPTOMS.includes(situation.id)) return false;
   const isOverLink = id === 'link-faulty' && situation.id === 'node-cut-off' && machines.some((one) => one === machine);
-  return isOverLink || isOnlyThere(machines) || isOnlyThere(situation.targets);
+  // A slow etcd member, above all the leader, makes the readiness of every API server flap.
+  const isThroughEtcd =
+    situation.id === 'load-balancer-trouble' &&
+    situation.targets !== undefined &&
+    etcdMachines(spec).some(({ name }) => name === machine);
+  return isOverLink || isThroughEtcd || isOnlyThere(machines) || isOnlyThere(situation.targets);
 }
 
 /** Folds what the layers leave: findings about the machine as a whole, and about the paths to it. */
-export function foldUnderHardware(situations: readonly Situation[]): readonly Situation[] {
+export function foldUnderHardware(spec: ClusterSpec, situations: readonly Situation[]): readonly Situation[] {
   const causes = situations.filter(isHardwareFault);
-  const causeOf = (situation: Situation) => causes.find((cause) => follows(situation, cause));
+  const causeOf = (situation: Situation) => causes.find((cause) => follows(spec, situation, cause));
   return situations
     .filter((situation) => causeOf(situation) === undefined)
     .map((situation) => {

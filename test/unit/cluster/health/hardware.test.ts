@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { oneVipHolder } from '../../../../src/cluster/health/endpoint.ts';
 import { disksTakeWrites } from '../../../../src/cluster/health/hardware/disks.ts';
-import { situationsOf } from '../../../../src/cluster/health/situations.ts';
+import { foldUnderHardware } from '../../../../src/cluster/health/hardware/findings.ts';
+import { type Situation, situationsOf } from '../../../../src/cluster/health/situations.ts';
 import { parsePings } from '../../../../src/cluster/observe/links.ts';
 import type { Observation } from '../../../../src/cluster/observe/observed.ts';
 import { withLatency, withLoss, withStall } from '../../../helpers/hardware.ts';
@@ -39,6 +41,11 @@ describe('a stalled disk', () => {
       expect(situationsOf(spec, seen)[0]).toMatchObject({ id: 'disk-stalled', kind: 'inspect' });
   });
 
+  it('can hide the holder of the virtual IP', () => {
+    const { detail } = oneVipHolder.check(spec, { ...withStall('hung')(healthy, 'cp1'), vipHolders: [] });
+    expect(detail).toContain('responds, but no reachable machine holds it');
+  });
+
   it('comes after a lost quorum', () => {
     const seen = { ...['cp2', 'cp3'].reduce(withStall('hung'), healthy), etcd: undefined, kube: API_DOWN };
     expect(idsOf(seen)).toEqual([expect.stringMatching(/^quorum-lost/), 'disk-stalled', 'disk-stalled']);
@@ -66,6 +73,15 @@ describe('a link', () => {
   ])('that loses packets is blamed on %s alone', (name, command) => {
     const title = `the link of ${name} loses packets: 35 % of pings get no reply`;
     expect(situationsOf(spec, withLoss(healthy, name))).toMatchObject([{ title, command }]);
+  });
+
+  it.each([
+    ['cp1', ['link-faulty']],
+    ['w1', ['link-faulty', 'load-balancer-trouble']],
+  ])('of %s explains failed checks of another API server only if etcd uses it', (name, ids) => {
+    const link = situationsOf(spec, withLoss(healthy, name))[0] ?? expect.fail('no finding');
+    const checks: Situation = { ...link, id: 'load-balancer-trouble', machine: 'w2', explains: [], targets: ['cp3'] };
+    expect(foldUnderHardware(spec, [link, checks]).map(({ id }) => id)).toEqual(ids);
   });
 
   it('is not blamed for loss on all paths', () => {
