@@ -99,7 +99,9 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   '`init --workers 0`': { local: 'clusters/no-workers' },
   '`node drain`': { ssh: LIFE },
   '`node fence`': { local: 'clusters/reboot', ssh: SSH, never: 'a real `powerOffCommand`' },
-  '`node fence --watch`': { ssh: 'life/life', never: 'a real BMC, PDU or hypervisor' },
+  '`machine stop` of a whole cluster': { ssh: LIFE, never: 'a real UPS' },
+  'a move to another subnet': { ssh: LIFE, never: 'Cilium, or dual stack' },
+  '`node fence --watch`': { ssh: LIFE, never: 'a real BMC, PDU or hypervisor' },
   'refusals with the API down, or a blocked etcd port': { ssh: LIFE },
   'etcd maintenance': { local: 'change/etcd', adopted: 'adopt/operate' },
   'external etcd and load balancers': {

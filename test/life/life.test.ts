@@ -20,7 +20,10 @@ import { peers } from './steps/peers.ts';
 import { forbiddenEdit, repair } from './steps/repairs.ts';
 import { poweroff, shutdown } from './steps/shutdown.ts';
 
-const USUAL: readonly Step[] = [
+/** Together these would double the test's time. */
+const byName = (...some: readonly Step[]): readonly Step[] => some.map((step) => ({ ...step, isByName: true }));
+
+const STEPS: readonly Step[] = [
   drain,
   setting,
   machines,
@@ -30,30 +33,21 @@ const USUAL: readonly Step[] = [
   reboot,
   upgrade,
   repair,
+  ...byName(peers, nodeRepair, apiRepair, ...halfDead),
   forbiddenEdit,
   zone,
   twoZones,
   quorum,
   restore,
   hungDisk,
-];
-/** Together they would double the test's time. */
-const BY_NAME: readonly Step[] = [
-  peers,
-  nodeRepair,
-  apiRepair,
-  ...halfDead,
-  lyingDevice,
-  secondDevice,
-  allDisksHang,
-  poweroff,
+  ...byName(lyingDevice, secondDevice, allDisksHang),
   shutdown,
-  swapped,
-  moveHost,
+  ...byName(poweroff, swapped, moveHost),
+  // Earlier steps expect the hosts in their first subnet.
   moveSite,
-  restoreElsewhere,
+  ...byName(restoreElsewhere),
 ];
-const steps = chooseSteps(USUAL, BY_NAME, process.env);
+const steps = chooseSteps(STEPS, process.env);
 
 const api = new ApiClient();
 let database: DatabaseClient;

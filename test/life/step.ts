@@ -13,19 +13,19 @@ export interface Step {
   readonly title: string;
   /** Requests to the API may fail, even with their retries. */
   readonly isOutage?: boolean;
+  /** It runs only if ONLY names it, or is `all`. */
+  readonly isByName?: boolean;
   readonly run: (clients: { readonly api: ApiClient; readonly database: DatabaseClient }) => Promise<void>;
 }
 
-/** ONLY=all also chooses the steps of `byName`. */
-export function chooseSteps(usual: readonly Step[], byName: readonly Step[], env: NodeJS.ProcessEnv): readonly Step[] {
-  const all = [...usual, ...byName];
+export function chooseSteps(all: readonly Step[], env: NodeJS.ProcessEnv): readonly Step[] {
   const { FROM = '', QUORATE_TEST_STEPS = '' } = env;
   const names = all.map(({ name }) => name);
   const only = QUORATE_TEST_STEPS.split(/[\s,]+/).filter(Boolean);
   const unknown = [FROM, ...only].find((name) => !['', 'build', 'all', ...names].includes(name));
   if (unknown !== undefined) throw new Error(`there is no step ${unknown}. The steps: build ${names.join(' ')}`);
   const isChosen = (step: Step) =>
-    only.length === 0 ? usual.includes(step) : only.includes('all') || only.includes(step.name);
+    only.length === 0 ? !step.isByName : only.includes('all') || only.includes(step.name);
   return all.slice(Math.max(0, names.indexOf(FROM))).filter(isChosen);
 }
 
