@@ -56,7 +56,8 @@ export const csrApproval: Component = {
   id: 'approval',
   part: 'kubelet',
   what: 'kubelet certificate approver',
-  about: 'Approves the serving certificates that kubelets request, if the names and addresses belong to the node.',
+  about:
+    'Approves the serving certificates that kubelets request, if the names and addresses belong to the node. Denies a request that has only other addresses.',
   runsOn: PLACEMENTS.controlPlanes,
   files: [
     textFile(MACHINES_PATH, ({ spec, guests }) => machineList(spec, guests)),

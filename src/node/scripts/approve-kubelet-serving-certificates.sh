@@ -3,6 +3,7 @@
 # With `judge` it only reads a list of requests from standard input, and prints the names of those to approve.
 set -u
 export KUBECONFIG="${KUBECONFIG:-/etc/kubernetes/admin.conf}"
+only_other_addresses=2
 
 # acceptable NODE PEM: succeeds when a request names only that node and its addresses, else says why not.
 # Addresses come from cluster.yaml, because a kubelet writes those of its Node object itself.
@@ -16,9 +17,16 @@ acceptable() {
     sed -n '/X509v3 Subject Alternative Name/{n;p;}' | tr ',' '\n' | sed 's/^ *//; s/ *$//' | grep .) ||
     { echo "it contains no names"; return 1; }
   others=$(printf '%s\n' "$names" | grep -v -x -F "$own")
-  [ -z "$others" ] || { echo "names that are not its own: $(printf %s "$others" | paste -s -d " ")"; return 1; }
+  [ -n "$others" ] || return 0
+  echo "names that are not its own: $(printf %s "$others" | paste -s -d " ")"
+  addresses=$(printf '%s\n' "$names" | grep '^IP Address:') || return 1
+  printf '%s\n' "$addresses" | grep -q -x -F "$own" && return 1
+  return "$only_other_addresses"
 }
 
+ask() { kubectl ${API_SERVER:+"--server=$API_SERVER"} "$@" --request-timeout=$((10 * TIME_FACTOR))s; }
+
+# judge [deny]
 judge() {
   tab=$(printf '\t')
   jq -r '
@@ -33,6 +41,8 @@ judge() {
       if reason=$(acceptable "$node" "$(printf '%s' "$request" | base64 -d)"); then
         echo "$csr"
       else
+        # A kubelet may take its former address from a restored Node, and would wait 15 minutes for that certificate.
+        [ $? != "$only_other_addresses" ] || [ "${1:-}" != deny ] || ask certificate deny "$csr" >&2 < /dev/null
         echo "did not approve $csr of system:node:$node: $reason" >&2
       fi
     done
@@ -42,8 +52,7 @@ if [ "${1:-}" = judge ]; then
   judge
   exit
 fi
-requests=$(kubectl ${API_SERVER:+"--server=$API_SERVER"} get certificatesigningrequests --field-selector spec.signerName=kubernetes.io/kubelet-serving \
-  -o json --request-timeout=$((10 * TIME_FACTOR))s) || exit 1
-good=$(printf '%s\n' "$requests" | judge)
+requests=$(ask get certificatesigningrequests --field-selector spec.signerName=kubernetes.io/kubelet-serving -o json) || exit 1
+good=$(printf '%s\n' "$requests" | judge deny)
 # shellcheck disable=SC2086 # a list
-[ -z "$good" ] || kubectl ${API_SERVER:+"--server=$API_SERVER"} certificate approve $good --request-timeout=$((10 * TIME_FACTOR))s
+[ -z "$good" ] || ask certificate approve $good

@@ -256,7 +256,7 @@ describe.skipIf(!tools)('approve-kubelet-serving-certificates (needs openssl and
     writeFileSync(join(dir, 'machines'), machineList(cluster));
     program(
       'kubectl',
-      `#!/bin/sh\ncase $1 in get) cat ${dir}/list.json ;; *) printf '%s\\n' "$@" | grep '^.$' ;; esac\n`,
+      `#!/bin/sh\necho "$*" > ${dir}/calls\ncase $1 in get) cat ${dir}/list.json ;; *) printf '%s\\n' "$@" | grep '^.$' ;; esac\n`,
     );
     const { status, stdout, stderr } = run(renderScript(approveScript).replace(MACHINES_PATH, join(dir, 'machines')));
     return { approved: stdout.split('\n').filter(Boolean), left: stderr, status };
@@ -298,6 +298,15 @@ describe.skipIf(!tools)('approve-kubelet-serving-certificates (needs openssl and
     cluster = makeSpec({ overrides: { machines, cloud: { provider: 'external' } } });
     expect(approve(request).approved).toEqual(['a']);
     cluster = makeSpec();
+  });
+
+  it.each([
+    ['DNS:w1,IP:192.0.2.21', true],
+    ['DNS:w1,IP:192.0.2.21,IP:10.88.0.21', false],
+    ['DNS:w1,DNS:w1.example.com', false],
+  ])('denies only a request for a former address, and leaves others to their approver: %s', (san, isDenied) => {
+    approve({ name: 'x', node: 'w1', san });
+    expect(readFileSync(join(dir, 'calls'), 'utf8').includes('certificate deny x')).toBe(isDenied);
   });
 
   it('says what it left and why', () => {
