@@ -129,7 +129,7 @@ function podSpec(spec: ClusterSpec): object {
           '--hostname-override=$(NODE_NAME)',
         ],
         env: [{ name: 'NODE_NAME', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } }, ...http2KeepaliveEnv()],
-        // The health server fails during a slow sync, and a restart would begin that sync anew.
+        // The health server fails during a slow sync, and a restart would start that sync again.
         ...restartWhenHung({
           ...serverAt(spec.kubeProxy?.metricsBindAddress, KUBE_PROXY_METRICS_PORT),
           path: '/healthz',

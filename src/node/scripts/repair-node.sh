@@ -67,7 +67,7 @@ discard() {
   discard_each /var/lib/cni/networks /var/lib/cni/results
 }
 
-# containerd takes the first file, whoever wrote it. Network agents write theirs again when they start.
+# containerd takes the first file, even a foreign one. Network agents write theirs again when they start.
 reset_cni() {
   rm -f "$CONFLIST_PATH" "$CILIUM_CONFLIST_PATH"
   for file in "${CONFLIST_PATH%/*}"/*; do
