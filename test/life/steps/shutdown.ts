@@ -15,7 +15,7 @@ import { print, type Step, secondsSince } from '../step.ts';
 const HOSTS = ['cp1', 'cp2', 'cp3', 'w1', 'w2'];
 const LATE_MS = 120_000;
 const SLOWLY = { everyMs: 2_000 };
-const BRIEFLY = { everyMs: 5_000, deadlineMs: 120_000 };
+const RARELY = { everyMs: 5_000 };
 const ctx = silentContext();
 
 async function untilOff(name: string): Promise<void> {
@@ -31,7 +31,7 @@ async function untilOff(name: string): Promise<void> {
 
 /** A host's supervisor ends a moment after its init. */
 async function switchOn(...names: readonly string[]): Promise<void> {
-  await Promise.all(names.map((name) => until(`${name} boots`, () => rack.switchOn(name).then(() => true), BRIEFLY)));
+  await Promise.all(names.map((name) => until(`${name} boots`, () => rack.switchOn(name).then(() => true), RARELY)));
 }
 
 /** At its start, PostgreSQL logs how its last run ended. */
@@ -54,8 +54,8 @@ async function expectCrowdingReported(): Promise<void> {
     );
   };
   // Soft, so that the step still shows whether the command works.
-  expect.soft(await until('status prints the command', isPrinted, BRIEFLY).catch(String)).toBe(true);
-  expect.soft(await until('ReplicasOnOneNode is active', isActive, BRIEFLY).catch(String)).toBe(true);
+  expect.soft(await until('status prints the command', isPrinted, RARELY).catch(String)).toBe(true);
+  expect.soft(await until('ReplicasOnOneNode is active', isActive, RARELY).catch(String)).toBe(true);
 }
 
 export const shutdown: Step = {
