@@ -1,5 +1,4 @@
 // The host that a figure belongs to, and whether other work would distort the figure.
-import { spawnSync } from 'node:child_process';
 import { cpus, release, totalmem } from 'node:os';
 import type { Context } from '../src/core/context.ts';
 import { QuorateError } from '../src/core/errors.ts';
@@ -14,8 +13,7 @@ const QUIET_CORES = 0.25;
 export function describeSetup(): string {
   const model = (cpus()[0]?.model ?? 'unknown CPU').replace(/\((R|TM)\)| Processor| CPU(?= @)/g, '');
   const kernel = release().split('.').slice(0, 2).join('.');
-  const commit = spawnSync('git', ['rev-parse', '--short=8', 'HEAD'], { encoding: 'utf8' }).stdout?.trim() || 'unknown';
-  return `Commit ${commit}. ${model}, ${cpus().length} cores, ${(totalmem() / 1024 ** 3).toFixed(0)} GiB, Linux ${kernel}`;
+  return `${model}, ${cpus().length} cores, ${(totalmem() / 1024 ** 3).toFixed(0)} GiB, Linux ${kernel}`;
 }
 
 /** Call it while nothing of the benchmark runs. Throws HOST_UNFIT. */

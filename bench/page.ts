@@ -1,8 +1,8 @@
-// The table of a part in the page of measurements. A run replaces the columns that it measured, and keeps the others.
+// The table of a part in the page of measurements. All its columns come from the same hardware.
 import { type Cells, RIVAL, renderCells } from './report.ts';
 
 export interface MeasuredColumn {
-  /** Rounds, versions, commit and hardware. */
+  /** Rounds, versions and hardware, as sentences. The hardware comes last. */
   readonly method: string;
   readonly cells: Cells;
 }
@@ -31,10 +31,23 @@ export function parseTable(text: string): Table {
   return Object.fromEntries(columns);
 }
 
+function hardwareOf({ method }: MeasuredColumn): string | undefined {
+  return method.split('. ').at(-1);
+}
+
+/** The fresh columns, and those former columns that were measured on the same hardware. */
+function merge(fresh: Table, former: Table): Table {
+  const isSameHardware = (column: MeasuredColumn) =>
+    Object.values(fresh).every((measured) => hardwareOf(measured) === hardwareOf(column));
+  const kept = Object.entries(former).filter(([, column]) => isSameHardware(column));
+  return { ...Object.fromEntries(kept), ...fresh };
+}
+
 /** `titles`: the part's columns, in order. Rows have the order of the columns that were just measured. */
 export function renderTable(command: string, titles: readonly string[], fresh: Table, former: Table = {}): string {
+  const table = merge(fresh, former);
   const columns = titles.flatMap((title) => {
-    const column = fresh[title] ?? former[title];
+    const column = table[title];
     return column ? { title, ...column } : [];
   });
   const methods = [...new Set(columns.map(({ method }) => method))];
@@ -44,7 +57,7 @@ export function renderTable(command: string, titles: readonly string[], fresh: T
       ? `\`${command}\`, ${methods[0]}`
       : `\`${command}\`\n\n${methods.map((method) => `- ${titlesOf(method)}: ${method}`).join('\n')}`;
   const compared = columns.filter(({ title }) => [RIVAL, 'peer', 'quorate'].includes(title));
-  const isComparable = new Set(compared.map(({ method }) => method.replace(/\d+ rounds?|Commit \w+/g, ''))).size === 1;
+  const isComparable = new Set(compared.map(({ method }) => method.replace(/\d+ rounds?/, ''))).size === 1;
   const rows = [...Object.values(fresh), ...columns].flatMap(({ cells }) => Object.keys(cells));
   const cells = Object.fromEntries(columns.map(({ title, cells }) => [title, cells]));
   return `${caption}\n\n${renderCells(cells, rows, isComparable)}`;

@@ -33,6 +33,10 @@ it.each(PARTS)('the page has a place for %s', (part) => {
   );
 });
 
+it('the page names no commits and no tests', () => {
+  expect(readFileSync(PAGE, 'utf8').match(/\bcommit\s+`?[\da-f]{7,}|make test\S*/gi)).toBeNull();
+});
+
 it('a busy host is refused, and one that calms down is not', async () => {
   const ctx = recordingContext();
   await expect(requireQuietHost(ctx, async () => 0.6)).rejects.toThrow('0.6 cores busy');
@@ -50,7 +54,7 @@ it.each(PARTS)('the table of %s can be read and written without a change', (part
 
 describe('a run of one column', () => {
   const titles = ['stock kubeadm', RIVAL, 'quorate'];
-  const old = '3 rounds. Commit aa. Xeon.';
+  const old = '3 rounds. Kubernetes v1. Xeon.';
   const former = {
     'stock kubeadm': { method: old, cells: { 'former, s': '9.0 (9.5)', 'up, s': '8.0 (9.0)' } },
     quorate: { method: old, cells: { 'up, s': '2.0 (3.0)' } },
@@ -59,20 +63,25 @@ describe('a run of one column', () => {
     renderTable('make', order, { [RIVAL]: { method, cells: { 'up, s': '3.0' } } }, former);
 
   it('keeps the others with their method, and compares quorate with the tuned kubeadm', () => {
-    expect(rewritten('1 round. Commit bb. Xeon.')).toBe(`\`make\`
+    expect(rewritten('1 round. Kubernetes v1. Xeon.')).toBe(`\`make\`
 
 - stock kubeadm, quorate: ${old}
-- tuned kubeadm: 1 round. Commit bb. Xeon.
+- tuned kubeadm: 1 round. Kubernetes v1. Xeon.
 
 |  | stock kubeadm | tuned kubeadm | quorate | ratio |
 | --- | ---: | ---: | ---: | ---: |
 | up, s | 8.0 (9.0) | 3.0 | 2.0 (3.0) | 1.5× |
 | former, s | 9.0 (9.5) |  |  |  |`);
-    expect(parseTable(rewritten('1 round. Commit bb. Xeon.'))).toMatchObject(former);
+    expect(parseTable(rewritten('1 round. Kubernetes v1. Xeon.'))).toMatchObject(former);
   });
 
-  it('gives no ratio of different hardware', () => {
-    expect(rewritten('1 round. Commit bb. EPYC.')).not.toContain('ratio');
+  it.each(['EPYC', 'Xeon @ 2.00GHz', 'Xeon, 4 cores'])('on %s drops the columns of other hardware', (hardware) => {
+    const method = `1 round. Kubernetes v1. ${hardware}.`;
+    expect(parseTable(rewritten(method))).toEqual({ [RIVAL]: { method, cells: { 'up, s': '3.0' } } });
+  });
+
+  it('gives no ratio of different Kubernetes versions', () => {
+    expect(rewritten('1 round. Kubernetes v2. Xeon.')).toContain('| tuned kubeadm | quorate |\n');
   });
 
   it('drops a column that the part does not have, and its rows', () => {
