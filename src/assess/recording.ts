@@ -25,16 +25,39 @@ export interface NotSeen {
 /** A kind that the cluster does not serve is seen and empty. `namespaces` is set if only these could be listed. */
 export type Listed<T> = { seen: true; items: T[]; namespaces?: string[] } | NotSeen;
 
-export type LabelSelector = NonNullable<RecordedBudget['selector']>;
-export type Requirement = NonNullable<LabelSelector['matchExpressions']>[number];
+export interface Requirement {
+  key: string;
+  operator: string;
+  values?: string[];
+}
+
+export interface LabelSelector {
+  matchLabels?: Labels;
+  matchExpressions?: Requirement[];
+}
+
 export type NodeSelectorTerm = NonNullable<RecordedPod['nodeAffinity']>[number];
 export type Taint = NonNullable<RecordedNode['taints']>[number];
 export type Toleration = NonNullable<RecordedPod['tolerations']>[number];
 /** `cpu` in thousandths of a CPU; all others in their base unit, such as bytes. */
 export type Resources = Record<string, number>;
 
-export type Named = Kinds['quotas'];
-export type Manager = NonNullable<RecordedBudget['manager']>;
+/** The fields that namespaced objects share. */
+export interface Named {
+  namespace: string;
+  name: string;
+  /** The value of ACCEPT_ANNOTATION. */
+  accepted?: string;
+  /** The value of AVAILABILITY_ANNOTATION. */
+  availability?: string;
+}
+
+/** What rewrites an object: a tool such as `Helm`, or `operator` with its object as the name. */
+export interface Manager {
+  tool: string;
+  name?: string;
+}
+
 export type RecordedNode = Kinds['nodes'];
 export type PodAffinityTerm = NonNullable<RecordedPod['podAffinity']>[number];
 export type SpreadConstraint = NonNullable<RecordedPod['spread']>[number];
@@ -55,6 +78,7 @@ export type RecordedCronJob = Kinds['cronJobs'];
 /** Values extracted from a well-known ConfigMap. A ConfigMap that does not exist is left out. */
 export type RecordedConfigMap = Kinds['configMaps'];
 
+/** The type of one object of each kind. collect/schema.ts lists the fields. */
 export type Kinds = { [K in keyof typeof ITEMS]: z.infer<(typeof ITEMS)[K]> };
 
 export type Kind = keyof Kinds;

@@ -261,7 +261,7 @@ export function patternsOf(cluster: Cluster, options: Options): Recognised[] {
   const sets = memberSets(cluster).map(({ name, pattern, sign }) => ({ subject: name, pattern, sign }));
   const rest = workloadsOf(cluster).flatMap(({ name, groups: [group] }) => {
     const pauses =
-      group?.subjects.filter(({ isDetail }) => !isDetail).map((subject) => pauseOf(cluster, subject)) ?? [];
+      group?.subjects.filter(({ isAuxiliary }) => !isAuxiliary).map((subject) => pauseOf(cluster, subject)) ?? [];
     const sign = group && isPerNode(group) ? ownSign(group.workload) : pauses.every(Boolean) && pauses[0];
     return sign ? { subject: name, ...sign } : [];
   });

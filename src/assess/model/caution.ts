@@ -84,7 +84,7 @@ function workersOf(group: Group): Group | undefined {
     )
       return false;
     const isAddressed = other.subjects.some(
-      ({ service, isDetail }) => (service?.clusterIP || service?.type) && !isDetail,
+      ({ service, isAuxiliary }) => (service?.clusterIP || service?.type) && !isAuxiliary,
     );
     const isPool = replicasOf(other.workload) > 1 && !isAddressed && !WEB_ROLE.test(roleOf(other));
     return isPool || LEAD_ROLE.test(role) || WORKER_ROLE.test(roleOf(other));
@@ -105,7 +105,7 @@ export function singletonSign(group: Group): string | undefined {
   if (!isReached && SINGLETON_NAME.test(workload.name.name))
     return 'is named like a singleton, and no flag shows leader election';
   if (!isSeen(group.cluster.recording, 'services', spec.namespace)) return 'may work by itself: Services were not seen';
-  return subjects.some(({ service, isDetail }) => service && !isDetail)
+  return subjects.some(({ service, isAuxiliary }) => service && !isAuxiliary)
     ? undefined
     : 'has no Service, so it works by itself';
 }

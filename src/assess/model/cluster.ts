@@ -70,7 +70,7 @@ export interface Subject {
   /** Its clients need the set's primary. */
   readonly needsPrimary?: boolean;
   /** A Service for single members, standbys, metrics or the pods of one node. Another subject speaks for it. */
-  readonly isDetail?: boolean;
+  readonly isAuxiliary?: boolean;
   /** For one member of a set: a client that names it. */
   readonly namedBy?: Workload;
 }

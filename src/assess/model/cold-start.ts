@@ -68,7 +68,7 @@ export function simulateColdStart(cluster: Cluster): Result {
       : unknown('webhook-deadlock', why(hook, group, 'may reject'), ...remedies);
   };
   const effects: Effect[] = (maybe.unavailable.length === 0 ? [] : cluster.subjects).flatMap((subject) => {
-    const forecast = subject.serving > 0 && !subject.isDetail ? forecastOf(subject) : undefined;
+    const forecast = subject.serving > 0 && !subject.isAuxiliary ? forecastOf(subject) : undefined;
     return forecast ? [{ ...describe(cluster, subject), ...forecast }] : [];
   });
   if (!isSeen(cluster.recording, 'webhooks') || !isSeen(cluster.recording, 'services'))

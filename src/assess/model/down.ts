@@ -19,11 +19,11 @@ import { neededBy } from './patterns.ts';
 import { nameOf, recover, repair } from './remedies.ts';
 
 /** Completes "It …". */
-export function whyDown({ name, set, serving, groups, needsPrimary, isDetail }: Subject): string | undefined {
+export function whyDown({ name, set, serving, groups, needsPrimary, isAuxiliary }: Subject): string | undefined {
   const shouldRun = groups.some(
     ({ workload, spec }) => workload.controller !== 'job' && !spec.noStatus && replicasOf(workload) > 0,
   );
-  if (isDetail || !shouldRun) return undefined;
+  if (isAuxiliary || !shouldRun) return undefined;
   if (serving === 0) return name.kind === 'Pod' ? 'is not ready' : 'has no ready pod';
   if (set?.pattern === 'majority' && serving < neededBy(set))
     return `has no majority: ${serving} of ${set.size} members are ready`;

@@ -52,7 +52,8 @@ const controllers = memo(({ groups }: Cluster) =>
   INGRESS_CONTROLLERS.flatMap(([className, image]) => {
     const workloads = new Set(groups.filter(({ spec }) => image.test(mainImage(spec))).map(({ workload }) => workload));
     return [...workloads].map(({ groups: [group] }) => {
-      const subjects = group?.subjects.filter(({ isDetail, name }) => !isDetail && !/admission/.test(name.name)) ?? [];
+      const subjects =
+        group?.subjects.filter(({ isAuxiliary, name }) => !isAuxiliary && !/admission/.test(name.name)) ?? [];
       return { className, subject: subjects.find(({ service }) => service && isExposed(service)) ?? subjects[0] };
     });
   }),

@@ -1,51 +1,54 @@
 // What the model could not see, and what it does not simulate.
 
 import type { NotModelled, ObjectName, Unknown } from '../findings.ts';
-import type { Kind } from '../recording.ts';
+import type { Kind, RecordedService, Recording } from '../recording.ts';
 import { balancesLocally, clientsOf } from './clients.ts';
-import { type Cluster, type Group, isSeen, itemsOf, keyOf, type Subject } from './cluster.ts';
+import { type Cluster, type Group, isSeen, itemsOf, keyOf } from './cluster.ts';
 import { entriesOf } from './entries.ts';
 import { layoutOf } from './layout.ts';
 import { withoutPods } from './needs.ts';
 import { backupEvidence } from './risks.ts';
 import { podWebhooks } from './webhooks.ts';
 
-/** Without the first two, a fix has no command. Without Gateways, a route's controller may not be found. */
+/** Without autoscalers or quotas, a fix has no command. Without Gateways, a route's controller may not be found. */
 export type Needed = Exclude<Kind, 'autoscalers' | 'quotas' | 'gateways'>;
 
 /** For each kind: its name, and what is not known without it. */
-export const NEEDED: Readonly<Record<Needed, readonly [string, string]>> = {
-  nodes: ['Nodes', 'zones, and where pods can be placed'],
-  pods: ['Pods', 'what runs where, and the free resources of nodes'],
-  namespaces: ['Namespaces', 'which namespaces webhooks and pod affinity select'],
-  deployments: ['Deployments', 'their replica counts, and templates that name a node'],
-  replicaSets: ['ReplicaSets', 'their owners, which are guessed from names'],
-  statefulSets: ['StatefulSets', 'their replica counts and pod management'],
-  daemonSets: ['DaemonSets', 'their annotations'],
-  cronJobs: ['CronJobs', 'whether one makes backups'],
-  services: ['Services', 'which Services stop; workloads stand in for them'],
-  endpointSlices: ['EndpointSlices', 'API servers that are not pods'],
-  ingresses: ['Ingresses', 'which of them stop with a Service'],
-  routes: ['Gateway API routes', 'which of them stop with a Service'],
-  claims: ['PersistentVolumeClaims', 'whether pods with volumes can move'],
-  volumes: ['PersistentVolumes', 'whether pods with volumes can move'],
-  csiDrivers: ['CSIDrivers', 'whether volumes stay attached to a lost node'],
-  budgets: ['PodDisruptionBudgets', 'whether drains end'],
-  webhooks: ['admission webhooks', 'whether one rejects replacements'],
-  configMaps: ['ConfigMaps', 'the address of the API that kubelets and kube-proxy use'],
+export const NEEDED: Readonly<Record<Needed, { readonly name: string; readonly unknown: string }>> = {
+  nodes: { name: 'Nodes', unknown: 'zones, and where pods can be placed' },
+  pods: { name: 'Pods', unknown: 'what runs where, and the free resources of nodes' },
+  namespaces: { name: 'Namespaces', unknown: 'which namespaces webhooks and pod affinity select' },
+  deployments: { name: 'Deployments', unknown: 'their replica counts, and templates that name a node' },
+  replicaSets: { name: 'ReplicaSets', unknown: 'their owners, which are guessed from names' },
+  statefulSets: { name: 'StatefulSets', unknown: 'their replica counts and pod management' },
+  daemonSets: { name: 'DaemonSets', unknown: 'their annotations' },
+  cronJobs: { name: 'CronJobs', unknown: 'whether one makes backups' },
+  services: { name: 'Services', unknown: 'which Services stop; workloads stand in for them' },
+  endpointSlices: { name: 'EndpointSlices', unknown: 'API servers that are not pods' },
+  ingresses: { name: 'Ingresses', unknown: 'which of them stop with a Service' },
+  routes: { name: 'Gateway API routes', unknown: 'which of them stop with a Service' },
+  claims: { name: 'PersistentVolumeClaims', unknown: 'whether pods with volumes can move' },
+  volumes: { name: 'PersistentVolumes', unknown: 'whether pods with volumes can move' },
+  csiDrivers: { name: 'CSIDrivers', unknown: 'whether volumes stay attached to a lost node' },
+  budgets: { name: 'PodDisruptionBudgets', unknown: 'whether drains end' },
+  webhooks: { name: 'admission webhooks', unknown: 'whether one rejects replacements' },
+  configMaps: { name: 'ConfigMaps', unknown: 'the address of the API that kubelets and kube-proxy use' },
 };
 
+function unseenKind(recording: Recording, kind: Needed): Unknown {
+  const { name, unknown } = NEEDED[kind];
+  const finding = (fact: string): Unknown => ({ code: 'not-seen', kind, message: `${fact}. Not known: ${unknown}` });
+  const listed = recording.objects[kind];
+  if (listed?.seen) return finding(`${name} were seen only in ${listed.namespaces?.join(', ')}`);
+  const notSeen = `${name} were not seen`;
+  if (listed?.why === 'failed' && listed.detail) return finding(`${notSeen} (${listed.detail})`);
+  if (listed?.why === 'forbidden' && listed.detail) return { ...finding(notSeen), permission: listed.detail };
+  return finding(notSeen);
+}
+
 function unseenKinds({ recording }: Cluster): Unknown[] {
-  return (Object.keys(NEEDED) as Needed[]).flatMap((kind): Unknown[] => {
-    if (isSeen(recording, kind)) return [];
-    const listed = recording.objects[kind];
-    const [name, consequence] = NEEDED[kind];
-    const failed = listed?.seen === false && listed.why === 'failed' && listed.detail ? ` (${listed.detail})` : '';
-    const what = listed?.seen ? `were seen only in ${listed.namespaces?.join(', ')}` : `were not seen${failed}`;
-    const permission = listed?.seen === false && listed.why === 'forbidden' ? listed.detail : undefined;
-    const message = `${name} ${what}. Not known: ${consequence}`;
-    return [{ code: 'not-seen', kind, message, ...(permission && { permission }) }];
-  });
+  const kinds = Object.keys(NEEDED) as Needed[];
+  return kinds.filter((kind) => !isSeen(recording, kind)).map((kind) => unseenKind(recording, kind));
 }
 
 function unseenControlPlane(cluster: Cluster): Unknown[] {
@@ -54,8 +57,8 @@ function unseenControlPlane(cluster: Cluster): Unknown[] {
   const { evidence } = cluster.recording;
   const backup = backupEvidence(cluster);
   const found: Unknown[] = [];
-  const note = (code: string, fact: string, open: string) =>
-    found.push({ code, message: `${fact && `${fact}. `}Not known: ${open}` });
+  const note = (code: string, fact: string, unknown: string) =>
+    found.push({ code, message: `${fact}. Not known: ${unknown}` });
   const survival = 'whether it survives the loss of one of its machines';
   if (location !== 'nodes') note('control-plane', 'No node runs the control plane, or none was seen', survival);
   // Of a control plane that was not seen at all, one line says enough.
@@ -75,7 +78,7 @@ function unseenControlPlane(cluster: Cluster): Unknown[] {
     );
   if (backup === 'default')
     note('backup', `${distribution} saves snapshots of etcd by default`, 'whether they succeed and leave the machine');
-  if (backup === 'unseen') note('backup', '', 'whether the datastore is backed up');
+  if (backup === 'unseen') found.push({ code: 'backup', message: 'Not known: whether the datastore is backed up' });
   if (backup === 'tool')
     note('backup', 'A backup tool runs in the cluster', 'what it saves, and when it last succeeded');
   return found;
@@ -91,19 +94,19 @@ function unseenEndpoint(cluster: Cluster): Unknown[] {
       clients.filter(({ target, kind }) => target.kind === 'unseen' && kind !== 'pods').map(({ host }) => host),
     ),
   ];
-  const hasKubelets =
+  const knowsKubeletEndpoint =
     clients.some(({ kind }) => kind === 'kubelets') || evidence?.kubeletApiHosts || balancesLocally(cluster);
   const messages: string[] = [];
   if (hosts.length > 0)
     messages.push(
       `The API is reached at ${hosts.join(', ')}. Not known: whether that address survives the loss of a machine`,
     );
-  if (!hasKubelets && instances['kube-apiserver'].length > 1)
+  if (!knowsKubeletEndpoint && instances['kube-apiserver'].length > 1)
     messages.push('Not known: the address at which kubelets reach the API');
   return messages.map((message) => ({ code: 'endpoint', message }));
 }
 
-function unseenFronts(cluster: Cluster, isShown: (name: ObjectName) => boolean): Unknown[] {
+function unseenIngressControllers(cluster: Cluster, isShown: (name: ObjectName) => boolean): Unknown[] {
   const routes = entriesOf(cluster).flatMap(({ unserved }) => (unserved && isShown(unserved) ? unserved : []));
   const names = [...new Set(routes.map((route) => `${route.kind} ${keyOf(route)}`))];
   const which = `${names[0]}${names.length > 1 ? ` and ${names.length - 1} more` : ''}`;
@@ -112,14 +115,14 @@ function unseenFronts(cluster: Cluster, isShown: (name: ObjectName) => boolean):
 }
 
 function unseenPods(cluster: Cluster, isShown: (name: ObjectName) => boolean): Unknown[] {
-  const bare = (['nodes', 'pods'] as const).filter((kind) =>
+  const withoutStatus = (['nodes', 'pods'] as const).filter((kind) =>
     itemsOf(cluster.recording, kind).some((one) => one.noStatus),
   );
-  const message = `Some ${bare.join(' and ')} were saved without their status. Not known: whether they are ready`;
-  const empty = new Set(entriesOf(cluster).flatMap((entry) => withoutPods(cluster, entry)?.name ?? []));
+  const message = `Some ${withoutStatus.join(' and ')} were saved without their status. Not known: whether they are ready`;
+  const emptyServices = new Set(entriesOf(cluster).flatMap((entry) => withoutPods(cluster, entry)?.name ?? []));
   return [
-    ...(bare.length > 0 ? [{ code: 'no-status', message }] : []),
-    ...[...empty]
+    ...(withoutStatus.length > 0 ? [{ code: 'no-status', message }] : []),
+    ...[...emptyServices]
       .filter(isShown)
       .map((subject) => ({ code: 'no-pods', subject, message: `Service ${keyOf(subject)} has no pods` })),
   ];
@@ -130,15 +133,15 @@ export function unknownsOf(cluster: Cluster, isShown = (_: ObjectName) => true):
     ...(cluster.recording.damaged ?? []).map((file) => ({ code: 'damaged', message: `Cannot read ${file}` })),
     ...unseenKinds(cluster),
     ...unseenPods(cluster, isShown),
-    ...unseenFronts(cluster, isShown),
+    ...unseenIngressControllers(cluster, isShown),
     ...unseenEndpoint(cluster),
     ...unseenControlPlane(cluster),
   ];
 }
 
-/** By their codes. `managed` applies only to such a cluster. */
-const ALWAYS = {
-  managed: 'The control plane, which the provider runs',
+// What the model does not simulate, by code.
+const IN_MANAGED_CLUSTERS = { managed: 'The control plane, which the provider runs' };
+const IN_ALL_CLUSTERS = {
   applications:
     'What applications name only in ConfigMaps, Secrets or code, how long a failover takes, and the load on the remaining pods',
   'partial-failures': 'Network partitions, slow machines, and load balancers, storage and DNS outside the cluster',
@@ -148,7 +151,7 @@ const ALWAYS = {
   'node-replacement':
     'How long a new node takes, and the limits of autoscalers. A lost node outside a pool stays off and registered',
 };
-const SOMETIMES = {
+const WHERE_USED = {
   controllers: 'How custom controllers replace their pods',
   jobs: 'Work that Jobs lose',
   schedulers: 'Other schedulers',
@@ -160,31 +163,38 @@ const SOMETIMES = {
 };
 const MAX_EXAMPLES = 10;
 
-export function notModelledOf(cluster: Cluster, isShown: (name: ObjectName) => boolean): NotModelled[] {
+type Feature = keyof typeof WHERE_USED;
+
+function hasManualEndpoints(service: RecordedService): boolean {
+  const hasSelector = Object.keys(service.selector ?? {}).length > 0;
+  return !hasSelector && service.type !== 'ExternalName' && keyOf(service) !== 'default/kubernetes';
+}
+
+function objectsByFeature(cluster: Cluster): Record<Feature, ObjectName[]> {
   const workloads = (test: (group: Group) => unknown) =>
     cluster.groups.filter(test).map(({ workload }) => workload.name);
-  const services = (test: (service: NonNullable<Subject['service']>) => unknown) =>
+  const services = (test: (service: RecordedService) => unknown) =>
     [...cluster.services.values()].filter(({ service }) => service && test(service)).map(({ name }) => name);
   const webhooks = podWebhooks(cluster).filter(({ webhook }) => !webhook.service || webhook.hasMatchConditions);
-  const found: Record<keyof typeof SOMETIMES, ObjectName[]> = {
+  return {
     controllers: workloads(({ workload }) => workload.controller === 'other'),
     jobs: workloads(({ workload }) => workload.controller === 'job'),
     schedulers: workloads(({ spec }) => spec.schedulerName),
     'pod-features': workloads(({ spec }) => spec.uses?.length),
-    'manual-endpoints': services(
-      (one) =>
-        !Object.keys(one.selector ?? {}).length && one.type !== 'ExternalName' && keyOf(one) !== 'default/kubernetes',
-    ),
+    'manual-endpoints': services(hasManualEndpoints),
     'traffic-policy': services((one) => [one.internalTrafficPolicy, one.externalTrafficPolicy].includes('Local')),
     'not-ready-addresses': services((one) => one.publishNotReadyAddresses),
     webhooks: webhooks.map(({ webhook }) => ({ kind: webhook.kind, name: webhook.configuration })),
   };
-  const always = Object.entries(ALWAYS).slice(layoutOf(cluster).distribution === 'managed' ? 0 : 1);
-  return [
-    ...Object.entries(SOMETIMES).flatMap(([code, message]) => {
-      const examples = [...new Set(found[code as keyof typeof found])].filter(isShown).slice(0, MAX_EXAMPLES);
-      return examples.length === 0 ? [] : [{ code, message, examples }];
-    }),
-    ...always.map(([code, message]) => ({ code, message, examples: [] })),
-  ];
+}
+
+export function notModelledOf(cluster: Cluster, isShown: (name: ObjectName) => boolean): NotModelled[] {
+  const objects = objectsByFeature(cluster);
+  const used = (Object.keys(WHERE_USED) as Feature[]).flatMap((code): NotModelled[] => {
+    const examples = [...new Set(objects[code])].filter(isShown).slice(0, MAX_EXAMPLES);
+    return examples.length === 0 ? [] : [{ code, message: WHERE_USED[code], examples }];
+  });
+  const isManaged = layoutOf(cluster).distribution === 'managed';
+  const general = isManaged ? { ...IN_MANAGED_CLUSTERS, ...IN_ALL_CLUSTERS } : IN_ALL_CLUSTERS;
+  return [...used, ...Object.entries(general).map(([code, message]) => ({ code, message, examples: [] }))];
 }

@@ -55,7 +55,7 @@ export const isMonitoring = ({ groups: [group] }: Subject): boolean =>
 const graphOf = memo((cluster: Cluster) => {
   const [needs, neededBy] = [new Map<Subject, Subject[]>(), new Map<Subject, Subject[]>()];
   for (const subject of cluster.subjects) {
-    if (subject.isDetail) continue;
+    if (subject.isAuxiliary) continue;
     const called = subject.groups
       .flatMap(({ spec }) => spec.calls ?? [])
       .flatMap((key) => cluster.services.get(key) ?? []);

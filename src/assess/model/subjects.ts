@@ -135,12 +135,12 @@ function effectOn(cluster: Cluster, subject: Subject, verdict: Verdict): Effect 
   const pause = pauseOf(cluster, subject);
   const why = `whether a client notices its pause is not known: ${pause?.unseen} were not seen`;
   const own = pause?.unseen && isOutage(verdict) ? unknown('not-seen', why) : verdict;
-  return { ...describe(cluster, subject), ...own, ...sign, ...((subject.isDetail || pause) && { remedies: [] }) };
+  return { ...describe(cluster, subject), ...own, ...sign, ...((subject.isAuxiliary || pause) && { remedies: [] }) };
 }
 
 /** The effects that are reported. */
 export function judged(effects: ReadonlyMap<Subject, Effect>): Effect[] {
-  return [...effects].flatMap(([{ isDetail }, effect]) => (isDetail ? [] : effect));
+  return [...effects].flatMap(([{ isAuxiliary }, effect]) => (isAuxiliary ? [] : effect));
 }
 
 const PARTIAL = unknown('placement-order', 'only some of them may be scheduled again', ADD_CAPACITY);

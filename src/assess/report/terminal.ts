@@ -185,7 +185,7 @@ function remarks(screen: Screen): string[] {
   const unseen = report.unknowns.filter(({ kind }) => kind !== undefined);
   const folded = limits === ALL || unseen.length < 3 ? [] : unseen;
   const kinds = words.listOf(
-    folded.map(({ kind }) => NEEDED[kind as Needed][0]),
+    folded.map(({ kind }) => NEEDED[kind as Needed].name),
     'and',
     5,
   );
