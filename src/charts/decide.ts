@@ -94,12 +94,11 @@ function driftOf(
   return missing === undefined ? undefined : { why: `${missing} is missing` };
 }
 
-export interface Removal {
-  readonly record: AddonRecord;
-  /** Why only the record is deleted. */
-  readonly stays?: string;
-  readonly latest?: Revision;
-}
+/** `forget` deletes only quorate's record of the add-on. */
+export type Removal =
+  | { readonly action: 'forget'; readonly record: AddonRecord; readonly why: string }
+  | { readonly action: 'uninstall-chart'; readonly record: AddonRecord; readonly revision: Revision }
+  | { readonly action: 'delete-manifests'; readonly record: AddonRecord };
 
 /** The entries that cluster.yaml has dropped, last installed first. Throws ADDON_CONFLICT for the pod network. */
 export function removalsOf(
@@ -109,17 +108,23 @@ export function removalsOf(
   const dropped = records.filter(({ name }) => !entries.some((entry) => entry.name === name));
   return dropped
     .sort((a, b) => b.installedAtMs - a.installedAtMs)
-    .map((record) => {
-      if (record.handedOver) return { record, stays: 'it has been handed over' };
+    .map((record): Removal => {
+      const forget = (why: string): Removal => ({ action: 'forget', record, why });
+      if (record.handedOver) return forget('it has been handed over');
       const heir = records.find((other) => !dropped.includes(other) && isSameRelease(other, record));
-      if (heir !== undefined) return { record, stays: `it has been renamed to ${heir.name}` };
-      const [latest] = record.kind === 'chart' ? historyOf(revisions, releaseName(record), record.namespace) : [];
-      if (record.kind === 'chart' && !latest?.isOurs)
-        return { record, stays: latest ? 'quorate did not install its release' : 'it has no release' };
-      if (!record.podNetwork || record.applied === undefined) return { record, latest };
-      throw new QuorateError('ADDON_CONFLICT', `add-on ${record.name} is the pod network, and cluster.yaml lacks it`, {
-        hint: 'add the entry again; to remove the pod network, first run quorate up with the entry but without podNetwork',
-        data: { addon: record.name },
-      });
+      if (heir !== undefined) return forget(`it has been renamed to ${heir.name}`);
+      const [revision] = record.kind === 'chart' ? historyOf(revisions, releaseName(record), record.namespace) : [];
+      if (record.kind === 'chart' && !revision?.isOurs)
+        return forget(revision ? 'quorate did not install its release' : 'it has no release');
+      refuseToRemovePodNetwork(record);
+      return revision ? { action: 'uninstall-chart', record, revision } : { action: 'delete-manifests', record };
     });
+}
+
+function refuseToRemovePodNetwork({ name, podNetwork, applied }: AddonRecord): void {
+  if (!podNetwork || applied === undefined) return;
+  throw new QuorateError('ADDON_CONFLICT', `add-on ${name} is the pod network, and cluster.yaml lacks it`, {
+    hint: 'add the entry again; to remove the pod network, first run quorate up with the entry but without podNetwork',
+    data: { addon: name },
+  });
 }

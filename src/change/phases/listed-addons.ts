@@ -12,7 +12,7 @@ import { type Rename, renamesOf, withRenames } from '../../charts/rename.ts';
 import { type AddonTools, addonTools, recordOf } from '../../charts/run.ts';
 import { tryEntry } from '../../charts/try-entry.ts';
 import { NO_CHARTS } from '../../cluster/charts/observe.ts';
-import { deleteRecord, readRecords, writeRecord } from '../../cluster/charts/record.ts';
+import { type AddonRecord, deleteRecord, readRecords, writeRecord } from '../../cluster/charts/record.ts';
 import { readNodes } from '../../cluster/kube/read.ts';
 import { nodesWithoutNetwork } from '../../cluster/kube/without-network.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
@@ -61,21 +61,24 @@ export const prepareAddons: Phase = {
     const entries = changed.map(({ entry }) => entry);
     const names = [...removals.map(({ record }) => record), ...entries].map(({ name }) => name);
     if (names.length === 0) return [];
-    const needsHelm = entries.some(({ chart }) => chart) || removals.some(({ latest }) => latest);
+    const charts = entries.filter(({ chart }) => chart);
+    const needsHelm = charts.length > 0 || removals.some(({ action }) => action === 'uninstall-chart');
     const run: Step['run'] = async (ctx, toolbox) => {
       const tools = toolsOf(ctx, toolbox);
       for (const entry of entries) {
         const { objects } = await readContent(spec, entry);
-        const isChecked = observed.kube !== undefined && !entry.handOver && removals.length === 0;
-        if (isChecked) await refuseForeignObjects(tools, entry, objects);
+        const checksOwnership = observed.kube !== undefined && !entry.handOver && removals.length === 0;
+        if (checksOwnership) await refuseForeignObjects(tools, entry, objects);
       }
       if (needsHelm) await tools.helm();
-      for (const entry of entries.filter(({ chart }) => chart)) await obtainChart(ctx, spec, entry, tools);
-      // A failed entry is rolled back, but a removed one is gone.
-      const leaving = removals.flatMap(({ record, stays }) => (stays === undefined ? record : []));
-      for (const decision of removals.length === 0 ? [] : changed) await tryEntry(tools, decision, leaving);
+      for (const entry of charts) await obtainChart(ctx, spec, entry, tools);
+      if (removals.length === 0) return;
+      // A removal cannot be rolled back, so the changed entries are tried before it.
+      const removed = removals.filter(({ action }) => action !== 'forget').map(({ record }) => record);
+      for (const decision of changed) await tryEntry(tools, decision, removed);
     };
-    const title = `${needsHelm ? 'get Helm and the charts, and ' : ''}check ${count(names.length, 'add-on')} (${names.join(', ')})`;
+    const check = `check ${count(names.length, 'add-on')} (${names.join(', ')})`;
+    const title = needsHelm ? `get Helm and the charts, and ${check}` : check;
     return [{ id: 'prepare-addons', lane, title, why: 'before anything changes', run }];
   },
 };
@@ -144,67 +147,80 @@ function renameStep({ from, record }: Rename): Step {
   };
 }
 
-function removalStep({ record, stays, latest }: Removal): Step {
+function forgetStep({ name }: AddonRecord, why: string): Step {
+  const run: Step['run'] = async (ctx, toolbox) => {
+    await deleteRecord(toolsOf(ctx, toolbox).api, name);
+  };
+  return { id: `${name}/forget`, lane, title: `forget add-on ${name}, and delete none of its objects`, why, run };
+}
+
+function removalStep(removal: Removal): Step {
+  if (removal.action === 'forget') return forgetStep(removal.record, removal.why);
+  const { record } = removal;
   const { name } = record;
   const run: Step['run'] = async (ctx, toolbox) => {
     const tools = toolsOf(ctx, toolbox);
-    if (stays === undefined && latest !== undefined) await removeChart(tools, record);
-    else if (stays === undefined) {
+    if (removal.action === 'uninstall-chart') {
+      await removeChart(tools, record);
+    } else {
       await writeRecord(tools.api, { ...record, unfinished: 'removal' });
       await deleteObjects(tools, record);
     }
     await deleteRecord(tools.api, name);
   };
-  if (stays !== undefined)
-    return {
-      id: `${name}/forget`,
-      lane,
-      title: `forget add-on ${name}, and delete none of its objects`,
-      why: stays,
-      run,
-    };
+  const revision = removal.action === 'uninstall-chart' ? removal.revision : undefined;
   const warning = `add-on ${name} is removed; its namespaces, CustomResourceDefinitions and volumes are kept, and Secrets with the volumes`;
-  const explain = explaining((tools) => explainRemoval(tools, record, latest), warning);
+  const explain = explaining((tools) => explainRemoval(tools, record, revision), warning);
   return { id: `${name}/remove`, lane, title: `remove add-on ${name}`, why: 'no longer in cluster.yaml', explain, run };
 }
 
 /** A step that is tried again must see what its first attempt has written. */
-async function freshRecord({ api }: AddonTools, { name }: AddonEntry) {
+async function freshRecord({ api }: AddonTools, { name }: AddonEntry): Promise<AddonRecord | undefined> {
   return (await readRecords(api)).find((record) => record.name === name);
 }
 
-function entrySteps(decision: Decision, isNew: boolean): Step[] {
-  const { entry, record, history, action, why, warning } = decision;
+function entrySteps(decision: Decision, isNewCluster: boolean): Step[] {
+  const { entry, action } = decision;
   if (action === 'none' || action === 'skip') return [];
-  const { name, chart } = entry;
-  const handOver: Step = {
-    id: `${name}/hand-over`,
+  if (action === 'hand-over') return [handOverStep(entry)];
+  const apply = applyStep(decision, isNewCluster);
+  return entry.handOver ? [apply, handOverStep(entry)] : [apply];
+}
+
+function handOverStep(entry: AddonEntry): Step {
+  return {
+    id: `${entry.name}/hand-over`,
     lane,
-    title: `hand over add-on ${name}: quorate will neither change nor remove it`,
+    title: `hand over add-on ${entry.name}: quorate will neither change nor remove it`,
     why: 'cluster.yaml has handOver',
     run: async (ctx, toolbox) => {
       const tools = toolsOf(ctx, toolbox);
       await writeRecord(tools.api, { ...recordOf(entry, await freshRecord(tools, entry)), handedOver: true });
     },
   };
-  if (action === 'hand-over') return [handOver];
-  const installed = history.find(({ status }) => status === 'deployed');
-  const verb = chart === undefined ? 'apply' : installed === undefined ? 'install' : 'upgrade';
-  const apply: Step = {
-    id: `${name}/apply`,
+}
+
+function verbOf({ entry, history }: Decision): string {
+  if (entry.chart === undefined) return 'apply';
+  return history.some(({ status }) => status === 'deployed') ? 'upgrade' : 'install';
+}
+
+function applyStep(decision: Decision, isNewCluster: boolean): Step {
+  const { entry, record, why, warning } = decision;
+  const { namespace } = recordOf(entry, record);
+  const explain = entry.chart === undefined ? explainManifests : explainChart;
+  const apply = entry.chart === undefined ? applyManifests : applyChart;
+  return {
+    id: `${entry.name}/apply`,
     lane,
-    title: `${verb} add-on ${name} in namespace ${recordOf(entry, record).namespace} (${describeSource(entry)})`,
+    title: `${verbOf(decision)} add-on ${entry.name} in namespace ${namespace} (${describeSource(entry)})`,
     why,
-    explain: explaining(
-      (tools) => (chart === undefined ? explainManifests : explainChart)(tools, decision, isNew),
-      warning,
-    ),
+    explain: explaining((tools) => explain(tools, decision, isNewCluster), warning),
     run: async (ctx, toolbox) => {
       const tools = toolsOf(ctx, toolbox);
-      await (chart === undefined ? applyManifests : applyChart)(tools, entry, await freshRecord(tools, entry));
+      await apply(tools, entry, await freshRecord(tools, entry));
     },
   };
-  return entry.handOver ? [apply, handOver] : [apply];
 }
 
 /** Also after nodes have joined. The wait for health excuses nodes without a pod network. */
