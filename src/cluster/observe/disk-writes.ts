@@ -3,6 +3,7 @@ import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { hostPort } from '../../core/host-port.ts';
+import { withOwnSignal } from '../../core/own-signal.ts';
 import { findByName } from '../../core/per-object.ts';
 import { unread } from '../../core/reading.ts';
 import { scaledTimeout } from '../../core/scaled-timeout.ts';
@@ -89,18 +90,15 @@ export async function withHardwareReports(
 export async function outputOf(ctx: Context, fleet: Fleet, name: string, argv: readonly string[]): Promise<string> {
   throwIfAborted(ctx);
   const deadline = scaledTimeout(COMMAND_MS);
-  // AbortSignal.any would leave an entry in the long-lived signal of the fence watcher.
-  const stop = new AbortController();
-  for (const signal of [ctx.signal, deadline.signal])
-    signal.addEventListener('abort', () => stop.abort(), { signal: stop.signal });
-  const limited = { ...ctx, signal: stop.signal };
   try {
-    return (await fleet.machine(name).exec(limited, argv, { timeoutMs: COMMAND_MS })).stdout;
+    const { stdout } = await withOwnSignal([ctx.signal, deadline.signal], (signal) =>
+      fleet.machine(name).exec({ ...ctx, signal }, argv, { timeoutMs: COMMAND_MS }),
+    );
+    return stdout;
   } catch {
     throwIfAborted(ctx);
     return '';
   } finally {
     deadline.end();
-    stop.abort();
   }
 }
