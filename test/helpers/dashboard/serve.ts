@@ -1,11 +1,11 @@
 // The real server with a recorded state in place of a cluster.
 
-import { type Replay, replay } from '../../../src/dashboard/monitor/replay.ts';
 import { readAssets } from '../../../src/dashboard/server/assets.ts';
 import { type Dashboard, startDashboard } from '../../../src/dashboard/server/listen.ts';
 import { etcdMachines } from '../../../src/spec/types.ts';
 import { curves } from './curves.ts';
 import { recordsOf } from './records.ts';
+import { type Replay, replay } from './replay.ts';
 import type { State } from './states.ts';
 
 /** A page that shows what it is told to. */

@@ -6,7 +6,7 @@ import type { Session } from '../../../src/cli/session.ts';
 import { showLiveStatus } from '../../../src/cli/watch.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
 import type { ClusterState } from '../../../src/dashboard/monitor/picture.ts';
-import { replay } from '../../../src/dashboard/monitor/replay.ts';
+import { replay } from '../../helpers/dashboard/replay.ts';
 import { STATES } from '../../helpers/dashboard/states.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { twoPictures } from '../../helpers/pictures.ts';

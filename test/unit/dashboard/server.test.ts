@@ -2,10 +2,10 @@ import { request } from 'node:http';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { QuorateError } from '../../../src/core/errors.ts';
 import type { ClusterState, Update } from '../../../src/dashboard/monitor/picture.ts';
-import { type Replay, replay } from '../../../src/dashboard/monitor/replay.ts';
 import type { Asset } from '../../../src/dashboard/server/assets.ts';
 import { type Dashboard, startDashboard } from '../../../src/dashboard/server/listen.ts';
 import type { RecordStore } from '../../../src/dashboard/server/records.ts';
+import { type Replay, replay } from '../../helpers/dashboard/replay.ts';
 import { twoPictures } from '../../helpers/pictures.ts';
 
 let pictures: readonly [ClusterState, ClusterState];

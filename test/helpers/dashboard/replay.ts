@@ -1,6 +1,6 @@
 // Recorded states instead of a cluster: for tests, screenshots, and previews of the page.
-import type { Activity, ClusterState, Point, Update } from './picture.ts';
-import { type ClusterStateSource, makeListeners } from './source.ts';
+import type { Activity, ClusterState, Point, Update } from '../../../src/dashboard/monitor/picture.ts';
+import { type ClusterStateSource, makeListeners } from '../../../src/dashboard/monitor/source.ts';
 
 /** What is replayed. */
 export interface Recording {
