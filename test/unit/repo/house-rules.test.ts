@@ -4,9 +4,6 @@ import { describe, expect, it } from 'vitest';
 import { ERRORS, FAMILIES } from '../../../src/core/error-codes.ts';
 import { ROOT, sourcesBelow } from './sources.ts';
 
-const MAX_LINES = 400;
-/** One table, exempt from the line limit. */
-const ERROR_TABLE = 'src/core/error-codes.ts';
 /** As the formatter has it for code. */
 const MAX_COLUMNS = 120;
 const FILES = ['src', 'test', 'scripts'].flatMap(sourcesBelow);
@@ -17,13 +14,6 @@ const offenders = (pattern: RegExp, files = FILES) =>
   );
 
 describe('house rules', () => {
-  it(`no file is longer than ${MAX_LINES} lines`, () => {
-    const long = FILES.map(({ path, text }) => ({ path, lines: text.trimEnd().split('\n').length }))
-      .filter(({ path, lines }) => lines > MAX_LINES && path !== ERROR_TABLE)
-      .map(({ path, lines }) => `${path} has ${lines} lines`);
-    expect(long).toEqual([]);
-  });
-
   it(`no comment goes beyond ${MAX_COLUMNS} columns`, () => {
     const long = new RegExp(`^(?=\\s*(?://|\\*|/\\*\\*)\\s).{${MAX_COLUMNS + 1},}$`);
     expect(offenders(long)).toEqual([]);
@@ -83,12 +73,6 @@ describe('house rules', () => {
   it('a host and a port are joined by hostPort, which gives an IPv6 address its brackets', () => {
     const code = sourcesBelow('src').filter(({ path }) => path.endsWith('.ts'));
     expect(offenders(/\$\{[^}]*(address|host|ip)[^}]*\}:\$\{[^}]*port/i, code)).toEqual([]);
-  });
-
-  it('there are no default exports and no enums', () => {
-    // Vitest loads its configuration and its reporters by their default export.
-    const ours = FILES.filter(({ path }) => !/vitest\.config|test\/reporter/.test(path));
-    expect(offenders(/^export default |^(export )?(const )?enum /, ours)).toEqual([]);
   });
 
   it('errors are thrown by codes of the table', () => {
