@@ -20,7 +20,7 @@ function cleaned(log: string, ...containers: object[]): string {
   return collection.clean().files.get('journal/kubelet.log') ?? '';
 }
 
-describe('of a pod that is gone, a log loses', () => {
+describe('a log entry about a deleted pod', () => {
   it.each([
     '"ExecSync cmd from runtime service failed" err="rpc error" containerID="ab" cmd=["redis-cli","-a","hunter"]',
     '"Probe failed" probeType="Readiness" pod="shop/db-0" output="Get \\"http://10.42.0.5/ready?k=hunter\\": EOF"',
@@ -31,16 +31,14 @@ describe('of a pod that is gone, a log loses', () => {
     `"Unhandled Error" err=<\n${START}\tcontainer &Container{Name:db,Command:[sh -c a\n${START}\thunter]}\n${START} >`,
     '"StartContainer from runtime service failed" err="runc create failed: exec: \\"hunter\\": executable file not found"',
     'level=info msg="Exec for \\"ab\\" with command [hunter], tty false and stdin false"',
-  ])('%s', (line) => {
+  ])('loses the password in %s', (line) => {
     const text = cleaned(`${ERROR}${line}\n${NEXT}\n`);
-    expect([text.includes('hunter'), text.includes('[redacted]'), text.endsWith(`${NEXT}\n`)]).toEqual([
-      false,
-      true,
-      true,
-    ]);
+    expect(text).not.toContain('hunter');
+    expect(text).toContain('[redacted]');
+    expect(text.split('\n').slice(-2), 'the next log entry is intact').toEqual([NEXT, '']);
   });
 
-  it('nothing that says whose probe failed, and how', () => {
+  it('still says whose probe failed, and how', () => {
     const line =
       '"Probe failed" probeType="Readiness" pod="kube-system/etcd-cp1" output="HTTP probe failed with statuscode: 503"';
     expect(cleaned(line)).toBe(
