@@ -67,7 +67,7 @@ export async function loseWorkers(admin: Admin): Promise<Figures> {
   const haveMoved = async () => {
     const moved = (await running()).filter((pod) => !isAtHome(pod)).length;
     while (seconds.length < moved) seconds.push((Date.now() - lostMs) / 1000);
-    return moved === ZONE_NODES || undefined;
+    return moved === ZONE_NODES;
   };
   await until("the zone's pods run elsewhere", haveMoved, { everyMs: 500 });
   return {

@@ -38,7 +38,7 @@ describe('A: one control plane and a worker, at v1.33', () => {
     await tag(imageReference('pause', VERSIONS[0]), IMAGE);
     try {
       const first = start([...UPGRADE, '-f', cluster.file], cluster.env);
-      const isGone = async () => (await hosts.run('cp1', 'pgrep -x etcd || true')) === '' || undefined;
+      const isGone = async () => (await hosts.run('cp1', 'pgrep -x etcd || true')) === '';
       await until('etcd has stopped', async () => first.exitCode ?? (await isGone()));
       first.kill('SIGKILL');
       const { signal, all } = await first;

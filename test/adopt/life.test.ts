@@ -113,7 +113,7 @@ describe('A: one control plane without an endpoint', () => {
     expect(await hosts.run('cp1', "find /etc/kubernetes -name '*.wal'")).toBe('');
     await hosts.destroy('cp1');
     writer?.mark('the first machine retired');
-    await until('the endpoint answers', async () => (await kubectl('get --raw /readyz', 'cp2')) === 'ok' || undefined);
+    await until('the endpoint answers', async () => (await kubectl('get --raw /readyz', 'cp2')) === 'ok');
     expect(await serverOf(cluster, 'cp2', 'admin.conf')).toBe(ENDPOINT);
   });
 

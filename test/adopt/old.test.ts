@@ -120,7 +120,7 @@ describe('L: one control plane and two workers, at v1.32', () => {
     await until('the API takes a write', () => atEndpoint('label namespace default cp1=off --overwrite'));
     const query = String.raw`\0\1\1\0\0\1\0\0\0\0\0\0\12kubernetes\7default\3svc\7cluster\5local\0\0\1\0\1`;
     const lookUp = `printf '${query}' | socat -t2 - UDP:10.96.0.10:53 | tail -c4 | od -An -tu1 | xargs`;
-    await until('DNS answers', async () => (await hosts.run('w2', lookUp)) === '10 96 0 1\n' || undefined);
+    await until('DNS answers', async () => (await hosts.run('w2', lookUp)) === '10 96 0 1\n');
     writer?.mark('the power cut');
     expect((await writer?.stop())?.lost).toEqual([]);
     expect(await asPod('cat note')).toBe('kept\n');

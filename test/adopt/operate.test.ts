@@ -36,7 +36,7 @@ describe("B: three control planes behind the owner's load balancer", () => {
     expect(await cluster.run('kubeconfig')).toContain(`${PREFIX}.10:8443`);
     // While its Node is Ready, the machine counts as only unreachable from here.
     const isDown = async () => (await cluster.attempt('recover')).stdout.includes('control plane cp1 is down');
-    await until('recover says that cp1 is down', async () => (await isDown()) || undefined, { everyMs: 5_000 });
+    await until('recover says that cp1 is down', isDown, { everyMs: 5_000 });
   });
 
   it('is healthy once that machine is back, which makes the backup that it missed', async () => {

@@ -66,7 +66,7 @@ describe('E: FQDNs, an endpoint in /etc/hosts, OIDC flags and patches', () => {
     const runs = (has: boolean) =>
       until('the API server has restarted', async () => {
         const line = await hosts.run('cp1', 'pgrep -ax kube-apiserver');
-        return (line.includes('BtreeWatchCache') === has && (await kubectl('get --raw /readyz')) === 'ok') || undefined;
+        return line.includes('BtreeWatchCache') === has && (await kubectl('get --raw /readyz')) === 'ok';
       });
     await edit('/^    - kube-apiserver$/a\\    - --feature-gates=BtreeWatchCache=true');
     await runs(true);

@@ -44,7 +44,7 @@ async function grant(
       '/apis/authorization.k8s.io/v1/subjectaccessreviews',
       { spec },
     );
-  await until(`${user} has the role`, async () => (await review()).status.allowed || undefined);
+  await until(`${user} has the role`, async () => (await review()).status.allowed);
 }
 
 function reportOf({ stdout, stderr, exitCode }: CliResult): Assessment {

@@ -138,7 +138,7 @@ export async function startStage(plane: ControlPlane, spec: ClusterSpec, options
       `${names} ${what}`,
       async () => {
         const found = new Set(await read());
-        return names.every((name) => found.has(name)) || undefined;
+        return names.every((name) => found.has(name));
       },
       SLOWLY,
     );

@@ -83,10 +83,7 @@ export async function startStage(): Promise<Stage> {
       await playKubelets(plane);
       const [names, pods] = [await rolling(plane), await plane.request<{ items: V1Pod[] }>('GET', '/api/v1/pods')];
       if (names.length > 0) throw new Error(`still rolling: ${names.join(', ')}`);
-      return (
-        pods.items.every(({ metadata, status }) => !metadata?.deletionTimestamp && status?.phase !== 'Pending') ||
-        undefined
-      );
+      return pods.items.every(({ metadata, status }) => !metadata?.deletionTimestamp && status?.phase !== 'Pending');
     });
   };
   const assess = async (...args: string[]) =>

@@ -204,7 +204,7 @@ describe('the turn to join', () => {
     await cluster.boot(...SERVERS);
     const [first, second] = await contend(['cp2', 'cp3']);
     const taken = await expiry();
-    await until('the turn is renewed', async () => (await expiry()) > taken || undefined, { everyMs: 2000 });
+    await until('the turn is renewed', async () => (await expiry()) > taken, { everyMs: 2000 });
     await cluster.instances.stop(first);
     // Five minutes pass.
     await cluster.note('the turn expires');

@@ -205,13 +205,13 @@ describe('a cluster with add-ons', () => {
   it('repairs an upgrade during which up was killed', async () => {
     list(NETWORK, shop({ nodeSelector: { gate: 'open' }, extra: true }), SETTINGS);
     const killed = start(['up', '--yes', '-f', FILE]);
-    await until('the upgrade waits', async () => (await names('configmap')).includes('configmap/extra') || undefined);
+    await until('the upgrade waits', async () => (await names('configmap')).includes('configmap/extra'));
     const helms = async () =>
       (await execa('pgrep', ['-af', 'upgrade shop --namespace=shop'], { reject: false })).stdout;
     printed += await helms();
     killed.kill('SIGKILL');
     await killed;
-    await until('Helm has ended too', async () => (await helms()) === '' || undefined);
+    await until('Helm has ended too', async () => (await helms()) === '');
     expect((await statuses()).at(-1)).toBe('pending-upgrade');
     expect(await run('health')).toMatchObject({ exitCode: 7, text: expect.stringContaining('is pending-upgrade') });
     list(NETWORK, shop(), SETTINGS);
@@ -364,7 +364,7 @@ describe('a cluster with add-ons', () => {
     const logs = () => onMachine('journalctl -u kubelet -u containerd -o cat | grep -oi "marker-[a-z-]*" | sort -u');
     await until('the logs repeat the pods', async () => {
       const found = await logs();
-      return LOGGED_MARKERS.every((one) => found.includes(one)) || undefined;
+      return LOGGED_MARKERS.every((one) => found.includes(one));
     });
     await kubectl('-n failing delete pod gone --timeout=120s');
     const result = await run('support-bundle', '--out', join(DIR, 'failing.tar.gz'));

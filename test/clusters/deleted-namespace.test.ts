@@ -81,11 +81,11 @@ beforeAll(async () => {
 it('changes the primary after the backup, and leaves the former one behind', async () => {
   await kubectl('patch cluster db --subresource=status --type=merge -p {"status":{"targetPrimary":"db-2"}}');
   const streams = async () => (await sql('select application_name from pg_stat_replication'))[0];
-  await until('db-1 follows db-2', async () => (await streams()) === 'db-1' || undefined, SLOWLY);
+  await until('db-1 follows db-2', async () => (await streams()) === 'db-1', SLOWLY);
   await insert();
   // Only the new primary gets the last rows, as when a standby shuts down first.
   await kubectl('annotate cluster db cnpg.io/fencedInstances=["db-1"]');
-  await until('db-1 has stopped', async () => (await streams()) === '' || undefined, SLOWLY);
+  await until('db-1 has stopped', async () => (await streams()) === '', SLOWLY);
   await insert();
   expect(new Set(acknowledged).size).toBe(300);
 });

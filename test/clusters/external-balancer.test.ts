@@ -82,7 +82,7 @@ beforeAll(async () => {
   const launcher = process.env.QUORATE_TEST_BUILDER;
   await mustRun(['up', '--yes', '-f', file], launcher === undefined ? {} : { launcher });
   for (const { endpoint } of LISTENERS) {
-    await until(`${endpoint} serves`, async () => (await connect(endpoint)) === undefined || undefined);
+    await until(`${endpoint} serves`, async () => (await connect(endpoint)) === undefined);
   }
 });
 afterAll(() => rm(directory, { recursive: true, force: true }));

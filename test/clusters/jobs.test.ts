@@ -80,7 +80,7 @@ it("is healthy although the user's Service, claim and route are broken", async (
     expect(notes.map(({ text }) => text).join('\n')).toMatch(
       /default\/shared asks for ReadWriteMany.*route default\/lost is not served/s,
     );
-    return isHealthy || undefined;
+    return isHealthy;
   });
 });
 
@@ -160,7 +160,7 @@ it('notices the second way to break each', async () => {
   await patch('-n quorate-monitoring service alertmanager-peers', '/spec/selector', { app: 'other' });
   await until('Traefik has restarted', async () => {
     const ready = await run('-n traefik get pods -o jsonpath={..ready}{..deletionTimestamp}');
-    return ready === 'true true' || undefined;
+    return ready === 'true true';
   });
   await apply(route('new', 'empty'));
   const found = await noticed();

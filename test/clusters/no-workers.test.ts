@@ -64,7 +64,7 @@ it('moves the pod of the dead leader, keeps the others, and serves them all at t
   const { apply, kubectl } = adminOf(ctx, fleet, survivor);
   await apply(...application(survivor));
   const atHome = async () => (await running()).filter(isAtHome);
-  await until('each node has its pod', async () => (await atHome()).length === 3 || undefined, SLOWLY);
+  await until('each node has its pod', async () => (await atHome()).length === 3, SLOWLY);
   const kept = (await atHome()).filter((pod) => pod.spec?.nodeName !== victim).map(({ metadata }) => metadata?.uid);
   const address = await kubectl('get', 'service/web', '-o', 'jsonpath={..ingress[0].ip}');
   expect(await leader()).toBe(victim);
@@ -93,7 +93,7 @@ it('moves the pod of the dead leader, keeps the others, and serves them all at t
   await until('each pod has responded', async () => {
     const options = { signal: AbortSignal.timeout(5000), headers: { connection: 'close' } };
     served.add((await (await fetch(`http://${address}/`, options)).text()).trim());
-    return served.size === 3 || undefined;
+    return served.size === 3;
   });
   expect([...served].sort()).toEqual(names.sort());
 });

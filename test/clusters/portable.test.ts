@@ -55,7 +55,7 @@ it('backs it up, and rehearses on the control plane', async () => {
   const report = JSON.parse(await run('etcd', 'snapshot', 'rehearse', '-o', 'json')) as RehearsalReport;
   expect(report).toMatchObject({ outcome: 'ok', ranOn: 'cp1' });
   expect(report.conditions.at(-1)).toMatchObject({ id: 'secrets', state: 'ok' });
-  await until('the rehearsal has left nothing', async () => (await rehearsalTraces()) === '' || undefined);
+  await until('the rehearsal has left nothing', async () => (await rehearsalTraces()) === '');
 });
 
 it("refuses a rehearsal that would cross the kubelet's own eviction threshold", async () => {
@@ -72,7 +72,7 @@ it('leaves no backup on a worker, nor on a control plane after a kill', async ()
   await until('its etcd runs', async () => killed.exitCode ?? /copy-etcd$/m.exec(await rehearsalTraces())?.[0]);
   killed.kill('SIGKILL');
   expect((await killed).signal).toBe('SIGKILL');
-  await until('the rehearsal has left nothing', async () => (await rehearsalTraces()) === '' || undefined);
+  await until('the rehearsal has left nothing', async () => (await rehearsalTraces()) === '');
 });
 
 it('restores it', async () => {

@@ -90,7 +90,7 @@ it.each([
   [1, 'keeps-serving', expect.any(String)],
 ])('predicts the loss of the node with %i of 3 members: %s', async (members, outcome, cause) => {
   await kubectl('rollout status statefulset/store --timeout=600s');
-  await until('the application has a quorum', async () => (await fetch(HEALTH)).ok || undefined);
+  await until('the application has a quorum', async () => (await fetch(HEALTH)).ok);
   await expectHealthy(FILE);
   const nodes = (JSON.parse(await kubectl('get pods -o json')).items as V1Pod[]).map(
     ({ spec }) => spec?.nodeName ?? '',

@@ -93,7 +93,7 @@ it('reboots every machine once, although quorate is killed, and neither clients 
   const hostBoot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8');
   const before = await Promise.all(MACHINES.map(bootsOf));
   const urls = [await addressOf('web'), await addressOf('traefik', '-n', 'traefik')].map((ip) => `http://${ip}/health`);
-  for (const url of urls) await until(`${url} responds`, async () => (await fetch(url)).ok || undefined);
+  for (const url of urls) await until(`${url} responds`, async () => (await fetch(url)).ok);
   const clients = urls.map(startRequests);
   try {
     const reboot = async () => {
@@ -149,7 +149,7 @@ it('stops while a custom resource is degraded, and the same command finishes lat
   const file = await variant((document) => document.setIn(['spec', 'rollingUpdate'], { waitFor }));
   const before = await bootsOf('cp1');
   const run = start(['machine', 'reboot', 'cp1', '--yes', '-f', file]);
-  await until('cp1 is cordoned', async () => (await get<V1Node>('node', 'cp1')).spec?.unschedulable || undefined);
+  await until('cp1 is cordoned', async () => (await get<V1Node>('node', 'cp1')).spec?.unschedulable);
   await until('the volume is degraded', () => report('degraded').then(() => true));
   const { exitCode, all } = await run;
   print(all);
@@ -179,8 +179,7 @@ it('names the volumes that a replaced worker loses, and their pods stay Pending 
     volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claim }],
   };
   await apply({ apiVersion: 'apps/v1', kind: 'StatefulSet', metadata: { name: 'notes' }, spec });
-  const notesRun = () =>
-    until('notes-0 is ready', async () => isReady(await get<V1Pod>('pod', 'notes-0')) || undefined);
+  const notesRun = () => until('notes-0 is ready', async () => isReady(await get<V1Pod>('pod', 'notes-0')));
   await notesRun();
   expect((await attempt('machine', 'replace', 'w2')).stderr).toMatch(
     /and delete the data of .*default\/data-notes-0 \(2Gi on w2\)/,

@@ -81,10 +81,7 @@ async function followFixes(output: string): Promise<void> {
 async function servedFrom(names: readonly string[] = ALL): Promise<string> {
   for (const { address } of hosts.machines.filter(({ name }) => names.includes(name))) {
     const url = `http://${address}:${NODE_PORT}/health`;
-    await until(
-      `${url} responds`,
-      async () => (await fetch(url, { signal: AbortSignal.timeout(5000) })).ok || undefined,
-    );
+    await until(`${url} responds`, async () => (await fetch(url, { signal: AbortSignal.timeout(5000) })).ok);
   }
   return kubectl('get', 'pod', 'db-0', '-o', 'jsonpath={.spec.nodeName}');
 }

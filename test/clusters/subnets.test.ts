@@ -42,7 +42,7 @@ const kubectl = (args: string) =>
 const ready = (node: string, field = 'status') =>
   kubectl(`get node ${node} -o 'jsonpath={.status.conditions[?(@.type=="Ready")].${field}}'`);
 const untilReady = (node: string, status: string) =>
-  until(`${node} is ${status}`, async () => (await ready(node)) === status || undefined, SLOWLY);
+  until(`${node} is ${status}`, async () => (await ready(node)) === status, SLOWLY);
 const transitions = (...nodes: string[]) => Promise.all(nodes.map((node) => ready(node, 'lastTransitionTime')));
 
 async function describeCluster(hosts: typeof HOSTS, more: Differences = {}): Promise<void> {

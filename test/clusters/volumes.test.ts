@@ -105,7 +105,7 @@ it('keeps deleted volumes from new claims, until they expire or are purged', asy
   expect(await awaitKept(1)).toEqual([recent]);
   expect(await run('quorate volume purge notes/data-db-0 --yes')).toContain('purged 1 volume');
   await until('the journal names the expired volume', async () => {
-    return (await onWorker('journalctl -u quorate-expire-volumes')).includes('it has expired') || undefined;
+    return (await onWorker('journalctl -u quorate-expire-volumes')).includes('it has expired');
   });
   expect(await onWorker(`find ${join(entry, '..')} /srv -mindepth 1`)).toBe('/srv/other');
 });

@@ -25,7 +25,7 @@ async function startHungWrite() {
   await disk.hang();
   const writer = execa('touch', [at('late')], { reject: false });
   const isWaiting = async () => /State:\s+D/.test(await readFile(`/proc/${writer.pid}/status`, 'utf8'));
-  await until('the write waits', async () => (await isWaiting()) || undefined);
+  await until('the write waits', isWaiting);
   return { writer };
 }
 

@@ -64,7 +64,7 @@ describe('a machine', () => {
   async function cutDuring(argv: readonly string[]): Promise<void> {
     const power = new AbortController();
     const running = bootAndRun({ ...ctx, signal: power.signal }, disk.path, argv);
-    const isDue = async () => (await exists(join(disk.path, 'upper/cut-here'))) || undefined;
+    const isDue = () => exists(join(disk.path, 'upper/cut-here'));
     expect(await Promise.race([running, until('the command has reached the cut', isDue)])).toBe(true);
     await disk.fail();
     power.abort();

@@ -238,7 +238,7 @@ it('another node answers for an address when its node loses power', async () => 
   const node = await reader.run(`kubectl get pod ${pod} -o jsonpath='{.spec.nodeName}'`);
   const announcers = `kubectl -n metallb-system get servicel2statuses -l metallb.io/service-name=echo \\
     -o jsonpath='{.items[*].status.node}'`;
-  await until(`only ${node} announces`, async () => (await reader.run(announcers)) === node || undefined);
+  await until(`only ${node} announces`, async () => (await reader.run(announcers)) === node);
   const client = startCalling({ service: url });
   onTestFinished(async () => void (await client.stop()));
   await reader.run(`quorate machine kill ${node} --yes`);

@@ -29,7 +29,7 @@ it('exits, and founds no cluster', async () => {
   );
   await until('etcd has exited', async () => {
     const { stdout } = await quorate(['machine', 'logs', 'cp1', '--component', 'etcd', '-f', CLUSTER_FILE]);
-    return stdout.includes('cannot fetch cluster info from peer urls') || undefined;
+    return stdout.includes('cannot fetch cluster info from peer urls');
   });
   expect((await onMachine('cp1', 'test -e /var/lib/etcd/member/wal')).exitCode).toBe(1);
   expect((await untilSituation('etcd-member-lost')).command).toBe('quorate etcd member replace cp1');

@@ -88,7 +88,7 @@ export async function startBmc(chassis: Chassis, address = '127.0.0.1'): Promise
   })();
   const host = Buffer.from(address.split('.').map(Number).reverse()).toString('hex');
   const socket = `${host}:${port.toString(16).padStart(4, '0')}`.toUpperCase();
-  await until('ipmi_sim listens', async () => readFileSync('/proc/net/udp', 'utf8').includes(socket) || undefined, {
+  await until('ipmi_sim listens', async () => readFileSync('/proc/net/udp', 'utf8').includes(socket), {
     deadlineMs: 30_000,
   });
   return {

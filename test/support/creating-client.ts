@@ -62,7 +62,7 @@ export function startWriter(kubeconfig: string, { intervalMs = 50, keepAlive = t
     awaitWrites: async (count) => {
       const first = writes.length;
       const later = () => acknowledged.filter((number) => number >= first);
-      await until(`${count} writes are acknowledged`, async () => later().length >= count || undefined);
+      await until(`${count} writes are acknowledged`, async () => later().length >= count);
     },
     pause,
     resume: () => {

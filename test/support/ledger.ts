@@ -155,11 +155,11 @@ export async function startLedger(site: LedgerSite): Promise<void> {
   const kube = await connect(site);
   await applyObject(kube, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: NAMESPACE } });
   for (const one of [...database(site), ...webServer(site)]) await applyObject(kube, one);
-  const isReady = async () => (await readyPods(kube, 'ledger')) + (await readyPods(kube, 'web')) === 5 || undefined;
+  const isReady = async () => (await readyPods(kube, 'ledger')) + (await readyPods(kube, 'web')) === 5;
   await until('the ledger and its web server are ready', isReady);
   await until(
     'the web server responds',
-    async () => (await fetch(`http://${site.addresses[0]}:${WEB_PORT}/health`)).ok || undefined,
+    async () => (await fetch(`http://${site.addresses[0]}:${WEB_PORT}/health`)).ok,
   );
 }
 

@@ -70,7 +70,7 @@ export class LoopDisk {
     if (await this.isMounted()) await execa('umount', ['--lazy', this.path]);
     // This also removes the copies of the mount in other mount namespaces.
     if (await exists(this.path)) await rmdir(this.path);
-    await until(`nothing uses ${this.#image}`, async () => (await this.#devices()).length === 0 || undefined);
+    await until(`nothing uses ${this.#image}`, async () => (await this.#devices()).length === 0);
   }
 
   async remove(): Promise<void> {

@@ -72,7 +72,7 @@ export async function lostLeases(
   ]);
   try {
     await admin.apply(...objects(imageReference('kube-scheduler', kubernetesVersion), node));
-    await until('all operators lead', async () => (await renewedSince(0)) === OPERATORS || undefined, {
+    await until('all operators lead', async () => (await renewedSince(0)) === OPERATORS, {
       everyMs: 2000,
     });
   } finally {

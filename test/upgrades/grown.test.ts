@@ -46,7 +46,7 @@ afterAll(async () => {
 it('splits without an up; status and recover say so, and up changes nothing', async () => {
   await startCp1AloneWithoutDisk();
   await expect(expectOneHistory(cluster, origin)).rejects.toThrow('split brain');
-  await until('recover sees the split', async () => (await firstAdvice(cluster)).id === 'etcd-split' || undefined);
+  await until('recover sees the split', async () => (await firstAdvice(cluster)).id === 'etcd-split');
   const { stdout } = await cluster.run('recover');
   say(stdout);
   expect(stdout).toContain('to repair it: quorate recover split --discard cp1\n');

@@ -41,7 +41,7 @@ it("a worker's kubelet alone: up is enough", async () => {
 
 it("a person's: alice is signed out, and the next change removes what is left", async () => {
   await sleep(Math.max(0, alice.access.expiresMs - Date.now()));
-  await until('alice is signed out', async () => (await isSignedOut()) || undefined);
+  await until('alice is signed out', isSignedOut);
   const { access } = await json<{ access: Person['access'][] }>('kubeconfig', 'list');
   expect(access.map(({ user }) => user)).not.toContain('alice');
   await give('dave');

@@ -59,7 +59,7 @@ it('a node that is cut off from the API gives up the address of a Service', asyn
       const name = await (
         await fetch(`http://${address}/hostname`, { signal: signal(), headers: { connection: 'close' } })
       ).text();
-      return (await field('.spec.nodeName', 'pod', name)) === other || undefined;
+      return (await field('.spec.nodeName', 'pod', name)) === other;
     });
   } finally {
     await mustOnMachine(holder, 'nft delete table ip cut');

@@ -113,7 +113,7 @@ export async function awaitSettled(hosts: Hosts, sinceMs = 0, host = 'cp1'): Pro
     const { items } = JSON.parse(await kubectlOn(hosts, host, 'get nodes,pods -A -o json')) as { items: Item[] };
     const waiting = items.filter((item) => !isReady(item)).map(({ metadata }) => metadata.name);
     if (waiting.length > 0) throw new Error(`not ready: ${waiting.join(', ')}`);
-    return items.some(({ metadata }) => metadata.name.startsWith('coredns')) || undefined;
+    return items.some(({ metadata }) => metadata.name.startsWith('coredns'));
   };
   await until('nodes and pods are ready', look, { everyMs: 2000 });
 }

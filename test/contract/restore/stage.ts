@@ -76,7 +76,7 @@ export async function define(group: string, kind: string, scope = 'Namespaced', 
   const annotations = { 'api-approved.kubernetes.io': 'unapproved' };
   await apply(make(`apiextensions.k8s.io/v1 CustomResourceDefinition ${plural}.${group}`, body, { annotations }));
   const isServed = async () => (await kube.send('discover', `/apis/${group}/v1`)).text.includes(`"${plural}"`);
-  await until('it is served', async () => (await isServed()) || undefined);
+  await until('it is served', isServed);
 }
 
 export async function setStatus({ apiVersion, kind, metadata }: StoredObject, status: object): Promise<void> {

@@ -47,7 +47,7 @@ export async function startClients(admin: Admin, nodeName = 'cp3'): Promise<Clie
   const timer = setInterval(async () => outside.push(await request(host)), 100).unref();
   const attempts = async () => [...outside, ...parse(await admin.kubectl('-n', NAMESPACE, 'logs', 'clients'))];
   const work = (all: readonly Attempt[]) => KINDS.every((kind) => all.some((one) => one.kind === kind && one.isOk));
-  await until('all clients succeed', async () => work(await attempts()) || undefined, { everyMs: 2000 });
+  await until('all clients succeed', async () => work(await attempts()), { everyMs: 2000 });
   return {
     attempts,
     firstWriteAfter: (ms) => {

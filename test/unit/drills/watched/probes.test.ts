@@ -78,7 +78,7 @@ it('keeps one connection to a URL, and tells a request that fails late from one 
     node: 'worker1',
   });
   const reaches = (state: string) =>
-    until(state, async () => (await checks[0]?.kept()) === state || undefined, {
+    until(state, async () => (await checks[0]?.kept()) === state, {
       everyMs: state === 'failed' ? 1000 : 5,
     });
   const hold = async () => {
