@@ -22,6 +22,9 @@ export type ApiAnswer =
   | { readonly status?: number; readonly body: unknown; readonly headers?: Readonly<Record<string, string>> }
   | undefined;
 
+/** The server closes the connection without a response. Not for directTransport. */
+export const HANG_UP: ApiAnswer = { body: undefined };
+
 export interface FakeApi {
   readonly kube: KubeClient;
   /** Everything it was asked, in order. */
@@ -80,7 +83,12 @@ function listener(answer: (request: ApiRequest) => ApiAnswer, requests: ApiReque
     const body = text === '' ? undefined : JSON.parse(text);
     const request = { method, path: pathname, query: searchParams, headers: incoming.headers, body };
     requests.push(request);
-    const { status, headers, text: answered } = responseOf(answer(request));
+    const given = answer(request);
+    if (given === HANG_UP) {
+      incoming.socket.destroy();
+      return;
+    }
+    const { status, headers, text: answered } = responseOf(given);
     response.writeHead(status, headers).end(answered);
   };
 }
