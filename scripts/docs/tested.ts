@@ -51,7 +51,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   },
   'a worker becomes a control plane': { local: 'clusters/promote', adopted: 'adopt/old adopt/oldest' },
   'an etcd member on a worker': { local: NO, ssh: NO, vm: NO, adopted: 'adopt/kubespray' },
-  'patch upgrade': { ssh: LIFE },
+  'patch upgrade': { local: 'upgrades/patch', ssh: LIFE },
   'a power cut that loses unsynced data': {
     local: NO,
     ssh: `power/cuts ${LIFE}`,

@@ -93,6 +93,20 @@ describe('the adoption', () => {
     await c.run('doctor');
   });
 
+  it('is not destroyed by down', async () => {
+    const { exitCode, stderr } = await c.attempt('down', '--yes');
+    expect(exitCode).not.toBe(0);
+    expect(stderr).toContain('quorate release');
+  });
+
+  it("is not changed by a file with another cluster's UID", async () => {
+    const text = readFileSync(c.file, 'utf8');
+    writeFileSync(c.file, text.replace(/id: .*/, 'id: aaaaaaaa-0000-0000-0000-000000000000'));
+    const { stderr } = await c.attempt('up', '--yes');
+    writeFileSync(c.file, text);
+    expect(stderr).toContain('FOREIGN_MACHINE');
+  });
+
   it('leaves nothing after a release, which takes two runs while a machine is unreachable', async () => {
     const etcdctl = '/proc/$(pgrep -x etcd)/root/usr/local/bin/etcdctl --cacert ca.crt --cert peer.crt --key peer.key';
     const keys = () => hosts.run('cp1', `cd /etc/kubernetes/pki/etcd; ${etcdctl} get --prefix --keys-only /quorate/`);
