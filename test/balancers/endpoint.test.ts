@@ -7,6 +7,7 @@ import { createCa } from '../../src/pki/certificate.ts';
 import { certificatePath } from '../../src/pki/names.ts';
 import { parseSpec } from '../../src/spec/load.ts';
 import { Userland } from '../support/userland.ts';
+import { VERSION } from '../support/versions.ts';
 import { filesOn, machineOf, makeFacts } from '../unit/node/helpers.ts';
 
 const STAGES: readonly (readonly [fields: string, served: string])[] = [
@@ -49,7 +50,7 @@ it('serves old and new side by side, and drops a virtual IP only when it ends or
   const machines = 'machines: [{ name: cp1, role: control-plane, ssh: { host: 10.88.0.11 } }]';
   for (const [stage, [fields]] of STAGES.entries()) {
     const head = 'apiVersion: quorate/v1alpha1\nkind: Cluster\nmetadata: { name: demo }';
-    const { spec } = parseSpec(`${head}\nspec: { kubernetesVersion: v1.37.3, ${fields}, ${machines} }`);
+    const { spec } = parseSpec(`${head}\nspec: { kubernetesVersion: ${VERSION}, ${fields}, ${machines} }`);
     const machine = machineOf(spec, 'cp1');
     await userland.write([
       ...filesOn(spec, machine, haproxy),

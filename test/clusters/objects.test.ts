@@ -13,11 +13,12 @@ import { definition, shop } from '../support/application.ts';
 import { CLUSTER_FILE, LAUNCHER, mustOnMachine, quorate, start } from '../support/cli.ts';
 import { apply, kubectl } from '../support/kubectl.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
+import { PREVIOUS_MINOR, VERSION } from '../support/versions.ts';
 import { until } from '../support/wait.ts';
 
 vi.hoisted(() => vi.stubEnv('QUORATE_TEST_CLUSTER', 'objects'));
 
-const [OLD, NEW] = ['v1.36.3', 'v1.37.3'];
+const [OLD, NEW] = [PREVIOUS_MINOR, VERSION];
 const file = join(mkdtempSync(join(tmpdir(), 'objects-')), 'cluster.yaml');
 const SERVER = {
   image: imageReference('busybox', OLD),

@@ -4,6 +4,7 @@ import { QuorateError } from '../../src/core/errors.ts';
 import { parseSpec } from '../../src/spec/load.ts';
 import type { Problem } from '../../src/spec/problem.ts';
 import { deepMerge, type Fields, isMap, ownValue } from '../../src/spec/values.ts';
+import { VERSION } from '../support/versions.ts';
 
 type Path = readonly (string | number)[];
 type Changeable = Record<string | number, unknown>;
@@ -12,7 +13,7 @@ type Changeable = Record<string | number, unknown>;
 export function clusterWith(settings: Fields, worker: Fields = {}): Fields {
   const planes = ['cp1', 'cp2', 'cp3'].map((name) => ({ name, role: 'control-plane', local: {} }));
   const machines = [...planes, { name: 'w1', role: 'worker', local: {}, ...worker }];
-  const spec = { kubernetesVersion: 'v1.37.3', controlPlaneEndpoint: '10.88.0.10', machines, ...settings };
+  const spec = { kubernetesVersion: VERSION, controlPlaneEndpoint: '10.88.0.10', machines, ...settings };
   return { apiVersion: 'quorate/v1alpha1', kind: 'Cluster', metadata: { name: 'demo' }, spec };
 }
 

@@ -6,6 +6,7 @@ import type { ApiRequest } from '../../src/cluster/kube/transport.ts';
 import type { Context } from '../../src/core/context.ts';
 import { QuorateError } from '../../src/core/errors.ts';
 import { throwIfAborted } from '../../src/core/wait.ts';
+import { VERSION } from '../support/versions.ts';
 import { copyJson } from './copy-json.ts';
 
 type Json = Record<string, unknown>;
@@ -81,7 +82,7 @@ export class SimulatedApi {
     for (const app of apps) this.addApp(app);
   }
 
-  addNode(name: string, kubeletVersion = 'v1.37.3'): void {
+  addNode(name: string, kubeletVersion = VERSION): void {
     const status = {
       allocatable: { pods: '110' },
       conditions: [{ type: 'Ready', status: 'True' }],

@@ -1,5 +1,6 @@
 // Layouts of hosts that kubeadm and kubespray set up, for unit tests.
 import { type ComponentLayout, EMPTY_LAYOUT, type InstalledProgram, type Layout } from '../../src/node/layout.ts';
+import { VERSION } from './versions.ts';
 
 export interface HostOptions {
   readonly name?: string;
@@ -46,7 +47,7 @@ function completed(layout: Layout): Layout {
 
 /** A node with held packages and containerd. */
 export function kubeadmWorker(options: HostOptions = {}): Layout {
-  const { name = 'w1', server = 'https://10.0.0.11:6443', version = 'v1.37.3' } = options;
+  const { name = 'w1', server = 'https://10.0.0.11:6443', version = VERSION } = options;
   const [kubeconfig, configFile] = ['/etc/kubernetes/kubelet.conf', '/var/lib/kubelet/config.yaml'];
   const held = (program: string): InstalledProgram => ({
     path: `/usr/bin/${program}`,
@@ -83,7 +84,7 @@ function stackedMember({ name = 'cp1', address = '10.0.0.11', dataDir = '/var/li
 
 /** A control plane with stacked etcd. */
 export function kubeadmControlPlane(options: HostOptions = {}): Layout {
-  const { name = 'cp1', address = '10.0.0.11', port = 6443, version = 'v1.37.3', apiFlags = {} } = options;
+  const { name = 'cp1', address = '10.0.0.11', port = 6443, version = VERSION, apiFlags = {} } = options;
   const node = kubeadmWorker({ server: `https://${address}:${port}`, ...options, name });
   const { etcd, member } = stackedMember(options);
   const [certificateFile, keyFile] = [`${PKI}/apiserver.crt`, `${PKI}/apiserver.key`];

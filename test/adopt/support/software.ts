@@ -12,10 +12,11 @@ import type { Artifact } from '../../../src/artifacts/types.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { cacheDir } from '../../../src/core/paths.ts';
 import { isOnlyAdopted } from '../../../src/spec/releases.ts';
+import { PREVIOUS_MINOR, VERSION } from '../../support/versions.ts';
 import { OLD_ETCD, oldEtcdImage } from './old-etcd.ts';
 
 /** The newest first. */
-export const VERSIONS = ['v1.37.3', 'v1.36.3'] as const;
+export const VERSIONS = [VERSION, PREVIOUS_MINOR] as const;
 
 const UNITS = 'usr/lib/systemd/system';
 const KUBELET_UNIT = `[Service]

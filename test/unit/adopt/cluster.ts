@@ -11,6 +11,7 @@ import { generateSharedMaterial } from '../../../src/pki/shared.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import { smallApi } from '../../helpers/assess/small-api.ts';
 import { startApi } from '../../helpers/kube-server.ts';
+import { VERSION } from '../../support/versions.ts';
 import { makeFacts } from '../node/helpers.ts';
 
 export const ID = '0b6f3c1e-5a52-4c0e-9d57-2f1f6f0c8a11';
@@ -32,7 +33,7 @@ export function node(name: string, address: string, metadata: object = {}, info:
     status: {
       addresses: [{ type: 'InternalIP', address }],
       conditions: [{ type: 'Ready', status: 'True' }],
-      nodeInfo: { kubeletVersion: 'v1.37.3', ...info },
+      nodeInfo: { kubeletVersion: VERSION, ...info },
     },
   };
 }
@@ -102,7 +103,7 @@ export async function inspect(
     const [, namespace, name] = /namespaces\/([^/]+)\/configmaps\/(.+)/.exec(request.path) ?? [];
     const data = configMaps(world)[`${namespace}/${name}`];
     if (data !== undefined) return { body: { metadata: { namespace, name }, data } };
-    if (request.path === '/version') return { body: { gitVersion: world.version ?? 'v1.37.3' } };
+    if (request.path === '/version') return { body: { gitVersion: world.version ?? VERSION } };
     return request.path.endsWith('/namespaces/kube-system') ? { body: { metadata: { uid: ID } } } : lists(request);
   });
   try {

@@ -11,6 +11,7 @@ import { requiredArtifacts } from '../../../src/artifacts/catalog.ts';
 import { goArch } from '../../../src/artifacts/platform.ts';
 import type { ErrorCode } from '../../../src/core/error-codes.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
+import { VERSION } from '../../support/versions.ts';
 import { recordingContext, useSandbox } from './support/sandbox.ts';
 
 const FILES = [
@@ -178,28 +179,26 @@ describe('the signature of a bundle', () => {
 
 describe('the SBOM of a bundle', () => {
   it('has version, licence, source and digest of programs and images', () => {
-    const artifacts = requiredArtifacts({ kubernetesVersion: 'v1.37.3' });
+    const artifacts = requiredArtifacts({ kubernetesVersion: VERSION });
     const pick = (kind: string, name: string) =>
       artifacts.find((artifact) => artifact.kind === kind && artifact.name === name) ?? expect.fail(name);
     const sha256 = 'a'.repeat(64);
     const components = [
-      sbomComponent(pick('binary', 'kubelet'), { sha256, source: 'download', path: 'kubelet/v1.37.3/kubelet' }),
+      sbomComponent(pick('binary', 'kubelet'), { sha256, source: 'download', path: `kubelet/${VERSION}/kubelet` }),
       sbomComponent(pick('binary', 'runc'), { sha256, source: 'build' }),
       sbomComponent(pick('image', 'coredns'), { sha256, source: 'registry', digest: `sha256:${sha256}` }),
     ];
-    const sbom = JSON.parse(
-      renderSbom({ name: 'kubernetes-cluster', version: 'v1.37.3' }, { version: '1' }, components),
-    );
+    const sbom = JSON.parse(renderSbom({ name: 'kubernetes-cluster', version: VERSION }, { version: '1' }, components));
     expect(sbom).toMatchObject({ bomFormat: 'CycloneDX', specVersion: '1.6', version: 1 });
     expect(sbom.components).toMatchObject([
       {
         name: 'kubelet',
-        version: 'v1.37.3',
+        version: VERSION,
         licenses: [{ expression: 'Apache-2.0' }],
         hashes: [{ alg: 'SHA-256', content: sha256 }],
-        externalReferences: [{ url: `https://dl.k8s.io/release/v1.37.3/bin/linux/${goArch()}/kubelet` }],
+        externalReferences: [{ url: `https://dl.k8s.io/release/${VERSION}/bin/linux/${goArch()}/kubelet` }],
         properties: [
-          { name: 'quorate:path', value: 'kubelet/v1.37.3/kubelet' },
+          { name: 'quorate:path', value: `kubelet/${VERSION}/kubelet` },
           { name: 'quorate:source', value: 'download' },
         ],
       },

@@ -6,8 +6,8 @@ import { forArch, osOf } from '../../../src/artifacts/platform.ts';
 import { binariesFor } from '../../../src/artifacts/recipes.ts';
 import { aptInstall, hostInstall } from '../../../src/core/package-hints.ts';
 import { createDrivers } from '../../../src/machines/drivers.ts';
+import { VERSION } from '../../support/versions.ts';
 
-const VERSION = 'v1.37.3';
 const required = (arch: string) => forArch(requiredArtifacts({ kubernetesVersion: VERSION }), arch);
 const kubelet = (arch: string) => required(arch)[0] ?? expect.fail();
 

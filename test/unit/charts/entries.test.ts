@@ -11,6 +11,7 @@ import { clusterFileText } from '../../../src/spec/export.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import { useFileDirectory } from '../../helpers/directory.ts';
 import { makeSpec } from '../../helpers/spec.ts';
+import { VERSION } from '../../support/versions.ts';
 
 const REMOTE = { name: 'shop', chart: 'shop', repository: 'https://charts.example.com', version: '1.2.3' };
 const parse = (...addons: object[]) =>
@@ -18,7 +19,7 @@ const parse = (...addons: object[]) =>
     writeYaml({
       ...{ apiVersion: 'quorate/v1alpha1', kind: 'Cluster', metadata: { name: 'demo' } },
       spec: {
-        ...{ kubernetesVersion: 'v1.37.3', controlPlaneEndpoint: '10.87.0.10:6443', addons },
+        ...{ kubernetesVersion: VERSION, controlPlaneEndpoint: '10.87.0.10:6443', addons },
         machines: [{ name: 'cp1', role: 'control-plane', local: {} }],
       },
     }),

@@ -12,6 +12,7 @@ import type { MachineFacts } from '../../../src/node/facts.ts';
 import { EMPTY_LAYOUT } from '../../../src/node/layout.ts';
 import { ask } from '../../helpers/host.ts';
 import { makeSpec } from '../../helpers/spec.ts';
+import { VERSION } from '../../support/versions.ts';
 import { clusterWith, NEW_HOST } from './cluster-with.ts';
 
 type Files = Readonly<Record<string, string>>;
@@ -126,8 +127,8 @@ it.each([
   ['v1.35.0', 'v2', {}, 1],
   ['v1.34.9', 'v2', {}, 0],
   ['v1.34.9', 'v2', { failCgroupV1: true }, 1],
-  ['v1.37.3', 'v2', { failCgroupV1: false }, 0],
-  ['v1.37.3', 'v1', {}, 0],
+  [VERSION, 'v2', { failCgroupV1: false }, 0],
+  [VERSION, 'v1', {}, 0],
 ] as const)(
   'cgroup v1 in a join to kubeadm %s on %s with %j has %i obstacles',
   (kubernetesVersion, cgroup, kubelet, count) => {

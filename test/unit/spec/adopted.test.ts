@@ -3,6 +3,7 @@ import { clusterFileText } from '../../../src/spec/export.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import { ownerOf, PARTS, requireLevel } from '../../../src/spec/owners.ts';
 import { makeSpec } from '../../helpers/spec.ts';
+import { VERSION } from '../../support/versions.ts';
 
 const ADOPTED = { id: '0b6f3c1e-5a52-4c0e-9d57-2f1f6f0c8a11', ca: `sha256:${'a'.repeat(64)}`, level: 'manage' };
 const plane = (number: number, name = `cp${number}`) => ({
@@ -12,7 +13,7 @@ const plane = (number: number, name = `cp${number}`) => ({
 });
 
 function load(fields: object = {}) {
-  const spec = { adopted: ADOPTED, kubernetesVersion: 'v1.37.3', machines: [plane(1)], ...fields };
+  const spec = { adopted: ADOPTED, kubernetesVersion: VERSION, machines: [plane(1)], ...fields };
   return parseSpec(
     JSON.stringify({ apiVersion: 'quorate/v1alpha1', kind: 'Cluster', metadata: { name: 'old' }, spec }),
   );

@@ -11,6 +11,7 @@ import type { Problem } from '../../../src/spec/problem.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { CILIUM_UPSTREAM } from '../../../src/spec/upstream/cilium.ts';
 import { ciliumNetworking, makeSpec } from '../../helpers/spec.ts';
+import { VERSION } from '../../support/versions.ts';
 
 function parse(cilium: object): ReturnType<typeof parseSpec> {
   const machines = ['cp1', 'cp2', 'cp3', 'w1'].map((name) => ({
@@ -19,7 +20,7 @@ function parse(cilium: object): ReturnType<typeof parseSpec> {
     local: {},
   }));
   const networking = { cni: 'cilium', cilium };
-  const spec = { kubernetesVersion: 'v1.37.3', controlPlaneEndpoint: '10.87.0.10:6443', networking, machines };
+  const spec = { kubernetesVersion: VERSION, controlPlaneEndpoint: '10.87.0.10:6443', networking, machines };
   return parseSpec(stringify({ apiVersion: 'quorate/v1alpha1', kind: 'Cluster', metadata: { name: 'demo' }, spec }));
 }
 

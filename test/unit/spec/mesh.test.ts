@@ -5,6 +5,7 @@ import { clusterFileText } from '../../../src/spec/export.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import type { Problem } from '../../../src/spec/problem.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
+import { VERSION } from '../../support/versions.ts';
 
 const WEST = {
   clusterName: 'west',
@@ -18,7 +19,7 @@ function parse(peers: readonly object[], settings: object = {}): ClusterSpec {
   const mesh = { caFile: '~/ca.pem', peers: peers.map((peer) => ({ ...WEST, ...peer })) };
   const networking = { cni: 'cilium', cilium: { clusterName: 'east', clusterID: 1, mesh, ...settings } };
   const machines = [{ name: 'cp1', role: 'control-plane', local: {} }];
-  const spec = { kubernetesVersion: 'v1.37.3', controlPlaneEndpoint: '10.87.0.10:6443', networking, machines };
+  const spec = { kubernetesVersion: VERSION, controlPlaneEndpoint: '10.87.0.10:6443', networking, machines };
   return parseSpec(JSON.stringify({ apiVersion: 'quorate/v1alpha1', kind: 'Cluster', metadata: { name: 'a' }, spec }))
     .spec;
 }

@@ -4,10 +4,11 @@ import { componentVersions } from '../../../src/artifacts/components.ts';
 import { writeYaml } from '../../../src/core/yaml.ts';
 import { gateway } from '../../../src/node/addons/gateway.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
+import { VERSION } from '../../support/versions.ts';
 
 function parsed(more: object) {
   const machines = [{ name: 'cp1', role: 'control-plane', local: {} }];
-  const spec = { kubernetesVersion: 'v1.37.3', controlPlaneEndpoint: '10.87.0.10:6443', machines, ...more };
+  const spec = { kubernetesVersion: VERSION, controlPlaneEndpoint: '10.87.0.10:6443', machines, ...more };
   return parseSpec(writeYaml({ apiVersion: 'quorate/v1alpha1', kind: 'Cluster', metadata: { name: 'a' }, spec }));
 }
 const warningsOf = (more: object) => JSON.stringify(parsed(more).warnings);
@@ -43,7 +44,7 @@ it("passes Traefik's flags, in place of quorate's own", () => {
 });
 
 it('the weekly report names newer patch releases, and lists that it cannot read', async () => {
-  const pinned = { ...componentVersions('v1.37.3'), traefik: 'v3.7.1', prometheus: 'v3.15.0' };
+  const pinned = { ...componentVersions(VERSION), traefik: 'v3.7.1', prometheus: 'v3.15.0' };
   const lines = await newerPatches([pinned], async (module) => {
     if (module.endsWith('/runc')) throw new Error('HTTP 500');
     return module.includes('traefik') ? ['v3.7.9', 'v3.7.10', 'v3.7.11-rc.1', 'v3.8.0'] : ['v0.315.2'];

@@ -10,10 +10,11 @@ import { clusterFileText } from '../../../src/spec/export.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
+import { VERSION } from '../../support/versions.ts';
 
 function parse(networking: object): ClusterSpec {
   const machines = ['cp1', 'cp2', 'cp3'].map((name) => ({ name, role: 'control-plane', local: {} }));
-  const spec = { kubernetesVersion: 'v1.37.3', controlPlaneEndpoint: '10.87.0.10:6443', networking, machines };
+  const spec = { kubernetesVersion: VERSION, controlPlaneEndpoint: '10.87.0.10:6443', networking, machines };
   return parseSpec(stringify({ apiVersion: 'quorate/v1alpha1', kind: 'Cluster', metadata: { name: 'demo' }, spec }))
     .spec;
 }

@@ -6,6 +6,7 @@ import { HOST_PACKAGES } from '../../../../src/machines/packages.ts';
 import { createCa, loadCa } from '../../../../src/pki/certificate.ts';
 import type { Seen } from '../../../helpers/observed.ts';
 import { kubeadmControlPlane, kubeadmWorker } from '../../../support/layouts.ts';
+import { VERSION } from '../../../support/versions.ts';
 import { makeFacts } from '../../node/helpers.ts';
 
 export const HOSTS = { cp1: '10.0.0.11', cp2: '10.0.0.12', cp3: '10.0.0.13', w1: '10.0.0.21' } as const;
@@ -18,7 +19,7 @@ export function clusterFile({ lines = [] as readonly string[], isAdopted = true,
       `  - { name: ${name}, role: ${name === 'w1' ? 'worker' : 'control-plane'}, ssh: { host: ${host} } }`,
   );
   const spec = [
-    'kubernetesVersion: v1.37.3',
+    `kubernetesVersion: ${VERSION}`,
     'certSANs: []',
     ...(isAdopted ? [adopted] : []),
     ...lines,
@@ -78,12 +79,12 @@ export async function observedAs(scene: Scene = {}): Promise<Seen> {
       ? { name, state: 'unreachable' }
       : { name, state: 'running', facts: await factsOf(name, address) },
   ]);
-  const node = { ready: true, schedulable: true, roles: [], version: 'v1.37.3', labels: {}, taints: [] };
+  const node = { ready: true, schedulable: true, roles: [], version: VERSION, labels: {}, taints: [] };
   return {
     ...EMPTY_OBSERVATION,
     machines: Object.fromEntries(await Promise.all(machines)),
     kube: {
-      ...{ version: 'v1.37.3', leases: {}, workloads: [], staticPods: {}, addons: {}, dnsNodes: ['cp1', 'cp1'] },
+      ...{ version: VERSION, leases: {}, workloads: [], staticPods: {}, addons: {}, dnsNodes: ['cp1', 'cp1'] },
       nodes: Object.entries(HOSTS).flatMap(([name, address]) =>
         joined.includes(name) ? [{ ...node, name, address }] : [],
       ),

@@ -12,6 +12,7 @@ import { startApi } from '../../../helpers/kube-server.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
+import { PREVIOUS_MINOR, VERSION } from '../../../support/versions.ts';
 import { machineOf } from '../../node/helpers.ts';
 
 const ctx = recordingContext();
@@ -58,7 +59,7 @@ describe('a kubelet that restarts', () => {
 
   it('with a new minor version is the only one to start the new etcd', async () => {
     const at = (kubernetesVersion: string) => makeSpec({ overrides: { kubernetesVersion } });
-    expect(await order(at('v1.36.3'), at('v1.37.3'))).toEqual([
+    expect(await order(at(PREVIOUS_MINOR), at(VERSION))).toEqual([
       'stop kubelet',
       'stop-program etcd',
       'etcd.yaml',

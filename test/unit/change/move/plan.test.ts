@@ -19,6 +19,7 @@ import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_SERVER_LINK } from '../..
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
 import { API_DOWN, healthyCluster, healthyFleet } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
+import { VERSION } from '../../../support/versions.ts';
 
 const old = makeSpec();
 const away = makeSpec({ prefix: '10.99.0' });
@@ -134,7 +135,7 @@ describe('all hosts are in another subnet', () => {
   });
 
   it.each([
-    [{ kubernetesVersion: 'v1.37.3' }, 'spec.kubernetesVersion'],
+    [{ kubernetesVersion: VERSION }, 'spec.kubernetesVersion'],
     [{ networking: { ...away.networking, podSubnet: '10.50.0.0/16' } }, 'podSubnet'],
   ])('other fields stay: %#', (fields, text) => {
     expect(() => steps({ ...away, ...fields }, observed)).toThrow(text);

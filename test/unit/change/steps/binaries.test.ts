@@ -7,10 +7,11 @@ import { silentContext } from '../../../../src/core/context.ts';
 import { BINARIES_STAMP, type MachineFacts } from '../../../../src/node/facts.ts';
 import { RootedMachine } from '../../../helpers/rooted-machine.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
+import { PREVIOUS_MINOR, VERSION } from '../../../support/versions.ts';
 
 it('an upgrade that is killed between two programs installs them again, in either direction', async () => {
-  const before = { ...makeSpec(), kubernetesVersion: 'v1.36.3' };
-  const after = { ...before, kubernetesVersion: 'v1.37.3' };
+  const before = { ...makeSpec(), kubernetesVersion: PREVIOUS_MINOR };
+  const after = { ...before, kubernetesVersion: VERSION };
   const machine = before.machines[0] ?? expect.fail();
   const host = new RootedMachine();
   onTestFinished(() => host.remove());

@@ -6,10 +6,9 @@ import { createSigningKey, readSigningKey } from '../../../../src/artifacts/bund
 import { requiredArtifacts, withRehearsalPrograms } from '../../../../src/artifacts/catalog.ts';
 import { pullArtifacts } from '../../../../src/artifacts/pull.ts';
 import { makeBundle } from '../../../../src/cli/bundle/assemble.ts';
+import { VERSION } from '../../../support/versions.ts';
 import { fakeSource } from '../../artifacts/support/fake-source.ts';
 import { recordingContext, useSandbox } from '../../artifacts/support/sandbox.ts';
-
-const VERSION = 'v1.37.3';
 
 describe('quorate artifacts bundle', () => {
   const sandbox = useSandbox();
