@@ -22,6 +22,7 @@ import { initPid, joinCgroupArgv, localMachine, nsenterArgv } from './local-mach
 import { isNetworkReady } from './network.ts';
 import type { NodeImage } from './node-image.ts';
 import { bootMachine, forcePowerOff, kill, shutDown } from './power.ts';
+import { pruneNodeImages } from './prune-images.ts';
 import {
   type LocalClusterRecord,
   listMachineDirs,
@@ -56,6 +57,7 @@ function createProvider(options: LocalOptions): MachineProvider {
       await requireHostPrerequisites();
       await setUpHost(ctx, spec);
       await prepareImages(ctx, spec, nodeImage);
+      await pruneNodeImages(ctx);
     },
     isHostPrepared: isHostSetUp,
     create: async (ctx, spec, machine) => {
@@ -86,6 +88,7 @@ function createProvider(options: LocalOptions): MachineProvider {
       const unnamed = (await listMachineDirs(spec.name)).filter((name) => !named.has(name));
       for (const name of unnamed) await destroy(ctx, spec.name, name);
       await tearDownHost(ctx, spec.name);
+      await pruneNodeImages(ctx);
     },
     logs: (ctx, spec, machine, logOptions) => reportLogs(ctx, spec.name, machine, logOptions),
     shellArgv: async (_ctx, spec, machine) => {

@@ -1,6 +1,6 @@
 // Machines mount their image's layers, but the cache may be deleted at any time. So images in use live in the state
 // directory, and unused images in the cache.
-import { mkdir, rename } from 'node:fs/promises';
+import { mkdir, rename, utimes } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
@@ -8,7 +8,7 @@ import { exists, readdirOrEmpty } from '../../core/file.ts';
 import { withLock } from '../../core/lock.ts';
 import { stateDir } from '../../core/paths.ts';
 import { syncTree } from '../../core/sync-tree.ts';
-import { clustersDir, layerDir, rootfsDir } from './layout.ts';
+import { clustersDir, imagesStoreDir, layerDir, rootfsDir } from './layout.ts';
 import { listMachineDirs, type MachineRecord, readMachineRecord } from './records.ts';
 import { deleteTrees } from './trees.ts';
 
@@ -69,11 +69,26 @@ export async function releaseImages(ctx: Context): Promise<void> {
     for (const part of ['rootfs', 'layers'] as const)
       for (const id of await readdirOrEmpty(dirname(keptDir(part, 'any')))) {
         if (used.has(keptDir(part, id))) continue;
+        if (part === 'layers') await markImageUsed(id);
         if (!id.startsWith('.') && !(await exists(CACHED[part](id))))
           await move(ctx, keptDir(part, id), CACHED[part](id));
         await deleteTrees(ctx, keptDir(part, id));
       }
   });
+}
+
+/** The modification time of a node image's store is the image's last use. */
+export async function markImageUsed(id: string): Promise<void> {
+  const now = new Date();
+  await utimes(imagesStoreDir(id), now, now).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT') throw error;
+  });
+}
+
+/** Those of the node images that no machine's record names. */
+export async function withoutMachines(ids: readonly string[]): Promise<readonly string[]> {
+  const used = await usedParts();
+  return used === undefined ? [] : ids.filter((id) => !used.has(keptDir('layers', id)));
 }
 
 /** Undefined if a record cannot be read: its machine may need any image. */

@@ -54,6 +54,11 @@ export function layerDir(id: string): string {
   return join(cacheDir(), 'layers', id);
 }
 
+/** Held while a node image is looked up, made or deleted. */
+export function nodeImagesLock(): string {
+  return join(cacheDir(), 'layers', 'lock');
+}
+
 /** The containerd store of a node image. */
 export function imagesStoreDir(id: string): string {
   return join(cacheDir(), 'images-store', id);

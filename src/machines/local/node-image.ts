@@ -7,13 +7,12 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { exists } from '../../core/file.ts';
 import { withLock } from '../../core/lock.ts';
-import { cacheDir } from '../../core/paths.ts';
 import { syncTree } from '../../core/sync-tree.ts';
 import { count } from '../../core/terminal/format.ts';
 import { BINARIES_STAMP } from '../../node/facts.ts';
 import { buildStore, type CachedImage, type ImportTools } from './images-store.ts';
-import { findImagePart } from './kept-images.ts';
-import { digest, imagesStoreDir, layerDir } from './layout.ts';
+import { findImagePart, markImageUsed } from './kept-images.ts';
+import { digest, imagesStoreDir, layerDir, nodeImagesLock } from './layout.ts';
 import { deleteTrees, deleteUnfinished } from './trees.ts';
 
 /** Machines share the image's read-only layer of binaries, and start with a copy of its containerd store. */
@@ -43,10 +42,10 @@ export function nodeImageId(cached: readonly CachedArtifact[]): string {
  */
 export async function bakeNodeImage(ctx: Context, cached: readonly CachedArtifact[]): Promise<NodeImage> {
   const id = nodeImageId(cached);
-  const found = await findImage(id);
-  if (found !== undefined) return found;
-  return withLock(ctx, join(cacheDir(), 'layers', 'lock'), 'the node image', async () => {
-    return (await findImage(id)) ?? (await bake(ctx, id, cached));
+  return withLock(ctx, nodeImagesLock(), 'the node image', async () => {
+    const image = (await findImage(id)) ?? (await bake(ctx, id, cached));
+    await markImageUsed(id);
+    return image;
   });
 }
 
