@@ -41,6 +41,7 @@ import { ensureReleaseKnown } from './known-release.ts';
 import { reportingCordons } from './lifecycle/failed-drain.ts';
 import { type DriverOptions, type OpenCluster, observeWithRetries, openCluster, openFleet } from './open-cluster.ts';
 import { type Phase, withObserved } from './step.ts';
+import { requireBundledPackages } from './steps/packages.ts';
 import { type AffectedVolume, volumesIn } from './volumes/affected.ts';
 
 export interface ChangeOptions extends ToolboxOptions, DriverOptions {
@@ -229,6 +230,7 @@ async function applyOnce(
   const agreed = await describePlan(ctx, cluster, plan, planned);
   if (agreed.changes > 0) {
     await refuseBadBundle(ctx, settings.bundle, architecturesOf(observed.machines));
+    await requireBundledPackages(ctx, settings.bundle, fleet.spec, observed);
     await settings.confirm?.(agreed);
   }
   if (agreed.changes > 0 || agreed.incomplete !== undefined) return run(ctx, cluster, plan, agreed, settings);

@@ -9,9 +9,10 @@ import type { Context } from '../core/context.ts';
 import { parseJson } from '../core/text.ts';
 import { renderScript } from '../node/script.ts';
 import inventoryScript from '../node/scripts/inventory.sh';
+import type { ClusterSpec } from '../spec/types.ts';
 import { readArch } from './commands.ts';
 import type { Machine } from './machine.ts';
-import { HOST_PACKAGES } from './packages.ts';
+import { allPackages } from './packages.ts';
 
 export const INVENTORY_SCRIPT = renderScript(inventoryScript);
 /** dpkg reads every file of the packages. */
@@ -46,9 +47,9 @@ interface CachedFile {
 export async function readInventory(
   ctx: Context,
   machine: Machine,
-  needs: ArtifactRequirements,
+  needs: ArtifactRequirements & Pick<ClusterSpec, 'hostPackages'>,
 ): Promise<readonly InstalledComponent[]> {
-  const argv = ['sh', '-c', INVENTORY_SCRIPT, 'inventory', ...HOST_PACKAGES];
+  const argv = ['sh', '-c', INVENTORY_SCRIPT, 'inventory', ...allPackages(needs.hostPackages)];
   const { stdout } = await machine.exec(ctx, argv, { timeoutMs: DEADLINE_MS });
   return evaluateInventory(stdout, await readCached(stdout, needs, await readArch(ctx, machine)));
 }

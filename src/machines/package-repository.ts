@@ -1,4 +1,5 @@
 // The packages of a system as a small repository for bundles: every file that a bare machine may lack, and an index.
+import { createHash } from 'node:crypto';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type BundleFile, PACKAGE_INDEX, packageRepositoryPath } from '../artifacts/bundle/format.ts';
@@ -13,7 +14,7 @@ import type { Context } from '../core/context.ts';
 import { withLock } from '../core/lock.ts';
 import { cacheDir } from '../core/paths.ts';
 import { writeSystemAptSources } from './debian.ts';
-import { HOST_PACKAGES } from './packages.ts';
+import { allPackages } from './packages.ts';
 
 export interface PackageRepository {
   readonly files: readonly BundleFile[];
@@ -23,15 +24,16 @@ export interface PackageRepository {
 /**
  * Downloads all packages that machines of a system may need, with dependencies as if nothing was installed. An
  * interrupted download continues. Throws HOST_UNFIT without a package source for the system, COMMAND_FAILED with apt's
- * reason, COMMAND_NOT_FOUND without apt.
+ * reason, COMMAND_NOT_FOUND without apt. `listed`: spec.hostPackages.
  */
 export async function makeRepository(
   ctx: Context,
   system: string,
   architectures: readonly string[] = [goArch()],
+  listed: readonly string[] = [],
 ): Promise<PackageRepository> {
   const all: Described[] = [];
-  for (const arch of architectures) all.push(...(await download(ctx, system, arch)));
+  for (const arch of architectures) all.push(...(await download(ctx, system, arch, listed)));
   // Some packages serve every architecture.
   const packages = [...new Map(all.map((one) => [one.file.path, one])).values()];
   const index = textFile(
@@ -46,9 +48,16 @@ export async function makeRepository(
 
 type Described = Awaited<ReturnType<typeof describe>>;
 
-async function download(ctx: Context, system: string, arch: string): Promise<readonly Described[]> {
+async function download(
+  ctx: Context,
+  system: string,
+  arch: string,
+  listed: readonly string[],
+): Promise<readonly Described[]> {
   const root = join(cacheDir(), 'packages', `${system}-${arch}-all`);
-  const archives = join(root, 'archives');
+  // Every file of the directory goes into the bundle, so each list of packages has its own.
+  const digest = createHash('sha256').update(listed.join(' ')).digest('hex').slice(0, 16);
+  const archives = join(root, listed.length === 0 ? 'archives' : `archives-${digest}`);
   return await withLock(ctx, join(root, 'lock'), 'the package cache', () =>
     withProgress(ctx, `packages of ${system}`, 'download', {}, async () => {
       const status = join(root, 'status');
@@ -56,7 +65,7 @@ async function download(ctx: Context, system: string, arch: string): Promise<rea
       await writeFile(status, '');
       const sources = join(root, 'sources');
       const options = await withAptSources(sources, () => writeSystemAptSources(system, sources));
-      const names = await downloadPackages(ctx, { root, archives, status, arch }, HOST_PACKAGES, options);
+      const names = await downloadPackages(ctx, { root, archives, status, arch }, allPackages(listed), options);
       return await mapLimit(names, 4, (name) => describe(ctx, system, join(archives, name), name));
     }),
   );

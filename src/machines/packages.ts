@@ -7,6 +7,11 @@ export const HOST_PACKAGES: readonly string[] = DISTRIBUTIONS.flatMap(({ package
   Object.values(packages?.names ?? {}).flat(),
 );
 
+/** HOST_PACKAGES, and those of spec.hostPackages. */
+export function allPackages(listed: readonly string[] = []): readonly string[] {
+  return [...new Set([...HOST_PACKAGES, ...listed])];
+}
+
 interface Duties {
   /** Absent if the machine is no load balancer. */
   readonly balancer?: 'haproxy' | 'nginx';

@@ -164,7 +164,7 @@ export interface MachineFacts extends CgroupFacts, HardwareReport {
   readonly vrrpStates?: Readonly<Record<string, string>>;
   /** keepalived is configured, and no process listens for VRRP. */
   readonly lacksVrrpSocket?: true;
-  /** Installed Debian packages, of those that quorate may need. */
+  /** Installed Debian packages, of those that quorate may need or spec.hostPackages lists. */
   readonly packages: readonly string[];
   /** Name of the cluster that the machine belongs to. */
   readonly cluster?: string;

@@ -180,6 +180,11 @@ const ELSEWHERE: readonly (UnrenderedSetting & { readonly isSet: IsSet })[] = [
     instead: '/etc/default/rke2-server and /etc/default/rke2-agent',
     isSet: ({ proxy }) => proxy !== undefined,
   },
+  {
+    setting: 'hostPackages',
+    instead: 'the image or the provisioning of the machines',
+    isSet: ({ hostPackages }) => hostPackages !== undefined,
+  },
 ];
 
 function hasMoreThanArgs(settings: object = {}): boolean {

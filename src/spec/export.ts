@@ -59,6 +59,7 @@ export function clusterFileText(spec: ClusterSpec): string {
       fips: spec.fips,
       registries: spec.registries,
       proxy: spec.proxy,
+      hostPackages: spec.hostPackages,
       addons: spec.addons?.map(withoutValues),
       machines: spec.machines.map(machineOf),
     },

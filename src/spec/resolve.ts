@@ -78,6 +78,7 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
       pki: Object.keys(spec.pki ?? {}).length === 0 ? undefined : spec.pki,
       registries: spec.registries,
       proxy: spec.proxy,
+      hostPackages: spec.hostPackages?.length ? [...new Set(spec.hostPackages)].sort() : undefined,
       addons: spec.addons,
       machineNetwork:
         hasLocal && network !== undefined

@@ -114,6 +114,11 @@ const loadBalancer = z.strictObject({
   ),
 });
 
+const packageName = patternString(
+  syntax.PACKAGE_NAME,
+  'is not a package name: lower-case letters, digits, +, - and ., without a version or an architecture',
+);
+
 const spec = z.strictObject({
   adopted,
   kubernetesVersion: fieldDocs(
@@ -191,6 +196,12 @@ const spec = z.strictObject({
     http: 'http://proxy.example.com:3128',
     https: 'http://proxy.example.com:3128',
   }),
+  hostPackages: fieldDocs(
+    z.array(fieldDocs(packageName, 'The name of a Debian or Ubuntu package.', 'nfs-common')).optional(),
+    'More packages for every machine, such as storage clients. A new machine gets them before it runs pods. Adding a ' +
+      'name restarts nothing, and removing a name uninstalls nothing. See docs/guides/ssh-hosts.md#more-packages.',
+    ['nfs-common', 'open-iscsi'],
+  ),
   addons: fieldDocs(
     z.array(addon).optional(),
     'Helm charts and manifests that up applies in this order, each after the one before it is ready. An entry that is ' +

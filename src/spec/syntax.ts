@@ -22,6 +22,8 @@ export const MIRROR_URL: RegExp = /^https?:\/\/[A-Za-z0-9.-]+(:[0-9]{1,5})?(\/[A
 export const PROXY_URL: RegExp = /^https?:\/\/([A-Za-z0-9._~!*+,;=:%-]+@)?[A-Za-z0-9.-]+(:[0-9]{1,5})?\/?$/;
 /** proxy.example.com, .example.com, 10.0.0.9 or 10.0.0.0/8. */
 export const NO_PROXY: RegExp = /^\.?[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*(\/[0-9]{1,2})?$/;
+/** Debian Policy 5.6.1, but without a final -, which tells apt to remove the package. */
+export const PACKAGE_NAME: RegExp = /^[a-z0-9][a-z0-9+.-]*[a-z0-9+]$/;
 /** 7d, 36h, 90m, 2w. */
 export const RETENTION: RegExp = /^[1-9][0-9]*[mhdw]$/;
 const UNIT_SECONDS: Readonly<Record<string, number>> = { m: 60, h: 3600, d: 86_400, w: 604_800 };

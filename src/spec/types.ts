@@ -284,6 +284,8 @@ export interface ClusterSpec extends ComponentSettings, ApplicationSettings {
   readonly pki?: Readonly<Partial<Record<'ca' | 'etcdCA' | 'frontProxyCA', CaFiles>>>;
   readonly registries?: RegistriesSpec;
   readonly proxy?: ProxySpec;
+  /** The user's packages for every machine: sorted, distinct, and never empty. */
+  readonly hostPackages?: readonly string[];
   /** The user's charts and manifests, in order. */
   readonly addons?: readonly AddonEntry[];
   readonly machines: readonly MachineSpec[];

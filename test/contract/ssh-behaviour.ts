@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { wipeMachine } from '../../src/change/own/wipe-machine.ts';
-import { readMachineFacts } from '../../src/cluster/observe/machine-facts.ts';
+import { inspectMachine, readMachineFacts } from '../../src/cluster/observe/machine-facts.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { createFleet } from '../../src/machines/fleet.ts';
 import type { Machine, MachineProvider } from '../../src/machines/machine.ts';
@@ -259,6 +259,16 @@ export function sshBehaviour(lab: SshLab, spec: ClusterSpec): void {
     const state = await sh(machine, 'systemctl is-enabled keepalived; systemctl is-active keepalived');
     expect(state.stdout).toBe('disabled\ninactive\n');
     expect(await machine.readFile(ctx, '/usr/sbin/policy-rc.d')).toBeUndefined();
+  });
+
+  it('installs the packages of spec.hostPackages, and starts their services', async ({ skip }) => {
+    if (!hasSudo) skip("this host's package sources do not answer");
+    const machine = reach({}, second);
+    const hostPackages = ['rpcbind'];
+    const facts = await readMachineFacts(ctx, machine);
+    await installPackages(ctx, machine, facts, hostPackages, {}, undefined, { isListed: true });
+    expect((await inspectMachine(ctx, machine, { hostPackages })).facts.packages).toContain('rpcbind');
+    expect((await sh(machine, 'systemctl is-active rpcbind.socket')).stdout).toBe('active\n');
   });
 
   it("goes through a jump host of the user's configuration", async () => {

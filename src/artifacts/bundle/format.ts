@@ -30,6 +30,16 @@ export interface BundleFile {
   readonly sizeBytes: number;
 }
 
+/** Those of `packages` that a bundle has no file of. Files are named NAME_VERSION_ARCHITECTURE.deb. */
+export function unbundledPackages(
+  sums: ReadonlyMap<string, string>,
+  system: string,
+  packages: readonly string[],
+): readonly string[] {
+  const paths = [...sums.keys()];
+  return packages.filter((name) => !paths.some((path) => path.startsWith(`${packageRepositoryPath(system)}/${name}_`)));
+}
+
 /** The systems that have packages in a bundle. */
 export function bundledSystems(sums: ReadonlyMap<string, string>): readonly string[] {
   return [...sums.keys()].flatMap((path) => /^packages\/([^/]+)\/Packages$/.exec(path)?.[1] ?? []).sort();

@@ -26,6 +26,8 @@ export function aptOptions({ root, archives, status, arch = goArch() }: AptPaths
   const settings = {
     'APT::Architecture': arch,
     'APT::Architectures': arch,
+    // Otherwise apt reads an unknown name with a . or + as a regular expression.
+    'APT::Cmd::Pattern-Only': 'true',
     'Dir::State::lists': join(root, 'lists'),
     'Dir::State::status': status,
     'Dir::Cache::archives': archives,

@@ -1,6 +1,13 @@
 // Assembles a bundle: artifacts, OS packages, quorate itself, and an SBOM that covers them all.
 
-import { type BundleFile, bundledSystems, QUORATE_PROGRAM, README, SBOM } from '../../artifacts/bundle/format.ts';
+import {
+  type BundleFile,
+  bundledSystems,
+  QUORATE_PROGRAM,
+  README,
+  SBOM,
+  unbundledPackages,
+} from '../../artifacts/bundle/format.ts';
 import { type Bundle, bundledArchitectures } from '../../artifacts/bundle/open.ts';
 import { renderSbom, type SbomComponent, sbomComponent } from '../../artifacts/bundle/sbom.ts';
 import { fingerprintOf, type readSigningKey } from '../../artifacts/bundle/signature.ts';
@@ -57,6 +64,7 @@ interface MakeOptions {
   readonly systems?: readonly string[];
   readonly key?: Awaited<ReturnType<typeof readSigningKey>>;
   readonly charts?: BundledCharts;
+  readonly hostPackages?: readonly string[];
 }
 
 /** Writes the artifacts, OS packages and quorate itself. Throws the errors of writeBundle. */
@@ -65,7 +73,7 @@ export async function makeBundle(
   dir: string,
   kubernetesVersion: string,
   cached: readonly CachedArtifact[],
-  { systems, key, charts }: MakeOptions = {},
+  { systems, key, charts, hostPackages = [] }: MakeOptions = {},
 ): Promise<BundleReport> {
   const problems: string[] = [];
   const files: BundleFile[] = [...cached.map(artifactFile), ...(charts?.files ?? [])];
@@ -73,9 +81,13 @@ export async function makeBundle(
   const architectures = bundledArchitectures({ sums: sumsOf(files) });
   for (const system of systems ?? (await hostSystem())) {
     try {
-      const repository = await makeRepository(ctx, system, architectures);
+      const repository = await makeRepository(ctx, system, architectures, hostPackages);
       files.push(...repository.files);
       components.push(...repository.components);
+      for (const name of unbundledPackages(sumsOf(repository.files), system, hostPackages))
+        problems.push(
+          `${name} is a virtual package in ${system}: list a package that provides it in spec.hostPackages`,
+        );
     } catch (error) {
       if (!hasCode(error, 'HOST_UNFIT', 'COMMAND_FAILED', 'COMMAND_TIMED_OUT', 'COMMAND_NOT_FOUND')) throw error;
       problems.push(`no packages for ${system}: ${reasonOf(error)}`);

@@ -79,13 +79,14 @@ export interface ExtraFactsRequest {
   readonly backupDirectory?: string | undefined;
   readonly nextBoot?: boolean | undefined;
   readonly skipPins?: boolean | undefined;
+  readonly hostPackages?: readonly string[] | undefined;
 }
 
 /** The facts, and the response to `request`. */
 export async function inspectMachine(
   ctx: Context,
   machine: Machine,
-  { request, backupDirectory, nextBoot, skipPins }: ExtraFactsRequest = {},
+  { request, backupDirectory, nextBoot, skipPins, hostPackages }: ExtraFactsRequest = {},
 ): Promise<{ readonly facts: MachineFacts } & Pick<ObservedMachine, 'inspection' | 'ufwRules' | 'boot'>> {
   const before = Date.now();
   const argv = ['sh', '-c', FACTS_SCRIPT, 'facts', ...MANAGED_PATHS, '--', ...OBSERVED_UNITS];
@@ -94,6 +95,7 @@ export async function inspectMachine(
     ...(backupDirectory === undefined ? {} : { BACKUP_DIRECTORY: backupDirectory }),
     ...(nextBoot ? { NEXT_BOOT: NEXT_BOOT_SCRIPT } : {}),
     ...(skipPins ? { SKIP_PINS: 'yes' } : {}),
+    ...(hostPackages === undefined ? {} : { LISTED_PACKAGES: hostPackages.join(' ') }),
   };
   const { stdout, stderr } = await machine.exec(ctx, argv, { timeoutMs: 30_000, env }).catch(withoutRecords);
   refuseIncomplete(machine.name, { stdout, stderr });

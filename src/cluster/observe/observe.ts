@@ -243,7 +243,8 @@ async function observeMachines(
     if (state !== 'running') return { name, state };
     try {
       const backupDirectory = role === 'control-plane' ? fleet.spec.etcd.snapshots.directory : undefined;
-      const more = { request: inspections[name], backupDirectory, nextBoot, skipPins };
+      const { hostPackages } = fleet.spec;
+      const more = { request: inspections[name], backupDirectory, nextBoot, skipPins, hostPackages };
       const { facts, ...inspection } = await inspectMachine(ctx, fleet.machine(name), more);
       // A local machine sees all memory of this host, and may use less.
       const memoryBytes = Math.min(facts.memoryBytes, local?.memoryBytes ?? Number.POSITIVE_INFINITY);

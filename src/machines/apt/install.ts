@@ -1,6 +1,7 @@
 // Installs Debian packages: from a bundle, the machine's package sources, or, without a network, this host's.
 
 import type { BundleOpener } from '../../artifacts/bundle/open.ts';
+import type { ExecResult } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { aptInstall } from '../../core/package-hints.ts';
@@ -16,6 +17,8 @@ import { type AptProblem, repositoryProblem } from './repositories.ts';
 
 /** Exit code of INSTALL_SCRIPT: a package cannot be downloaded, and nothing was changed. */
 const CANNOT_FETCH = 45;
+/** Exit code of INSTALL_SCRIPT: the last line of its output names a virtual package. */
+const VIRTUAL_PACKAGE = 46;
 /** New virtual machines often run apt at their first boot, which locks it. */
 const LOCK_DEADLINE_S = 300;
 const INSTALL_DEADLINE_MS = LOCK_DEADLINE_S * 1000 + 15 * 60_000;
@@ -23,6 +26,12 @@ const INSTALL_DEADLINE_MS = LOCK_DEADLINE_S * 1000 + 15 * 60_000;
 const PUSH_DIRECTORY = '/var/cache/quorate/packages';
 
 export const INSTALL_SCRIPT = renderScript(installScript, { LOCK_DEADLINE_SECONDS: LOCK_DEADLINE_S });
+
+interface InstallRequest {
+  readonly packages: readonly string[];
+  /** The packages are those of spec.hostPackages. */
+  readonly isListed?: boolean;
+}
 
 /**
  * `proxies`: for apt, as environment variables. `bundle`: tried first. Throws HOST_PACKAGES_MISSING if neither the
@@ -35,10 +44,12 @@ export async function installPackages(
   packages: readonly string[],
   proxies: Readonly<Record<string, string>> = {},
   bundle?: BundleOpener,
+  { isListed }: Pick<InstallRequest, 'isListed'> = {},
 ): Promise<void> {
-  if (bundle !== undefined && (await installFromBundle(ctx, machine, facts, packages, bundle))) return;
+  const request = { packages, isListed };
+  if (bundle !== undefined && (await installFromBundle(ctx, machine, facts, request, bundle))) return;
   const stdin = envAssignments(lowerCaseProxies(proxies));
-  const fetched = await install(ctx, machine, ['fetch', packages.join(' ')], stdin);
+  const fetched = await install(ctx, machine, 'fetch', request, { stdin });
   if (fetched.exitCode !== CANNOT_FETCH) {
     requireSuccess(ctx, fetched);
     return;
@@ -46,9 +57,11 @@ export async function installPackages(
   const said = (fetched.stderr.trim() || fetched.stdout.trim()).slice(-400);
   const files = await fetchPackages(ctx, machine, facts, packages).catch(async (error: unknown) => {
     const problem = await repositoryProblem(ctx, machine, fetched.stderr);
+    const unknown = isListed && problem === undefined ? unknownPackages(fetched.stderr) : [];
+    if (unknown.length > 0 && hasCode(error, 'HOST_PACKAGES_MISSING')) throw unknownError(machine, unknown, error);
     throw lacking(machine, packages, problem ?? { text: said.split('\n').at(-1) ?? '' }, error);
   });
-  await push(ctx, machine, packages, files);
+  await push(ctx, machine, request, files);
 }
 
 /** False if the bundle lacks some of the packages; other sources are tried then. */
@@ -56,14 +69,14 @@ async function installFromBundle(
   ctx: Context,
   machine: Machine,
   facts: Pick<MachineFacts, 'os' | 'arch'>,
-  packages: readonly string[],
+  request: InstallRequest,
   bundle: BundleOpener,
 ): Promise<boolean> {
   const opened = await bundle(ctx);
   try {
-    const files = await packagesFromBundle(ctx, machine, facts, packages, opened);
+    const files = await packagesFromBundle(ctx, machine, facts, request.packages, opened);
     if (files !== undefined) {
-      await push(ctx, machine, packages, files);
+      await push(ctx, machine, request, files);
       return true;
     }
     const { id, versionId } = facts.os;
@@ -80,17 +93,50 @@ async function installFromBundle(
 async function push(
   ctx: Context,
   machine: Machine,
-  packages: readonly string[],
+  request: InstallRequest,
   files: Awaited<ReturnType<typeof fetchPackages>>,
 ): Promise<void> {
   const remote = files.map(({ name }) => `${PUSH_DIRECTORY}/${name}`);
   for (const [index, { path }] of files.entries()) await machine.upload(ctx, path, remote[index] ?? '', 0o644);
-  requireSuccess(ctx, await install(ctx, machine, ['files', packages.join(' '), ...remote]));
+  requireSuccess(ctx, await install(ctx, machine, 'files', request, { files: remote }));
 }
 
-function install(ctx: Context, machine: Machine, args: readonly string[], stdin = '') {
-  const argv = ['sh', '-c', INSTALL_SCRIPT, 'install-packages', ...args];
-  return machine.exec(ctx, argv, { stdin, allowFailure: true, timeoutMs: INSTALL_DEADLINE_MS });
+async function install(
+  ctx: Context,
+  machine: Machine,
+  mode: 'fetch' | 'files',
+  { packages, isListed }: InstallRequest,
+  { files = [], stdin = '' }: { readonly files?: readonly string[]; readonly stdin?: string },
+): Promise<ExecResult> {
+  const argv = ['sh', '-c', INSTALL_SCRIPT, 'install-packages', mode, packages.join(' '), ...files];
+  const env = isListed ? { IS_LISTED: 'yes' } : undefined;
+  const result = await machine.exec(ctx, argv, { stdin, env, allowFailure: true, timeoutMs: INSTALL_DEADLINE_MS });
+  if (result.exitCode !== VIRTUAL_PACKAGE) return result;
+  const name = result.stdout.trim().split('\n').at(-1);
+  throw new QuorateError(
+    'HOST_PACKAGES_MISSING',
+    `spec.hostPackages lists ${name}, which is a virtual package on ${machine.name}`,
+    {
+      hint: `list a package that provides it: quorate machine exec ${machine.name} -- apt-cache showpkg ${name}`,
+      data: { machine: machine.name, packages: [name] },
+    },
+  );
+}
+
+function unknownPackages(output: string): readonly string[] {
+  const errors = output.matchAll(
+    /^E: (?:Unable to locate package (\S+)|Package '(\S+)' has no installation candidate)/gm,
+  );
+  return [...errors].flatMap(([, unknown, obsolete]) => unknown ?? obsolete ?? []);
+}
+
+function unknownError({ name }: Machine, packages: readonly string[], cause: unknown): QuorateError {
+  const text = `spec.hostPackages lists ${packages.join(', ')}, which the package sources of ${name} do not have`;
+  return new QuorateError('HOST_PACKAGES_MISSING', text, {
+    hint: `correct the name in cluster.yaml, or add a package source to ${name}; then run the same command again`,
+    data: { machine: name, packages },
+    cause,
+  });
 }
 
 function lacking(machine: Machine, packages: readonly string[], problem: AptProblem, cause: unknown): unknown {

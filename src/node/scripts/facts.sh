@@ -2,6 +2,7 @@
 # Prints what quorate wants to know of a machine, in records separated by tabs (machine-facts.ts reads them). Arguments:
 # paths to look below, --, systemd units. The environment can name a BACKUP_DIRECTORY to measure, and more to run:
 # LOOK (look.pl) and NEXT_BOOT (next-boot.sh). SKIP_PINS leaves out which images are pinned.
+# LISTED_PACKAGES names more packages to look for.
 # Every quorate command runs this on every machine, so it uses shell builtins where it can.
 . lib/cgroups.sh
 . lib/containerd-root.sh
@@ -246,7 +247,7 @@ EOT
   /BEGIN CERT/, /END CERT/ { print "certificate\t" FILENAME "\t" $0 }' "$@"
 # shellcheck disable=SC2086 # a list
 command -v dpkg-query >/dev/null &&
-  dpkg-query -W -f='package\t${Package}\t${db:Status-Status}\n' $HOST_PACKAGES 2>/dev/null
+  dpkg-query -W -f='package\t${Package}\t${db:Status-Status}\n' $HOST_PACKAGES ${LISTED_PACKAGES-} 2>/dev/null
 for file in "$IPAM_DIR"/flannel/[0-9]*.*; do [ -f "$file" ] && printf 'reserved\t%s\n' "${file##*/}"; done
 endpoint_facts
 vrrp_facts

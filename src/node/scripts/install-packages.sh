@@ -1,21 +1,31 @@
 #!/bin/sh
 # Installs Debian packages. Arguments: `fetch` or `files`, the packages, and with `files` the files to install. A
 # configuration file that is there stays. Exits with 45 when they cannot be fetched; then nothing has changed.
+# With IS_LISTED in the environment, the packages are the user's: they may start their services, and remove no package.
 set -eu
 mode=$1
 packages=$2
 shift 2
 . lib/apt.sh
 
-# No service may start with its package's configuration: keepalived would be another VRRP router in the network. An
-# owner's own policy stays.
+# Without Pattern-Only, apt reads an unknown name with a . or + as a regular expression.
+options='--no-install-recommends -o APT::Cmd::Pattern-Only=true'
+exception=
+if [ -n "${IS_LISTED-}" ]; then
+  options="$options --no-remove"
+  # open-iscsi, for example, does not work before its socket listens. Stops and restarts stay forbidden.
+  exception='case " $* " in *" start "*) case "$*" in *haproxy* | *nginx* | *keepalived*) ;; *) exit 0 ;; esac ;; esac'
+fi
+
+# No service of quorate may start with its package's configuration: keepalived would be another VRRP router in the
+# network. An owner's own policy stays.
 policy=/usr/sbin/policy-rc.d
 if [ ! -e $policy ] || grep -q 'quorate: nothing starts' $policy; then
   trap 'rm -f $policy' EXIT
   trap 'exit 1' HUP INT TERM
   # It applies only to this boot, because a power cut leaves it behind.
   boot_id=/proc/sys/kernel/random/boot_id
-  printf '%s\n' '#!/bin/sh' '# quorate: nothing starts while packages are installed' \
+  printf '%s\n' '#!/bin/sh' '# quorate: nothing starts while packages are installed' "$exception" \
     "! grep -qx $(cat $boot_id) $boot_id || exit 101" > $policy.quorate
   chmod 755 $policy.quorate
   sync -d "$policy.quorate"
@@ -29,10 +39,10 @@ begin_apt
 if [ "$mode" = fetch ]; then
   # shellcheck disable=SC2119 # It has no options here.
   try_update
-  apt --no-install-recommends --download-only install $packages || exit 45
-  apt --no-install-recommends --no-download install $packages
+  apt $options --download-only install $packages || exit 45
+  apt $options --no-download install $packages
 else
-  apt --no-install-recommends --reinstall install "$@"
+  apt $options --reinstall install "$@"
   rm -f -- "$@"
 fi
 # quorate enables the services after it has configured them.
@@ -40,3 +50,9 @@ for package in $packages; do
   case $package in "$owners") ;; haproxy|nginx|keepalived) systemctl disable --quiet "$package.service" ;; esac
 done
 end_apt
+# For a virtual package, apt installs one of another name, and every later plan would still miss the listed name.
+for package in ${IS_LISTED:+$packages}; do
+  dpkg-query -W -f='${db:Status-Status}\n' "$package" 2> /dev/null | grep -qx installed && continue
+  echo "$package"
+  exit 46
+done

@@ -136,6 +136,7 @@ const RENDERED: readonly RenderedSetting[] = [
   [['fips'], 'it needs a cluster that quorate builds', false],
   [['pki'], 'the CAs stay yours'],
   [['registries'], 'configure the container runtime on the machines'],
+  [['hostPackages'], 'install the packages when you provision the machines'],
   [['proxy'], 'configure the container runtime and the package manager on the machines'],
 ];
 

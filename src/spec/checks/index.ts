@@ -9,6 +9,7 @@ import { checkCloud } from './cloud.ts';
 import { checkComponents } from './components/index.ts';
 import { checkDualStack, withoutIPv6 } from './dual-stack.ts';
 import { checkFencing } from './fencing.ts';
+import { checkHostPackages } from './host-packages.ts';
 import { checkDrivers, checkLabelsAndTaints, checkResources } from './machines.ts';
 import { checkMesh } from './mesh.ts';
 import { checkDnsNames, checkNames } from './names.ts';
@@ -58,6 +59,7 @@ const CHECKS: readonly Check[] = [
   checkResources,
   checkRegistries,
   checkProxy,
+  checkHostPackages,
   checkAddonList,
   checkWaitRules,
   checkFencing,

@@ -10,6 +10,7 @@ import { writeSystemAptSources } from '../../../src/machines/debian.ts';
 import type { Machine } from '../../../src/machines/machine.ts';
 import { makeRepository } from '../../../src/machines/package-repository.ts';
 import { installPackages } from '../../../src/machines/packages.ts';
+import { recordingContext } from '../../helpers/context.ts';
 import { useFileDirectory } from '../../helpers/directory.ts';
 
 const ctx = silentContext();
@@ -87,6 +88,16 @@ case "$*" in *--download-only*) cp ${files.join(' ')} "$to" ;; esac`;
       code: 'ARTIFACT_CORRUPT',
       message: expect.stringContaining(`${file} is damaged`),
     });
+  });
+
+  it("include those of spec.hostPackages, but not another cluster's", async () => {
+    for (const name of ['nfs-common', 'open-iscsi']) {
+      stubDownload([makePackage(name, '1')]);
+      const recording = recordingContext();
+      const { components } = await makeRepository(recording, 'debian-12', [goArch()], [name]);
+      expect(JSON.stringify(recording.events)).toMatch(new RegExp(`rclone\\W+${name}`));
+      expect(components.map((component) => component.name)).toEqual([name]);
+    }
   });
 
   it('are asked of the host itself when the bundle has none for its system', async () => {

@@ -56,8 +56,14 @@ export async function run(session: Session, { args: [dir], options }: Invocation
   const key = options.signKey === undefined ? undefined : await readSigningKey(options.signKey);
   const { artifacts, kubernetesVersion, registries } = await selectArtifacts(session, { args: [[]], options });
   const cached = await pullArtifacts(session.ctx, withRehearsalPrograms(artifacts, kubernetesVersion), { registries });
-  const charts = await pullCharts(session.ctx, await session.spec());
-  const made = await makeBundle(session.ctx, dir, kubernetesVersion, cached, { systems: options.for, key, charts });
+  const spec = await session.spec();
+  const charts = await pullCharts(session.ctx, spec);
+  const made = await makeBundle(session.ctx, dir, kubernetesVersion, cached, {
+    systems: options.for,
+    key,
+    charts,
+    hostPackages: spec.hostPackages,
+  });
   return bundleResult(made, 'is complete');
 }
 

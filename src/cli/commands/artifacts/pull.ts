@@ -49,7 +49,11 @@ export async function run(session: Session, call: Invocation<Flags, [string[]]>)
   );
   const charts = isWhole ? await pullCharts(session.ctx, await session.spec(), bundle) : undefined;
   if (toBundle !== undefined) {
-    const { problems } = await makeBundle(session.ctx, toBundle, selection.kubernetesVersion, cached, { charts });
+    const hostPackages = isWhole ? (await session.spec()).hostPackages : undefined;
+    const { problems } = await makeBundle(session.ctx, toBundle, selection.kubernetesVersion, cached, {
+      charts,
+      hostPackages,
+    });
     for (const text of problems) session.ctx.emit('warning', { text });
   }
   return showArtifacts(selection);
