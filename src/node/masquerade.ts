@@ -17,9 +17,11 @@ ${body}}
 
 /** Traffic that leaves the pod network gets the machine's address. */
 export function masqueradeRules(spec: ClusterSpec): string {
-  const { podSubnet, podSubnetV6 } = spec.networking;
-  const ipv6 = podSubnetV6 === undefined ? '' : masquerade('ip6', podSubnetV6, 'ff00::/8');
-  return masquerade('ip', podSubnet, '224.0.0.0/4') + ipv6;
+  const { podSubnet, podSubnetV6, apiServiceIP } = spec.networking;
+  const ipv6 = podSubnetV6 === undefined ? '' : natTable('ip6', [masquerade('ip6', podSubnetV6, 'ff00::/8')]);
+  // Until kube-proxy has its rules, a SYN would leave the node, and conntrack would send its retransmissions after it.
+  const awaitProxy = `ip saddr ${podSubnet} ip daddr ${apiServiceIP} drop`;
+  return natTable('ip', [awaitProxy, masquerade('ip', podSubnet, '224.0.0.0/4')]) + ipv6;
 }
 
 /** nftables' names for the address families of pods and Services. */
@@ -28,12 +30,16 @@ export function tableFamilies(spec: ClusterSpec): readonly string[] {
 }
 
 function masquerade(family: string, pods: string, multicast: string): string {
+  return `${family} saddr ${pods} ${family} daddr != { ${pods}, ${multicast} } masquerade fully-random`;
+}
+
+function natTable(family: string, rules: readonly string[]): string {
   return replaceTable(
     family,
     'quorate_masquerade',
     `    chain postrouting {
         type nat hook postrouting priority srcnat; policy accept;
-        ${family} saddr ${pods} ${family} daddr != { ${pods}, ${multicast} } masquerade fully-random
+${rules.map((rule) => `        ${rule}`).join('\n')}
     }
 `,
   );
