@@ -14,6 +14,7 @@ import { exporterSteps } from '../steps/exporter.ts';
 import { joinWorkerSteps } from '../steps/join-worker.ts';
 import { metricsSocketSteps } from '../steps/metrics-sockets.ts';
 import { recordSteps } from '../steps/record.ts';
+import { rootCaSteps } from '../steps/root-ca.ts';
 import { servingCertificateSteps } from '../steps/serving-certificates.ts';
 import { labelAndTaintSteps } from '../steps/settle-node.ts';
 import { needsRollingUpdate } from './roll-control-planes.ts';
@@ -28,6 +29,7 @@ export const formCluster: Phase = {
     const objects = objectSteps(spec, observed);
     return [
       ...objects.first,
+      ...rootCaSteps(spec, observed),
       ...spec.machines
         .filter(isNode)
         .flatMap((machine) => [...joinWorkerSteps(spec, observed, machine), ...labelAndTaintSteps(observed, machine)]),

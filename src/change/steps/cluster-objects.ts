@@ -34,7 +34,7 @@ import { ciliumRolloutSteps } from './cilium-rollout.ts';
 /** Parallel requests. More would only queue in a new API server. */
 const CONCURRENCY = 6;
 /** A new API server refuses requests for some seconds (RBAC bootstrap, aggregation). */
-const API_DEADLINE_MS = 60_000;
+export const API_DEADLINE_MS = 60_000;
 /** The API accepts Cilium's custom resources only after the Cilium operator has started. */
 const OPERATOR_DEADLINE_MS = 300_000;
 

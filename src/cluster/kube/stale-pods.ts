@@ -8,7 +8,7 @@ import type { KubeClient } from './client.ts';
 import { MIRROR_ANNOTATION } from './pods.ts';
 import { mergePatch } from './resources.ts';
 
-const CONFIG_MAP = 'kube-root-ca.crt';
+export const ROOT_CA_MAP = 'kube-root-ca.crt';
 
 /** A pod template annotation that says what the pods were last restarted for. It makes the restart idempotent. */
 export interface RestartReason {
@@ -40,7 +40,7 @@ export interface Workload {
 export async function namespacesWithStaleCa(kube: KubeClient, caBundle: string): Promise<readonly string[]> {
   const [namespaces, maps] = await Promise.all([
     kube.list('Namespace'),
-    kube.list('ConfigMap', { fieldSelector: `metadata.name=${CONFIG_MAP}` }),
+    kube.list('ConfigMap', { fieldSelector: `metadata.name=${ROOT_CA_MAP}` }),
   ]);
   const wanted = caBundleDigest(caBundle);
   const right = new Set(
@@ -85,7 +85,7 @@ export interface StaleWorkloads {
  * (ClientsAllowCARotation, 1.36), but that cannot be detected from outside. Throws API_UNREACHABLE, KUBE_FAILED.
  */
 export async function workloadsWithStaleCa(kube: KubeClient): Promise<StaleWorkloads> {
-  const maps = await kube.list('ConfigMap', { fieldSelector: `metadata.name=${CONFIG_MAP}` });
+  const maps = await kube.list('ConfigMap', { fieldSelector: `metadata.name=${ROOT_CA_MAP}` });
   const sinceMs = new Map(
     maps.items.map(({ metadata }) => [
       metadata?.namespace ?? '',
@@ -134,7 +134,7 @@ function readsCaBundle({ spec }: V1Pod): boolean {
   const volumes = spec?.volumes ?? [];
   return volumes.some(
     ({ projected, configMap }) =>
-      configMap?.name === CONFIG_MAP || projected?.sources?.some((source) => source.configMap?.name === CONFIG_MAP),
+      configMap?.name === ROOT_CA_MAP || projected?.sources?.some((source) => source.configMap?.name === ROOT_CA_MAP),
   );
 }
 
