@@ -16,6 +16,7 @@ import { type KubeClient, overFewConnections } from '../kube/client.ts';
 import { awaitKube } from '../kube/connect.ts';
 import { workloadProblems } from '../kube/pod-trouble.ts';
 import { readKubeState } from '../kube/read.ts';
+import type { KubeState } from '../kube/types.ts';
 import { nodesWithoutNetwork } from '../kube/without-network.ts';
 import { clocksOf } from '../observe/clocks.ts';
 import { inspectCluster } from '../observe/inspect-cluster.ts';
@@ -28,7 +29,7 @@ import { lacksOnlyDnsCache, servicesUsable } from './service-access.ts';
 
 /** Nodes become Ready and DNS serves within seconds of the last step; a busy host takes many times that. */
 const DEADLINE_MS = 300_000;
-/** The API cannot tell why a machine is missing, so all machines are inspected at this interval. */
+/** The API cannot tell why a machine is missing, so all machines are inspected after this long without progress. */
 const API_WAIT_MS = 15_000;
 /** Conditions that must hold even while machines are missing. */
 const SERVES = ['etcd-quorum', 'etcd-leader', 'endpoint', 'leases'];
@@ -79,11 +80,12 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
   const { spec } = fleet;
   const deadlineMs = options.deadlineMs ?? DEADLINE_MS + (spec.networking.cni === 'cilium' ? CILIUM_START_MS : 0);
   const startMs = Date.now();
-  let observedAtMs = startMs;
+  let idleSinceMs = startMs;
   let { seen } = options;
   let health: Health | undefined;
   let kube: KubeClient | undefined;
   let offsetMs = 0;
+  const hasMoreReadyPods = trackReadyPods();
 
   const askApi = async (): Promise<readonly CheckedCondition[]> => {
     const machines = (await fleet.provider?.status(ctx, withLeavingMachines(spec, fleet.leaving))) ?? [];
@@ -93,6 +95,7 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
       if (kube === undefined || kube.isBroken())
         kube = await awaitKube(ctx, fleet, unscaled(Math.min(scaled(API_WAIT_MS), leftMs)));
       const state = await readKubeState(overFewConnections(kube), spec);
+      if (hasMoreReadyPods(state)) idleSinceMs = Date.now();
       const workloads = isLate() ? await workloadProblems(kube, state.workloads) : {};
       const conditions = HEALTH_CONDITIONS.filter(({ needsKubeOnly }) => needsKubeOnly);
       const takenAtMs = Date.now() + offsetMs;
@@ -109,13 +112,13 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
     seen = undefined;
     offsetMs = clocksOf(whole).offsetMs;
     const judged = await judge(ctx, fleet, whole, options, isLate());
-    observedAtMs = Date.now();
+    idleSinceMs = Date.now();
     return judged;
   };
   const probe = async () => {
     health = undefined;
     const pending = seen === undefined ? await askApi() : [];
-    if (pending.length > 0 && Date.now() - observedAtMs < pauseFor(fleet, API_WAIT_MS))
+    if (pending.length > 0 && Date.now() - idleSinceMs < pauseFor(fleet, API_WAIT_MS))
       return describeConditions(pending);
     health = await observeAll();
     refuseLostMembers(spec, health.observed);
@@ -131,6 +134,17 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
     return last.failed.length === 0 ? last : { ...last, problem: error };
   }
   return health ?? observeAll();
+}
+
+/** Compares with the highest count so far, so that a crash loop is not progress. */
+function trackReadyPods(): (state: KubeState) => boolean {
+  let most: number | undefined;
+  return ({ workloads }) => {
+    const count = workloads.reduce((sum, { ready }) => sum + ready, 0);
+    const before = most ?? count;
+    most = Math.max(before, count);
+    return count > before;
+  };
 }
 
 /**

@@ -22,6 +22,8 @@ const fleet = createFleet(spec, () => createFakeDriver({ power: 'running' }));
 let healthy: Seen;
 /** Whether the API says that the scheduler and the controller-manager have a leader. */
 let hasLeader: () => boolean;
+/** Replaces the DaemonSets by one with this many ready pods. */
+let readyPods: (() => number) | undefined;
 let api: FakeApi;
 
 beforeAll(async () => {
@@ -29,6 +31,8 @@ beforeAll(async () => {
   healthy = { ...observed, inspection: {} };
   const kube = observed.kube ?? expect.fail('answers');
   api = await startApi(ctx, (request) => {
+    if (readyPods && request.path.endsWith('/daemonsets'))
+      return { body: { items: [{ status: { desiredNumberScheduled: 1, numberReady: readyPods() } }] } };
     const isLed = hasLeader();
     const leases = Object.fromEntries(
       Object.entries(kube.leases).map(([name, lease]) => [name, isLed ? lease : { ...lease, holder: '' }]),
@@ -39,6 +43,7 @@ beforeAll(async () => {
 afterAll(() => api.close());
 beforeEach(() => {
   hasLeader = () => true;
+  readyPods = undefined;
   vi.mocked(awaitKube).mockResolvedValue(api.kube);
 });
 
@@ -98,6 +103,19 @@ it('looks at them after 15 seconds all the same, and says first what failed', as
   );
   // After 15 seconds, and once more for the answer.
   expect(observeCluster).toHaveBeenCalledTimes(2);
+});
+
+it('postpones the inspection of machines while pods become ready, but not for a crash loop', async () => {
+  hasLeader = () => false;
+  // Each poll lists the nodes once. The clock follows the polls, so the speed of the host does not count.
+  const polls = () => api.requests.filter(({ path }) => path === '/api/v1/nodes').length;
+  const [before, startMs] = [polls(), Date.now()];
+  const seconds = () => 5 * (polls() - before);
+  vi.mocked(Date.now).mockImplementation(() => startMs + 1000 * seconds());
+  readyPods = () => 1 + (seconds() <= 30 ? seconds() : seconds() % 10);
+  await awaitHealthy(ctx, fleet, { observeCluster: async () => healthy });
+  expect(seconds()).toBeGreaterThanOrEqual(40);
+  expect(seconds()).toBeLessThanOrEqual(50);
 });
 
 it.each([
