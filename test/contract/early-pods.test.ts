@@ -8,7 +8,7 @@ const spec = makeSpec();
 const { apiServiceIP, podSubnet } = spec.networking;
 const PODS = podSubnet.replace(/\.0\/\d+$/, '');
 
-/** The default route leads to `lan`, which has the API server. Arguments: the node's rules, and the verdict of `lan`. */
+/** The default route leads to `lan`, with the API server. Arguments: the node's rules, and the verdict of `lan`. */
 const NODE = `mount -t tmpfs tmpfs /run
 attach() {
   ip netns add $1
