@@ -92,7 +92,7 @@ export const replace: Step = {
     await installHosts([holder]);
     const refused = await quorate(['up', '--yes', '-f', CLUSTER_FILE]);
     expectError(refused, 'ETCD_MEMBER_LOST', 6);
-    expect(refused.stderr).toContain(`quorate machine replace ${holder}`);
+    expect(refused.stderr).toContain(`quorate etcd member replace ${holder}`);
     await onCluster('machine', 'replace', holder, '--yes');
     const { etcd } = await untilStatus({ quorum: { voters: 3, up: 3 } });
     expect(before.etcd.filter(({ id }) => !etcd.some((member) => member.id === id))).toMatchObject([{ name: holder }]);
