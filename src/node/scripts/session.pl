@@ -16,10 +16,11 @@ sub start {
   # The input is small enough for the pipe.
   syswrite $feed, $input;
   close $feed;
+  # Before the fork: a command that is ended as it starts would otherwise run end_all.
+  local @SIG{qw(TERM HUP PIPE)} = ('DEFAULT') x 3;
   my $pid = fork // die "fork: $!\n";
   if ($pid == 0) {
     setpgrp;
-    $SIG{$_} = 'DEFAULT' for qw(TERM HUP PIPE);
     open STDIN, '<&', $in;
     open STDOUT, '>&', $write{out};
     open STDERR, '>&', $write{err};

@@ -1,7 +1,9 @@
 // The session's real script, with this host as the machine.
+import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { runCommand } from '../../../src/core/command.ts';
 import { type Context, silentContext } from '../../../src/core/context.ts';
@@ -9,6 +11,7 @@ import { QuorateError } from '../../../src/core/errors.ts';
 import { isStillRunning } from '../../../src/core/process.ts';
 import { sharing } from '../../../src/core/sharing.ts';
 import { type Exec, machineFromExec } from '../../../src/machines/remote-files.ts';
+import sessionScript from '../../../src/node/scripts/session.pl';
 
 let machines = 0;
 
@@ -122,4 +125,24 @@ it('reports an unreachable machine after one attempt', async () => {
   const { machine, started } = host(() => Promise.reject(new QuorateError('MACHINE_UNREACHABLE', 'no answer')));
   await expect(look((ctx) => machine.exec(ctx, ['true']))).rejects.toMatchObject({ message: 'no answer' });
   expect(started).toEqual(['perl']);
+});
+
+it('leaves the other commands running when a command is ended as it starts', async () => {
+  const request = (id: number, ...argv: readonly string[]) => {
+    const words = argv.map((word) => `${word}\0`).join('');
+    return `${id} ${words.length} 0\n${words}`;
+  };
+  const session = spawn('perl', ['-e', sessionScript], { stdio: ['pipe', 'pipe', 'inherit'] });
+  onTestFinished(() => void session.stdin.end());
+  const ids = Array.from({ length: 30 }, (_, index) => index + 2);
+  const startAndEnd = ids.map((id) => request(id, 'sleep', '3000') + request(id));
+  session.stdin.write(request(1, 'sleep', '3000') + startAndEnd.join(''));
+
+  const ended: number[] = [];
+  for await (const line of createInterface(session.stdout)) {
+    const [id, kind] = line.split(' ');
+    if (kind === 'exit') ended.push(Number(id));
+    if (ids.every((one) => ended.includes(one))) break;
+  }
+  expect(ended).not.toContain(1);
 });
