@@ -8,7 +8,7 @@ import { PREVIOUS_MINOR, VERSION } from './spec.ts';
 
 export const PARTS = ['build', 'daily', 'outages', 'applications', 'heartbeats', 'upgrade', 'size', 'ssh'] as const;
 export type Part = (typeof PARTS)[number];
-const TOOLS = ['stock', 'tuned', 'quorate'] as const;
+const TOOLS = ['stock', 'tuned', 'quorate', 'cilium'] as const;
 
 export interface BenchOptions {
   readonly help: boolean;

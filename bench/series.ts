@@ -13,7 +13,7 @@ import { measureHeartbeats } from './parts/heartbeats.ts';
 import { measureOutages } from './parts/outages.ts';
 import { measureHosts, measureMachines } from './parts/size.ts';
 import { measureUpgrade } from './parts/upgrade.ts';
-import { quorate, quorateOf } from './quorate.ts';
+import { PROGRAM, quorate, quorateOf } from './quorate.ts';
 import { type Figures, RIVAL, say } from './report.ts';
 import { benchCluster, VERSION } from './spec.ts';
 import type { Tool } from './tool.ts';
@@ -41,6 +41,7 @@ const TITLES: Readonly<Record<Tool['name'], string>> = {
   tuned: RIVAL,
   peer: 'peer',
   quorate: 'quorate',
+  cilium: 'quorate with Cilium',
 };
 
 export function allSeries(ctx: Context, options: BenchOptions): readonly Series[] {
@@ -70,8 +71,9 @@ export function allSeries(ctx: Context, options: BenchOptions): readonly Series[
     parts: tool === stockKubeadm ? ['outages', 'applications'] : ['build', 'outages', 'applications'],
     measure: (parts) => onOneCluster(ctx, tool, parts),
   });
+  const cilium: Column = { ...shared(quorateOf('cilium', PROGRAM)), parts: ['applications'] };
   return [
-    { versions: [VERSION], columns: tools.map(shared) },
+    { versions: [VERSION], columns: [...tools.map(shared), ...(peer ? [] : [cilium])] },
     alone('heartbeats', launchers, measureHeartbeats),
     alone('daily', launchers, measureDaily),
     alone('upgrade', tools, (...on) => measureUpgrade(...on, from), [from, VERSION]),
@@ -97,7 +99,8 @@ async function onOneCluster(ctx: Context, tool: Tool, parts: readonly Part[]): P
     }),
     hasApplications ? withAddons(tool).spec : undefined,
   );
-  if (!hasApplications) return measured;
+  // Evictions do not depend on the pod network.
+  if (!hasApplications || tool.name === 'cilium') return measured;
   // These rows need five workers.
   return { ...measured, applications: { ...measured.applications, ...shown(await measureEvictions(ctx, tool)) } };
 }

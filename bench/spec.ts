@@ -45,6 +45,7 @@ export function benchCluster(options: BenchClusterOptions = {}): BenchCluster {
       driver: keyPath === undefined ? 'local' : 'ssh',
       subnet: `${NETWORK}.0/24`,
       kubernetesVersion: version,
+      cni: name === 'cilium' ? 'cilium' : 'flannel',
       controlPlanes: CONTROL_PLANES,
       workers: machines - CONTROL_PLANES,
     },

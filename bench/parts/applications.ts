@@ -12,6 +12,7 @@ import { type ClusterSpec, type MachineSpec, machinesOf } from '../../src/spec/t
 import { type Admin, adminOf } from '../../test/support/admin.ts';
 import { deployApplications } from '../../test/support/dead-worker/applications.ts';
 import { startClients } from '../../test/support/dead-worker/clients.ts';
+import { denyByDefault } from '../../test/support/dead-worker/policies.ts';
 import { measurePowerLoss } from '../../test/support/dead-worker/power-loss.ts';
 import { lostLeases, OPERATORS } from '../../test/support/operators.ts';
 import { until } from '../../test/support/wait.ts';
@@ -45,6 +46,7 @@ export async function measureLosses(admin: Admin, tool: Tool): Promise<Figures> 
   say('  deploying the applications');
   const victim = await deployApplications(admin);
   const clients = await startClients(admin);
+  await denyByDefault(admin, clients);
   say(`  ${victim} loses power`);
   return { ...(await measurePowerLoss(admin, clients, victim).finally(clients.stop)), ...operators };
 }

@@ -10,6 +10,7 @@ import { clusterView } from '../cluster/view.ts';
 import { containerd } from '../node/components/containerd.ts';
 import { kubelet } from '../node/components/kubelet.ts';
 import { podNetwork } from '../node/components/pod-network.ts';
+import { podRetry } from '../node/components/pod-retry.ts';
 import { tcpTimeouts } from '../node/components/tcp-timeouts.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { isVoteNeeded, type LastResort } from './last-resort.ts';
@@ -94,7 +95,9 @@ function withRepair(input: MachineInput, situation: Situation): Situation {
   const { name } = input.machine;
   const { found, command, does } = situation;
   const isImage = situation.layer !== 'runtime' && situation.layer !== 'kubelet' && isDamagedImage(errorsOf(situation));
-  const altered = [containerd, kubelet, podNetwork, tcpTimeouts].flatMap((component) => damageTo(input, component));
+  const altered = [containerd, kubelet, podNetwork, tcpTimeouts, podRetry].flatMap((component) =>
+    damageTo(input, component),
+  );
   if (altered.length > 0 && !isImage) return { ...situation, found: [...found, ...altered], ...RESTORE_FILES };
   const cause = isImage
     ? `an image or a binary on ${name} is probably damaged`

@@ -23,6 +23,7 @@ import { nodeBalancerTrust } from './components/node-balancer-trust.ts';
 import { exporter } from './components/node-exporter.ts';
 import { localApiServerRouting } from './components/own-server.ts';
 import { podNetwork } from './components/pod-network.ts';
+import { podRetry } from './components/pod-retry.ts';
 import { registries } from './components/registries.ts';
 import { certificateRenewal } from './components/renewal.ts';
 import { serviceRetry } from './components/service-retry.ts';
@@ -39,6 +40,7 @@ export const CATALOGUE: readonly Component[] = [
   network,
   podNetwork,
   tcpTimeouts,
+  podRetry,
   registries,
   etcdFiles,
   containerd,

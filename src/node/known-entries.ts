@@ -21,7 +21,7 @@ export const KNOWN_DIRECTORY_ENTRIES: Readonly<Record<string, string>> = {
   '/var/log/pods': '*_*_????????-????-????-????-???????????? *_*_????????????????????????????????',
   '/var/log/containers': `*_*_*-${'[0-9a-f]'.repeat(12)}*.log`,
   '/var/log/kubernetes': 'audit/audit*.log',
-  '/etc/cni/net.d': '00-hold.conflist 05-cilium.conflist 10-flannel.conflist .quorate-reload',
+  '/etc/cni/net.d': '00-hold.conflist 05-cilium.conflist 10-flannel.conflist .quorate-reload .quorate-pod-retry',
   '/etc/quorate':
     'cluster cluster.yaml machines formed proxy.env renewal.env stand-in nftables/firewall.nft nftables/masquerade.nft ' +
     'node-balancer.cfg stopped-*.yaml backup/config backup/recipients backup/identity.* backup/rclone.conf backup/s3-*',

@@ -116,7 +116,8 @@ it('fails over with the first fix of assess, a second operator', async () => {
     );
     return { outcome, patch: fixes[0]?.patch };
   };
-  await kubectl('-n', NAMESPACE, 'delete', 'deployment/single', 'statefulset/member');
+  await kubectl('-n', NAMESPACE, 'delete', 'deployment/single', 'statefulset/member', 'service/forbidden');
+  await kubectl('-n', NAMESPACE, 'delete', 'deployments', 'no-ingress', 'no-egress');
   await kubectl('cordon', ...other);
   await operator('rollout', 'restart');
   await operator('rollout', 'status');

@@ -9,9 +9,11 @@ import { silentContext } from '../../src/core/context.ts';
 import { openChecks } from '../../src/drills/watched/probes.ts';
 import type { Fleet } from '../../src/machines/fleet.ts';
 import { filesOf } from '../../src/node/component.ts';
-import { retryRules } from '../../src/node/components/service-retry.ts';
 import { tcpTimeouts } from '../../src/node/components/tcp-timeouts.ts';
 import { sysctlSettings, tuneConnectionsScript } from '../../src/node/kernel-settings.ts';
+import { podRetryRules, retryRules } from '../../src/node/retry-rules.ts';
+import { renderScript } from '../../src/node/script.ts';
+import loadPodRules from '../../src/node/scripts/load-pod-rules.sh';
 import { demoSpec } from '../../src/spec/init.ts';
 import { SHORT_TCP_SYSCTLS } from '../../src/spec/tcp-timeouts.ts';
 import { artifactPath } from '../support/artifacts.ts';
@@ -21,7 +23,7 @@ import { machineOf, makeFacts } from '../unit/node/helpers.ts';
 interface Case {
   readonly title: string;
   readonly address: string;
-  readonly fault: 'none' | 'outage' | 'power' | 'loss' | 'large replies';
+  readonly fault: 'none' | 'outage' | 'power' | 'loss' | 'large replies' | 'dead endpoint' | 'late endpoint';
   readonly kinds: readonly string[];
   /** Connections of each kind. */
   readonly count: number;
@@ -32,6 +34,8 @@ interface Case {
   readonly host?: string;
   /** In place of the node's retry rules. */
   readonly rules?: string;
+  /** Retry rules in the client's pod. */
+  readonly podRules?: string;
   readonly expected: 'works' | 'ETIMEDOUT' | 'ECONNRESET';
 }
 
@@ -70,14 +74,33 @@ function hostCases(kernel: string, script: string): readonly Case[] {
   ];
 }
 
+/** Without its rules, the node keeps the endpoint of each source port, as Cilium does. */
+const IN_POD = { rules: '', podRules: podRetryRules(spec) };
+const NEW = { ...APP, kinds: ['new'], seconds: 0, count: 11 } as const;
+const DEAD_API = { ...API, ...POWER, kinds: ['busy', 'upload'], expected: 'ECONNRESET' } as const;
+
+const RETRY_CASES: readonly Case[] = [
+  { title: 'a dead API server', ...DEAD_API },
+  { title: "an API server's large packets are lost for 4 s", ...WATCH },
+  { title: 'the link to an API server is down for 10 s', ...API, ...OUTAGE, kinds: ['idle', 'query', 'watch'] },
+  { title: 'the first endpoint is dead', ...NEW, fault: 'dead endpoint', expected: 'works' },
+  { title: 'the first endpoint responds after the retry', ...NEW, fault: 'late endpoint', expected: 'works' },
+];
+
 const CASES: readonly Case[] = [
+  ...RETRY_CASES,
+  ...RETRY_CASES.map((one) => ({ ...one, ...IN_POD, title: `${one.title}, with the rules in the pod` })),
+  {
+    title: 'the first endpoint is dead, without the rules',
+    ...NEW,
+    fault: 'dead endpoint',
+    rules: '',
+    expected: 'ETIMEDOUT',
+  },
   ...Object.entries(KERNELS).flatMap(([kernel, script]) => hostCases(kernel, script)),
   { title: 'a dead pod', ...APP, ...POWER, kinds: ['busy', 'query'], expected: 'ETIMEDOUT' },
-  { title: 'a dead API server', ...API, ...POWER, kinds: ['busy', 'upload'], expected: 'ECONNRESET' },
-  { title: "an API server's large packets are lost for 4 s", ...WATCH },
   { title: "an API server's large packets are lost for 4 s, without the rules", ...WATCH, rules: '' },
   { title: 'a link is down for 10 s', ...APP, ...OUTAGE, kinds: ['busy', 'idle', 'query', 'stopped reader'] },
-  { title: 'the link to an API server is down for 10 s', ...API, ...OUTAGE, kinds: ['idle', 'query', 'watch'] },
   { title: 'ten minutes', ...APP, ...TEN_MINUTES, fault: 'none', kinds: QUIET },
   { title: 'ten minutes with an API server', ...API, ...TEN_MINUTES, fault: 'none', kinds: ['busy', ...QUIET] },
   { title: '5 % packet loss', ...APP, ...TEN_MINUTES, fault: 'loss', kinds: ['busy', ...QUIET] },
@@ -100,6 +123,7 @@ async function start(): Promise<void> {
   const node = {
     rules: retryRules(spec),
     plugin: JSON.parse(String(file?.content)),
+    podPlugin: renderScript(loadPodRules, { RULES_PATH: '/run/pod-rules' }),
     tuning: await artifactPath('tuning'),
   };
   const argv = ['--net', '--mount', 'python3', join(import.meta.dirname, 'tcp-timeouts/connections.py')];

@@ -6,6 +6,7 @@ import type { V1Pod } from '../../src/cluster/kube/api-types.ts';
 import { API_SERVER_PORT } from '../../src/spec/ports.ts';
 import type { MachineSpec } from '../../src/spec/types.ts';
 import type { Admin } from './admin.ts';
+import { defaultDeny, policy, TO_API } from './network-policy.ts';
 import { until } from './wait.ts';
 
 export const OPERATORS = 10;
@@ -40,6 +41,8 @@ function objects(image: string, nodeName: string): readonly object[] {
   return [
     { apiVersion: 'v1', kind: 'Namespace', metadata: { name: NAMESPACE } },
     named('ServiceAccount', 'default'),
+    defaultDeny(NAMESPACE),
+    policy(NAMESPACE, 'api', { podSelector: {}, egress: [TO_API] }),
     {
       apiVersion: 'rbac.authorization.k8s.io/v1',
       kind: 'ClusterRoleBinding',
@@ -64,12 +67,10 @@ export async function lostLeases(
     (await admin.list<{ spec: { renewTime?: string } }>('-n', NAMESPACE, 'leases')).filter(
       ({ spec }) => Date.parse(spec.renewTime ?? '') > ms,
     ).length;
-  // Open connections keep their endpoint when the rule is gone.
-  const rule = `ip daddr ${networking.apiServiceIP} tcp dport 443 dnat to ${victim.address}:${API_SERVER_PORT}`;
-  await admin.run(node, [
-    'nft',
-    `table ip operators { chain pin { type nat hook prerouting priority -101; ${rule}; }; }`,
-  ]);
+  // After the Service's address is translated, so that it works with any pod network. Open connections outlast it.
+  const toOthers = `ip daddr != ${victim.address} tcp dport ${API_SERVER_PORT} ct state new`;
+  const chain = `chain pin { type filter hook forward priority -1; ${toOthers} reject with tcp reset; }`;
+  await admin.run(node, ['nft', `table ip operators { ${chain}; }`]);
   try {
     await admin.apply(...objects(imageReference('kube-scheduler', kubernetesVersion), node));
     await until('all operators lead', async () => (await renewedSince(0)) === OPERATORS, {
@@ -78,7 +79,7 @@ export async function lostLeases(
   } finally {
     await admin.run(node, ['nft', 'delete table ip operators']);
   }
-  const flows = `conntrack -L -p tcp --state ESTABLISHED -d ${networking.apiServiceIP} --reply-src ${victim.address}`;
+  const flows = `conntrack -L -p tcp --state ESTABLISHED -s ${networking.podSubnet} --reply-src ${victim.address}`;
   const connected = (await admin.run(node, flows.split(' '))).split('\n').length;
   if (connected < OPERATORS) throw new Error(`fewer than ${OPERATORS} connections lead to ${victim.name}`);
   await disrupt();

@@ -1,5 +1,6 @@
 import type { RepairPhase } from '../step.ts';
 import { certificateSteps, refusePkiConflicts } from '../steps/certificates.ts';
+import { podRetrySteps } from '../steps/new-pods.ts';
 import { nodeTrustSteps } from '../steps/node-trust.ts';
 import { packageSteps } from '../steps/packages.ts';
 import { softwareSteps } from '../steps/software.ts';
@@ -20,6 +21,7 @@ export const prepareMachines: RepairPhase = {
       ...packageSteps(spec, observed, machine),
       ...softwareSteps(spec, observed, machine),
       ...tcpTimeoutSteps(spec, observed, machine),
+      ...podRetrySteps(spec, observed, machine),
       ...certificateSteps(spec, observed, machine),
       ...nodeTrustSteps(spec, observed, machine),
     ]);

@@ -6,22 +6,16 @@ import { pathsOf } from '../../node/catalogue.ts';
 import { runsThere } from '../../node/component.ts';
 import { tcpTimeouts } from '../../node/components/tcp-timeouts.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { componentSteps, type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
+import { type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
 import type { Step } from '../step.ts';
-import { binarySteps, missingTuning, removeBinary, runsNodeOrMember } from './software.ts';
-
-const KEPT = 'running pods keep their TCP timeouts until they are replaced, for example by kubectl rollout restart';
+import { stepsForNewPods } from './new-pods.ts';
+import { binarySteps, missingTuning, removeBinary } from './software.ts';
 
 /** No pod starts while its CNI plugin is missing, so the plugin comes first, and no rollback removes it. */
 export function tcpTimeoutSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec): readonly Step[] {
   const input = fileGroupInput(spec, observed, machine);
   if (input === undefined) return [];
-  const files = componentSteps(input, [tcpTimeouts]).map(
-    (step): Step =>
-      runsNodeOrMember(input.facts)
-        ? { ...step, explain: async (ctx, tools) => [...((await step.explain?.(ctx, tools)) ?? []), { warning: KEPT }] }
-        : step,
-  );
+  const files = stepsForNewPods(input, tcpTimeouts, 'keep their TCP timeouts');
   return runsThere(tcpTimeouts, spec, machine) ? withPlugin(input, files) : [...files, ...forgetSteps(input)];
 }
 

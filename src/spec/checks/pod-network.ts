@@ -47,10 +47,10 @@ export function* checkVxlanPort({ spec }: SpecView): Iterable<Finding> {
 export function* checkFailoverLimits({ spec }: SpecView): Iterable<Finding> {
   const path = ['spec', 'networking', 'cni'];
   const guide = 'docs/guides/connections.md#with-another-pod-network';
-  if (spec.networking?.cni === 'cilium' && spec.applicationFailover === 'fast') {
+  if (spec.networking?.cilium?.kubeProxyReplacement === true && spec.applicationFailover === 'fast') {
     const message =
-      "with Cilium, a new connection to a dead node's pod is not retried at another endpoint, and an operator can lose its lease when its API server loses power";
-    yield warning(path, message, `let clients retry, and see ${guide}`);
+      "with Cilium's kubeProxyReplacement, a new connection to a dead node's pod is not retried at another endpoint, and an operator can lose its lease when its API server loses power";
+    yield warning(path, message, `keep kube-proxy in a new cluster, or let clients retry (${guide})`);
   } else if (spec.networking?.cni === 'none' && wantsShortTcpTimeouts(spec)) {
     const message =
       "with your own pod network, pods keep the kernel's TCP timeouts, and connections to a dead node hang for 15 minutes or more";

@@ -5,13 +5,15 @@ client pod - node (this namespace) - wire - server pod
 Standard input is JSON: the node's nftables rules, the plugin tuning and its configuration, and the case. With
 `host`, both ends are machines, and run that script instead of the plugin.
 """
-import concurrent.futures, ctypes, errno, json, os, socket, subprocess, sys, threading, time
+import concurrent.futures, ctypes, errno, json, os, pathlib, socket, subprocess, sys, threading, time
 
 case = json.load(sys.stdin)
 SECONDS = case['seconds']
 # Longer than the period of keepalive probes, so that the fault finds a connection at every point of it.
 SPREAD = 12
 STREAM_BYTES = 16 << 20
+# A second address of the server. In a fault of an endpoint, each new connection goes there first.
+FIRST_ENDPOINT = '203.0.113.3'
 
 
 def sh(script, stdin=None):
@@ -30,11 +32,15 @@ up '-n wire' server 203.0.113.1; up '-n server' eth0 203.0.113.2; ip -n server r
 ip route add default via 198.51.100.2
 sysctl -w net.ipv4.ip_forward=1; ip netns exec wire sysctl -w net.ipv4.ip_forward=1''')
 sh('nft -f -', case['rules'] + '''table ip proxy {
+  set tried { typeof tcp sequence; flags dynamic; }
   chain services { type nat hook prerouting priority dstnat; iifname client dnat to 203.0.113.2; }
 }''')
 sh('ip netns exec wire nft -f -', '''table ip wire {
   set down { type inet_proto; flags timeout; }
   set narrow { type inet_proto; flags timeout; }
+  set early { typeof tcp ackseq; flags dynamic, timeout; }
+  set late { typeof tcp ackseq; flags dynamic, timeout; }
+  set known { typeof tcp ackseq; flags dynamic; }
   chain forward {
     type filter hook forward priority 0
     meta l4proto @down drop
@@ -48,6 +54,9 @@ for pod in ('client', 'server'):
     chained = {**case['plugin'], 'cniVersion': '1.0.0', 'name': 'test', 'prevResult': {'cniVersion': '1.0.0'}}
     variables = f'CNI_COMMAND=ADD CNI_CONTAINERID={pod} CNI_NETNS=/run/netns/{pod} CNI_IFNAME=eth0 CNI_PATH=/'
     sh(f'{variables} {case["tuning"]}', json.dumps(chained))
+    if pod == 'client' and 'podRules' in case:
+        pathlib.Path('/run/pod-rules').write_text(case['podRules'])
+        sh(f'export {variables}\n{case["podPlugin"]}', json.dumps(chained))
 
 # The kernel ends the outage, so a busy host does not prolong it.
 FAULTS = {
@@ -56,6 +65,13 @@ FAULTS = {
     'power': 'add element ip wire down { tcp }',
     'large replies': 'add element ip wire narrow { tcp timeout 4s }',
     'loss': 'add rule ip wire forward numgen random mod 100 < 5 drop',
+    'dead endpoint': f'add rule ip wire forward ip daddr {FIRST_ENDPOINT} drop',
+    # Its third SYN-ACK passes after 3 s, and the other endpoint stays silent for longer.
+    'late endpoint': f'''
+        add rule ip wire forward tcp flags == syn | ack tcp ackseq != @known add @known {{ tcp ackseq }} \\
+            add @early {{ tcp ackseq timeout 2s }} add @late {{ tcp ackseq timeout 5s }}
+        add rule ip wire forward tcp flags == syn | ack tcp ackseq @early drop
+        add rule ip wire forward tcp flags == syn | ack tcp ackseq @late ip saddr != {FIRST_ENDPOINT} drop''',
 }
 
 
@@ -122,6 +138,16 @@ def connecting(client, _server):
     socket_in('client').connect(client.getpeername())
 
 
+def new(client, _server):
+    has_failed.wait()
+    listener = socket_in('server')
+    listener.listen()
+    another = socket_in('client')
+    another.connect((client.getpeername()[0], listener.getsockname()[1]))
+    threads.submit(lambda: listener.accept()[0].sendall(b'!'))
+    receive(another, 1)
+
+
 def closing(client, server):
     """The sender closes its socket during the fault, and leaves its last byte to the kernel."""
     has_failed.wait()
@@ -146,6 +172,7 @@ KINDS = {
     'watch': watch,
     'upload': upload,
     'connecting': connecting,
+    'new': new,
     'closing': closing,
     'stopped reader': stopped_reader(1 << 16),
     'stopped reader of small writes': stopped_reader(100),
@@ -182,6 +209,9 @@ uses = [threads.submit(use, kind, 1024 + n, delay) for n, (kind, delay) in enume
 sleep_until(fault)
 if FAULTS[case['fault']]:
     sh('ip netns exec wire nft -f -', FAULTS[case['fault']])
+if case['fault'].endswith('endpoint'):
+    sh(f'ip -n server address add {FIRST_ENDPOINT}/24 dev eth0')
+    sh(f'nft insert rule ip proxy services tcp sequence != @tried add @tried {{ tcp sequence }} dnat to {FIRST_ENDPOINT}')
 fault = time.monotonic()
 has_failed.set()
 print(json.dumps([one.result() for one in uses]), flush=True)

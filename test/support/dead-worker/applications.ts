@@ -16,7 +16,7 @@ export function podsOf(admin: Admin, app: string): Promise<readonly V1Pod[]> {
 }
 
 function workload(kind: 'Deployment' | 'StatefulSet', name: string, replicas = 1): object {
-  const labels = { app: name };
+  const labels = { app: name, service: name === 'web' ? 'web' : 'forbidden' };
   const containers = [{ name, image: AGNHOST, imagePullPolicy: 'Never', args: ['netexec'] }];
   const spec = {
     replicas,
@@ -26,19 +26,21 @@ function workload(kind: 'Deployment' | 'StatefulSet', name: string, replicas = 1
   return { apiVersion: 'apps/v1', kind, metadata: { name, namespace: NAMESPACE }, spec };
 }
 
+function service(name: string): object {
+  const spec = { selector: { service: name }, ports: [{ port: 80, targetPort: 8080 }] };
+  return { apiVersion: 'v1', kind: 'Service', metadata: { name, namespace: NAMESPACE }, spec };
+}
+
 const metadata = { name: 'web', namespace: NAMESPACE };
 const PATH = { path: '/', pathType: 'Prefix', backend: { service: { name: 'web', port: { number: 80 } } } };
 const WEB = [
   { apiVersion: 'v1', kind: 'Namespace', metadata: { name: NAMESPACE } },
-  {
-    apiVersion: 'v1',
-    kind: 'Service',
-    metadata,
-    spec: { selector: { app: 'web' }, ports: [{ port: 80, targetPort: 8080 }] },
-  },
+  service('web'),
   { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', metadata, spec: { rules: [{ http: { paths: [PATH] } }] } },
   workload('Deployment', 'web'),
 ];
+/** policies.ts forbids every endpoint. These two survive, and the worker has the others. */
+const FORBIDDEN = [service('forbidden'), workload('Deployment', 'no-ingress'), workload('Deployment', 'no-egress')];
 
 /** Needs two workers, the gateway and local volumes. Returns the worker's name. */
 export async function deployApplications(admin: Admin): Promise<string> {
@@ -53,7 +55,7 @@ export async function deployApplications(admin: Admin): Promise<string> {
   const others = fleet.machines.map(({ name }) => name).filter((name) => name !== victim);
 
   await kubectl('cordon', victim);
-  await apply(...WEB);
+  await apply(...WEB, ...FORBIDDEN);
   await available();
   await kubectl('uncordon', victim);
 

@@ -1,4 +1,4 @@
-// Clients that start attempts at a fixed rate and never retry: three in a pod, and one outside the cluster.
+// Clients that start attempts at a fixed rate and never retry: four in a pod, and one outside the cluster.
 import { get } from 'node:http';
 import type { Admin } from '../admin.ts';
 import { query } from '../postgres.ts';
@@ -6,7 +6,7 @@ import { postgresImages } from '../upstream/postgres-images.ts';
 import { until } from '../wait.ts';
 import { NAMESPACE } from './applications.ts';
 
-export const KINDS = ['connect', 'lookup', 'write', 'gateway'] as const;
+export const KINDS = ['connect', 'forbidden', 'lookup', 'write', 'gateway'] as const;
 
 /** Times are milliseconds since the Unix epoch: local machines share this host's clock. */
 export interface Attempt {
@@ -27,12 +27,13 @@ export interface Clients {
 
 // glibc's resolver keeps its defaults: two attempts of 5 s.
 const SCRIPT = `connect() { timeout 5 bash -c ': </dev/tcp/$WEB_SERVICE_HOST/80'; }
+forbidden() { timeout 5 bash -c ': </dev/tcp/$FORBIDDEN_SERVICE_HOST/80'; }
 lookup() { getent ahostsv4 web; }
 write() { timeout 3 psql "$URI" -qc "insert into writes values ($1)"; }
 attempt() { start=\${EPOCHREALTIME/./}; start=\${start%???}; $1 $start >/dev/null 2>&1; echo "$1 $? $start $EPOCHREALTIME"; }
 every() { while sleep $1; do attempt $2 & done; }
 until psql "$URI" -qc 'create table if not exists writes (ms bigint)' 2>/dev/null; do sleep 1; done
-every 0.1 connect & every 0.5 lookup & every 0.5 write`;
+every 0.1 connect & every 0.5 forbidden & every 0.5 lookup & every 0.5 write`;
 
 /** The pod runs on a control plane, so that it outlasts every worker. Returns when each client has succeeded. */
 export async function startClients(admin: Admin, nodeName = 'cp3'): Promise<Clients> {

@@ -57,6 +57,8 @@ export async function measurePowerLoss(admin: Admin, clients: Clients, victim: s
   return {
     'Service: new connections': of('connect').length,
     'Service: failed': failed('connect').length,
+    'forbidden by a NetworkPolicy: new connections': of('forbidden').length,
+    'forbidden by a NetworkPolicy: succeeded': of('forbidden').filter(({ isOk }) => isOk).length,
     'DNS: lookups': of('lookup').length,
     'DNS: failed': failed('lookup').length,
     'DNS: the last that takes over a second starts after, s': last(

@@ -1,12 +1,16 @@
 // tcpTimeouts: who gets them, and how a running cluster takes them.
 import { describe, expect, it } from 'vitest';
 import { requiredArtifacts } from '../../../src/artifacts/catalog.ts';
+import { podRetrySteps } from '../../../src/change/steps/new-pods.ts';
 import { tcpTimeoutSteps } from '../../../src/change/steps/tcp-timeouts.ts';
 import type { Toolbox } from '../../../src/change/toolbox.ts';
 import { silentContext } from '../../../src/core/context.ts';
+import { componentsOn } from '../../../src/node/catalogue.ts';
 import { filesOf } from '../../../src/node/component.ts';
 import { clusterKubeletConfiguration } from '../../../src/node/components/kubelet.ts';
-import { retryRules, serviceRetry } from '../../../src/node/components/service-retry.ts';
+import { serviceRetry } from '../../../src/node/components/service-retry.ts';
+import { retryRules } from '../../../src/node/retry-rules.ts';
+import { DEFAULTS } from '../../../src/spec/defaults.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { demoSpec, renderClusterYaml } from '../../../src/spec/init.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
@@ -112,11 +116,39 @@ describe('the retry rules', () => {
   });
 });
 
+describe('the retry rules with Cilium', () => {
+  const withCilium = (kubeProxyReplacement: boolean): ClusterSpec => ({
+    ...short,
+    networking: { ...short.networking, cni: 'cilium', cilium: { ...DEFAULTS.cilium, kubeProxyReplacement } },
+  });
+  const fast = withCilium(false);
+  const slow = { ...fast, applicationFailover: undefined };
+
+  it('are in pods too, and need kube-proxy', () => {
+    const retries = (spec: ClusterSpec) =>
+      componentsOn(spec, machineOf(spec, 'w1')).flatMap(({ id }) => (id.endsWith('-retry') ? id : []));
+    expect(retries(fast)).toEqual(['pod-retry', 'service-retry']);
+    expect(retries(short)).toEqual(['service-retry']);
+    expect(retries(withCilium(true))).toEqual([]);
+    expect(retries(slow)).toEqual([]);
+  });
+
+  it('reach a running cluster with a warning about its pods, and leave it again', async () => {
+    const [step] = podRetrySteps(fast, await healthyCluster(slow), machineOf(fast, 'w1'));
+    expect(step?.title).toBe('write retry rules for pods (4 files), start quorate-pod-retry');
+    expect(await step?.explain?.(silentContext(), {} as Toolbox)).toEqual([
+      { warning: expect.stringContaining('until they are replaced') },
+    ]);
+    expect(titlesOn(slow, await healthyCluster(fast))).toContain('remove quorate-pod-retry');
+  });
+});
+
 it.each([
   ['flannel', []],
-  ['cilium', [expect.stringMatching(/not retried.*lease/)]],
+  ['cilium', []],
+  ['cilium\n    cilium: { kubeProxyReplacement: true }', [expect.stringMatching(/not retried.*lease/)]],
   ['none', [expect.stringContaining("pods keep the kernel's TCP timeouts")]],
-])('validate says what a cluster with cni %s does not get', (cni, messages) => {
+])('validate says what a cluster with cni %j does not get', (cni, messages) => {
   const { warnings } = parseSpec(renderClusterYaml({}).replace(/cni: flannel/, `cni: ${cni}`));
   expect(warnings.filter(({ path }) => path === 'spec.networking.cni').map(({ message }) => message)).toEqual(messages);
 });

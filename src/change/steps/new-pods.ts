@@ -1,0 +1,24 @@
+// Components that a pod gets when it starts.
+import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Component } from '../../node/component.ts';
+import { podRetry } from '../../node/components/pod-retry.ts';
+import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import { componentSteps, type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
+import type { Step } from '../step.ts';
+import { runsNodeOrMember } from './software.ts';
+
+/** On a running node, the plan warns: `running pods ${meanwhile} until they are replaced`. */
+export function stepsForNewPods(input: FileGroupInput, component: Component, meanwhile: string): readonly Step[] {
+  const steps = componentSteps(input, [component]);
+  if (!runsNodeOrMember(input.facts)) return steps;
+  const warning = `running pods ${meanwhile} until they are replaced, for example by kubectl rollout restart`;
+  return steps.map((step) => ({
+    ...step,
+    explain: async (ctx, tools) => [...((await step.explain?.(ctx, tools)) ?? []), { warning }],
+  }));
+}
+
+export function podRetrySteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec): readonly Step[] {
+  const input = fileGroupInput(spec, observed, machine);
+  return input === undefined ? [] : stepsForNewPods(input, podRetry, 'do not get this change of the retry rules');
+}

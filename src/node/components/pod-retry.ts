@@ -1,0 +1,37 @@
+// The retry rules of pods on Cilium. A chained CNI plugin loads them (docs/adr/0020-policies-with-flannel.md).
+import { chainedPluginPath, NETWORK_NAMES, reloadPath, reloadUnit } from '../chained-plugin.ts';
+import { type Component, PLACEMENTS, unitPath } from '../component.ts';
+import { rootFile, scriptFile, textFile } from '../file.ts';
+import { podRetryRules } from '../retry-rules.ts';
+import { renderScript } from '../script.ts';
+import loadPodRules from '../scripts/load-pod-rules.sh';
+import { serviceRetry } from './service-retry.ts';
+
+const WHAT = 'retry rules for pods';
+const PLUGIN = 'quorate-pod-retry';
+const UNIT = `${PLUGIN}.service`;
+const RULES_PATH = '/etc/quorate/nftables/pod-retry.nft';
+const CONFIG_PATH = chainedPluginPath(NETWORK_NAMES.ciliumWithKubeProxy, PLUGIN);
+const RELOAD_PATH = reloadPath(PLUGIN);
+
+export const podRetry: Component = {
+  id: 'pod-retry',
+  part: 'pod-network',
+  what: WHAT,
+  about: "Loads the retry rules into each new pod, because Cilium bypasses the node's rules.",
+  runsOn: {
+    name: `${PLACEMENTS.nodes.name}, with applicationFailover fast, Cilium and kube-proxy`,
+    has: (spec, machine) => spec.networking.cni === 'cilium' && serviceRetry.runsOn.has(spec, machine),
+  },
+  files: [
+    textFile(RULES_PATH, ({ spec }) => podRetryRules(spec)),
+    scriptFile(`/opt/cni/bin/${PLUGIN}`, () => renderScript(loadPodRules, { RULES_PATH })),
+    rootFile(CONFIG_PATH, () => `${JSON.stringify({ type: PLUGIN })}\n`, { restarts: UNIT }),
+    textFile(unitPath(UNIT), () => reloadUnit(WHAT, RELOAD_PATH)),
+  ],
+  units: [UNIT],
+  data: [RELOAD_PATH],
+  change: 'in place',
+  retires: true,
+  isAuxiliary: true,
+};
