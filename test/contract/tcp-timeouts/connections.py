@@ -21,7 +21,7 @@ def sh(script, stdin=None):
 
 
 sh('''mount -t tmpfs tmpfs /run
-for name in client wire server; do ip netns add $name; done
+for name in client wire server; do ip netns add $name; ip -n $name link set lo up; done
 ip link add client type veth peer eth0 netns client
 ip link add wire type veth peer eth0 netns wire
 ip -n wire link add server type veth peer eth0 netns server
