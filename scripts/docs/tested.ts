@@ -94,7 +94,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     ssh: LIFE,
     adopted: NO,
     vm: 'vm/service-retry',
-    never: 'CloudNativePG with Cilium; HTTP/2 backends of the gateway',
+    never: 'the gateway with Cilium; HTTP/2 backends of the gateway',
   },
   '`init --workers 0`': { local: 'clusters/no-workers' },
   '`node drain`': { ssh: LIFE },
