@@ -31,7 +31,8 @@ Measures quorate and kubeadm on local machines, and rewrites ${PAGE}. Needs root
 
   --only PARTS     some of ${PARTS.join(',')}
   --rounds N       default 3
-  --tool COLUMNS   some of ${TOOLS.join(',')}; stock and tuned are kubeadm. Other columns stay if their hardware is the same
+  --tool COLUMNS   some of ${TOOLS.join(',')}; stock and tuned are kubeadm, and cilium is quorate with Cilium.
+                   Other columns stay if their hardware is the same
   --from VERSION   where the part upgrade starts (default ${PREVIOUS_MINOR}); implies --no-write
   --peer DIR       compare with another checkout of quorate instead of kubeadm; implies --no-write
   --machines LIST  cluster sizes of the part size (default 30)
