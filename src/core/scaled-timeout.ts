@@ -1,4 +1,4 @@
-import { scaled } from './time-factor.ts';
+import { scaled, timeoutReason } from './time-factor.ts';
 
 /** The timeout is split into this many intervals. */
 const PARTS = 20;
@@ -15,7 +15,7 @@ export function scaledTimeout(ms: number): { readonly signal: AbortSignal; reado
     timer = setTimeout(() => {
       left -= 1;
       if (left > 0) wait();
-      else controller.abort(new DOMException('no answer in time', 'TimeoutError'));
+      else controller.abort(timeoutReason());
     }, scaled(ms) / PARTS);
     timer.unref();
   };

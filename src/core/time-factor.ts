@@ -56,10 +56,14 @@ export function unscaled(ms: number): Timeout {
   return { exactMs: ms };
 }
 
-/** AbortSignal.timeout with the factor. */
-export function timeoutSignal(ms: number): AbortSignal {
-  return AbortSignal.timeout(scaled(ms));
+/** Like AbortSignal.timeout, which never fires inside AbortSignal.any once Node.js has garbage collected it. */
+export function timeoutSignal(timeout: Timeout): AbortSignal {
+  const controller = new AbortController();
+  setTimeout(() => controller.abort(timeoutReason()), scaled(timeout)).unref();
+  return controller.signal;
 }
+
+export const timeoutReason = (): DOMException => new DOMException('no answer in time', 'TimeoutError');
 
 /** Scales flags such as `--command-timeout=5s` of etcdctl, kubectl and rclone. */
 export function scaledFlags(argv: readonly string[]): readonly string[] {

@@ -2,7 +2,7 @@
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
-import { scaled, unscaled } from '../../core/time-factor.ts';
+import { timeoutSignal, unscaled } from '../../core/time-factor.ts';
 import { formatDuration, throwIfAborted } from '../../core/wait.ts';
 
 export interface Budget {
@@ -21,7 +21,7 @@ export async function runStage<T>(
   work: (ctx: Context) => Promise<T>,
 ): Promise<Outcome<T>> {
   const limitMs = endMs === undefined ? undefined : Math.max(0, Math.floor((endMs - Date.now()) * share));
-  const limit = limitMs === undefined ? undefined : AbortSignal.timeout(scaled(unscaled(limitMs)));
+  const limit = limitMs === undefined ? undefined : timeoutSignal(unscaled(limitMs));
   try {
     return { value: await work(limit ? { ...ctx, signal: AbortSignal.any([ctx.signal, limit]) } : ctx) };
   } catch (error) {

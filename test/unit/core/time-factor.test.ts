@@ -1,3 +1,6 @@
+import { setImmediate, setTimeout } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { etcdctl } from '../../../src/cluster/etcd/etcdctl.ts';
 import { runCommand } from '../../../src/core/command.ts';
@@ -8,6 +11,7 @@ import {
   scaled,
   type Timeout,
   timeFactor,
+  timeoutSignal,
   unscaled,
   withTimeFactor,
 } from '../../../src/core/time-factor.ts';
@@ -109,5 +113,19 @@ describe('with a time factor of 3', () => {
     setVariable(text);
     const argv = [...cleanEnvironment({}), 'sh', '-uc', renderScript('echo $((5 * TIME_FACTOR))')];
     expect((await runCommand(silentContext(), argv, { timeoutMs: 0 })).stdout.trim()).toBe(wanted);
+  });
+});
+
+describe('timeoutSignal', () => {
+  it('fires inside AbortSignal.any after a garbage collection', async () => {
+    setFlagsFromString('--expose-gc');
+    const collectGarbage: () => void = runInNewContext('gc');
+    const signal = AbortSignal.any([new AbortController().signal, timeoutSignal(100)]);
+    // Timers of the same length fire in order.
+    const passed = setTimeout(100);
+    await setImmediate();
+    collectGarbage();
+    await passed;
+    expect(signal.reason?.name).toBe('TimeoutError');
   });
 });
