@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { enterStage } from '../../../bench/growth/players.ts';
 import { growthSpec } from '../../../bench/growth/spec.ts';
 import { setStage } from '../../../bench/growth/stage.ts';
@@ -54,15 +54,31 @@ let directory = '';
 let close = async () => {};
 let answer: Answer;
 let isLost = (_read: string) => false;
+/** The command that has not returned yet. */
+let running: { readonly loss: object; readonly ctx: ReturnType<typeof recordingContext> } | undefined;
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'quorate-unread-'));
-  vi.stubEnv('QUORATE_RUNTIME_DIR', directory);
   vi.stubEnv('QUORATE_CACHE_DIR', directory);
   close = await setStage(built, directory, (healthy) => {
     answer = losingReads(healthy);
     return answer;
   });
+});
+
+// A command that hangs keeps its lock, which must not fail the other cases.
+beforeEach(async () => {
+  vi.stubEnv('QUORATE_RUNTIME_DIR', await mkdtemp(join(directory, 'run-')));
+});
+
+afterEach(() => {
+  if (running === undefined) return;
+  const { loss, ctx } = running;
+  running = undefined;
+  const lastEvents = ctx.events.slice(-4).map(({ code, data }) => `${code} ${JSON.stringify(data).slice(0, 200)}`);
+  const waitsFor = process.getActiveResourcesInfo();
+  ctx.abort.abort();
+  throw new Error(`the command did not return: ${JSON.stringify({ loss, waitsFor, lastEvents })}`);
 });
 
 function losingReads(healthy: Answer): Answer {
@@ -129,8 +145,12 @@ interface Outcome {
 
 const idsOf = ({ phases }: PlanReport) => phases.flatMap(({ id, steps }) => steps.map((step) => `${id} ${step.id}`));
 
-async function outcomeOf(command: (ctx: Context, options: ChangeOptions) => Promise<string[]>): Promise<Outcome> {
+async function outcomeOf(
+  command: (ctx: Context, options: ChangeOptions) => Promise<string[]>,
+  loss: object = {},
+): Promise<Outcome> {
   const ctx = recordingContext();
+  running = { loss, ctx };
   const driver = await hosts(ctx);
   const planned: string[] = [];
   const confirm = async (report: PlanReport) => void planned.push(...idsOf(report));
@@ -138,6 +158,9 @@ async function outcomeOf(command: (ctx: Context, options: ChangeOptions) => Prom
     if (error instanceof QuorateError) return [error.message];
     throw error;
   });
+  // The next case owns the shared state.
+  ctx.signal.throwIfAborted();
+  running = undefined;
   const ran = ctx.events.flatMap(({ code, data }) => (code === 'step.started' ? `${data.phase} ${data.step}` : []));
   return { planned, ran, isPartial: gaps.length > 0, said: gaps.join('\n') };
 }
@@ -179,7 +202,7 @@ describe.each(Object.entries(COMMANDS))('%s', { timeout: 600_000 }, (name, comma
       const from = draw % total;
       let seen = 0;
       isLost = (read) => read === lost && seen++ >= from && seen - from <= times;
-      const { planned, ran, isPartial, said } = await outcomeOf(command);
+      const { planned, ran, isPartial, said } = await outcomeOf(command, { lost, from, times });
       const about = { lost, from, times, said };
       const invented = [...planned, ...ran].filter((id) => DELETION.test(id) && !whole.planned.includes(id));
       const unconfirmed = ran.filter((id) => DELETION.test(id) && !planned.includes(id));
