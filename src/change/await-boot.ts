@@ -1,6 +1,7 @@
 // After a power cut, hosts accept logins long before their cluster runs. A plan from that moment would repair what is
 // only starting, on all control planes at once.
 import { findMove, swappedHosts } from '../cluster/moved-hosts.ts';
+import { clocksOf } from '../cluster/observe/clocks.ts';
 import type { Observation } from '../cluster/observe/observed.ts';
 import { clusterView } from '../cluster/view.ts';
 import type { Context } from '../core/context.ts';
@@ -59,7 +60,9 @@ function hasJustBooted({ machines, takenAtMs }: Observation, { name }: MachineSp
   if (facts === undefined || bootMs === undefined) return false;
   const wasMember = [FORMED_PATH, KUBELET_CONF_PATH].some((path) => (facts.files[path]?.mtimeMs ?? bootMs) < bootMs);
   const isEnabled = ['kubelet.service', 'etcd.service'].some((unit) => facts.units[unit]?.enabled);
-  return wasMember && isEnabled && takenAtMs + facts.clockSkewMs - bootMs < scaled(BOOT_MS);
+  // takenAtMs is the cluster's time, but the skew is measured against this host.
+  const machineNowMs = takenAtMs - clocksOf({ machines }).offsetMs + facts.clockSkewMs;
+  return wasMember && isEnabled && machineNowMs - bootMs < scaled(BOOT_MS);
 }
 
 function whyMachineBoots(spec: ClusterSpec, observed: Observation, machine: MachineSpec): string | undefined {

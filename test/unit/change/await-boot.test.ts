@@ -56,3 +56,13 @@ it('does not wait for an API server whose manifest an interrupted upgrade has re
   });
   expect(whyBooting(spec, seen, 'cluster')).toBeUndefined();
 });
+
+it.each([
+  ['behind', 3_600_000],
+  ['ahead', -3_600_000],
+])("uses the machines' time if this host's clock is an hour %s", (_what, clockSkewMs) => {
+  const skew = (seen: Seen, name: string): Seen => withFacts(seen, name, () => ({ clockSkewMs }));
+  const whyAfter = (agoMs: number) =>
+    whyBooting(spec, down(Object.keys(healthy.machines).reduce(skew, booted({ agoMs }))), 'cluster');
+  expect([whyAfter(5_000), whyAfter(600_000)]).toEqual(['etcd has no leader', undefined]);
+});
