@@ -7,6 +7,7 @@ import { renderScript } from '../../node/script.ts';
 import readScript from '../../node/scripts/kubeadm/read-files.sh';
 import withFiles from '../../node/scripts/kubeadm/with-files.sh';
 import { KUBERNETES_DIR } from '../../pki/names.ts';
+import { syncOrWarn } from '../engine/sync-machines.ts';
 
 /** kubeadm does not record which patches it was given. quorate always passes this directory. */
 export const PATCHES_DIR = `${KUBERNETES_DIR}/patches`;
@@ -93,7 +94,7 @@ export async function runKubeadm(
   const what = ['kubeadm', ...args.filter((arg) => !arg.startsWith('-'))].join(' ');
   const output = await runWithFiles(ctx, host, what, ['flock', KUBERNETES_DIR, kubeadm, ...args], files);
   // kubeadm syncs none of its files.
-  await host.syncDisks?.(ctx);
+  await syncOrWarn(ctx, host);
   return output;
 }
 
