@@ -9,9 +9,9 @@ import type { Machine } from '../../machines/machine.ts';
 
 /** Skips machines that did not respond. */
 export async function syncMachines(ctx: Context, fleet: Fleet, observed: Observation, only?: string): Promise<void> {
-  const names = only === undefined ? fleet.machines.map(({ name }) => name) : [only];
-  const reached = names.filter((name) => observed.machines[name]?.facts !== undefined);
-  await Promise.all(reached.map((name) => syncOrWarn(ctx, fleet.machine(name))));
+  const wanted = fleet.machines.filter(({ name }) => only === undefined || name === only);
+  const reached = wanted.filter(({ name }) => observed.machines[name]?.facts !== undefined);
+  await Promise.all(reached.map(({ name }) => syncOrWarn(ctx, fleet.machine(name))));
 }
 
 /** Only warns, because the work is done, and a machine with a broken disk must stay replaceable. */

@@ -145,7 +145,11 @@ describe("a step's machine", () => {
   async function eventsWith(syncDisks: (log: string[]) => Promise<unknown>): Promise<readonly string[]> {
     const log: string[] = [];
     const ctx = { ...silentContext(), emit: (type: string) => void log.push(type) };
-    const fleet = { ...tools.fleet, machine: (name: string) => ({ name, syncDisks: () => syncDisks(log) }) as never };
+    const fleet = {
+      ...tools.fleet,
+      machines: makeSpec().machines,
+      machine: (name: string) => ({ name, syncDisks: () => syncDisks(log) }) as never,
+    };
     const { machines } = await healthyCluster(makeSpec());
     const steps = [step('cp1', 'write', () => void log.push('write'), { machine: 'cp1' })];
     await applyPhases(ctx, { ...tools, fleet }, { ...observed, machines }, [phase('p', () => steps)]);
