@@ -56,7 +56,7 @@ export function unscaled(ms: number): Timeout {
   return { exactMs: ms };
 }
 
-/** Like AbortSignal.timeout, which never fires inside AbortSignal.any once Node.js has garbage collected it. */
+/** Has its own timer, because Node.js garbage collects an AbortSignal.timeout inside AbortSignal.any. */
 export function timeoutSignal(timeout: Timeout): AbortSignal {
   const controller = new AbortController();
   setTimeout(() => controller.abort(timeoutReason()), scaled(timeout)).unref();
