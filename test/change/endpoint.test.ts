@@ -95,6 +95,7 @@ describe('a changed endpoint', () => {
       expect.arrayContaining([
         'kubelet on w1',
         'DaemonSet kube-system/kube-proxy',
+        'DaemonSet metallb-system/speaker',
         'ConfigMap kube-public/cluster-info',
       ]),
     );

@@ -1,6 +1,7 @@
-// The objects through which new nodes, kube-proxy and the pod network find the API without its Service.
+// The objects through which new nodes, the pod network and quorate's add-ons find the API without its Service.
 
 import { hostPort } from '../../core/host-port.ts';
+import { MANAGED_BY, MANAGED_LABEL } from './addons.ts';
 import type { V1DaemonSet, V1Deployment, V1ObjectMeta, V1PodSpec } from './api-types.ts';
 import { type KubeClient, unlessMissing } from './client.ts';
 import { listKind } from './objects.ts';
@@ -49,12 +50,13 @@ export async function readApiUsers(kube: KubeClient): Promise<ApiUser[]> {
   const namespaces = new Set(holders.map(({ metadata }) => metadata?.namespace ?? ''));
   const deployments = await Promise.all([...namespaces].map((namespace) => deploymentsIn(kube, namespace)));
   const controllers: readonly Controller[] = [...daemonSets, ...deployments.flat()];
+  const movable = controllers.filter((one) => isPodNetwork(one) || isAddon(one));
   return [
     ...maps.flatMap(({ metadata, data }) => {
       const readers = controllers.filter((one) => reads(one, metadata)).map(workloadOf);
       return userOf('ConfigMap', metadata, addressInData(data ?? {}), readers);
     }),
-    ...controllers.filter(isPodNetwork).flatMap((one) => {
+    ...movable.flatMap((one) => {
       const workload = workloadOf(one);
       return userOf(workload.kind, one.metadata, addressInEnvironment(one.spec?.template.spec), [workload]);
     }),
@@ -67,6 +69,7 @@ async function deploymentsIn(kube: KubeClient, namespace: string): Promise<V1Dep
 }
 
 const isPodNetwork = ({ metadata }: Controller): boolean => POD_NETWORK.test(metadata?.name ?? '');
+const isAddon = ({ metadata }: Controller): boolean => metadata?.labels?.[MANAGED_LABEL] === MANAGED_BY[MANAGED_LABEL];
 
 function workloadOf({ kind, metadata }: Controller): Workload {
   return { kind: kind as Workload['kind'], namespace: metadata?.namespace ?? '', name: metadata?.name ?? '' };

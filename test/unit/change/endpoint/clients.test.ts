@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { findClients, mentions } from '../../../../src/change/endpoint/clients.ts';
 import { kubeconfigSteps } from '../../../../src/change/endpoint/kubeconfigs.ts';
+import { stampAddon } from '../../../../src/cluster/kube/addons.ts';
 import { readApiUsers } from '../../../../src/cluster/kube/api-users.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import { parseSpec } from '../../../../src/spec/load.ts';
@@ -100,6 +101,22 @@ it('finds the address of kube-proxy, Cilium and its operator, and who manages th
     { kind: 'ConfigMap', address: 'api.example.test:443', readers: [{ kind: 'DaemonSet', name: 'kube-proxy' }] },
     { name: 'cilium', address: FIRST, manager: 'Helm release kube-system/cilium' },
     { kind: 'Deployment', name: 'cilium-operator', address: FIRST, manager: undefined },
+  ]);
+});
+
+it("finds the address of quorate's MetalLB speaker, and leaves the user's own alone", async () => {
+  const speaker = (namespace: string) => ({
+    apiVersion: 'apps/v1',
+    kind: 'DaemonSet',
+    metadata: { namespace, name: 'speaker' },
+    spec: { template: { spec: { containers: [{ env: variables }] } } },
+  });
+  const kube = await apiWith({
+    '/apis/apps/v1': { resources: [{ name: 'daemonsets', kind: 'DaemonSet', namespaced: true }] },
+    '/apis/apps/v1/daemonsets': { items: [stampAddon(speaker('metallb-system')), speaker('own')] },
+  });
+  expect(await readApiUsers(kube)).toMatchObject([
+    { namespace: 'metallb-system', address: FIRST, readers: [{ kind: 'DaemonSet', name: 'speaker' }] },
   ]);
 });
 
