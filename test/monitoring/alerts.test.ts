@@ -5,13 +5,14 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { MACHINE_METRICS } from '../../src/node/monitoring/names.ts';
+import { MACHINE_METRICS, MONITORING_NAMESPACE } from '../../src/node/monitoring/names.ts';
 import { ruleGroups } from '../../src/node/monitoring/rules.ts';
 import { loadSpec } from '../../src/spec/load.ts';
 import { dashboardExpressions, missingMetrics, ruleExpressions } from '../helpers/metric-names.ts';
 import { mustOnMachine, mustRun, quorate } from '../support/cli.ts';
 import { COMMON_DRILLS, itFiresAlerts } from '../support/firing-drills.ts';
 import { useSharedCluster } from '../support/health.ts';
+import { kubectl } from '../support/kubectl.ts';
 import { type ClusterPage, openPage } from '../support/page.ts';
 import { askPrometheus, untilAlert } from '../support/prometheus.ts';
 import { type Receiver, startReceiver } from '../support/receiver.ts';
@@ -59,6 +60,12 @@ interface Target {
 describe('monitoring', () => {
   it('leaves nothing to do once it is there', async () => {
     expect((await apply()).stdout).toContain('nothing to do');
+  });
+
+  it.each(['prometheus', 'alertmanager'])('runs %s on one control plane and one worker', async (name) => {
+    const pods = ['-n', MONITORING_NAMESPACE, 'get', 'pods', '-l', `app.kubernetes.io/name=${name}`];
+    const nodes = await kubectl([...pods, '-o', 'jsonpath={.items[*].spec.nodeName}']);
+    expect(nodes.split(' ').sort().join(' ')).toMatch(/^cp\d w\d$/);
   });
 
   it('reaches every target, and has every metric that alerts and dashboards read', async () => {

@@ -40,10 +40,13 @@ export function spreadReplicas(
   };
 }
 
-/** As `spreadReplicas`, and if possible not both on workers: while all workers are down, no pod is evicted. */
-export function spreadBeyondWorkers(labels: Readonly<Record<string, string>>): Record<string, unknown> {
-  const podAffinityTerm = { labelSelector: { matchLabels: labels }, topologyKey: 'node-role.kubernetes.io/worker' };
-  const podAntiAffinity = { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, podAffinityTerm }] };
+/** As `spreadReplicas`, and if possible on one worker and one control plane: no pod moves without workers or quorum. */
+export function spreadOverRoles(labels: Readonly<Record<string, string>>): Record<string, unknown> {
+  const terms = ['worker', 'control-plane'].map((role) => ({
+    weight: 100,
+    podAffinityTerm: { labelSelector: { matchLabels: labels }, topologyKey: `node-role.kubernetes.io/${role}` },
+  }));
+  const podAntiAffinity = { preferredDuringSchedulingIgnoredDuringExecution: terms };
   return deepMerge(spreadReplicas(labels), { affinity: { podAntiAffinity } });
 }
 

@@ -6,8 +6,7 @@ import {
   disruptionBudget,
   NO_SURGE_STRATEGY,
   replicaCount,
-  spreadBeyondWorkers,
-  spreadReplicas,
+  spreadOverRoles,
 } from '../addons/replicated.ts';
 import type { KubeObject } from '../object.ts';
 import { MONITORING_NAMESPACE } from './names.ts';
@@ -67,7 +66,7 @@ function deployment(spec: ClusterSpec, program: MonitoringProgram): KubeObject {
       template: {
         metadata: { labels, ...(annotations ? { annotations } : {}) },
         spec: {
-          ...(spec.applicationFailover ? spreadBeyondWorkers : spreadReplicas)(labels),
+          ...spreadOverRoles(labels),
           ...(name === 'prometheus' ? { serviceAccountName: name } : { automountServiceAccountToken: false }),
           containers: [container(spec, program)],
           enableServiceLinks: false,

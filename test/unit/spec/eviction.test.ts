@@ -48,11 +48,13 @@ describe('the rules', () => {
   });
 });
 
-it('keeps a replica of Prometheus and of Alertmanager off the workers', () => {
+it.each(['worker', 'control-plane'])('keeps a replica of Prometheus and of Alertmanager off the %s nodes', (role) => {
   const deployments = monitoringObjects(demoSpec()).filter(({ kind }) => kind === 'Deployment');
   expect(deployments).toHaveLength(2);
   for (const one of deployments)
-    expect(JSON.stringify(one)).toMatch(/requiredDuring.*hostname.*preferredDuring.*node-role.kubernetes.io\/worker/);
+    expect(JSON.stringify(one)).toMatch(
+      new RegExp(`requiredDuring.*hostname.*preferredDuring.*"topologyKey":"node-role.kubernetes.io/${role}"`),
+    );
 });
 
 describe('a running cluster', () => {
