@@ -47,6 +47,8 @@ interface WaitOptions {
   readonly successes?: number;
   /** Errors that are thrown at once, because waiting does not help. */
   readonly isFinal?: (error: unknown) => boolean;
+  /** Counts how far the awaited work has come. The deadline starts again whenever the count grows. */
+  readonly progress?: () => number;
 }
 
 const inAttempt = new AsyncLocalStorage<true>();
@@ -56,12 +58,13 @@ const inAttempt = new AsyncLocalStorage<true>();
  * WAIT_TIMED_OUT with the condition, the last reason and earlier ones.
  */
 export async function waitFor(ctx: Context, options: WaitOptions, probe: () => Promise<ProbeResult>): Promise<void> {
-  const { condition, successes = 1, isFinal = () => false } = options;
+  const { condition, successes = 1, isFinal = () => false, progress = () => 0 } = options;
   const intervalMs = pauseOf(options);
   const deadlineMs = scaled(options.deadlineMs);
   const start = Date.now();
   const log = new AttemptLog();
   let inARow = 0;
+  let reached = { count: progress(), elapsedMs: 0 };
   for (;;) {
     throwIfAborted(ctx);
     const reason = await inAttempt.run(true, () => attempt(probe, isFinal));
@@ -76,7 +79,8 @@ export async function waitFor(ctx: Context, options: WaitOptions, probe: () => P
       inARow = 0;
       if (log.add(reason)) ctx.emit('condition.changed', { condition, state: 'running', detail: reason, elapsedMs });
     }
-    if (elapsedMs + intervalMs > deadlineMs) {
+    if (progress() > reached.count) reached = { count: progress(), elapsedMs };
+    if (elapsedMs - reached.elapsedMs + intervalMs > deadlineMs) {
       // The outer wait tries again, and may yet succeed.
       const state = inAttempt.getStore() ? 'skipped' : 'failed';
       ctx.emit('condition.changed', { condition, state, detail: log.last, elapsedMs });

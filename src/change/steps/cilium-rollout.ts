@@ -67,13 +67,12 @@ export async function awaitRollouts(
   for (const workload of workloads) {
     const condition = `${workload.name} runs with the new settings`;
     const seen = new Set<string | undefined>();
-    while (!seen.has(undefined)) {
-      const known = seen.size;
-      await waitFor(ctx, { condition, deadlineMs: POD_DEADLINE_MS, intervalMs: 2_000 }, async () => {
-        const problem = await rolloutProblem(await tools.kube(ctx), workload);
-        return seen.add(problem).size > known || (problem ?? true);
-      }).catch((error: unknown) => withHint(error, hint));
-    }
+    const options = { condition, deadlineMs: POD_DEADLINE_MS, intervalMs: 2_000, progress: () => seen.size };
+    await waitFor(ctx, options, async () => {
+      const problem = await rolloutProblem(await tools.kube(ctx), workload);
+      seen.add(problem);
+      return problem ?? true;
+    }).catch((error: unknown) => withHint(error, hint));
   }
 }
 

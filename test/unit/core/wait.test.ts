@@ -37,6 +37,25 @@ describe('waiting for a condition', () => {
     expect(asked).toBe(4);
   });
 
+  it.each([
+    ['outlasts its deadline while the work advances', 6, 'ok: ', 6],
+    ['fails one deadline after the last progress', 2, 'failed: rolling out', 4],
+  ])('%s', async (_, lastAdvance, end, expectedAttempts) => {
+    vi.useFakeTimers({ toFake: ['Date'] });
+    const ctx = recordingContext();
+    let attempts = 0;
+    const progress = () => Math.min(attempts, lastAdvance);
+    const run = waitFor(ctx, { ...OPTIONS, deadlineMs: 2_000, progress }, async () => {
+      vi.advanceTimersByTime(1_000);
+      attempts += 1;
+      return attempts === 6 || 'rolling out';
+    });
+    await Promise.allSettled([run]);
+    vi.useRealTimers();
+    expect(said(ctx)).toEqual(['running: rolling out', end]);
+    expect(attempts).toBe(expectedAttempts);
+  });
+
   it('says first what was missing and why, then what came before, repeated reasons folded', async () => {
     vi.useFakeTimers({ toFake: ['Date'] });
     const ctx = recordingContext();
