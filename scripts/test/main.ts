@@ -11,6 +11,7 @@ import { readSources } from './sources.ts';
 import { command, run, stop, stoppedBy, vitest } from './stages.ts';
 import { renderParts, renderStatus } from './status.ts';
 import { allTests, SUITES, type Test, targetOf, testsOf } from './suites.ts';
+import { coalesceTimers } from './timer-slack.ts';
 import { UNRECORDED } from './unrecorded.ts';
 
 /** With these, a result says nothing about this checkout or about the whole file. */
@@ -55,6 +56,7 @@ async function runRecorded(tests: readonly Test[], isResumable = false): Promise
   }
   if (tests.length === 0) console.log('No test is left to run.');
   if (UNUSUAL.length > 0) console.log(`${UNUSUAL.join(' and ')} is set, so no result is recorded.`);
+  coalesceTimers();
   await runTests('.', tests, runner, isResumable);
 }
 
