@@ -10,7 +10,8 @@ import type { ObjectsReport } from '../../src/backup/objects/restore.ts';
 import type { SharedRun } from '../../src/change/engine/history.ts';
 import { workDir } from '../../src/core/paths.ts';
 import { definition, shop } from '../support/application.ts';
-import { CLUSTER_FILE, LAUNCHER, mustOnMachine, quorate, start } from '../support/cli.ts';
+import { CLUSTER_FILE, LAUNCHER, mustOnMachine, quorate } from '../support/cli.ts';
+import { interrupt } from '../support/interrupt.ts';
 import { apply, kubectl } from '../support/kubectl.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 import { PREVIOUS_MINOR, VERSION } from '../support/versions.ts';
@@ -130,10 +131,9 @@ it('finishes after kills, and leaves nothing decrypted', async () => {
   await run('delete namespace/shop crd/orders.example.test');
   await run('delete persistentvolumes --all');
   const line = `backup restore ${backup} -n shop --yes`;
-  for (const place of ['etcd answers', 'create PersistentVolume ']) {
-    const killed = start(['-f', file, '--debug', ...line.split(' ')]);
-    killed.stderr?.on('data', (text: Buffer) => text.includes(place) && killed.kill('SIGKILL'));
-    expect((await killed).signal).toBe('SIGKILL');
+  for (const text of ['etcd answers', 'create PersistentVolume ']) {
+    const { signal, output } = await interrupt(['-f', file, ...line.split(' ')], { text });
+    expect(signal, output).toBe('SIGKILL');
     await must('version');
     expect(readdirSync(workDir())).toEqual([]);
   }

@@ -11,6 +11,8 @@ export interface Place {
   readonly phase?: string;
   readonly steps?: number;
   readonly commands?: number;
+  /** After all of that, an event has this text. Plain output would not do, because it leaves out short waits. */
+  readonly text?: string;
 }
 
 export interface Interrupted {
@@ -64,8 +66,8 @@ export async function interrupt(
   return { exitCode, signal: endedBy, output: all };
 }
 
-/** Returns whether an event is the one that reaches the place: true once. */
-function watchFor({ isInRun, phase, steps = 0, commands = 0 }: Place): (event: QuorateEvent) => boolean {
+/** Returns whether an event reaches the place. */
+function watchFor({ isInRun, phase, steps = 0, commands = 0, text }: Place): (event: QuorateEvent) => boolean {
   const left = [
     ...(isInRun ? ['run.started'] : []),
     ...(phase === undefined ? [] : ['phase.started']),
@@ -73,8 +75,9 @@ function watchFor({ isInRun, phase, steps = 0, commands = 0 }: Place): (event: Q
     ...Array<string>(commands).fill('command.finished'),
   ];
   return ({ code, data }) => {
+    if (left.length === 0) return text !== undefined && JSON.stringify(data).includes(text);
     if (code !== left[0] || (phase !== undefined && 'phase' in data && data.phase !== phase)) return false;
     left.shift();
-    return left.length === 0;
+    return left.length === 0 && text === undefined;
   };
 }
