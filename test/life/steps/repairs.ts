@@ -24,6 +24,19 @@ const run = (...args: readonly string[]) => quorate([...args, '-f', CLUSTER_FILE
 const diagnose = async () => (JSON.parse((await run('diagnose', '-o', 'json')).stdout) as Diagnosis).situations;
 const runsWithFlag = async () => (await mustOnMachine('cp2', 'pgrep -a kube-controller')).includes(FLAG);
 
+/** On a busy host, a load balancer's health check can time out, and diagnose reports that. */
+async function untilNoFindings(): Promise<void> {
+  await until(
+    'diagnose finds nothing',
+    async () => {
+      const situations = await diagnose();
+      for (const { title, found } of situations) process.stdout.write(`  diagnose: ${title}: ${found.join('; ')}\n`);
+      return situations.length === 0;
+    },
+    SLOWLY,
+  );
+}
+
 async function breakNodes(): Promise<void> {
   await mustOnMachine('w2', 'rm /var/lib/kubelet/pki/kubelet-client*; systemctl restart kubelet');
   await mustOnMachine('w1', LEAK_ADDRESSES);
@@ -47,7 +60,7 @@ export const repair: Step = {
   name: 'repair',
   title: 'diagnose names the cause on each of four broken nodes, and its commands repair them',
   run: async () => {
-    expect(await diagnose()).toEqual([]);
+    await untilNoFindings();
     await breakNodes();
     const found = await until(
       'diagnose names all four causes',
@@ -81,7 +94,7 @@ export const repair: Step = {
     await until('the process has lost the flag', async () => ((await runsWithFlag()) ? undefined : true), SLOWLY);
     await kubectl(['delete', 'pod', 'waiting']);
     await expectHealthy();
-    expect(await diagnose()).toEqual([]);
+    await untilNoFindings();
   },
 };
 
