@@ -30,7 +30,8 @@ In this table, every machine is a Debian container, including the hosts over SSH
 Clusters of one machine have also run in an emulated VM with Debian 13's own kernel.`;
 
 const LEGEND = `"Yes" means that the latest recorded run passed, possibly with an earlier version of quorate. "No" means that no run is
-recorded, and "n/a" that the operation does not apply. The [test record](../development/test-record.md) has every feature,
+recorded, and "n/a" that the operation does not apply. "Failed" means that a run which includes the operation
+failed, possibly at another operation. The [test record](../development/test-record.md) has every feature,
 with its tests and gaps.`;
 
 const NEVER = `## Never run
