@@ -29,9 +29,9 @@ async function untilNoFindings(): Promise<void> {
   await until(
     'diagnose finds nothing',
     async () => {
-      const situations = await diagnose();
-      for (const { title, found } of situations) process.stdout.write(`  diagnose: ${title}: ${found.join('; ')}\n`);
-      return situations.length === 0;
+      const { exitCode, stdout, stderr } = await run('diagnose');
+      if (exitCode !== 0) process.stdout.write(`${stderr}\n${stdout}\n`);
+      return exitCode === 0;
     },
     SLOWLY,
   );
