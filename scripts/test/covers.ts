@@ -9,7 +9,7 @@ const BACKUPS = `${RESTORES} loss/backups loss/snapshots adopt/restore adopt/ado
 const DRILLS = 'drills alerts monitoring/alerts clusters/reboot clusters/prediction';
 const CILIUM = 'change/pod-network clusters/cilium clusters/cilium-alone clusters/mesh clusters/ssh-cilium policies';
 const DIAGNOSES = 'main usage reports life adopt/operate';
-const OVER_SSH = 'clusters/ssh clusters/portable clusters/offline contract/ssh manual/production vm';
+const OVER_SSH = 'clusters/ssh clusters/portable clusters/offline contract/ssh manual/production manual/own-hosts vm';
 
 export const COVERS: Readonly<Record<string, string>> = {
   'src/adopt': 'adopt',
