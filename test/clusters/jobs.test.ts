@@ -8,6 +8,7 @@ import { beforeAll, expect, it, vi } from 'vitest';
 import type { Diagnosis } from '../../src/cli/commands/diagnose.ts';
 import type { HealthReport } from '../../src/cli/commands/health.ts';
 import type { V1Service } from '../../src/cluster/kube/api-types.ts';
+import { LOCAL_VOLUMES_DIR } from '../../src/node/paths.ts';
 import { PAUSE } from '../support/charts.ts';
 import { CLUSTER_FILE, mustOnMachine, quorate } from '../support/cli.ts';
 import { apply, get, kubectl } from '../support/kubectl.ts';
@@ -139,6 +140,7 @@ it('notices the first way to break each', async () => {
   await patch('clusterrole system:metrics-server', '/rules/0/resourceNames', []);
   await patch('clusterrole quorate:prometheus', '/rules', role.rules);
   await run('delete pod/first pvc/first');
+  await until('the claim has left no volume', async () => (await run('get pv -o name')) === '');
   await healthy();
 });
 
@@ -147,8 +149,7 @@ it('notices the second way to break each', async () => {
   await patch('clusterrole quorate:traefik', '/rules/4/verbs', ['get']);
   await run('-n traefik delete pod --all --wait=false --grace-period=1');
   // rancher/local-path-provisioner#282: the helper cannot make the directory.
-  for (const name of ['w1', 'w2'])
-    await mustOnMachine(name, 'rmdir /opt/local-path-provisioner; touch /opt/local-path-provisioner');
+  for (const name of ['w1', 'w2']) await mustOnMachine(name, `rm -rf ${LOCAL_VOLUMES_DIR} && : > ${LOCAL_VOLUMES_DIR}`);
   await apply(...claimed('second'));
   // metallb/metallb#2274
   await run('label node w1 w2 node.kubernetes.io/exclude-from-external-load-balancers=');
