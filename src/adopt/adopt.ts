@@ -31,7 +31,10 @@ export function adopt(ctx: Context, spec: ClusterSpec, options: ChangeOptions): 
     const record = isPresent(observed.kube) && !observed.kube.record ? [recordCluster] : [];
     // The record comes first, so that an API that takes no writes stops the run before a machine changes.
     const phases = [...record, ...ADOPTION_PHASES];
-    const { report } = await apply({ fleet, observed }, { phases, ignoresApi: unknown !== undefined });
+    const { report } = await apply(
+      { fleet, observed },
+      { phases, mode: unknown === undefined ? 'normal' : 'recovery' },
+    );
     return { ...report, backupKey: await uncopiedKey(spec, observed) };
   });
 }

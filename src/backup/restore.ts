@@ -123,7 +123,7 @@ async function ownPlan(
     resumeNodes(source),
   ];
   const rest = [formCluster, restartMovedPods, returnMachines, rollWorkers, finishChange, verifyRestore(source)];
-  return { plan: { phases, rest, ignoresApi: true } };
+  return { plan: { phases, rest, mode: 'recovery' } };
 }
 
 /** Neither kind of backup has what the other kind of cluster needs. Throws WRONG_CLUSTER. */

@@ -51,7 +51,7 @@ export function kubeadmRenewal(
 ): ChangePlan {
   for (const text of renewalsOf(spec, observed, choice).flatMap(({ warnings }) => warnings))
     ctx.emit('warning', { text });
-  return { phases: [kubeadmRenewalPhase(choice)], ignoresApi: hasExpired(spec, observed) };
+  return { phases: [kubeadmRenewalPhase(choice)], mode: hasExpired(spec, observed) ? 'recovery' : 'normal' };
 }
 
 export function kubeadmRenewalPhase(choice: CertificateFilter): Phase {

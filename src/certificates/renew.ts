@@ -1,7 +1,13 @@
 // `quorate certs renew`: issues certificates again, one machine at a time. It needs nothing from the API, so it also
 // works after every certificate has expired.
 
-import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../change/change-cluster.ts';
+import {
+  type ChangeOptions,
+  type ChangePlan,
+  type ChangeReport,
+  changeCluster,
+  MACHINES_ONLY,
+} from '../change/change-cluster.ts';
 import { awaitReloaded } from '../change/machine/await-certificates.ts';
 import { observeWithRetries, openFleet } from '../change/open-cluster.ts';
 import { refuseNewNames } from '../change/phases/company-cas.ts';
@@ -42,8 +48,8 @@ export function renewCertificates(
     const observed = await (isExpired ? observe(ctx, fleet) : observeWithRetries(ctx, fleet));
     refuseExpiredCas(observed);
     const ofMesh = choice.machines ? [] : [meshRenewalPhase(choice.names, choice.withinDays)];
-    const plan = isOurs(spec, 'pki')
-      ? { phases: [renewalPhase(choice), ...ofMesh], ignoresApi: hasExpired(spec, observed) }
+    const plan: ChangePlan = isOurs(spec, 'pki')
+      ? { phases: [renewalPhase(choice), ...ofMesh], mode: hasExpired(spec, observed) ? 'recovery' : 'normal' }
       : kubeadmRenewal(ctx, spec, observed, choice);
     return (await apply({ fleet, observed }, plan)).report;
   });

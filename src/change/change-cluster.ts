@@ -39,6 +39,7 @@ import { syncMachines } from './engine/sync-machines.ts';
 import { createToolbox, type ToolboxOptions } from './engine/toolbox.ts';
 import { ensureReleaseKnown } from './known-release.ts';
 import { reportingCordons } from './lifecycle/failed-drain.ts';
+import { type ChangeMode, rulesOf } from './modes.ts';
 import { type DriverOptions, type OpenCluster, observeWithRetries, openCluster, openFleet } from './open-cluster.ts';
 import { type Phase, withObserved } from './step.ts';
 import { requireBundledPackages } from './steps/packages.ts';
@@ -78,10 +79,8 @@ export interface ChangePlan<T = unknown> {
   readonly rest?: readonly Phase[];
   /** The cluster as it will be after `phases`; the plan of `rest` is made from it. */
   readonly expected?: (observed: Observation) => Observation;
-  /** The API is down or about to be replaced, so the plan does not use it. */
-  readonly ignoresApi?: boolean;
-  /** The plan repairs a broken cluster, so it waits for no application. Default: ignoresApi. */
-  readonly isRepair?: boolean;
+  /** Default: `normal`. */
+  readonly mode?: ChangeMode;
   /** What the caller plans afterwards. */
   readonly incomplete?: string;
 }
@@ -186,11 +185,12 @@ async function apply<T>(
   const passes = [first];
   let last = cluster;
   if (first.isUnfinished) {
-    const isConfirmed = plan.ignoresApi || first.agreed.incomplete === undefined;
+    const { readsApi, afterwards } = rulesOf(plan);
+    const isConfirmed = !readsApi || first.agreed.incomplete === undefined;
     last = isConfirmed
       ? { ...cluster, observed: await observeWithRetries(ctx, cluster.fleet) }
       : await openCluster(ctx, spec, { ...settings, wipeForeign });
-    const second = { phases: plan.rest ?? [], isRepair: plan.isRepair ?? plan.ignoresApi };
+    const second = { phases: plan.rest ?? [], mode: afterwards };
     passes.push(await applyOnce(ctx, last, second, isConfirmed ? { ...settings, confirm: undefined } : settings));
   }
   const [phases, results] = [passes.flatMap((one) => one.phases), passes.flatMap((one) => one.results)];
@@ -223,7 +223,7 @@ async function applyOnce(
   settings: ChangeSettings,
 ): Promise<Pass> {
   const { fleet, observed } = cluster;
-  if (!plan.ignoresApi) refuseUnreadable(fleet.spec, observed, plan);
+  if (rulesOf(plan).readsApi) refuseUnreadable(fleet.spec, observed, plan);
   const planned = await planOrRefuse(ctx, cluster, plan, settings);
   await refuseEarly(ctx, cluster, plan, planned);
   await runPrechecks(ctx, cluster, plan, planned, settings);
@@ -246,7 +246,10 @@ export async function describePlan(
   const report = planReport(fleet.spec, observed, await explainPlan(ctx, fleet, planned));
   const [gap] = unplanned(fleet.spec, observed, [...plan.phases, ...(plan.rest ?? [])]);
   if (gap === undefined) return plan.incomplete === undefined ? report : { ...report, incomplete: plan.incomplete };
-  return { ...report, incomplete: plan.ignoresApi ? 'the other steps depend on what the API then shows' : gap.why };
+  return {
+    ...report,
+    incomplete: rulesOf(plan).readsApi ? gap.why : 'the other steps depend on what the API then shows',
+  };
 }
 
 export function planOf(
@@ -267,7 +270,7 @@ export async function planOrRefuse(
   try {
     return planOf(fleet.spec, observed, plan);
   } catch (error) {
-    if (hasCode(error, 'IMMUTABLE_CHANGE', 'KUBEADM_UNFIT') && !plan.ignoresApi) {
+    if (hasCode(error, 'IMMUTABLE_CHANGE', 'KUBEADM_UNFIT') && rulesOf(plan).readsApi) {
       const later = plan.expected?.(observed) ?? observed;
       throwObstacles([error, ...(await laterObstacles(ctx, createToolbox(fleet, options), later, plan.rest ?? []))]);
     }
@@ -299,12 +302,12 @@ function refuseUnreadable(spec: ClusterSpec, observed: Observation, { phases }: 
 async function refuseEarly(
   ctx: Context,
   { fleet, observed }: OpenCluster,
-  { phases, ignoresApi }: ChangePlan,
+  { phases, mode }: ChangePlan,
   planned: readonly PlannedPhase[],
 ): Promise<void> {
   const first = planned.filter(({ phase }) => phases.includes(phase)).flatMap(({ steps }) => steps);
   refuseQuorumRisk(fleet.spec, observed, first);
-  if (ignoresApi) return;
+  if (!rulesOf({ mode }).readsApi) return;
   // These phases repair firewalls and load balancers before they disrupt anything.
   if (!phases.some(({ startsApi }) => startsApi)) await refuseFailoverRisk(ctx, fleet, observed, first);
   const all = planned.flatMap(({ steps }) => steps);
@@ -316,13 +319,14 @@ async function refuseEarly(
 export async function runPrechecks(
   ctx: Context,
   { fleet, observed }: OpenCluster,
-  { phases, expected, ignoresApi, isRepair }: ChangePlan,
+  { phases, expected, mode }: ChangePlan,
   planned: readonly PlannedPhase[],
   options: ToolboxOptions,
 ): Promise<void> {
   const tools = createToolbox(fleet, options);
-  if (!ignoresApi) await refuseOtherCluster(ctx, tools, observed);
-  if (!(isRepair ?? ignoresApi) && planned.length > 0) {
+  const { readsApi, checksVersions } = rulesOf({ mode });
+  if (readsApi) await refuseOtherCluster(ctx, tools, observed);
+  if (checksVersions && planned.length > 0) {
     if (isPresent(observed.kube)) await refuseVersionJumps(fleet.spec, await tools.kube(ctx));
     else refuseOlderQuorate(parseHistory(observed.stored?.runs));
   }
@@ -338,11 +342,12 @@ function run(
   agreed: PlanReport,
   settings: ChangeSettings,
 ): Promise<Pass> {
+  const { readsApi, awaitsApplications } = rulesOf(plan);
   return asOperator(ctx, { fleet, observed: seen }, settings, agreed, async (alone) => {
-    const observed = await (plan.ignoresApi ? observe(alone, fleet, MACHINES_ONLY) : observeWithRetries(alone, fleet));
-    if (!plan.ignoresApi) refuseUnreadable(fleet.spec, observed, plan);
+    const observed = await (readsApi ? observeWithRetries(alone, fleet) : observe(alone, fleet, MACHINES_ONLY));
+    if (readsApi) refuseUnreadable(fleet.spec, observed, plan);
     const { phases, rest = [] } = plan;
-    const unconfirmed = plan.ignoresApi ? [] : unplanned(fleet.spec, seen, rest).map(({ phase }) => phase);
+    const unconfirmed = readsApi ? unplanned(fleet.spec, seen, rest).map(({ phase }) => phase) : [];
     const planned = planOf(fleet.spec, observed, plan).filter(({ phase }) => !unconfirmed.includes(phase));
     let confirmed = agreed;
     if (hasMore(planned, agreed)) {
@@ -350,8 +355,8 @@ function run(
       confirmed = { ...(await describePlan(ctx, { fleet, observed }, plan, planned)), incomplete: agreed.incomplete };
       await settings.confirm?.(confirmed);
     }
-    const tools = createToolbox(fleet, settings, plan.isRepair ?? plan.ignoresApi);
-    const earlier = plan.ignoresApi ? observed : seen;
+    const tools = createToolbox(fleet, settings, !awaitsApplications);
+    const earlier = readsApi ? seen : observed;
     return {
       ...(await reportingCordons(tools.run, () =>
         applyPhases(alone, tools, observed, phases, { rest, unconfirmed, earlier }),

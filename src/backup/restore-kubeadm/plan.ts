@@ -71,7 +71,7 @@ export async function planKubeadmRestore(
       ? []
       : [`the backup is from before the endpoint ${fleet.spec.endpoint.url}; add it again: quorate up`]),
   ];
-  return { plan: { phases, ignoresApi: true }, notes };
+  return { plan: { phases, mode: 'recovery' }, notes };
 }
 
 /** Throws ARCHIVE_VERSION for a snapshot that no etcdutl of quorate's can restore. */

@@ -7,9 +7,7 @@ import { MOVE_PHASES } from './phases.ts';
 
 export const MOVE_PLAN: ChangePlan = {
   phases: MOVE_PHASES,
-  ignoresApi: true,
-  // It writes whole configurations, which an older quorate must not do.
-  isRepair: false,
+  mode: 'move',
   incomplete: 'add-ons, the addresses of Services and other changes are planned after the move',
 };
 

@@ -41,7 +41,7 @@ export function recoverQuorum(ctx: Context, spec: ClusterSpec, options: RecoverO
       const source = await kubeadmStandInSource(ctx, fleet, observed, members.survivor);
       const { report } = await apply(
         { fleet, observed },
-        { phases: [recoveryPhase(members, source)], ignoresApi: true },
+        { phases: [recoveryPhase(members, source)], mode: 'recovery' },
       );
       for (const machine of members.lost) {
         const isOff = observed.machines[machine.name]?.facts === undefined;
@@ -56,7 +56,7 @@ export function recoverQuorum(ctx: Context, spec: ClusterSpec, options: RecoverO
         phases: [recoveryPhase(members)],
         rest: PHASES,
         expected: (seen) => withoutLost(seen, fleet, members),
-        ignoresApi: true,
+        mode: 'recovery',
       },
     );
     return report;

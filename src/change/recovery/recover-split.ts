@@ -21,7 +21,7 @@ export function recoverSplit(ctx: Context, spec: ClusterSpec, options: SplitOpti
     const fleet = openFleet(ctx, spec, options);
     const side = chosenSide(splitSides(await observe(ctx, fleet)), options.discard);
     const observed = await observe(ctx, fleet, MACHINES_ONLY);
-    return (await apply({ fleet, observed }, { phases: [discardPhase(side)], ignoresApi: true })).report;
+    return (await apply({ fleet, observed }, { phases: [discardPhase(side)], mode: 'recovery' })).report;
   });
 }
 

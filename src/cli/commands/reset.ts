@@ -50,7 +50,7 @@ export function resetMachine(
     if (observed.machines[name]?.facts?.foreign !== undefined) {
       requireLevel(spec, 'built', `wiping another cluster from ${name}`, `on ${name}: kubeadm reset`);
       // The machine is not part of this cluster, which may not even exist.
-      return (await apply(cluster, { phases: [wipeForeign], ignoresApi: true })).report;
+      return (await apply(cluster, { phases: [wipeForeign], mode: 'recovery' })).report;
     }
     const { report } = await apply(cluster, {
       phases: [retirePhase(spec, observed, `Reset ${name}`, { machine, why: 'requested' }), rebalanceWorkloads],

@@ -37,8 +37,8 @@ function renewal(observed: Seen, choice: CertificateFilter = {}) {
     ...silentContext(),
     emit: (_: string, data: unknown) => void warnings.push((data as { text: string }).text),
   };
-  const { phases, ignoresApi } = kubeadmRenewal(ctx, spec, observed, choice);
-  return { steps: phases.flatMap((phase) => phase.plan(spec, observed)), ignoresApi, warnings };
+  const { phases, mode } = kubeadmRenewal(ctx, spec, observed, choice);
+  return { steps: phases.flatMap((phase) => phase.plan(spec, observed)), mode, warnings };
 }
 
 const withoutCaKey = ({ files: { '/etc/kubernetes/pki/ca.key': _key, ...files } }: MachineFacts) => ({ files });
@@ -55,8 +55,8 @@ describe('the renewal of a kubeadm cluster', () => {
 
   it('does not wait for health in the last days, and needs no API afterwards', () => {
     expect(renewal(cluster(362)).steps.filter(({ disruption }) => disruption)).toEqual([]);
-    const { steps, ignoresApi } = renewal(cluster(400));
-    expect(ignoresApi).toBe(true);
+    const { steps, mode } = renewal(cluster(400));
+    expect(mode).toBe('recovery');
     expect(steps[0]?.title).toContain('kubelet-client');
     expect(steps.at(-1)?.id).toBe('api');
   });

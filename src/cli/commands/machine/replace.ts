@@ -40,7 +40,7 @@ export function replaceMachine(
       phases: [
         retirePhase(spec, observed, `Remove ${name}`, { machine, why: 'it is being replaced', isReplaced: true }),
       ],
-      isRepair: isDead(spec, observed, machine) || isBroken(spec, observed, machine),
+      mode: isDead(spec, observed, machine) || isBroken(spec, observed, machine) ? 'repair' : 'normal',
       expected: (seen) => withoutMachine(spec, seen, name, fleet.provider !== undefined),
       rest: PHASES,
     });

@@ -50,7 +50,7 @@ export function replaceMemberOf(
       phases: [replaceMember(name)],
       expected: (observed) => withoutMember(spec, observed, name),
       rest: PHASES,
-      isRepair: true,
+      mode: 'repair',
     });
     return report;
   });

@@ -1,0 +1,28 @@
+// The modes of a change, and the rules that each follows.
+
+/**
+ * - `normal`: the cluster works.
+ * - `repair`: the API works, and the change replaces something broken.
+ * - `recovery`: the API is down, or about to be replaced.
+ * - `move`: hosts have new addresses, so the API may be down although nothing is broken.
+ */
+export type ChangeMode = 'normal' | 'repair' | 'recovery' | 'move';
+
+export interface ModeRules {
+  /** The plan is made from the API and etcd too, and passes the guards that need them. */
+  readonly readsApi: boolean;
+  /** Refuses an older quorate and a jump of versions, because the change writes whole configurations. */
+  readonly checksVersions: boolean;
+  readonly awaitsApplications: boolean;
+  /** The mode of the phases that had to wait for the API. */
+  readonly afterwards: ChangeMode;
+}
+
+const RULES: Readonly<Record<ChangeMode, ModeRules>> = {
+  normal: { readsApi: true, checksVersions: true, awaitsApplications: true, afterwards: 'normal' },
+  repair: { readsApi: true, checksVersions: false, awaitsApplications: false, afterwards: 'repair' },
+  recovery: { readsApi: false, checksVersions: false, awaitsApplications: false, afterwards: 'repair' },
+  move: { readsApi: false, checksVersions: true, awaitsApplications: true, afterwards: 'normal' },
+};
+
+export const rulesOf = ({ mode = 'normal' }: { readonly mode?: ChangeMode }): ModeRules => RULES[mode];
