@@ -29,8 +29,8 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/change/kubeadm':
     'adopt/life adopt/joins adopt/upgrade adopt/restore adopt/adopt adopt/old adopt/oldest adopt/tutorial ' +
     'adopt/etcd-step',
-  'src/change/lifecycle': `${ROLLS} ${JOINS} clusters/reboot change/pod-network adopt/life adopt/joins adopt/upgrade`,
-  'src/change/machine': `${ROLLS} ${JOINS} clusters/reboot clusters/ssh change/pod-network`,
+  'src/change/lifecycle': `${ROLLS} ${JOINS} clusters/reboot clusters/repair change/pod-network adopt/life adopt/joins adopt/upgrade`,
+  'src/change/machine': `${ROLLS} ${JOINS} clusters/reboot clusters/repair clusters/ssh change/pod-network`,
   'src/change/move': 'life contract/move reports/address',
   'src/change/own': `${ROLLS} ${JOINS} clusters/ssh clusters/patches reports/kept-volume`,
   'src/change/phases': `${ROLLS} ${JOINS} change/pod-network clusters/addons usage/changed-by-hand`,

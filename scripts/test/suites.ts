@@ -69,7 +69,7 @@ export const PARTS: Readonly<Record<string, readonly string[]>> = {
   repairs: ['usage/changed-by-hand'],
   disasters: ['loss/backups', 'loss/snapshots', 'loss/cold-start', 'reports/split-brain'],
   faults: ['drills/heal', 'monitoring/alerts'],
-  reboots: ['clusters/reboot'],
+  reboots: ['clusters/reboot', 'clusters/repair'],
   failover: ['clusters/failover'],
   settings: ['clusters/settings'],
   layouts: ['clusters/total-loss', 'clusters/external'],

@@ -2,7 +2,7 @@
 import { KUBERNETES_DIR } from '../pki/names.ts';
 import { ETCD_DATA_DIR } from './paths.ts';
 
-/** What the kubelet makes again in its directory, besides `pods`. Storage drivers may keep data in `plugins`. */
+/** What a repair clears in the kubelet's directory, besides `pods`. Storage drivers need their state in `plugins`. */
 export const KUBELET_STATE: string =
   'pods-api plugins_registry device-plugins pod-resources checkpoints image_manager ' +
   '*_manager_state actuated_pods_state allocated_pods_state graceful_node_shutdown_state';
@@ -16,7 +16,8 @@ export const KNOWN_DIRECTORY_ENTRIES: Readonly<Record<string, string>> = {
     'manifests pki enc parked .renewal kube-apiserver kube-scheduler admin.conf super-admin.conf ' +
     'kubelet.conf bootstrap-kubelet.conf controller-manager.conf scheduler.conf kube-proxy.conf',
   '/var/lib/kubelet': `pods plugins ${KUBELET_STATE} instance-config.yaml`,
-  '/var/lib/containerd': 'io.containerd.* tmpmounts quorate-saved-images',
+  '/var/lib/containerd':
+    'io.containerd.* tmpmounts quorate-saved-images quorate-store-disposable quorate-repair-renewed',
   '/var/lib/cni': 'networks results',
   '/var/log/pods': '*_*_????????-????-????-????-???????????? *_*_????????????????????????????????',
   '/var/log/containers': `*_*_*-${'[0-9a-f]'.repeat(12)}*.log`,

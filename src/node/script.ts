@@ -36,6 +36,7 @@ import programs from './scripts/lib/programs.sh';
 import reboot from './scripts/lib/reboot.sh';
 import removeCilium from './scripts/lib/remove-cilium.sh';
 import renew from './scripts/lib/renew.sh';
+import repair from './scripts/lib/repair.sh';
 import setDataAside from './scripts/lib/set-data-aside.sh';
 import standIns from './scripts/lib/stand-ins.sh';
 import stopProgram from './scripts/lib/stop-program.sh';
@@ -91,6 +92,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   reboot,
   'remove-cilium': removeCilium,
   renew,
+  repair,
   'set-data-aside': setDataAside,
   'stand-ins': standIns,
   'stop-program': stopProgram,

@@ -18,6 +18,10 @@ export interface Host {
   required?: string;
   /** The boot in which a repair has disabled the kubelet. */
   heldAt?: number;
+  /** The repair's mark on the machine. */
+  isRenewed?: boolean;
+  /** It has an archive of images that containerd still has. */
+  hasCopies?: boolean;
   /** What apt would upgrade. */
   upgrades: string[];
 }
@@ -63,6 +67,12 @@ export class RebootingCluster {
     return this.hosts[name] as Host;
   }
 
+  /** Static pods outlast their kubelet, but not a boot without it. */
+  get hasApi(): boolean {
+    const hosts = controlPlanes(this.#spec).map(({ name }) => this.host(name));
+    return hosts.some(({ isUp, heldAt, boots }) => isUp && (heldAt ?? boots) === boots);
+  }
+
   boot(name: string): void {
     const host = this.host(name);
     Object.assign(host, { boots: host.boots + 1, isUp: !host.isDoomed, required: undefined });
@@ -97,7 +107,7 @@ export class RebootingCluster {
     };
     const checkQuorumGate: Toolbox['checkQuorumGate'] = async (_ctx, _what, { machine: name }) =>
       this.#did(`${name}: gate`);
-    const probe = async () => ({ ready: true });
+    const probe = async () => ({ ready: this.hasApi });
     const artifacts = async () => [];
     return {
       tools: { ...tools, fleet, artifacts, kube: async () => api.kube, probe, checkQuorumGate },
@@ -110,6 +120,9 @@ export class RebootingCluster {
     const [label, first] = argv[0] === 'sh' ? argv.slice(3) : argv;
     if (label === 'read-boot') return { stdout: `boot-${host.boots}\n${host.required ?? ''}\n` };
     if (label === 'facts') return { stdout: 'fact\tarch\tx86_64\nfact\tcomplete\tyes\n' };
+    if (label === 'carry-images') return this.#carry(name, first);
+    if (label === 'repair-node' && first === 'stage')
+      return { stdout: host.isRenewed ? 'renewed' : host.heldAt === undefined ? '' : 'held' };
     if (label === 'repair-node') return { exitCode: this.#repair(name, first) ? 0 : 1 };
     if (label === 'ip') return { stdout: this.vipHolder === name ? 'inet' : '' };
     if (label === 'running-api-server') return { stdout: '7 0s\n' };
@@ -127,11 +140,21 @@ export class RebootingCluster {
     return {};
   }
 
+  #carry(name: string, stage: string | undefined): { stdout?: string } {
+    if (stage === 'inspect') return { stdout: '@disk\n/dev/sda1 100000000 0 100000000 0% /\n@complete\n' };
+    if (stage === 'restore') return {};
+    this.host(name).hasCopies = stage === 'save';
+    this.#did(`${name}: ${stage}`);
+    return {};
+  }
+
   #repair(name: string, stage: string | undefined): boolean {
     const host = this.host(name);
     const isIdle = host.heldAt !== undefined && host.heldAt < host.boots;
     if (stage === 'is_idle') return isIdle;
     if (stage === 'discard' && !isIdle) throw new Error(`pods run on ${name}`);
+    if (stage === 'discard') host.hasCopies = false;
+    if (stage === 'mark_renewed' || stage === 'unmark') host.isRenewed = stage === 'mark_renewed';
     if (stage === 'hold') host.heldAt = host.boots;
     if (stage === 'release') {
       host.heldAt = undefined;
@@ -159,6 +182,7 @@ export class RebootingCluster {
   }
 
   #answer({ method, path, query, body }: ApiRequest): ApiAnswer {
+    if (!this.hasApi) throw new Error(`${method} ${path} while no API server runs`);
     const [, kind, name = ''] = /\/(nodes|pods|configmaps|leases)(?:\/([^/]+))?(?:\/eviction)?$/.exec(path) ?? [];
     if (kind === 'configmaps' && /^quorate-(awaited|spread)$/.test(name)) return undefined;
     if (kind === 'configmaps') return this.#answerProgress(method, body as Json);

@@ -12,7 +12,7 @@ const entry = z.object({
   upgraded: z.number().optional(),
   /** How far that upgrade took the container runtime. */
   runtime: z.string().optional(),
-  /** held: the kubelet may be disabled, so any run must finish the repair. renewed: only its start is left. */
+  /** held: any run must finish the repair, whose stage is on the machine. renewed: only its start is left. */
   repair: z.enum(['held', 'renewed']).optional(),
   /** What was unhealthy before the reboot, and is not waited for. */
   unhealthy: z.array(z.string()).optional(),

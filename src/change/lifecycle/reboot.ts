@@ -3,6 +3,7 @@
 import type { Context } from '../../core/context.ts';
 import { amended, hasCode } from '../../core/errors.ts';
 import { count } from '../../core/terminal/format.ts';
+import { throwIfAborted } from '../../core/wait.ts';
 import type { HeldBack, RuntimeScope } from '../../machines/apt/upgrade.ts';
 import { distributionOf, packageManagerOf } from '../../machines/distribution.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -11,8 +12,18 @@ import type { MachineSpec } from '../../spec/types.ts';
 import { awaitServing, unhealthyBefore } from '../machine/await-rebooted.ts';
 import { awaitBoot, type Boot, readBoot, reboot } from '../machine/boot.ts';
 import { terminateApiServer } from '../machine/external-balancer.ts';
-import { holdNode, isNodeIdle, prepareRepair, releaseNode, renewNodeState } from '../machine/repair-node.ts';
+import {
+  dropSavedImages,
+  forgetRepair,
+  holdNode,
+  isNodeIdle,
+  prepareRepair,
+  readRepairStage,
+  reportSetAside,
+  saveImages,
+} from '../machine/repair-node.ts';
 import type { Toolbox } from '../toolbox.ts';
+import { finishOnMachine, unfinishedRepair } from './finish-repair.ts';
 import { abandon, bringBack, isBalanced, type Outage, takeOut } from './out-of-service.ts';
 import { REBOOTS, type RebootEntry } from './reboot-progress.ts';
 
@@ -51,7 +62,20 @@ export function needsUpgrade(entry: Entry, { upgradePackages, runtime }: RebootS
   );
 }
 
-/** Throws REBOOT_FAILED, PACKAGE_UPGRADE_FAILED, and the errors of takeOut and bringBack. */
+/** The record of one machine, as this run knows it. */
+interface Progress {
+  entry: Entry;
+  /** The repair has ended without success, so the next one starts from the beginning. */
+  isGivenUp?: true;
+}
+
+async function record(ctx: Context, tools: Toolbox, name: string, progress: Progress, change: Partial<Entry>) {
+  const entry = { ...progress.entry, ...change };
+  await REBOOTS.write(await tools.kube(ctx), { [name]: entry });
+  progress.entry = entry;
+}
+
+/** Throws REBOOT_FAILED, PACKAGE_UPGRADE_FAILED, DISK_FULL, and the errors of takeOut and bringBack. */
 export async function rebootMachine(
   ctx: Context,
   tools: Toolbox,
@@ -59,56 +83,88 @@ export async function rebootMachine(
   settings: RebootSettings,
   os?: MachineFacts['os'],
 ): Promise<RebootResult> {
+  const { name } = outage.machine;
+  const progress: Progress = { entry: (await REBOOTS.read(await tools.kube(ctx))).get(name) ?? { stage: 'waiting' } };
+  try {
+    return await runStages(ctx, withQuietGate(tools), outage, progress, settings, os);
+  } catch (error) {
+    const isUnfinished = progress.entry.repair !== undefined && !progress.isGivenUp;
+    throw isUnfinished ? unfinishedRepair(tools, name, error) : error;
+  }
+}
+
+/** The engine's check before the step has already said what the outage costs. */
+function withQuietGate(tools: Toolbox): Toolbox {
+  const checkQuorumGate: Toolbox['checkQuorumGate'] = (ctx, what, disruption) => {
+    const emit: Context['emit'] = (code, data) => (code === 'note' ? undefined : ctx.emit(code, data));
+    return tools.checkQuorumGate({ ...ctx, emit }, what, disruption);
+  };
+  return { ...tools, checkQuorumGate };
+}
+
+async function runStages(
+  ctx: Context,
+  tools: Toolbox,
+  outage: Reboot,
+  progress: Progress,
+  settings: RebootSettings,
+  os?: MachineFacts['os'],
+): Promise<RebootResult> {
   const { machine } = outage;
   const { name } = machine;
   const { runtime } = settings;
   const remote = tools.fleet.machine(name);
-  let entry: Entry = (await REBOOTS.read(await tools.kube(ctx))).get(name) ?? { stage: 'waiting' };
-  const record = async (change: Partial<Entry>) => {
-    entry = { ...entry, ...change };
-    await REBOOTS.write(await tools.kube(ctx), { [name]: entry });
-  };
-  let boot = await (entry.stage === 'started' ? awaitBoot(ctx, tools.fleet, machine) : readBoot(ctx, remote));
-  const isUpgradeDue = () => needsUpgrade(entry, settings);
-  const isRebooted = () => entry.bootId !== undefined && entry.bootId !== boot.id;
-  const isHeld = entry.repair === 'held' && isRebooted() && (await isNodeIdle(ctx, remote));
-  const isHoldDue = settings.repair === true && entry.repair !== 'renewed' && !isHeld;
+  const found = progress.entry;
+  const note = (change: Partial<Entry>) => record(ctx, tools, name, progress, change);
+  let boot = await (found.stage === 'started' ? awaitBoot(ctx, tools.fleet, machine) : readBoot(ctx, remote));
+  const isUpgradeDue = () => needsUpgrade(progress.entry, settings);
+  const isRebooted = () => progress.entry.bootId !== undefined && progress.entry.bootId !== boot.id;
+  const isPastHold =
+    found.repair === 'renewed' ||
+    (found.repair === 'held' &&
+      isRebooted() &&
+      ((await readRepairStage(ctx, remote)) === 'renewed' || (await isNodeIdle(ctx, remote))));
+  const isHoldDue = settings.repair === true && !isPastHold;
   const isRebootDue = ({ required }: Boot) =>
     isHoldDue || (!isRebooted() && (!settings.ifRequired || required !== undefined));
+  // From here until the node has started again, the API may be down.
   const hold = async () => {
     if (!isHoldDue) return;
-    await record({ repair: 'held' });
+    await note({ repair: 'held' });
     await holdNode(ctx, remote);
   };
 
   // Downloads come first: they may fail or take long, and the machine still serves.
   const { packages, heldBack } =
-    entry.stage !== 'done' && isUpgradeDue()
+    found.stage !== 'done' && isUpgradeDue()
       ? await packageManagerOf(name, os).downloadUpgrades(ctx, tools.fleet.spec, remote, runtime)
       : { packages: [], heldBack: [] };
-  if (entry.stage !== 'done' && (packages.length > 0 || isRebootDue(boot))) {
-    if (isHoldDue) await prepareRepair(ctx, tools, machine);
-    const unhealthy = entry.unhealthy ?? (await unhealthyBefore(ctx, tools, machine));
-    await record({ stage: 'started', bootId: boot.id, unhealthy });
+  if (found.stage !== 'done' && (packages.length > 0 || isRebootDue(boot))) {
+    if (isHoldDue) {
+      await forgetRepair(ctx, remote);
+      await prepareRepair(ctx, tools, machine);
+    }
+    const unhealthy = found.unhealthy ?? (await unhealthyBefore(ctx, tools, machine));
+    await note({ stage: 'started', bootId: boot.id, unhealthy });
     try {
       await takeOut(ctx, tools, outage);
       if (packages.length > 0) await installUpgrades(ctx, remote, packages, runtime, os);
-      if (isUpgradeDue()) await record({ upgraded: packages.length, runtime });
+      if (isUpgradeDue()) await note({ upgraded: packages.length, runtime });
       await distributionOf(os).packages?.awaitIdle(ctx, remote);
+      if (isHoldDue) await saveImages(ctx, tools, machine);
       if (isRebootDue(await readBoot(ctx, remote))) boot = await shutDownAndBoot(ctx, tools, outage, boot.id, hold);
     } catch (error) {
+      if (isHoldDue && progress.entry.repair === undefined) await dropSavedImages(ctx, remote);
       await abandon(ctx, tools, outage);
       throw error;
     }
   }
-  if (entry.repair === 'held') {
-    await renewNodeState(ctx, tools, machine);
-    await record({ repair: 'renewed' });
-  }
-  if (entry.stage === 'started') await returnToService(ctx, tools, outage, entry, boot.id);
-  const upgraded = isUpgradeDue() ? 0 : entry.upgraded;
-  await record({ stage: 'done', bootId: entry.bootId ?? boot.id, upgraded, runtime, unhealthy: undefined });
-  const repaired = entry.repair && true;
+  if (progress.entry.stage === 'started') await returnToService(ctx, tools, outage, progress, boot.id);
+  const { bootId = boot.id, repair } = progress.entry;
+  const upgraded = isUpgradeDue() ? 0 : progress.entry.upgraded;
+  await note({ stage: 'done', bootId, upgraded, runtime, unhealthy: undefined, repair: repair && 'renewed' });
+  if (repair !== undefined) await forgetRepair(ctx, remote);
+  const repaired = repair && true;
   return { name, rebooted: isRebooted(), repaired, upgraded, ...(heldBack.length > 0 && { heldBack }) };
 }
 
@@ -127,19 +183,26 @@ async function returnToService(
   ctx: Context,
   tools: Toolbox,
   outage: Reboot,
-  entry: Entry,
+  progress: Progress,
   bootId: string,
 ): Promise<void> {
   const { machine, expected } = outage;
-  const { repair, unhealthy = [] } = entry;
-  if (repair !== undefined) await releaseNode(ctx, tools.fleet.machine(machine.name));
+  const { repair, unhealthy = [] } = progress.entry;
+  const remote = tools.fleet.machine(machine.name);
+  if (repair !== undefined) {
+    await finishOnMachine(ctx, tools, machine, repair === 'held');
+    await reportSetAside(ctx, remote);
+  }
   const excused = unhealthy.filter((one) => !expected.includes(one));
   try {
     await awaitServing(ctx, tools, machine, bootId, excused);
   } catch (error) {
     if (repair === undefined || !hasCode(error, 'REBOOT_FAILED')) throw error;
-    // This repair is over, so the next one starts from the beginning.
-    await REBOOTS.write(await tools.kube(ctx), { [machine.name]: { ...entry, repair: undefined } });
+    progress.isGivenUp = true;
+    // Without the API, the stage stays on the machine, and the next run only waits for the node again.
+    await record(ctx, tools, machine.name, progress, { repair: undefined })
+      .then(() => forgetRepair(ctx, remote))
+      .catch(() => throwIfAborted(ctx));
     throw amended(error, {
       hint: `the repair has not helped; compare ${machine.name} with its peers: quorate diagnose`,
     });

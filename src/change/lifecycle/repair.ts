@@ -41,7 +41,7 @@ export async function explainLosses(
   const withEmptyDir = pods.filter(({ spec }) => spec?.volumes?.some(({ emptyDir }) => emptyDir !== undefined));
   const bare = pods.filter((pod) => drainActionFor(pod) === 'unmanaged');
   return [
-    ...warn('these pods lose the data in their emptyDir volumes', withEmptyDir),
+    ...warn('these pods start again with empty emptyDir volumes', withEmptyDir),
     ...warn('these pods have no controller, and stop without an eviction', bare),
   ];
 }

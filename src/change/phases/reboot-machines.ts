@@ -3,6 +3,7 @@ import { whyNotRepairable } from '../../cluster/health/node-repair.ts';
 import { bootNotes } from '../../cluster/health/notes.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
+import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { HOLD_CONFLIST_PATH, LAST_GOOD_MARK } from '../../node/paths.ts';
 import {
@@ -21,9 +22,10 @@ import { REBOOTS, type RebootProgress } from '../lifecycle/reboot-progress.ts';
 import { expectedAfterRepair, explainLosses, isWorthDraining } from '../lifecycle/repair.ts';
 import { inWorkerLanes } from '../lifecycle/worker-lanes.ts';
 import { explainEarlyStop } from '../machine/external-balancer.ts';
-import { describeRepair } from '../machine/repair-node.ts';
+import { checkRepair, describeRepair } from '../machine/repair-node.ts';
 import { incompletePlan } from '../plan-warnings.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
+import type { Toolbox } from '../toolbox.ts';
 import { rebalanceWorkloads } from './rebalance-workloads.ts';
 
 export interface RebootRequest extends RebootSettings {
@@ -104,6 +106,15 @@ export function rebootPhases(
   };
   const resumed = of('resume', 'loadbalancer', 'etcd', 'control-plane');
   const fresh = choices.filter(({ action }) => action === 'reboot').map(({ machine }) => machine.name);
+  // An interrupted repair checks again when it saves the images, if that is still due.
+  const unchecked = choices.filter(({ action, machine }) =>
+    action === 'resume' ? progress.get(machine.name)?.repair === undefined : action === 'reboot',
+  );
+  const precheck = async (ctx: Context, tools: Toolbox) => {
+    for (const { machine } of settings.repair ? unchecked : [])
+      if (seen.machines[machine.name]?.facts !== undefined) await checkRepair(ctx, tools, machine);
+  };
+  const last = choices.map(({ machine }) => machine.name).filter((name) => fresh.includes(name) || progress.has(name));
   return [
     beginPhase(fresh),
     {
@@ -132,7 +143,8 @@ export function rebootPhases(
       plan: (spec) => inWorkerLanes(spec, of('reboot', 'worker'), (machine, lane) => [step(spec, machine, lane)]),
     },
     rebalanceWorkloads,
-    endPhase(choices.map(({ machine }) => machine.name).filter((name) => fresh.includes(name) || progress.has(name))),
+    // Every run has this phase, and all checks come before its first step.
+    { ...endPhase(last), precheck },
   ];
 }
 

@@ -21,6 +21,8 @@ const ALLOWED: Readonly<Record<string, number>> = {
   'node/scripts/upload-file.sh': 1,
   // Only files that apt downloads again.
   'node/scripts/lib/apt.sh': 1,
+  // A command that is only printed, for what a repair has set aside.
+  'change/machine/repair-node.ts': 1,
   // What students type on the machines of a lab.
   'lab/exercises/etcd-member.ts': 1,
   'lab/exercises/restore-etcd.ts': 1,

@@ -1,17 +1,19 @@
 import { Argument, Option } from 'commander';
 import { type RebalanceReport, rebalanceReportOf } from '../../../change/applications/rebalance.ts';
-import { type ChangeOptions, changeCluster } from '../../../change/change-cluster.ts';
+import { type Change, type ChangeOptions, changeCluster } from '../../../change/change-cluster.ts';
 import { REBOOT_VERB } from '../../../change/engine/operator-lock.ts';
+import { finishHint } from '../../../change/lifecycle/finish-repair.ts';
 import type { RebootResult, RebootSettings } from '../../../change/lifecycle/reboot.ts';
 import { REBOOTS } from '../../../change/lifecycle/reboot-progress.ts';
 import { isOperatorHost } from '../../../change/machine/boot.ts';
-import { machineNamed, openCluster } from '../../../change/open-cluster.ts';
+import { machineNamed, type OpenCluster, openCluster } from '../../../change/open-cluster.ts';
 import {
   chooseReboots,
   type RebootChoice,
   type RebootRequest,
   rebootPhases,
 } from '../../../change/phases/reboot-machines.ts';
+import { findHeldServers, mayBeRebooting, restartHeldNodePhase } from '../../../change/phases/restart-held-node.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { observe } from '../../../cluster/observe/observe.ts';
 import { hasReadApi, type Observation, type Observed } from '../../../cluster/observe/observed.ts';
@@ -52,11 +54,13 @@ export const command: CommandDefinition = {
     ).choices(RUNTIME_SCOPES),
     new Option(
       '--repair',
-      "for a broken node: discard the state of containerd, the kubelet and the pod network; persistent volumes and etcd's data stay, emptyDir volumes are lost",
+      "for a broken node: discard the state of containerd, the kubelet and the pod network; persistent volumes and etcd's data stay, emptyDir volumes start empty, and other data is set aside",
     ).conflicts(['ifRequired', 'upgradePackages']),
     new Option('--reset-containerd', 'an alias of --repair').conflicts(['ifRequired', 'upgradePackages']),
   ],
 };
+
+const NO_API = 'the API is unavailable, so no node can be drained; nothing was changed';
 
 type RebootOptions = RebootSettings & { readonly resetContainerd?: boolean };
 
@@ -76,10 +80,18 @@ export function rebootMachines(
   request: RebootRequest,
   options: ChangeOptions,
 ): Promise<RebootReport> {
-  return changeCluster(ctx, spec, { ...options, verb: REBOOT_VERB }, async ({ apply }) => {
-    const cluster = await openCluster(ctx, spec, options);
+  let isConfirmed = false;
+  const confirm: ChangeOptions['confirm'] = async (plan) => (isConfirmed ? undefined : options.confirm?.(plan));
+  return changeCluster(ctx, spec, { ...options, confirm, verb: REBOOT_VERB }, async ({ apply }) => {
+    let cluster = await openCluster(ctx, spec, options);
+    for (const name of request.names) machineNamed(cluster.fleet, name);
+    const restarted = hasReadApi(cluster.observed) ? undefined : await restartApi(ctx, cluster, request, apply);
+    if (restarted !== undefined) {
+      // What is left of a repair stops nothing.
+      isConfirmed = restarted.results.includes(true);
+      cluster = await openCluster(ctx, spec, options);
+    }
     const { fleet } = cluster;
-    for (const name of request.names) machineNamed(fleet, name);
     const before = requireRunning(cluster.observed);
     const { machines } = await observe(ctx, fleet, { parts: [], nextBoot: true });
     const observed = { ...before, machines };
@@ -101,9 +113,26 @@ export function rebootMachines(
         action === 'skip' ? [{ name, reason: why }] : [],
       ),
       ...rebalanceReportOf(results),
-      durationMs: report.durationMs,
+      durationMs: report.durationMs + (restarted?.report.durationMs ?? 0),
     };
   });
+}
+
+/** Starts the node of an interrupted repair, which the API may need. Throws API_UNREACHABLE if another is named. */
+async function restartApi(
+  ctx: Context,
+  cluster: OpenCluster,
+  { names, repair }: RebootRequest,
+  apply: Change['apply'],
+) {
+  const { fleet, observed } = cluster;
+  const held = await findHeldServers(ctx, fleet, observed);
+  const machine = repair && names[0] !== undefined ? machineNamed(fleet, names[0]) : undefined;
+  const isHeld = held.some(({ name }) => name === machine?.name);
+  if (machine !== undefined && (isHeld || mayBeRebooting(fleet, observed, machine)))
+    return apply(cluster, { phases: [restartHeldNodePhase(machine, isHeld)], mode: 'recovery' });
+  if (held[0] === undefined) return undefined;
+  throw new QuorateError('API_UNREACHABLE', NO_API, { hint: finishHint(held[0].name) });
 }
 
 async function refuseOwnHost(ctx: Context, fleet: Fleet, choices: readonly RebootChoice[]): Promise<void> {
@@ -123,7 +152,7 @@ async function refuseOwnHost(ctx: Context, fleet: Fleet, choices: readonly Reboo
 function requireRunning(observed: Observation): Observed {
   if (hasReadApi(observed) && observed.kube !== undefined) return observed;
   const isOff = Object.values(observed.machines).some(({ state }) => state === 'stopped');
-  throw new QuorateError('API_UNREACHABLE', 'the API is unavailable, so no node can be drained; nothing was changed', {
+  throw new QuorateError('API_UNREACHABLE', NO_API, {
     hint: `run: ${isOff ? 'quorate machine start; ' : ''}quorate health --wait; then the same command again`,
   });
 }

@@ -35,11 +35,11 @@ function observe(cluster: RebootingCluster): Seen {
   }, healthy);
 }
 
-/** `killAt`: the number of the change after which the operator's process ends. */
-async function reboot(cluster: RebootingCluster, request: Partial<RebootRequest> = {}, killAt = -1) {
+/** `killAt`: the number or the text of the change after which the operator's process ends. */
+async function reboot(cluster: RebootingCluster, request: Partial<RebootRequest> = {}, killAt: number | string = -1) {
   const ctx = recordingContext();
   let changes = 0;
-  if (killAt >= 0) cluster.onChange = () => void (changes++ === killAt && ctx.abort.abort());
+  if (killAt !== -1) cluster.onChange = (line) => void ([changes++, line].includes(killAt) && ctx.abort.abort());
   const { tools, close } = await cluster.connect(ctx);
   try {
     const observed = observe(cluster);
@@ -137,8 +137,20 @@ describe('a repair', () => {
   it('passes the quorum gate, and discards nothing before the boot', async () => {
     const cluster = new RebootingCluster(spec);
     await reboot(cluster, { ...request, names: ['cp1'] });
-    const stages = linesOf(cluster, /gate|hold|reboot|discard|release/).map((line) => line.replace('cp1: ', ''));
-    expect(stages).toEqual(['gate', 'gate', 'hold', 'reboot', 'discard', 'release']);
+    const stages = linesOf(cluster, /gate|save|hold|reboot|discard|release/).map((line) => line.replace('cp1: ', ''));
+    expect(stages).toEqual(['gate', 'save', 'gate', 'hold', 'reboot', 'discard', 'release']);
+  });
+
+  it('leaves no archive of images behind when it stops before the reboot', async () => {
+    for (const [place, saves] of [
+      ['evict web-1', 0],
+      ['cp1: save', 1],
+    ] as const) {
+      const cluster = new RebootingCluster(spec);
+      cluster.pods = [podOn('cp1', 'web-1', 'ReplicaSet')];
+      await expect(reboot(cluster, { ...request, names: ['cp1'] }, place)).rejects.toMatchObject({ code: 'ABORTED' });
+      expect([linesOf(cluster, /save/).length, cluster.host('cp1').hasCopies]).toEqual([saves, false]);
+    }
   });
 
   it('evicts pods that serve, and is blocked by no other', async () => {
