@@ -89,6 +89,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     adopted: 'adopt/life',
     never: 'a reboot into a new kernel',
   },
+  '`machine reboot --repair`': { local: 'clusters/repair', ssh: LIFE, never: 'with Cilium or a CSI driver' },
   '`applicationFailover`': {
     local: 'clusters/failover',
     ssh: LIFE,
