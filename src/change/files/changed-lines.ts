@@ -28,11 +28,12 @@ export async function explainFiles(
       ? textOf(await machine.readFile(ctx, writtenCopyPath(path)))
       : writtenWith(current, wanted);
     const { lost, changed } = sortLines(changedLines(current, wanted), changedLines(current, written));
+    const visible = shown(ctx, wanted?.startsWith('#!') ? settingsIn(changed) : changed);
     const block = (lines: readonly string[]) => [path, ...lines].join('\n  ');
     if (lost.length > 0) {
-      const more = changed.length === 0 ? [] : [BY_QUORATE, ...shown(ctx, changed)];
+      const more = visible.length === 0 ? [] : [BY_QUORATE, ...visible];
       details.push({ text: block([BY_HAND, ...shown(ctx, lost), ...more]), reverts: path });
-    } else if (changed.length > 0) details.push(block(shown(ctx, changed)));
+    } else if (changed.length > 0) details.push(block(visible));
     else if (isChangedByHand(facts, path)) details.push(block(['changed by hand; the settings are kept']));
   }
   return details;
@@ -40,6 +41,15 @@ export async function explainFiles(
 
 const BY_HAND = 'changed by hand, and reverted:';
 const BY_QUORATE = 'changed by cluster.yaml or this version of quorate:';
+
+/** The code of a script is quorate's own. Its settings are the constants that get another value (node/script.ts). */
+function settingsIn(lines: readonly string[]): readonly string[] {
+  const has = (start: string) => lines.some((line) => line.startsWith(start));
+  return lines.filter((line) => {
+    const name = /^[-+] ([A-Z][A-Z0-9_]+=)/.exec(line)?.[1];
+    return name !== undefined && has(`- ${name}`) && has(`+ ${name}`);
+  });
+}
 
 /** `undone`: the diff lines that would revert all manual changes. A line that only moves does not count as lost. */
 function sortLines(all: readonly string[], undone: readonly string[]) {

@@ -58,6 +58,25 @@ it('names each file that changes, and says nothing of new ones', async () => {
   expect(await explain(machine, files)).toEqual(['/etc/a\n  - two']);
 });
 
+describe('a script of quorate', () => {
+  const written = '#!/bin/sh\nKEEP=7\necho old\n';
+  const code = '#!/bin/sh\nKEEP=7\nNEW_PATH=/run/x\necho new\n';
+
+  it('is only named, unless a setting in it changes', async () => {
+    const machine = machineWith({ '/bin/a': written });
+    expect(await explain(machine, wanted('/bin/a', code))).toEqual(['/bin/a']);
+    expect(await explain(machine, wanted('/bin/a', code.replace('7', '9')))).toEqual([
+      '/bin/a\n  - KEEP=7\n  + KEEP=9',
+    ]);
+  });
+
+  it('shows the lines that were written by hand', async () => {
+    const machine = machineWith({ '/bin/a': `${written}echo mine\n`, [writtenCopyPath('/bin/a')]: written });
+    const text = '/bin/a\n  changed by hand, and reverted:\n  - echo mine';
+    expect(await explain(machine, wanted('/bin/a', code))).toEqual([{ text, reverts: '/bin/a' }]);
+  });
+});
+
 describe('a file that was changed by hand', () => {
   const written = 'one\ntwo\n';
   const machine = machineWith({ '/etc/a': 'one\n2\nthree\n', [writtenCopyPath('/etc/a')]: written });
