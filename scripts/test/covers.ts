@@ -31,7 +31,7 @@ export const COVERS: Readonly<Record<string, string>> = {
     'adopt/etcd-step',
   'src/change/lifecycle': `${ROLLS} ${JOINS} clusters/reboot clusters/repair change/pod-network adopt/life adopt/joins adopt/upgrade`,
   'src/change/machine': `${ROLLS} ${JOINS} clusters/reboot clusters/repair clusters/ssh change/pod-network`,
-  'src/change/move': 'life contract/move reports/address',
+  'src/change/move': 'life contract/move clusters/move reports/address',
   'src/change/own': `${ROLLS} ${JOINS} clusters/ssh clusters/patches reports/kept-volume`,
   'src/change/phases': `${ROLLS} ${JOINS} change/pod-network clusters/addons usage/changed-by-hand`,
   'src/change/recovery': `${RESTORES} reports/split-brain adopt/restore histories`,

@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { parseJson } from '../core/text.ts';
 import type { MachineFacts } from '../node/facts.ts';
+import { FORMED_PATH } from '../node/paths.ts';
 import { certificatesIn, isIssuedBy, tryParseCertificate } from '../pki/inspect.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_SERVER_LINK } from '../pki/names.ts';
 import { parseIPv4 } from '../spec/cidr.ts';
@@ -39,7 +40,7 @@ export interface Move {
   readonly hosts: readonly MovingHost[];
   /** The cluster's other hosts. */
   readonly others: readonly MovingHost[];
-  /** Those of both lists that have an etcd member. */
+  /** Those of both lists that have an etcd member with its data. */
   readonly members: readonly MovingHost[];
 }
 
@@ -59,7 +60,7 @@ export function findMove(spec: ClusterSpec, observed: Machines): Move | undefine
   });
   const begun = all.filter((host) => hasMoved(host) || moveMarkOf(host.facts) !== undefined);
   if (begun.length === 0) return undefined;
-  const members = all.filter(({ machine }) => runsEtcd(spec, machine));
+  const members = all.filter(({ machine, facts }) => runsEtcd(spec, machine) && facts.hasEtcdData);
   const planes = all.filter(({ machine }) => machine.role === 'control-plane');
   const hasLostPlanes = planes.length > 0 && planes.every(hasMoved);
   const isWhole = hasLostPlanes || 2 * members.filter(hasMoved).length >= members.length;
@@ -98,13 +99,13 @@ function certifiedName({ certificates }: MachineFacts): string | undefined {
   return tryParseCertificate(pem)?.commonName.replace('system:node:', '');
 }
 
-/** True if the host at the machine's address has that machine's credentials and data. */
+/** True if the host at the machine's address has that machine's credentials, and has been in the cluster. */
 function isSameHost(spec: ClusterSpec, { machines }: Machines, machine: MachineSpec, facts: MachineFacts): boolean {
   if (facts.cluster !== spec.name || !facts.addresses.includes(machine.address)) return false;
   if (machine.role === 'loadbalancer') return certifiedName(facts) === undefined;
   if (certifiedName(facts) !== machine.name) return false;
-  // refusePkiConflicts compares the CAs of these hosts.
-  if (runsEtcd(spec, machine)) return facts.hasEtcdData;
+  // refusePkiConflicts compares the CAs of these hosts. A member that has lost its data does not start (ADR 0021).
+  if (runsEtcd(spec, machine)) return facts.hasEtcdData || FORMED_PATH in facts.files;
   if (machine.role === 'control-plane') return certificatePath('apiserver') in facts.certificates;
   return controlPlanes(spec)
     .flatMap(({ name }) => certificatesIn(machines[name]?.facts?.certificates[certificatePath('ca')] ?? ''))

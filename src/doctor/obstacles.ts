@@ -3,9 +3,8 @@
 import { type ChangePlan, planOrRefuse, runPrechecks } from '../change/change-cluster.ts';
 import type { PlannedPhase } from '../change/engine/plan.ts';
 import type { ToolboxOptions } from '../change/engine/toolbox.ts';
-import { movePlan } from '../change/move/plan.ts';
 import type { OpenCluster } from '../change/open-cluster.ts';
-import { UP_PHASES } from '../change/phases/index.ts';
+import { upPlan } from '../change/up-plan.ts';
 import type { Context } from '../core/context.ts';
 import type { ErrorCode } from '../core/error-codes.ts';
 import { QuorateError } from '../core/errors.ts';
@@ -27,8 +26,9 @@ export async function checkPlan(
   ctx: Context,
   cluster: OpenCluster,
   options: ToolboxOptions,
-  plan: ChangePlan = movePlan(cluster) ?? UP_PHASES,
+  given?: ChangePlan,
 ): Promise<CheckedPhases> {
+  const plan = given ?? (await upPlan(ctx, cluster));
   let planned: readonly PlannedPhase[] = [];
   const check = async () => {
     planned = await planOrRefuse(ctx, cluster, plan, options);

@@ -86,8 +86,8 @@ const tools = () => ({ ...makeToolbox(spec, () => observed), kube: async () => k
 
 /** Returns the titles of the steps. */
 async function restore(chosen: readonly string[] = [], removesAdded = false): Promise<readonly string[]> {
-  const { phases } = await withRestore(kube, spec, observed, { names: chosen, removesAdded });
-  const steps = phases.at(-1)?.plan(spec, observed) ?? [];
+  const { first } = await withRestore(kube, spec, observed, { names: chosen, removesAdded });
+  const steps = first.plan(spec, observed);
   for (const step of steps) await step.run(ctx, tools());
   return steps.map(({ title }) => title);
 }

@@ -9,7 +9,7 @@ import { pullArtifacts } from '../../src/artifacts/pull.ts';
 import { createToolbox } from '../../src/change/engine/toolbox.ts';
 import { issueCredentials, startComponents } from '../../src/change/move/host.ts';
 import { COPY_PREFIX } from '../../src/change/move/members.ts';
-import { refuseRunningOriginals } from '../../src/change/move/old-addresses.ts';
+import { refuseRunningOriginals } from '../../src/change/move/originals.ts';
 import { MOVE_PHASES } from '../../src/change/move/phases.ts';
 import type { Toolbox } from '../../src/change/toolbox.ts';
 import { etcdctl } from '../../src/cluster/etcd/etcdctl.ts';
@@ -55,8 +55,10 @@ const shell = async (machine: MachineSpec, script: string): Promise<string> =>
 
 function toolbox(machine: (machine: MachineSpec) => Machine = hostOf): Toolbox {
   const fleet = createFleet(spec, (kind) => ({ kind, machine: (_spec, one) => machine(one) }));
+  const tools = createToolbox(fleet);
   // This host is not on the switch.
-  return { ...createToolbox(fleet), shared: async () => material, probe: async () => ({ ready: false }) };
+  const observe: Toolbox['observe'] = (own) => tools.observe(own, []);
+  return { ...tools, observe, shared: async () => material, probe: async () => ({ ready: false }) };
 }
 
 const START = '/etc/start-etcd';
@@ -101,6 +103,11 @@ async function move(last?: string): Promise<void> {
       if (step.id === last) throw KILLED;
     }
   }
+}
+
+async function precheck(): Promise<void> {
+  const observed = await toolbox().observe(ctx, []);
+  await refuseRunningOriginals(ctx, toolbox(), observed, findMove(spec, observed) ?? expect.fail());
 }
 
 async function expectMoved(): Promise<void> {
@@ -194,13 +201,12 @@ it('a copy of a member is refused until its original is off', async () => {
   spec = withAddress(2, 77);
   await boot([original, member(2)]);
   await write(original);
-  const found = findMove(spec, await toolbox().observe(ctx, [])) ?? expect.fail();
-  await expect(refuseRunningOriginals(ctx, toolbox(), found)).rejects.toThrow(`still runs at ${original.address}`);
+  await expect(precheck()).rejects.toThrow(`still runs at ${original.address}`);
   await hosts.kill(['original', 'etcd3']);
   await rm(join(directory, 'etcd3'), { recursive: true });
   await execa('mv', [join(directory, 'original'), join(directory, 'etcd3')]);
   await boot([member(2)]);
-  await refuseRunningOriginals(ctx, toolbox(), found);
+  await precheck();
 });
 
 it('one member moves while the others keep running', async () => {
@@ -214,5 +220,41 @@ it('one member moves while the others keep running', async () => {
 it('the members find each other after a reboot', async () => {
   await hosts.kill();
   await boot();
+  await expectMoved();
+});
+
+it('copies that have their old addresses too are refused until the originals are off', async () => {
+  const originals = spec.machines.map((machine) => ({ ...machine, name: `original-${machine.name}` }));
+  await hosts.kill();
+  for (const { name } of spec.machines)
+    await execa('cp', ['-a', join(directory, name), join(directory, `original-${name}`)]);
+  await boot(originals);
+  for (const index of originals.keys()) spec = withAddress(index, 90 + index);
+  for (const [index, { name, address }] of spec.machines.entries()) {
+    await hosts.boot(name, address);
+    // Only the original responds to ARP for the old address.
+    const second = `echo 1 > /proc/sys/net/ipv4/conf/all/arp_ignore; ip address add ${originals[index]?.address}/32 dev lo`;
+    await shell(member(index), `${second}; . ${START}`);
+  }
+  await until('the originals serve', () => hostOf(originals[0] ?? expect.fail()).exec(ctx, etcdctl('get', 'key-0')));
+  await expect(move()).rejects.toThrow('the original of etcd1: port 2379 serves its certificate');
+  for (const machine of spec.machines) expect(await shell(machine, 'pgrep -x etcd; true')).toBe('');
+  await hosts.kill(originals.map(({ name }) => name));
+  await move();
+  await expectMoved();
+});
+
+it('a majority finishes the move, and needs no redirect after a reboot', async () => {
+  const database = '/var/lib/etcd/member/snap/db';
+  await bootInNewSubnet();
+  await shell(member(0), `cp ${database} /var/lib/db; dd if=/dev/zero of=${database} bs=4096 count=2 conv=notrunc`);
+  await move();
+  expect(findMove(spec, await toolbox().observe(ctx, []))).toBeUndefined();
+  await hosts.kill();
+  await boot();
+  await write(member(1));
+  expect(await readSurvivor(ctx, hostOf(member(0)))).toMatchObject({ answers: false });
+  // A member that was only late still has the old URLs, and catches up by itself.
+  await shell(member(0), `cp /var/lib/db ${database}; . ${START}`);
   await expectMoved();
 });

@@ -1,8 +1,10 @@
 // Hosts with nothing but an operating system. Each has a disk of its own, and loses unsynced data with its power.
 
-import { mkdir, rm, symlink } from 'node:fs/promises';
+import { mkdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { execa } from 'execa';
+import { requiredArtifacts } from '../../src/artifacts/catalog.ts';
+import { pullArtifacts } from '../../src/artifacts/pull.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { stateDir } from '../../src/core/paths.ts';
 import { allCgroups } from '../../src/machines/local/cgroups.ts';
@@ -11,10 +13,11 @@ import { readHostFacts } from '../../src/machines/local/host-facts.ts';
 import { createLocalDriver } from '../../src/machines/local/index.ts';
 import { linkName, machineLayout } from '../../src/machines/local/layout.ts';
 import { machineNetworkOf, setLinkDown } from '../../src/machines/local/network.ts';
-import type { NodeImage } from '../../src/machines/local/node-image.ts';
+import { bakeNodeImage, type NodeImage } from '../../src/machines/local/node-image.ts';
 import { readClusterRecord } from '../../src/machines/local/records.ts';
 import { liveSupervisor } from '../../src/machines/local/supervisor.ts';
 import type { Machine, MachineProvider } from '../../src/machines/machine.ts';
+import { loadSpec } from '../../src/spec/load.ts';
 import type { ClusterSpec, MachineSpec } from '../../src/spec/types.ts';
 import { makeSpec, type SpecOptions } from '../helpers/spec.ts';
 import { asFirmware } from './firmware.ts';
@@ -22,8 +25,16 @@ import { LoopDisk } from './loop-disk.ts';
 import { until } from './wait.ts';
 
 const ctx = silentContext();
+/** own-boot-unit.sh makes it. */
+const NETWORK_PATH = '/etc/default/machine-network';
 const driver = createLocalDriver();
 const power = driver.provider as MachineProvider;
+
+/** The binaries and container images of a cluster.yaml. */
+export async function nodeImageOf(file: string): Promise<NodeImage> {
+  const { spec } = await loadSpec(file);
+  return bakeNodeImage(ctx, await pullArtifacts(ctx, requiredArtifacts(spec), {}));
+}
 
 export class Rack {
   readonly #spec: ClusterSpec;
@@ -119,10 +130,8 @@ export class Rack {
   /** Cuts the power of these hosts, and boots them at these addresses. They need own-boot-unit.sh and an SSH server. */
   async bootAt(addresses: Readonly<Record<string, string>>): Promise<void> {
     for (const [name, address] of Object.entries(addresses)) {
-      const gateway = address.replace(/\d+$/, '1');
-      await this.#addSubnet(gateway);
-      const content = `ADDRESS=${address}\nPREFIX_LENGTH=24\nGATEWAY=${gateway}\n`;
-      await this.console(name).writeFiles(ctx, [{ path: '/etc/default/machine-network', content, mode: 0o644 }]);
+      const content = await this.#networkAt(address);
+      await this.console(name).writeFiles(ctx, [{ path: NETWORK_PATH, content, mode: 0o644 }]);
     }
     const names = Object.keys(addresses);
     await this.cutPower(...names);
@@ -130,6 +139,26 @@ export class Rack {
     await Promise.all(names.map((name) => this.#bootUntilLogin(name)));
     // Another host may have had one of the addresses.
     for (const address of Object.values(addresses)) await execa('ip', ['neighbour', 'flush', 'to', address]);
+  }
+
+  /** Boots `to` from a copy of the disk of `from`, which keeps running. It keeps its own container images. */
+  async bootCopy(from: string, to: string, address: string): Promise<void> {
+    await this.cutPower(to);
+    await this.disk(to).mount();
+    const { upper, binds } = machineLayout(this.#spec.name, to);
+    for (const directory of [upper, binds.kubelet, binds.etcd].map((path) => basename(path))) {
+      await rm(join(this.disk(to).path, directory), { recursive: true });
+      await execa('cp', ['-a', join(this.disk(from).path, directory), this.disk(to).path]);
+    }
+    await writeFile(join(upper, NETWORK_PATH), await this.#networkAt(address));
+    await this.#bootUntilLogin(to);
+  }
+
+  /** Returns the host's network settings. */
+  async #networkAt(address: string): Promise<string> {
+    const gateway = address.replace(/\d+$/, '1');
+    await this.#addSubnet(gateway);
+    return `ADDRESS=${address}\nPREFIX_LENGTH=24\nGATEWAY=${gateway}\n`;
   }
 
   /** The first subnet stays on the bridge, so that no packet for an old address leaves this host. */

@@ -2,12 +2,9 @@
 import { copyFile, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { execa } from 'execa';
-import { requiredArtifacts } from '../../src/artifacts/catalog.ts';
-import { pullArtifacts } from '../../src/artifacts/pull.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { exists } from '../../src/core/file.ts';
 import { signalQuietly } from '../../src/machines/local/cgroups.ts';
-import { bakeNodeImage, type NodeImage } from '../../src/machines/local/node-image.ts';
 import { loadSpec } from '../../src/spec/load.ts';
 import {
   CHECKOUT_LAUNCHER,
@@ -22,7 +19,7 @@ import {
 import { LoopDisk } from './loop-disk.ts';
 import { AS_OPERATOR, giveToOperator, makeOperator } from './operator.ts';
 import ownBootUnit from './own-boot-unit.sh';
-import { Rack } from './rack.ts';
+import { nodeImageOf, Rack } from './rack.ts';
 import siteHost from './site-host.sh';
 import { DEADLINE_MS } from './wait.ts';
 
@@ -50,18 +47,14 @@ interface Installation {
   readonly withoutPackages?: readonly string[];
 }
 
-async function nodeImage(): Promise<NodeImage> {
-  const { spec } = await loadSpec(CLUSTER_FILE);
-  return bakeNodeImage(ctx, await pullArtifacts(ctx, requiredArtifacts(spec), {}));
-}
-
 /** Each host gets a new disk and a new host key, and the operator forgets its old key. */
 export async function installHosts(
   names: readonly string[],
   { bare = [], withoutPackages = [] }: Installation = {},
 ): Promise<void> {
   const key = (await readFile(`${KEY}.pub`, 'utf8')).trim();
-  for (const name of names) await rack.install(name, undefined, bare.includes(name) ? undefined : await nodeImage());
+  for (const name of names)
+    await rack.install(name, undefined, bare.includes(name) ? undefined : await nodeImageOf(CLUSTER_FILE));
   await Promise.all(
     names.map(async (name) => {
       const host = rack.console(name);

@@ -6,19 +6,22 @@ import type { ExecOptions } from '../../src/core/command.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { installSudo, makeLab, startServer } from '../contract/ssh-subject.ts';
 import type { SpecOptions } from '../helpers/spec.ts';
-import { type ClusterName, clusterYaml, type Differences } from './clusters.ts';
-import { Rack } from './rack.ts';
+import { type ClusterName, clusterFile, clusterYaml, type Differences } from './clusters.ts';
+import ownBootUnit from './own-boot-unit.sh';
+import { nodeImageOf, Rack } from './rack.ts';
 import { makeLikeUbuntu } from './ubuntu-server.ts';
 
 interface HostOptions extends SpecOptions {
   readonly likeUbuntu?: boolean;
+  /** The hosts have this cluster's artifacts, which are slow to send, and can boot at other addresses. */
+  readonly installedFor?: ClusterName;
 }
 
 /**
  * They are there for the tests of one file: a control plane and a worker, unless `counts` says more. `prefix`: first
  * three bytes of their /24.
  */
-export function useSshHosts(name: string, prefix: string, { likeUbuntu, ...counts }: HostOptions = {}) {
+export function useSshHosts(name: string, prefix: string, { likeUbuntu, installedFor, ...counts }: HostOptions = {}) {
   const rack = new Rack({ name, prefix, controlPlanes: 1, workers: 1, ...counts });
   const names = rack.machines.map((machine) => machine.name);
   const lab = makeLab();
@@ -26,9 +29,11 @@ export function useSshHosts(name: string, prefix: string, { likeUbuntu, ...count
 
   beforeAll(async () => {
     await rack.prepare();
+    const image = installedFor && (await nodeImageOf(clusterFile(installedFor)));
     for (const host of names) {
-      await rack.install(host, likeUbuntu ? { os: 'debian-13' } : undefined);
+      await rack.install(host, likeUbuntu ? { os: 'debian-13' } : undefined, image);
       await startServer(ctx, lab, rack.console(host));
+      if (image) await rack.console(host).exec(ctx, ['sh', '-c', `${ownBootUnit}\nsystemctl enable ssh.service`]);
       await rack.sync(host);
     }
     if (!likeUbuntu) return;
@@ -47,6 +52,7 @@ export function useSshHosts(name: string, prefix: string, { likeUbuntu, ...count
   });
 
   return {
+    rack,
     machines: rack.machines,
     keyPath: lab.keyPath,
     /** A command in a host, without SSH. */

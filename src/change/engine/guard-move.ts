@@ -84,7 +84,8 @@ function refuseMissingHosts(spec: ClusterSpec, { kube, machines }: Observed, { h
 }
 
 /** etcd rejects a peer URL that another member has, and a redirect could not tell the two members apart. */
-function refuseTakenPeerUrls(spec: ClusterSpec, { members }: Move): void {
+function refuseTakenPeerUrls(spec: ClusterSpec, { hosts }: Move): void {
+  const members = hosts.filter(({ machine }) => runsEtcd(spec, machine));
   for (const { name, address } of etcdMachines(spec)) {
     const owner = members.find(({ former }) => former.includes(address))?.machine.name;
     if (owner === undefined) continue;

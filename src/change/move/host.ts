@@ -8,18 +8,20 @@ import { haproxy } from '../../node/components/haproxy.ts';
 import { keepalived } from '../../node/components/keepalived.ts';
 import { kubelet } from '../../node/components/kubelet.ts';
 import { nginx } from '../../node/components/nginx.ts';
+import type { MachineFacts } from '../../node/facts.ts';
 import { renderScript } from '../../node/script.ts';
 import stopForMove from '../../node/scripts/stop-for-move.sh';
 import { expectedCertificates, kubeletCertificates } from '../../pki/expected.ts';
 import { isNode, type MachineSpec } from '../../spec/types.ts';
 import { managedFilesStep } from '../files/managed-files.ts';
 import { type FileGroupInput, startupFileGroup } from '../files/node-groups.ts';
+import { startMemberAlone } from '../own/start-member.ts';
 import { nodeBalancerSteps } from '../phases/node-balancers.ts';
 import { issueLeafCertificates } from '../steps/certificates.ts';
 import { balancerSteps } from '../steps/load-balancers.ts';
 import { writeTrust } from '../steps/node-trust.ts';
 import { packageSteps } from '../steps/packages.ts';
-import { softwareSteps } from '../steps/software.ts';
+import { runsNodeOrMember, softwareSteps } from '../steps/software.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { withFormerAddresses } from './members.ts';
 
@@ -36,6 +38,12 @@ export async function stopComponents(ctx: Context, { fleet }: Toolbox, machine: 
   ];
   const argv = ['sh', '-c', renderScript(stopForMove), 'stop-for-move', units.join(' '), programs.join(' ')];
   await fleet.machine(machine.name).exec(ctx, argv, { timeoutMs: 240_000 });
+}
+
+/** True if no port of the host can respond in the cluster's name, and its kubelet renews no Lease. */
+export function isStopped(facts: MachineFacts): boolean {
+  const isQueued = ['kubelet.service', 'etcd.service'].some((unit) => facts.units[unit]?.isQueued);
+  return !runsNodeOrMember(facts) && facts.running.length === 0 && !isQueued;
 }
 
 /** All certificates and kubeconfigs: most contain an address, and the others may have expired in transit. */
@@ -59,7 +67,9 @@ export async function startComponents(ctx: Context, tools: Toolbox, input: FileG
     ...softwareSteps(spec, observed, machine),
     ...nodeBalancerSteps(spec, observed, [machine]),
     ...balancerSteps(spec, observed, machine),
-    ...managedFilesStep(machine, facts, startupFileGroup(input)),
+    ...managedFilesStep(machine, facts, startupFileGroup(input, [etcdService])),
   ];
   for (const step of steps) await step.run(ctx, tools);
+  // systemd would wait for a member that may be damaged.
+  if (runsThere(etcdService, spec, machine)) await startMemberAlone(ctx, tools, input);
 }

@@ -1,13 +1,20 @@
 // Gives etcd members new peer URLs through their own quorum (ADR 0030).
 
+import { adviceFor } from '../../cluster/advice.ts';
 import { databaseDeadlineMs } from '../../cluster/etcd/deadline.ts';
 import { isMemberAt } from '../../cluster/etcd/members.ts';
 import { updatePeerUrl } from '../../cluster/etcd/membership.ts';
-import { readSurvivor } from '../../cluster/etcd/survivors.ts';
+import { readSurvivor, type Survivor } from '../../cluster/etcd/survivors.ts';
 import type { MovingHost } from '../../cluster/moved-hosts.ts';
+import { findDamagedMembers } from '../../cluster/observe/damaged-members.ts';
+import { observe } from '../../cluster/observe/observe.ts';
+import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
+import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
-import { waitFor } from '../../core/wait.ts';
+import { firstLine } from '../../core/text.ts';
+import { throwIfAborted, waitFor } from '../../core/wait.ts';
+import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { peerURL } from '../../node/etcd.ts';
 import { ETCD_DATA_DIR } from '../../node/paths.ts';
@@ -16,6 +23,7 @@ import copyMember from '../../node/scripts/copy-member.sh';
 import type { ExpectedCertificate } from '../../pki/expected.ts';
 import { certificatePath } from '../../pki/names.ts';
 import { ETCD_PEER_PORT } from '../../spec/ports.ts';
+import { etcdMachines } from '../../spec/types.ts';
 
 export const COPY_PREFIX = `${ETCD_DATA_DIR}/before-move-`;
 const REDIRECTS = renderScript('. lib/moved-peers.sh\n"$@"');
@@ -49,19 +57,71 @@ export async function endPeerRedirects(ctx: Context, host: Machine): Promise<voi
   await host.exec(ctx, ['sh', '-c', REDIRECTS, 'moved-peers', 'end_peer_redirects']);
 }
 
-/** Returns once each moved member has applied all new URLs, and so needs no redirect. Throws WAIT_TIMED_OUT. */
-export async function updatePeerUrls(ctx: Context, moved: readonly Machine[]): Promise<void> {
-  for (const host of moved) {
-    const condition = `the etcd member of ${host.name} has a leader and the new peer URLs`;
-    await waitFor(ctx, { condition, deadlineMs: databaseDeadlineMs(), intervalMs: 1_000 }, async () => {
-      const { answers, hasLeader, members } = await readSurvivor(ctx, host);
-      if (!hasLeader) return answers ? 'it has no leader' : 'it does not respond';
-      for (const other of moved) {
-        const member = findByName(members, other.name);
-        // etcd responds after this member has applied the change.
-        if (member && !isMemberAt(member, other.address)) await updatePeerUrl(ctx, host, member.id, peerURL(other));
-      }
-      return true;
-    });
-  }
+/** Members that start together are rarely further apart. */
+const LATE_MEMBER_MS = 30_000;
+
+/**
+ * Returns once a majority has applied the new URLs of `moved`, and so needs no redirect. The leader then reaches any
+ * other member at its new address, whenever that starts. Throws WAIT_TIMED_OUT.
+ */
+export async function updatePeerUrls(
+  ctx: Context,
+  members: readonly Machine[],
+  moved: readonly Machine[],
+): Promise<void> {
+  const done = new Set<string>();
+  let voters = members.length;
+  /** Returns why the member cannot apply them yet. */
+  const updateVia = async (host: Machine, { answers, hasLeader, members: listed }: Survivor): Promise<string> => {
+    if (!hasLeader) return answers ? 'has no leader' : 'does not respond';
+    for (const other of moved) {
+      const member = findByName(listed, other.name);
+      // etcd responds after this member has applied the change.
+      if (member && !isMemberAt(member, other.address)) await updatePeerUrl(ctx, host, member.id, peerURL(other));
+    }
+    voters = listed.filter(({ isLearner }) => !isLearner).length;
+    if (!findByName(listed, host.name)?.isLearner) done.add(host.name);
+    return '';
+  };
+  const update = async (): Promise<string> => {
+    const pending = members.filter(({ name }) => !done.has(name));
+    const seen = await Promise.all(pending.map(async (host) => [host, await readSurvivor(ctx, host)] as const));
+    const reasons: string[] = [];
+    for (const [host, survivor] of seen) {
+      const why = await updateVia(host, survivor).catch((error: unknown) => {
+        throwIfAborted(ctx);
+        return `fails: ${firstLine(messageOf(error))}`;
+      });
+      if (why !== '') reasons.push(`etcd on ${host.name} ${why}`);
+    }
+    return reasons.join(', ');
+  };
+  let late = '';
+  const majority = { condition: 'most etcd members have the new peer URLs', deadlineMs: databaseDeadlineMs() };
+  await waitFor(ctx, { ...majority, intervalMs: 1_000 }, async () => {
+    late = await update();
+    return 2 * done.size > voters || late;
+  });
+  if (late === '') return;
+  const rest = { condition: 'the other etcd members have the new peer URLs', deadlineMs: LATE_MEMBER_MS };
+  await waitFor(ctx, { ...rest, intervalMs: 1_000 }, async () => (await update()) || true).catch((error: unknown) => {
+    if (!hasCode(error, 'WAIT_TIMED_OUT') || ctx.signal.aborted) throw error;
+    ctx.emit('warning', { text: `${late}; the move continues with ${done.size} of ${voters} members` });
+  });
+}
+
+/** After a move. No later phase can bring such a member back, and most would wait for it. Throws ETCD_MEMBER_LOST. */
+export async function refuseDamagedMembers(ctx: Context, fleet: Fleet): Promise<void> {
+  const { spec } = fleet;
+  const observed = await observe(ctx, { ...fleet, machines: etcdMachines(spec) }, { parts: ['etcd'] });
+  const lost = etcdMachines(spec).filter(({ name }) => clusterView(spec, observed).machine(name).stage === 'lost');
+  const names = [...(await findDamagedMembers(ctx, fleet, observed)), ...lost.map(({ name }) => name)];
+  const [first] = names;
+  if (first === undefined) return;
+  const text = `the hosts have moved, but etcd on ${names.join(', ')} cannot start, because its data is damaged or lost`;
+  const commands = names.map((name) => adviceFor(spec).replaceMember(name).command).join(' && ');
+  throw new QuorateError('ETCD_MEMBER_LOST', `${text}\nadd-ons and Services still have their old addresses`, {
+    hint: `replace the member, and apply the rest: ${commands} && quorate up\nif its disk is failing, repair the host, then: quorate machine replace ${first}`,
+    data: { machine: first, machines: names },
+  });
 }

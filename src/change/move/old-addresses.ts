@@ -1,71 +1,121 @@
-// Looks for the original of a host that was copied instead of moved. Both would vote under one name.
+// Probes the old addresses of moved hosts. Other people's hosts may have them by now, so only an identity counts.
 
 import { runProbe } from '../../cluster/failover/probe.ts';
-import type { Move } from '../../cluster/moved-hosts.ts';
+import type { Move, MovingHost } from '../../cluster/moved-hosts.ts';
 import { readServingFacts } from '../../cluster/observe/served.ts';
+import { runsEtcd } from '../../cluster/view.ts';
+import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { hostPort } from '../../core/host-port.ts';
+import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { certificatesIn, isIssuedBy } from '../../pki/inspect.ts';
+import { renderScript } from '../../node/script.ts';
+import sameHostKey from '../../node/scripts/same-host-key.sh';
+import { certificatesIn, isIssuedBy, tryParseCertificate } from '../../pki/inspect.ts';
 import { certificatePath } from '../../pki/names.ts';
-import { API_SERVER_PORT, ETCD_CLIENT_PORT } from '../../spec/ports.ts';
+import { API_SERVER_PORT, ETCD_CLIENT_PORT, KUBELET_PORT } from '../../spec/ports.ts';
+import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import type { Toolbox } from '../toolbox.ts';
+import { isStopped } from './host.ts';
 
-/** The original's firewall opens etcd only to members that have not moved, and the peer port may be redirected. */
-const PORTS = [ETCD_CLIENT_PORT, API_SERVER_PORT];
+interface OldAddress {
+  readonly host: MovingHost;
+  readonly address: string;
+}
 
-/** Probes from every member, and from this host. Throws ETCD_QUORUM_AT_RISK, COMMAND_FAILED. */
-export async function refuseRunningOriginals(
+export interface Original extends OldAddress {
+  /** What shows that it runs: `port 10250 serves its certificate`. */
+  readonly sign: string;
+}
+
+const HOSTS_AT_ONCE = 16;
+
+/** Probes from this host, from every control plane and member, and from each moved host. Throws COMMAND_FAILED. */
+export async function probeOldAddresses(
   ctx: Context,
-  tools: Pick<Toolbox, 'fleet' | 'probe'>,
-  { hosts, others, members }: Move,
-): Promise<void> {
-  const held = new Set([...hosts, ...others].flatMap(({ facts }) => facts.addresses));
-  const old = members.flatMap(({ former }) => former).filter((address) => !held.has(address));
-  if (old.length === 0) return;
+  { fleet, probe }: Pick<Toolbox, 'fleet' | 'probe'>,
+  { hosts, others }: Move,
+): Promise<readonly Original[]> {
+  const all = [...hosts, ...others];
+  const holders = (address: string) => all.filter(({ facts }) => facts.addresses.includes(address));
+  // A host that has the address and runs would respond itself.
+  const old = hosts
+    .flatMap((host) => host.former.map((address) => ({ host, address })))
+    .filter(({ address }) => holders(address).every(({ facts }) => isStopped(facts)));
+  if (old.length === 0) return [];
+  const pems = all.flatMap(({ facts }) => ['ca', 'etcd/ca'].map((name) => facts.certificates[certificatePath(name)]));
+  const cas = [...new Set(pems)].flatMap((pem = '') => certificatesIn(pem));
+  const probers = all.filter(({ machine }) => machine.role === 'control-plane' || runsEtcd(fleet.spec, machine));
+  const planes = old.filter(
+    ({ host, address }) => host.machine.role === 'control-plane' && address !== fleet.spec.endpoint.host,
+  );
+  const unused = old.filter(({ address }) => holders(address).length === 0);
   const found = await Promise.all([
-    ...old.map(async (address) => {
+    ...probers.map(({ machine }) => servingCertificates(ctx, fleet.spec, fleet.machine(machine.name), old, cas)),
+    ...planes.map(async (one) => {
       // Any HTTP status has come from a server that the cluster's CA has certified.
-      const { ready, status } = await tools.probe(ctx, address);
-      return ready || status !== undefined ? [address] : [];
+      const { ready, status } = await probe(ctx, one.address);
+      return ready || status !== undefined ? [{ ...one, sign: 'its API server responds to this host' }] : [];
     }),
-    ...members.map(({ machine, facts }) => {
-      const cas = ['ca', 'etcd/ca'].flatMap((name) => certificatesIn(facts.certificates[certificatePath(name)] ?? ''));
-      return addressesServing(ctx, tools.fleet.machine(machine.name), old, cas);
-    }),
+    mapLimit(unused, HOSTS_AT_ONCE, (one) => behindFirewall(ctx, fleet, one)).then((lists) => lists.flat()),
   ]);
-  const addresses = [...new Set(found.flat())];
-  if (addresses.length === 0) return;
-  const text = `this cluster still runs at ${addresses.join(', ')}: two copies of its etcd members could form two quorums`;
-  throw new QuorateError('ETCD_QUORUM_AT_RISK', text, {
-    hint: 'shut the original hosts down for good, and copy their disks again, because they have newer writes; then: quorate up',
-    data: { addresses },
+  return found.flat();
+}
+
+/** The original's firewall opens these only to hosts that have not moved. etcd's peer port may be redirected. */
+function internalPorts(spec: ClusterSpec, machine: MachineSpec): readonly number[] {
+  return [...(runsEtcd(spec, machine) ? [ETCD_CLIENT_PORT] : []), ...(isNode(machine) ? [KUBELET_PORT] : [])];
+}
+
+/** Those with a port that serves a certificate of one of the CAs, for the machine's name. */
+async function servingCertificates(
+  ctx: Context,
+  spec: ClusterSpec,
+  from: Machine,
+  old: readonly OldAddress[],
+  cas: readonly string[],
+): Promise<readonly Original[]> {
+  const places = old.flatMap(({ host, address }) =>
+    [...(host.machine.role === 'control-plane' ? [API_SERVER_PORT] : []), ...internalPorts(spec, host.machine)].map(
+      (port) => ({ host, address, port, name: address, target: hostPort(address, port) }),
+    ),
+  );
+  const answerOf = await probePorts(ctx, from, places);
+  const open = places.filter((place) => answerOf(place) === 'reached');
+  if (open.length === 0) return [];
+  const { presented } = await readServingFacts(ctx, from, open);
+  return open.flatMap(({ host, address, port, target }) => {
+    const pem = presented[target] ?? '';
+    const isOwn = tryParseCertificate(pem)?.sans.includes(host.machine.name) && cas.some((ca) => isIssuedBy(pem, ca));
+    return isOwn ? { host, address, sign: `port ${port} serves its certificate` } : [];
   });
 }
 
-/** The addresses that present a certificate of one of the CAs. Other people's hosts may have them by now. */
-async function addressesServing(
-  ctx: Context,
-  from: Machine,
-  addresses: readonly string[],
-  cas: readonly string[],
-): Promise<readonly string[]> {
-  const places = addresses.flatMap((name) =>
-    PORTS.map((port) => ({ name, probe: `${name} ${port}`, target: hostPort(name, port) })),
-  );
-  const probes = places.map(({ probe }) => probe);
-  const answers = await runProbe(ctx, from, probes);
-  if (probes.some((probe) => !answers.has(probe))) {
-    throw new QuorateError('COMMAND_FAILED', `${from.name} could not probe the old addresses of the etcd members`, {
-      hint: 'check the host: quorate doctor; then: quorate up',
-    });
-  }
-  const open = places.filter(({ probe }) => answers.get(probe) === 'reached');
-  if (open.length === 0) return [];
-  const { presented } = await readServingFacts(ctx, from, open);
-  return open.flatMap(({ name, target }) => {
-    const pem = presented[target];
-    return pem !== undefined && cas.some((ca) => isIssuedBy(pem, ca)) ? name : [];
+/** Hosts from one template may share an SSH host key, so the key counts only if quorate's ports are filtered too. */
+async function behindFirewall(ctx: Context, fleet: Fleet, old: OldAddress): Promise<readonly Original[]> {
+  const { address, host } = old;
+  if (host.machine.ssh === undefined) return [];
+  const from = fleet.machine(host.machine.name);
+  const ssh = { address, port: host.machine.ssh.port };
+  const internal = internalPorts(fleet.spec, host.machine).map((port) => ({ address, port }));
+  const answerOf = await probePorts(ctx, from, [ssh, ...internal]);
+  if (answerOf(ssh) !== 'reached' || !internal.some((place) => answerOf(place) === 'silent')) return [];
+  const argv = ['sh', '-c', renderScript(sameHostKey), 'same-host-key', address, String(ssh.port)];
+  const { stdout } = await from.exec(ctx, argv, { timeoutMs: 30_000 });
+  return stdout.trim() === 'same' ? [{ ...old, sign: 'a host with its SSH host key and its firewall responds' }] : [];
+}
+
+interface Place {
+  readonly address: string;
+  readonly port: number;
+}
+
+async function probePorts(ctx: Context, from: Machine, places: readonly Place[]): Promise<(place: Place) => unknown> {
+  const targetOf = ({ address, port }: Place) => `${address} ${port}`;
+  const answers = await runProbe(ctx, from, places.map(targetOf));
+  if (places.every((place) => answers.has(targetOf(place)))) return (place) => answers.get(targetOf(place));
+  throw new QuorateError('COMMAND_FAILED', `${from.name} could not probe the old addresses`, {
+    hint: 'check the host: quorate doctor; then: quorate up',
   });
 }

@@ -14,13 +14,14 @@ import {
   type MovingHost,
   moveMarkOf,
 } from '../../cluster/moved-hosts.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import { hasReadApi, type Observation, whyUnread } from '../../cluster/observe/observed.ts';
+import { runsEtcd } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
-import { QuorateError } from '../../core/errors.ts';
+import { hasCode, QuorateError } from '../../core/errors.ts';
 import { checkAll } from '../../core/obstacles.ts';
 import { recordObject } from '../../node/cluster-record.ts';
 import { expectedCertificates } from '../../pki/expected.ts';
-import { type ClusterSpec, isNode } from '../../spec/types.ts';
+import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import { isCurrent, recordedEndpoint } from '../endpoint/addresses.ts';
 import { refuseObstacles } from '../endpoint/balancer.ts';
 import { clearPending, markPending } from '../endpoint/marks.ts';
@@ -45,7 +46,7 @@ import {
   redirectPeers,
   updatePeerUrls,
 } from './members.ts';
-import { refuseRunningOriginals } from './old-addresses.ts';
+import { refuseRunningOriginals } from './originals.ts';
 import { restartPodsStep } from './pods.ts';
 import { moveWarnings } from './warnings.ts';
 
@@ -76,13 +77,14 @@ function hostsToStart({ spec, observed, move }: Scene): readonly MovingHost[] {
 
 export const MOVE_PHASES: readonly RepairPhase[] = [
   phase('stop-moved', 'Stop what has old addresses', (scene) =>
-    hostsToStart(scene).map((host) => stopStep(scene, host)),
+    hostsToStart(scene).map((host) => withWayOut(host, stopStep(scene, host))),
   ),
+  phase('check-originals', 'Check that the hosts are not copies', originalSteps),
   // A keepalived that its peers do not know yet would take the virtual IP.
   phase('admit-moved', 'Give the other hosts the new addresses', admitSteps),
   phase('start-moved', 'Start the hosts at their new addresses', (scene) => [
     ...redirectSteps(scene),
-    ...hostsToStart(scene).map((host) => startStep(scene, host)),
+    ...hostsToStart(scene).map((host) => withWayOut(host, startStep(scene, host))),
   ]),
   {
     ...phase('record-moved', 'Give etcd and the API the new addresses', (scene) => [
@@ -99,7 +101,7 @@ async function precheck(ctx: Context, tools: Toolbox, observed: Observation): Pr
   const { spec } = tools.fleet;
   const move = findMove(spec, observed);
   await checkAll([
-    () => move && refuseRunningOriginals(ctx, tools, move),
+    () => move && refuseRunningOriginals(ctx, tools, observed, move),
     () => refuseNewNames(spec, observed),
     () => refuseObstacles(ctx, tools.fleet, { ...observed, kube: undefined }),
   ]);
@@ -107,6 +109,18 @@ async function precheck(ctx: Context, tools: Toolbox, observed: Observation): Pr
 
 function on({ machine: { name } }: MovingHost, id: string): Pick<Step, 'id' | 'lane' | 'machine'> {
   return { id: `${name}/${id}`, lane: name, machine: name };
+}
+
+/** Other commands wait for the move, so a host that keeps failing needs a way out of it. */
+function withWayOut({ machine: { name }, former: [old] }: MovingHost, step: Step): Step {
+  const run: Step['run'] = (ctx, tools) =>
+    step.run(ctx, tools).catch((error: unknown) => {
+      if (!hasCode(error, 'COMMAND_FAILED', 'COMMAND_TIMED_OUT', 'DISK_FULL')) throw error;
+      const keep = old === undefined ? '' : ` and keep ${old} for it in cluster.yaml`;
+      const hint = `remove the cause on ${name}; or, to move the others first, switch ${name} off${keep}; then: quorate up`;
+      throw new QuorateError(error.code, error.message, { hint, data: error.data, cause: error });
+    });
+  return { ...step, run };
 }
 
 function markOf({ machine, facts, former, isStarted }: MovingHost, { takenAtMs }: Observation): MoveMark {
@@ -132,6 +146,20 @@ function stopStep({ observed, move }: Scene, host: MovingHost): Step {
       if (isMember) await copyMemberData(ctx, remote, mark.since);
     },
   };
+}
+
+function originalSteps(scene: Scene): readonly Step[] {
+  const { spec, observed, move } = scene;
+  if (!hostsToStart(scene).some(hasMoved)) return [];
+  const run: Step['run'] = async (ctx, tools) => {
+    // After a stop of all hosts there is no API to wait for.
+    const seen = move.isWhole ? observed : await tools.observe(ctx, ['kube']);
+    if (!move.isWhole && !hasReadApi(seen))
+      ctx.emit('warning', { text: `the Leases of the moved nodes are not checked: ${whyUnread(seen, 'api')}` });
+    await refuseRunningOriginals(ctx, tools, seen, findMove(spec, seen) ?? move);
+  };
+  const title = `probe the old addresses${move.isWhole ? '' : ', and watch the Leases of the moved nodes'}`;
+  return [{ id: 'originals', lane: SERIAL_LANE, title, why: 'the move stops here if an original still runs', run }];
 }
 
 function admitSteps({ spec, observed, move }: Scene): readonly Step[] {
@@ -179,13 +207,14 @@ function startStep({ spec, observed }: Scene, host: MovingHost): Step {
   };
 }
 
-function peerUrlSteps({ spec, move: { members } }: Scene): readonly Step[] {
-  const moved = members.filter(hasMoved).map(({ machine }) => machine);
+function peerUrlSteps({ spec, move: { hosts, members } }: Scene): readonly Step[] {
+  const moved = hosts.flatMap((host) => (hasMoved(host) && runsEtcd(spec, host.machine) ? host.machine : []));
   if (moved.length === 0) return [];
   const run: Step['run'] = async (ctx, tools) => {
-    const hosts = moved.map(({ name }) => tools.fleet.machine(name));
-    await updatePeerUrls(ctx, hosts);
-    await Promise.all(members.map(({ machine }) => endPeerRedirects(ctx, tools.fleet.machine(machine.name))));
+    const remote = ({ name }: MachineSpec) => tools.fleet.machine(name);
+    const voters = members.map(({ machine }) => remote(machine));
+    await updatePeerUrls(ctx, voters, moved.map(remote));
+    await Promise.all(voters.map((host) => endPeerRedirects(ctx, host)));
     for (const machine of moved) {
       const withoutOldAddresses = expectedCertificates(spec, machine).filter(isPeerCertificate);
       await issueLeafCertificates(ctx, tools, spec, machine, withoutOldAddresses);

@@ -99,7 +99,7 @@ export const PHASES: readonly Phase[] = [
   rebalanceWorkloads,
 ];
 
-/** What `quorate up` does. */
+/** What `quorate up` always does. up-plan.ts adds the rest. */
 export const UP_PHASES = {
   phases: ours('host', wipeForeign),
   expected: withoutForeign,

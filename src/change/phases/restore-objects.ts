@@ -16,12 +16,10 @@ import { QuorateError } from '../../core/errors.ts';
 import { isPresent } from '../../core/reading.ts';
 import type { KubeObject } from '../../node/object.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import type { ChangePlan } from '../change-cluster.ts';
 import type { OpenCluster } from '../open-cluster.ts';
 import type { Phase, Step } from '../step.ts';
 import { explainLosses } from '../steps/addon-losses.ts';
 import { awaitRollouts } from '../steps/cilium-rollout.ts';
-import { UP_PHASES } from './index.ts';
 
 export interface RestoreRequest {
   /** As `configmap/coredns`. Empty: all edited objects, except those that users are meant to edit. */
@@ -31,9 +29,17 @@ export interface RestoreRequest {
 
 const LANE = 'cluster';
 
-/** What `up` runs. Throws API_UNREACHABLE, and what withRestore throws. */
-export async function upPlan(ctx: Context, cluster: OpenCluster, request?: RestoreRequest): Promise<ChangePlan> {
-  if (request === undefined) return UP_PHASES;
+/** What the restore adds to the plan of `up`. */
+export interface ObjectRestore {
+  readonly first: Phase;
+  /** The cluster as it will be after `first`. */
+  readonly expected: (observed: Observation) => Observation;
+  /** Waits for the pods, which may also need what the other phases repair. */
+  readonly last: Phase;
+}
+
+/** Throws API_UNREACHABLE, and what withRestore throws. */
+export async function planRestore(ctx: Context, cluster: OpenCluster, request: RestoreRequest): Promise<ObjectRestore> {
   const observed = requireApi(cluster.observed, 'objects cannot be restored');
   return withRestore(await connectKube(ctx, cluster.fleet), cluster.fleet.spec, observed, request);
 }
@@ -44,7 +50,7 @@ export async function withRestore(
   spec: ClusterSpec,
   observed: Observed,
   request: RestoreRequest,
-): Promise<ChangePlan> {
+): Promise<ObjectRestore> {
   const shipped = shippedObjects(spec, observed);
   refuseUnknown(shipped, request);
   const edits = choose(await findEdits(kube, spec, observed), request);
@@ -59,13 +65,9 @@ export async function withRestore(
   const restarted = await workloadsToRestart(kube, observed, shipped, edits);
   const rolled = unique([...restarted, ...objects.flatMap(asWorkload)]);
   return {
-    phases: [
-      ...UP_PHASES.phases,
-      phaseOf('restore-objects', 'Restore edited objects', [...steps, ...restarted.map(restartStep)]),
-    ],
-    expected: (seen) => withApplied(UP_PHASES.expected(seen), objects),
-    // The pods may also need what the other phases repair.
-    rest: [...UP_PHASES.rest, phaseOf('await-restored', 'Wait for restored add-ons', rolled.map(rolloutStep))],
+    first: phaseOf('restore-objects', 'Restore edited objects', [...steps, ...restarted.map(restartStep)]),
+    expected: (seen) => withApplied(seen, objects),
+    last: phaseOf('await-restored', 'Wait for restored add-ons', rolled.map(rolloutStep)),
   };
 }
 

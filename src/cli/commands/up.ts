@@ -10,6 +10,7 @@ export const command: CommandDefinition = {
     ['quorate up --single', 'the demo on one machine, with little memory'],
     ['quorate up -f prod.yaml --dry-run', 'only show what would be done'],
     ['quorate up --restore-objects', 'also undo edits made with kubectl'],
+    ['quorate up --rebalance --dry-run', 'show which workloads would be spread'],
     ['quorate up --yes -o json', 'in a script'],
   ],
   takes: ['cluster', 'act'],

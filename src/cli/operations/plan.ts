@@ -3,9 +3,8 @@
 import { describePlan } from '../../change/change-cluster.ts';
 import type { PlanReport } from '../../change/engine/plan.ts';
 import { ensureReleaseKnown } from '../../change/known-release.ts';
-import { movePlan } from '../../change/move/plan.ts';
 import { type FleetOptions, openCluster } from '../../change/open-cluster.ts';
-import { type RestoreRequest, upPlan } from '../../change/phases/restore-objects.ts';
+import { type UpRequest, upPlan } from '../../change/up-plan.ts';
 import { warnOfCas } from '../../cluster/company-ca/notes.ts';
 import { editNotes } from '../../cluster/edits/notes.ts';
 import { diagnosisFor } from '../../cluster/health/diagnosis.ts';
@@ -28,9 +27,7 @@ export interface CheckedPlan extends PlanReport {
   readonly notes: readonly Note[];
 }
 
-interface PlanOptions extends FleetOptions {
-  readonly restore?: RestoreRequest;
-}
+type PlanOptions = FleetOptions & UpRequest;
 
 /** Compares the cluster with its specification. Writes nothing but a scratch file that measures the disks of etcd. */
 export async function plan(ctx: Context, spec: ClusterSpec, options: PlanOptions = {}): Promise<CheckedPlan> {
@@ -40,7 +37,7 @@ export async function plan(ctx: Context, spec: ClusterSpec, options: PlanOptions
   const [question, inspected, phases] = await Promise.all([
     probeMachines(ctx, { fleet, observed }),
     inspectCluster(ctx, fleet, observed, options.restore ? [] : ['edits']),
-    movePlan({ fleet, observed }) ?? upPlan(ctx, { fleet, observed }, options.restore),
+    upPlan(ctx, { fleet, observed }, options),
   ]);
   const checks = machineProblems(question);
   warnOfCas(ctx, spec, observed);

@@ -15,16 +15,16 @@ import { up } from './up.ts';
 const OF_NODES = ['pod-starts', 'manifests', 'kubelets', 'pod-network'];
 
 export const UP_DESCRIPTION =
-  'Compares the cluster with its file, shows the plan, asks for confirmation, applies it, and waits until the cluster is healthy. It exits with 7 if a node then starts no pods or is cut off. If nothing has changed, it leaves the cluster alone; after an interruption it continues where it stopped. It also caches on this host the binaries that a restore or rehearsal needs.';
+  'Compares the cluster with its file, shows the plan, asks for confirmation, applies it, and waits until the cluster is healthy. It exits with 7 if a node then starts no pods or is cut off. If nothing has changed, it leaves the cluster alone; after an interruption it continues where it stopped. If hosts have new addresses in the file, it first moves the cluster there, in a plan of its own. It also caches on this host the binaries that a restore or rehearsal needs.';
 
 export const UP_OPTIONS = [
   new Option('--dry-run', 'show the plan and change nothing'),
   new Option(
     '--restore-objects [objects...]',
-    'undo manual edits of the objects that quorate ships: all, or those named as KIND/NAME',
+    'undo manual edits of the objects that quorate ships: all, or those named as KIND/NAME; it reads no backup and leaves your own objects alone (for those: quorate backup restore)',
   ),
   new Option('--remove-added-fields', 'with --restore-objects: also remove fields that quorate does not set'),
-  new Option('--rebalance', 'also spread stateless workloads that are crowded on one node or zone').conflicts('dryRun'),
+  new Option('--rebalance', 'also spread stateless workloads that are crowded on one node or zone'),
   ...BUNDLE_OPTIONS,
   wipeForeignOption(),
 ];
@@ -48,16 +48,14 @@ function restoreFromFlags({ restoreObjects, removeAddedFields = false }: UpFlags
 }
 
 export async function runUp(session: Session, { options }: Invocation<UpFlags>): Promise<Result> {
-  const { single = false, dryRun, wipeForeign = [] } = options;
-  const restore = restoreFromFlags(options);
+  const { single = false, dryRun, wipeForeign = [], rebalance } = options;
+  const request = { wipeForeign, rebalance, restore: restoreFromFlags(options) };
   const spec = await session.spec({ showWarnings: true, single });
-  if (dryRun) return showPlan(session, spec, { wipeForeign, restore });
+  if (dryRun) return showPlan(session, spec, request);
   const report = await up(session.ctx, spec, {
     ...bundleFromFlags(options),
-    wipeForeign,
-    restore,
+    ...request,
     confirm: confirmPlan(session),
-    rebalance: options.rebalance,
   });
   const hasBrokenNode = report.conditions.some(({ id, state }) => state === 'failed' && OF_NODES.includes(id));
   const result = { ...(hasBrokenNode && { exitCode: FAMILIES.kube }), ...changeResult(report) };

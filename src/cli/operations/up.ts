@@ -4,13 +4,13 @@ import { rememberArchitectures } from '../../artifacts/architectures.ts';
 import { type ComponentOrigins, prefetchArtifacts } from '../../artifacts/stock.ts';
 import { uncopiedKey } from '../../backup/backup-key.ts';
 import type { UncopiedKey } from '../../backup-archive/keys.ts';
-import { type ChangeOptions, type ChangeReport, changeCluster } from '../../change/change-cluster.ts';
-import { movePlan } from '../../change/move/plan.ts';
-import { openCluster } from '../../change/open-cluster.ts';
-import { rebalanceOnRequest } from '../../change/phases/rebalance-workloads.ts';
-import { type RestoreRequest, upPlan } from '../../change/phases/restore-objects.ts';
+import { type Change, type ChangeOptions, type ChangeReport, changeCluster } from '../../change/change-cluster.ts';
+import { refuseDamagedMembers } from '../../change/move/members.ts';
+import { openCluster, openFleet } from '../../change/open-cluster.ts';
+import { type UpRequest, upPlan } from '../../change/up-plan.ts';
 import { warnOfCas } from '../../cluster/company-ca/notes.ts';
 import type { Context } from '../../core/context.ts';
+import { QuorateError } from '../../core/errors.ts';
 import { inspectionRequests } from '../../doctor/machines/index.ts';
 import { preflight, QUICK_DISK_TEST_MS } from '../../doctor/preflight.ts';
 import { isOurs } from '../../spec/owners.ts';
@@ -23,13 +23,9 @@ export interface UpReport extends ChangeReport {
   readonly components?: ComponentOrigins;
 }
 
-export interface UpOptions extends ChangeOptions {
+export interface UpOptions extends ChangeOptions, UpRequest {
   /** Machines from which another cluster's data may be deleted. */
   readonly wipeForeign?: readonly string[];
-  /** Manual edits of shipped objects to undo. */
-  readonly restore?: RestoreRequest;
-  /** Also spreads the workloads that this run has not crowded. */
-  readonly rebalance?: boolean;
   /** For benchmarks, whose machines are not real. */
   readonly stock?: typeof prefetchArtifacts;
 }
@@ -42,13 +38,9 @@ export function up(ctx: Context, spec: ClusterSpec, options: UpOptions, verb = '
     await rememberArchitectures(spec, cluster.observed.machines);
     warnOfCas(ctx, spec, cluster.observed);
     await preflight(ctx, cluster, options);
-    const move = movePlan(cluster);
-    const moved = move && (await apply(cluster, move));
-    const current = moved ? await openCluster(ctx, spec, options) : cluster;
-    const plan = await upPlan(ctx, current, options.restore);
-    const rest = options.rebalance ? [...(plan.rest ?? []), rebalanceOnRequest] : plan.rest;
-    const applied = await apply(current, { ...plan, rest });
-    const report = moved ? afterMove(moved.report, applied.report) : applied.report;
+    const plan = await upPlan(ctx, cluster, options);
+    const { report: first } = await apply(cluster, plan);
+    const report = plan.mode === 'move' ? joined(first, await afterMove(ctx, spec, apply, options)) : first;
     const key = await uncopiedKey(spec, cluster.observed);
     const { stock = prefetchArtifacts, bundle } = options;
     const mayBuild = report.changes > 0;
@@ -57,7 +49,22 @@ export function up(ctx: Context, spec: ClusterSpec, options: UpOptions, verb = '
   });
 }
 
-function afterMove(move: ChangeReport, rest: ChangeReport): ChangeReport {
+async function afterMove(
+  ctx: Context,
+  spec: ClusterSpec,
+  apply: Change['apply'],
+  options: UpOptions,
+): Promise<ChangeReport> {
+  await refuseDamagedMembers(ctx, openFleet(ctx, spec, options));
+  const cluster = await openCluster(ctx, spec, options);
+  const plan = await upPlan(ctx, cluster, options);
+  if (plan.mode !== 'move') return (await apply(cluster, plan)).report;
+  throw new QuorateError('MACHINE_UNFIT', 'another host has appeared at a new address during the move', {
+    hint: 'move it too: quorate up',
+  });
+}
+
+function joined(move: ChangeReport, rest: ChangeReport): ChangeReport {
   return {
     ...rest,
     changes: move.changes + rest.changes,

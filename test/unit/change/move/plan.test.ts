@@ -3,20 +3,22 @@ import { replaceOldAddresses, restartMovedPods } from '../../../../src/backup/re
 import { whyBooting } from '../../../../src/change/await-boot.ts';
 import { planOf } from '../../../../src/change/change-cluster.ts';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
-import { MOVE_PLAN } from '../../../../src/change/move/plan.ts';
 import { holdsNodeAddress } from '../../../../src/change/move/pods.ts';
 import { moveWarnings } from '../../../../src/change/move/warnings.ts';
 import { withObserved } from '../../../../src/change/step.ts';
+import { MOVE_PLAN, upPlan } from '../../../../src/change/up-plan.ts';
 import { changedAddressHint } from '../../../../src/cluster/health/address.ts';
 import { addressDigest, findMove, MOVE_MARK } from '../../../../src/cluster/moved-hosts.ts';
 import type { Observation } from '../../../../src/cluster/observe/observed.ts';
 import { evaluateExamination } from '../../../../src/doctor/examine.ts';
+import type { Fleet } from '../../../../src/machines/fleet.ts';
 import type { MachineFacts } from '../../../../src/node/facts.ts';
 import { EMPTY_LAYOUT } from '../../../../src/node/layout.ts';
 import { kubeletCertificates } from '../../../../src/pki/expected.ts';
 import { issueCertificates } from '../../../../src/pki/issue.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_SERVER_LINK } from '../../../../src/pki/names.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
+import { recordingContext } from '../../../helpers/context.ts';
 import { API_DOWN, healthyCluster, healthyFleet } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { VERSION } from '../../../support/versions.ts';
@@ -74,6 +76,16 @@ it('a healthy cluster has no move', () => {
   expect(findMove(old, healthy)).toBeUndefined();
 });
 
+it('the plan of up has what was requested, once the hosts have moved', async () => {
+  const build = (spec: ClusterSpec, observed: Observation, request: object) =>
+    upPlan(recordingContext(), { fleet: { spec } as Fleet, observed }, request);
+  const ids = async (request: object) =>
+    planOf(old, healthy, await build(old, healthy, request)).map(({ phase }) => phase.id);
+  expect(await ids({})).toEqual([]);
+  expect(await ids({ rebalance: true })).toEqual(['rebalance-on-request']);
+  expect(await build(away, downAt(away), { rebalance: true, restore: { names: [] } })).toBe(MOVE_PLAN);
+});
+
 it.each([certificatePath('etcd/peer'), KUBELET_CLIENT_LINK.path])("another machine's %s is only repaired", (path) => {
   const copied = factsOf(healthy, 'cp1').certificates[path] ?? expect.fail();
   const observed = withFacts(healthy, 'cp2', {
@@ -96,7 +108,7 @@ describe('all hosts are in another subnet', () => {
     const kinds = planOf(away, observed, MOVE_PLAN).map((one) => [
       ...new Set(one.steps.map(({ id }) => id.split('/').at(-1))),
     ]);
-    expect(kinds).toEqual([['stop'], ['redirect', 'start'], ['peer-urls', 'record'], ['pods', 'moved']]);
+    expect(kinds).toEqual([['stop'], ['originals'], ['redirect', 'start'], ['peer-urls', 'record'], ['pods', 'moved']]);
     expect(machinesWith('start', away, observed)).toEqual(NAMES);
     expect(moveWarnings(away, findMove(away, observed) ?? expect.fail()).join()).toMatch(
       /kubeconfigs.*10.99.0.10:6443/,
@@ -125,10 +137,18 @@ describe('all hosts are in another subnet', () => {
     expect(() => steps(spec, observed)).toThrow(refusal('ETCD_QUORUM_AT_RISK', 'only 1 of 3'));
   });
 
-  it('a member without data, and a worker of another CA, are not the same hosts', async () => {
+  it('a member that has lost its data moves with the majority, and does not count for it', () => {
+    const one = withFacts(observed, 'cp2', { hasEtcdData: false });
+    expect(machinesWith('start', away, one)).toEqual(NAMES);
+    expect(steps(away, one).find(({ id }) => id === 'peer-urls')?.title).toContain('cp1, cp2, cp3');
+    const two = withFacts(one, 'cp3', { hasEtcdData: false });
+    expect(() => steps(away, two)).toThrow(refusal('ETCD_QUORUM_AT_RISK', 'only 1 of 3'));
+  });
+
+  it('a host that never had a member, and a worker of another CA, are not the same hosts', async () => {
     const { certificates } = factsOf(await healthyCluster(old), 'w1');
     for (const other of [
-      withFacts(observed, 'cp2', { hasEtcdData: false }),
+      withFacts(observed, 'cp2', { hasEtcdData: false, files: {} }),
       withFacts(observed, 'w1', { certificates }),
     ])
       expect(() => steps(away, other)).toThrow(refusal('MACHINE_UNFIT', 'certificates or data'));

@@ -1,0 +1,40 @@
+// Builds the plan of `up`. `plan`, `up --dry-run` and `doctor` ask here too, so they show what `up` runs.
+
+import { findMove } from '../cluster/moved-hosts.ts';
+import type { Context } from '../core/context.ts';
+import type { ChangePlan } from './change-cluster.ts';
+import { MOVE_PHASES } from './move/phases.ts';
+import type { OpenCluster } from './open-cluster.ts';
+import { UP_PHASES } from './phases/index.ts';
+import { rebalanceOnRequest } from './phases/rebalance-workloads.ts';
+import { planRestore, type RestoreRequest } from './phases/restore-objects.ts';
+
+/** What `up` does only on request. */
+export interface UpRequest {
+  /** Manual edits of shipped objects to undo. */
+  readonly restore?: RestoreRequest;
+  /** Also spreads the workloads that this run has not crowded. */
+  readonly rebalance?: boolean;
+}
+
+/** Hosts at new addresses come first, in a plan of their own: to other phases they would look broken. */
+export const MOVE_PLAN: ChangePlan = {
+  phases: MOVE_PHASES,
+  mode: 'move',
+  incomplete: 'add-ons, the addresses of Services and other changes are planned after the move',
+};
+
+/** After a plan of mode `move`, observe the cluster and ask again. Throws what planRestore throws. */
+export async function upPlan(
+  ctx: Context,
+  cluster: OpenCluster,
+  { restore, rebalance }: UpRequest = {},
+): Promise<ChangePlan> {
+  if (findMove(cluster.fleet.spec, cluster.observed) !== undefined) return MOVE_PLAN;
+  const restoring = restore && (await planRestore(ctx, cluster, restore));
+  return {
+    phases: [...UP_PHASES.phases, ...(restoring ? [restoring.first] : [])],
+    expected: (seen) => (restoring ? restoring.expected(UP_PHASES.expected(seen)) : UP_PHASES.expected(seen)),
+    rest: [...UP_PHASES.rest, ...(restoring ? [restoring.last] : []), ...(rebalance ? [rebalanceOnRequest] : [])],
+  };
+}
