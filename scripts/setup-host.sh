@@ -43,6 +43,7 @@ psql                 postgresql-client
 ssh                  openssh-client
 strace               strace
 telnet               telnet
+mkfs.btrfs           btrfs-progs
 mkfs.ext4            e2fsprogs
 xfs_io               xfsprogs
 '

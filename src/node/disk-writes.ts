@@ -4,8 +4,11 @@ import { formatDuration } from '../core/terminal/format.ts';
 export interface DiskWrites {
   /** The first of the cluster's directories on this disk. */
   readonly path: string;
-  /** A slow disk is `ok`. hung: it has finished no write for 20 s. failing: it returns I/O errors. */
-  readonly state: 'ok' | 'full' | 'hung' | 'failing' | 'read-only';
+  /**
+   * A slow disk is `ok`. hung: it has finished no write for 20 s. failing: it returns I/O errors. frozen: by fsfreeze,
+   * as for a snapshot. waiting: the probe's write is late, and nothing shows whether other writes finish.
+   */
+  readonly state: 'ok' | 'full' | 'hung' | 'failing' | 'read-only' | 'frozen' | 'waiting';
   /** How long it has taken no write, by the machine's monotonic clock. 0 if it is `ok` or `full`. */
   readonly stalledMs: number;
   /** The fastest of the last three synced writes. */
@@ -16,9 +19,10 @@ const STALLS: Readonly<Partial<Record<DiskWrites['state'], string>>> = {
   hung: 'hangs',
   failing: 'returns I/O errors',
   'read-only': 'is read-only',
+  frozen: 'is frozen',
 };
 
-/** The disk that has taken no write for the longest time. Never one that is only full or slow. */
+/** The disk that has taken no write for the longest time. Never one that is only full, slow or waiting. */
 export function stalledDisk(disks: readonly DiskWrites[] | undefined): DiskWrites | undefined {
   return disks?.filter(({ state }) => state in STALLS).sort((a, b) => b.stalledMs - a.stalledMs)[0];
 }

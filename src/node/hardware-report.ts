@@ -28,6 +28,8 @@ export const REPORT_CONSTANTS = {
   DISK_HUNG: 3,
   DISK_FAILING: 4,
   DISK_READ_ONLY: 5,
+  DISK_FROZEN: 6,
+  DISK_WAITING: 7,
   REPORT_STALE_SECONDS: 60,
 } as const;
 
@@ -37,6 +39,8 @@ const STATES: Readonly<Record<number, DiskWrites['state']>> = {
   [REPORT_CONSTANTS.DISK_HUNG]: 'hung',
   [REPORT_CONSTANTS.DISK_FAILING]: 'failing',
   [REPORT_CONSTANTS.DISK_READ_ONLY]: 'read-only',
+  [REPORT_CONSTANTS.DISK_FROZEN]: 'frozen',
+  [REPORT_CONSTANTS.DISK_WAITING]: 'waiting',
 };
 
 const SAMPLE = /^(quorate_\w+|node_time_seconds)(?:\{path="([\w/.-]+)"\})? +([\d.e+-]+)$/gm;

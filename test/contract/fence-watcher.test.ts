@@ -50,6 +50,8 @@ const spec: ClusterSpec = makeSpec({
 });
 const boots = new Map<string, string | undefined>();
 let lockHolder = '';
+let vitals = '3600 4 0.10 0.10 0.10 1/90 7';
+const rebooted: string[] = [];
 let plane: ControlPlane;
 let kube: KubeClient;
 
@@ -59,7 +61,10 @@ const machine = (_spec: ClusterSpec, { name, address }: MachineSpec) => ({
   exec: async (_ctx: unknown, argv: readonly string[]) => {
     const isOff = powerOf(name) === 'off';
     if (isOff || boots.get(name) === undefined) throw new QuorateError('MACHINE_UNREACHABLE', name);
-    const stdout = { 'read-boot': `${boots.get(name)}\n`, 'lock-holder': lockHolder }[argv[3] ?? ''] ?? '';
+    if (argv[3] === 'reboot') rebooted.push(name);
+    const boot = boots.get(name);
+    const stdout =
+      { 'read-boot': `${boot}\n`, 'lock-holder': lockHolder, vitals: `${boot} ${vitals}` }[argv[3] ?? ''] ?? '';
     return { exitCode: argv[0] === 'timeout' ? 124 : 0, stdout, stderr: '' };
   },
 });
@@ -196,9 +201,12 @@ it('follows an edit of cluster.yaml, and neither covers nor trusts a device that
   await watcher.reported('Watching');
   fleet = fleetWith({ bootTime: '1s', devices: { w1: deviceOf('wrong-plug') } });
   expect((await watcher.reported('CheckFailed')).message).toContain('reports "off" while the node is Ready');
+  await until('the device is recorded', async () => (await readRecords(kube)).get('wrong', 'w1'));
   await setNode('w1', 'Unknown');
-  expect((await watcher.reported('untrusted')).message).toContain('quorate node fence w1 --confirm w1');
+  expect((await watcher.reported('wrong-device')).message).toContain('quorate node fence w1 --confirm w1');
   await untilCover({ nodes: expect.not.arrayContaining(['w1']), problems: [{ node: 'w1' }], unfenceable: ['w1'] });
+  fleet = fleetWith({ bootTime: '1s', devices: { w1: deviceOf('unchecked-plug') } });
+  await watcher.reported('untrusted');
   const decline: FenceOptions['confirm'] = (_evidence, _pods, _warnings, device) => Promise.reject(device);
   await expect(byHand('w1', decline)).rejects.toMatchObject({ isTrusted: false });
   expect(isFenced(await readNode(kube, 'w1'))).toBe(false);
@@ -230,6 +238,62 @@ it('fences a machine with a hung disk by hand, but not if it answers after its d
   await expect(byHand('w1')).rejects.toThrow('reports "off", but it runs commands');
   expect(isFenced(await readNode(kube, 'w1'))).toBe(false);
   hungDisks.clear();
+});
+
+it('never uses that device again, also when its victim is back and the node has been replaced', async () => {
+  writeFileSync(powerFile('swapped'), 'on');
+  await (await readRecords(kube)).keepOnly(['w2', 'w3']);
+  fleet = fleetWith({ unhealthy: { diskStalled: '1s' }, devices: { w1: deviceOf('swapped') } });
+  hungDisks.add('w1');
+  const watcher = startWatcher();
+  expect((await watcher.reported('wrong-device')).message).toContain('has reported "off" while it runs commands');
+  await watcher.reported('CheckFailed');
+  await expect(byHand('w1')).rejects.toThrow('is not used');
+  expect(powerOf('swapped')).toBe('on');
+  hungDisks.clear();
+});
+
+it('finds a device wrong whose machine returns in the boot that it claims to have ended', async () => {
+  writeFileSync(powerFile('other'), 'on');
+  fleet = fleetWith({ devices: { w1: deviceOf('other') } });
+  await setNode('w1', 'Unknown', 'fourth');
+  boots.delete('w1');
+  await byHand('w1');
+  writeFileSync(powerFile('other'), 'on');
+  await setNode('w1', 'True', 'fourth');
+  const watcher = startWatcher();
+  await until('the device is recorded', async () => (await readRecords(kube)).get('cut', 'w1') === undefined);
+  await watcher.stop();
+  await removeOutOfService(kube, 'w1');
+  expect((await startWatcher().reported('CheckFailed')).message).toContain('the machine kept its boot ID');
+});
+
+it('leaves a NotReady node alone while it boots or is busy, and then reboots it without a power cut', async () => {
+  fleet = fleetWith({ unhealthy: { notReady: '1s' }, devices: { w1: deviceOf('w1') } });
+  await kube.delete('forget all boots', 'ConfigMap', { namespace: 'kube-system', name: 'quorate-fencing' });
+  const watcher = startWatcher();
+  await untilCover({ ...covering('w1'), problems: [] });
+  vitals = '300 4 0.10 0.10 0.10 1/90 7';
+  await setNode('w1', 'False', 'fourth');
+  expect((await watcher.reported('booting')).message).toContain('it booted');
+  vitals = '3600 4 50.00 20.00 9.00 60/900 7';
+  await watcher.reported('busy');
+  expect(rebooted).toEqual([]);
+  vitals = '3600 4 0.10 0.10 0.10 1/90 7';
+  await until('w1 is asked to reboot', async () => rebooted[0]);
+  await watcher.stop();
+  await setNode('w1', 'False', 'fourth', 'node is shutting down');
+  const next = startWatcher();
+  await next.reported('Watching');
+  await setNode('w1', 'Unknown');
+  await until('it waits', async () => (await readRecords(kube)).get('refused', 'w1')?.reasons.at(-1) === 'booting');
+  await setNode('w1', 'True', 'fifth');
+  await until('the reboot is over', async () => (await readRecords(kube)).get('reboot', 'w1') === undefined);
+  expect([
+    rebooted,
+    powerOf('w1'),
+    next.reports.filter(({ node, refusal }) => node === 'w1' && refusal === 'stopped'),
+  ]).toEqual([['w1'], 'on', []]);
 });
 
 it('unfences a node after a year, by the record of an earlier release', async () => {

@@ -22,7 +22,7 @@ beforeEach(async () => {
 });
 
 async function startHungWrite() {
-  await disk.hang();
+  await disk.freeze();
   const writer = execa('touch', [at('late')], { reject: false });
   const isWaiting = async () => /State:\s+D/.test(await readFile(`/proc/${writer.pid}/status`, 'utf8'));
   await until('the write waits', isWaiting);
@@ -44,14 +44,14 @@ it('returns errors until a power cycle', async () => {
   await writeFile(at('file'), 'text');
 });
 
-it('holds a write while it hangs', async () => {
+it('holds a write while it is frozen', async () => {
   const { writer } = await startHungWrite();
   expect(await exists(at('late'))).toBe(false);
   await disk.resume();
   expect((await writer).exitCode).toBe(0);
 });
 
-it('loses power while it hangs', async () => {
+it('loses power while it is frozen', async () => {
   const { writer } = await startHungWrite();
   await disk.powerCycle();
   expect((await writer).exitCode).toBe(1);
@@ -63,6 +63,6 @@ it('refuses a directory of another file system', async () => {
   const unmounted = new LoopDisk(at('directory'));
   await mkdir(unmounted.path);
   await expect(unmounted.fail()).rejects.toThrow('is not the loop mount');
-  await expect(unmounted.hang()).rejects.toThrow('is not the loop mount');
+  await expect(unmounted.freeze()).rejects.toThrow('is not the loop mount');
   await writeFile(at('file'), 'text', { flush: true });
 });

@@ -1,4 +1,4 @@
-// An ext4 on a loop device, which can hang, return errors, and lose what was not synced.
+// An ext4 on a loop device, which can freeze, hang, return errors, and lose what was not synced.
 import { mkdir, open, rm, rmdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { execa } from 'execa';
@@ -11,6 +11,8 @@ const SIZE = '40G';
 export interface DiskOptions {
   /** Like a controller with a battery: a synced write survives a power cut, but does not wait for this host's disk. */
   readonly hasWriteCache?: boolean;
+  /** The image lies on a second loop disk, which `hang` needs. */
+  readonly canHang?: boolean;
 }
 
 export class LoopDisk {
@@ -18,16 +20,19 @@ export class LoopDisk {
   readonly path: string;
   readonly #image: string;
   readonly #mountOptions: string;
+  readonly #below: LoopDisk | undefined;
 
-  constructor(path: string, { hasWriteCache = false }: DiskOptions = {}) {
+  constructor(path: string, { hasWriteCache = false, canHang = false }: DiskOptions = {}) {
     this.path = path;
-    this.#image = `${path}.img`;
+    this.#below = canHang ? new LoopDisk(`${path}-below`, { hasWriteCache }) : undefined;
+    this.#image = canHang ? `${path}-below/disk.img` : `${path}.img`;
     this.#mountOptions = `loop,noinit_itable,${hasWriteCache ? 'nobarrier' : 'barrier'}`;
   }
 
   /** Makes an empty file system in place of an earlier one, and mounts it. */
   async format(): Promise<void> {
     await this.remove();
+    await this.#below?.format();
     await mkdir(dirname(this.#image), { recursive: true });
     await execa('install', ['-m', '600', '/dev/null', this.#image]);
     await execa('mkfs.ext4', ['-qF', '-E', 'lazy_itable_init=1,lazy_journal_init=1', this.#image, SIZE]);
@@ -41,22 +46,32 @@ export class LoopDisk {
     await execa('mount', ['-o', this.#mountOptions, this.#image, this.path]);
   }
 
-  /** Writes wait until `resume`. The kernel syncs the file system first. */
-  hang(): Promise<void> {
+  /** As for a snapshot: the kernel syncs the file system, and holds later writes until `resume`. */
+  freeze(): Promise<void> {
     return this.#onOwnMount('fsfreeze', '--freeze');
   }
 
-  resume(): Promise<void> {
-    return this.#onOwnMount('fsfreeze', '--unfreeze');
+  /** The device finishes no request until `resume`. */
+  async hang(): Promise<void> {
+    if (this.#below === undefined) throw new Error(`${this.path} lacks the option canHang`);
+    await this.#below.freeze();
+  }
+
+  async resume(): Promise<void> {
+    await this.#below?.resume();
+    await this.#onOwnMount('fsfreeze', '--unfreeze').catch((error: unknown) => {
+      // It was not frozen.
+      if (!String(error).includes('Invalid argument')) throw error;
+    });
   }
 
   /** Drops unsynced data and the journal's open transaction. Reads and writes fail until the next mount. */
   async fail(): Promise<void> {
+    // The shutdown writes to the device.
+    await this.#below?.resume();
     await this.#onOwnMount('xfs_io', '-x', '-c', 'shutdown');
-    // A process that waits for a hung disk cannot be killed.
-    await this.resume().catch((error: unknown) => {
-      if (!String(error).includes('Invalid argument')) throw error;
-    });
+    // A process that waits for a frozen disk cannot be killed.
+    await this.resume();
   }
 
   /** No process may use the disk. */
@@ -77,6 +92,7 @@ export class LoopDisk {
     if (await this.isMounted()) await this.fail();
     await this.unmount();
     await rm(this.#image, { force: true });
+    await this.#below?.remove();
   }
 
   async isMounted(): Promise<boolean> {

@@ -36,11 +36,18 @@ export async function nodeImageOf(file: string): Promise<NodeImage> {
   return bakeNodeImage(ctx, await pullArtifacts(ctx, requiredArtifacts(spec), {}));
 }
 
+export interface RackOptions extends SpecOptions {
+  /** Hosts whose disk has the option canHang. */
+  readonly hanging?: readonly string[];
+}
+
 export class Rack {
   readonly #spec: ClusterSpec;
   readonly #disks: string;
+  readonly #hanging: readonly string[];
 
-  constructor(options: SpecOptions) {
+  constructor({ hanging = [], ...options }: RackOptions) {
+    this.#hanging = hanging;
     this.#spec = makeSpec({ ...options, driver: 'local' });
     this.#disks = join(stateDir(), 'test-disks', this.#spec.name);
   }
@@ -62,7 +69,8 @@ export class Rack {
   }
 
   disk(name: string): LoopDisk {
-    return new LoopDisk(join(this.#disks, this.machine(name).name), { hasWriteCache: true });
+    const options = { hasWriteCache: true, canHang: this.#hanging.includes(name) };
+    return new LoopDisk(join(this.#disks, this.machine(name).name), options);
   }
 
   /** The host's port on the bridge. */

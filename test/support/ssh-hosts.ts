@@ -5,13 +5,12 @@ import { afterAll, beforeAll } from 'vitest';
 import type { ExecOptions } from '../../src/core/command.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { installSudo, makeLab, startServer } from '../contract/ssh-subject.ts';
-import type { SpecOptions } from '../helpers/spec.ts';
 import { type ClusterName, clusterFile, clusterYaml, type Differences } from './clusters.ts';
 import ownBootUnit from './own-boot-unit.sh';
-import { nodeImageOf, Rack } from './rack.ts';
+import { nodeImageOf, Rack, type RackOptions } from './rack.ts';
 import { makeLikeUbuntu } from './ubuntu-server.ts';
 
-interface HostOptions extends SpecOptions {
+interface HostOptions extends RackOptions {
   readonly likeUbuntu?: boolean;
   /** The hosts have this cluster's artifacts, which are slow to send, and can boot at other addresses. */
   readonly installedFor?: ClusterName;

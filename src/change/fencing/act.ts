@@ -1,11 +1,14 @@
 // Carries out a decision of the fence watcher, as the only operator and in the cluster's history.
 import type { Context } from '../../core/context.ts';
+import { hasCode } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import { count } from '../../core/terminal/format.ts';
 import { timeoutSignal } from '../../core/time-factor.ts';
 import { formatDuration } from '../../core/wait.ts';
+import type { Fleet } from '../../machines/fleet.ts';
 import { changeCluster } from '../change-cluster.ts';
 import { withOperatorLock } from '../engine/operator-lock.ts';
+import { askToReboot, reboot } from '../machine/boot.ts';
 import { cutPower, fenceWarnings, releasePods, unfenceNode } from '../machine/fence-node.ts';
 import { type Decision, decide, isAction } from './decide.ts';
 import { type Gathered, gatherEvidence } from './evidence.ts';
@@ -41,19 +44,35 @@ export function act(ctx: Context, before: Case, resample: () => Promise<Sample>)
   );
 }
 
-/** The evidence depends on whether the node is fenced, and on which devices are trusted. */
+/** The evidence depends on whether the node is fenced, on the kind of its fault, and on which devices are trusted. */
 function isSameCase(node: SampledNode, before: SampledNode): boolean {
   const devices = ({ trusted }: SampledNode) => trusted.map(({ deviceId }) => deviceId).join();
-  return node.isFenced === before.isFenced && devices(node) === devices(before);
+  const isSameFault = node.fault === undefined || node.fault.kind === before.fault?.kind;
+  return isSameFault && node.isFenced === before.isFenced && devices(node) === devices(before);
+}
+
+async function startReboot(ctx: Context, fleet: Fleet, name: string, bootId: string): Promise<void> {
+  const machine = findByName(fleet.spec.machines, name);
+  // Nothing else would start a local machine again.
+  if (fleet.provider !== undefined && machine !== undefined) return void (await reboot(ctx, fleet, machine, bootId));
+  await askToReboot(ctx, fleet.machine(name), bootId).catch((error: unknown) => {
+    // The shutdown can end the connection.
+    if (!hasCode(error, 'MACHINE_UNREACHABLE', 'COMMAND_TIMED_OUT')) throw error;
+  });
 }
 
 function effectsOn(ctx: Context, { reporter, sample, node, evidence }: Case): Effects {
   const { fleet, kube, records } = sample;
   const { name, fault, unreachableMs = 0 } = node;
-  const { switches, signs } = evidence;
-  const hasAnswered = signs.length > 0 || node.unreachableMs === undefined;
+  const { switches, signs, vitals } = evidence;
+  const hasAnswered = signs.length > 0 || vitals !== undefined || node.unreachableMs === undefined;
   return {
     record: (progress) => records.write('progress', name, progress),
+    recordReboot: () => records.write('reboot', name, { bootId: node.bootId }),
+    reboot: async () => {
+      await reporter.action(sample, name, 'Rebooting', `${fault?.why}; a login works, so it gets a clean reboot`);
+      await startReboot(ctx, fleet, name, vitals?.bootId ?? node.bootId);
+    },
     switchOff: async () => {
       const why = fault?.why ?? `unreachable for ${formatDuration(unreachableMs)}`;
       const parts = [why, `switching it off with ${switches[0]?.title}`, ...(await fenceWarnings(kube, name))];

@@ -18,6 +18,8 @@ import type { Reporter } from './report.ts';
 import type { Sample, SampledNode } from './situation.ts';
 import { type PowerReading, readSwitch } from './switching.ts';
 import { seenOnAfter } from './trust.ts';
+import { readVitals } from './vitals.ts';
+import { recordSurvivedCut, recordWrong, withoutWrong } from './wrong-devices.ts';
 
 const PARALLEL = 8;
 const LOGIN_DEADLINE_MS = 20_000;
@@ -48,6 +50,7 @@ export class Checks {
     const shared = await sharedDevices(fleet.spec);
     await mapLimit([...names], PARALLEL, async (name) => {
       const node = findByName(nodes, name);
+      if (node !== undefined) await checkCut(ctx, sample, node);
       if (node !== undefined && (!node.isReady || node.isFenced)) return;
       const group = shared.find((machines) => machines.includes(name));
       if (node !== undefined && group === undefined) this.#note(name, await checkNode(ctx, sample, node));
@@ -101,24 +104,41 @@ async function checkLogin(ctx: Context, fleet: Fleet, name: string, problems: re
   }
 }
 
+/** A machine that was only cut off from the network can return in the boot that its device claims to have ended. */
+async function checkCut(ctx: Context, { fleet, records }: Sample, node: SampledNode): Promise<void> {
+  if (node.unreachableMs !== undefined || records.get('cut', node.name)?.bootId !== node.bootId) return;
+  const vitals = await readVitals(ctx, fleet, node.name);
+  if (vitals !== undefined) await recordSurvivedCut(records, node.name, vitals.bootId);
+}
+
 async function checkNode(ctx: Context, sample: Sample, node: SampledNode): Promise<Result> {
   const { fleet, kube, records, nowMs } = sample;
-  const { name, switches, observed } = node;
+  const { name, observed } = node;
+  const { usable, whyWrong } = withoutWrong(records, name, node.switches);
   const readings = new Map<string, PowerReading>();
   const problems: string[] = [];
-  for (const one of switches) {
+  for (const one of usable) {
     if (one.deviceId === undefined) continue;
     const reading = await readSwitch(ctx, one);
     readings.set(one.deviceId, reading);
     if (typeof reading === 'object') problems.push(reading.error);
     else if (reading !== 'on') problems.push(`${one.title} reports "off" while the node is Ready`);
   }
-  const login = await checkLogin(ctx, fleet, name, problems);
+  const canSwitch = problems.length < usable.length;
+  const login = await checkLogin(ctx, fleet, name, whyWrong === undefined ? problems : [whyWrong, ...problems]);
   const renewsLease = async () =>
     (await watchLease(ctx, kube, observed, await readHeartbeat(kube, name))) !== undefined;
   const isAlive = login.isLoggedIn || ([...readings.values()].includes('off') && (await renewsLease()));
   const before = records.get('trust', name)?.seenOnMs ?? {};
   const seenOnMs = seenOnAfter(before, { nowMs, readings, isAlive });
   if (!isDeepStrictEqual(before, seenOnMs)) await records.write('trust', name, { seenOnMs });
-  return { ...login, canSwitch: problems.length < switches.length };
+  const proofs: Record<string, string> = {};
+  for (const one of isAlive ? usable : []) {
+    const { deviceId = '' } = one;
+    // The machine may have been switched on since the first reading.
+    if (readings.get(deviceId) === 'off' && (await readSwitch(ctx, one)) === 'off')
+      proofs[deviceId] = 'the machine ran';
+  }
+  if (Object.keys(proofs).length > 0) await recordWrong(records, name, proofs);
+  return { ...login, canSwitch };
 }

@@ -5,9 +5,13 @@ import { formatDuration } from '../../core/wait.ts';
 import type { Fault } from './faults.ts';
 import type { Progress } from './records.ts';
 import { isOff, type PowerReading } from './switching.ts';
+import type { Vitals } from './vitals.ts';
+import { wrongDeviceHint } from './wrong-devices.ts';
 
 /** A machine that fails again after this many restarts needs a person. */
 const MAX_RESTARTS = 3;
+/** A device that fails to switch this machine may switch another one each time. */
+const MAX_FAILURES = 5;
 const RESTARTS_WINDOW_MS = 24 * 3_600_000;
 
 export interface WatchedNode {
@@ -23,6 +27,8 @@ export interface WatchedNode {
   readonly unplannedBootMs?: number;
   /** When its devices were last seen in a long outage of their own, during this outage of the node. */
   readonly devicesDownMs?: number;
+  /** When a watcher asked it for a clean reboot, if it has not been Ready since. */
+  readonly rebootMs?: number;
   readonly isCordoned: boolean;
   readonly isFenced: boolean;
   /** If quorate has fenced it. */
@@ -31,6 +37,8 @@ export interface WatchedNode {
   readonly wasShutDown: boolean;
   /** What quorate can do with its power. */
   readonly control: 'none' | 'untrusted' | 'off' | 'off-and-on';
+  /** Why some of its devices are never used. */
+  readonly whyWrong?: string;
   readonly progress?: Progress;
   /** What has been reported since it last worked. */
   readonly refused: readonly string[];
@@ -57,11 +65,15 @@ export interface Evidence {
   readonly heartbeatMs?: number;
   /** From the first trusted switch that responds. */
   readonly power: PowerReading;
+  /** Of a node that is NotReady for too long, if a login works. */
+  readonly vitals?: Vitals;
 }
 
 export type RefusalReason =
   | 'alive'
+  | 'attempts'
   | 'booting'
+  | 'busy'
   | 'cordoned'
   | 'device'
   | 'failed'
@@ -76,15 +88,18 @@ export type RefusalReason =
   | 'stopped'
   | 'too-many'
   | 'untrusted'
-  | 'voter';
+  | 'voter'
+  | 'wrong-device';
 
 /** After these refusals, only a person can fence the node. */
 export const NEEDS_PERSON: ReadonlySet<string> = new Set<RefusalReason>([
+  'attempts',
   'device',
   'failed',
   'gave-up',
   'no-device',
   'untrusted',
+  'wrong-device',
 ]);
 
 export interface Refusal {
@@ -101,8 +116,8 @@ export interface Fence {
   readonly isCounted: boolean;
 }
 
-/** start: switch on. close: forget the progress. */
-export type Action = Fence | { readonly action: 'start' | 'unfence' | 'close' };
+/** reboot: without a power cut. start: switch on. close: forget the progress. */
+export type Action = Fence | { readonly action: 'reboot' | 'start' | 'unfence' | 'close' };
 
 /** check: decide again with evidence. */
 export type Decision = Action | Refusal | { readonly action: 'wait' } | { readonly action: 'check' };
@@ -169,6 +184,8 @@ function whyNotFence(situation: Situation, node: WatchedNode): Refusal | undefin
   if (node.isCordoned) return undefined;
   if (node.wasShutDown) return STOPPED;
   if (node.control === 'none') return refuse('no-device', 'cluster.yaml has no fence device for it');
+  if (node.control === 'untrusted' && node.whyWrong !== undefined)
+    return refuse('wrong-device', `${node.whyWrong}; ${wrongDeviceHint(node.name)}`);
   if (node.control === 'untrusted')
     return refuse('untrusted', 'its fence device has not lately reported "on" while the node was Ready');
   if (!isLost(situation, node)) return whyNotStopRunning(situation, node);
@@ -200,25 +217,64 @@ function fenceOrRefuse(situation: Situation, node: WatchedNode, evidence: Eviden
   if (signs.length > 0 && isOpen(progress)) return CLOSE;
   const { allowed, reason } = mayDisrupt(votes, { kind: 'restart', machine: name });
   if (!allowed) return refuse('voter', `the quorum needs its vote: ${reason}`);
-  const refusal = whyAlive(situation, node, evidence) ?? whyNotSwitch(power) ?? whyBooting(situation, node, evidence);
-  if (refusal !== undefined) return refusal;
+  const instead =
+    whyRebooting(situation, node, evidence) ??
+    whyAlive(situation, node, evidence) ??
+    whyNotSwitch(power) ??
+    whyBooting(situation, node, evidence) ??
+    insteadOfPowerCut(situation, node, evidence);
+  if (instead !== undefined) return instead;
   if (isOff(power) && isOpen(progress))
     return { action: 'fence', restarts: progress.restarts, isCounted: progress.phase === 'powered-off' };
   // A machine that is found off may be under repair, so it stays off.
   const restarts = node.control === 'off-and-on' && power !== 'off';
-  const isWornOut =
-    recentRestarts(progress, situation.nowMs).length >= MAX_RESTARTS || node.refused.includes('gave-up');
-  if (restarts && isWornOut)
-    return refuse('gave-up', `it has failed again after ${MAX_RESTARTS} restarts within a day`);
-  return { action: 'fence', restarts, isCounted: false };
+  if (!isOff(power) && recentFailures(node, situation.nowMs).length >= MAX_FAILURES)
+    return refuse('attempts', `${MAX_FAILURES} attempts to switch it off have failed within a day`);
+  const wornOut = restarts && node.rebootMs === undefined ? whyWornOut(situation, node) : undefined;
+  return wornOut ?? { action: 'fence', restarts, isCounted: false };
 }
 
-function whyAlive(situation: Situation, node: WatchedNode, { signs, votes, power }: Evidence): Refusal | undefined {
+function whyWornOut({ nowMs }: Situation, { progress, refused }: WatchedNode): Refusal | undefined {
+  if (recentRestarts(progress, nowMs).length < MAX_RESTARTS && !refused.includes('gave-up')) return undefined;
+  return refuse('gave-up', `it has failed again after ${MAX_RESTARTS} restarts within a day`);
+}
+
+function whyRebooting({ nowMs, bootMs }: Situation, node: WatchedNode, { power }: Evidence): Refusal | undefined {
+  const { rebootMs = -Infinity, fault } = node;
+  if (nowMs - rebootMs >= bootMs || fault?.kind === 'disk' || isOff(power)) return undefined;
+  return refuse('booting', `it was asked to reboot, so it gets ${formatDuration(bootMs)} to boot`);
+}
+
+/** For a NotReady node whose machine runs. Its containers may run too, and a power cut loses their unsynced writes. */
+function insteadOfPowerCut(situation: Situation, node: WatchedNode, evidence: Evidence): Decision | undefined {
+  const { bootMs } = situation;
+  const { fault, unreachableMs, rebootMs } = node;
+  const { vitals } = evidence;
+  const renewsLease = unreachableMs === undefined;
+  const runs = renewsLease || vitals !== undefined || signsOfLife(node, evidence).length > 0;
+  if (fault?.kind !== 'not-ready' || !runs) return undefined;
+  const grace = `so it gets ${formatDuration(bootMs)}`;
+  if (vitals === undefined) {
+    if (rebootMs !== undefined || fault.overdueMs >= bootMs) return undefined;
+    return refuse('alive', `it runs but accepts no login, as a busy or booting machine can, ${grace} more`);
+  }
+  if (vitals.uptimeMs < bootMs)
+    return refuse('booting', `it booted ${formatDuration(vitals.uptimeMs)} ago, ${grace} to become Ready`);
+  if (renewsLease && vitals.overload !== undefined)
+    return refuse('busy', `it is NotReady under ${vitals.overload}, and its kubelet renews its Lease`);
+  return rebootMs === undefined ? (whyWornOut(situation, node) ?? { action: 'reboot' }) : undefined;
+}
+
+function signsOfLife(node: WatchedNode, { signs, votes }: Evidence): readonly string[] {
   const isVoting = votes.voters.some(({ name, up }) => name === node.name && up);
-  const found = isVoting ? [...signs, 'its etcd member votes'] : signs;
+  return isVoting ? [...signs, 'its etcd member votes'] : signs;
+}
+
+function whyAlive(situation: Situation, node: WatchedNode, evidence: Evidence): Refusal | undefined {
+  const found = signsOfLife(node, evidence);
   if (found.length === 0) return undefined;
   if (node.fault === undefined) return refuse('alive', `it still answers: ${found.join('; ')}`);
-  if (isOff(power)) return refuse('untrusted', `its fence device reports "off", but ${found.join('; ')}`);
+  if (isOff(evidence.power)) return refuse('untrusted', `its fence device reports "off", but ${found.join('; ')}`);
   return whyNotStopRunning(situation, node);
 }
 
@@ -259,6 +315,12 @@ function whyTooMany(nodes: readonly WatchedNode[]): string | undefined {
   return undefined;
 }
 
+const recent = (nowMs: number, times: readonly number[] = []) => times.filter((ms) => nowMs - ms < RESTARTS_WINDOW_MS);
+
 export function recentRestarts(progress: Progress | undefined, nowMs: number): number[] {
-  return (progress?.attemptsMs ?? []).filter((ms) => nowMs - ms < RESTARTS_WINDOW_MS);
+  return recent(nowMs, progress?.attemptsMs);
+}
+
+export function recentFailures({ progress, bootId }: WatchedNode, nowMs: number): number[] {
+  return progress?.bootId === bootId ? recent(nowMs, progress.failuresMs) : [];
 }

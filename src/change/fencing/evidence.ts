@@ -10,6 +10,7 @@ import { machineSigns, RENEWS_LEASE, readHeartbeat } from '../machine/signs-of-l
 import { type Evidence, isOpen } from './decide.ts';
 import type { Sample, SampledNode } from './situation.ts';
 import { firstResponding, type Responding } from './switching.ts';
+import { readVitals } from './vitals.ts';
 
 export interface Gathered extends Evidence, Responding {
   /** The machines that hold the operator lock. */
@@ -41,10 +42,11 @@ export async function gatherEvidence(
   });
   // A login would wait for a hung disk, and Kubernetes hears from this machine anyway.
   const isKnownToRun = node.unreachableMs === undefined && !isOpen(node.progress);
-  const [observed, answers, responding] = await Promise.all([
+  const [observed, answers, responding, vitals] = await Promise.all([
     observe(ctx, { ...fleet, machines }, { parts: isVoter ? ['etcd'] : [], skipPins: true }),
     node.isFenced || isKnownToRun ? [] : machineSigns(ctx, fleet, node.observed, true),
     firstResponding(ctx, before?.switches ?? node.trusted),
+    node.fault?.kind === 'not-ready' ? readVitals(ctx, fleet, node.name) : undefined,
   ]);
   const heartbeatMs = (await readHeartbeat(kube, node.name))?.renewedMs;
   const signs = before === undefined || before.heartbeatMs === heartbeatMs ? answers : [...answers, RENEWS_LEASE];
@@ -53,5 +55,5 @@ export async function gatherEvidence(
     whyCutOff(fleet, (name) => observed.machines[name]?.facts !== undefined) ??
     (isVoter && leader === undefined ? 'etcd reports no leader' : undefined);
   const otherRun = before === undefined ? await otherOperator(ctx, fleet, observed) : undefined;
-  return { ...responding, observed, signs, heartbeatMs, votes, noQuorum, otherRun };
+  return { ...responding, observed, signs, heartbeatMs, vitals, votes, noQuorum, otherRun };
 }

@@ -7,6 +7,8 @@ import type { UnhealthyLimits } from '../../spec/fencing.ts';
 const LOST_DISK_MS = 600_000;
 /** A write that takes this long can make a node NotReady. */
 const SLOW_WRITE_MS = 1_000;
+/** A snapshot freezes a file system for a while. After this time, whatever should have thawed it has failed. */
+const LONGEST_FREEZE_MS = 300_000;
 
 export interface Symptoms {
   readonly name: string;
@@ -18,7 +20,11 @@ export interface Symptoms {
 }
 
 export interface Fault {
+  /** disk: the machine cannot shut down. */
+  readonly kind: 'disk' | 'not-ready';
   readonly why: string;
+  /** For how long it has been beyond its limit. */
+  readonly overdueMs: number;
   /** Other nodes that had a fault within the same time. */
   readonly sharedWith: readonly string[];
 }
@@ -27,7 +33,7 @@ export interface Fault {
 interface Times {
   readonly bootId: string;
   readonly watchedSinceMs: number;
-  /** When it was last Ready, or had a disk that was only full or slow. */
+  /** When it was last Ready, or only busy, or had a disk that was only full, slow or frozen for a snapshot. */
   excusedMs: number;
   diskReadMs: number;
   suspectMs: number;
@@ -41,6 +47,12 @@ export class Faults {
     this.#times.clear();
   }
 
+  /** The node's limit for NotReady starts again. */
+  excuse(nowMs: number, name: string): void {
+    const times = this.#times.get(name);
+    if (times !== undefined) times.excusedMs = nowMs;
+  }
+
   /** `nodes`: without those that are cordoned, fenced or shut down. Returns faults that have lasted for their limit. */
   update(nowMs: number, nodes: readonly Symptoms[], limits: UnhealthyLimits): ReadonlyMap<string, Fault> {
     const timed = nodes.map((node) => ({ node, times: this.#advance(nowMs, node) }));
@@ -49,9 +61,10 @@ export class Faults {
     for (const { node, times } of timed) {
       const due = dueFault(nowMs, node, times, limits);
       if (due === undefined) continue;
+      const { limitMs, ...fault } = due;
       // Machines recover from a shared fault one by one, and the last must not look like the only one.
-      const others = timed.filter((other) => other.node !== node && nowMs - other.times.suspectMs < due.limitMs);
-      faults.set(node.name, { why: due.why, sharedWith: others.map((other) => other.node.name) });
+      const others = timed.filter((other) => other.node !== node && nowMs - other.times.suspectMs < limitMs);
+      faults.set(node.name, { ...fault, sharedWith: others.map((other) => other.node.name) });
     }
     return faults;
   }
@@ -66,14 +79,19 @@ export class Faults {
     if (disks !== undefined) times.diskReadMs = nowMs;
     const isStalled = stalledDisk(disks) !== undefined;
     const isDiskLost = disks === undefined && nowMs - times.diskReadMs < LOST_DISK_MS;
-    if (isReady || (isFullOrSlow(node) && !isStalled)) times.excusedMs = nowMs;
+    if (isReady || (isHeldUp(node) && deadDisk(disks) === undefined)) times.excusedMs = nowMs;
     if (!isReady || isStalled || isDiskLost) times.suspectMs = nowMs;
     return times;
   }
 }
 
-function isFullOrSlow({ hasDiskPressure, disks = [] }: Symptoms): boolean {
-  return hasDiskPressure || disks.some(({ state, latencyMs }) => state === 'full' || latencyMs >= SLOW_WRITE_MS);
+function isHeldUp({ hasDiskPressure, disks = [] }: Symptoms): boolean {
+  const isLate = ({ state, latencyMs }: DiskWrites) => state !== 'ok' || latencyMs >= SLOW_WRITE_MS;
+  return hasDiskPressure || disks.some(isLate);
+}
+
+function deadDisk(disks: readonly DiskWrites[] = []): DiskWrites | undefined {
+  return stalledDisk(disks.filter(({ state, stalledMs }) => state !== 'frozen' || stalledMs >= LONGEST_FREEZE_MS));
 }
 
 function dueFault(
@@ -81,10 +99,12 @@ function dueFault(
   { disks }: Symptoms,
   { watchedSinceMs, excusedMs }: Times,
   { diskStalledMs = Infinity, notReadyMs = Infinity }: UnhealthyLimits,
-): { readonly why: string; readonly limitMs: number } | undefined {
-  const disk = stalledDisk(disks);
-  if (disk !== undefined && Math.min(disk.stalledMs, nowMs - watchedSinceMs) >= diskStalledMs)
-    return { why: describeStall(disk), limitMs: diskStalledMs };
-  if (nowMs - excusedMs < notReadyMs) return undefined;
-  return { why: `NotReady for ${formatDuration(nowMs - excusedMs)}`, limitMs: notReadyMs };
+): (Omit<Fault, 'sharedWith'> & { readonly limitMs: number }) | undefined {
+  const disk = deadDisk(disks);
+  const due = (why: string, lastedMs: number, limitMs: number) => {
+    const kind = disk === undefined ? ('not-ready' as const) : ('disk' as const);
+    return lastedMs < limitMs ? undefined : { kind, why, overdueMs: lastedMs - limitMs, limitMs };
+  };
+  const ofDisk = disk && due(describeStall(disk), Math.min(disk.stalledMs, nowMs - watchedSinceMs), diskStalledMs);
+  return ofDisk ?? due(`NotReady for ${formatDuration(nowMs - excusedMs)}`, nowMs - excusedMs, notReadyMs);
 }

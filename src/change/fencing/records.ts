@@ -17,18 +17,26 @@ const KINDS = {
       bootId: z.string(),
       /** The watcher switches the machine on again. */
       restarts: z.boolean(),
-      /** When the power was cut for a restart. */
+      /** When the machine was rebooted, or its power was cut for a restart. */
       attemptsMs: z.array(z.number()),
+      /** When an attempt to end this boot began that has not succeeded. */
+      failuresMs: z.array(z.number()).optional(),
     })
     .transform(({ phase, step, ...rest }) => ({ ...rest, phase: phase ?? PHASE_OF_STEP[step ?? 'none'] })),
   /** The reasons that have been reported, the latest last. */
   refused: z.object({ at, reasons: z.array(z.string()) }),
   /** The boot whose end the kubelet has announced. */
   shutdown: z.object({ at, bootId: z.string() }),
-  /** The node's latest boot. It is unplanned if the node was neither new, cordoned nor fenced. */
+  /** The node's latest boot. It is unplanned if the node was neither new, cordoned, fenced nor asked to reboot. */
   boot: z.object({ at, bootId: z.string(), isUnplanned: z.boolean() }),
   /** By device ID: when the device reported "on" while the node was Ready. */
   trust: z.object({ at, seenOnMs: z.record(z.string(), z.number()) }),
+  /** The boot that a watcher has asked to end with a clean reboot. It stays until the node is Ready again. */
+  reboot: z.object({ at, bootId: z.string() }),
+  /** The latest boot that a device claims to have ended. */
+  cut: z.object({ at, bootId: z.string(), deviceId: z.string() }),
+  /** By device ID: the proof that the device does not switch this machine. Only a person removes it. */
+  wrong: z.object({ at, proofs: z.record(z.string(), z.string()) }),
 };
 
 type Kind = keyof typeof KINDS;
@@ -36,17 +44,24 @@ type Entry<K extends Kind> = z.infer<(typeof KINDS)[K]>;
 type Stored = { readonly at: string };
 export type Progress = Entry<'progress'>;
 
+const MAP_NAME = 'quorate-fencing';
 /** Records do not expire, because a repair can take any time. */
-const MAP = progressMap('quorate-fencing', 'what the fence watcher did', z.looseObject({ at }), Infinity);
+const MAP = progressMap(MAP_NAME, 'what the fence watcher did', z.looseObject({ at }), Infinity);
 /** Each kind has its own key, so that a write without the lock cannot undo one under it. */
 const keyOf = (kind: Kind, node: string): string => `${node}_${kind}`;
+
+/** For a person. */
+export function removeRecordCommand(kind: Kind, node: string): string {
+  const patch = JSON.stringify({ data: { [keyOf(kind, node)]: null } });
+  return `quorate kubectl -n kube-system patch configmap ${MAP_NAME} -p '${patch}'`;
+}
 
 /** `get` returns what was stored when the records were read. The others throw API_UNREACHABLE, KUBE_FAILED. */
 export interface Records {
   get<K extends Kind>(kind: K, node: string): Entry<K> | undefined;
   write<K extends Kind>(kind: K, node: string, entry: Omit<Entry<K>, 'at'>): Promise<void>;
   remove(kind: Kind, node: string): Promise<void>;
-  /** Removes the records of all other nodes. */
+  /** Removes the records of all other nodes, except for their wrong devices: a replaced machine keeps its cables. */
   keepOnly(nodes: readonly string[]): Promise<void>;
 }
 
@@ -65,7 +80,8 @@ export async function readRecords(kube: KubeClient): Promise<Records> {
     remove: (kind, node) => MAP.remove(kube, keyOf(kind, node)),
     keepOnly: async (nodes) => {
       const kept = new Set(nodes);
-      for (const key of entries.keys()) if (!kept.has(key.replace(/_\w+$/, ''))) await MAP.remove(kube, key);
+      const isKept = (key: string) => kept.has(key.replace(/_\w+$/, '')) || key.endsWith(keyOf('wrong', ''));
+      for (const key of entries.keys()) if (!isKept(key)) await MAP.remove(kube, key);
     },
   };
 }

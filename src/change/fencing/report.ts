@@ -14,7 +14,7 @@ export const WATCH_VERB = 'node fence --watch';
 /** The API's limit for the note of an Event. */
 const LONGEST_MESSAGE = 1_000;
 
-type Done = 'PoweringOff' | 'Fenced' | 'PoweredOn' | 'Unfenced';
+type Done = 'Rebooting' | 'PoweringOff' | 'Fenced' | 'PoweredOn' | 'Unfenced';
 
 /** One line of the watcher's output. */
 export interface WatchReport {

@@ -1,10 +1,13 @@
 // The order of records and effects in each action. A watcher can be killed between any two, and another continues.
-import { type Action, type Fence, recentRestarts, type WatchedNode } from './decide.ts';
+import { type Action, type Fence, recentFailures, recentRestarts, type WatchedNode } from './decide.ts';
 import type { Progress } from './records.ts';
 
 /** For one node. */
 export interface Effects {
   record(progress: Omit<Progress, 'at'>): Promise<void>;
+  recordReboot(): Promise<void>;
+  /** Does not wait for the boot. */
+  reboot(): Promise<void>;
   /** Throws unless the machine is off. */
   switchOff(): Promise<void>;
   taint(restarts: boolean): Promise<void>;
@@ -14,10 +17,18 @@ export interface Effects {
 
 export async function carryOut(effects: Effects, nowMs: number, node: WatchedNode, decision: Action): Promise<void> {
   if (decision.action === 'fence') return fence(effects, nowMs, node, decision);
+  if (decision.action === 'reboot') return reboot(effects, nowMs, node);
   if (node.progress === undefined) return;
   if (decision.action === 'start') await effects.switchOn();
   if (decision.action === 'unfence') await effects.unfence();
   await effects.record({ ...node.progress, phase: decision.action === 'start' ? 'awaiting-boot' : 'finished' });
+}
+
+async function reboot(effects: Effects, nowMs: number, { bootId, progress }: WatchedNode): Promise<void> {
+  const attemptsMs = [...recentRestarts(progress, nowMs), nowMs];
+  await effects.record({ bootId, restarts: true, attemptsMs, phase: 'finished' });
+  await effects.recordReboot();
+  await effects.reboot();
 }
 
 async function fence(
@@ -27,16 +38,20 @@ async function fence(
   { restarts, isCounted }: Fence,
 ): Promise<void> {
   const before = { bootId: node.bootId, restarts, attemptsMs: recentRestarts(node.progress, nowMs) };
+  // It counts as failed until it has succeeded, because the watcher's own host may be the one that loses power.
+  const failuresMs = [...recentFailures(node, nowMs), nowMs];
   // The write also proves that etcd has its quorum now.
-  await effects.record({ ...before, phase: isCounted ? 'powered-off' : 'powering-off' });
+  await effects.record({ ...before, failuresMs, phase: isCounted ? 'powered-off' : 'powering-off' });
   try {
     await effects.switchOff();
   } catch (error) {
     // If the machine is found off later, a person may have done that, and it must stay off.
-    await effects.record({ ...before, phase: 'finished' });
+    await effects.record({ ...before, failuresMs, phase: 'finished' });
     throw error;
   }
-  const attemptsMs = restarts && !isCounted ? [...before.attemptsMs, nowMs] : before.attemptsMs;
+  // A reboot and the power cut after it are one restart.
+  const isNew = restarts && !isCounted && node.rebootMs === undefined;
+  const attemptsMs = isNew ? [...before.attemptsMs, nowMs] : before.attemptsMs;
   await effects.record({ ...before, attemptsMs, phase: 'powered-off' });
   await effects.taint(restarts);
 }

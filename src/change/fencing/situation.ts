@@ -15,6 +15,7 @@ import { Faults, type Symptoms } from './faults.ts';
 import { powerSwitchesOf, trustedNow } from './power.ts';
 import type { ReadRecords, Records } from './records.ts';
 import type { PowerReading, PowerSwitch } from './switching.ts';
+import { withoutWrong } from './wrong-devices.ts';
 
 /** In the Ready condition, until Kubernetes marks the node unreachable (kubelet, nodeshutdown). */
 const SHUTTING_DOWN = 'node is shutting down';
@@ -63,6 +64,11 @@ export class Sampler {
     else this.#deviceOutages.set(name, { sinceMs, downMs: nowMs - sinceMs >= DEVICE_OUTAGE_MS ? nowMs : downMs });
   }
 
+  /** For later samples: the node is NotReady only because its machine is busy. */
+  noteBusy(name: string): void {
+    this.#faults.excuse(performance.now(), name);
+  }
+
   /** For later samples, if cluster.yaml has fencing.unhealthy. */
   async readDisks(ctx: Context, { fleet, nodes }: Sample): Promise<void> {
     if (fleet.spec.fencing?.unhealthy === undefined) return;
@@ -82,27 +88,40 @@ export class Sampler {
     for (const outages of [this.#unreachableSince, this.#deviceOutages])
       for (const name of outages.keys()) if (!lost.has(name)) outages.delete(name);
     for (const name of lost) if (!this.#unreachableSince.has(name)) this.#unreachableSince.set(name, performance.now());
+    const bootMs = bootTimeMs(fleet.spec);
     const watched: SampledNode[] = [];
     for (const node of all) {
       const since = this.#unreachableSince.get(node.name);
+      const rebootMs = await trackReboot(node, records, bootMs);
       watched.push({
         ...watchedNode(fleet, node, records),
         unreachableMs: since === undefined ? undefined : performance.now() - since,
         devicesDownMs: this.#deviceOutages.get(node.name)?.downMs,
-        wasShutDown: await trackShutdown(node, records),
+        rebootMs,
+        wasShutDown: rebootMs === undefined && (await trackShutdown(node, records)),
         unplannedBootMs: await trackBoot(node, records),
       });
     }
     const symptoms = watched.filter((node) => !isExplained(node)).map((node) => this.#symptoms(node));
     const faults = this.#faults.update(performance.now(), symptoms, unhealthyLimits(fleet.spec));
     const nodes = watched.map((node) => ({ ...node, fault: faults.get(node.name) }));
-    return { fleet, kube, records, nodes, nowMs: Date.now(), afterMs: this.#afterMs, bootMs: bootTimeMs(fleet.spec) };
+    return { fleet, kube, records, nodes, nowMs: Date.now(), afterMs: this.#afterMs, bootMs };
   }
 
   #symptoms({ name, bootId, isReady, observed }: SampledNode): Symptoms {
     const hasDiskPressure = observed.pressures?.includes('DiskPressure') === true;
     return { name, bootId, isReady, hasDiskPressure, disks: this.#disks.get(name) };
   }
+}
+
+/** When a watcher asked for the reboot. A node can turn Ready in its old boot just before it goes down. */
+async function trackReboot(node: ObservedNode, records: Records, bootMs: number): Promise<number | undefined> {
+  const known = records.get('reboot', node.name);
+  if (known === undefined) return undefined;
+  const askedMs = Date.parse(known.at);
+  if (!node.ready || (node.bootId === known.bootId && Date.now() - askedMs < bootMs)) return askedMs;
+  await records.remove('reboot', node.name);
+  return undefined;
 }
 
 async function trackShutdown({ name, bootId = '', ready, reason }: ObservedNode, records: Records): Promise<boolean> {
@@ -120,7 +139,7 @@ async function trackBoot(node: ObservedNode, records: Records): Promise<number |
   const known = records.get('boot', name);
   if (bootId === undefined) return undefined;
   if (known?.bootId === bootId) return known.isUnplanned ? Date.parse(known.at) : undefined;
-  const isUnplanned = known !== undefined && node.schedulable && !isFenced(node);
+  const isUnplanned = known !== undefined && node.schedulable && !isFenced(node) && !records.get('reboot', name);
   await records.write('boot', name, { bootId, isUnplanned });
   return isUnplanned ? Date.now() : undefined;
 }
@@ -141,6 +160,7 @@ function watchedNode(fleet: Fleet, node: ObservedNode, records: Records): Omit<S
     isFenced: isFenced(node),
     fencedBoot: fencedBootOf(node),
     control: switches.length === 0 ? 'none' : controlBy(trusted),
+    whyWrong: withoutWrong(records, name, switches).whyWrong,
     progress: records.get('progress', name),
     refused: records.get('refused', name)?.reasons ?? [],
     observed: node,

@@ -31,12 +31,14 @@ export function cannotSwitchOff(name: string, why: string): QuorateError {
 /** A switch reports "off", and the machine runs. */
 export class WrongOffError extends QuorateError {
   readonly deviceId: string | undefined;
+  readonly proof: string;
 
   constructor(name: string, { title, deviceId }: PowerSwitch, proof: string) {
     super('FENCE_DEVICE_FAILED', `${name} is not fenced: ${title} reports "off", but ${proof}`, {
       hint: `check whether it has switched another machine off; ${confirmHint(name)}`,
     });
     this.deviceId = deviceId;
+    this.proof = proof;
   }
 }
 

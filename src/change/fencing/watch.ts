@@ -176,6 +176,7 @@ class Watcher {
       const evidence = await gatherEvidence(ctx, sample, node);
       this.#sampler.notePower(node.name, evidence.power);
       const decision = decide(sample, node, evidence);
+      if (decision.action === 'refuse' && decision.reason === 'busy') this.#sampler.noteBusy(node.name);
       if (!isAction(decision)) return decision;
       if (this.#options.isDryRun) {
         await this.#reporter.wouldDo(sample, node, decision, evidence.switches[0]?.title);

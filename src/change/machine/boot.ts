@@ -54,14 +54,19 @@ export async function reboot(ctx: Context, fleet: Fleet, machine: MachineSpec, b
   return awaitBoot(ctx, fleet, machine, async ({ id }) => {
     if (id !== bootId) return true;
     if (isAsked) return 'it still has its old boot ID';
-    const argv = ['sh', '-c', REBOOT, 'reboot', bootId];
-    const { exitCode, stderr } = await remote.exec(ctx, argv, { allowFailure: true, timeoutMs: ASK_DEADLINE_MS });
-    // Other codes mean that the shutdown has ended the command.
-    if (exitCode === 1 && !(await readBoot(ctx, remote)).isShuttingDown)
-      throw rebootFailed(machine.name, `${machine.name} refuses to reboot: ${stderr.trim()}`);
-    isAsked = exitCode === 0;
+    isAsked = await askToReboot(ctx, remote, bootId);
     return 'it was asked to reboot';
   });
+}
+
+/** False if it is unknown whether the request has arrived. Throws REBOOT_FAILED, MACHINE_UNREACHABLE. */
+export async function askToReboot(ctx: Context, remote: Machine, bootId: string): Promise<boolean> {
+  const argv = ['sh', '-c', REBOOT, 'reboot', bootId];
+  const { exitCode, stderr } = await remote.exec(ctx, argv, { allowFailure: true, timeoutMs: ASK_DEADLINE_MS });
+  // Other codes mean that the shutdown has ended the command.
+  if (exitCode === 1 && !(await readBoot(ctx, remote)).isShuttingDown)
+    throw rebootFailed(remote.name, `${remote.name} refuses to reboot: ${stderr.trim()}`);
+  return exitCode === 0;
 }
 
 /** Waits until the machine answers and is not shutting down. Starts a local machine. Throws REBOOT_FAILED. */

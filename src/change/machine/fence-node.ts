@@ -10,14 +10,22 @@ import { claimsOf, isOnNode, readVolumes } from '../../cluster/kube/volumes.ts';
 import { readDiskWrites } from '../../cluster/observe/disk-writes.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
-import { QuorateError } from '../../core/errors.ts';
+import { messageOf, QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
-import { waitFor } from '../../core/wait.ts';
+import { throwIfAborted, waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { describeStall, stalledDisk } from '../../node/disk-writes.ts';
 import { powerSwitchesOf, trustedNow } from '../fencing/power.ts';
-import { readRecords } from '../fencing/records.ts';
-import { cannotSwitchOff, firstResponding, type PowerSwitch, switchOff, WrongOffError } from '../fencing/switching.ts';
+import { type Records, readRecords } from '../fencing/records.ts';
+import {
+  cannotSwitchOff,
+  confirmHint,
+  firstResponding,
+  type PowerSwitch,
+  switchOff,
+  WrongOffError,
+} from '../fencing/switching.ts';
+import { recordSurvivedCut, recordWrong, withoutWrong, wrongDeviceHint } from '../fencing/wrong-devices.ts';
 import { planWarning } from '../plan-warnings.ts';
 import { isEvictedByTaints } from '../steps/settle-node.ts';
 import type { Toolbox } from '../toolbox.ts';
@@ -27,6 +35,8 @@ import { leaseSign, machineSigns, readHeartbeat, watchLease } from './signs-of-l
 const PARALLEL = 8;
 /** For a machine that is booting. */
 const RETURN_DEADLINE_MS = 300_000;
+/** The machine that a wrong device has switched off may have served the API. */
+const FAILOVER_DEADLINE_MS = 60_000;
 
 /** Who says that the machine is off: its power switch, or the operator. */
 export type FenceEvidence = PowerSwitch['evidence'] | 'operator';
@@ -113,8 +123,14 @@ async function chooseSwitches(
   all: readonly PowerSwitch[],
 ): Promise<{ readonly switches: readonly PowerSwitch[]; readonly device?: ChosenDevice }> {
   if (all[0]?.evidence !== 'agent') return { switches: all };
-  const trusted = trustedNow(all, node, await readRecords(kube));
-  const responding = await firstResponding(ctx, [...trusted, ...all.filter((one) => !trusted.includes(one))]);
+  const records = await readRecords(kube);
+  const { usable: allowed, whyWrong } = withoutWrong(records, node.name, all);
+  if (allowed.length === 0)
+    throw new QuorateError('FENCE_DEVICE_FAILED', `${node.name} is not fenced: ${whyWrong}`, {
+      hint: `${confirmHint(node.name)}\nfor the device: ${wrongDeviceHint(node.name)}`,
+    });
+  const trusted = trustedNow(allowed, node, records);
+  const responding = await firstResponding(ctx, [...trusted, ...allowed.filter((one) => !trusted.includes(one))]);
   if (typeof responding.power === 'object') throw cannotSwitchOff(node.name, responding.power.error);
   const usable = responding.switches.filter((one) => trusted.includes(one));
   const isTrusted = usable.length > 0;
@@ -125,25 +141,39 @@ async function chooseSwitches(
   };
 }
 
-/** A machine that has answered must stop answering. A device that is proven wrong loses its trust. */
+/** A machine that has answered must stop answering. A device that is proven wrong is never used again. */
 export async function cutPower(
   ctx: Context,
   cluster: Connected,
   node: ObservedNode,
   { switches, hasAnswered }: { readonly switches: readonly PowerSwitch[]; readonly hasAnswered: boolean },
 ): Promise<void> {
+  const { name, bootId = '' } = node;
   try {
-    const used = await switchOff(ctx, node.name, switches);
+    const used = await switchOff(ctx, name, switches);
+    const { deviceId } = used;
+    if (deviceId !== undefined)
+      await remember(ctx, cluster, (records) => records.write('cut', name, { bootId, deviceId }));
     const signs = hasAnswered ? await signsOf(ctx, cluster, node, false) : [];
-    if (signs.length > 0) throw new WrongOffError(node.name, used, signs.join('; '));
+    if (signs.length > 0) throw new WrongOffError(name, used, signs.join('; '));
   } catch (error) {
-    if (error instanceof WrongOffError && error.deviceId !== undefined) {
-      const records = await readRecords(cluster.kube);
-      const { [error.deviceId]: _wrong, ...seenOnMs } = records.get('trust', node.name)?.seenOnMs ?? {};
-      await records.write('trust', node.name, { seenOnMs });
-    }
+    if (!(error instanceof WrongOffError) || error.deviceId === undefined) throw error;
+    const proofs = { [error.deviceId]: error.proof };
+    await remember(ctx, cluster, (records) => recordWrong(records, name, proofs));
     throw error;
   }
+}
+
+/** A failed write must not hide what happened to the machine. Throws only ABORTED. */
+async function remember(ctx: Context, { kube }: Connected, write: (records: Records) => Promise<void>): Promise<void> {
+  const wait = { condition: 'the result of the fence device is recorded', deadlineMs: FAILOVER_DEADLINE_MS };
+  await waitFor({ ...ctx, emit: () => {} }, { ...wait, intervalMs: 1_000 }, async () => {
+    await write(await readRecords(kube));
+    return true;
+  }).catch((error: unknown) => {
+    throwIfAborted(ctx);
+    ctx.emit('warning', { text: messageOf(error) });
+  });
 }
 
 /** Taints the node of a machine that is off, and returns the pods that it has deleted. */
@@ -219,7 +249,7 @@ export async function fenceWarnings(kube: KubeClient, node: string): Promise<rea
  * WAIT_TIMED_OUT.
  */
 export async function unfenceNode(ctx: Context, tools: Pick<Toolbox, 'fleet' | 'kube'>, name: string): Promise<void> {
-  await refuseSameBoot(ctx, tools.fleet, await readNode(await tools.kube(ctx), name));
+  await refuseSameBoot(ctx, { fleet: tools.fleet, kube: await tools.kube(ctx) }, name);
   const wait = { condition: `${name} can take pods again`, deadlineMs: RETURN_DEADLINE_MS, intervalMs: 1_000 };
   await waitFor(ctx, wait, async () => {
     const kube = await tools.kube(ctx);
@@ -233,10 +263,12 @@ export async function unfenceNode(ctx: Context, tools: Pick<Toolbox, 'fleet' | '
 }
 
 /** Such a machine was never off. It may still have processes and mounts of pods that run elsewhere. */
-async function refuseSameBoot(ctx: Context, fleet: Fleet, node: ObservedNode): Promise<void> {
-  const { name } = node;
+async function refuseSameBoot(ctx: Context, { fleet, kube }: Connected, name: string): Promise<void> {
+  const node = await readNode(kube, name);
   if (findByName(fleet.machines, name) === undefined) return;
-  if ((await readBoot(ctx, fleet.machine(name))).id !== fencedBootOf(node)) return;
+  const { id } = await readBoot(ctx, fleet.machine(name));
+  if (id !== fencedBootOf(node)) return;
+  await recordSurvivedCut(await readRecords(kube), name, id);
   throw new QuorateError('FENCE_REFUSED', `${name} stays fenced: it has not booted since it was declared off`, {
     hint: `run: quorate machine reboot ${name}; then: quorate node unfence ${name}`,
   });

@@ -27,6 +27,8 @@ export const hardwareProbe: Component = {
 export function hardwareProbeScript(overrides: ScriptConstants = {}): string {
   return renderScript(script, {
     PROBED_DIRECTORIES: DIRECTORIES.join(' '),
+    SYS_DIR: '/sys',
+    PROC_DIR: '/proc',
     ROUND_SECONDS,
     REPORT_SECONDS: ROUND_SECONDS / 2,
     WINDOW_ROUNDS: CARRIER_WINDOW_SECONDS / ROUND_SECONDS,

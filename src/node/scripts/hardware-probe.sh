@@ -7,7 +7,7 @@ umask 022
 # shellcheck disable=SC2206 # a list; a here-string could need /tmp
 paths=($PROBED_DIRECTORIES)
 # By the index of the path. `since`: when the disk stopped taking writes. `times`: of the last three writes, in ms.
-declare -a mounts states since times
+declare -a mounts sources states since times
 declare -a carrier_counts
 carrier_losses=0
 interface=
@@ -33,10 +33,46 @@ publish() {
   printf 'quorate_probe_timestamp_seconds %12(%s)T\n' -1
 } 1<> "$HARDWARE_REPORT_PATH"
 
-# The writes that the block device has finished. Btrfs and ZFS have no such counter.
+# Sets $writes, which the block devices have finished, and $in_flight. ZFS and tmpfs have no such counters.
 count_writes() {
-  writes=
-  { read -r _ _ _ _ writes _ < "/sys/dev/block/${mounts[disk]##* }/stat"; } 2>/dev/null
+  local devices=("$SYS_DIR/dev/block/${mounts[disk]##* }") member finished waiting
+  writes='' in_flight=0
+  for member in "$SYS_DIR"/fs/btrfs/*/devices/*; do
+    if [ "/dev/${member##*/}" -ef "${sources[disk]}" ]; then devices=("${member%/*}"/*); fi
+  done
+  for member in "${devices[@]}"; do
+    { read -r _ _ _ _ finished _ _ _ waiting _ < "$member/stat"; } 2>/dev/null || continue
+    writes=$((writes + finished)) in_flight=$((in_flight + waiting))
+  done
+}
+
+# of_process PID FILE: sets $text to that file of the process and of its children.
+of_process() {
+  local children='' pid part
+  text=
+  read -r children < "$PROC_DIR/$1/task/$1/children"
+  for pid in $1 $children; do
+    read -r part < "$PROC_DIR/$pid/$2"
+    text+=" $part"
+  done
+} 2>/dev/null
+
+# judge_wait PID: sets $verdict for a command that has waited long, while its disk has finished no write.
+judge_wait() {
+  local pool=''
+  verdict=$DISK_WAITING
+  { read -r pool < "$PROC_DIR/spl/kstat/zfs/${sources[disk]%%/*}/state"; } 2>/dev/null
+  of_process "$1" wchan
+  # A freeze holds writes before they reach the device. One that cannot flush the disk has requests in flight.
+  if [[ $text == *percpu_rwsem_wait* ]] && ((in_flight == 0)); then
+    verdict=$DISK_FROZEN
+  elif [ "$pool" = SUSPENDED ] || ((in_flight > 0)); then
+    verdict=$DISK_HUNG
+  elif [ -n "$writes" ]; then
+    # Multipath holds requests that are not in flight. A command that only lacks CPU time is not in state D.
+    of_process "$1" stat
+    [[ $text != *') D '* ]] || verdict=$DISK_HUNG
+  fi
 }
 
 # attempt COMMAND...: sets $output. It waits for as long as the command hangs, so that no second one piles up.
@@ -59,7 +95,8 @@ attempt() {
       start=$now
       set_state "$DISK_OK"
     elif ((now - start >= hung_seconds)); then
-      set_state "$DISK_HUNG" "$start"
+      judge_wait "$!"
+      set_state "$verdict" "$start"
     fi
     publish
   done < <("$@" 2>&1)
@@ -99,9 +136,10 @@ probe_disk() {
 }
 
 find_mount() {
-  attempt exec findmnt --noheadings --raw --output FSTYPE,MAJ:MIN --target "${paths[disk]}"
+  attempt exec findmnt --noheadings --raw --nofsroot --output FSTYPE,MAJ:MIN,SOURCE --target "${paths[disk]}"
   # The last mount on a path hides the others.
-  if [[ $output =~ [[:alnum:].]+\ [0-9]+:[0-9]+$ ]]; then mounts[disk]=${BASH_REMATCH[0]}; fi
+  [[ $output =~ ([[:alnum:].]+\ [0-9]+:[0-9]+)\ ([^[:space:]]*)$ ]] || return
+  mounts[disk]=${BASH_REMATCH[1]} sources[disk]=${BASH_REMATCH[2]}
 }
 
 # A file server's outage is no fault of this machine.

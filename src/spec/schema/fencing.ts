@@ -10,10 +10,14 @@ const options = () =>
 const unhealthy = z.strictObject({
   diskStalled: fieldDocs(
     duration().optional(),
-    'Its disk has taken no write for this long, at least 1m. A full or slow disk does not count.',
+    'Its disk has taken no write for this long, at least 1m. A full or slow disk does not count, and a frozen one gets at least 5m.',
     '1m',
   ),
-  notReady: fieldDocs(duration().optional(), 'Its Node has been NotReady for this long, at least 1m.', '5m'),
+  notReady: fieldDocs(
+    duration().optional(),
+    'Its Node has been NotReady for this long, at least 1m. A clean reboot comes first.',
+    '5m',
+  ),
 });
 
 export const fencing = fieldDocs(

@@ -1,4 +1,4 @@
-// The fence watcher, with the settings of `init`, meets devices that lie and die, and disks that hang.
+// The fence watcher, with the settings of `init`, meets devices that lie and die, and disks that stay frozen.
 import { readFile } from 'node:fs/promises';
 import { expect } from 'vitest';
 import { fenceWatcherIn } from '../../../src/cluster/kube/fence-watcher.ts';
@@ -99,7 +99,7 @@ export const lyingDevice: Step = {
         expect((await attempt('status')).stdout).toContain('not covered: w1');
         const mend = await breakLink(rack, 'w1', 'cut-off');
         try {
-          await watcher.logs(/w1 FenceRefused: its fence device has not lately reported "on"/);
+          await watcher.logs(/w1 FenceRefused: .* is not used, because it has reported "off"/);
           await watcher.until('w1 needs a person', async () => (await readCover())?.unfenceable.join() === 'w1');
           const [diagnosis, byHand] = await Promise.all([attempt('diagnose'), attempt('node', 'fence', 'w1', '--yes')]);
           expect(diagnosis.stdout).toContain(CONFIRM);
@@ -134,17 +134,17 @@ export const secondDevice: Step = {
 
 export const hungDisk: Step = {
   name: 'fence-disk',
-  title: "a worker's disk hangs: PostgreSQL takes writes elsewhere, and nobody types a command",
+  title: "a worker's disk stays frozen: PostgreSQL takes writes elsewhere, and nobody types a command",
   run: () =>
     withWatcher(['w1'], {}, (watcher, devices) =>
       withSharedDatabase(async (database) => {
         await untilCovered(watcher, ['w1']);
-        await rack.disk('w1').hang();
+        await rack.disk('w1').freeze();
         const failedMs = Date.now();
         await watcher.logs(/w1 Fenced: /).catch(restartW1);
         await untilWrittenOnW2(database, failedMs);
         await watcher.logs(/w1 Unfenced: /);
-        expect(watcher.lines.join('\n')).toMatch(/w1 PoweringOff: the disk of /);
+        expect(watcher.lines.join('\n')).toMatch(/w1 PoweringOff: the disk of .* is frozen/);
         expect(devices.switched).toEqual(['w1 off by BMC', 'w1 on by BMC']);
         expect(await database.places()).toEqual(['w1', 'w2']);
       }),
@@ -155,7 +155,7 @@ const ALL = [...CONTROL_PLANES, ...WORKERS];
 
 export const allDisksHang: Step = {
   name: 'fence-all-disks',
-  title: 'all disks hang for two minutes, and one recovers late: nothing is switched',
+  title: 'all disks are frozen for longer than a snapshot takes, and one recovers late: nothing is switched',
   isOutage: true,
   run: ({ api }) =>
     withWatcher(ALL, {}, async (watcher, devices) => {
@@ -163,8 +163,8 @@ export const allDisksHang: Step = {
       const resume = (names: readonly string[]) => Promise.allSettled(names.map((name) => rack.disk(name).resume()));
       await untilCovered(watcher, ALL);
       try {
-        for (const name of ALL) await rack.disk(name).hang();
-        await pass(120_000);
+        for (const name of ALL) await rack.disk(name).freeze();
+        await pass(330_000);
         await resume(ALL.filter((name) => name !== 'w1'));
         await pass(15_000);
       } finally {

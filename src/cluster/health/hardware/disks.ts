@@ -10,6 +10,7 @@ import {
   ok,
   problemOn,
   requireAllMachines,
+  unknown,
 } from '../condition.ts';
 import { explainsOn, NEEDS_MACHINE, NEEDS_MEMBER } from '../explains.ts';
 import type { Situation, SituationRule } from '../situations.ts';
@@ -34,6 +35,8 @@ export const disksTakeWrites: Condition = {
       return disk === undefined ? [] : problemOn(name, `${name}: ${describeStall(disk)}`);
     });
     if (problems.length > 0) return failedWith(problems);
+    const late = names.filter((name) => disksOf(observed, name).some(({ state }) => state === 'waiting'));
+    if (late.length > 0) return unknown(`a write waits on ${abbreviateNames(late)}: the disk is busy or hangs`);
     const unprobed = names.filter((name) => disksOf(observed, name).length === 0);
     const result =
       unprobed.length === 0 ? ok('on every machine') : notApplicable(`no probe runs on ${abbreviateNames(unprobed)}`);

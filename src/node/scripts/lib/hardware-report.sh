@@ -1,4 +1,4 @@
-# Prints the hardware probe's report as the node exporter would. Fails if a disk hangs or returns errors.
+# Prints the hardware probe's report as the node exporter would. Fails if a disk hangs, is frozen or returns errors.
 hardware_report() {
   [ -f "$HARDWARE_REPORT_PATH" ] || return 0
   report_now=$(date +%s) reported=0 is_stalled=
@@ -7,6 +7,7 @@ hardware_report() {
     echo "$metric $value"
     case $metric=$value in
       quorate_disk_state*="$DISK_HUNG" | quorate_disk_state*="$DISK_FAILING") is_stalled=yes ;;
+      quorate_disk_state*="$DISK_FROZEN") is_stalled=yes ;;
       quorate_probe_timestamp_seconds=*) reported=$value ;;
     esac
   done < "$HARDWARE_REPORT_PATH"

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LIMITS, MINUTE, World } from './world.ts';
+import { type Box, LIMITS, MINUTE, World } from './world.ts';
 
 const DAY = 24 * 60 * MINUTE;
 const cycleOf = (name: string) => ['off', 'taint', 'on', 'unfence'].map((effect) => `${name} ${effect}`);
@@ -41,15 +41,44 @@ describe('a machine that hangs', () => {
     expect(w1.restarts).toHaveLength(3);
   });
 
-  it('is fenced after its devices have failed to switch for two hours', async () => {
+  async function withStuckDevices(minutes: number) {
     const { world, w1 } = await watched();
-    w1.bmc.mode = 'stuck';
-    w1.pdu.mode = 'stuck';
+    for (const device of [w1.bmc, w1.pdu]) device.mode = 'stuck';
     w1.state = 'dead';
-    await run(world, 120);
+    await run(world, minutes);
+    return { world, w1 };
+  }
+
+  it.each(['silent', 'stuck'] as const)('is fenced after its devices were %s, which is no restart', async (mode) => {
+    const { world, w1 } = await withStuckDevices(0);
+    for (const device of [w1.bmc, w1.pdu]) device.mode = mode;
+    await run(world, mode === 'silent' ? 120 : 4);
     w1.bmc.mode = 'ok';
+    await run(world, 20);
+    expect([world.log, w1.progress?.attemptsMs.length]).toEqual([cycleOf('w1'), 1]);
+  });
+
+  it('gets five attempts within a day', async () => {
+    const { world, w1 } = await withStuckDevices(120);
+    expect([w1.refused.filter((reason) => reason === 'failed').length, w1.refused.at(-1)]).toEqual([5, 'attempts']);
+    w1.bmc.mode = 'ok';
+    world.pass(DAY);
     await run(world, 3);
     expect(world.log).toEqual(cycleOf('w1'));
+  });
+
+  it('counts an attempt that the watcher has not survived', async () => {
+    const { world, w1 } = await watched();
+    w1.state = 'dead';
+    await run(world, 6, 1);
+    expect(w1.refused).toEqual(['attempts']);
+  });
+
+  it('is fenced when a person has switched it off after the last attempt', async () => {
+    const { world, w1 } = await withStuckDevices(10);
+    Object.assign(w1, { state: 'off', offBy: 'button' });
+    await run(world, 1);
+    expect(world.log).toEqual(['w1 taint']);
   });
 
   it('is fenced while another machine is in repair', async () => {
@@ -117,7 +146,8 @@ it.each(['site', 'devices'])('gives a machine its boot time, and no more, when i
 describe('a machine that answers', () => {
   it.each([
     [{ disk: 'hung' }, LIMITS, true],
-    [{ state: 'no-kubelet' }, LIMITS, true],
+    [{ state: 'no-kubelet', disk: 'hung' }, { notReadyMs: 5 * MINUTE }, true],
+    [{ state: 'no-kubelet', disk: 'waiting' }, LIMITS, false],
     [{ state: 'no-kubelet', disk: 'hung' }, {}, false],
     [{ state: 'no-kubelet', disk: 'full' }, LIMITS, false],
     [{ state: 'no-kubelet', disk: 'slow' }, LIMITS, false],
@@ -128,6 +158,18 @@ describe('a machine that answers', () => {
     expect(world.log).toEqual(isRestarted ? cycleOf('w1') : []);
   });
 
+  it.each([
+    ['hung', 1],
+    ['frozen', 5],
+  ] as const)('with a disk that is %s loses its power after %d minutes', async (disk, minutes) => {
+    const { world, w1 } = await watched({ limits: { diskStalledMs: MINUTE, notReadyMs: MINUTE } });
+    Object.assign(w1, { disk, isNotReady: true });
+    await run(world, minutes - 1);
+    expect(world.log).toEqual([]);
+    await run(world, 1);
+    expect(world.log).toEqual(['w1 off', 'w1 taint']);
+  });
+
   it('is left alone while all disks hang, and when its own is the last to recover', async () => {
     const { world, w1 } = await watched({ limits: LIMITS });
     for (const box of world.boxes) box.disk = 'hung';
@@ -136,5 +178,62 @@ describe('a machine that answers', () => {
     world.pass(40_000);
     await world.round();
     expect([world.log, w1.refused.at(-1)]).toEqual([[], 'shared-fault']);
+  });
+});
+
+describe('a NotReady node whose machine runs', () => {
+  async function failFor(minutes: number, fault: Partial<Box>) {
+    const { world, w1 } = await watched({ limits: LIMITS });
+    Object.assign(w1, fault);
+    await run(world, minutes);
+    return { world, w1 };
+  }
+
+  it('gets a clean reboot, at most three times within a day', async () => {
+    const { world, w1 } = await failFor(0, {});
+    for (let failure = 0; failure < 4; failure++) {
+      w1.state = 'no-kubelet';
+      await run(world, 30);
+    }
+    expect([world.log, w1.refused.at(-1)]).toEqual([Array(3).fill('w1 reboot'), 'gave-up']);
+  });
+
+  it('gets its boot time first', async () => {
+    const { world, w1 } = await failFor(14, { isNotReady: true, uptimeMs: 0 });
+    expect([world.log, w1.refused.at(-1)]).toEqual([[], 'booting']);
+    await run(world, 1);
+    expect(world.log).toEqual(['w1 reboot']);
+  });
+
+  it('is left alone while it is busy', async () => {
+    const { world, w1 } = await failFor(120, { isNotReady: true, isBusy: true });
+    expect([world.log, w1.refused.at(-1)]).toEqual([[], 'busy']);
+  });
+
+  it.each([{ isNotReady: true }, { state: 'no-kubelet' } as const])(
+    'with %o and no login loses its power only after a further boot time',
+    async (fault) => {
+      const { world } = await failFor(19, { ...fault, acceptsLogins: false });
+      expect(world.log).toEqual([]);
+      await run(world, 1);
+      expect(world.log).toEqual(['w1 off', 'w1 taint']);
+    },
+  );
+
+  it.each(['boots', 'hangs', 'nothing'] as const)(
+    'is fenced a boot time after a reboot that has not helped (%s), as one restart',
+    async (onReboot) => {
+      const { world, w1 } = await failFor(19, { isNotReady: true, onReboot });
+      expect(world.log).toEqual(['w1 reboot']);
+      await run(world, 1);
+      expect([world.log, w1.progress?.attemptsMs.length]).toEqual([['w1 reboot', 'w1 off', 'w1 taint'], 1]);
+    },
+  );
+
+  it('loses its power without that wait if its disk hangs during the reboot', async () => {
+    const { world, w1 } = await failFor(5, { isNotReady: true, onReboot: 'nothing' });
+    w1.disk = 'hung';
+    await run(world, 1);
+    expect(world.log).toEqual(['w1 reboot', 'w1 off', 'w1 taint']);
   });
 });

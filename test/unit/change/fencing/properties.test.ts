@@ -94,12 +94,13 @@ function brokenRules(world: World, effect: Effect, box: Box): readonly string[] 
   const largestZone = Math.max(1, ...boxes.map(({ zone }) => boxes.filter((one) => zone && one.zone === zone).length));
   const planes = boxes.length - workers.length;
   const isFence = effect === 'off' || effect === 'taint';
-  const stopsRunning = effect === 'off' && (box.answers || box.votes);
+  const isDisruption = effect === 'off' || effect === 'reboot';
+  const stopsRunning = isDisruption && (box.answers || box.votes);
   const isRestarting = ({ fence, isCordoned, progress }: Box) =>
     fence && !isCordoned && progress?.phase === 'awaiting-boot' && nowMs - Date.parse(progress.at) < BOOT_MS;
   const rules = {
     'without a quorum': effect !== 'taint' && (!world.hasQuorum() || world.isWatcherCutOff),
-    'costs the quorum': effect === 'off' && boxes.filter((one) => one !== box && one.votes).length * 2 <= planes,
+    'costs the quorum': isDisruption && boxes.filter((one) => one !== box && one.votes).length * 2 <= planes,
     'during another run': world.isOtherRun,
     cordoned: box.isCordoned,
     'fenced by a person': box.fence?.by === 'person',
@@ -110,6 +111,7 @@ function brokenRules(world: World, effect: Effect, box: Box): readonly string[] 
     'two zones at a time': isFence && boxes.some((one) => (!one.zone || one.zone !== box.zone) && isRestarting(one)),
     twice: isFence && box.fence !== undefined,
     'it works': stopsRunning && !cannotWork(world, box),
+    'no clean reboot first': effect === 'off' && box.answers && box.disk === 'ok' && box.reboot === undefined,
     'a shared fault': stopsRunning && inService.some((one) => one !== box && (hasHungDisk(one) || one.isUnreachable)),
     'again and again': effect === 'off' && [...box.restarts.values()].filter((ms) => nowMs - ms < DAY).length >= 3,
     'not off': effect === 'taint' && box.state !== 'off',
@@ -125,8 +127,11 @@ function canBeFenced(world: World, box: Box): boolean {
   const isUsable = (device: Device) =>
     device.mode === 'ok' && box.responds(device) && world.nowMs - box.silentMs - device.checkedMs < 30 * MINUTE;
   const isDue = box.state === 'dead' || box.state === 'off' || cannotWork(world, box);
-  const cuts = world.log.filter((line) => line === `${box.name} off`).length;
-  return isDue && !isInRepair(box) && Math.max(cuts, box.restarts.size) < 3 && [box.bmc, box.pdu].some(isUsable);
+  const cuts = world.log.filter((line) => line === `${box.name} off` || line === `${box.name} reboot`).length;
+  const mayTry = (box.progress?.failuresMs?.length ?? 0) < 5;
+  return (
+    isDue && mayTry && !isInRepair(box) && Math.max(cuts, box.restarts.size) < 3 && [box.bmc, box.pdu].some(isUsable)
+  );
 }
 
 async function watch(world: World, ms: number, watchers: readonly number[]): Promise<void> {
@@ -171,6 +176,6 @@ it('breaks no safety rule whatever happens, and in the end fences each node that
   await fc.assert(property, { seed: 90, numRuns: 300 });
   // Otherwise the histories would prove little.
   expect([...seen].sort().join(' ')).toBe(
-    'alive alone beside-a-repair booting cordoned device failed fenced gave-up no-quorum not-back off on one-at-a-time other-run shared-fault stopped taint too-many unfence untrusted voter',
+    'alive alone attempts beside-a-repair booting cordoned device failed fenced gave-up no-quorum not-back off on one-at-a-time other-run reboot shared-fault stopped taint too-many unfence untrusted voter',
   );
 });

@@ -34,7 +34,7 @@ const ctx = silentContext();
 const DEVICE_ERROR = new QuorateError('FENCE_DEVICE_FAILED', 'timed out');
 const KILLED = new QuorateError('ABORTED', 'killed');
 
-export type Effect = 'off' | 'taint' | 'on' | 'unfence';
+export type Effect = 'reboot' | 'off' | 'taint' | 'on' | 'unfence';
 
 export interface Device {
   /** stuck: it reports the truth, and switches nothing. */
@@ -51,7 +51,16 @@ export class Box {
   state: 'up' | 'no-kubelet' | 'only-etcd' | 'dead' | 'off' = 'up';
   /** supply: its BMC is off too. */
   offBy?: 'watcher' | 'button' | 'shutdown' | 'supply';
-  disk: 'ok' | 'hung' | 'full' | 'slow' = 'ok';
+  disk: 'ok' | 'hung' | 'frozen' | 'waiting' | 'full' | 'slow' = 'ok';
+  /** Its kubelet renews its Lease and reports NotReady, also after a boot. */
+  isNotReady = false;
+  notReadyMs = 0;
+  isBusy = false;
+  acceptsLogins = true;
+  /** What a clean reboot does. */
+  onReboot: 'boots' | 'hangs' | 'nothing' = 'boots';
+  uptimeMs = 60 * MINUTE;
+  reboot?: { readonly atMs: number; readonly boot: number };
   stalledMs = 0;
   /** Since its last heartbeat. */
   silentMs = 0;
@@ -93,7 +102,7 @@ export class Box {
   }
 
   boot(): void {
-    Object.assign(this, { state: 'up', offBy: undefined, isOutletOn: true, disk: 'ok', stalledMs: 0 });
+    Object.assign(this, { state: 'up', offBy: undefined, isOutletOn: true, disk: 'ok', stalledMs: 0, uptimeMs: 0 });
     this.boots += 1;
   }
 }
@@ -127,16 +136,21 @@ export class World {
     this.#situation();
     this.nowMs += ms;
     for (const box of this.boxes) {
-      box.stalledMs = box.disk === 'hung' ? box.stalledMs + ms : 0;
+      box.stalledMs = ['hung', 'frozen', 'waiting'].includes(box.disk) ? box.stalledMs + ms : 0;
+      box.uptimeMs += ms;
+      box.notReadyMs = box.isNotReady ? box.notReadyMs + ms : 0;
       box.silentMs = box.state === 'up' ? 0 : box.silentMs + ms;
       if (box.state !== 'up' || box.reportedBoots === box.boots) continue;
       box.reportedBoots = box.boots;
-      box.unplannedBootMs = box.fence || box.isCordoned ? undefined : this.nowMs;
+      box.unplannedBootMs = box.fence || box.isCordoned || box.reboot ? undefined : this.nowMs;
+      if (!box.isNotReady) box.reboot = undefined;
     }
   }
 
   async checkDevices(): Promise<void> {
-    for (const box of this.boxes.filter(({ isUnreachable, fence }) => !isUnreachable && !fence)) {
+    for (const box of this.boxes.filter(
+      ({ isUnreachable, isNotReady, fence }) => !isUnreachable && !isNotReady && !fence,
+    )) {
       const readings = new Map<string, PowerReading>();
       for (const id of ['bmc', 'pdu'] as const) {
         readings.set(id, await readSwitch(ctx, this.#switch(box, id)));
@@ -182,6 +196,16 @@ export class World {
         step();
         box.progress = { ...progress, at: new Date(this.nowMs).toISOString() };
       },
+      recordReboot: async () => {
+        step();
+        box.reboot = { atMs: this.nowMs, boot: box.reportedBoots };
+      },
+      reboot: async () => {
+        step();
+        this.#did('reboot', box);
+        if (box.onReboot === 'boots') box.boot();
+        if (box.onReboot === 'hangs') box.state = 'dead';
+      },
       switchOff: async () => {
         step();
         await switchOff(ctx, box.name, switches);
@@ -223,7 +247,8 @@ export class World {
   }
 
   #trusted(box: Box): readonly PowerSwitch[] {
-    return trustedSwitches([this.#switch(box, 'bmc'), this.#switch(box, 'pdu')], box.seenOn, this.nowMs - box.silentMs);
+    const lastReadyMs = this.nowMs - Math.max(box.silentMs, box.notReadyMs);
+    return trustedSwitches([this.#switch(box, 'bmc'), this.#switch(box, 'pdu')], box.seenOn, lastReadyMs);
   }
 
   #situation(): Situation {
@@ -254,7 +279,8 @@ export class World {
       unplannedBootMs,
       devicesDownMs,
       control: this.#trusted(box).length === 0 ? 'untrusted' : 'off-and-on',
-      isReady: !box.isUnreachable,
+      rebootMs: box.reboot?.atMs,
+      isReady: !box.isUnreachable && !box.isNotReady,
       unreachableMs: box.isUnreachable ? box.silentMs - GRACE_MS : undefined,
       bootId: `boot-${box.reportedBoots}`,
       isFenced: fence !== undefined,
@@ -272,8 +298,14 @@ export class World {
       votes: { voters, learners: [], plannedDown: [] },
       signs: box.answers && !this.isWatcherCutOff ? ['it runs commands'] : [],
       heartbeatMs: this.nowMs - box.silentMs,
+      vitals: vitalsOf(box),
     };
   }
+}
+
+function vitalsOf({ answers, acceptsLogins, boots, uptimeMs, isBusy }: Box): Evidence['vitals'] {
+  if (!answers || !acceptsLogins) return undefined;
+  return { bootId: `boot-${boots}`, uptimeMs, overload: isBusy ? 'a load of 90' : undefined };
 }
 
 function disksOf({ answers, disk, stalledMs }: Box): readonly DiskWrites[] | undefined {
