@@ -1,13 +1,12 @@
 import { Argument } from 'commander';
 import { openFleet } from '../../change/open-cluster.ts';
-import { type ApiRoute, apiRouteTo } from '../../cluster/kube/api-route.ts';
+import { type ApiRoute, apiRouteTo, routedTarget } from '../../cluster/kube/api-route.ts';
 import { findApi, readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
 import type { Context } from '../../core/context.ts';
-import { hostPort } from '../../core/host-port.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { CommandDefinition, Invocation, Session } from '../command.ts';
-import { kubeconfigText } from '../kubeconfig/of-cluster.ts';
+import { kubeconfigTo } from '../kubeconfig/of-cluster.ts';
 import { runKubectl } from '../operations/kubectl.ts';
 
 export const command: CommandDefinition = {
@@ -26,18 +25,19 @@ export const command: CommandDefinition = {
 
 /** Returns the exit code of kubectl. Throws COMMAND_NOT_FOUND. */
 export async function kubectl(ctx: Context, spec: ClusterSpec, args: readonly string[]): Promise<number> {
-  const { host, port, servername } = await routeOf(ctx, openFleet(ctx, spec));
-  return runKubectl(ctx, spec, await kubeconfigText(ctx, spec, `https://${hostPort(host, port)}`, servername), args);
+  const choose = async (ca: string) => routedTarget(await routeOf(ctx, openFleet(ctx, spec), ca));
+  return runKubectl(ctx, spec, await kubeconfigTo(ctx, spec, choose), args);
 }
 
 /** Without a load balancer, any control plane will do. */
-async function routeOf(ctx: Context, fleet: Fleet): Promise<ApiRoute> {
+async function routeOf(ctx: Context, fleet: Fleet, ca: string): Promise<ApiRoute> {
   const { endpoint } = fleet.spec;
   const mayChoose = endpoint.isRoundRobin || (endpoint.isDirect && fleet.controlPlanes.length > 1);
   return apiRouteTo(
     ctx,
     fleet,
     mayChoose ? await findApi(ctx, fleet, await readOperatorKubeconfig(ctx, fleet)) : endpoint,
+    ca,
   );
 }
 

@@ -3,6 +3,7 @@ import { openFleet } from '../../change/open-cluster.ts';
 import { withChain } from '../../cluster/company-ca/client-trust.ts';
 import { readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
 import { caOf } from '../../cluster/kube/operator-kubeconfig.ts';
+import type { ApiTarget } from '../../cluster/kube/transport.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { writeYaml } from '../../core/yaml.ts';
@@ -21,15 +22,16 @@ export interface Kubeconfig {
   readonly 'current-context': string;
 }
 
-/**
- * The kubeconfig for administrators, through the endpoint, with names that no other cluster uses. `server`: overrides
- * the public URL; `serverName`: the name in the server's certificate, if it is not the host.
- */
-export async function kubeconfigText(
+/** The kubeconfig for administrators, with names that no other cluster uses. `server`: overrides the public URL. */
+export function kubeconfigText(ctx: Context, spec: ClusterSpec, server = publicUrl(spec.endpoint)): Promise<string> {
+  return kubeconfigTo(ctx, spec, async () => ({ server }));
+}
+
+/** `choose` gets the cluster's CA. */
+export async function kubeconfigTo(
   ctx: Context,
   spec: ClusterSpec,
-  server = publicUrl(spec.endpoint),
-  serverName?: string,
+  choose: (ca: string) => Promise<Pick<ApiTarget, 'server' | 'serverName'>>,
 ): Promise<string> {
   const fleet = openFleet(ctx, spec);
   const text = await readOperatorKubeconfig(ctx, fleet, ADMIN_KUBECONFIG);
@@ -43,6 +45,7 @@ export async function kubeconfigText(
   const name = contextName(spec.name);
   const ca = await withChain(ctx, spec, () => fleet, caOf(text));
   const trust = ca === caOf(text) ? {} : { 'certificate-authority-data': Buffer.from(ca).toString('base64') };
+  const { server, serverName } = await choose(caOf(text));
   const reached = {
     ...cluster,
     ...trust,

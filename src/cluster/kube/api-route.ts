@@ -3,15 +3,17 @@ import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import type { Context } from '../../core/context.ts';
 import { hostPort } from '../../core/host-port.ts';
+import { firstResponse } from '../../core/late.ts';
 import { memoizeByObject } from '../../core/per-object.ts';
 import { scaledTimeout } from '../../core/scaled-timeout.ts';
 import { scaled } from '../../core/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
-import { type Address, probeTcp } from './connects.ts';
+import { type Address, probeTls } from './connects.ts';
+import { caOf, readOperatorKubeconfig } from './operator-kubeconfig.ts';
 import type { ApiTarget } from './transport.ts';
-import { openTunnel } from './tunnel.ts';
+import { openTunnel, probeTlsFrom } from './tunnel.ts';
 
 /** Where to connect for an address of the API. */
 export interface ApiRoute extends Address {
@@ -29,24 +31,30 @@ export function routedTarget({ host, port, servername }: ApiRoute): ApiTarget {
 const SERVER_NAME = 'kubernetes';
 /** TCP sends a lost first packet again after one second. */
 const DIRECT_MS = 1_500;
+/** A server nearby responds sooner, so nothing runs on its machine. */
+const HEAD_START_MS = 100;
 /** With time for a login through a jump host. */
 const OVER_SSH_MS = 10_000;
 /** If no API server responds anywhere, the route is unknown and is probed again after this time. */
 const ASK_AGAIN_MS = 5_000;
 
+/** Undefined: no server responds on either route. */
+type Winner = 'direct' | 'ssh' | undefined;
+
 interface Known {
-  isOutside?: Promise<boolean> | undefined;
+  winner?: Promise<Winner> | undefined;
   readonly ways: Map<string, Promise<ApiRoute>>;
 }
 
 const knownOf = memoizeByObject<Fleet, Known>(() => ({ ways: new Map() }));
 
-/** Returns the address itself, or an SSH tunnel if only the cluster's machines can reach it. */
-export async function apiRouteTo(ctx: Context, fleet: Fleet, { host, port }: Address): Promise<ApiRoute> {
-  if (!(await needsTunnel(ctx, fleet)) && !(await isInternalName(fleet, host))) return { host, port };
+/** Returns the address itself, or an SSH tunnel if only the cluster's machines can reach it. `ca`: the cluster's. */
+export async function apiRouteTo(ctx: Context, fleet: Fleet, { host, port }: Address, ca: string): Promise<ApiRoute> {
+  const isOutside = fleet.provider === undefined && (await fasterRoute(ctx, fleet, ca)) === 'ssh';
+  if (!isOutside && !(await isInternalName(fleet, host))) return { host, port };
   const { ways } = knownOf(fleet);
   const key = hostPort(host, port);
-  const way = ways.get(key) ?? findWay(ctx, fleet, { host, port });
+  const way = ways.get(key) ?? findWay(ctx, fleet, { host, port }, ca);
   ways.set(key, way);
   // The next caller tries again.
   way.catch(() => ways.delete(key));
@@ -62,44 +70,59 @@ async function isInternalName({ spec }: Fleet, host: string): Promise<boolean> {
   );
 }
 
-/** True if API servers respond on their own machines but are unreachable from this host. Never throws. */
-export function needsTunnel(ctx: Context, fleet: Fleet): Promise<boolean> {
+/** True if API servers respond on their own machines but are unreachable from this host. Throws API_UNREACHABLE. */
+export async function needsTunnel(ctx: Context, fleet: Fleet): Promise<boolean> {
   // Machines that quorate creates are in a network of this host.
-  if (fleet.provider !== undefined) return Promise.resolve(false);
+  if (fleet.provider !== undefined) return false;
+  const ca = caOf(await readOperatorKubeconfig(ctx, fleet));
+  if ((await fasterRoute(ctx, fleet, ca)) !== 'ssh') return false;
+  // One lost packet can decide the race.
+  return !(await provesDirect(ctx, fleet.controlPlanes.map(serverOn(fleet)), ca));
+}
+
+const serverOn =
+  ({ spec }: Fleet) =>
+  ({ address }: Machine): Address => ({ host: address, port: apiServerPortOf(spec) });
+
+function fasterRoute(ctx: Context, fleet: Fleet, ca: string): Promise<Winner> {
   const known = knownOf(fleet);
   const forget = () => {
-    known.isOutside = undefined;
+    known.winner = undefined;
   };
-  known.isOutside ??= probeDirectAccess(ctx, fleet).then((found) => {
-    if (found === undefined) setTimeout(forget, ASK_AGAIN_MS).unref();
-    return found ?? false;
+  known.winner ??= untilOver(ctx, (own) => race(own, fleet, ca)).then((winner) => {
+    if (winner === undefined) setTimeout(forget, ASK_AGAIN_MS).unref();
+    return winner;
   });
-  return known.isOutside;
+  return known.winner;
 }
 
-/** Undefined if no API server answers at all. */
-async function probeDirectAccess(ctx: Context, { spec, controlPlanes }: Fleet): Promise<boolean | undefined> {
-  const port = apiServerPortOf(spec);
-  const places = controlPlanes.map(({ address }) => ({ host: address, port }));
-  if (await anyWorks(ctx, DIRECT_MS, places, (own, place) => probeTcp(place, own.signal))) return false;
-  const isServed = await anyWorks(ctx, OVER_SSH_MS, controlPlanes, (own, machine) =>
-    machine.exec(own, [
-      'socat',
-      '-u',
-      'OPEN:/dev/null',
-      `TCP:${hostPort(machine.address, port)},connect-timeout=${scaled(2)}`,
-    ]),
-  );
-  return isServed ? true : undefined;
+/** Both routes make a TLS handshake, so a direct route that works is nearly always the faster one. Never throws. */
+async function race(ctx: Context, fleet: Fleet, ca: string): Promise<Winner> {
+  const places = fleet.controlPlanes.map(serverOn(fleet));
+  const direct = provesDirect(ctx, places, ca);
+  if (await within(direct, scaled(HEAD_START_MS))) return 'direct';
+  const startMs = Date.now();
+  if (!(await anyTrue([direct, respondsOverSsh(ctx, fleet.controlPlanes, serverOn(fleet))]))) return undefined;
+  const soFar = await Promise.race([direct, undefined]);
+  // The server may have started after the direct attempt failed. Another one gets as much time as SSH has needed.
+  const isDirect = soFar === false ? await within(provesDirect(ctx, places, ca), Date.now() - startMs) : soFar;
+  return isDirect ? 'direct' : 'ssh';
 }
 
-async function findWay(ctx: Context, fleet: Fleet, target: Address): Promise<ApiRoute> {
+async function findWay(ctx: Context, fleet: Fleet, target: Address, ca: string): Promise<ApiRoute> {
   const own = fleet.controlPlanes.filter(({ address }) => address === target.host);
+  const machines = own.length > 0 ? own : clientsOf(fleet);
   // A load balancer can be public although the machines are not.
-  const isPublic = () => anyWorks(ctx, DIRECT_MS, [target], ({ signal }, place) => probeTcp(place, signal));
-  if (own.length === 0 && (await isPublic())) return target;
-  const { port, failure } = await openTunnel(ctx, own.length > 0 ? own : clientsOf(fleet), target);
+  if (own.length === 0 && (await untilOver(ctx, (limited) => isPublic(limited, target, ca, machines)))) return target;
+  const { port, failure } = await openTunnel(ctx, machines, target);
   return { host: '127.0.0.1', port, servername: SERVER_NAME, failure };
+}
+
+/** The tunnel is used even if it does not work, so its probe only shortens the wait. */
+async function isPublic(ctx: Context, target: Address, ca: string, machines: readonly Machine[]): Promise<boolean> {
+  const direct = provesDirect(ctx, [target], ca);
+  if ((await within(direct, scaled(HEAD_START_MS))) !== undefined) return direct;
+  return Promise.race([direct, respondsOverSsh(ctx, machines, () => target).then((responds) => !responds && direct)]);
 }
 
 /** Workers first: some load balancers do not support hairpin connections from a control plane. */
@@ -108,24 +131,49 @@ function clientsOf(fleet: Fleet): readonly Machine[] {
   return [...workers.map(({ name }) => fleet.machine(name)), ...fleet.controlPlanes];
 }
 
-/** True as soon as one attempt works. The others are stopped. */
-async function anyWorks<T>(
+/** A transparent proxy accepts any TCP connection, so only a certificate of the cluster's CA counts. */
+function provesDirect(ctx: Context, places: readonly Address[], ca: string): Promise<boolean> {
+  const probe = ({ signal }: Context) => Promise.any(places.map((place) => probeTls(place, ca, signal)));
+  return works(untilOver(ctx, probe, DIRECT_MS));
+}
+
+function respondsOverSsh(
   ctx: Context,
-  deadlineMs: number,
-  items: readonly T[],
-  attempt: (ctx: Context, item: T) => Promise<unknown>,
+  machines: readonly Machine[],
+  placeOf: (machine: Machine) => Address,
 ): Promise<boolean> {
+  const probe = (own: Context, machine: Machine) => probeTlsFrom(own, machine, placeOf(machine));
+  return works(firstResponse(ctx, machines, probe, (errors) => errors[0]));
+}
+
+/** Stops the attempts that `work` leaves behind. */
+async function untilOver<T>(ctx: Context, work: (ctx: Context) => Promise<T>, deadlineMs = OVER_SSH_MS): Promise<T> {
   const limit = scaledTimeout(deadlineMs);
   const over = new AbortController();
-  const signal = AbortSignal.any([ctx.signal, limit.signal, over.signal]);
-  const own: Context = { ...ctx, emit: () => {}, signal };
   try {
-    await Promise.any(items.map((item) => attempt(own, item)));
-    return true;
-  } catch {
-    return false;
+    return await work({ ...ctx, emit: () => {}, signal: AbortSignal.any([ctx.signal, limit.signal, over.signal]) });
   } finally {
     limit.end();
     over.abort();
   }
+}
+
+function works(attempt: Promise<unknown>): Promise<boolean> {
+  return attempt.then(
+    () => true,
+    () => false,
+  );
+}
+
+function anyTrue(results: readonly Promise<boolean>[]): Promise<boolean> {
+  return works(Promise.any(results.map(async (result) => (await result) || Promise.reject(new Error('false')))));
+}
+
+/** Undefined if the result is late. */
+async function within<T>(result: Promise<T>, ms: number): Promise<T | undefined> {
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<undefined>((resolve) => {
+    timer = setTimeout(resolve, ms, undefined);
+  });
+  return Promise.race([result, late]).finally(() => clearTimeout(timer));
 }

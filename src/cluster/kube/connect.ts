@@ -46,7 +46,7 @@ export async function awaitKube(
 
 /** A client of one address of the API, whether it is ready or not. */
 export async function connectTo(ctx: Context, fleet: Fleet, kubeconfig: string, address: Address): Promise<KubeClient> {
-  const way = await apiRouteTo(ctx, fleet, address);
+  const way = await apiRouteTo(ctx, fleet, address, caOf(kubeconfig));
   const server = `https://${hostPort(address.host, address.port)}`;
   return createKubeClient(ctx, { ...targetOf(kubeconfig), server }, way);
 }

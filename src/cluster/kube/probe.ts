@@ -50,7 +50,7 @@ const OVER_SSH_TIMEOUT_MS = 6_000;
  */
 export async function probeApiServer(ctx: Context, fleet: Fleet, address: Address, ca: string): Promise<ApiProbe> {
   try {
-    const route = await apiRouteTo(ctx, fleet, address);
+    const route = await apiRouteTo(ctx, fleet, address, ca);
     const probe = await ask(ctx, route, await anonymous({ ...routedTarget(route), ca }));
     if (probe.status !== 401 || isOurs(fleet.spec, 'control-plane')) return probe;
     // The owner has disabled anonymous requests.

@@ -2,6 +2,7 @@
 // uses socat because hardened SSH servers forbid forwarding.
 import net, { type AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
+import tls from 'node:tls';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { hostPort } from '../../core/host-port.ts';
@@ -15,11 +16,26 @@ export interface Tunnel {
   readonly failure: () => string | undefined;
 }
 
+const socatTo = ({ host, port }: Address): readonly string[] => [
+  'socat',
+  '-',
+  `TCP:${hostPort(host, port)},nodelay,connect-timeout=${scaled(5)}`,
+];
+
+/** Returns once a TLS server responds to the machine. Its certificate may have expired: clients will report that. */
+export async function probeTlsFrom(ctx: Context, machine: Machine, target: Address): Promise<void> {
+  const line = await machine.open(ctx, socatTo(target));
+  await new Promise<void>((resolve, reject) => {
+    line.on('error', reject).on('close', () => reject(new Error('the connection closed')));
+    tls.connect({ socket: line, rejectUnauthorized: false }, resolve).on('error', reject);
+  }).finally(() => line.destroy());
+}
+
 /** Each connection runs a command on the first reachable machine. The tunnel does not keep the process alive. */
 export async function openTunnel(ctx: Context, machines: readonly Machine[], target: Address): Promise<Tunnel> {
   // The tunnel outlives the current step, so it must not use that step's signal. Clients close their connections.
   const own: Context = { ...ctx, signal: new AbortController().signal };
-  const argv = ['socat', '-', `TCP:${hostPort(target.host, target.port)},nodelay,connect-timeout=${scaled(5)}`];
+  const argv = socatTo(target);
   let order = machines;
   let failure: string | undefined;
   const open = async (): Promise<Duplex | undefined> => {

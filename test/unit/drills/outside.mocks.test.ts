@@ -10,7 +10,12 @@ import { healthyCluster } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 
 // Nothing here connects to the addresses of machines.
-vi.mock('../../../src/cluster/kube/connects.ts', () => ({ probeTcp: () => Promise.reject(new Error('no answer')) }));
+vi.mock('../../../src/cluster/kube/connects.ts', () => ({ probeTls: () => Promise.reject(new Error('no answer')) }));
+vi.mock('../../../src/cluster/kube/tunnel.ts', () => ({ probeTlsFrom: async () => {} }));
+vi.mock('../../../src/cluster/kube/operator-kubeconfig.ts', () => ({
+  readOperatorKubeconfig: async () => '',
+  caOf: () => '',
+}));
 
 const dir = mkdtempSync(join(tmpdir(), 'drill-'));
 vi.stubEnv('QUORATE_STATE_DIR', join(dir, 'state'));
@@ -26,10 +31,7 @@ it('drills are refused where clients would go over SSH, before anything is broke
   const answer = {};
   const { provider: _provider, ...driver } = createFakeDriver({
     power: 'running',
-    rules: [
-      { when: ['sh'], answer },
-      { when: ['socat'], answer },
-    ],
+    rules: [{ when: ['sh'], answer }],
   });
   const confirm = vi.fn();
   const run = runDrills(recordingContext(), spec, {

@@ -5,6 +5,7 @@ import { apiRouteTo } from '../../../cluster/kube/api-route.ts';
 import { readOperatorKubeconfig } from '../../../cluster/kube/connect.ts';
 import type { Address } from '../../../cluster/kube/connects.ts';
 import { apiIdentity } from '../../../cluster/kube/credentials.ts';
+import { caOf } from '../../../cluster/kube/operator-kubeconfig.ts';
 import type { ApiProbe } from '../../../cluster/kube/probe.ts';
 import { COMPONENT_LEASES } from '../../../cluster/kube/read.ts';
 import type { Context } from '../../../core/context.ts';
@@ -60,6 +61,7 @@ export function watchApi(ctx: Context, fleet: Fleet): ApiWatch {
   const { endpoint } = fleet.spec;
   const clients = new Map<string, Client>();
   let identity: ReturnType<typeof apiIdentity> | undefined;
+  let ca = '';
   let current: ApiSample = { latencyMs: null, leases: {}, answeredAtMs: 0 };
   let turn = 0;
   const drop = () => {
@@ -68,7 +70,7 @@ export function watchApi(ctx: Context, fleet: Fleet): ApiWatch {
   };
   const ask = (host: string, port: number, question: HttpRequest): Promise<Reply> => {
     if (identity === undefined) return Promise.resolve(notSent('no credentials yet'));
-    const dial = dialApi(ctx, fleet, { host, port }, identity);
+    const dial = dialApi(ctx, fleet, { host, port }, ca, identity);
     const client = clients.get(host) ?? sharedConnectionClient(`https://${hostPort(host, port)}`, dial, pings());
     clients.set(host, client);
     return client.ask(question, scaled(DEADLINE_MS));
@@ -112,14 +114,15 @@ export function watchApi(ctx: Context, fleet: Fleet): ApiWatch {
       if (kubeconfig === undefined) return;
       drop();
       identity = apiIdentity(kubeconfig);
+      ca = caOf(kubeconfig);
     },
     close: drop,
   };
 }
 
-function dialApi(ctx: Context, fleet: Fleet, address: Address, secureContext: tls.SecureContext): Dial {
+function dialApi(ctx: Context, fleet: Fleet, address: Address, ca: string, secureContext: tls.SecureContext): Dial {
   return async (deadlineMs) =>
-    dialTls({ ...(await apiRouteTo(ctx, fleet, address)), secureContext, alpn: ['h2'] })(deadlineMs);
+    dialTls({ ...(await apiRouteTo(ctx, fleet, address, ca)), secureContext, alpn: ['h2'] })(deadlineMs);
 }
 
 /** Only for a valid response. */

@@ -11,7 +11,7 @@ import { openFleet } from '../../../../src/change/open-cluster.ts';
 import { kubectl } from '../../../../src/cli/commands/kubectl.ts';
 import { apiRouteTo, needsTunnel } from '../../../../src/cluster/kube/api-route.ts';
 import { connectKube } from '../../../../src/cluster/kube/connect.ts';
-import { probeTcp } from '../../../../src/cluster/kube/connects.ts';
+import { probeTls } from '../../../../src/cluster/kube/connects.ts';
 import { probeApiServer } from '../../../../src/cluster/kube/probe.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
@@ -21,7 +21,7 @@ import { createCa, loadCa } from '../../../../src/pki/certificate.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 // Nothing here connects to the addresses of machines.
-vi.mock('../../../../src/cluster/kube/connects.ts', () => ({ probeTcp: vi.fn() }));
+vi.mock('../../../../src/cluster/kube/connects.ts', () => ({ probeTls: vi.fn() }));
 vi.mock('../../../../src/change/open-cluster.ts', () => ({ openFleet: vi.fn() }));
 
 const ctx = silentContext();
@@ -70,7 +70,7 @@ beforeEach(() => {
   sockets = [];
   unreachable = new Set();
   isServing = true;
-  vi.mocked(probeTcp).mockReset().mockRejectedValue(new Error('no answer'));
+  vi.mocked(probeTls).mockReset().mockRejectedValue(new Error('no answer'));
 });
 afterEach(() => {
   vi.unstubAllEnvs();
@@ -85,10 +85,6 @@ function machine(name: string, address: string): Machine {
   return {
     name,
     address,
-    exec: async (_ctx: unknown, argv: readonly string[]) => {
-      run(argv);
-      if (!isServing) throw new QuorateError('COMMAND_FAILED', REFUSED);
-    },
     open: async (_ctx: unknown, argv: readonly string[]) => {
       run(argv);
       if (isServing) return net.connect((api.address() as AddressInfo).port, '127.0.0.1');
@@ -122,16 +118,16 @@ current-context: a
 `;
 
 it('connects to the address itself where an API server answers, and runs nothing on machines', async () => {
-  vi.mocked(probeTcp).mockImplementation(async ({ host }) => {
+  vi.mocked(probeTls).mockImplementation(async ({ host }) => {
     if (host !== '10.88.0.13') throw new Error('no answer');
   });
-  expect(await apiRouteTo(ctx, fleetOf(), CP1)).toEqual(CP1);
+  expect(await apiRouteTo(ctx, fleetOf(), CP1, ca)).toEqual(CP1);
   expect(ran).toEqual([]);
 });
 
 it('never looks for another way to machines that quorate has created', async () => {
-  expect(await apiRouteTo(ctx, fleetOf({} as MachineProvider), CP1)).toEqual(CP1);
-  expect(probeTcp).not.toHaveBeenCalled();
+  expect(await apiRouteTo(ctx, fleetOf({} as MachineProvider), CP1, ca)).toEqual(CP1);
+  expect(probeTls).not.toHaveBeenCalled();
 });
 
 it("talks to the API over SSH, and checks the server's certificate", async () => {
@@ -149,6 +145,8 @@ it("talks to the API over SSH, and checks the server's certificate", async () =>
 
 it('goes to an API server through its own machine, and to the endpoint through a worker that answers', async () => {
   const fleet = fleetOf();
+  await needsTunnel(ctx, fleet);
+  ran = [];
   unreachable.add('w1');
   expect(await probeApiServer(ctx, fleet, CP1, ca)).toEqual({ ready: true });
   expect(await probeApiServer(ctx, fleet, spec.endpoint, ca)).toEqual({ ready: true });
@@ -162,12 +160,12 @@ it('goes to an API server through its own machine, and to the endpoint through a
 });
 
 it('uses a public endpoint directly', async () => {
-  vi.mocked(probeTcp).mockImplementation(async ({ host }) => {
+  vi.mocked(probeTls).mockImplementation(async ({ host }) => {
     if (host !== spec.endpoint.host) throw new Error('no answer');
   });
   const fleet = fleetOf();
-  expect(await apiRouteTo(ctx, fleet, spec.endpoint)).toMatchObject({ host: '10.88.0.10', port: 6443 });
-  expect(await apiRouteTo(ctx, fleet, CP1)).toMatchObject({ host: '127.0.0.1', servername: 'kubernetes' });
+  expect(await apiRouteTo(ctx, fleet, spec.endpoint, ca)).toMatchObject({ host: '10.88.0.10', port: 6443 });
+  expect(await apiRouteTo(ctx, fleet, CP1, ca)).toMatchObject({ host: '127.0.0.1', servername: 'kubernetes' });
 });
 
 it('says why a machine could not connect', async () => {
