@@ -22,6 +22,7 @@ import { refuseForeignCluster } from '../../cluster/observe/foreign.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
 import { probeLinks } from '../../cluster/observe/links.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
+import type { InspectionProgress } from '../../cluster/observe/progress.ts';
 import { hazardNotes } from '../../cluster/peers/notes.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
 import { clusterView } from '../../cluster/view.ts';
@@ -49,6 +50,7 @@ import { groupBy } from '../../spec/checks/view.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { withLastErrors } from '../../support/last-errors.ts';
 import type { CommandDefinition, Result, Session } from '../command.ts';
+import { exitCodeOf, type PartialLook, renderPartialLook, untilTimeout } from '../operations/until-timeout.ts';
 import { noteLines } from '../render/notes.ts';
 import { renderConditions } from '../screens/conditions.ts';
 import { renderSuspect } from '../screens/suspects.ts';
@@ -56,13 +58,13 @@ import { renderSuspect } from '../screens/suspects.ts';
 export const command: CommandDefinition = {
   kind: 'Diagnosis',
   description:
-    'Shows what has failed, and the command that repairs or inspects it. A disk that hangs, fails or is slow, and a link that loses packets or flaps, come first. For each node it names the lowest broken layer (machine, runtime, kubelet, static pods, pod network, add-ons), and quotes the last error of that component, with secrets masked. It lists every failed health check that these findings do not explain. If it knows no cause, it shows how the machine differs from its healthy peers, and what the repair of the node, a reboot or a rebuild costs. Changes nothing. Exits with 6 if it finds a cause, and with 7 if the cluster is unhealthy for another reason; with 12 if that could not be decided.',
+    'Shows what has failed, and the command that repairs or inspects it. A disk that hangs, fails or is slow, and a link that loses packets or flaps, come first. For each node it names the lowest broken layer (machine, runtime, kubelet, static pods, pod network, add-ons), and quotes the last error of that component, with secrets masked. It lists every failed health check that these findings do not explain. If it knows no cause, it shows how the machine differs from its healthy peers, and what the repair of the node, a reboot or a rebuild costs. Changes nothing. Exits with 6 if it finds a cause, and with 7 if the cluster is unhealthy for another reason; with 12 if that could not be decided. After --timeout it shows what it has read, and advises nothing.',
   examples: [
     ['quorate diagnose', ''],
     ['quorate diagnose -o json', 'for a script that alerts someone'],
     ['quorate recover quorum --survivor cp1 --lost cp2,cp3', 'when two of three are permanently lost'],
   ],
-  takes: ['cluster'],
+  takes: ['cluster', 'timeout'],
 };
 
 export interface Diagnosis extends MachineExamination {
@@ -79,16 +81,27 @@ export interface Diagnosis extends MachineExamination {
   readonly notes?: readonly Note[];
 }
 
-/** Throws STORE_UNREACHABLE if the machines are empty and the bucket cannot be read. */
-export async function diagnose(ctx: Context, spec: ClusterSpec, options: DriverOptions = {}): Promise<Diagnosis> {
-  const fleet = openFleet(ctx, spec, options);
-  return sharing(ctx, (own) => withStages(own, (stages) => diagnoseFleet(own, fleet, stages)));
+interface DiagnoseOptions extends DriverOptions {
+  /** Gets what has been read, as it arrives. */
+  readonly progress?: InspectionProgress;
 }
 
-async function inspectInStages(ctx: Context, fleet: Fleet, stages: Stages): Promise<Observation> {
+/** Throws STORE_UNREACHABLE if the machines are empty and the bucket cannot be read. */
+export async function diagnose(ctx: Context, spec: ClusterSpec, options: DiagnoseOptions = {}): Promise<Diagnosis> {
+  const fleet = openFleet(ctx, spec, options);
+  return sharing(ctx, (own) => withStages(own, (stages) => diagnoseFleet(own, fleet, stages, options)));
+}
+
+async function inspectInStages(
+  ctx: Context,
+  fleet: Fleet,
+  stages: Stages,
+  { progress }: DiagnoseOptions,
+): Promise<Observation> {
   const pending = new Set(fleet.machines.map(({ name }) => name));
   stages.begin('machines are inspected');
   const observed = await inspect(ctx, fleet, {
+    progress,
     onMachine: ({ name }) => {
       pending.delete(name);
       if (pending.size > 0) stages.update(`no response yet from ${abbreviateNames([...pending])}`);
@@ -101,9 +114,9 @@ async function inspectInStages(ctx: Context, fleet: Fleet, stages: Stages): Prom
   return probeLinks(ctx, fleet, observed, troubled);
 }
 
-async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages): Promise<Diagnosis> {
+async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options: DiagnoseOptions): Promise<Diagnosis> {
   const { spec } = fleet;
-  const observed = await inspectInStages(ctx, fleet, stages);
+  const observed = await inspectInStages(ctx, fleet, stages, options);
   refuseForeignCluster(spec, observed);
   if (clusterView(spec, observed).life === 'new')
     return {
@@ -189,7 +202,21 @@ function noCluster({ name }: ClusterSpec): Situation {
 }
 
 export async function run(session: Session): Promise<Result> {
-  const diagnosis = await diagnose(session.ctx, await session.spec({ warnIfLab: true }));
+  const spec = await session.spec({ warnIfLab: true });
+  const whole = async (progress?: InspectionProgress) => resultOf(await diagnose(session.ctx, spec, { progress }));
+  return untilTimeout(session, spec, whole, partialDiagnosis);
+}
+
+/** What has not been read may be the cause, so it names no repair. */
+function partialDiagnosis(look: PartialLook): Result {
+  const { cluster, conditions, unread } = look;
+  const problems = conditions.filter(({ state }) => state === 'failed');
+  const undecided = conditions.filter(({ unchecked }) => unchecked);
+  const data = { cluster, situations: [], checks: [], problems, unexplained: [], undecided, unread };
+  return { data, text: (theme) => renderPartialLook(look, theme), exitCode: exitCodeOf(look) };
+}
+
+function resultOf(diagnosis: Diagnosis): Result {
   const { situations, problems, undecided } = diagnosis;
   const otherwise = undecided === undefined ? 0 : FAMILIES.incomplete;
   const exitCode = situations.length > 0 ? FAMILIES.etcd : problems.length > 0 ? FAMILIES.kube : otherwise;

@@ -7,6 +7,7 @@ import { healthNotes } from '../../cluster/health/notes.ts';
 import type { Situation } from '../../cluster/health/situations.ts';
 import { refuseForeignCluster } from '../../cluster/observe/foreign.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
+import type { InspectionProgress } from '../../cluster/observe/progress.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
 import { type CheckState, stateOf, worstOf } from '../../core/check.ts';
 import type { Context } from '../../core/context.ts';
@@ -20,6 +21,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { parseDuration } from '../duration.ts';
+import { exitCodeOf, renderPartialLook, untilTimeout } from '../operations/until-timeout.ts';
 import { noteLines } from '../render/notes.ts';
 import { renderConditions } from '../screens/conditions.ts';
 
@@ -31,13 +33,13 @@ interface HealthFlags {
 export const command: CommandDefinition = {
   kind: 'Health',
   description:
-    "For scripts. Checks an ordered list of conditions, from machines, etcd and API servers to Services and DNS, and shows the evidence for each. Notes name unavailable APIServices, and what would break at a machine's next reboot. The exit code is 0 when all conditions hold, 7 when one fails, and 12 when none fails but one could not be decided.",
+    "For scripts. Checks an ordered list of conditions, from machines, etcd and API servers to Services and DNS, and shows the evidence for each. Notes name unavailable APIServices, and what would break at a machine's next reboot. The exit code is 0 when all conditions hold, 7 when one fails, and 12 when none fails but one could not be decided. --timeout ends the command, also during --wait: it then shows what it has read, and never exits with 0.",
   examples: [
     ['quorate health', 'check once'],
     ['quorate health --wait 5m', 'wait until all conditions hold, for up to five minutes'],
     ['quorate health --wait --count 3', 'wait until they hold three times in a row'],
   ],
-  takes: ['cluster'],
+  takes: ['cluster', 'timeout'],
   options: [
     new Option('--wait [duration]', 'wait until all conditions hold (default: 5m)').argParser(parseDuration),
     new Option('--count <n>', 'how many checks in a row must pass').default('1'),
@@ -58,6 +60,8 @@ interface HealthOptions extends DriverOptions {
   /** Milliseconds; absent: check once. */
   readonly waitMs?: number;
   readonly successes?: number;
+  /** Gets what has been read, as it arrives. */
+  readonly progress?: InspectionProgress;
 }
 
 const EXIT_CODES: Partial<Record<CheckState, number>> = { failed: FAMILIES.kube, unknown: FAMILIES.incomplete };
@@ -65,12 +69,13 @@ const EXIT_CODES: Partial<Record<CheckState, number>> = { failed: FAMILIES.kube,
 /** An unhealthy cluster is a result, not an error. */
 export async function health(ctx: Context, spec: ClusterSpec, options: HealthOptions = {}): Promise<HealthReport> {
   const fleet = openFleet(ctx, spec, options);
-  const { waitMs, successes = 1 } = options;
-  if (waitMs === undefined) return sharing(ctx, async (own) => reportOf(own, fleet, await checkOnce(own, fleet)));
+  const { waitMs, successes = 1, progress } = options;
+  if (waitMs === undefined)
+    return sharing(ctx, async (own) => reportOf(own, fleet, await checkOnce(own, fleet, progress)));
   const last = await awaitHealthy(ctx, fleet, {
     deadlineMs: unscaled(waitMs),
     successes,
-    observeCluster: inspect,
+    observeCluster: (own) => inspect(own, fleet, { progress }),
     needsAnswers: true,
   });
   return reportOf(ctx, fleet, last);
@@ -95,8 +100,8 @@ function noteOf({ id, title, kind, command }: Situation): Note {
   return { id: 'diagnosed', text: title, fix: command, fixKind: kind, more: `docs/runbooks/${id}.md` };
 }
 
-async function checkOnce(ctx: Context, fleet: Fleet): Promise<Checked> {
-  const observed = await inspect(ctx, fleet);
+async function checkOnce(ctx: Context, fleet: Fleet, progress?: InspectionProgress): Promise<Checked> {
+  const observed = await inspect(ctx, fleet, { progress });
   refuseForeignCluster(fleet.spec, observed);
   return { observed, conditions: evaluate(HEALTH_CONDITIONS, fleet.spec, observed) };
 }
@@ -106,12 +111,18 @@ const DEFAULT_WAIT_MS = 300_000;
 
 export async function run(session: Session, { options }: Invocation<HealthFlags>): Promise<Result> {
   const waitMs = options.wait === true ? DEFAULT_WAIT_MS : options.wait;
-  const report = await health(session.ctx, await session.spec({ warnIfLab: true }), {
-    waitMs,
-    successes: Math.max(1, Number(options.count) || 1),
-  });
-  const exitCode = EXIT_CODES[worstOf(report.conditions.map(stateOf))] ?? 0;
-  return { data: report, text: (theme) => render(report, theme), exitCode };
+  const successes = Math.max(1, Number(options.count) || 1);
+  const spec = await session.spec({ warnIfLab: true });
+  const whole = async (progress?: InspectionProgress): Promise<Result> => {
+    const report = await health(session.ctx, spec, { waitMs, successes, progress });
+    const exitCode = EXIT_CODES[worstOf(report.conditions.map(stateOf))] ?? 0;
+    return { data: report, text: (theme) => render(report, theme), exitCode };
+  };
+  return untilTimeout(session, spec, whole, (look) => ({
+    data: { cluster: spec.name, healthy: false, conditions: look.conditions, notes: [], unread: look.unread },
+    text: (theme) => renderPartialLook(look, theme),
+    exitCode: exitCodeOf(look),
+  }));
 }
 
 function render({ cluster, conditions, healthy, notes }: HealthReport, theme: Theme): string {

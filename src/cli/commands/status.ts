@@ -5,13 +5,16 @@ import { type DriverOptions, openFleet } from '../../change/open-cluster.ts';
 import { firstLook } from '../../cluster/observe/first-look.ts';
 import { refuseForeignCluster } from '../../cluster/observe/foreign.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
+import type { InspectionProgress } from '../../cluster/observe/progress.ts';
 import { type StatusReport, statusReport } from '../../cluster/status.ts';
 import type { Context } from '../../core/context.ts';
+import { FAMILIES } from '../../core/error-codes.ts';
 import { sharing } from '../../core/sharing.ts';
 import { examineMachines } from '../../doctor/examine.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { watchUntilFirstSample } from '../first-sample.ts';
+import { type PartialLook, renderPartialLook, renderUnread, untilTimeout } from '../operations/until-timeout.ts';
 import { type ClusterStatus, renderFirstLook, renderStatus } from '../screens/status.ts';
 import { abortOnSignals } from '../signals.ts';
 import { showLiveStatus } from '../watch.ts';
@@ -23,14 +26,14 @@ interface StatusFlags {
 export const command: CommandDefinition = {
   kind: 'Status',
   description:
-    'Shows how many more failures the cluster survives, how many single failures would take a workload down, and the fix when something has failed. Below that: etcd members and their leader, API servers, the virtual IP, leases, nodes, certificates, backups, and warnings. It changes nothing, works while machines are down, and exits with 0 also for a broken cluster: scripts use quorate health. With --watch it refreshes in place until q or Ctrl-C; without a terminal it prints the status after each change (-o json: one document per line).',
+    'Shows how many more failures the cluster survives, how many single failures would take a workload down, and the fix when something has failed. Below that: etcd members and their leader, API servers, the virtual IP, leases, nodes, certificates, backups, and warnings. It changes nothing, works while machines are down, and exits with 0 also for a broken cluster: scripts use quorate health. After --timeout it shows what it has read, and exits with 12. With --watch it refreshes in place until q or Ctrl-C; without a terminal it prints the status after each change (-o json: one document per line).',
   examples: [
     ['quorate status', ''],
     ['quorate status --watch', 'while you break something'],
     ['quorate status -o json', 'as JSON, for a script'],
   ],
-  takes: ['cluster'],
-  options: [new Option('-w, --watch', 'keep showing what changes')],
+  takes: ['cluster', 'timeout'],
+  options: [new Option('-w, --watch', 'keep showing what changes').conflicts('timeout')],
   isInteractive: ({ watch }: StatusFlags) => watch === true,
 };
 
@@ -41,6 +44,8 @@ const ASSESSMENT_LIMITS = { objects: 5_000, extraMs: 1_000 };
 interface StatusOptions extends DriverOptions {
   /** Gets the quorum and the machines early, if some of them do not answer. */
   readonly onFirstLook?: (report: StatusReport) => void;
+  /** Gets what has been read, as it arrives. */
+  readonly progress?: InspectionProgress;
 }
 
 /** Observes the whole cluster, and changes nothing. */
@@ -50,9 +55,9 @@ export function status(ctx: Context, spec: ClusterSpec, options: StatusOptions =
 
 async function readStatus(ctx: Context, spec: ClusterSpec, options: StatusOptions): Promise<ClusterStatus> {
   const fleet = openFleet(ctx, spec, options);
-  const { onFirstLook } = options;
+  const { onFirstLook, progress } = options;
   const onMachine = onFirstLook && firstLook(ctx, fleet, (first) => onFirstLook(statusReport(spec, first)));
-  const observing = inspect(ctx, fleet, { onMachine });
+  const observing = inspect(ctx, fleet, { onMachine, progress });
   const assessing =
     spec.machines.length > ASSESSED_MACHINES ? TOO_LARGE : assessBeside(ctx, fleet, observing, ASSESSMENT_LIMITS);
   const observed = await observing;
@@ -67,8 +72,25 @@ export async function run(session: Session, { options }: Invocation<StatusFlags>
   if (options.watch) return watch(session);
   const isWatched = session.io.stdout.isTTY && session.options.output !== 'json';
   const onFirstLook = (first: StatusReport) => session.show((theme) => renderFirstLook(first, theme));
-  const report = await status(session.ctx, await session.spec({ warnIfLab: true }), isWatched ? { onFirstLook } : {});
-  return { data: report, text: (theme) => renderStatus(report, theme) };
+  const spec = await session.spec({ warnIfLab: true });
+  const whole = async (progress?: InspectionProgress): Promise<Result> => {
+    const report = await status(session.ctx, spec, { progress, ...(isWatched && { onFirstLook }) });
+    return { data: report, text: (theme) => renderStatus(report, theme) };
+  };
+  return untilTimeout(session, spec, whole, (look) => partialStatus(spec, look));
+}
+
+function partialStatus(spec: ClusterSpec, look: PartialLook): Result {
+  const { cluster, observed, unread } = look;
+  const exitCode = FAMILIES.incomplete;
+  if (observed === undefined)
+    return { data: { cluster, unread }, text: (theme) => renderPartialLook(look, theme), exitCode };
+  const report = statusReport(spec, observed);
+  return {
+    data: { ...report, unread },
+    text: (theme) => `${renderStatus(report, theme)}\n\n${renderUnread(look, theme)}`,
+    exitCode,
+  };
 }
 
 async function watch(session: Session): Promise<number> {

@@ -36,6 +36,7 @@ import { type KubeletFailure, probeKubelets } from './kubelets.ts';
 import { inspectNetwork, type ProbedConnection, withOpenKubeletPort } from './network.ts';
 import { type ObserveOptions, observe } from './observe.ts';
 import type { Observation, ObservedMachine } from './observed.ts';
+import type { InspectionProgress } from './progress.ts';
 import { probeServicesFromNodes, type ServiceAccess } from './service-access.ts';
 
 /** A field is absent if its check could not run. */
@@ -76,6 +77,7 @@ export type InspectionPart = Exclude<keyof ClusterInspection, 'errors'>;
 export interface InspectOptions extends Pick<ObserveOptions, 'onMachine' | 'skipPins'> {
   /** Called when the machines, etcd and the API have been read, and the probes start. */
   readonly onObserved?: () => void;
+  readonly progress?: InspectionProgress;
 }
 
 /**
@@ -83,13 +85,21 @@ export interface InspectOptions extends Pick<ObserveOptions, 'onMachine' | 'skip
  * and has no leader. Throws only ABORTED.
  */
 export function inspect(ctx: Context, fleet: Fleet, options: InspectOptions = {}): Promise<Observation> {
-  return sharing(ctx, (own) => inspectAll(own, fleet, options));
+  return sharing(ctx, async (own) => {
+    const listeners = [options.onMachine, options.progress?.listener(own, fleet)];
+    const onMachine = (machine: ObservedMachine) => {
+      for (const listener of listeners) listener?.(machine);
+    };
+    const observed = await inspectAll(own, fleet, { ...options, onMachine });
+    options.progress?.note(own, { observed, isInspected: true });
+    return observed;
+  });
 }
 
 async function inspectAll(
   ctx: Context,
   fleet: Fleet,
-  { onObserved, ...options }: InspectOptions,
+  { onObserved, progress, ...options }: InspectOptions,
 ): Promise<Observation> {
   const stable = await observeStable(ctx, fleet, {
     nextBoot: true,
@@ -97,6 +107,7 @@ async function inspectAll(
     acceptsLostQuorum: true,
     ...options,
   });
+  progress?.note(ctx, { observed: stable, isInspected: false });
   onObserved?.();
   const [inspected, machines] = await Promise.all([
     inspectCluster(ctx, fleet, stable),
