@@ -48,6 +48,7 @@ describe('timeouts follow the time factor', () => {
     expect(
       check(CODE, new RegExp(String.raw`${now} \+ |${now} - [^,;]* [<>]=? `), {
         'src/certificates/await-renewed.ts': 'the age of a lease',
+        'src/change/fencing/situation.ts': 'bootTime, which the user sets',
         'src/change/fencing/watch.ts': 'a pause between two checks',
         'src/cluster/health/await-healthy.ts': 'the interval between full checks',
         'src/cluster/hubble/observe.ts': 'when to report the state of a stream',
