@@ -1,7 +1,7 @@
 // The part of a repair in which the kubelet is stopped. The API may need that kubelet, so the machine has the stage.
 import { nodeRepair } from '../../cluster/health/node-repair.ts';
 import type { Context } from '../../core/context.ts';
-import { amended, QuorateError, toQuorateError } from '../../core/errors.ts';
+import { amended, hasCode, QuorateError, toQuorateError } from '../../core/errors.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import { awaitBoot } from '../machine/boot.ts';
 import {
@@ -26,7 +26,9 @@ export function finishHint(machine: string): string {
 /** The engine would repeat a step after a lost connection, but its quorum gate may need the stopped node. */
 export function unfinishedRepair(tools: Toolbox, machine: string, thrown: unknown): QuorateError {
   const error = toQuorateError(thrown);
-  const hint = finishHint(machine);
+  // The command alone would meet such an obstacle again.
+  const isObstacle = hasCode(error, 'DISK_FULL', 'ARTIFACT_UNAVAILABLE', 'DRAIN_BLOCKED', 'ETCD_QUORUM_AT_RISK');
+  const hint = isObstacle ? `${error.hint}\n${finishHint(machine)}` : finishHint(machine);
   // The repair removes its own cordon, so the error must not advise that.
   const isCordoned = tools.run.cordons.get(machine)?.cordoned;
   tools.run.cordons.delete(machine);

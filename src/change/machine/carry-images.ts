@@ -38,7 +38,7 @@ export async function checkImages(ctx: Context, tools: Toolbox, machine: Machine
   const references = own.map(({ reference }) => reference);
   const plan = planImages(store, references, imagesOfControlPlane(store, facts));
   const whyKept = isBuilt ? plan.whyKept : ['quorate has not installed containerd', ...plan.whyKept];
-  const loadedBytes = cached.reduce((sum, { sizeBytes }) => sum + sizeBytes, plan.archiveBytes);
+  const loadedBytes = cached.reduce((sum, { sizeBytes }) => sum + sizeBytes, plan.returningBytes);
   // A store that is deleted makes room for what is loaded again.
   const neededBytes = plan.archiveBytes + (whyKept.length === 0 ? 0 : LOADED_FACTOR * loadedBytes);
   if (neededBytes > 0) requireRoom(machine.name, store, neededBytes, await evictionThreshold(ctx, remote, facts));

@@ -23,12 +23,16 @@ export interface ImageStore {
   readonly blobs: ReadonlyMap<string, { readonly sizeBytes: number; readonly labels: Labels }>;
   /** Those that belong to no pod. */
   readonly otherContainers: readonly string[];
+  /** The names of the images that pods use. */
+  readonly used: readonly string[];
 }
 
 export interface ImagePlan {
   /** All names that go into the archive. */
   readonly carried: readonly StoredImage[];
   readonly archiveBytes: number;
+  /** Of the carried images and of those that pods pull again. */
+  readonly returningBytes: number;
   /** Why the store is set aside. If there is no reason, it is deleted. */
   readonly whyKept: readonly string[];
 }
@@ -42,6 +46,8 @@ const CHILD_LABEL = 'containerd.io/gc.ref.content.';
 const IMAGE_ROW = /^(\S+)\s+\S+\s+(\w+:\w+)\s+\S+ \S+\s+\S+\s+(.+)$/;
 /** DIGEST SIZE AGE LABELS */
 const BLOB_ROW = /^(\w+:\w+)\t+([\d.]+) ?([kMGT]?)B\t+[^\t]+\t+(.+)$/;
+/** CONTAINER IMAGE RUNTIME */
+const CONTAINER_ROW = /^(\S+)\s+(\S+)/;
 
 /** A value may have commas. */
 function parseLabels(text: string): Labels {
@@ -58,7 +64,7 @@ export function parseImageStore(output: string): ImageStore {
   const rows = (name: string, pattern: RegExp) => (of(name) ?? []).slice(1).map((line) => pattern.exec(line) ?? []);
   const [images, blobs] = [rows('images', IMAGE_ROW), rows('content', BLOB_ROW)];
   const [, size, free] = /\s(\d+)\s+\d+\s+(-?\d+)\s+\S+%/.exec(of('disk')?.[0] ?? '') ?? [];
-  const ofPods = new Set(of('pod-containers'));
+  const ofPods = new Map(rows('pod-containers', CONTAINER_ROW).map(([, id, image = '']) => [id, image]));
   return {
     root: /^@root (.+)$/m.exec(output)?.[1] ?? '/var/lib/containerd',
     disk: size === undefined ? undefined : { sizeBytes: Number(size) * 1024, freeBytes: Number(free) * 1024 },
@@ -74,6 +80,7 @@ export function parseImageStore(output: string): ImageStore {
       ]),
     ),
     otherContainers: (of('containers') ?? []).filter((id) => !ofPods.has(id)),
+    used: [...ofPods.values()],
   };
 }
 
@@ -118,7 +125,14 @@ export function planImages(store: ImageStore, own: readonly string[], needed: re
         ),
       ].flat()
     : ['containerd does not list what it has'];
-  return { carried, archiveBytes: sizeOf(store, carried), whyKept };
+  const ownDigests = store.images.flatMap(({ name, digest }) => (own.includes(name) ? digest : []));
+  const used = store.images.filter(({ name, digest }) => store.used.includes(name) && !ownDigests.includes(digest));
+  return {
+    carried,
+    archiveBytes: sizeOf(store, carried),
+    returningBytes: sizeOf(store, [...carried, ...used]),
+    whyKept,
+  };
 }
 
 /** An archive has each blob once, whichever images share it. */

@@ -1,6 +1,7 @@
 // Discards what Kubernetes and quorate can make again on a node. That happens in a boot without the kubelet, so no
 // container runs and no volume is mounted, whatever was broken. Every function is idempotent.
 import { requiredArtifacts } from '../../artifacts/catalog.ts';
+import { forArch } from '../../artifacts/platform.ts';
 import { abbreviateNames } from '../../cluster/health/condition.ts';
 import { readMachineFacts } from '../../cluster/observe/machine-facts.ts';
 import type { Context } from '../../core/context.ts';
@@ -20,7 +21,7 @@ import repairNode from '../../node/scripts/repair-node.sh';
 import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { StepDetail } from '../step.ts';
-import { imageSteps } from '../steps/images.ts';
+import { imageSteps, wantedImages } from '../steps/images.ts';
 import { installBinaries } from '../steps/software.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { CARRY_IMAGES, checkImages, namesAndLabels } from './carry-images.ts';
@@ -44,8 +45,8 @@ async function runStage(ctx: Context, remote: Machine, argv: readonly string[], 
 export async function checkRepair(ctx: Context, tools: Toolbox, machine: MachineSpec): Promise<void> {
   const { whyKept } = await checkImages(ctx, tools, machine);
   if (whyKept.length === 0) return;
-  const effect = "containerd's data will be set aside, and only the exported images of Kubernetes return";
-  warn(ctx, machine, `${effect}: ${whyKept.join('; ')}`);
+  const effect = 'Of its images, only those return that Kubernetes can pull or quorate can load';
+  warn(ctx, machine, `containerd's data will be set aside: ${whyKept.join('; ')}. ${effect}`);
 }
 
 /** What can be done while the node still serves. Throws COMMAND_FAILED, and the errors of downloads. */
@@ -137,6 +138,8 @@ export async function renewNodeState(ctx: Context, tools: Toolbox, machine: Mach
   const remote = tools.fleet.machine(machine.name);
   const start = (unit: string) => remote.exec(ctx, ['systemctl', 'start', unit], { timeoutMs: 180_000 });
   const facts = await readMachineFacts(ctx, remote);
+  // Another host than the one that began the repair may finish it.
+  if (isOurs(spec, 'runtime')) await tools.artifacts(ctx, forArch(wantedImages(spec, machine), facts.arch));
   ctx.emit('note', { text: `${machine.name}: discarding the state of containerd, the kubelet and the pod network` });
   await runStage(ctx, remote, [...REPAIR_NODE, 'discard', kubeletDirectory(facts)]);
   if (resetsCni(spec)) {

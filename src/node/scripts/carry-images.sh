@@ -23,7 +23,7 @@ inspect() {
   echo @images; list images ls || return 0
   echo @content; list content ls || return 0
   echo @containers; list containers ls -q || return 0
-  echo @pod-containers; list containers ls -q 'labels."io.cri-containerd.kind"' || return 0
+  echo @pod-containers; list containers ls 'labels."io.cri-containerd.kind"' || return 0
   echo @complete
 }
 

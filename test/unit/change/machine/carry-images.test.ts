@@ -35,7 +35,7 @@ function listing({ names = [], source, namespaces = 'k8s.io', containers = '', f
     `sha256:a\t422B\t2 seconds\t${[source ?? [], LAYER].flat().join()}`,
     'sha256:f\t1.5GB\tAbout a minute\t-',
     `@containers\nofpod\n${containers}`,
-    '@pod-containers\nofpod',
+    '@pod-containers\nCONTAINER  IMAGE  RUNTIME\nofpod  r.test/base:1  io.containerd.runc.v2',
     '@complete\n',
   ].join('\n');
 }
@@ -108,6 +108,12 @@ describe('the check of free space', () => {
 
   it('counts the new store beside one that is kept', async () => {
     await expect(check(listing({ names, freeBytes: 17 * GIB, containers: 'mine' }))).rejects.toMatchObject(FULL);
+  });
+
+  it('counts the images that pods pull again beside a store that is kept', async () => {
+    const store = { names: ['r.test/base:1'], source: PULLED, freeBytes: 17 * GIB };
+    await check(listing(store));
+    await expect(check(listing({ ...store, containers: 'mine' }))).rejects.toMatchObject(FULL);
   });
 
   it('lets a repair that needs no space run on a full disk', async () => {
