@@ -59,7 +59,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/machines/local': 'main contract loss/cold-start clusters/reboot systems/main vm/laptop vm/laptop-docker',
   'src/machines/ssh': `${OVER_SSH} life power`,
   'src/node':
-    'main life look conformance systems clusters/settings clusters/external clusters/external-balancer clusters/subnets clusters/node-local contract/node-balancer contract/power-cut contract/early-pods contract/tcp-timeouts clusters/dual-stack clusters/failover vm/service-retry',
+    'main life look conformance systems clusters/settings clusters/external clusters/external-balancer clusters/subnets clusters/drift clusters/node-local contract/node-balancer contract/power-cut contract/early-pods contract/tcp-timeouts clusters/dual-stack clusters/failover vm/service-retry',
   'src/node/addons': `main manual/applications clusters/reboot clusters/failover clusters/no-workers clusters/jobs ${CILIUM}`,
   'src/node/addons/aws': 'aws/cloud-controller',
   'src/node/monitoring': 'monitoring alerts',

@@ -28,6 +28,7 @@ import { registries } from './components/registries.ts';
 import { certificateRenewal } from './components/renewal.ts';
 import { serviceRetry } from './components/service-retry.ts';
 import { shellProfile } from './components/shell-profile.ts';
+import { containerShutdown, stopTimeouts } from './components/shutdown.ts';
 import { staticPods } from './components/static-pods.ts';
 import { tcpTimeouts } from './components/tcp-timeouts.ts';
 import { volumeExpiry } from './components/volume-expiry.ts';
@@ -43,7 +44,9 @@ export const CATALOGUE: readonly Component[] = [
   podRetry,
   registries,
   etcdFiles,
+  stopTimeouts,
   containerd,
+  containerShutdown,
   csrApproval,
   shellProfile,
   certificateRenewal,
@@ -107,9 +110,10 @@ export function inactiveUnitsOn(spec: ClusterSpec, machine: MachineSpec, facts: 
   return expectedUnitsOn(spec, machine, facts).filter(isIdle);
 }
 
-/** How a machine's runtime state differs from its configuration. */
+/** How a machine's runtime state differs from its configuration, where that makes it unhealthy. */
 export function driftOn(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): readonly string[] {
-  return CATALOGUE.flatMap((component) => driftOf(component, spec, machine, facts));
+  const drift = CATALOGUE.flatMap((component) => driftOf(component, spec, machine, facts));
+  return drift.flatMap(({ what, isAuxiliary }) => (isAuxiliary ? [] : what));
 }
 
 /** Files and directories that an observation reads: only regular files count. */

@@ -87,8 +87,8 @@ export interface Component {
   readonly programs?: readonly string[];
   /** Other components' files that its units read only when they start or reload. */
   readonly watches?: readonly WatchedFile[];
-  /** Runtime state that differs from the component's files. Restarting its units repairs it. */
-  readonly drift?: (spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts) => readonly string[];
+  /** Runtime state that differs from the component's files. A text alone means: restarting `units` repairs it. */
+  readonly drift?: (spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts) => readonly (string | Drift)[];
   /** Files and directories that are written by other means. They are observed, and a reset removes them. */
   readonly owns?: readonly string[];
   /** Files and directories that its programs write. A reset deletes the files and empties the directories. */
@@ -101,6 +101,14 @@ export interface Component {
   /** Removed from machines where cluster.yaml no longer asks for it. */
   readonly retires?: true;
   /** The cluster works without it, so a machine that has not got it yet is healthy. */
+  readonly isAuxiliary?: true;
+}
+
+/** A setting that is not in effect, and the units whose restart applies it. */
+export interface Drift {
+  readonly what: string;
+  readonly units: readonly string[];
+  /** The machine is healthy nevertheless. */
   readonly isAuxiliary?: true;
 }
 
@@ -130,8 +138,10 @@ export function driftOf(
   spec: ClusterSpec,
   machine: MachineSpec,
   facts: MachineFacts,
-): readonly string[] {
-  return runsThere(component, spec, machine) ? (component.drift?.(spec, machine, facts) ?? []) : [];
+): readonly Drift[] {
+  const { drift, units = [] } = component;
+  if (drift === undefined || !runsThere(component, spec, machine)) return [];
+  return drift(spec, machine, facts).map((one) => (typeof one === 'string' ? { what: one, units } : one));
 }
 
 /** Makes a file private: cluster.yaml is copied to machines, and its proxy URLs can contain passwords. */

@@ -10,10 +10,15 @@ export const BINARIES_STAMP = '/usr/local/share/quorate/binaries.json';
 /** containerd's label for images that the kubelet must keep. */
 export const PINNED_LABEL = 'io.cri-containerd.pinned';
 
-export interface FileState {
+export interface Permissions {
+  readonly mode: number;
+  /** The user ID, unless it is root's. */
+  readonly owner?: number;
+}
+
+export interface FileState extends Permissions {
   /** Hex SHA-256. */
   readonly sha256: string;
-  readonly mode: number;
   /** Last change of the content, milliseconds since the Unix epoch. */
   readonly mtimeMs: number;
 }
@@ -135,7 +140,11 @@ export interface MachineFacts extends CgroupFacts, HardwareReport {
   readonly etcdUser?: { readonly uid: number; readonly gid: number };
   /** By absolute path. */
   readonly files: Readonly<Record<string, FileState>>;
+  /** Observed directories that others than root can write to, by absolute path. */
+  readonly openDirectories?: Readonly<Record<string, Permissions>>;
   readonly units: Readonly<Record<string, UnitState>>;
+  /** Drop-ins of the observed units by path, with the names of their settings. */
+  readonly dropIns?: Readonly<Record<string, readonly string[]>>;
   /** PEM by absolute path. For kubeconfigs the embedded client certificate. */
   readonly certificates: Readonly<Record<string, string>>;
   /** PEM of the CA bundles in kubeconfigs, by absolute path. */
@@ -156,6 +165,12 @@ export interface MachineFacts extends CgroupFacts, HardwareReport {
   readonly unloadedModules?: readonly string[];
   /** Paths of installed programs that are gone. They are not among `binaries`. */
   readonly deletedBinaries?: readonly string[];
+  /** Paths of `binaries` whose content has changed since they were installed. */
+  readonly alteredBinaries?: readonly string[];
+  /** On an adopted host: etcdctl or etcdutl was deleted. */
+  readonly lacksTools?: true;
+  /** Files that etcd's user has no copy of, while etcd runs. */
+  readonly missingEtcdKeys?: readonly string[];
   /** Installed programs by path. sha256 is hex. */
   readonly binaries: Readonly<Record<string, { readonly version: string; readonly sha256: string }>>;
   /** Each API server's status in the machine's HAProxy: UP, DOWN, `UP 1/2` … */
@@ -197,6 +212,11 @@ export interface MachineFacts extends CgroupFacts, HardwareReport {
   readonly backup?: BackupState;
   readonly rehearsal?: RehearsalState;
   readonly renewal?: RenewalState;
+}
+
+/** Paths of installed programs that were deleted or changed. */
+export function damagedBinaries({ deletedBinaries = [], alteredBinaries = [] }: MachineFacts): readonly string[] {
+  return [...deletedBinaries, ...alteredBinaries];
 }
 
 /** systemctl failed on the machine (facts.sh), so the unit may or may not run. */

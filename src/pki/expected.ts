@@ -30,6 +30,11 @@ export interface ExpectedCertificate {
   readonly hasChain?: true;
 }
 
+/** Undefined where the key is in the certificate's own file. */
+export function keyPathOf({ kind, path }: ExpectedCertificate): string | undefined {
+  return kind === 'pair' ? path.replace(/\.crt$/, '.key') : undefined;
+}
+
 /**
  * Every leaf certificate of a control plane or etcd machine. Scheduler and controller-manager connect to their own
  * machine's API server, people to the endpoint.

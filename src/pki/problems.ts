@@ -4,7 +4,7 @@ import type { X509Certificate } from 'node:crypto';
 import { formatDuration } from '../core/wait.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { intermediatesOf } from './chain.ts';
-import { type ExpectedCertificate, expectedCertificates } from './expected.ts';
+import { type ExpectedCertificate, expectedCertificates, keyPathOf } from './expected.ts';
 import {
   type CertificateInfo,
   caBundleDigest,
@@ -99,6 +99,7 @@ export function certificatesToIssue(
   certificates: Readonly<Record<string, string>>,
   nowMs: number,
   embeddedCas: Readonly<Record<string, string>> = {},
+  files: FileTimes = {},
 ): readonly { readonly expected: ExpectedCertificate; readonly problems: readonly CertificateProblem[] }[] {
   return expectedCertificates(spec, machine)
     .map((expected) => {
@@ -107,6 +108,7 @@ export function certificatesToIssue(
       const problems = [
         ...certificateProblems(expected, actual, caBundle, nowMs),
         ...chainProblems(expected, certificates),
+        ...keyProblems(expected, files),
         ...trustProblems(expected, embeddedCas[expected.path], caBundle),
       ];
       return {
@@ -115,6 +117,21 @@ export function certificatesToIssue(
       };
     })
     .filter(({ problems }) => problems.length > 0);
+}
+
+type FileTimes = Readonly<Record<string, { readonly mtimeMs: number }>>;
+
+/** A key and its certificate are written within this time. */
+const WRITTEN_TOGETHER_MS = 10_000;
+
+/** Keys are not read. One that was written after its certificate may not match it. */
+function keyProblems(expected: ExpectedCertificate, files: FileTimes): readonly CertificateProblem[] {
+  const [path, certificate] = [keyPathOf(expected), files[expected.path]];
+  if (path === undefined || certificate === undefined) return [];
+  const key = files[path];
+  if (key === undefined) return [problem('missing', `${path} is missing`)];
+  const isNewer = key.mtimeMs > certificate.mtimeMs + WRITTEN_TOGETHER_MS;
+  return isNewer ? [problem('unreadable', `${path} was changed after its certificate`)] : [];
 }
 
 /** Under an intermediate CA. `kubeadm certs renew` by hand causes both, and so does a CA renewed with its old key. */

@@ -11,11 +11,12 @@ export function factsText(facts: MachineFacts): string {
     ...Object.entries(facts.startedMs ?? {}).map(([name, atMs]) => ['started', name, ticks(atMs)]),
     ['address', 'lo', '127.0.0.1/8'],
     ...facts.addresses.map((address) => ['address', facts.interface, `${address}/24`]),
-    ...Object.entries(facts.files).map(([path, { mode, mtimeMs }]) => [
+    ...Object.entries(facts.files).map(([path, { mode, mtimeMs, owner = 0 }]) => [
       'stat',
       mode.toString(8),
       seconds(mtimeMs),
       path,
+      owner,
     ]),
     ...Object.entries(facts.files).map(([path, { sha256 }]) => ['sum', sha256, path]),
     ...unitLines(facts.units).map((line) => ['unit', line]),

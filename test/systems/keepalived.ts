@@ -20,7 +20,7 @@ const FUNCTIONS = `await() {
 }
 await_state() { await "^$1" ${VRRP_STATE_DIR}/${vip}; }
 start_keepalived() { keepalived -n -l >> /run/log 2>&1 & }
-start_unit() { { sed -n 's/^ExecStartPre=//p' ${dropInPath(UNIT)} | sh && start_keepalived; } >> /run/log & }
+start_unit() { { until sed -n 's/^ExecStartPre=//p' ${dropInPath(UNIT)} | sh; do sleep 1; done; start_keepalived; } >> /run/log & }
 # Only for NGINX: a machine with HAProxy lacks this setting, which would hide the fault.
 start_nginx() {
   echo 1 > /proc/sys/net/ipv4/ip_nonlocal_bind

@@ -4,9 +4,10 @@ import { createHash } from 'node:crypto';
 import type { Context } from '../../core/context.ts';
 import { memoizeByObject } from '../../core/per-object.ts';
 import type { Machine } from '../../machines/machine.ts';
-import type { WatchedFile } from '../../node/component.ts';
+import type { Drift, WatchedFile } from '../../node/component.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import type { RenderedFile } from '../../node/file.ts';
+import { UNITS_DIR } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import changeUnits from '../../node/scripts/change-units.sh';
 import retireUnits from '../../node/scripts/retire-units.sh';
@@ -29,12 +30,6 @@ export interface ManagedFiles {
   readonly drift?: readonly Drift[];
   /** Obsolete files and units to remove from the machine. */
   readonly retired?: ObsoleteFiles;
-}
-
-/** A setting that is not in effect, and the units whose restart applies it. */
-interface Drift {
-  readonly what: string;
-  readonly units: readonly string[];
 }
 
 export interface ObsoleteFiles {
@@ -108,11 +103,13 @@ interface Changes {
   readonly idle: readonly string[];
   readonly restarts: readonly string[];
   readonly reloads: readonly string[];
+  /** A unit's file is newer than its start, so systemd may not have read it. */
+  readonly hasUnreadUnits?: true;
   readonly retired?: ObsoleteFiles;
 }
 
 function findWork(facts: MachineFacts, group: ManagedFiles): Changes {
-  const changed = group.files.filter((file) => isFileOutdated(facts, file));
+  const changed = group.files.filter((file) => hasOtherContent(facts, file));
   const idle = group.units.filter((unit) => !(facts.units[unit]?.active && facts.units[unit]?.enabled));
   const concerned = (effect: 'restarts' | 'reloads') => {
     const stale = group.files.filter((file) => changed.includes(file) || isNewerThan(facts, file, file[effect]));
@@ -124,8 +121,11 @@ function findWork(facts: MachineFacts, group: ManagedFiles): Changes {
   const restarts = [...new Set([...concerned('restarts'), ...drifted])];
   const reloads = concerned('reloads').filter((unit) => !restarts.includes(unit));
   const { retired } = group;
-  return { changed, idle, restarts, reloads, retired };
+  const isUnread = (file: RenderedFile) => isUnitFile(file) && isNewerThan(facts, file, file.restarts ?? file.reloads);
+  return { changed, idle, restarts, reloads, retired, ...(group.files.some(isUnread) && { hasUnreadUnits: true }) };
 }
+
+const isUnitFile = ({ path }: RenderedFile): boolean => path.startsWith(`${UNITS_DIR}/`);
 
 /** True when the file was written after the unit started: a run ended between writing and restarting. */
 function isNewerThan(facts: MachineFacts, file: WatchedFile, unit: string | undefined): boolean {
@@ -133,21 +133,25 @@ function isNewerThan(facts: MachineFacts, file: WatchedFile, unit: string | unde
   return state?.active === true && (facts.files[file.path]?.mtimeMs ?? 0) > state.activeSinceMs;
 }
 
+/** Also true for a missing file. steps/permissions.ts sets modes and owners. */
+export function hasOtherContent(facts: MachineFacts, file: RenderedFile): boolean {
+  return facts.files[file.path]?.sha256 !== sha256Of(file);
+}
+
 export function isFileOutdated(facts: MachineFacts, file: RenderedFile): boolean {
-  const seen = facts.files[file.path];
-  return seen === undefined || seen.sha256 !== sha256Of(file) || seen.mode !== file.mode;
+  return hasOtherContent(facts, file) || facts.files[file.path]?.mode !== file.mode;
 }
 
 /** True if the file is up to date but quorate's copy of it is not. */
 export function lacksWrittenCopy(facts: MachineFacts, file: RenderedFile): boolean {
-  return !isFileOutdated(facts, file) && facts.files[writtenCopyPath(file.path)]?.sha256 !== sha256Of(file);
+  return !hasOtherContent(facts, file) && facts.files[writtenCopyPath(file.path)]?.sha256 !== sha256Of(file);
 }
 
 export async function applyFileGroupDiff(ctx: Context, machine: Machine, work: Changes): Promise<void> {
   const { changed, idle, restarts, reloads } = work;
   await validateCandidates(ctx, machine, changed);
   if (changed.length > 0) await writeManagedFiles(ctx, machine, changed);
-  const hasUnits = changed.some(({ path }) => path.startsWith('/etc/systemd/system/'));
+  const hasUnits = work.hasUnreadUnits ?? changed.some(isUnitFile);
   const lists = [restarts, reloads, idle].map((units) => units.join(' '));
   if (hasUnits || lists.some((list) => list !== '')) {
     const argv = ['sh', '-c', UNITS_SCRIPT, 'units', hasUnits ? 'yes' : 'no', ...lists];
@@ -188,10 +192,16 @@ function whyOf(
   drift: readonly Drift[] = [],
 ): string {
   const isNew = changed.every(({ path }) => facts.files[path] === undefined);
-  if (changed.length > 0) return isNew ? 'not present yet' : `differs: ${changed.map(({ path }) => path).join(', ')}`;
-  if (idle.length > 0)
-    return `${shortUnits(idle)} not ${idle.every((unit) => facts.units[unit]?.active) ? 'enabled' : 'running'}`;
-  if (drift.length > 0) return drift.map(({ what }) => what).join(', ');
+  const state = idle.every((unit) => facts.units[unit]?.active) ? 'enabled' : 'running';
+  // On a new machine, and below a unit that has not run, the drift says nothing new.
+  const drifted = drift.filter(({ units }) => units.some((unit) => restarts.includes(unit))).map(({ what }) => what);
+  const stopped = idle.filter((unit) => !changed.some(({ restarts, reloads }) => unit === (restarts ?? reloads)));
+  const reasons = [
+    changed.length > 0 && (isNew ? 'not present yet' : `differs: ${changed.map(({ path }) => path).join(', ')}`),
+    stopped.length > 0 && !(isNew && changed.length > 0) && `${shortUnits(stopped)} not ${state}`,
+    drifted.join(', '),
+  ].filter(Boolean);
+  if (reasons.length > 0) return reasons.join('; ');
   if (restarts.length + reloads.length === 0) return 'no longer in cluster.yaml';
   return `${shortUnits([...restarts, ...reloads])} older than its configuration`;
 }

@@ -52,7 +52,7 @@ export function fileGroupOf(component: Component, input: FileGroupInput): Manage
     files,
     units: isWanted ? units : [],
     watches: isWanted ? watches : [],
-    drift: driftOf(component, input.whole, input.machine, input.facts).map((what) => ({ what, units })),
+    drift: driftOf(component, input.whole, input.machine, input.facts),
     ...(retired === undefined ? {} : { retired: isWanted ? { ...retired, units: [] } : retired }),
   };
 }

@@ -23,6 +23,7 @@ import { incompletePlan } from '../plan-warnings.ts';
 import { SERIAL_LANE, type StepDetail } from '../step.ts';
 import { hasJoined } from '../steps/join-worker.ts';
 import { metricsSocketSteps } from '../steps/metrics-sockets.ts';
+import { whyInstalled } from '../steps/software.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { applyChange, stoppedComponents } from './apply-change.ts';
 import { explainFailure } from './explain-failure.ts';
@@ -51,7 +52,7 @@ export function ownChange(input: FileGroupInput, change: MachineChange): Change 
   return {
     id: 'roll',
     title: titleOf(input, change),
-    why: whyOf(change),
+    why: whyOf(input, change),
     details: change.details,
     disruption: serves && stopsControlPlane(change) ? { machine: name, kind: 'restart' } : undefined,
     // Right after the change, so that Prometheus misses metrics only for seconds.
@@ -123,9 +124,9 @@ function titleOf(input: FileGroupInput, change: MachineChange): string {
   return change.onlyPart ?? `apply ${change.details.length} ${change.details.length === 1 ? 'change' : 'changes'}`;
 }
 
-function whyOf({ binaries, isResumed }: MachineChange): string {
+function whyOf({ facts }: FileGroupInput, { binaries, isResumed }: MachineChange): string {
   if (isResumed) return 'the last run was interrupted before the health check';
-  return binaries.length > 0 ? 'missing or wrong version' : 'differs from cluster.yaml';
+  return binaries.length > 0 ? whyInstalled(facts, binaries) : 'differs from cluster.yaml';
 }
 
 async function begin(ctx: Context, tools: Toolbox, input: FileGroupInput, change: MachineChange): Promise<Attempt> {

@@ -75,7 +75,8 @@ export function withRestart(work: FileGroupDiff = NO_WORK, units: readonly strin
 function binaryLines(facts: MachineFacts, binaries: readonly BinaryArtifact[]): string[] {
   const groups = new Map<string, string[]>();
   for (const { name, installPath, version } of binaries) {
-    const step = `${facts.binaries[installPath]?.version ?? 'none'} to ${version}`;
+    const from = facts.alteredBinaries?.includes(installPath) ? 'altered' : facts.binaries[installPath]?.version;
+    const step = `${from ?? 'none'} to ${version}`;
     groups.set(step, [...(groups.get(step) ?? []), name]);
   }
   return [...groups].map(([step, names]) => `install ${names.join(', ')}: ${step}`);

@@ -13,6 +13,7 @@ import type { Phase } from '../step.ts';
 import { adoptedPackageSteps, etcdToolSteps, requireCommands } from '../steps/adopted-tools.ts';
 import { backupKeySteps } from '../steps/backup-key.ts';
 import { credentialSteps } from '../steps/bucket-credentials.ts';
+import { permissionSteps } from '../steps/permissions.ts';
 
 const TIMER_PARTS: readonly Part[] = ['backups', 'renewal', 'defragmentation'];
 
@@ -31,6 +32,7 @@ export const markMachines: Phase = {
   plan: (spec, observed) =>
     inputsOf(spec, observed).flatMap((input) => [
       ...componentSteps(input, [adoption]),
+      ...permissionSteps(input),
       ...adoptedPackageSteps(input),
       ...etcdToolSteps(input),
     ]),

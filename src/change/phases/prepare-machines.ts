@@ -1,8 +1,10 @@
+import { fileGroupInput } from '../files/node-groups.ts';
 import type { RepairPhase } from '../step.ts';
 import { certificateSteps, refusePkiConflicts } from '../steps/certificates.ts';
 import { podRetrySteps } from '../steps/new-pods.ts';
 import { nodeTrustSteps } from '../steps/node-trust.ts';
 import { packageSteps } from '../steps/packages.ts';
+import { permissionSteps } from '../steps/permissions.ts';
 import { softwareSteps } from '../steps/software.ts';
 import { tcpTimeoutSteps } from '../steps/tcp-timeouts.ts';
 import { refuseNewNames } from './company-cas.ts';
@@ -18,6 +20,7 @@ export const prepareMachines: RepairPhase = {
   plan: (spec, observed) => {
     refusePkiConflicts(spec, observed);
     return spec.machines.flatMap((machine) => [
+      ...[fileGroupInput(spec, observed, machine) ?? []].flat().flatMap(permissionSteps),
       ...packageSteps(spec, observed, machine),
       ...softwareSteps(spec, observed, machine),
       ...tcpTimeoutSteps(spec, observed, machine),

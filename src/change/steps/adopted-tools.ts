@@ -77,7 +77,7 @@ async function addPackages(ctx: Context, tools: Toolbox, input: NodeInput, missi
 export function etcdToolSteps(input: NodeInput): readonly Step[] {
   const { spec, machine, facts } = input;
   const stamp = textFile(TOOLS_STAMP_PATH, `${facts.layout.components.etcd?.image ?? spec.kubernetesVersion}\n`);
-  if (!hasTimers(spec, machine) || !isFileOutdated(facts, stamp)) return [];
+  if (!hasTimers(spec, machine) || !(isFileOutdated(facts, stamp) || facts.lacksTools)) return [];
   // Its etcd may be down and about to be rolled back, which must not wait for a download.
   if (hasUnfinishedUpgrade(facts)) return [];
   return [
@@ -86,7 +86,10 @@ export function etcdToolSteps(input: NodeInput): readonly Step[] {
       lane: machine.name,
       machine: machine.name,
       title: `put ${ETCD_TOOLS.join(' and ')} into ${TOOLS_DIR}`,
-      why: facts.files[TOOLS_STAMP_PATH] === undefined ? 'not present yet' : 'etcd has another version',
+      why:
+        facts.files[TOOLS_STAMP_PATH] === undefined || facts.lacksTools
+          ? 'not present yet'
+          : 'etcd has another version',
       run: async (ctx, tools) => {
         const remote = tools.fleet.machine(machine.name);
         const missing = await linesOf(ctx, remote, ['sh', '-c', COPY_SCRIPT, 'copy-tools', ...ETCD_TOOLS]);

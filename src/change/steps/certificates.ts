@@ -131,7 +131,14 @@ function sharedSteps(spec: ClusterSpec, observed: Observation, machine: MachineS
 
 /** Running control planes get certificates one after the other, so that a bad certificate affects only one. */
 function leafSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec, facts: MachineFacts): Step[] {
-  const wanted = certificatesToIssue(spec, machine, facts.certificates, observed.takenAtMs, facts.embeddedCas);
+  const wanted = certificatesToIssue(
+    spec,
+    machine,
+    facts.certificates,
+    observed.takenAtMs,
+    facts.embeddedCas,
+    facts.files,
+  );
   const lacksConf = machine.role === 'control-plane' && lacksKubeletConf(facts);
   if (wanted.length === 0 && !lacksConf) return [];
   const reasons = new Set(wanted.flatMap(({ problems }) => problems.map(({ detail }) => detail)));

@@ -2,7 +2,7 @@ import { nodeExporter } from '../../artifacts/catalog.ts';
 import { exporter } from '../../node/components/node-exporter.ts';
 import { componentSteps, type FileGroupInput } from '../files/node-groups.ts';
 import type { Step } from '../step.ts';
-import { installBinaries, missingExporter, removeBinary } from './software.ts';
+import { installBinaries, missingExporter, removeBinary, whyInstalled } from './software.ts';
 
 /** Installs or removes the node exporter. */
 export function exporterSteps(input: FileGroupInput): Step[] {
@@ -21,7 +21,7 @@ function installSteps({ spec, observed, machine, facts }: FileGroupInput): Step[
       lane: machine.name,
       machine: machine.name,
       title: `install the node exporter ${program.version}`,
-      why: 'missing or wrong version',
+      why: whyInstalled(facts, [program]),
       run: (ctx, tools) => installBinaries(ctx, tools, machine.name, facts, [program]),
     },
   ];

@@ -13,9 +13,10 @@ import { etcdFiles } from '../../node/components/etcd-files.ts';
 import { network } from '../../node/components/network.ts';
 import { podNetwork } from '../../node/components/pod-network.ts';
 import { serviceRetry } from '../../node/components/service-retry.ts';
+import { containerShutdown, stopTimeouts } from '../../node/components/shutdown.ts';
 import { tcpTimeouts } from '../../node/components/tcp-timeouts.ts';
 import { volumeExpiry } from '../../node/components/volume-expiry.ts';
-import { BINARIES_STAMP, isUnitUnread, type MachineFacts } from '../../node/facts.ts';
+import { BINARIES_STAMP, damagedBinaries, isUnitUnread, type MachineFacts } from '../../node/facts.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { isNode } from '../../spec/types.ts';
 import { componentSteps, type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
@@ -24,6 +25,8 @@ import type { Toolbox } from '../toolbox.ts';
 import { imageSteps, missingImages } from './images.ts';
 import { registrySteps } from './registries.ts';
 import { volumeExpirySteps } from './volume-expiry.ts';
+
+const SHUTDOWN = [stopTimeouts, containerShutdown];
 
 /**
  * Installs binaries, images, the container runtime and network rules. On running machines, disruptive changes are left
@@ -41,8 +44,13 @@ export function softwareSteps(spec: ClusterSpec, observed: Observation, machine:
     ...registrySteps(input),
     ...(isRunning ? runtimeRepairSteps(input) : []),
     ...(isRunning
-      ? [...networkSteps(input), ...componentSteps(input, [etcdFiles]), ...volumeExpirySteps(input)]
-      : componentSteps(input, [network, podNetwork, serviceRetry, etcdFiles, containerd, volumeExpiry], {
+      ? [
+          ...networkSteps(input),
+          ...componentSteps(input, [etcdFiles]),
+          ...componentSteps(input, SHUTDOWN, { id: 'shutdown', what: 'shutdown settings' }),
+          ...volumeExpirySteps(input),
+        ]
+      : componentSteps(input, [network, podNetwork, serviceRetry, etcdFiles, containerd, ...SHUTDOWN, volumeExpiry], {
           id: 'runtime',
           what: 'network and containerd configuration',
         })),
@@ -55,8 +63,8 @@ function runtimeRepairSteps(input: FileGroupInput): readonly Step[] {
   const { spec, observed, machine, facts } = input;
   const unit = facts.units['containerd.service'];
   // Another version of the kubelet or etcd needs the order of an upgrade.
-  const deleted = missingBinaries(spec, machine, facts).filter(
-    ({ name, installPath }) => facts.deletedBinaries?.includes(installPath) && !/^(kube|etcd)/.test(name),
+  const damaged = missingBinaries(spec, machine, facts).filter(
+    ({ name, installPath }) => damagedBinaries(facts).includes(installPath) && !/^(kube|etcd)/.test(name),
   );
   const isEdited = alteredFiles(facts, pathsOf(containerd)).length > 0;
   const isNodeDown =
@@ -64,7 +72,7 @@ function runtimeRepairSteps(input: FileGroupInput): readonly Step[] {
     facts.units['kubelet.service']?.crashes !== undefined ||
     clusterView(spec, observed).machine(machine.name).node?.ready === false;
   const isDown = isNode(machine) && !isUnitUnread(unit) && (!unit?.active || (isEdited && isNodeDown));
-  return [...binarySteps(spec, machine, facts, deleted), ...(isDown ? componentSteps(input, [containerd]) : [])];
+  return [...binarySteps(spec, machine, facts, damaged), ...(isDown ? componentSteps(input, [containerd]) : [])];
 }
 
 export function networkSteps(input: FileGroupInput, lane?: string): readonly Step[] {
@@ -91,7 +99,17 @@ export function missingBinaries(spec: ClusterSpec, machine: MachineSpec, facts: 
   return requiredArtifacts(spec)
     .filter(isBinary)
     .filter(({ name }) => needsBinary(machine, name))
-    .filter(({ installPath, version }) => facts.binaries[installPath]?.version !== version);
+    .filter((binary) => !isInstalled(facts, binary));
+}
+
+function isInstalled({ binaries, alteredBinaries }: MachineFacts, { installPath, version }: BinaryArtifact): boolean {
+  return binaries[installPath]?.version === version && !alteredBinaries?.includes(installPath);
+}
+
+/** For the plan. */
+export function whyInstalled({ alteredBinaries }: MachineFacts, missing: readonly BinaryArtifact[]): string {
+  const altered = missing.map(({ installPath }) => installPath).filter((path) => alteredBinaries?.includes(path));
+  return altered.length === 0 ? 'missing or wrong version' : `differs: ${altered.join(', ')}`;
 }
 
 /** Separate from missingBinaries, because the exporter can change without disruption. */
@@ -100,15 +118,13 @@ export function missingExporter(
   facts: MachineFacts,
 ): BinaryArtifact[] {
   const wanted = nodeExporter(kubernetesVersion);
-  const isThere = facts.binaries[wanted.installPath]?.version === wanted.version;
-  return monitoring.enabled && !isThere ? [...withFips([wanted], fips)] : [];
+  return monitoring.enabled && !isInstalled(facts, wanted) ? [...withFips([wanted], fips)] : [];
 }
 
 /** Separate from missingBinaries, because the CNI configuration that needs it changes before the rolls. */
 export function missingTuning(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): BinaryArtifact[] {
   const wanted = tuningPlugin(spec);
-  const isThere = facts.binaries[wanted.installPath]?.version === wanted.version;
-  return runsThere(tcpTimeouts, spec, machine) && !isThere ? [...withFips([wanted], spec.fips)] : [];
+  return runsThere(tcpTimeouts, spec, machine) && !isInstalled(facts, wanted) ? [...withFips([wanted], spec.fips)] : [];
 }
 
 const ETCD_BINARIES = ['etcd', 'etcdctl', 'etcdutl', 'kubeadm'];
@@ -133,11 +149,13 @@ export function binarySteps(
       lane: machine.name,
       machine: machine.name,
       title: `install ${missing.length} ${missing.length === 1 ? 'binary' : 'binaries'} (${missing.map(({ name }) => name).join(', ')})`,
-      why: 'missing or wrong version',
+      why: whyInstalled(facts, missing),
       run: (ctx, tools) => installBinaries(ctx, tools, machine.name, facts, missing),
     },
   ];
 }
+
+const UNKNOWN = { version: 'unknown', sha256: '' };
 
 /** Running programs keep their old version until they restart. */
 export async function installBinaries(
@@ -153,7 +171,7 @@ export async function installBinaries(
   const cached = await tools.artifacts(ctx, forArch(missing, facts.arch));
   // If this run is killed, each program may have either version. The next run then installs it again.
   const replaced = missing.filter(({ installPath }) => installPath in stamp);
-  for (const { installPath } of replaced) stamp[installPath] = { version: 'unknown', sha256: '' };
+  for (const { installPath } of replaced) stamp[installPath] = UNKNOWN;
   if (replaced.length > 0) await writeStamp(ctx, machine, stamp);
   for (const { artifact, path, sha256 } of cached) {
     if (!isBinary(artifact)) continue;
@@ -174,14 +192,27 @@ export async function removeBinary(
   await writeStamp(ctx, machine, stamp);
 }
 
-/** Another step of the same phase may have installed some binaries since the observation. */
+/** Writes the stamp again, so that observations stop hashing the programs that were touched. */
+export async function renewStamp(ctx: Context, machine: Machine, facts: MachineFacts): Promise<void> {
+  await writeStamp(ctx, machine, await readStamp(ctx, machine, facts));
+}
+
+/**
+ * Another step of the same phase may have installed some binaries since the observation. Those that are still altered
+ * get an unknown version, because a newer stamp would hide them.
+ */
 async function readStamp(
   ctx: Context,
   machine: Machine,
   facts: MachineFacts,
 ): Promise<Record<string, MachineFacts['binaries'][string]>> {
   const content = await machine.readFile(ctx, BINARIES_STAMP);
-  return content === undefined ? { ...facts.binaries } : JSON.parse(Buffer.from(content).toString());
+  const stamp = content === undefined ? { ...facts.binaries } : JSON.parse(Buffer.from(content).toString());
+  const { alteredBinaries = [] } = facts;
+  if (alteredBinaries.length === 0) return stamp;
+  const { stdout } = await machine.exec(ctx, ['sha256sum', ...alteredBinaries], { allowFailure: true });
+  for (const path of alteredBinaries) if (!stdout.includes(`${stamp[path]?.sha256}  ${path}\n`)) stamp[path] = UNKNOWN;
+  return stamp;
 }
 
 async function writeStamp(ctx: Context, machine: Machine, stamp: MachineFacts['binaries']): Promise<void> {

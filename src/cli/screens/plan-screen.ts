@@ -33,7 +33,8 @@ export function renderPlan(report: PlanReport & Checked, theme: Theme): string {
 function withoutSteps({ skipped, incomplete, notes }: PlanReport & Checked, refusedUntil: string | undefined): string {
   if (incomplete !== undefined) return 'no step can be planned from what was read; find the cause: quorate diagnose';
   if (refusedUntil !== undefined) return `no steps; quorate up refuses to run ${refusedUntil}`;
-  if (notes?.some(({ id }) => id === 'object-edited')) return 'nothing to change: quorate up keeps the edits above';
+  if (notes?.some(({ id }) => id === 'object-edited' || id === 'unit-overridden'))
+    return 'nothing to change: quorate up keeps the edits above';
   return `nothing to change${skipped.length > 0 ? ' on the reachable machines' : ': the cluster matches cluster.yaml'}`;
 }
 

@@ -8,6 +8,7 @@ import { type NextStep, repairWithUp } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
 import { type Note, unsetPodRestrictions } from '../policies/notes.ts';
 import { adoptedNotes } from './adopted-notes.ts';
+import { overridingDropIns } from './drop-ins.ts';
 import { foreignHosts, ownersDrift, ownersUnits, startOwnersMembers, startUnits } from './owners-parts.ts';
 import type { SituationRule } from './situations.ts';
 
@@ -33,7 +34,7 @@ export const diagnosisFor = byBackend<Diagnosis>({
     startMembers: () => repairWithUp('restores the files of etcd, and starts stopped services'),
     startUnits: () => repairWithUp('enables and starts it'),
     healthNotes: () => [],
-    planNotes: unsetPodRestrictions,
+    planNotes: (spec, observed) => [...unsetPodRestrictions(spec), ...overridingDropIns(spec, observed)],
   },
   kubeadm: {
     foreignHosts,

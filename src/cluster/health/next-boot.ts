@@ -3,7 +3,7 @@
 import { join, relative } from 'node:path/posix';
 import { shellJoin, shellQuote } from '../../core/text.ts';
 import { componentsOn, pathsOf } from '../../node/catalogue.ts';
-import type { MachineFacts } from '../../node/facts.ts';
+import { damagedBinaries, type MachineFacts } from '../../node/facts.ts';
 import { isSysctlDue, kernelModules, SYSCTL_PATH, wantedSysctls } from '../../node/kernel-settings.ts';
 import { appliesIn, type OfPart } from '../../spec/owners.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
@@ -32,9 +32,9 @@ const commentOut = ({ file, number }: ConfigLine) => ['sed', '-i', '--follow-sym
 
 /** Components read their files only at startup, so a change takes effect at the next boot. */
 const changedFiles: Check = ({ spec, machine, facts }) => {
-  const { files, deletedBinaries = [] } = facts;
+  const { files } = facts;
   const changed = alteredFiles(facts, componentsOn(spec, machine).flatMap(pathsOf));
-  return [...deletedBinaries, ...changed].map((path) =>
+  return [...damagedBinaries(facts), ...changed].map((path) =>
     path in files
       ? { what: `${path} was changed by hand, and the next boot uses it`, fix: 'quorate plan', fixKind: 'inspect' }
       : { what: `${path} was deleted, and the next boot needs it`, fix: 'quorate up' },

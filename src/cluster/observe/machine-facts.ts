@@ -11,14 +11,7 @@ import { parseTimestamp } from '../../machines/systemd.ts';
 import { MANAGED_PATHS, OBSERVED_UNITS } from '../../node/catalogue.ts';
 import { parseCgroupFacts } from '../../node/cgroup-facts.ts';
 import { parseEndpointFacts } from '../../node/endpoint-facts.ts';
-import type {
-  BackupState,
-  FileState,
-  MachineFacts,
-  RehearsalState,
-  RenewalState,
-  UnitState,
-} from '../../node/facts.ts';
+import type { BackupState, MachineFacts, RehearsalState, RenewalState, UnitState } from '../../node/facts.ts';
 import { STABLE_MS } from '../../node/facts.ts';
 import { type HardwareReport, parseHardwareReport } from '../../node/hardware-report.ts';
 import { OBSERVED_MODULES, OBSERVED_SYSCTLS } from '../../node/kernel-settings.ts';
@@ -27,6 +20,7 @@ import { renderScript } from '../../node/script.ts';
 import factsScript from '../../node/scripts/facts.sh';
 import listTables from '../../node/scripts/list-tables.sh';
 import { stallError } from './disk-writes.ts';
+import { parseFileFacts } from './file-facts.ts';
 import { type InspectionRequest, inspectionEnvironment, parseInspection } from './inspect-host.ts';
 import { DATA_DIRECTORIES, parseKernelFacts, WORKING_DIRECTORIES } from './kernel-facts.ts';
 import { parseNetworkFacts } from './network-facts.ts';
@@ -167,7 +161,7 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     clockSkewMs,
     ...(clockSkewMs === 0 ? {} : { clockSlackMs: at.toMs - at.fromMs }),
     ...etcdUserOf(of('etcd-user')[0]),
-    files: parseFiles(of('stat'), of('sum')),
+    ...parseFileFacts(of),
     units: parseUnits(
       of('unit').map(([line = '']) => line),
       number('now') / 1e6,
@@ -177,7 +171,6 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     certificates: { ...certificateFiles(of('certificate')), ...decoded(of('pem')) },
     embeddedCas: decoded(of('authority')),
     ...parseImages(lines),
-    ...parseBinaries(of('binaries')[0]?.[0] ?? '', lines('deleted')),
     backends: parseBackends(of('haproxy').map(([line = '']) => line)),
     ...parseVrrp(of('vrrp'), facts['vrrp-socket']),
     packages: of('package').flatMap(([name = '', status]) => (status === 'installed' ? [name] : [])),
@@ -188,6 +181,8 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     ...(of('adopted').length === 0 ? {} : { adopted: parseAdoptedMark(fromBase64(of('adopted')[0]?.[0] ?? '')) }),
     ...(admitted.length > 0 && { admitted }),
     layout: parseLayout(of('layout')),
+    ...(facts.tools === 'missing' && { lacksTools: true }),
+    ...(lines('running').includes('etcd') && of('etcd-key').length > 0 && { missingEtcdKeys: lines('etcd-key') }),
     hasEtcdData: facts['etcd-data'] === 'yes',
     isEtcdDiskAway: facts['etcd-disk'] === 'away' || undefined,
     ...renewalOf(of('renewal')[0]?.[0]),
@@ -204,14 +199,6 @@ function parseVrrp(states: string[][], socket?: string): Pick<MachineFacts, 'vrr
     ...(states.length === 0 ? {} : { vrrpStates: Object.fromEntries(states) }),
     ...(socket === 'missing' ? { lacksVrrpSocket: true } : {}),
   };
-}
-
-/** A deleted binary may still be running. It is reported as not installed, so that it gets reinstalled. */
-function parseBinaries(stamp: string, deleted: readonly string[]): Pick<MachineFacts, 'binaries' | 'deletedBinaries'> {
-  const binaries = JSON.parse(fromBase64(stamp) || '{}') as MachineFacts['binaries'];
-  if (deleted.length === 0) return { binaries };
-  const present = Object.entries(binaries).filter(([path]) => !deleted.includes(path));
-  return { binaries: Object.fromEntries(present), deletedBinaries: deleted };
 }
 
 /** Counts back from the script's own start, so that a clock that was set since the boot does not matter. */
@@ -280,15 +267,6 @@ function recordsByKind(text: string): ReadonlyMap<string, string[][]> {
 function skewOf(firstMs: number, lastMs: number, { fromMs, toMs }: ClockReadInterval): number {
   if (firstMs < fromMs) return Math.round(firstMs - fromMs);
   return lastMs > toMs ? Math.round(lastMs - toMs) : 0;
-}
-
-function parseFiles(stats: string[][], sums: string[][]): Record<string, FileState> {
-  const sha256 = new Map(sums.map(([sum = '', path = '']) => [path, sum]));
-  const entries = stats.map(([mode = '0', mtime = '0', path = '']): [string, FileState] => [
-    path,
-    { sha256: sha256.get(path) ?? '', mode: Number.parseInt(mode, 8), mtimeMs: Math.round(Number(mtime) * 1000) },
-  ]);
-  return Object.fromEntries(entries);
 }
 
 /** `systemctl show` prints a block of Key=value lines per unit; Id may stand anywhere in it. */

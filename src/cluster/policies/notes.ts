@@ -30,6 +30,7 @@ export interface Note {
     | 'differs-from-peers'
     | 'object-edited'
     | 'objects-unchecked'
+    | 'unit-overridden'
     | 'admission-unchecked'
     | 'next-boot'
     | 'graceful-shutdown'

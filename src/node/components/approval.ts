@@ -35,6 +35,7 @@ Environment=KUBECACHEDIR=${KUBECTL_CACHE_DIR}
 Type=oneshot
 ExecStart=${APPROVE_PATH}
 TimeoutStartSec=45
+TimeoutStopSec=3
 `;
 }
 

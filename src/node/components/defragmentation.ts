@@ -54,6 +54,7 @@ Description=quorate: free the unused space in etcd's files
 Type=oneshot
 ExecStart=${SCRIPT_PATH}
 TimeoutStartSec=infinity
+TimeoutStopSec=15
 `;
 }
 

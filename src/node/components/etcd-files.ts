@@ -23,6 +23,10 @@ export const etcdFiles: Component = {
     textFile(unitPath(PATH_UNIT), pathUnit),
   ],
   units: [PATH_UNIT],
+  drift: (_spec, _machine, { missingEtcdKeys: names }) =>
+    names
+      ? [{ what: `${ETCD_KEYS_DIR} lacks ${names.join(', ')}`, units: [ETCD_FILES_SERVICE], isAuxiliary: true }]
+      : [],
   data: [ETCD_KEYS_DIR],
   change: 'in place',
 };
@@ -36,6 +40,7 @@ StartLimitIntervalSec=0
 [Service]
 ExecStartPre=/usr/bin/systemd-sysusers --inline "u etcd ${ETCD_ID} etcd ${ETCD_DATA_DIR}"
 ExecStart=${PREPARE_ETCD_PATH} etcd etcd follow
+TimeoutStopSec=3
 `;
 }
 

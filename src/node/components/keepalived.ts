@@ -178,8 +178,8 @@ After=quorate-network.service ${ownBalancerType(spec)}.service
 StartLimitIntervalSec=0
 
 [Service]
-# Before 2.3.3, keepalived stays in FAULT if it starts without this address. After its start timeout, systemd tries again.
-ExecStartPre=/bin/sh -c 'until ip -o address show to ${address} | grep -q .; do echo "waiting for the address ${address}"; sleep 1; done'
+# Before 2.3.3, keepalived stays in FAULT if it starts without this address. The boot waits only for the first attempt.
+ExecStartPre=/usr/bin/timeout 5 /bin/sh -c 'until ip -o address show to ${address} | grep -q .; do echo "waiting for the address ${address}"; sleep 1; done'
 RuntimeDirectory=${basename(VRRP_STATE_DIR)}
 Restart=always
 RestartSec=1

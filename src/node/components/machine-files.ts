@@ -83,6 +83,7 @@ Description=quorate: save this machine's files for backups
 Type=oneshot
 ExecStart=${SHARE_FILES_PATH} put
 TimeoutStartSec=300
+TimeoutStopSec=15
 Nice=10
 `;
 }

@@ -68,5 +68,6 @@ User=nobody
 Group=nogroup
 NoNewPrivileges=yes
 ExecStart=/usr/lib/systemd/systemd-socket-proxyd 127.0.0.1:${port}
+TimeoutStopSec=3
 `;
 }

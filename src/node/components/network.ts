@@ -101,6 +101,12 @@ function tableDrift(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts
   ];
 }
 
+/** For a table whose unit keeps its listing in LOADED_TABLES_DIR. Without a listing, it was never loaded. */
+export function listedTableDrift(table: string, { tables, alteredTables }: MachineFacts): readonly string[] {
+  if (tables === undefined || !alteredTables?.includes(table)) return [];
+  return [tables.includes(table) ? `rules were changed in nftables table ${table}` : `nftables has no table ${table}`];
+}
+
 /** PartOf= would miss a start of nftables.service, and would leave the firewall open after a stop. */
 export function reloadAfterFlush(unit: string): Component['files'][number] {
   const reload = `-/usr/bin/systemctl --no-block try-restart ${unit}`;
@@ -247,6 +253,8 @@ StartLimitIntervalSec=0
 Type=oneshot
 RemainAfterExit=yes
 RuntimeDirectory=${basename(LOADED_TABLES_DIR)}
+# Other units keep the listings of their tables there.
+RuntimeDirectoryPreserve=yes
 ExecStartPre=-/lib/systemd/systemd-modules-load
 ExecStartPre=-${PREPARE_KERNEL_PATH} ${FORMER_SETTINGS_PATH}
 ExecStartPre=-${TUNE_CONNECTIONS_PATH} ${FORMER_SETTINGS_PATH}

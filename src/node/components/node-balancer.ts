@@ -8,7 +8,8 @@ import { NODE_BALANCER } from '../../spec/node-api.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, controlPlanes, isNode, type MachineSpec, machinesOf } from '../../spec/types.ts';
 import { maxConnections } from '../balancing.ts';
-import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
+import { type Component, type Drift, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
+import type { MachineFacts } from '../facts.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { NODE_BALANCER_CONFIG_PATH, NODE_BALANCER_SOCKET, SCRIPTS_DIR } from '../paths.ts';
 import { renderScript } from '../script.ts';
@@ -65,10 +66,17 @@ export const nodeBalancer: Component = {
     textFile(unitPath(NODE_BALANCER_UNIT), unit),
   ],
   units: [NODE_BALANCER_UNIT],
+  drift: (_spec, _machine, facts) => watchdogDrift(facts),
   watches: [{ path: certificatePath('ca'), reloads: NODE_BALANCER_UNIT }],
   change: 'in place',
   retires: true,
 };
+
+function watchdogDrift({ units }: MachineFacts): readonly Drift[] {
+  const isStopped = ['inactive', 'failed'].includes(units[WATCHDOG_UNIT]?.state ?? '');
+  if (!isStopped || !units[NODE_BALANCER_UNIT]?.active) return [];
+  return [{ what: `${WATCHDOG_UNIT} is not running`, units: [WATCHDOG_UNIT], isAuxiliary: true }];
+}
 
 /** At most 100 checks a second reach an API server. In steps, so that a join rarely changes the other nodes. */
 export function checkIntervalMs(spec: ClusterSpec): number {

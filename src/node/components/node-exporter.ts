@@ -59,6 +59,7 @@ Description=quorate: what this machine tells monitoring of itself
 Type=oneshot
 ${node}${virtualIp === undefined ? '' : `Environment=VIRTUAL_IP=${virtualIp}\n`}ExecStart=${MACHINE_METRICS_PATH}
 TimeoutStartSec=25
+TimeoutStopSec=3
 # Not two lines in the journal every half minute.
 LogLevelMax=notice
 `;
@@ -109,6 +110,7 @@ ExecStart=${installPath} \\
   ${flags.join(' \\\n  ')}
 Restart=always
 RestartSec=2
+TimeoutStopSec=3
 
 [Install]
 WantedBy=multi-user.target

@@ -7,10 +7,12 @@ import { certificatePath } from '../../pki/names.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
-import { SCRIPTS_DIR } from '../paths.ts';
+import { LOADED_TABLES_DIR, SCRIPTS_DIR } from '../paths.ts';
 import { renderScript } from '../script.ts';
 import preferOwnServer from '../scripts/prefer-own-server.sh';
+import { listedTableDrift, reloadAfterFlush } from './network.ts';
 
+const LISTING_PATH = `${LOADED_TABLES_DIR}/ip-quorate_own_server`;
 const SCRIPT_PATH = `${SCRIPTS_DIR}/prefer-own-server`;
 const UNIT = 'quorate-own-server.service';
 
@@ -26,8 +28,9 @@ export const localApiServerRouting: Component = {
       spec.loadBalancer.preferLocal === true &&
       PLACEMENTS.controlPlanes.has(spec, machine),
   },
-  files: [scriptFile(SCRIPT_PATH, script, { restarts: UNIT }), textFile(unitPath(UNIT), unit)],
+  files: [scriptFile(SCRIPT_PATH, script, { restarts: UNIT }), textFile(unitPath(UNIT), unit), reloadAfterFlush(UNIT)],
   units: [UNIT],
+  drift: (_spec, _machine, facts) => listedTableDrift('ip quorate_own_server', facts),
   change: 'in place',
   retires: true,
 };
@@ -47,10 +50,12 @@ Description=quorate: prefer the API server of this machine
 StartLimitIntervalSec=0
 
 [Service]
-ExecStart=${SCRIPT_PATH}
+ExecStart=${SCRIPT_PATH} ${LISTING_PATH}
+ExecStopPost=-/bin/rm -f ${LISTING_PATH}
 ExecStopPost=-/usr/sbin/nft delete table ip quorate_own_server
 Restart=always
 RestartSec=1
+TimeoutStopSec=3
 
 [Install]
 WantedBy=multi-user.target

@@ -1,10 +1,11 @@
 // Pod networking on a node: flanneld leases a subnet, and a path unit turns the lease into a CNI configuration.
 // Upstream's plugin does that each time that a pod starts.
 import { FLANNEL_NODES } from '../cni.ts';
-import { type Component, type NodeInput, unitPath } from '../component.ts';
+import { type Component, type Drift, type NodeInput, unitPath } from '../component.ts';
+import type { MachineFacts } from '../facts.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { masqueradeRules } from '../masquerade.ts';
-import { FLANNEL_LEASE_PATH, SCRIPTS_DIR } from '../paths.ts';
+import { CONFLIST_PATH, FLANNEL_LEASE_PATH, SCRIPTS_DIR, WRITTEN_DIR } from '../paths.ts';
 import { renderScript } from '../script.ts';
 import awaitFlannel from '../scripts/await-flannel.sh';
 import writeConflist from '../scripts/write-cni-conflist.sh';
@@ -30,6 +31,7 @@ StartLimitIntervalSec=0
 
 [Service]
 Type=oneshot
+TimeoutStopSec=3
 ExecStart=${WRITE_CONFLIST_PATH}
 ${route(apiServiceIP, serviceSubnet, 'flannel.1', machine.address)}${ipv6 ?? ''}`;
 }
@@ -48,6 +50,13 @@ WantedBy=multi-user.target
 `;
 }
 
+/** The script keeps a copy of what it writes. Without a lease it writes nothing. */
+function conflistDrift({ files, startedMs }: MachineFacts): readonly Drift[] {
+  const [seen, written] = [files[CONFLIST_PATH], files[WRITTEN_DIR + CONFLIST_PATH]];
+  if (!seen || !written || seen.sha256 === written.sha256 || startedMs?.flanneld === undefined) return [];
+  return [{ what: `${CONFLIST_PATH} was changed by hand`, units: ['flannel-cni.service'], isAuxiliary: true }];
+}
+
 export const podNetwork: Component = {
   id: 'pod-network',
   part: 'pod-network',
@@ -62,6 +71,7 @@ export const podNetwork: Component = {
     textFile(unitPath('flannel-cni.path'), conflistPathUnit),
   ],
   units: ['flannel-cni.path'],
+  drift: (_spec, _machine, facts) => conflistDrift(facts),
   owns: ['/etc/cni/net.d'],
   data: ['/run/flannel', '/var/lib/cni'],
   change: 'in place',

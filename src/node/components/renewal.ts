@@ -89,6 +89,7 @@ Type=oneshot
 EnvironmentFile=${RENEW_ENVIRONMENT_PATH}
 ExecStart=${RENEW_PATH}
 TimeoutStartSec=600
+TimeoutStopSec=15
 `;
 }
 

@@ -5,7 +5,7 @@ import type { MachineFacts } from '../facts.ts';
 import { textFile } from '../file.ts';
 import { LOADED_TABLES_DIR } from '../paths.ts';
 import { RETRY_TABLE, retryRules } from '../retry-rules.ts';
-import { reloadAfterFlush } from './network.ts';
+import { listedTableDrift, reloadAfterFlush } from './network.ts';
 
 export const RETRY_UNIT = 'quorate-service-retry.service';
 const RULES_PATH = '/etc/quorate/nftables/service-retry.nft';
@@ -50,12 +50,7 @@ export const serviceRetry: Component = {
     reloadAfterFlush(RETRY_UNIT),
   ],
   units: [RETRY_UNIT],
-  drift: (_spec, _machine, { tables, alteredTables }) => {
-    if (tables === undefined || !alteredTables?.includes(TABLE)) return [];
-    return [
-      tables.includes(TABLE) ? `rules were changed in nftables table ${TABLE}` : `nftables has no table ${TABLE}`,
-    ];
-  },
+  drift: (_spec, _machine, facts) => listedTableDrift(TABLE, facts),
   change: 'in place',
   retires: true,
   isAuxiliary: true,

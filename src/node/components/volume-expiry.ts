@@ -19,6 +19,7 @@ Description=quorate: ${PURPOSE}
 [Service]
 Type=oneshot
 ExecStart=${SCRIPT_PATH}
+TimeoutStopSec=3
 # The journal gets what was purged, not each start.
 SyslogLevel=notice
 LogLevelMax=notice

@@ -71,7 +71,7 @@ if ! is_built_by_quorate; then
   skipped=/etc/kubernetes/tmp
   (balancer_facts '')
 fi
-STAT='stat\t%m\t%T@\t%p\n'
+STAT='stat\t%m\t%T@\t%p\t%U\n'
 # The regular files among them. Data can be named too, and is large.
 named_files() (
   set -f
@@ -124,9 +124,32 @@ done 2>/dev/null
 
 modules=
 [ -e /run/systemd/container ] || for name in $KERNEL_MODULES; do [ -d "/sys/module/$name" ] || modules="$modules $name"; done
-for path in $(installed_programs); do
+programs=$(installed_programs)
+for path in $programs; do
   # Below a noexec mount, an intact program fails the first test.
   [ -x "$path" ] || [ -n "$(find -L "$path" -perm -100 2>/dev/null)" ] || printf 'deleted\t%s\n' "$path"
+done
+# Programs are too large to hash each time, so only those are hashed that were touched after the list of them. Local
+# machines share theirs through hard links, and each new link changes the ctime.
+touched_programs() {
+  # shellcheck disable=SC2086 # a list
+  find $programs -maxdepth 0 \( -newer "$BINARIES_STAMP" -o -cnewer "$BINARIES_STAMP" -links 1 \) \
+    \( -type l -o -printf "$STAT" \) -exec sha256sum {} + 2>/dev/null
+}
+[ ! -d "$TOOLS_DIR" ] || { [ -x "$TOOLS_DIR/etcdctl" ] && [ -x "$TOOLS_DIR/etcdutl" ]; } || fact tools missing
+[ -f "$PREPARE_ETCD_PATH" ] && for path in /etc/kubernetes/pki/etcd/ca.crt /etc/kubernetes/pki/etcd/server.* \
+  /etc/kubernetes/pki/etcd/peer.*; do
+  [ ! -f "$path" ] || [ -f "$ETCD_KEYS_DIR/${path##*/}" ] || printf 'etcd-key\t%s\n' "${path##*/}"
+done
+# Only the names of the settings: their values can be secret.
+for unit; do
+  for path in "$UNITS_DIR/$unit.d"/*.conf "$UNITS_DIR.control/$unit.d"/*.conf "/run/systemd/system/$unit.d"/*.conf \
+    "/run/systemd/system.control/$unit.d"/*.conf; do
+    [ -f "$path" ] && [ ! -e "$WRITTEN_DIR$path" ] || continue
+    while IFS='= ' read -r key _ || [ -n "$key" ]; do
+      case $key in *[!A-Za-z]*) ;; [A-Z][a-z]* | OOM*) printf 'drop-in\t%s\t%s\n' "$path" "$key" ;; esac
+    done < "$path"
+  done
 done
 
 # systemd takes as long for a unit that does not exist as for any other, and a worker has few of them.
@@ -182,8 +205,10 @@ for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 
   echo @file
   # shellcheck disable=SC2086 # a list
   [ -z "$paths" ] || find $paths -xdev -path $skipped -prune -o -type f -printf "$STAT" -exec sha256sum {} + \
+    -o -type d \( -perm /022 -o ! -uid 0 \) -printf 'directory\t%m\t%U\t%p\n' -false \
     -o -path "$MANIFESTS_DIR" -printf 'fact\tmanifests-changed\t%T@\n'
   [ -z "$named" ] || named_files
+  [ -z "$programs" ] || touched_programs
   echo @unit
   show_units "$@"
   [ -S /run/containerd/containerd.sock ] && command -v ctr >/dev/null && echo @image &&
@@ -225,7 +250,7 @@ for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 
     print "endpoint\tbackend\t" field[2] "\t" field[18]
     if (match($0, /,[0-9.]+:[0-9]+,/) && split(substr($0, RSTART + 1), at, ":")) print "endpoint\tlisted\t" field[2] "\t" at[1]
   }
-  kind == "file" { print (/^(stat|fact)\t/ ? $0 : "sum\t" $1 "\t" substr($0, 67)) }
+  kind == "file" { print (/^(stat|fact|directory)\t/ ? $0 : "sum\t" $1 "\t" substr($0, 67)) }
   kind ~ /^(unit|image|ctr-exit|pinned|table|haproxy)$/ { print kind "\t" $0 }
   END { if (proxy != "" && proxy !~ /vmap/) print "altered\tip kube-proxy"; print "etcd-user" owner }' || exit
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Written by quorate. Sends this control plane's connections to the endpoint to its own API server while that one is
-# ready. Otherwise they go to the load balancer.
+# ready. Otherwise they go to the load balancer. The file in its argument gets the loaded rules, for `quorate plan`.
 set -u
 # In other locales, `sort -u` of uutils takes 10.0.1.11 and 10.0.11.1 for the same line.
 export LC_ALL=C
@@ -33,6 +33,9 @@ while :; do
     # While no name server answers, the last addresses are kept.
     wanted=${found:-$current}
   fi
-  if [ "$wanted" != "$current" ] && redirect "$wanted"; then current=$wanted; fi
+  if [ "$wanted" != "$current" ] && redirect "$wanted"; then
+    current=$wanted
+    [ $# = 0 ] || nft -s list table ip quorate_own_server > "$1"
+  fi
   sleep 2
 done

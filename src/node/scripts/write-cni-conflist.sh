@@ -45,6 +45,8 @@ with_ipv6 > "$new" <<EOT
 EOT
 # Only containerd reads it, as root.
 chmod 0600 "$new"
+# `quorate plan` compares the file with this copy.
+{ mkdir -p "$WRITTEN_DIR${CONFLIST_PATH%/*}" && cp "$new" "$WRITTEN_DIR$CONFLIST_PATH"; } || true
 if cmp -s "$new" "$CONFLIST_PATH"; then
   rm -f "$new"
   chmod 0600 "$CONFLIST_PATH"

@@ -28,7 +28,7 @@ describe('the redirect to the local API server', () => {
   it('is for control planes of clusters that ask for it', () => {
     const paths = (spec: ClusterSpec, name: string) =>
       filesOn(spec, machineOf(spec, name), localApiServerRouting).length;
-    expect([paths(preferring, 'cp1'), paths(preferring, 'w1'), paths(plain, 'cp1')]).toEqual([2, 0, 0]);
+    expect([paths(preferring, 'cp1'), paths(preferring, 'w1'), paths(plain, 'cp1')]).toEqual([3, 0, 0]);
   });
 
   it('is part of a change, and goes when it is no longer wanted', async () => {

@@ -44,7 +44,9 @@ function run(script: string, env: NodeJS.ProcessEnv = {}) {
 describe('write-cni-conflist', () => {
   const target = () => join(dir, 'net.d/10-flannel.conflist');
   const script = () =>
-    renderScript(writeConflist).replaceAll('/etc/cni/net.d', join(dir, 'net.d')).replaceAll('/run/flannel', dir);
+    renderScript(writeConflist, { WRITTEN_DIR: join(dir, 'written') })
+      .replaceAll('/etc/cni/net.d', join(dir, 'net.d'))
+      .replaceAll('/run/flannel', dir);
   const lease = (subnet: string, mtu = '1450') =>
     writeFileSync(
       join(dir, 'subnet.env'),

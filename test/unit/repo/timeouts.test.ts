@@ -102,6 +102,7 @@ describe('timeouts follow the time factor', () => {
         'src/node/addons/': "upstream's settings",
         'src/node/components/nginx.ts': 'failover',
         'src/node/etcd-keys.ts': 'ten minutes for one page of keys',
+        'src/node/components/keepalived.ts': 'how long a boot waits; systemd tries again',
       }),
     ).toEqual([]);
   });

@@ -1,7 +1,7 @@
 // What the rules for one machine share.
 import { componentsOn, pathsOf } from '../../../node/catalogue.ts';
 import type { Component } from '../../../node/component.ts';
-import type { MachineFacts } from '../../../node/facts.ts';
+import { damagedBinaries, type MachineFacts } from '../../../node/facts.ts';
 import { WRITTEN_DIR } from '../../../node/paths.ts';
 import type { ClusterSpec, MachineSpec } from '../../../spec/types.ts';
 import type { ObservedNode } from '../../kube/types.ts';
@@ -51,7 +51,7 @@ export function describeAltered({ files }: MachineFacts, path: string): string {
 /** What `up` would restore of a component, a sentence each. */
 export function damageTo({ spec, machine, facts }: MachineInput, component: Component | undefined): readonly string[] {
   if (component === undefined || !componentsOn(spec, machine).includes(component)) return [];
-  const binaries = (facts.deletedBinaries ?? []).filter((path) =>
+  const binaries = damagedBinaries(facts).filter((path) =>
     component.programs?.some((name) => path.endsWith(`/${name}`)),
   );
   return [...binaries, ...alteredFiles(facts, pathsOf(component))].map((path) => describeAltered(facts, path));

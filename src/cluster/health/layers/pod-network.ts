@@ -3,6 +3,7 @@ import { ifPresent } from '../../../core/reading.ts';
 import { runsThere } from '../../../node/component.ts';
 import { containerd } from '../../../node/components/containerd.ts';
 import { podNetwork } from '../../../node/components/pod-network.ts';
+import { damagedBinaries } from '../../../node/facts.ts';
 import { CONFLIST_PATH, IPAM_DIR } from '../../../node/paths.ts';
 import { isOurs } from '../../../spec/owners.ts';
 import { repairWithUp } from '../../next-step.ts';
@@ -97,8 +98,8 @@ export const failedSandboxes: SituationRule = onEachMachine((input): MachineFind
     return [
       { layer: 'runtime', ...about, found, ...repairWithUp("loads the cluster's images, which the node has lost") },
     ];
-  const deleted = (facts.deletedBinaries ?? []).map((path) => describeAltered(facts, path));
-  const damage = [...new Set([...deleted, ...damageTo(input, containerd)])];
+  const binaries = damagedBinaries(facts).map((path) => describeAltered(facts, path));
+  const damage = [...new Set([...binaries, ...damageTo(input, containerd)])];
   return [
     {
       layer: failure.isNetwork ? 'pod-network' : 'runtime',

@@ -1,9 +1,10 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { requiredArtifacts } from '../../../../src/artifacts/catalog.ts';
 import type { Artifact } from '../../../../src/artifacts/types.ts';
-import { installBinaries, missingBinaries } from '../../../../src/change/steps/software.ts';
+import { installBinaries, missingBinaries, renewStamp } from '../../../../src/change/steps/software.ts';
 import type { Toolbox } from '../../../../src/change/toolbox.ts';
 import { silentContext } from '../../../../src/core/context.ts';
+import type { Machine } from '../../../../src/machines/machine.ts';
 import { BINARIES_STAMP, type MachineFacts } from '../../../../src/node/facts.ts';
 import { RootedMachine } from '../../../helpers/rooted-machine.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
@@ -32,4 +33,19 @@ it('an upgrade that is killed between two programs installs them again, in eithe
   await expect(installBinaries(silentContext(), tools, machine.name, facts(), wanted)).rejects.toThrow('killed');
   for (const spec of [before, after])
     expect(missingBinaries(spec, machine, facts()).map(({ name }) => name)).toContain('kubelet');
+});
+
+it('a new stamp does not hide a program that is still altered', async () => {
+  const host = new RootedMachine();
+  onTestFinished(() => host.remove());
+  const installed = { version: 'v1', sha256: 'aa' };
+  const binaries = { '/bin/altered': installed, '/bin/replaced': installed };
+  host.put(BINARIES_STAMP, JSON.stringify(binaries));
+  const machine = { ...host.machine, exec: async () => ({ stdout: 'bb  /bin/altered\naa  /bin/replaced\n' }) };
+  const facts = { binaries, alteredBinaries: Object.keys(binaries) } as unknown as MachineFacts;
+  await renewStamp(silentContext(), machine as unknown as Machine, facts);
+  expect(JSON.parse(host.get(BINARIES_STAMP) ?? '')).toEqual({
+    '/bin/altered': { version: 'unknown', sha256: '' },
+    '/bin/replaced': installed,
+  });
 });

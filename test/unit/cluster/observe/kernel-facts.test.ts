@@ -23,7 +23,7 @@ function factsAfter(commands: string, env: Readonly<Record<string, string>> = {}
     for directory in /run /var/lib /var/log; do mount -t tmpfs -o size=10m none $directory; done
     mkdir /run/bin /var/lib/etcd
     ${commands}
-    exec sh -c "$0" facts /run/managed --`;
+    exec sh -c "$0" facts /run/managed -- \${UNIT-}`;
   const argv = [...PRIVATE, '--mount-proc', 'sh', '-c', script, FACTS_SCRIPT];
   const text = execFileSync('unshare', argv, { encoding: 'utf8', env: { PATH, ...env } });
   return parseMachineFacts(text, '', { fromMs: 0, toMs: 0 });
@@ -118,6 +118,28 @@ describe.skipIf(!canRun('mount -t tmpfs none /run'))('the running kernel', () =>
       `mount -t tmpfs none /usr/local; mkdir -p $(dirname ${BINARIES_STAMP}); echo '${stamp}' > ${BINARIES_STAMP}`,
     );
     expect([Object.keys(facts.binaries), facts.deletedBinaries]).toEqual([['/bin/sh'], ['/run/bin/kubelet']]);
+  });
+
+  it('hashes the programs that were touched since their installation, and no others', () => {
+    const names = ['intact', 'edited', 'backdated', 'linked', 'touched'];
+    const sha256 = createHash('sha256').update('1\n').digest('hex');
+    const stamp = Object.fromEntries(names.map((name) => [`/run/bin/${name}`, { version: '1', sha256 }]));
+    const facts = factsAfter(`mount -t tmpfs none /usr/local; mkdir -p $(dirname ${BINARIES_STAMP}); cd /run/bin
+      for name in ${names.join(' ')}; do echo 1 > $name; chmod 755 $name; done
+      echo '${JSON.stringify(stamp)}' > ${BINARIES_STAMP}; sleep 0.05
+      echo 2 > edited; echo 2 > backdated; touch -d yesterday backdated; ln -sf edited linked; touch touched`);
+    const inBin = (paths: readonly string[] = []) => paths.flatMap((path) => /^\/run\/bin\/(.*)/.exec(path)?.[1] ?? []);
+    expect(inBin(facts.alteredBinaries)).toEqual(['edited', 'backdated', 'linked']);
+    expect(inBin(Object.keys(facts.files))).toEqual(['edited', 'backdated', 'touched']);
+  });
+
+  it('has open directories, and the settings of drop-ins without their values', () => {
+    const dropIn = '/run/systemd/system/a.service.d/b.conf';
+    const commands = `mkdir -p /run/managed/open $(dirname ${dropIn}); chmod 777 /run/managed/open
+      printf '[Service]\\n# A comment\\nEnvironment=TOKEN=x\\n Restart = no' > ${dropIn}`;
+    const { openDirectories, dropIns } = factsAfter(commands, { UNIT: 'a.service' });
+    expect(openDirectories).toEqual({ '/run/managed/open': { mode: 0o777 } });
+    expect(dropIns).toEqual({ [dropIn]: ['Environment', 'Restart'] });
   });
 });
 

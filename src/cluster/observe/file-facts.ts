@@ -1,0 +1,43 @@
+// Parses the facts of facts.sh about files, directories, drop-ins and installed programs.
+import { fromBase64 } from '../../core/text.ts';
+import type { FileState, MachineFacts, Permissions } from '../../node/facts.ts';
+import type { RecordsOf } from './kernel-facts.ts';
+
+type BinaryFacts = Pick<MachineFacts, 'binaries' | 'deletedBinaries' | 'alteredBinaries'>;
+
+export function parseFileFacts(
+  of: RecordsOf,
+): Pick<MachineFacts, 'files' | 'openDirectories' | 'dropIns'> & BinaryFacts {
+  const sums = new Map(of('sum').map(([sum = '', path = '']) => [path, sum]));
+  const files = of('stat').map(([mode, mtime = '0', path = '', uid]): [string, FileState] => [
+    path,
+    { sha256: sums.get(path) ?? '', ...permissionsOf(mode, uid), mtimeMs: Math.round(Number(mtime) * 1000) },
+  ]);
+  const directories = of('directory').map(([mode, uid, path = '']) => [path, permissionsOf(mode, uid)] as const);
+  const dropIns: Record<string, string[]> = {};
+  for (const [path = '', key = ''] of of('drop-in')) dropIns[path] = [...new Set([...(dropIns[path] ?? []), key])];
+  return {
+    files: Object.fromEntries(files),
+    ...(directories.length > 0 && { openDirectories: Object.fromEntries(directories) }),
+    ...(of('drop-in').length > 0 && { dropIns }),
+    ...parseBinaries(of, sums),
+  };
+}
+
+function permissionsOf(mode = '0', uid = '0'): Permissions {
+  return { mode: Number.parseInt(mode, 8), ...(Number(uid) > 0 && { owner: Number(uid) }) };
+}
+
+/** A deleted binary may still be running. It is reported as not installed, so that it gets reinstalled. */
+function parseBinaries(of: RecordsOf, sums: ReadonlyMap<string, string>): BinaryFacts {
+  const stamp = JSON.parse(fromBase64(of('binaries')[0]?.[0] ?? '') || '{}') as MachineFacts['binaries'];
+  const deleted = of('deleted').flat();
+  const present = Object.entries(stamp).filter(([path]) => !deleted.includes(path));
+  // An interrupted installation has recorded no checksum.
+  const altered = present.filter(([path, { sha256 }]) => sha256 && (sums.get(path) ?? sha256) !== sha256);
+  return {
+    binaries: Object.fromEntries(present),
+    ...(deleted.length > 0 && { deletedBinaries: deleted }),
+    ...(altered.length > 0 && { alteredBinaries: altered.map(([path]) => path) }),
+  };
+}

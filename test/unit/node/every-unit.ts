@@ -1,0 +1,48 @@
+// Every service that quorate writes or configures, with its drop-ins.
+import { CATALOGUE } from '../../../src/node/catalogue.ts';
+import { UNITS_DIR } from '../../../src/node/paths.ts';
+import { renderClusterYaml } from '../../../src/spec/init.ts';
+import { parseSpec } from '../../../src/spec/load.ts';
+import type { ClusterSpec } from '../../../src/spec/types.ts';
+import { makeSpec } from '../../helpers/spec.ts';
+import { filesOn } from './helpers.ts';
+
+const fromInit = (cni: 'flannel' | 'cilium') => parseSpec(renderClusterYaml({ cni })).spec;
+const reference = fromInit('flannel');
+
+const SPECS: readonly ClusterSpec[] = [
+  { ...reference, monitoring: { enabled: true } },
+  fromInit('cilium'),
+  makeSpec({ etcdMachines: 3, loadBalancers: 2, overrides: { loadBalancer: { type: 'nginx' } } }),
+  makeSpec({ overrides: { loadBalancer: { type: 'external', preferLocal: true } } }),
+];
+
+const serviceOf = (path: string): string | undefined =>
+  new RegExp(`^${UNITS_DIR}/([^/]+\\.service)(\\.d/|$)`).exec(path)?.[1];
+
+/** nftables.service is the host's: quorate only follows it. */
+export const SERVICES: readonly string[] = [
+  ...new Set(CATALOGUE.flatMap(({ files }) => files.flatMap(({ path }) => serviceOf(path) ?? []))),
+].filter((name) => name !== 'nftables.service');
+
+/** The text of the service on each kind of machine that has it. */
+export function textsOf(service: string): readonly string[] {
+  const components = CATALOGUE.filter(({ files }) => files.some(({ path }) => serviceOf(path) === service));
+  // Only adopted clusters run it, and its units do not depend on that.
+  const everywhere = components.map((one) =>
+    one.id === 'machine-files' ? { ...one, runsOn: { name: '', has: () => true } } : one,
+  );
+  const texts = SPECS.flatMap((spec) =>
+    spec.machines.map((machine) =>
+      filesOn(spec, machine, ...everywhere)
+        .filter(({ path }) => serviceOf(path) === service)
+        .map(({ content }) => content)
+        .join('\n'),
+    ),
+  );
+  return [...new Set(texts)].filter(Boolean);
+}
+
+export function valuesOf(text: string, key: string): readonly string[] {
+  return [...text.matchAll(new RegExp(`^(?:${key})=(.*)`, 'gm'))].map(([, value = '']) => value);
+}
