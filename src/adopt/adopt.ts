@@ -26,7 +26,11 @@ export function adopt(ctx: Context, spec: ClusterSpec, options: ChangeOptions): 
     const fleet = openFleet(ctx, spec, options);
     const observed = await observe(ctx, fleet);
     const unknown = whyUnread(observed, 'api');
-    if (unknown) ctx.emit('warning', { text: `${unknown}; the cluster record is left to the next quorate up` });
+    if (unknown)
+      ctx.emit('warning', {
+        text: `${unknown}; the cluster record is left to the next quorate up`,
+        isLeftUndone: true,
+      });
     // An existing record can hold an unfinished upgrade.
     const record = isPresent(observed.kube) && !observed.kube.record ? [recordCluster] : [];
     // The record comes first, so that an API that takes no writes stops the run before a machine changes.

@@ -74,7 +74,7 @@ export async function pullArtifacts(
     if (code !== 'ARTIFACT_UNAVAILABLE' || !isOnlyOptional) throw error;
     for (const artifact of missing) givenUp.add(cachePath(fileKey(artifact)));
     const without = [...new Set(missing.map(optionalFor))].join(' and ');
-    ctx.emit('warning', { text: `continuing without ${without}, because ${message}\n${hint}` });
+    ctx.emit('warning', { text: `continuing without ${without}, because ${message}\n${hint}`, isLeftUndone: true });
     return pullArtifacts(ctx, wanted, options);
   }
 }

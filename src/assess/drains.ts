@@ -3,10 +3,10 @@
 import type { KubeClient } from '../cluster/kube/client.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf } from '../core/errors.ts';
-import { scaledTimeout } from '../core/scaled-timeout.ts';
 import { escapeControlCharacters } from '../core/terminal/escape.ts';
 import { count } from '../core/terminal/format.ts';
 import { firstLine } from '../core/text.ts';
+import { scaledTimeout } from '../core/time-factor.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import { recordCluster } from './collect/record.ts';
 import type { Impact } from './findings.ts';

@@ -5,9 +5,9 @@ import { EMPTY_OBSERVATION, type Observation } from '../cluster/observe/observed
 import type { Context } from '../core/context.ts';
 import { messageOf } from '../core/errors.ts';
 import { isPresent } from '../core/reading.ts';
-import { scaledTimeout } from '../core/scaled-timeout.ts';
 import { escapeControlCharacters } from '../core/terminal/escape.ts';
 import { firstLine } from '../core/text.ts';
+import { scaledTimeout } from '../core/time-factor.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import { evidenceOf, recordOwnCluster } from './collect/own-cluster.ts';

@@ -39,7 +39,23 @@ interface Renewal {
   readonly machine: MachineSpec;
   readonly facts: MachineFacts;
   readonly leaves: readonly Leaf[];
+  readonly left: readonly NotRenewed[];
   readonly warnings: readonly string[];
+}
+
+/** A certificate that was chosen, and keeps its expiry date. */
+export interface NotRenewed {
+  readonly machine: string;
+  readonly name: string;
+  readonly reason: string;
+}
+
+export function notRenewable(
+  spec: ClusterSpec,
+  observed: Observation,
+  choice: CertificateFilter,
+): readonly NotRenewed[] {
+  return renewalsOf(spec, observed, choice).flatMap(({ left }) => left);
 }
 
 /** Warns of the chosen certificates that cannot be renewed. */
@@ -50,7 +66,7 @@ export function kubeadmRenewal(
   choice: CertificateFilter,
 ): ChangePlan {
   for (const text of renewalsOf(spec, observed, choice).flatMap(({ warnings }) => warnings))
-    ctx.emit('warning', { text });
+    ctx.emit('warning', { text, isLeftUndone: true });
   return { phases: [kubeadmRenewalPhase(choice)], mode: hasExpired(spec, observed) ? 'recovery' : 'normal' };
 }
 
@@ -105,11 +121,18 @@ function renewalsOf(spec: ClusterSpec, observed: Observation, choice: Certificat
       chosen.filter(({ kind }) => kind === 'kubelet'),
     ];
     const canSign = caHolder(spec, observed) !== undefined;
-    const keyless = `quorate cannot renew kubelet-client of ${machine.name}: no reachable control plane has ca.key`;
+    const noKey = 'no reachable control plane has ca.key';
+    const keyless = `quorate cannot renew kubelet-client of ${machine.name}: ${noKey}`;
+    const whyLeft = (leaf: Leaf) =>
+      leaf.kind !== 'kubelet' ? whyNotRenewable(facts, leaf) : canSign ? undefined : noKey;
     return {
       machine,
       facts,
-      leaves: [...own.filter((leaf) => whyNotRenewable(facts, leaf) === undefined), ...(canSign ? kubelet : [])],
+      leaves: [...own, ...kubelet].filter((leaf) => whyLeft(leaf) === undefined),
+      left: chosen.flatMap((leaf) => {
+        const reason = whyLeft(leaf);
+        return reason === undefined ? [] : [{ machine: machine.name, name: leaf.name, reason }];
+      }),
       warnings: [...describeNotRenewable(machine.name, facts, own), ...(canSign ? [] : kubelet.map(() => keyless))],
     };
   });

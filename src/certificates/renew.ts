@@ -30,8 +30,13 @@ import { type ClusterSpec, type MachineSpec, machinesOf } from '../spec/types.ts
 import { awaitApi, awaitMachine } from './await-renewed.ts';
 import { caPathOf } from './kubeadm.ts';
 import { meshRenewalPhase } from './mesh.ts';
-import { kubeadmRenewal } from './renew-kubeadm.ts';
+import { kubeadmRenewal, type NotRenewed, notRenewable } from './renew-kubeadm.ts';
 import { type CertificateFilter, validateCertificateFilter } from './survey.ts';
+
+export interface RenewalReport extends ChangeReport {
+  /** Absent if every chosen certificate of the reachable machines was renewed. */
+  readonly notRenewed?: readonly NotRenewed[];
+}
 
 /** Throws USAGE, MACHINE_NOT_FOUND, PKI_INVALID for an expired CA, and changeCluster's errors. */
 export function renewCertificates(
@@ -39,7 +44,7 @@ export function renewCertificates(
   spec: ClusterSpec,
   choice: CertificateFilter,
   options: ChangeOptions,
-): Promise<ChangeReport> {
+): Promise<RenewalReport> {
   validateCertificateFilter(spec, choice);
   return changeCluster(ctx, spec, { ...options, verb: 'certs renew' }, async ({ apply }) => {
     const fleet = openFleet(ctx, spec, options);
@@ -51,7 +56,9 @@ export function renewCertificates(
     const plan: ChangePlan = isOurs(spec, 'pki')
       ? { phases: [renewalPhase(choice), ...ofMesh], mode: hasExpired(spec, observed) ? 'recovery' : 'normal' }
       : kubeadmRenewal(ctx, spec, observed, choice);
-    return (await apply({ fleet, observed }, plan)).report;
+    const notRenewed = isOurs(spec, 'pki') ? [] : notRenewable(spec, observed, choice);
+    const { report } = await apply({ fleet, observed }, plan);
+    return notRenewed.length === 0 ? report : { ...report, notRenewed };
   });
 }
 

@@ -193,6 +193,7 @@ async function beforeKeyRemoval(
   if (names !== '') {
     ctx.emit('warning', {
       text: `these workloads may have tokens of the old key, and lose API access for up to ${formatDuration(TOKEN_AGE_MS - ageMs)}: ${names}; restart them first`,
+      isLeftUndone: true,
     });
   }
   return [renewAddonTokens(after[SA_PUB_PATH] ?? '')];
@@ -211,7 +212,10 @@ async function oldWorkloads(
     return await find(await awaitKube(ctx, fleet, LIST_DEADLINE_MS));
   } catch (error) {
     if (ctx.signal.aborted) throw error;
-    ctx.emit('warning', { text: `workloads that started before the rotation cannot be listed: ${messageOf(error)}` });
+    ctx.emit('warning', {
+      text: `workloads that started before the rotation cannot be listed: ${messageOf(error)}`,
+      isLeftUndone: true,
+    });
     return undefined;
   }
 }
@@ -226,5 +230,6 @@ async function warnOfOldCa(ctx: Context, fleet: Fleet): Promise<void> {
   if (names === '') return;
   ctx.emit('warning', {
     text: `these workloads trust only the old CAs, and lose API access unless they reload the CA bundle: ${names}; restart them first, or run with --restart-workloads --until trust`,
+    isLeftUndone: true,
   });
 }

@@ -39,6 +39,10 @@ export function changeResult<R extends ChangeReport>(
   };
 }
 
+export function skippedLines(skipped: ChangeReport['skipped'], { style, glyphs }: Theme): readonly string[] {
+  return skipped.map(({ name, reason }) => style.yellow(`${glyphs.warning} ${name} was skipped: ${reason}`));
+}
+
 /** How a change ended, and the commands to type next. */
 function renderChange(
   report: ChangeReport & { readonly backupKey?: UncopiedKey; readonly components?: ComponentOrigins },
@@ -68,7 +72,7 @@ function renderChange(
   ];
   return [
     `${failed.length === 0 ? style.green(glyphs.ok) : style.yellow(glyphs.warning)} ${done}`,
-    ...skipped.map(({ name, reason }) => style.yellow(`${glyphs.warning} ${name} was skipped: ${reason}`)),
+    ...skippedLines(skipped, theme),
     ...failed.map(({ title, detail }) => style.yellow(`${glyphs.warning} failed: ${title} (${detail})`)),
     ...(failed.length === 0 ? [] : [`find the cause: ${style.bold('quorate diagnose')}`]),
     ...open.map(({ title, detail }) => style.yellow(`${glyphs.unknown} unknown: ${title} (${detail})`)),

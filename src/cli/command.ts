@@ -11,7 +11,9 @@ import { abortError } from '../core/wait.ts';
 import { reportError, warningEvents } from './error-report.ts';
 import { addGlobalOptions, type GlobalOptions, globalOptionsOf, type OptionSet } from './global-options.ts';
 import type { Io } from './io.ts';
-import { openSession, type Session } from './session.ts';
+import { leftUndoneLines } from './screens/left-undone.ts';
+import { type OpenSession, openSession, type Session } from './session.ts';
+import { withStallCause } from './stalled-waits.ts';
 import { withTimeoutHint } from './timeout-hint.ts';
 
 export type { Session } from './session.ts';
@@ -38,6 +40,11 @@ export interface CommandDefinition {
   readonly takes?: readonly OptionSet[];
   /** Hands the terminal, and Ctrl-C, to another program. */
   readonly isInteractive?: boolean | ((options: never) => boolean);
+  /**
+   * A wait that makes no progress shows what `quorate diagnose` finds. Default: if it takes `act`. Off where the command
+   * stops machines on purpose, or does not wait for the cluster.
+   */
+  readonly diagnosesWaits?: boolean;
   /** Every word after the command belongs to the program that it calls. `options` are then for help and completion. */
   readonly isPassThrough?: boolean;
   /** Passes on every word from the second argument, or from `--`. */
@@ -167,7 +174,8 @@ async function runModule(
   const call = { args: parameters.slice(0, -2), options: called.opts() };
   const { isInteractive = false } = command;
   const handsOver = typeof isInteractive === 'function' ? isInteractive(call.options as never) : isInteractive;
-  const { session, close, logFile, warnings, warnOfTimeouts, waitedMs } = openSession(frame.io, options, handsOver);
+  const opened = openSession(frame.io, options, handsOver, command.diagnosesWaits ?? command.takes?.includes('act'));
+  const { session, close, logFile, warnings, warnOfTimeouts, waitedMs } = opened;
   try {
     // A killed command may have left a decrypted backup.
     await removeStaleScratchDirs(workDir()).catch(() => {});
@@ -176,7 +184,7 @@ async function runModule(
     await close();
     frame.exitCode = typeof result === 'number' ? result : (result.exitCode ?? 0);
     const theme = { ...session.theme, waitedMs: waitedMs() };
-    if (typeof result === 'object') writeResult({ ...session, theme }, options, command.kind, result, warnings());
+    if (typeof result === 'object') writeResult({ ...session, theme }, options, command.kind, result, opened);
   } catch (error) {
     // An error that lists unreachable machines does not know that they were only slow.
     if (!session.ctx.signal.aborted && !isTimeout(error)) warnOfTimeouts(argv);
@@ -184,7 +192,8 @@ async function runModule(
     // After --timeout or Ctrl-C, machines that were cut off look slow.
     const { signal } = session.ctx;
     const hinted = signal.aborted ? causeOf(error, signal) : withTimeoutHint(toQuorateError(error), argv, frame.io.env);
-    frame.exitCode = reportError(frame.io, hinted, { ...options, logFile: logFile(), warnings: warnings() });
+    const explained = withStallCause(hinted, session.stall());
+    frame.exitCode = reportError(frame.io, explained, { ...options, logFile: logFile(), warnings: warnings() });
   }
 }
 
@@ -198,14 +207,15 @@ function writeResult(
   options: GlobalOptions,
   kind: string,
   { data, text }: Result,
-  warnings: readonly string[],
+  { warnings, leftUndone }: OpenSession,
 ): void {
+  const left = leftUndone();
   if (options.output === 'json') {
-    io.stdout.write(
-      `${JSON.stringify({ apiVersion: API_VERSION, kind, ...warningEvents(warnings), ...data }, null, 2)}\n`,
-    );
+    const events = { ...warningEvents(warnings()), ...(left.length > 0 && { leftUndone: left }) };
+    io.stdout.write(`${JSON.stringify({ apiVersion: API_VERSION, kind, ...events, ...data }, null, 2)}\n`);
     return;
   }
   const lines = text(theme);
   if (lines !== '') io.stdout.write(lines.endsWith('\n') ? lines : `${lines}\n`);
+  for (const line of leftUndoneLines(left, theme)) io.stdout.write(`${line}\n`);
 }

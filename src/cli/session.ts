@@ -2,7 +2,7 @@
 import { createJournal } from '../change/engine/journal.ts';
 import type { Context } from '../core/context.ts';
 import { DeadlineError } from '../core/errors.ts';
-import { EventBus } from '../core/events.ts';
+import { EventBus, type EventData } from '../core/events.ts';
 import { proxyPasswords } from '../core/proxy.ts';
 import { Redactor } from '../core/redact.ts';
 import { makeTheme, type Theme } from '../core/terminal/theme.ts';
@@ -14,6 +14,7 @@ import { watchInProgress } from './in-progress.ts';
 import type { Io } from './io.ts';
 import { makeRenderer } from './render/renderer.ts';
 import { handleSignals, leaveSignalsToChild } from './signals.ts';
+import { type FindCause, watchStalledWaits } from './stalled-waits.ts';
 import { watchTimeouts } from './timeout-hint.ts';
 
 export interface Session {
@@ -33,6 +34,8 @@ export interface Session {
   confirmName(question: string, name: string, given?: string, briefing?: ConfirmationPrompt): Promise<void>;
   /** Writes text to standard error, above the progress. */
   show(text: (theme: Theme) => string): void;
+  /** What the diagnosis found for a wait whose condition has not been met. */
+  stall(): EventData['wait.stalled'] | undefined;
 }
 
 interface SpecSettings {
@@ -48,6 +51,8 @@ export interface OpenSession {
   close(): Promise<void>;
   /** All warnings so far, for the document of -o json, which shows no events. */
   warnings(): readonly string[];
+  /** The warnings about work that the command has left undone. */
+  leftUndone(): readonly string[];
   /** The journal of the run, if there is one. */
   logFile(): string | undefined;
   /** Since the process started, without the time that questions were open. */
@@ -56,8 +61,16 @@ export interface OpenSession {
   warnOfTimeouts(argv: readonly string[]): void;
 }
 
-/** `isInteractive`: the command hands the terminal to another program, which gets Ctrl-C. */
-export function openSession(io: Io, options: GlobalOptions, isInteractive: boolean): OpenSession {
+/**
+ * `isInteractive`: the command hands the terminal to another program, which gets Ctrl-C. `diagnosesWaits`: see
+ * stalled-waits.ts.
+ */
+export function openSession(
+  io: Io,
+  options: GlobalOptions,
+  isInteractive: boolean,
+  diagnosesWaits = false,
+): OpenSession {
   const bus = new EventBus();
   const controller = new AbortController();
   const redactor = new Redactor();
@@ -67,8 +80,7 @@ export function openSession(io: Io, options: GlobalOptions, isInteractive: boole
   const inProgress = watchInProgress();
   const timeouts = watchTimeouts();
   for (const { onEvent } of [renderer, journal, inProgress, timeouts]) bus.subscribe(onEvent);
-  const warnings = new Set<string>();
-  bus.subscribe((event) => void (event.code === 'warning' && warnings.add(redactor.redact(event.data.text))));
+  const warnings = collectWarnings(bus, redactor);
   const { timeoutMs } = options;
   const end = (ms: number) => controller.abort(new DeadlineError(inProgress.describe(ms)));
   const deadline = timeoutMs === undefined ? undefined : setTimeout(end, timeoutMs, timeoutMs).unref();
@@ -82,12 +94,22 @@ export function openSession(io: Io, options: GlobalOptions, isInteractive: boole
   const show: Session['show'] = (text) => renderer.print(text(themeOf(io, 'stderr', options)));
   const warn = (text: string) => bus.emit('warning', { text });
   const { ask, waitedMs } = stopwatch(io, () => renderer.pause());
+  const ctx: Context = { emit: bus.emit, signal: controller.signal, redactor };
+  let spec: ClusterSpec | undefined;
+  const stalls = watchStalledWaits(
+    ctx,
+    diagnosisOf(() => spec),
+  );
   const session: Session = {
-    ctx: { emit: bus.emit, signal: controller.signal, redactor },
+    ctx: diagnosesWaits ? { ...ctx, watchWait: stalls.watchWait } : ctx,
     io,
     options,
     theme: themeOf(io, 'stdout', options),
-    spec: (settings) => readSpec(session, settings),
+    spec: async (settings) => {
+      spec = await readSpec(session, settings);
+      return spec;
+    },
+    stall: stalls.latest,
     ...questions(io, options, controller.signal, { show, warn, ask }),
     show,
   };
@@ -104,13 +126,37 @@ export function openSession(io: Io, options: GlobalOptions, isInteractive: boole
       closing ??= close();
       return closing;
     },
-    warnings: () => [...warnings],
+    ...warnings,
     logFile: journal.location,
     waitedMs,
     warnOfTimeouts: (argv) => {
       const text = timeouts.warning(argv, io.env);
       if (text !== undefined) warn(text);
     },
+  };
+}
+
+function collectWarnings(bus: EventBus, redactor: Redactor): Pick<OpenSession, 'warnings' | 'leftUndone'> {
+  const warnings = new Set<string>();
+  const leftUndone = new Set<string>();
+  bus.subscribe(({ code, data }) => {
+    if (code !== 'warning') return;
+    warnings.add(redactor.redact(data.text));
+    if (data.isLeftUndone) leftUndone.add(redactor.redact(data.text));
+  });
+  return { warnings: () => [...warnings], leftUndone: () => [...leftUndone] };
+}
+
+/** Loaded on first use, because few waits stall. */
+function diagnosisOf(cluster: () => ClusterSpec | undefined): FindCause {
+  return async (ctx, about) => {
+    const spec = cluster();
+    if (spec === undefined) return undefined;
+    const [{ diagnose }, { causeOfStall }] = await Promise.all([
+      import('./commands/diagnose.ts'),
+      import('./stall-cause.ts'),
+    ]);
+    return causeOfStall(await diagnose(ctx, spec), about);
   };
 }
 

@@ -8,7 +8,7 @@ import type { Context } from './context.ts';
 import { QuorateError } from './errors.ts';
 import { shellJoin } from './text.ts';
 import { scaled } from './time-factor.ts';
-import { abortError, formatDuration } from './wait.ts';
+import { abortable, abortError, formatDuration } from './wait.ts';
 
 export interface ExecOptions {
   /** Standard input; a `{ file }` of this host is streamed. Secrets travel this way, never in argv. */
@@ -64,11 +64,20 @@ const MAX_ARGUMENT = 400;
  * Runs argv on this host. Throws COMMAND_NOT_FOUND, COMMAND_TIMED_OUT, ABORTED, and COMMAND_FAILED (unless
  * `allowFailure`), with the redacted ExecResult as data.
  */
-export async function runCommand(
+export function runCommand(
   ctx: Context,
   argv: readonly string[],
   options: ExecOptions = {},
   label: CommandLabel = { machine: null, argv },
+): Promise<ExecResult> {
+  return abortable(ctx, (signal) => execute({ ...ctx, signal }, argv, options, label));
+}
+
+async function execute(
+  ctx: Context,
+  argv: readonly string[],
+  options: ExecOptions,
+  label: CommandLabel,
 ): Promise<ExecResult> {
   if (ctx.signal.aborted) throw abortError(ctx.signal);
   const timeoutMs = scaled(options.timeoutMs ?? (options.stdio === 'inherit' ? 0 : DEFAULT_TIMEOUT_MS));

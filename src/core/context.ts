@@ -12,7 +12,15 @@ export interface Context {
   readonly launcher?: readonly string[];
   /** See sharing.ts. */
   readonly shared?: () => Shared;
+  /** Follows every wait, to find out why it makes no progress. */
+  readonly watchWait?: WaitWatcher;
 }
+
+/** Called when a wait starts. `stalledMs`: the time without progress after which it counts as stalled. */
+export type WaitWatcher = (wait: { readonly condition: string; readonly stalledMs?: number }) => {
+  onReason(reason: string): void;
+  end(isMet: boolean): void;
+};
 
 /** For tests and one-off reads: reports nothing and never aborts. */
 export function silentContext(): Context {

@@ -34,6 +34,8 @@ export interface EventData {
   };
   /** quorate waits for a condition, and its state or its reason changed. */
   'condition.changed': { condition: string; state: ConditionState; detail?: string; elapsedMs: number };
+  /** A wait has made no progress, and `cause` is what `quorate diagnose` finds. The wait goes on. */
+  'wait.stalled': { condition: string; elapsedMs: number; cause: StallCause };
   /**
    * Work on an artifact. `fraction` is 0..1. `expectedMs` is the estimated total time. `finished` marks the last
    * event, also after a failure.
@@ -96,8 +98,8 @@ export interface EventData {
   };
   /** All drills finished. `path` is the directory with histories and reports. */
   'drill.finished': { run: string; verdict: DrillVerdict; durationMs: number; path: string };
-  /** A problem that does not stop the run. */
-  warning: { text: string };
+  /** A problem that does not stop the run. `isLeftUndone`: the command ends without a part of its work. */
+  warning: { text: string; isLeftUndone?: true };
   /** Information for the user. */
   note: { text: string };
 }
@@ -109,6 +111,15 @@ export type Outcome = 'ok' | 'failed' | 'skipped' | 'aborted';
 export type DrillVerdict = 'pass' | 'fail' | 'unknown';
 /** running: not met yet. skipped: cannot be checked, or does not apply. */
 export type ConditionState = 'running' | 'ok' | 'failed' | 'skipped';
+
+/** A finding of `quorate diagnose`. `label` introduces `command`, and `does` says what that does. */
+export interface StallCause {
+  title: string;
+  found: readonly string[];
+  label: string;
+  command: string;
+  does: string;
+}
 
 /** A QuorateError as data. */
 export interface ErrorData {

@@ -1,10 +1,10 @@
-// One factor for every timeout. waitFor, runCommand, scaledTimeout and timeoutSignal apply it, not callers.
+// One factor for every timeout. waitFor, runCommand and scaledTimeout apply it, not callers.
 import { QuorateError } from './errors.ts';
 
 export const TIME_FACTOR_VARIABLE = 'QUORATE_TIME_FACTOR';
 export const MAX_TIME_FACTOR = 100;
 /** Node.js fires longer timers immediately. */
-const MAX_TIMER_MS = 2 ** 31 - 1;
+export const MAX_TIMER_MS = 2 ** 31 - 1;
 
 /** A number is multiplied by the factor. */
 export type Timeout = number | { readonly exactMs: number };
@@ -56,14 +56,32 @@ export function unscaled(ms: number): Timeout {
   return { exactMs: ms };
 }
 
-/** Has its own timer, because Node.js garbage collects an AbortSignal.timeout inside AbortSignal.any. */
-export function timeoutSignal(timeout: Timeout): AbortSignal {
+/** A timeout is split into this many intervals. */
+const PARTS = 20;
+
+/**
+ * On a busy host this process may be scheduled late, with the response already waiting. So the timeout runs in
+ * intervals, and pending data is read between them. `end` cancels it. Not AbortSignal.timeout, which Node.js garbage
+ * collects inside AbortSignal.any.
+ */
+export function scaledTimeout(timeout: Timeout): { readonly signal: AbortSignal; readonly end: () => void } {
   const controller = new AbortController();
-  setTimeout(() => controller.abort(timeoutReason()), scaled(timeout)).unref();
-  return controller.signal;
+  const partMs = scaled(timeout) / PARTS;
+  let left = PARTS;
+  let timer: NodeJS.Timeout;
+  const wait = () => {
+    timer = setTimeout(() => {
+      left -= 1;
+      if (left > 0) wait();
+      else controller.abort(new DOMException('no answer in time', 'TimeoutError'));
+    }, partMs).unref();
+  };
+  wait();
+  return { signal: controller.signal, end: () => clearTimeout(timer) };
 }
 
-export const timeoutReason = (): DOMException => new DOMException('no answer in time', 'TimeoutError');
+/** A scaledTimeout that nobody cancels. */
+export const timeoutSignal = (timeout: Timeout): AbortSignal => scaledTimeout(timeout).signal;
 
 /** Scales flags such as `--command-timeout=5s` of etcdctl, kubectl and rclone. */
 export function scaledFlags(argv: readonly string[]): readonly string[] {

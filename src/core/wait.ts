@@ -1,15 +1,22 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Context } from './context.ts';
 import type { ErrorCode } from './error-codes.ts';
 import { hasCode, messageOf, QuorateError } from './errors.ts';
+import { withOwnSignal } from './own-signal.ts';
+import { limitProbe, OVERDUE, probeSignals } from './probe-limit.ts';
 import { formatDuration } from './terminal/format.ts';
 import { scaled, type Timeout } from './time-factor.ts';
 
 export { formatDuration } from './terminal/format.ts';
 
 export function throwIfAborted(ctx: Pick<Context, 'signal'>): void {
-  if (ctx.signal.aborted) throw abortError(ctx.signal);
+  const aborted = [ctx.signal, ...probeSignals()].find((signal) => signal.aborted);
+  if (aborted !== undefined) throw abortError(aborted);
+}
+
+/** Runs `work` with the signal of `ctx`. Inside a probe, the signal also fires when that probe is overdue. */
+export function abortable<T>(ctx: Pick<Context, 'signal'>, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  return isInProbe() ? withOwnSignal([ctx.signal, ...probeSignals()], work) : work(ctx.signal);
 }
 
 /** The reason of the signal if it is a QuorateError, else ABORTED. */
@@ -23,12 +30,8 @@ export function abortError(signal: AbortSignal): QuorateError {
 }
 
 /** Throws ABORTED as soon as the signal fires. */
-export async function sleep(ms: number, ctx: Pick<Context, 'signal'>): Promise<void> {
-  try {
-    await delay(ms, undefined, { signal: ctx.signal });
-  } catch {
-    throw abortError(ctx.signal);
-  }
+export function sleep(ms: number, ctx: Pick<Context, 'signal'>): Promise<void> {
+  return abortable(ctx, (signal) => delay(ms, undefined, { signal }).catch(() => Promise.reject(abortError(signal))));
 }
 
 /** true when the condition holds, else the reason why not. */
@@ -49,48 +52,85 @@ interface WaitOptions {
   readonly isFinal?: (error: unknown) => boolean;
   /** Counts how far the awaited work has come. The deadline starts again whenever the count grows. */
   readonly progress?: () => number;
+  /** Unscaled time without a new reason after which the cluster is diagnosed, if 45 s is wrong for this wait. */
+  readonly stalledMs?: number;
 }
 
-const inAttempt = new AsyncLocalStorage<true>();
+/** A probe that starts just before the deadline still gets this long, or the last reason would be lost. */
+const LAST_PROBE_MS = 10_000;
 
 /**
- * Polls a condition until it holds. A probe that throws counts as "not yet", except for final errors. Throws
- * WAIT_TIMED_OUT with the condition, the last reason and earlier ones.
+ * Polls a condition until it holds. A probe that throws counts as "not yet", except for final errors. A probe that
+ * outlives the deadline is aborted. Throws WAIT_TIMED_OUT with the condition, the last reason and earlier ones.
  */
 export async function waitFor(ctx: Context, options: WaitOptions, probe: () => Promise<ProbeResult>): Promise<void> {
-  const { condition, successes = 1, isFinal = () => false, progress = () => 0 } = options;
+  const { condition, stalledMs } = options;
+  // A wait inside a probe is watched through the outer wait.
+  const watch = isInProbe() ? undefined : ctx.watchWait?.({ condition, stalledMs });
+  let isMet = false;
+  try {
+    await poll(ctx, options, probe, (reason) => watch?.onReason(reason));
+    isMet = true;
+  } finally {
+    watch?.end(isMet);
+  }
+}
+
+async function poll(
+  ctx: Context,
+  options: WaitOptions,
+  probe: () => Promise<ProbeResult>,
+  onReason: (reason: string) => void,
+): Promise<void> {
+  const { condition, successes = 1, isFinal = () => false } = options;
   const intervalMs = pauseOf(options);
-  const deadlineMs = scaled(options.deadlineMs);
   const start = Date.now();
+  const leftMs = countdown(options);
   const log = new AttemptLog();
   let inARow = 0;
-  let reached = { count: progress(), elapsedMs: 0 };
   for (;;) {
     throwIfAborted(ctx);
-    const reason = await inAttempt.run(true, () => attempt(probe, isFinal));
+    const probeStart = Date.now();
+    const probeLeftMs = () => Math.max(leftMs(), probeStart + scaled(LAST_PROBE_MS) - Date.now());
+    const reason = await limitProbe(probeLeftMs, () => attempt(probe, isFinal));
     const elapsedMs = Date.now() - start;
-    if (reason === true) {
-      inARow += 1;
-      if (inARow >= successes) {
-        ctx.emit('condition.changed', { condition, state: 'ok', elapsedMs });
-        return;
-      }
-    } else {
-      inARow = 0;
-      if (log.add(reason)) ctx.emit('condition.changed', { condition, state: 'running', detail: reason, elapsedMs });
+    if (reason === OVERDUE) {
+      throwIfAborted(ctx);
+      log.addOverdue(`no response to the last probe within ${formatDuration(Date.now() - probeStart)}`);
+      throw timedOut(ctx, options, log, elapsedMs);
     }
-    if (progress() > reached.count) reached = { count: progress(), elapsedMs };
-    if (elapsedMs - reached.elapsedMs + intervalMs > deadlineMs) {
-      // The outer wait tries again, and may yet succeed.
-      const state = inAttempt.getStore() ? 'skipped' : 'failed';
-      ctx.emit('condition.changed', { condition, state, detail: log.last, elapsedMs });
-      const exact = typeof options.deadlineMs === 'number' ? {} : { isExactTimeout: true };
-      throw new QuorateError('WAIT_TIMED_OUT', unmetText(condition, log, elapsedMs), {
-        data: { condition, elapsedMs, lastError: log.last, ...exact },
-      });
+    inARow = reason === true ? inARow + 1 : 0;
+    if (inARow >= successes) return ctx.emit('condition.changed', { condition, state: 'ok', elapsedMs });
+    if (reason !== true && log.add(reason)) {
+      ctx.emit('condition.changed', { condition, state: 'running', detail: reason, elapsedMs });
+      onReason(reason);
     }
+    if (leftMs() < intervalMs) throw timedOut(ctx, options, log, elapsedMs);
     await sleep(intervalMs, ctx);
   }
+}
+
+const isInProbe = (): boolean => probeSignals().length > 0;
+
+/** Returns a function for the time until the deadline, which starts again whenever the progress grows. */
+function countdown({ deadlineMs, progress = () => 0 }: WaitOptions): () => number {
+  const wholeMs = scaled(deadlineMs);
+  let reached = { count: progress(), atMs: Date.now() };
+  return () => {
+    if (progress() > reached.count) reached = { count: progress(), atMs: Date.now() };
+    return reached.atMs + wholeMs - Date.now();
+  };
+}
+
+function timedOut(ctx: Context, options: WaitOptions, log: AttemptLog, elapsedMs: number): QuorateError {
+  const { condition, deadlineMs } = options;
+  // The outer wait tries again, and may yet succeed.
+  const state = isInProbe() ? 'skipped' : 'failed';
+  ctx.emit('condition.changed', { condition, state, detail: log.last, elapsedMs });
+  const exact = typeof deadlineMs === 'number' ? {} : { isExactTimeout: true };
+  return new QuorateError('WAIT_TIMED_OUT', unmetText(condition, log, elapsedMs), {
+    data: { condition, elapsedMs, lastError: log.last, ...exact },
+  });
 }
 
 const LONGEST_SCALED_PAUSE_MS = 5000;
@@ -146,6 +186,13 @@ class AttemptLog {
     this.#entries.push({ text, count: 1 });
     if (this.#entries.length > 8) this.#entries.shift();
     return true;
+  }
+
+  /** The reason before an overdue probe says more, so it stays first. */
+  addOverdue(text: string): void {
+    const last = this.#entries.at(-1);
+    if (last === undefined) this.add(text);
+    else last.text += `\n${text}`;
   }
 
   get last(): string {

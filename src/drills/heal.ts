@@ -77,7 +77,10 @@ export async function cleanUpDrills(
     await parts.removeWorkload({ ...alone, signal: timeoutSignal(CLEAN_UP_MS) }, fleet);
   } catch (error) {
     const left = `namespace ${NAMESPACE} and the keys under ${ETCD_PREFIX} in etcd may remain`;
-    alone.emit('warning', { text: `${left}: ${firstLine(messageOf(error))}; quorate drill heal removes them` });
+    alone.emit('warning', {
+      text: `${left}: ${firstLine(messageOf(error))}; quorate drill heal removes them`,
+      isLeftUndone: true,
+    });
   }
 }
 

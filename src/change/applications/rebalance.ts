@@ -171,7 +171,10 @@ async function move(ctx: Context, tools: Toolbox, { avoided, spreads }: Batch, a
       );
   } catch (error) {
     await avoidOnly(ctx, tools, []).catch((failure: unknown) =>
-      ctx.emit('warning', { text: `the taint ${AVOID.key} stays until the next quorate up: ${messageOf(failure)}` }),
+      ctx.emit('warning', {
+        text: `the taint ${AVOID.key} stays until the next quorate up: ${messageOf(failure)}`,
+        isLeftUndone: true,
+      }),
     );
     throw error;
   }

@@ -34,7 +34,10 @@ export async function recordSpread(ctx: Context, tools: Toolbox, node: string): 
     );
   } catch (error) {
     if (!hasCode(error, 'KUBE_FAILED')) throw error;
-    ctx.emit('warning', { text: `the workloads of ${node} will not be spread again: ${error.message}` });
+    ctx.emit('warning', {
+      text: `the workloads of ${node} will not be spread again: ${error.message}`,
+      isLeftUndone: true,
+    });
     return;
   }
   const kube = await tools.kube(ctx);

@@ -88,7 +88,10 @@ async function spread(ctx: Context, tools: Toolbox): Promise<void> {
     if (second === undefined || attempt === ATTEMPTS) {
       const fix =
         second === undefined ? 'give its Deployment two replicas' : "check its Deployment's nodeSelector and affinity";
-      return ctx.emit('warning', { text: `DNS runs only on ${first?.spec?.nodeName}, and stops with it; ${fix}` });
+      return ctx.emit('warning', {
+        text: `DNS runs only on ${first?.spec?.nodeName}, and stops with it; ${fix}`,
+        isLeftUndone: true,
+      });
     }
     await wait(`pod ${second.metadata?.name} is evicted`, async (kube) => (await evictPod(kube, second)) ?? true);
   }

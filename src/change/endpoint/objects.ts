@@ -73,7 +73,8 @@ async function move(ctx: Context, tools: Toolbox, observed: Observed, user: ApiU
     patch(await tools.kube(ctx), user, { metadata: { annotations: { [MOVING_ANNOTATION]: null } } });
   await point(to, since);
   const stall = await whyStalled(await tools.kube(ctx), observed, user);
-  if (stall !== undefined) return ctx.emit('warning', { text: `${nameOf(user)} has ${to}, but ${stall}` });
+  if (stall !== undefined)
+    return ctx.emit('warning', { text: `${nameOf(user)} has ${to}, but ${stall}`, isLeftUndone: true });
   const hint = `read why its pods fail: quorate kubectl -n ${user.namespace} get events`;
   await verifyOrRollBack(
     ctx,

@@ -43,7 +43,8 @@ export function stepsNotRun(
   const lost = unique.flatMap(([step, isMissed]) => (isMissed ? step : []));
   const needless = notRun.filter((step) => !lost.includes(step));
   if (needless.length > 0) ctx.emit('note', { text: `${describe(needless, NOT_NEEDED)}` });
-  if (lost.length > 0) ctx.emit('warning', { text: describe(lost, 'not run, because a machine did not answer') });
+  if (lost.length > 0)
+    ctx.emit('warning', { text: describe(lost, 'not run, because a machine did not answer'), isLeftUndone: true });
   return { notRun, missed: lost.map(({ machine = '', reason }) => ({ name: machine, reason })) };
 }
 

@@ -114,6 +114,9 @@ async function reset(
   const balancers = ['haproxy', 'keepalived', 'nginx'].filter((unit) => facts.units[`${unit}.service`]?.active);
   if (role === 'control-plane' && spec.loadBalancer.type === 'external' && hasBackends(spec, observed)) {
     const own = balancers.length === 0 ? '' : `, and stop ${balancers.join(' and ')} on it`;
-    ctx.emit('warning', { text: `unless ${name} joins again, remove it from the load balancer's backends${own}` });
+    ctx.emit('warning', {
+      text: `unless ${name} joins again, remove it from the load balancer's backends${own}`,
+      isLeftUndone: true,
+    });
   }
 }

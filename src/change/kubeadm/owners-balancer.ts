@@ -52,5 +52,6 @@ export async function verifyBackend(
   else
     ctx.emit('warning', {
       text: `no connection to ${endpoint} reached ${machine.name}: check that ${backend} is a backend of the load balancer; if the endpoint is the public IP of one machine, the API stops with that machine (docs/guides/one-to-three.md)`,
+      isLeftUndone: true,
     });
 }

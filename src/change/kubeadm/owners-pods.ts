@@ -70,11 +70,14 @@ export async function copyOwnersPods(
     );
     if (settings.some(({ content }) => /^\s*unicast_peer/m.test(content))) {
       const text = `${host.name} did not get ${manifest.path}: keepalived lists its peers, so add ${host.address} on every machine`;
-      ctx.emit('warning', { text });
+      ctx.emit('warning', { text, isLeftUndone: true });
       continue;
     }
     for (const { path } of volumes.filter((one) => OWN_PLACE.test(one.path) && !mounts.includes(one)))
-      ctx.emit('warning', { text: `${host.name} did not get ${path}, which ${manifest.path} mounts` });
+      ctx.emit('warning', {
+        text: `${host.name} did not get ${path}, which ${manifest.path} mounts`,
+        isLeftUndone: true,
+      });
     const from = { ...model.machine, interface: model.facts.interface };
     const wanted = [...settings, manifest].map((file) => {
       // A list of backends has the model's address too, which must stay.
@@ -121,6 +124,9 @@ export async function awaitOwnersPods(ctx: Context, tools: Toolbox, names: reado
     await waitFor(ctx, { condition, deadlineMs: START_MS, intervalMs: 2_000 }, probe);
   } catch (error) {
     if (ctx.signal.aborted || !hasCode(error, 'WAIT_TIMED_OUT')) throw error;
-    ctx.emit('warning', { text: `${problems.join(', ') || error.message}; next: quorate diagnose` });
+    ctx.emit('warning', {
+      text: `${problems.join(', ') || error.message}; next: quorate diagnose`,
+      isLeftUndone: true,
+    });
   }
 }

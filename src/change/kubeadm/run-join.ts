@@ -170,7 +170,10 @@ async function revokeTokens(ctx: Context, tools: Toolbox, description: string): 
       if (token.description === description) await revokeToken(kube, token.id);
   } catch (error) {
     if (ctx.signal.aborted) throw error;
-    ctx.emit('warning', { text: `a bootstrap token stays until it expires (quorate token list): ${messageOf(error)}` });
+    ctx.emit('warning', {
+      text: `a bootstrap token stays until it expires (quorate token list): ${messageOf(error)}`,
+      isLeftUndone: true,
+    });
   }
 }
 

@@ -50,6 +50,9 @@ export async function approveNewKubelet(
     });
   } catch (error) {
     if (ctx.signal.aborted || !hasCode(error, 'WAIT_TIMED_OUT')) throw error;
-    ctx.emit('warning', { text: `kubectl logs fails on ${name}: ${problem}; next: quorate diagnose` });
+    ctx.emit('warning', {
+      text: `kubectl logs fails on ${name}: ${problem}; next: quorate diagnose`,
+      isLeftUndone: true,
+    });
   }
 }

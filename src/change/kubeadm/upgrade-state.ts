@@ -79,7 +79,10 @@ export async function restoreFormerState(
   } catch (error) {
     if (!hasCode(error, 'COMMAND_FAILED')) throw error;
     const text = `${host.name} gets its former programs without their packages (${firstLine(messageOf(error))})`;
-    ctx.emit('warning', { text: `${text}; to correct dpkg's list: ${installCommand(packages, held)}` });
+    ctx.emit('warning', {
+      text: `${text}; to correct dpkg's list: ${installCommand(packages, held)}`,
+      isLeftUndone: true,
+    });
   }
   await runWithFiles(ctx, host, 'the rollback', ['sh', '-c', RESTORE_SCRIPT, 'restore', ARCHIVE], []);
 }

@@ -3,6 +3,7 @@ import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { processIdentity } from '../../core/process.ts';
 import { firstLine } from '../../core/text.ts';
+import { scaled } from '../../core/time-factor.ts';
 import { throwIfAborted, waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -12,6 +13,8 @@ import type { MachineSpec } from '../../spec/types.ts';
 
 /** Servers may test their memory for ten minutes. */
 const BOOT_DEADLINE_MS = 900_000;
+/** Until then, a diagnosis would only find that the machine is down. */
+const USUAL_BOOT_MS = 600_000;
 const ASK_DEADLINE_MS = 15_000;
 const BOOT_ID = '"$(cat /proc/sys/kernel/random/boot_id)"';
 
@@ -80,7 +83,8 @@ export async function awaitBoot(
   await fleet.provider?.start(ctx, fleet.spec, machine);
   let boot: Boot | undefined;
   const isFinal = (error: unknown) => hasCode(error, 'REBOOT_FAILED');
-  const wait = { condition: `${name} has booted`, deadlineMs: BOOT_DEADLINE_MS, intervalMs: 1_000, isFinal };
+  const times = { deadlineMs: BOOT_DEADLINE_MS, stalledMs: scaled(USUAL_BOOT_MS), intervalMs: 1_000 };
+  const wait = { condition: `${name} has booted`, ...times, isFinal };
   try {
     await waitFor(ctx, wait, async () => {
       try {

@@ -87,7 +87,10 @@ async function forgetAlarms(ctx: Context, tools: Toolbox): Promise<void> {
     if (alarms.length > 0 && alarms.every(({ member }) => member === undefined)) await disarmAlarms(ctx, via);
   } catch (error) {
     if (ctx.signal.aborted) throw error;
-    ctx.emit('warning', { text: `the alarms of the removed member could not be cleared: ${messageOf(error)}` });
+    ctx.emit('warning', {
+      text: `the alarms of the removed member could not be cleared: ${messageOf(error)}`,
+      isLeftUndone: true,
+    });
   }
 }
 

@@ -65,6 +65,7 @@ async function share(ctx: Context, fleet: Fleet, observed: Observation, { name, 
     throwIfAborted(ctx);
     ctx.emit('warning', {
       text: `other machines' backups lack the current files of ${name}: ${lastLine(messageOf(error))}`,
+      isLeftUndone: true,
     });
   }
 }

@@ -36,7 +36,9 @@ export function ciliumRolloutSteps(spec: ClusterSpec, { kube }: Observed, lane: 
       explain: async () => [...explainIdentity(spec, kube.record), ...(down.length > 0 ? [{ warning: stalled }] : [])],
       // The agent of a lost node counts as the one that may be unavailable.
       run: async (ctx, tools) =>
-        down.length > 0 ? ctx.emit('warning', { text: stalled }) : awaitRollouts(ctx, tools, [AGENTS, OPERATOR], HINT),
+        down.length > 0
+          ? ctx.emit('warning', { text: stalled, isLeftUndone: true })
+          : awaitRollouts(ctx, tools, [AGENTS, OPERATOR], HINT),
     },
   ];
 }

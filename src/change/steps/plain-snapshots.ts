@@ -33,7 +33,7 @@ export function plainSnapshotSteps(spec: ClusterSpec, observed: Observation): St
             return;
           }
           const text = `${name} keeps its unencrypted snapshots: no newer backup is intact; run: quorate backup save`;
-          ctx.emit('warning', { text });
+          ctx.emit('warning', { text, isLeftUndone: true });
         },
       },
     ];

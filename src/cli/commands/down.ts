@@ -10,12 +10,13 @@ import { volumeClause, volumeResults, volumeTexts } from '../screens/volumes.ts'
 export const command: CommandDefinition = {
   kind: 'Down',
   description:
-    'Destroys every machine that quorate created for the cluster, with its disk, and undoes the changes on this host: processes, mounts, network, kernel settings. From hosts over SSH it removes all cluster files and data; Debian packages and local volumes stay. The question names the volumes. The backup key, reports, logs and download cache stay on this host. A host that belongs to another cluster is refused, and so is an adopted cluster.',
+    'Destroys every machine that quorate created for the cluster, with its disk, and undoes the changes on this host: processes, mounts, network, kernel settings, copies of their backups. From hosts over SSH it removes all cluster files and data; Debian packages and local volumes stay. The question names the volumes. The backup key, reports, logs and download cache stay on this host. A host that belongs to another cluster is refused, and so is an adopted cluster.',
   examples: [
     ['quorate down', 'the demo, or the cluster of ./cluster.yaml; asks first'],
     ['quorate down --cluster demo --yes', 'by name, without asking'],
   ],
   takes: ['cluster', 'act'],
+  diagnosesWaits: false,
   options: [wipeForeignOption()],
 };
 

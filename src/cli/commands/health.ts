@@ -12,10 +12,12 @@ import type { Note } from '../../cluster/policies/notes.ts';
 import { type CheckState, stateOf, worstOf } from '../../core/check.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
+import type { StallCause } from '../../core/events.ts';
 import { sharing } from '../../core/sharing.ts';
 import { count } from '../../core/terminal/format.ts';
+import { describeCause } from '../../core/terminal/progress/words.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
-import { unscaled } from '../../core/time-factor.ts';
+import { scaled, unscaled } from '../../core/time-factor.ts';
 import { examineMachines } from '../../doctor/examine.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -33,13 +35,14 @@ interface HealthFlags {
 export const command: CommandDefinition = {
   kind: 'Health',
   description:
-    "For scripts. Checks an ordered list of conditions, from machines, etcd and API servers to Services and DNS, and shows the evidence for each. Notes name unavailable APIServices, and what would break at a machine's next reboot. The exit code is 0 when all conditions hold, 7 when one fails, and 12 when none fails but one could not be decided. --timeout ends the command, also during --wait: it then shows what it has read, and never exits with 0.",
+    "For scripts. Checks an ordered list of conditions, from machines, etcd and API servers to Services and DNS, and shows the evidence for each. Notes name unavailable APIServices, and what would break at a machine's next reboot. If --wait makes no progress, it shows the cause that quorate diagnose finds. The exit code is 0 when all conditions hold, 7 when one fails, and 12 when none fails but one could not be decided. --timeout ends the command, also during --wait: it then shows what it has read, and never exits with 0.",
   examples: [
     ['quorate health', 'check once'],
     ['quorate health --wait 5m', 'wait until all conditions hold, for up to five minutes'],
     ['quorate health --wait --count 3', 'wait until they hold three times in a row'],
   ],
   takes: ['cluster', 'timeout'],
+  diagnosesWaits: true,
   options: [
     new Option('--wait [duration]', 'wait until all conditions hold (default: 5m)').argParser(parseDuration),
     new Option('--count <n>', 'how many checks in a row must pass').default('1'),
@@ -54,6 +57,8 @@ export interface HealthReport {
   readonly conditions: readonly CheckedCondition[];
   /** Information that does not fail a condition. */
   readonly notes: readonly Note[];
+  /** After a --wait that did not end well: what the diagnosis found meanwhile. */
+  readonly diagnosed?: StallCause;
 }
 
 interface HealthOptions extends DriverOptions {
@@ -66,6 +71,9 @@ interface HealthOptions extends DriverOptions {
 
 const EXIT_CODES: Partial<Record<CheckState, number>> = { failed: FAMILIES.kube, unknown: FAMILIES.incomplete };
 
+/** Someone who waits for health wants the cause early, and well before a short --wait ends. */
+const STALLED_MS = 20_000;
+
 /** An unhealthy cluster is a result, not an error. */
 export async function health(ctx: Context, spec: ClusterSpec, options: HealthOptions = {}): Promise<HealthReport> {
   const fleet = openFleet(ctx, spec, options);
@@ -74,6 +82,7 @@ export async function health(ctx: Context, spec: ClusterSpec, options: HealthOpt
     return sharing(ctx, async (own) => reportOf(own, fleet, await checkOnce(own, fleet, progress)));
   const last = await awaitHealthy(ctx, fleet, {
     deadlineMs: unscaled(waitMs),
+    stalledMs: Math.min(waitMs / 3, scaled(STALLED_MS)),
     successes,
     observeCluster: (own) => inspect(own, fleet, { progress }),
     needsAnswers: true,
@@ -114,7 +123,9 @@ export async function run(session: Session, { options }: Invocation<HealthFlags>
   const successes = Math.max(1, Number(options.count) || 1);
   const spec = await session.spec({ warnIfLab: true });
   const whole = async (progress?: InspectionProgress): Promise<Result> => {
-    const report = await health(session.ctx, spec, { waitMs, successes, progress });
+    const found = await health(session.ctx, spec, { waitMs, successes, progress });
+    const diagnosed = found.healthy ? undefined : session.stall()?.cause;
+    const report = { ...found, ...(diagnosed && { diagnosed }) };
     const exitCode = EXIT_CODES[worstOf(report.conditions.map(stateOf))] ?? 0;
     return { data: report, text: (theme) => render(report, theme), exitCode };
   };
@@ -125,7 +136,7 @@ export async function run(session: Session, { options }: Invocation<HealthFlags>
   }));
 }
 
-function render({ cluster, conditions, healthy, notes }: HealthReport, theme: Theme): string {
+function render({ cluster, conditions, healthy, notes, diagnosed }: HealthReport, theme: Theme): string {
   const failures = conditions.filter(({ state }) => state === 'failed').length;
   const open = count(conditions.filter(({ unchecked }) => unchecked).length, 'condition');
   const verdict = healthy
@@ -133,5 +144,6 @@ function render({ cluster, conditions, healthy, notes }: HealthReport, theme: Th
     : failures > 0
       ? theme.style.red(`cluster ${cluster} is not healthy: ${failures} of ${conditions.length} conditions fail`)
       : theme.style.yellow(`the health of cluster ${cluster} is unknown: ${open} could not be decided`);
-  return [renderConditions(conditions, theme), ...noteLines(notes, theme), '', verdict].join('\n');
+  const cause = diagnosed === undefined ? [] : ['', ...describeCause('during the wait', diagnosed)];
+  return [renderConditions(conditions, theme), ...noteLines(notes, theme), ...cause, '', verdict].join('\n');
 }

@@ -26,6 +26,7 @@ export const command: CommandDefinition = {
     ['quorate machine replace cp2', 'reset and re-create a machine in one step'],
   ],
   takes: ['cluster', 'act'],
+  diagnosesWaits: false,
   arguments: [new Argument('<machine>', 'its name')],
   options: [wipeForeignOption()],
 };

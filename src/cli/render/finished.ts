@@ -6,6 +6,7 @@ import {
   describeArtifactReady,
   describeCommand,
   describeDrillStart,
+  describeStall,
   describeStep,
 } from '../../core/terminal/progress/words.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
@@ -37,6 +38,8 @@ export function finishedLine(event: QuorateEvent, before: RunView, theme: Theme,
       // A phase already shows its steps, and a drill its faults.
       if (before.phases.size > 0 || before.drill !== undefined) return undefined;
       return `${style.dim(glyphs.bullet)} ${event.data.machine} ${event.data.state}${tail(event.data.detail)}`;
+    case 'wait.stalled':
+      return style.yellow(`${glyphs.warning} ${describeStall(event.data)}`);
     case 'warning':
       return `${style.yellow(`${glyphs.warning} ${event.data.text}`)}`;
     case 'note':

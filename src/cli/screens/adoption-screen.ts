@@ -80,7 +80,7 @@ export function renderAdopted(report: AdoptedReport, file: string, theme: Theme)
       ? `cluster ${cluster} is already adopted; nothing to do`
       : `adopted cluster ${cluster}  ${count(changes, 'step')}`;
   return [
-    `${style.green(glyphs.ok)} ${done}`,
+    `${skipped.length === 0 ? style.green(glyphs.ok) : style.yellow(glyphs.warning)} ${done}`,
     ...skipped.map(({ name, reason }) => style.yellow(`${glyphs.warning} ${name} was skipped: ${reason}`)),
     ...(backupKey === undefined ? [] : ['', ...uncopiedKeyLines(backupKey, theme)]),
     '',

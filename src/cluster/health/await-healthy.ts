@@ -46,6 +46,8 @@ export interface HealthWaitOptions {
   readonly condition?: string;
   /** Milliseconds; default: five minutes, plus CILIUM_START_MS with Cilium. */
   readonly deadlineMs?: Timeout;
+  /** See waitFor. */
+  readonly stalledMs?: number;
   /** Consecutive healthy checks that are required. */
   readonly successes?: number;
   /**
@@ -76,7 +78,7 @@ export interface Health {
  * API is polled while it shows a failed condition. Throws ABORTED.
  */
 export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWaitOptions = {}): Promise<Health> {
-  const { condition = 'the cluster is healthy', successes = 1, observeCluster = observe } = options;
+  const { condition = 'the cluster is healthy', successes = 1, stalledMs, observeCluster = observe } = options;
   const { spec } = fleet;
   const deadlineMs = options.deadlineMs ?? DEADLINE_MS + (spec.networking.cni === 'cilium' ? CILIUM_START_MS : 0);
   const startMs = Date.now();
@@ -112,21 +114,28 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
     seen = undefined;
     offsetMs = clocksOf(whole).offsetMs;
     const judged = await judge(ctx, fleet, whole, options, isLate());
+    // To a probe that was aborted at the deadline, every machine looks unreachable.
+    throwIfAborted(ctx);
     idleSinceMs = Date.now();
     return judged;
   };
   const probe = async () => {
-    health = undefined;
     const pending = seen === undefined ? await askApi() : [];
-    if (pending.length > 0 && Date.now() - idleSinceMs < pauseFor(fleet, API_WAIT_MS))
+    if (pending.length > 0 && Date.now() - idleSinceMs < pauseFor(fleet, API_WAIT_MS)) {
+      health = undefined;
       return describeConditions(pending);
+    }
     health = await observeAll();
     refuseLostMembers(spec, health.observed);
     return health.failed.length === 0 || describeConditions(health.failed);
   };
   const own = truthful(ctx, () => health);
   try {
-    await waitFor(own, { condition, deadlineMs, successes, intervalMs: pauseFor(fleet, 500), isFinal }, probe);
+    await waitFor(
+      own,
+      { condition, deadlineMs, stalledMs, successes, intervalMs: pauseFor(fleet, 500), isFinal },
+      probe,
+    );
   } catch (error) {
     // The timeout of the whole command is not a health result.
     if (!hasCode(error, 'WAIT_TIMED_OUT', 'ETCD_MEMBER_LOST') || ctx.signal.aborted) throw error;

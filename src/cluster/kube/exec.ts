@@ -2,9 +2,9 @@
 import type { Readable } from 'node:stream';
 import type { WebSocket } from 'ws';
 import type { Context } from '../../core/context.ts';
-import { scaledTimeout } from '../../core/scaled-timeout.ts';
+import { probeSignals } from '../../core/probe-limit.ts';
 import { parseJson } from '../../core/text.ts';
-import { scaled } from '../../core/time-factor.ts';
+import { scaled, scaledTimeout } from '../../core/time-factor.ts';
 import type { V1Status } from './api-types.ts';
 import type { KubeClient } from './client.ts';
 import { Refusal } from './client.ts';
@@ -67,7 +67,8 @@ export function execInPod(
     // A request that accepts only JSON is refused with HTTP 406.
     const socket = new WebSocket(url, PROTOCOLS, { ...options, headers: { ...options.headers, accept: '*/*' } });
     const limit = responseTimeoutMs === undefined ? undefined : scaledTimeout(responseTimeoutMs);
-    const signal = limit === undefined ? ctx.signal : AbortSignal.any([ctx.signal, limit.signal]);
+    const others = [...(limit === undefined ? [] : [limit.signal]), ...probeSignals()];
+    const signal = others.length === 0 ? ctx.signal : AbortSignal.any([ctx.signal, ...others]);
     const end = (): void => socket.terminate();
     signal.addEventListener('abort', end);
     try {

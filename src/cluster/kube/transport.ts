@@ -7,8 +7,8 @@ import tls from 'node:tls';
 import { gunzipSync } from 'node:zlib';
 import { bareHost } from '../../core/host-port.ts';
 import { withOwnSignal } from '../../core/own-signal.ts';
-import { scaledTimeout } from '../../core/scaled-timeout.ts';
-import { scaled } from '../../core/time-factor.ts';
+import { probeSignals } from '../../core/probe-limit.ts';
+import { scaled, scaledTimeout } from '../../core/time-factor.ts';
 import { clientContext, trustedCas, trusting } from '../../core/tls.ts';
 
 /** Whom a client trusts, and who it is. Certificates and keys are PEM. */
@@ -110,7 +110,7 @@ export async function createTransport(
     send: async (path, request = {}) => {
       const options = { ...(await optionsFor(target, path, request)), agent };
       const limit = scaledTimeout(request.timeoutMs ?? TIMEOUT_MS);
-      const signals = request.signal ? [request.signal, limit.signal] : [limit.signal];
+      const signals = [...(request.signal ? [request.signal] : []), limit.signal, ...probeSignals()];
       const attempt = (number: number): Promise<ApiResponse> => {
         // After a reset nobody knows whether a write arrived, so it never risks a stale connection.
         if (number > 1 || !isIdempotent(request)) closeIdle();

@@ -1,8 +1,8 @@
 // Whether the API server can use each kubelet, as it does for `kubectl logs` and `exec`.
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
-import { scaledTimeout } from '../../core/scaled-timeout.ts';
 import { firstLine } from '../../core/text.ts';
+import { scaledTimeout } from '../../core/time-factor.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import type { V1CertificateSigningRequest } from '../kube/api-types.ts';
 import { type KubeClient, statusOf } from '../kube/client.ts';

@@ -10,6 +10,7 @@ import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { prefetchIfLate } from '../../core/late.ts';
+import { throwIfOverdue } from '../../core/probe-limit.ts';
 import { isPresent, isUnread, type Unread, unread } from '../../core/reading.ts';
 import { sharing } from '../../core/sharing.ts';
 import { sleep, throwIfAborted } from '../../core/wait.ts';
@@ -113,6 +114,7 @@ async function observeAll(ctx: Context, fleet: Fleet, options: ObserveOptions): 
     observed.kube === NOT_ASKED || options.isForming ? {} : observeStored(ctx, fleet, observed),
     options.parts?.includes('paths') ? probeFailoverPaths(ctx, fleet, observed) : undefined,
   ]);
+  throwIfOverdue();
   return { ...observed, ...stored, ...(paths && { inspection: { paths } }) };
 }
 

@@ -1,11 +1,13 @@
 // What `certs renew` and `certs check` make of a kubeadm cluster.
 
 import { beforeAll, describe, expect, it } from 'vitest';
-import { kubeadmRenewal } from '../../../src/certificates/renew-kubeadm.ts';
+import { kubeadmRenewal, notRenewable } from '../../../src/certificates/renew-kubeadm.ts';
 import { rotate } from '../../../src/certificates/rotate.ts';
 import type { CertificateFilter } from '../../../src/certificates/survey.ts';
 import { discoveredPki } from '../../../src/certificates/survey-kubeadm.ts';
+import { renewalResult } from '../../../src/cli/commands/certs/renew.ts';
 import { silentContext } from '../../../src/core/context.ts';
+import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
 import type { MachineFacts } from '../../../src/node/facts.ts';
 import { createCa } from '../../../src/pki/certificate.ts';
 import { healthyCluster, type Seen } from '../../helpers/observed.ts';
@@ -70,6 +72,20 @@ describe('the renewal of a kubeadm cluster', () => {
     expect(warnings).toEqual([expect.stringMatching(/renew apiserver, .* of cp1: the machine has no .*ca.key$/)]);
     const facts = observed.machines.cp1?.facts ?? expect.fail('has facts');
     expect(discoveredPki(spec, machineOf(spec, 'cp1'), facts)).toMatchObject({ gaps: [], warnings });
+  });
+
+  it.each([
+    [1, 'demo is only partly renewed'],
+    [0, 'no certificate of demo was renewed'],
+  ])('does not end with a success after %i steps if certificates stay', (changes, verdict) => {
+    const notRenewed = notRenewable(spec, cluster(0, withoutCaKey), { machines: ['cp2'], names: ['apiserver'] });
+    expect(notRenewed).toEqual([{ machine: 'cp2', name: 'apiserver', reason: expect.stringContaining('has no') }]);
+    const report = { cluster: 'demo', endpoint: '', changes, phases: [], conditions: [], skipped: [], durationMs: 1 };
+    const { text, exitCode, data } = renewalResult({ ...report, notRenewed });
+    expect(text(PLAIN_THEME)).toContain(`! ${verdict}: 1 certificate could not be renewed`);
+    expect({ exitCode, data }).toMatchObject({ exitCode: 12, data: { notRenewed } });
+    expect(renewalResult(report).exitCode).toBeUndefined();
+    expect(notRenewable(spec, cluster(), {})).toEqual([]);
   });
 
   it('leaves a certificate from another CA alone', async () => {

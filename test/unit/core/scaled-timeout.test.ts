@@ -1,6 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { scaledTimeout } from '../../../src/core/scaled-timeout.ts';
+import { scaledTimeout } from '../../../src/core/time-factor.ts';
 
 it('a scaled timeout does not expire because this process was blocked', async () => {
   const limit = scaledTimeout(20);

@@ -5,10 +5,10 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { etcdctl } from '../../../src/cluster/etcd/etcdctl.ts';
 import { runCommand } from '../../../src/core/command.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { scaledTimeout } from '../../../src/core/scaled-timeout.ts';
 import {
   defaultTimeFactor,
   scaled,
+  scaledTimeout,
   type Timeout,
   timeFactor,
   timeoutSignal,
@@ -121,11 +121,9 @@ describe('timeoutSignal', () => {
     setFlagsFromString('--expose-gc');
     const collectGarbage: () => void = runInNewContext('gc');
     const signal = AbortSignal.any([new AbortController().signal, timeoutSignal(100)]);
-    // Timers of the same length fire in order.
-    const passed = setTimeout(100);
     await setImmediate();
     collectGarbage();
-    await passed;
+    while (!signal.aborted) await setTimeout(10);
     expect(signal.reason?.name).toBe('TimeoutError');
   });
 });

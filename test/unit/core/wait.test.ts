@@ -1,8 +1,10 @@
 // Waiting: what counts as not yet, what ends it, and what is said meanwhile.
-import { describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { runCommand } from '../../../src/core/command.ts';
 import { DeadlineError, failureOutcome, hasCode, QuorateError } from '../../../src/core/errors.ts';
-import { abortError, waitFor } from '../../../src/core/wait.ts';
+import { abortError, sleep, waitFor } from '../../../src/core/wait.ts';
 import { recordingContext } from '../../helpers/context.ts';
+import { startApi } from '../../helpers/kube-server.ts';
 
 const OPTIONS = { condition: 'it works', deadlineMs: 60_000, intervalMs: 1 };
 /** Gives these answers in turn; an Error is thrown. */
@@ -92,6 +94,59 @@ describe('waiting for a condition', () => {
     const run = waitFor(ctx, { ...OPTIONS, deadlineMs: 120_000, intervalMs: 60_000 }, probe('not yet'));
     setTimeout(() => ctx.abort.abort(), 10);
     await expect(run).rejects.toMatchObject({ code: 'ABORTED' });
+  });
+});
+
+describe('a probe that does not return', () => {
+  const never = () => new Promise<never>(() => {});
+  beforeEach(() => void vi.useFakeTimers({ toFake: ['Date', 'setTimeout', 'clearTimeout'] }));
+  afterEach(() => void vi.useRealTimers());
+
+  /** The error of the wait. */
+  async function failureAfter(ms: number, run: Promise<void>): Promise<unknown> {
+    const failure = run.catch((error: unknown) => error);
+    await vi.advanceTimersByTimeAsync(ms);
+    return failure;
+  }
+
+  it('does not keep the wait beyond its deadline, even if it ignores the abort', async () => {
+    expect(await failureAfter(61_000, waitFor(recordingContext(), OPTIONS, never))).toMatchObject({
+      code: 'WAIT_TIMED_OUT',
+      message: expect.stringMatching(/^not met: it works: no response to the last probe within 1/),
+    });
+  });
+
+  it('leaves the reason before it in first place', async () => {
+    let attempts = 0;
+    const run = waitFor(recordingContext(), OPTIONS, async () => (++attempts === 1 ? 'starting' : never()));
+    await vi.waitFor(() => expect(attempts).toBe(2));
+    expect(await failureAfter(61_000, run)).toMatchObject({
+      message: expect.stringMatching(/^not met: it works: starting\nno response to the last probe/),
+    });
+  });
+
+  it('goes on while the progress moves the deadline', async () => {
+    const start = Date.now();
+    const progress = () => Number(Date.now() > start);
+    const slow = () => new Promise<true>((resolve) => setTimeout(resolve, 100_000, true));
+    expect(await failureAfter(100_000, waitFor(recordingContext(), { ...OPTIONS, progress }, slow))).toBeUndefined();
+  });
+
+  it('has its command and its pause aborted, and sends no further request', async () => {
+    const ctx = recordingContext();
+    let requests = 0;
+    const api = await startApi(ctx, () => ({ body: { request: ++requests } }));
+    let work: Promise<readonly PromiseSettledResult<unknown>[]> | undefined;
+    const run = waitFor(ctx, OPTIONS, () => {
+      const command = runCommand(ctx, ['sleep', '3600'], { timeoutMs: 0 });
+      const request = command.catch(() => api.kube.use('read', (transport) => transport.send('/version')));
+      work = Promise.allSettled([command, sleep(3_600_000, ctx), request]);
+      return never();
+    });
+    expect(await failureAfter(61_000, run)).toMatchObject({ code: 'WAIT_TIMED_OUT' });
+    expect((await work)?.map(({ status }) => status)).toEqual(['rejected', 'rejected', 'rejected']);
+    expect([requests, ctx.signal.aborted]).toEqual([0, false]);
+    await api.close();
   });
 });
 

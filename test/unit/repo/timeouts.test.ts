@@ -69,7 +69,7 @@ describe('timeouts follow the time factor', () => {
         'src/cluster/kube/api-route.ts': 'a pause',
         'src/core/child.ts': 'its callers scale the deadline',
         'src/machines/session.ts': 'scaled in another line',
-        'src/core/scaled-timeout.ts': 'scaled in another line',
+        'src/core/time-factor.ts': 'scaled in another line',
         'src/core/scratch.ts': 'a pause',
         'src/dashboard/monitor/': 'pauses',
         'src/dashboard/server/event-stream.ts': 'a pause',

@@ -26,6 +26,7 @@ export const command: CommandDefinition = {
     ['quorate up --bundle /mnt/usb', 'build the cluster on the offline hosts'],
   ],
   takes: ['cluster', 'act'],
+  diagnosesWaits: false,
   arguments: [new Argument('<dir>', 'an empty directory, or a bundle to update')],
   options: [
     new Option(

@@ -19,6 +19,7 @@ export const command: CommandDefinition = {
     ['quorate artifacts pull --bundle /mnt/usb', 'from a bundle'],
   ],
   takes: ['cluster', 'act'],
+  diagnosesWaits: false,
   arguments: SELECTION_OPTIONS.arguments,
   options: [
     ...SELECTION_OPTIONS.options,

@@ -12,6 +12,7 @@ export const command: CommandDefinition = {
     ['quorate backup fetch demo-20261121T114500Z-cp1 --to /srv/backups', ''],
   ],
   takes: ['cluster', 'act'],
+  diagnosesWaits: false,
   arguments: [new Argument('<backup>', 'a name from quorate backup list, or latest')],
   options: [new Option('--to <dir>', 'the directory').default('.')],
 };

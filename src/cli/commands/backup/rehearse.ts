@@ -17,6 +17,7 @@ export const command: CommandDefinition = {
     ['quorate backup rehearse ./demo-20261121T114500Z-cp1.tar.age --identity key.txt', ''],
   ],
   takes: ['cluster', 'act'],
+  diagnosesWaits: false,
   arguments: [BACKUP_ARGUMENT],
   options: BACKUP_API_OPTIONS,
 };

@@ -18,6 +18,7 @@ export const command: CommandDefinition = {
     ['quorate backup restore latest -n shop --yaml > shop.yaml', 'only print the objects'],
   ],
   takes: ['cluster', 'act'],
+  diagnosesWaits: false,
   arguments: [ARCHIVE_ARGUMENT, new Argument('[objects...]', 'as KIND/NAME (default: the whole namespace)')],
   options: [
     new Option('-n, --namespace <name>', 'the namespace to restore, or that of the objects'),

@@ -35,6 +35,7 @@ export const command: CommandDefinition = {
     ],
   ],
   takes: ['cluster', 'act'],
+  diagnosesWaits: false,
   arguments: [new Argument('[scenarios...]', 'names, as shown by quorate drill list')],
   options: [
     ...DRILL_FILTER_OPTIONS,

@@ -11,6 +11,7 @@ export const command: CommandDefinition = {
     ['quorate machine start cp1', 'it recovers by itself'],
   ],
   takes: ['cluster', 'act'],
+  diagnosesWaits: false,
   arguments: [new Argument('<machines...>', 'names, as shown by quorate machine list')],
 };
 

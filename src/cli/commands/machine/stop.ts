@@ -12,6 +12,7 @@ export const command: CommandDefinition = {
     ['quorate machine stop --yes --timeout 5m', 'from a UPS'],
   ],
   takes: ['cluster', 'act'],
+  diagnosesWaits: false,
   arguments: [new Argument('[machines...]', 'names, as shown by quorate machine list')],
 };
 

@@ -38,6 +38,7 @@ export const command: CommandDefinition = {
     ['quorate node fence --watch --after 2m', 'on a host that is always on'],
   ],
   takes: ['cluster', 'act'],
+  diagnosesWaits: false,
   arguments: [new Argument('[node]', 'its name, as shown by quorate node list')],
   options: [
     new Option('--confirm <node>', 'state that this machine is off; its power is not switched').conflicts('watch'),

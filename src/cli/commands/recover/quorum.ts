@@ -1,7 +1,7 @@
 import { Option } from 'commander';
 import { recoverQuorum } from '../../../change/recovery/recover-quorum.ts';
 import { adviceFor } from '../../../cluster/advice.ts';
-import { changeResult, planSummary } from '../../change.ts';
+import { changeResult, planSummary, skippedLines } from '../../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 
 export const command: CommandDefinition = {
@@ -42,5 +42,7 @@ export async function run(session: Session, { options }: Invocation<QuorumFlags>
   });
   const text = advice.quorumRecovered?.(spec.name, names);
   if (text === undefined) return changeResult(report);
-  return changeResult(report, (_report, { style, glyphs }) => `${style.green(glyphs.ok)} ${text}`);
+  return changeResult(report, ({ skipped }, theme) =>
+    [`${theme.style.green(theme.glyphs.ok)} ${text}`, ...skippedLines(skipped, theme)].join('\n'),
+  );
 }

@@ -61,7 +61,10 @@ async function sharedRuns({ ctx, options, spec }: Session): Promise<readonly Sha
     return escapeControlCharacters((await readHistory(await connectKube(own, openFleet(own, await spec())))).runs);
   } catch (error) {
     throwIfAborted(ctx);
-    ctx.emit('warning', { text: `the runs of other hosts are unknown: ${firstLine(messageOf(error))}` });
+    ctx.emit('warning', {
+      text: `the runs of other hosts are unknown: ${firstLine(messageOf(error))}`,
+      isLeftUndone: true,
+    });
     return undefined;
   }
 }

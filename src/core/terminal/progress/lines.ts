@@ -10,6 +10,7 @@ import {
   describeCommand,
   describeDrillProgress,
   describeDrillStart,
+  describeStall,
   describeStep,
 } from './words.ts';
 
@@ -72,6 +73,8 @@ export function plainLine(event: QuorateEvent, before: RunView, theme: Theme, de
     case 'machine.changed':
       if (before.phases.size > 0 || before.drill !== undefined) return undefined;
       return `${event.data.machine}: ${event.data.state}${tail(event.data.detail)}`;
+    case 'wait.stalled':
+      return theme.style.yellow(describeStall(event.data));
     case 'warning':
       return theme.style.yellow(`warning: ${event.data.text}`);
     case 'note':

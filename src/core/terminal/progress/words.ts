@@ -1,5 +1,5 @@
 // Words for events, for the pretty and the plain output.
-import type { EventData } from '../../events.ts';
+import type { EventData, StallCause } from '../../events.ts';
 import { shellJoin } from '../../text.ts';
 import { formatDuration } from '../../wait.ts';
 import { count, formatElapsed, percent } from '../format.ts';
@@ -74,4 +74,19 @@ export function describeCommand({ machine, argv, exitCode, durationMs }: EventDa
   const line = shellJoin(argv).replace(/\s+/g, ' ');
   const shown = line.length > 200 ? `${line.slice(0, 197)}...` : line;
   return `$ ${where}${shown}  (exit ${exitCode}, ${formatDuration(durationMs)})`;
+}
+
+/** `when`: `while waiting for "w1 is healthy again"`. */
+export function describeCause(when: string, { title, found, label, command, does }: StallCause): readonly string[] {
+  return [
+    `${when}, quorate diagnose found: ${title}`,
+    ...found.map((text) => `  ${text}`),
+    `  ${label}: ${command}`,
+    `    ${does}`,
+  ];
+}
+
+export function describeStall({ condition, elapsedMs, cause }: EventData['wait.stalled']): string {
+  const lines = describeCause(`after ${formatDuration(elapsedMs)} of waiting for "${condition}"`, cause);
+  return [...lines, '  the wait goes on; to stop it, press Ctrl-C'].join('\n');
 }

@@ -35,7 +35,7 @@ function bracketOf(event: QuorateEvent): string | undefined {
 }
 
 function levelOf(event: QuorateEvent): Activity['level'] {
-  if (event.code === 'warning') return 'warning';
+  if (event.code === 'warning' || event.code === 'wait.stalled') return 'warning';
   if (event.code === 'drill.run.finished') return event.data.verdict === 'fail' ? 'error' : 'info';
   const hasOutcome = event.code === 'run.finished' || event.code === 'step.finished' || event.code === 'phase.finished';
   return hasOutcome && event.data.outcome === 'failed' ? 'error' : 'info';
