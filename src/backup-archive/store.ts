@@ -1,6 +1,6 @@
-// Where archives are stored: on each control plane, and in the bucket.
+// Where archives are stored: on each control plane, in the bucket, and as copies on this host.
 
-import { rm, writeFile } from 'node:fs/promises';
+import { copyFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { moveFile } from '../core/atomic-file.ts';
 import type { Context } from '../core/context.ts';
@@ -16,16 +16,18 @@ import { ARCHIVE_SUFFIXES } from '../spec/backup-ciphers.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { type ListedArchive, listBucket, readFromBucket, removeFromBucket } from './bucket.ts';
 import { type ArchiveLabel, LABEL_SUFFIX, parseLabel, withoutSuffix } from './format.ts';
+import { copiesDirectory, listCopies, removeCopies } from './on-this-host.ts';
 import { verifyAgainstLabel } from './open.ts';
 
-/** The bucket's name in `places`; all other entries are machine names. */
+/** Names in `places`; all other entries are machine names. */
 export const BUCKET = 's3';
+export const THIS_HOST = 'this-host';
 
 export interface StoredArchive {
   /** File name without suffix: CLUSTER-20261121T114500Z-MACHINE. */
   readonly name: string;
   readonly label: ArchiveLabel;
-  /** Machines, and BUCKET. */
+  /** Machines, BUCKET and THIS_HOST. */
   readonly places: readonly string[];
 }
 
@@ -62,6 +64,7 @@ export async function listArchives(ctx: Context, fleet: Fleet): Promise<ArchiveL
   );
   const { s3 } = spec.etcd.snapshots;
   if (s3 !== undefined) places.push({ place: BUCKET, list: () => listBucket(ctx, s3, spec.name) });
+  places.push({ place: THIS_HOST, list: () => listCopies(spec.name) });
   const answers = await Promise.all(
     places.map(async ({ place, list }): Promise<LocationListing> => {
       try {
@@ -183,27 +186,41 @@ export async function fetchArchive(
   throw failures[0] ?? new QuorateError('ARCHIVE_NOT_FOUND', `${archive.name} is on no machine and not in the bucket`);
 }
 
-/** The first archive that matches its label's checksum on a machine, or that exists only in the bucket. */
+/** The first archive with a copy that matches its label's checksum, or that exists only in the bucket. */
 export async function firstIntactArchive(
   ctx: Context,
   fleet: Fleet,
   archives: readonly StoredArchive[],
 ): Promise<StoredArchive | undefined> {
   for (const archive of archives) {
-    const { label, places } = archive;
-    const machines = places.filter((place) => place !== BUCKET);
-    if (machines.length === 0) return archive;
-    const argv = ['sha256sum', '--', `${fleet.spec.etcd.snapshots.directory}/${label.archive}`];
-    const options = { allowFailure: true, timeoutMs: BASE_TIMEOUT_MS + label.sizeBytes / SLOWEST_BYTES_PER_MS };
-    for (const name of machines)
-      if ((await fleet.machine(name).exec(ctx, argv, options)).stdout.includes(label.sha256)) return archive;
+    const places = archive.places.filter((place) => place !== BUCKET);
+    if (places.length === 0) return archive;
+    for (const place of places) if (await isIntactOn(ctx, fleet, archive, place)) return archive;
   }
   return undefined;
 }
 
-/** Download order: the machine that made the backup, other machines, then the bucket, which costs money. */
+/** Whether the copy on a machine or on this host has the checksum of its label. */
+export async function isIntactOn(
+  ctx: Context,
+  fleet: Fleet,
+  { label }: StoredArchive,
+  place: string,
+): Promise<boolean> {
+  if (place === THIS_HOST) {
+    const path = join(copiesDirectory(fleet.spec.name), label.archive);
+    const [{ status }] = await Promise.allSettled([verifyAgainstLabel(ctx, path, (await fileSize(path)) ?? 0, label)]);
+    throwIfAborted(ctx);
+    return status === 'fulfilled';
+  }
+  const argv = ['sha256sum', '--', `${fleet.spec.etcd.snapshots.directory}/${label.archive}`];
+  const options = { allowFailure: true, timeoutMs: BASE_TIMEOUT_MS + label.sizeBytes / SLOWEST_BYTES_PER_MS };
+  return (await fleet.machine(place).exec(ctx, argv, options)).stdout.includes(label.sha256);
+}
+
+/** Download order: this host, the machine that made the backup, other machines, then the bucket, which costs money. */
 function nearestFirst({ places, label }: StoredArchive): readonly string[] {
-  const rank = (place: string) => (place === label.machine ? 0 : place === BUCKET ? 2 : 1);
+  const rank = (place: string) => ({ [THIS_HOST]: 0, [label.machine]: 1, [BUCKET]: 3 })[place] ?? 2;
   return [...places].sort((a, b) => rank(a) - rank(b));
 }
 
@@ -227,7 +244,9 @@ async function fetchFrom(
     });
   }, PROGRESS_MS);
   try {
-    if (place !== BUCKET) {
+    if (place === THIS_HOST) {
+      await copyFile(join(copiesDirectory(fleet.spec.name), label.archive), partial);
+    } else if (place !== BUCKET) {
       const argv = ['cat', `${snapshots.directory}/${label.archive}`];
       await fleet.machine(place).exec(ctx, argv, { stdoutFile: partial, timeoutMs });
     } else if (snapshots.s3 !== undefined) {
@@ -248,7 +267,7 @@ async function fetchFrom(
   return path;
 }
 
-/** Removes archives from one machine or the bucket, labels first. Passes on its errors. */
+/** Removes archives from one place, labels first. Passes on its errors. */
 export async function removeArchives(
   ctx: Context,
   fleet: Fleet,
@@ -256,6 +275,7 @@ export async function removeArchives(
   names: readonly string[],
 ): Promise<void> {
   const { directory, s3 } = fleet.spec.etcd.snapshots;
+  if (place === THIS_HOST) return removeCopies(fleet.spec.name, names);
   if (place === BUCKET) {
     if (s3 !== undefined) await removeFromBucket(ctx, s3, names);
     return;

@@ -1,9 +1,10 @@
-// `quorate backup save`: makes a backup on a control plane, and copies it to this host if asked.
+// `quorate backup save`: makes a backup on a control plane, and copies it to a second place.
 
 import { LABEL_SUFFIX, parseLabel, withoutSuffix } from '../backup-archive/format.ts';
 import { healthyMachines, runBackupUnit } from '../backup-archive/run-unit.ts';
 import { observeAfterBoot } from '../change/await-boot.ts';
 import { changeCluster } from '../change/change-cluster.ts';
+import { copyBackup } from '../change/machine/copy-backup.ts';
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import { refreshMachineFiles } from '../change/phases/share-files.ts';
 import { refuseSplit } from '../cluster/etcd/split.ts';
@@ -35,7 +36,9 @@ export interface SaveReport {
   /** When its snapshot was taken, ISO 8601. */
   readonly takenAt: string;
   readonly sizeBytes: number;
-  /** The copy on this host. */
+  /** Where it is stored, as `backup list` names places. The bucket is named only if it has the only other copy. */
+  readonly places: readonly string[];
+  /** The copy in `outputDir`. */
   readonly path?: string;
   readonly durationMs: number;
 }
@@ -50,9 +53,11 @@ export async function saveBackup(ctx: Context, spec: ClusterSpec, options: SaveO
   const observed = await observeAfterBoot(ctx, spec, 'etcd', () => observe(ctx, fleet, { parts: ['etcd'] }));
   const machine = chooseMachine(fleet, observed, options.machine);
   const settings = { verb: 'etcd snapshot save', isMinor: true };
-  const state = await changeCluster(ctx, spec, settings, async () => {
+  const { state, places } = await changeCluster(ctx, spec, settings, async () => {
     await refreshMachineFiles(ctx, fleet, observed);
-    return runBackupUnit(ctx, machine, options.deadlineMs);
+    const state = await runBackupUnit(ctx, machine, options.deadlineMs);
+    const saved = { name: state.archive ?? '', machine: machine.name };
+    return { state, places: await copyBackup(ctx, fleet, observed, saved) };
   });
   const { archive = '', lastSuccess = '', sizeBytes = 0 } = state;
   await warnOfAbsentMachines(ctx, spec, machine, archive);
@@ -64,6 +69,7 @@ export async function saveBackup(ctx: Context, spec: ClusterSpec, options: SaveO
     archive,
     takenAt: lastSuccess,
     sizeBytes,
+    places,
     ...(copy === undefined ? {} : { path: copy.path }),
     durationMs: Date.now() - start,
   };
@@ -75,7 +81,10 @@ async function warnOfAbsentMachines(ctx: Context, spec: ClusterSpec, maker: Mach
   const path = `${spec.etcd.snapshots.directory}/${withoutSuffix(archive)}${LABEL_SUFFIX}`;
   const { machines = [] } = parseLabel(Buffer.from((await maker.readFile(ctx, path)) ?? '').toString(), path);
   for (const name of wanted.filter((one) => !machines.includes(one))) {
-    ctx.emit('warning', { text: `the backup lacks the files of ${name}; while that machine runs, run: quorate up` });
+    ctx.emit('warning', {
+      text: `the backup lacks the files of ${name}; while that machine runs, run: quorate up`,
+      isLeftUndone: true,
+    });
   }
 }
 

@@ -41,8 +41,8 @@ export interface CommandDefinition {
   /** Hands the terminal, and Ctrl-C, to another program. */
   readonly isInteractive?: boolean | ((options: never) => boolean);
   /**
-   * A wait that makes no progress shows what `quorate diagnose` finds. Default: if it takes `act`. Off where the command
-   * stops machines on purpose, or does not wait for the cluster.
+   * A wait that makes no progress shows what `quorate diagnose` finds. Default: if it takes `act`. Off where the
+   * command stops machines on purpose, or does not wait for the cluster.
    */
   readonly diagnosesWaits?: boolean;
   /** Every word after the command belongs to the program that it calls. `options` are then for help and completion. */

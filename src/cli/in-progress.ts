@@ -6,11 +6,13 @@ export interface InProgress {
   readonly onEvent: (event: QuorateEvent) => void;
   /** Conditions that were not met and steps that have not finished, oldest first. */
   describe(timeoutMs: number): string;
+  /** The machines of those steps. */
+  readonly machines: () => readonly string[];
 }
 
 export function watchInProgress(): InProgress {
   const conditions = new Map<string, string>();
-  const steps = new Map<string, string>();
+  const steps = new Map<string, { readonly machine?: string; readonly title: string }>();
   return {
     onEvent: ({ code, data }) => {
       if (code === 'condition.changed') {
@@ -18,13 +20,14 @@ export function watchInProgress(): InProgress {
         else conditions.delete(data.condition);
       }
       const key = code === 'step.started' || code === 'step.finished' ? `${data.phase} ${data.step}` : '';
-      if (code === 'step.started') steps.set(key, data.machine ? `${data.machine}: ${data.title}` : data.title);
+      if (code === 'step.started') steps.set(key, data);
       if (code === 'step.finished') steps.delete(key);
     },
+    machines: () => [...steps.values()].flatMap(({ machine }) => machine ?? []),
     describe: (timeoutMs) =>
       [
         ...[...conditions].map(([condition, detail]) => `${UNMET_CONDITION_PREFIX} ${condition}: ${detail}`),
-        ...[...steps.values()].map((step) => `not finished: ${step}`),
+        ...[...steps.values()].map(({ machine, title }) => `not finished: ${machine ? `${machine}: ` : ''}${title}`),
         `the command exceeded its --timeout of ${formatDuration(timeoutMs)}`,
       ].join('\n'),
   };

@@ -10,7 +10,7 @@ import { defaultTimeFactor } from '../core/time-factor.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { type ConfirmationPrompt, confirm, confirmName, type PromptContext, showPrompt } from './confirm.ts';
 import type { GlobalOptions } from './global-options.ts';
-import { watchInProgress } from './in-progress.ts';
+import { type InProgress, watchInProgress } from './in-progress.ts';
 import type { Io } from './io.ts';
 import { makeRenderer } from './render/renderer.ts';
 import { handleSignals, leaveSignalsToChild } from './signals.ts';
@@ -98,7 +98,7 @@ export function openSession(
   let spec: ClusterSpec | undefined;
   const stalls = watchStalledWaits(
     ctx,
-    diagnosisOf(() => spec),
+    diagnosisOf(() => spec, inProgress),
   );
   const session: Session = {
     ctx: diagnosesWaits ? { ...ctx, watchWait: stalls.watchWait } : ctx,
@@ -148,15 +148,15 @@ function collectWarnings(bus: EventBus, redactor: Redactor): Pick<OpenSession, '
 }
 
 /** Loaded on first use, because few waits stall. */
-function diagnosisOf(cluster: () => ClusterSpec | undefined): FindCause {
-  return async (ctx, about) => {
+function diagnosisOf(cluster: () => ClusterSpec | undefined, { machines }: InProgress): FindCause {
+  return async (ctx) => {
     const spec = cluster();
     if (spec === undefined) return undefined;
     const [{ diagnose }, { causeOfStall }] = await Promise.all([
       import('./commands/diagnose.ts'),
       import('./stall-cause.ts'),
     ]);
-    return causeOfStall(await diagnose(ctx, spec), about);
+    return causeOfStall(await diagnose(ctx, spec), machines());
   };
 }
 

@@ -7,16 +7,15 @@ import type { Diagnosis } from './commands/diagnose.ts';
 /** A cluster that is being built does not exist yet, and no wait depends on an earlier backup. */
 const NO_CAUSES: readonly Situation['id'][] = ['no-cluster', 'backups-failing'];
 
-/** The first finding on a machine that `about` names, else the most serious finding. */
+/** The first finding on a machine that the run is changing, else the most serious finding. */
 export function causeOfStall(
   { situations, suspects = [] }: Pick<Diagnosis, 'situations' | 'suspects'>,
-  about: string,
+  changing: readonly string[],
 ): StallCause | undefined {
-  const words = new Set(about.split(/[^\w.-]+/));
   const causes = situations.filter(({ id }) => !NO_CAUSES.includes(id));
-  const isNamed = ({ machine = '', machines = [] }: Situation) => [machine, ...machines].some((one) => words.has(one));
-  words.delete('');
-  const found = causes.find(isNamed) ?? causes[0];
+  const isChanged = ({ machine = '', machines = [] }: Situation) =>
+    [machine, ...machines].some((one) => changing.includes(one));
+  const found = causes.find(isChanged) ?? causes[0];
   if (found !== undefined) {
     const { title, lastError, kind, command, does } = found;
     const logged = lastError === undefined ? [] : [`${lastError.component} says: ${lastError.text}`];

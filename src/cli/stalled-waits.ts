@@ -12,8 +12,8 @@ const LONG_MS = 120_000;
 /** The pause between two diagnoses doubles up to this. */
 const LONGEST_PAUSE_MS = 300_000;
 
-/** `about`: the condition of the wait and its last reason. Undefined if the diagnosis finds no cause. */
-export type FindCause = (ctx: Context, about: string) => Promise<StallCause | undefined>;
+/** Undefined if the diagnosis finds no cause. */
+export type FindCause = (ctx: Context) => Promise<StallCause | undefined>;
 
 export interface StalledWaits {
   readonly watchWait: WaitWatcher;
@@ -29,7 +29,6 @@ export function watchStalledWaits(ctx: Context, findCause: FindCause): StalledWa
     const startMs = Date.now();
     const over = new AbortController();
     const reasons = new Set<string>();
-    let lastReason = '';
     let pauseMs = stalledMs;
     let timer: NodeJS.Timeout | undefined;
     let hasStalled = false;
@@ -50,7 +49,7 @@ export function watchStalledWaits(ctx: Context, findCause: FindCause): StalledWa
       hasStalled = true;
       try {
         const silent = { emit: () => {}, redactor: ctx.redactor, signal: AbortSignal.any([ctx.signal, over.signal]) };
-        const cause = await findCause(silent, `${condition}: ${lastReason}`);
+        const cause = await findCause(silent);
         // After an abort, every machine looks unreachable.
         if (!silent.signal.aborted) report(cause);
       } catch {
@@ -63,7 +62,6 @@ export function watchStalledWaits(ctx: Context, findCause: FindCause): StalledWa
     schedule(stalledMs);
     return {
       onReason: (reason) => {
-        lastReason = reason;
         // The first reason is no progress, and neither is one that returns in a crash loop.
         if (hasStalled || reasons.has(reason) || reasons.add(reason).size === 1) return;
         const longMs = (stalledMs * LONG_MS) / STALLED_MS;

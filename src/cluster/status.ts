@@ -1,7 +1,7 @@
 import { findByName } from '../core/per-object.ts';
 import { ifPresent, isPresent } from '../core/reading.ts';
 import type { PowerState } from '../machines/machine.ts';
-import type { RehearsalState } from '../node/facts.ts';
+import type { RehearsalState, SuccessfulBackup } from '../node/facts.ts';
 import { daysLeftByPath } from '../pki/inspect.ts';
 import { type ClusterSpec, controlPlanes, isNode, loadBalancers, type Role } from '../spec/types.ts';
 import { ownersEndpoint } from './failover/owners-endpoint.ts';
@@ -12,7 +12,7 @@ import { healthNotes } from './health/notes.ts';
 import type { FenceWatcher } from './kube/fence-watcher.ts';
 import { peerRows } from './mesh/notes.ts';
 import type { PeerStatus } from './mesh/peers.ts';
-import { clusterBackups, type FailedBackup, type SuccessfulBackup } from './observe/backup-attempts.ts';
+import { clusterBackups, type FailedBackup } from './observe/backup-attempts.ts';
 import { manuallyJoinedNodes } from './observe/joined-by-hand.ts';
 import type { Observation } from './observe/observed.ts';
 import type { Note } from './policies/notes.ts';
@@ -79,6 +79,8 @@ export interface StatusReport {
   readonly failedRenewals: readonly { readonly machine: string; readonly at: string; readonly error: string }[];
   /** Health conditions that fail. */
   readonly warnings: readonly CheckedCondition[];
+  /** Machines that could not be read: nothing is known of their certificates. Absent if there are none. */
+  readonly unread?: readonly string[];
   /** What people should know although nothing fails. */
   readonly notes: readonly Note[];
 }
@@ -91,8 +93,10 @@ export interface BackupReport {
   readonly places: readonly string[];
   /** false: no control plane answers, so nothing is known about backups. */
   readonly isKnown: boolean;
-  /** The newest backup of any control plane. */
-  readonly lastSuccess?: SuccessfulBackup & { readonly ageMs: number };
+  /** Control planes that could not be read, and may have other backups. Absent if there are none. */
+  readonly unread?: readonly string[];
+  /** The newest backup of any control plane. `holders`: those that were read and have it. */
+  readonly lastSuccess?: SuccessfulBackup & { readonly ageMs: number; readonly holders?: readonly string[] };
   /** Control planes whose last attempt failed. */
   readonly failures: readonly (FailedBackup & { readonly ageMs?: number })[];
   /** Control planes that are making a backup now. */
@@ -122,6 +126,7 @@ export function statusReport(spec: ClusterSpec, observed: Observation): StatusRe
     node: nodeState(observed, name),
     ...versionOf(observed, name),
   }));
+  const unread = spec.machines.flatMap(({ name }) => (observed.machines[name]?.facts === undefined ? [name] : []));
   return {
     cluster: spec.name,
     kubernetesVersion: ifPresent(observed.kube)?.version ?? spec.kubernetesVersion,
@@ -153,6 +158,7 @@ export function statusReport(spec: ClusterSpec, observed: Observation): StatusRe
     backups: backupReport(spec, observed),
     failedRenewals: failedRenewals(observed),
     warnings: evaluate(HEALTH_CONDITIONS, spec, observed).filter(({ state }) => state === 'failed'),
+    ...(unread.length === 0 ? {} : { unread }),
     notes: healthNotes(spec, observed),
   };
 }
@@ -164,13 +170,14 @@ function fenceWatcherStatus({ fencing }: ClusterSpec, { kube }: Observation): St
 
 function backupReport(spec: ClusterSpec, { machines, takenAtMs }: Observation): BackupReport {
   const { schedule, directory, s3 } = spec.etcd.snapshots;
-  const { newest, failures, running, rehearsal } = clusterBackups(spec, machines, takenAtMs);
+  const { unread, newest, holders, failures, running, rehearsal } = clusterBackups(spec, machines, takenAtMs);
   const ageOf = (moment: string) => Math.max(0, takenAtMs - Date.parse(moment));
   return {
     schedule,
     places: [directory, ...(s3 === undefined ? [] : [`s3://${[s3.bucket, s3.prefix].filter(Boolean).join('/')}`])],
-    isKnown: controlPlanes(spec).some(({ name }) => machines[name]?.facts !== undefined),
-    ...(newest === undefined ? {} : { lastSuccess: { ...newest, ageMs: ageOf(newest.takenAt) } }),
+    isKnown: unread.length < controlPlanes(spec).length,
+    ...(unread.length === 0 ? {} : { unread }),
+    ...(newest === undefined ? {} : { lastSuccess: { ...newest, ageMs: ageOf(newest.takenAt), holders } }),
     failures: failures.map((failure) => ({
       ...failure,
       ...(failure.at === undefined ? {} : { ageMs: ageOf(failure.at) }),

@@ -52,6 +52,15 @@ export interface BackupState {
   readonly error?: string;
 }
 
+/** A backup that a control plane has made. */
+export interface SuccessfulBackup {
+  readonly machine: string;
+  /** When its snapshot was taken, ISO 8601. */
+  readonly takenAt: string;
+  readonly archive: string;
+  readonly sizeBytes: number;
+}
+
 /** The result of `quorate backup rehearse`, stored on control planes. Times are ISO 8601. */
 export interface RehearsalState {
   readonly at: string;
@@ -210,6 +219,8 @@ export interface MachineFacts extends CgroupFacts, HardwareReport {
   /** Absent on a machine without kubeconfigs and load balancer. */
   readonly endpoint?: EndpointFacts;
   readonly backup?: BackupState;
+  /** The last backup of another control plane that quorate has copied here. */
+  readonly backupCopy?: SuccessfulBackup;
   readonly rehearsal?: RehearsalState;
   readonly renewal?: RenewalState;
 }

@@ -29,6 +29,6 @@ export const KNOWN_DIRECTORY_ENTRIES: Readonly<Record<string, string>> = {
   '/var/lib/quorate':
     'written last-good stand-in drills rehearsal restored.json kernel-settings* endpoint/pending endpoint/saved ' +
     'renewal/state.json* restore/snapshot.db restore/etcdutl snapshots/before-v*.db* ' +
-    'backup/state.json backup/.state.json.new backup/rehearsal.json backup/lock deleted-volumes',
+    'backup/state.json backup/.state.json.new backup/rehearsal.json backup/copy.json backup/lock deleted-volumes',
   '/var/lib/quorate/metrics': '*.prom',
 };

@@ -1,8 +1,11 @@
 // Backups that control planes make by themselves. The unit tests run their script: retention, a full disk, a backup
 // that is killed.
-import { describe, expect, it } from 'vitest';
-import { CONTROL_PLANES, json, mustOnMachine } from '../support/cli.ts';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import type { SaveReport } from '../../src/backup/save-backup.ts';
+import type { ArchiveList } from '../../src/backup-archive/store.ts';
+import { CLUSTER_FILE, CONTROL_PLANES, json, mustOnMachine, mustRun, start } from '../support/cli.ts';
 import { useSharedCluster } from '../support/health.ts';
+import { until } from '../support/wait.ts';
 
 useSharedCluster();
 
@@ -42,7 +45,48 @@ describe('a backup', () => {
   });
 });
 
-/** Names, the oldest first. */
+describe('while the control plane that has saved a backup is off', () => {
+  let saved: SaveReport;
+  beforeAll(async () => {
+    saved = await json<SaveReport>('backup', 'save', '--machine', 'cp1');
+    await mustRun(['machine', 'kill', 'cp1', '--yes', '-f', CLUSTER_FILE]);
+  });
+  afterAll(() => mustRun(['machine', 'start', 'cp1', '-f', CLUSTER_FILE]).then(() => {}));
+
+  it('status shows the backup and its copy, and names the machine that it could not read', async () => {
+    expect(saved.places).toEqual(['cp1', 'cp2']);
+    const { stdout } = await mustRun(['status', '-f', CLUSTER_FILE]);
+    expect(stdout).toMatch(new RegExp(`by cp1: ${saved.archive} .*, with a copy on cp2\\n +cp1 cannot be read`));
+  });
+
+  it('the backup is listed once, and can restore the cluster', async () => {
+    const { archives, problems } = await json<ArchiveList>('backup', 'list');
+    expect(archives.filter(({ label }) => label.archive === saved.archive)).toMatchObject([{ places: ['cp2'] }]);
+    expect(problems).toMatchObject([{ place: 'cp1' }]);
+    const { stdout } = await mustRun(['backup', 'rehearse', 'latest', '-f', CLUSTER_FILE]);
+    expect(stdout).toContain(`${archives[0]?.name} can restore the cluster`);
+    expect(archives[0]?.label.archive).toBe(saved.archive);
+  });
+
+  it('health --wait shows the cause while it waits, and the command that ends the wait', async () => {
+    const waiting = start(['health', '--wait', '30m', '-f', CLUSTER_FILE]);
+    let progress = '';
+    waiting.stderr.on('data', (chunk) => {
+      progress += chunk;
+    });
+    onTestFinished(() => void waiting.kill());
+    await until('the wait shows a cause', async () => progress.includes('the wait goes on') || undefined);
+    expect(progress).toMatch(/quorate diagnose found: .*cp1.*: quorate machine start cp1\n/s);
+    await mustRun(['machine', 'start', 'cp1', '-f', CLUSTER_FILE]);
+    const { exitCode, stdout } = await waiting;
+    expect(exitCode).toBe(0);
+    expect(stdout).not.toContain('quorate diagnose found');
+  });
+});
+
+/** Names of the machine's own backups, the oldest first. */
 async function archivesOn(machine: string): Promise<string[]> {
-  return (await mustOnMachine(machine, `ls ${DIRECTORY}`)).split('\n').filter((name) => name.endsWith('.tar.age'));
+  return (await mustOnMachine(machine, `ls ${DIRECTORY}`))
+    .split('\n')
+    .filter((name) => name.endsWith(`-${machine}.tar.age`));
 }

@@ -59,7 +59,9 @@ export function evidenceOf(
     endpoint: { host: spec.endpoint.host, nodes },
     ...(etcdMembers.length > 0 && { etcdMembers }),
     ...(certificates.length > 0 && { certificates }),
-    ...(planes.length > 0 && { backup }),
+    // A control plane that was not read may have the only backup.
+    ...(planes.length > 0 &&
+      (backup.newest !== undefined || planes.length === controlPlanes(spec).length) && { backup }),
     ...(watcher?.state === 'alive' && {
       fenceWatcher: { afterSeconds: watcher.afterSeconds, nodes: [...watcher.nodes] },
     }),

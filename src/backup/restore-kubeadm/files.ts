@@ -72,6 +72,7 @@ export async function putFiles(
   for (const [, path] of stdout.matchAll(/^offer (.*)\.from-backup$/gm)) {
     ctx.emit('warning', {
       text: `${machine.name} keeps its own ${path}; the backup's differs, and is ${path}.from-backup`,
+      isLeftUndone: true,
     });
   }
 }

@@ -15,6 +15,7 @@ import type { MachineSpec } from '../../spec/types.ts';
 import { quorumRiskOfStopping } from '../engine/gate.ts';
 import { STOP_VERB, withOperatorLock } from '../engine/operator-lock.ts';
 import { isOperatorHost } from '../machine/boot.ts';
+import { copyBackup, type SavedBackup, warnOfSingleCopy } from '../machine/copy-backup.ts';
 import { leaveBalancer } from '../machine/external-balancer.ts';
 import { pauseScheduler } from './pause-scheduler.ts';
 import { powerOff, requestPowerOff } from './power-off.ts';
@@ -22,7 +23,7 @@ import { stopApplications } from './stop-applications.ts';
 import { runStage } from './time-budget.ts';
 
 /** Of the time that is left when the stage begins. */
-const SHARES = { backup: 0.2, applications: 0.5, machines: 0.5, lastMachines: 0.9 } as const;
+const SHARES = { backup: 0.2, copy: 0.15, applications: 0.5, machines: 0.5, lastMachines: 0.9 } as const;
 
 export interface StopOptions {
   /** Throws to decline. */
@@ -119,9 +120,16 @@ function firstExpiry({ observed, machines }: Shutdown): string | undefined {
 }
 
 async function stopCluster(ctx: Context, shutdown: Shutdown): Promise<StopReport> {
-  const { fleet, endMs } = shutdown;
+  const { fleet, observed, endMs } = shutdown;
   const backup = await runStage(ctx, { endMs, share: SHARES.backup }, (own) => saveBackup(own, shutdown));
-  if ('failure' in backup) ctx.emit('warning', { text: `shutting down without a new backup: ${backup.failure}` });
+  if ('failure' in backup) {
+    ctx.emit('warning', { text: `shutting down without a new backup: ${backup.failure}`, isLeftUndone: true });
+  } else {
+    const copy = await runStage(ctx, { endMs, share: SHARES.copy }, (own) =>
+      copyBackup(own, fleet, observed, backup.value),
+    );
+    if ('failure' in copy) warnOfSingleCopy(ctx, backup.value, copy.failure);
+  }
   const pause = new AbortController();
   const pausing = { ...ctx, signal: AbortSignal.any([ctx.signal, pause.signal]) };
   try {
@@ -134,7 +142,7 @@ async function stopCluster(ctx: Context, shutdown: Shutdown): Promise<StopReport
     });
     if ('failure' in applications)
       ctx.emit('warning', { text: `the remaining applications stop with their machines: ${applications.failure}` });
-    return { ...(await powerOffInOrder(ctx, shutdown)), ...('value' in backup && { backup: backup.value }) };
+    return { ...(await powerOffInOrder(ctx, shutdown)), ...('value' in backup && { backup: backup.value.name }) };
   } finally {
     pause.abort();
   }
@@ -146,13 +154,14 @@ function rejectOnAbort(signal: AbortSignal): Promise<never> {
   });
 }
 
-async function saveBackup(ctx: Context, { fleet, observed: { machines } }: Shutdown): Promise<string | undefined> {
+async function saveBackup(ctx: Context, { fleet, observed: { machines } }: Shutdown): Promise<SavedBackup> {
   const observed = await observe(ctx, fleet, { parts: ['etcd'], machines });
   // A backup of the wrong side would become the newest backup.
   refuseSplit(observed);
   const [maker] = healthyMachines(fleet.spec, observed);
   if (maker === undefined) throw new QuorateError('ETCD_UNAVAILABLE', 'no control plane has a healthy etcd member');
-  return (await runBackupUnit(ctx, fleet.machine(maker))).archive;
+  const { archive = '' } = await runBackupUnit(ctx, fleet.machine(maker));
+  return { name: archive, machine: maker };
 }
 
 /** Each group needs the later ones until it is off. */

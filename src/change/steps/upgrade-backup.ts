@@ -2,7 +2,7 @@
 
 import { withoutSuffix } from '../../backup-archive/format.ts';
 import { healthyMachines, runBackupUnit } from '../../backup-archive/run-unit.ts';
-import { listArchives } from '../../backup-archive/store.ts';
+import { listArchives, type StoredArchive } from '../../backup-archive/store.ts';
 import { describeRemovedApis, readRemovedApis } from '../../cluster/kube/removed-apis.ts';
 import { hasReadApi, type Observation } from '../../cluster/observe/observed.ts';
 import { componentStates } from '../../cluster/pinnable-versions.ts';
@@ -13,6 +13,7 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import { isOlder } from '../../spec/versions.ts';
 import { controlPlaneVersions, knownRecord } from '../engine/known-state.ts';
 import { rollbackVersion } from '../engine/version-change.ts';
+import { copyBackup, type SavedBackup } from '../machine/copy-backup.ts';
 import { refreshMachineFiles } from '../phases/share-files.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
 
@@ -33,12 +34,16 @@ export function upgradeBackupSteps(spec: ClusterSpec, observed: Observation): St
     try {
       const earlier = hasBegun ? await firstSince(ctx, fleet, record?.upgradingSince) : undefined;
       if (earlier === undefined) await refreshMachineFiles(ctx, fleet, observed);
-      const name = earlier ?? (await backUp(ctx, fleet, makers));
+      // The first run may have been interrupted before the copy.
+      const [machine = ''] = earlier?.places ?? [];
+      if (earlier?.places.length === 1 && healthy.includes(machine))
+        await copyBackup(ctx, fleet, observed, { name: earlier.name, machine });
+      const name = earlier?.name ?? (await backUp(ctx, fleet, observed, makers));
       ctx.emit('note', { text: `the backup from before ${to} is ${name}` });
     } catch (error) {
       // A failed backup must not block a rollback, which may repair the cause.
       if (to !== rollbackVersion(record) || !hasCode(error, 'BACKUP_FAILED')) throw error;
-      ctx.emit('warning', { text: `rolling back without a new backup: ${messageOf(error)}` });
+      ctx.emit('warning', { text: `rolling back without a new backup: ${messageOf(error)}`, isLeftUndone: true });
     }
   };
   const why = `before changing from ${from} to ${to}`;
@@ -54,18 +59,27 @@ function etcdPatchSteps(spec: ClusterSpec, observed: Observation): Step[] {
   if (spec.versions?.etcd !== wanted || !isFirst || !hasReadApi(observed)) return [];
   const makers = healthyMachines(spec, observed);
   const run: Step['run'] = async (ctx, { fleet }) =>
-    ctx.emit('note', { text: `the backup from before etcd ${wanted} is ${await backUp(ctx, fleet, makers)}` });
+    ctx.emit('note', {
+      text: `the backup from before etcd ${wanted} is ${await backUp(ctx, fleet, observed, makers)}`,
+    });
   return [{ ...STEP, machine: makers[0], why: `before changing etcd to ${wanted}`, run }];
 }
 
 /** The backup that an interrupted run saved. A new backup would be from the middle of the upgrade. */
-async function firstSince(ctx: Context, fleet: Fleet, since: string | undefined): Promise<string | undefined> {
+async function firstSince(ctx: Context, fleet: Fleet, since: string | undefined): Promise<StoredArchive | undefined> {
   const { archives } = await listArchives(ctx, fleet);
-  return archives.findLast(({ label }) => Date.parse(label.takenAt) >= Date.parse(since ?? ''))?.name;
+  return archives.findLast(({ label }) => Date.parse(label.takenAt) >= Date.parse(since ?? ''));
 }
 
-/** Tries one control plane after the other, and returns the backup's name. Throws BACKUP_FAILED. */
-async function backUp(ctx: Context, fleet: Fleet, makers: readonly string[]): Promise<string> {
+/** Returns the backup's name. Throws BACKUP_FAILED. */
+async function backUp(ctx: Context, fleet: Fleet, observed: Observation, makers: readonly string[]): Promise<string> {
+  const saved = await saveOnAny(ctx, fleet, makers);
+  await copyBackup(ctx, fleet, observed, saved);
+  return saved.name;
+}
+
+/** Tries one control plane after the other. */
+async function saveOnAny(ctx: Context, fleet: Fleet, makers: readonly string[]): Promise<SavedBackup> {
   const before = await listArchives(ctx, fleet);
   const known = new Set(before.archives.map(({ name }) => name));
   // If a location could not be listed earlier, its old backups would look new.
@@ -74,7 +88,7 @@ async function backUp(ctx: Context, fleet: Fleet, makers: readonly string[]): Pr
   for (const maker of makers) {
     try {
       const { archive = '' } = await runBackupUnit(ctx, fleet.machine(maker));
-      return withoutSuffix(archive) ?? archive;
+      return { name: withoutSuffix(archive) ?? archive, machine: maker };
     } catch (error) {
       if (!hasCode(error, 'BACKUP_FAILED', 'COMMAND_FAILED')) throw error;
       failures.push(messageOf(error));
@@ -83,8 +97,8 @@ async function backUp(ctx: Context, fleet: Fleet, makers: readonly string[]): Pr
     const { archives } = await listArchives(ctx, fleet);
     const made = archives.find(({ name, label }) => label.machine === maker && !known.has(name));
     if (made === undefined || unlisted.includes(maker)) continue;
-    ctx.emit('warning', { text: `${made.name} is only on ${made.places.join(', ')}: ${failures.at(-1)}` });
-    return made.name;
+    ctx.emit('warning', { text: `${made.name} was saved, but ${failures.at(-1)}` });
+    return { name: made.name, machine: maker };
   }
   const why = failures.join('\n') || 'no control plane has a healthy etcd member';
   throw new QuorateError('BACKUP_FAILED', `the upgrade needs a backup:\n${why}`, {

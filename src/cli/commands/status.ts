@@ -2,6 +2,8 @@ import { Option } from 'commander';
 import { assessBeside, TOO_LARGE } from '../../assess/summary.ts';
 import { uncopiedKey } from '../../backup/backup-key.ts';
 import { type DriverOptions, openFleet } from '../../change/open-cluster.ts';
+import { evaluate } from '../../cluster/health/condition.ts';
+import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
 import { firstLook } from '../../cluster/observe/first-look.ts';
 import { refuseForeignCluster } from '../../cluster/observe/foreign.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
@@ -65,7 +67,16 @@ async function readStatus(ctx: Context, spec: ClusterSpec, options: StatusOption
   const key = await uncopiedKey(spec, observed);
   const { situations } = await examineMachines(ctx, fleet, observed);
   const assessment = await assessing;
-  return { ...statusReport(spec, observed), assessment, situations, ...(key === undefined ? {} : { backupKey: key }) };
+  const report = statusReport(spec, observed);
+  const conditions = report.warnings.length > 0 ? [] : evaluate(HEALTH_CONDITIONS, spec, observed);
+  const undecided = conditions.filter(({ unchecked }) => unchecked);
+  return {
+    ...report,
+    assessment,
+    situations,
+    ...(undecided.length > 0 && { undecided }),
+    ...(key && { backupKey: key }),
+  };
 }
 
 export async function run(session: Session, { options }: Invocation<StatusFlags>): Promise<Result | number> {

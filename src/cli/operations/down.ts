@@ -1,5 +1,6 @@
 // Destroys a cluster, for `down` and `lab stop`.
 
+import { listCopies, removeCopies } from '../../backup-archive/on-this-host.ts';
 import { changeCluster } from '../../change/change-cluster.ts';
 import { refuseForeignMachines } from '../../change/engine/guard.ts';
 import { type FleetOptions, openFleet } from '../../change/open-cluster.ts';
@@ -80,6 +81,12 @@ async function destroy(ctx: Context, fleet: Fleet, confirm: DownOptions['confirm
   await provider?.releaseHost(ctx, spec);
   // Drill faults disappeared with the machines.
   if (provider) await forgetFaults(spec.name);
+  // So did their backups. A later cluster of this name must not restore the copies.
+  if (provider)
+    await removeCopies(
+      spec.name,
+      (await listCopies(spec.name)).map(({ name }) => name),
+    );
   return {
     cluster: spec.name,
     destroyed: names.filter((name) => gone.has(name)),
@@ -92,7 +99,10 @@ async function destroy(ctx: Context, fleet: Fleet, confirm: DownOptions['confirm
 /** Removes the cluster from the user's own kubeconfig, if it is there. */
 export async function removeKubeconfigContext(ctx: Context, cluster: string): Promise<void> {
   await removeFromKubeconfig(defaultKubeconfigPath(), cluster).catch((error: unknown) =>
-    ctx.emit('warning', { text: `your kubeconfig still has the context of ${cluster}: ${messageOf(error)}` }),
+    ctx.emit('warning', {
+      text: `your kubeconfig still has the context of ${cluster}: ${messageOf(error)}`,
+      isLeftUndone: true,
+    }),
   );
 }
 

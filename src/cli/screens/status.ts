@@ -4,11 +4,12 @@ import { listOf } from '../../assess/report/words.ts';
 import type { AssessmentSummary } from '../../assess/summary.ts';
 import type { UncopiedKey } from '../../backup-archive/keys.ts';
 import { toleranceCaveats } from '../../cluster/failover/describe.ts';
+import type { CheckedCondition } from '../../cluster/health/condition.ts';
 import type { Situation } from '../../cluster/health/situations.ts';
 import { STEP_LABELS } from '../../cluster/next-step.ts';
 import { describePendingJoins } from '../../cluster/pending-joins.ts';
 import { poweredOffText } from '../../cluster/powered-off.ts';
-import type { EtcdRow, StatusReport } from '../../cluster/status.ts';
+import type { BackupReport, EtcdRow, StatusReport } from '../../cluster/status.ts';
 import { age, bytes, count } from '../../core/terminal/format.ts';
 import { type Column, renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
@@ -23,6 +24,8 @@ import { uncopiedKeyLines } from './uncopied-key.ts';
 export interface ClusterStatus extends StatusReport {
   /** Most severe first; empty if the cluster is healthy. */
   readonly situations: readonly Situation[];
+  /** If no health condition fails: those that could not be decided. */
+  readonly undecided?: readonly CheckedCondition[];
   /** What single failures do to workloads. */
   readonly assessment?: AssessmentSummary;
   /** The backup key, while this host has the only copy. */
@@ -218,27 +221,25 @@ function fencingLines({ fenceWatcher: watcher }: StatusReport, { style }: Theme)
   return [`${style.yellow('no watcher is alive')}${last}; run: quorate node fence --watch`];
 }
 
-function certificateLines({ certificates, failedRenewals }: StatusReport, { style }: Theme): string[] {
+function certificateLines({ certificates, failedRenewals, unread = [] }: StatusReport, { style }: Theme): string[] {
   const failures = failedRenewals.map(({ machine, at, error }) =>
     style.yellow(`${machine} could not renew its certificates at ${at}: ${error}`),
   );
   const [first] = [...certificates].sort((a, b) => a.daysLeft - b.daysLeft);
   if (!first) return ['no certificate can be read', ...failures];
   const text = `the first ${first.daysLeft < 0 ? describeExpiry(first.daysLeft) : `expires in ${count(first.daysLeft, 'day')}`}: ${first.path} on ${first.machine}`;
-  return [first.daysLeft < RENEW_BELOW_DAYS ? style.yellow(text) : text, ...failures];
+  const unknown =
+    unread.length === 0 ? [] : [`${style.yellow('unknown')} on ${listOf(unread, 'and', 4)}, which cannot be read`];
+  return [first.daysLeft < RENEW_BELOW_DAYS ? style.yellow(text) : text, ...unknown, ...failures];
 }
 
 function backupLines({ backups, backupKey }: ShownStatus, theme: Theme): string[] {
   const { style } = theme;
-  const { isKnown, lastSuccess, failures, running, schedule, places } = backups;
+  const { isKnown, lastSuccess, failures, running, places } = backups;
   const where = `in ${places.join(' and ')}`;
   if (!isKnown) return [`${style.yellow('unknown')}: no control plane is reachable; backups are stored ${where}`];
-  const made =
-    lastSuccess === undefined
-      ? `${style.yellow('none yet')}: backups are scheduled at ${schedule} (UTC), ${where}`
-      : `${style.green(`made ${age(lastSuccess.ageMs)} ago`)} by ${lastSuccess.machine}: ${lastSuccess.archive} (${bytes(lastSuccess.sizeBytes)}) ${where}`;
   return [
-    made,
+    ...newestBackupLines(backups, where, style),
     ...failures.map(({ machine, ageMs, error }) => {
       const when = ageMs === undefined ? '' : `, ${age(ageMs)} ago,`;
       return style.red(`the last backup on ${machine}${when} failed: ${error}`);
@@ -246,13 +247,38 @@ function backupLines({ backups, backupKey }: ShownStatus, theme: Theme): string[
     ...(running.length === 0
       ? []
       : [`${running.join(', ')} ${running.length === 1 ? 'is' : 'are'} taking a backup now`]),
-    ...(lastSuccess === undefined && backups.rehearsal === undefined ? [] : [rehearsalLine(backups.rehearsal, style)]),
+    ...(lastSuccess === undefined && backups.rehearsal === undefined ? [] : [rehearsalLine(backups, style)]),
     ...(backupKey === undefined ? [] : uncopiedKeyLines(backupKey, theme)),
   ];
 }
 
-function rehearsalLine(rehearsal: StatusReport['backups']['rehearsal'], style: Theme['style']): string {
-  if (rehearsal === undefined) return style.yellow('no restore has been rehearsed yet');
+function newestBackupLines(
+  { lastSuccess, unread, schedule }: BackupReport,
+  where: string,
+  style: Theme['style'],
+): string[] {
+  const names = unread && listOf(unread, 'and', 4);
+  if (lastSuccess === undefined) {
+    return names === undefined
+      ? [`${style.yellow('none yet')}: backups are scheduled at ${schedule} (UTC), ${where}`]
+      : [
+          `${style.yellow('unknown')}: ${names} cannot be read, and the other control planes have made no backup; run: quorate backup list`,
+        ];
+  }
+  const { ageMs, machine, archive, sizeBytes, holders = [] } = lastSuccess;
+  const copies = holders.filter((name) => name !== machine);
+  const copied = copies.length === 0 ? '' : `, with a copy on ${copies.join(', ')}`;
+  return [
+    `${style.green(`made ${age(ageMs)} ago`)} by ${machine}: ${archive} (${bytes(sizeBytes)}) ${where}${copied}`,
+    ...(names === undefined ? [] : [style.yellow(`${names} cannot be read, and may have a newer backup`)]),
+  ];
+}
+
+function rehearsalLine({ rehearsal, unread }: BackupReport, style: Theme['style']): string {
+  if (rehearsal === undefined)
+    return style.yellow(
+      unread ? 'the reachable control planes know of no rehearsal' : 'no restore has been rehearsed yet',
+    );
   const { outcome, archive, ageMs, restoreMs, error } = rehearsal;
   if (outcome === 'failed')
     return style.red(`the rehearsal of ${archive}, ${age(ageMs)} ago, failed: ${error ?? 'no reason was recorded'}`);
@@ -277,6 +303,7 @@ function warnings(report: ShownStatus, theme: Theme): string {
   const { style, glyphs } = theme;
   const lines = [
     ...(report.warnings.length === 0 ? [] : [renderConditions(report.warnings, theme)]),
+    ...(report.undecided === undefined ? [] : [renderConditions(report.undecided, theme)]),
     ...noteLines(report.notes, theme),
     ...(report.warnings.length > 0 && !report.situations?.length ? [`next: ${style.bold('quorate diagnose')}`] : []),
   ];

@@ -61,7 +61,7 @@ export const backupsRecent: Condition = {
   isAboutPast: true,
   check: (spec, observed) => {
     const { machines, takenAtMs } = observed;
-    const { newest, failures, sinceMs } = clusterBackups(spec, machines, takenAtMs);
+    const { unread, newest, failures, sinceMs } = clusterBackups(spec, machines, takenAtMs);
     if (failures.length > 0)
       return failedWith(failures.map(({ machine, error }) => problemOn(machine, `${machine}: ${error}`)));
     // Allows one missed backup. The extra hour covers each machine's delay and the backup itself.
@@ -70,6 +70,8 @@ export const backupsRecent: Condition = {
     const seen = (result: ConditionResult) => requireAllMachines(controlPlanes(spec), observed, result);
     if (newest !== undefined && ageMs <= limitMs) return seen(ok(`${newest.machine}, ${newest.takenAt}`));
     if (sinceMs === undefined || takenAtMs - sinceMs <= limitMs) return seen(notApplicable('no backup was due yet'));
+    // The machines that were not read may have a recent one.
+    if (unread.length > 0) return seen(notApplicable('the reachable control planes have no recent backup'));
     return failed(
       newest === undefined ? 'no backup has ever been made' : `the newest backup is from ${newest.takenAt}`,
     );

@@ -1,19 +1,11 @@
 // Combines the backup results of all control planes.
 
 import { BACKUP_SERVICE } from '../../node/backup-units.ts';
-import type { BackupState, MachineFacts, RehearsalState } from '../../node/facts.ts';
+import type { BackupState, MachineFacts, RehearsalState, SuccessfulBackup } from '../../node/facts.ts';
 import { RECIPIENTS_PATH } from '../../node/paths.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 
 export type MachineObservations = Readonly<Record<string, { readonly facts?: MachineFacts } | undefined>>;
-
-export interface SuccessfulBackup {
-  readonly machine: string;
-  /** When its snapshot was taken, ISO 8601. */
-  readonly takenAt: string;
-  readonly archive: string;
-  readonly sizeBytes: number;
-}
 
 /** A machine whose last attempt failed. */
 export interface FailedBackup {
@@ -23,10 +15,13 @@ export interface FailedBackup {
   readonly error: string;
 }
 
-/** Unreachable machines are left out. */
 export interface ClusterBackups {
-  /** The newest backup of any control plane. */
+  /** Control planes that could not be read. The other fields say nothing about them. */
+  readonly unread: readonly string[];
+  /** The newest backup that a control plane has made, or has a copy of. */
   readonly newest?: SuccessfulBackup;
+  /** The control planes that were read and have it. */
+  readonly holders: readonly string[];
   readonly failures: readonly FailedBackup[];
   /** Control planes with a backup in progress. */
   readonly running: readonly string[];
@@ -43,10 +38,13 @@ export function clusterBackups(spec: ClusterSpec, machines: MachineObservations,
     const facts = machines[name]?.facts;
     return facts === undefined ? [] : [{ name, facts }];
   });
-  const newest = latest(
-    seen.flatMap(({ name, facts }) => madeBy(name, facts.backup)),
-    ({ takenAt }) => takenAt,
+  const kept = seen.flatMap(({ name, facts }) =>
+    [...madeBy(name, facts.backup), ...(facts.backupCopy ? [facts.backupCopy] : [])].map((backup) => ({
+      name,
+      backup,
+    })),
   );
+  const newest = latest(kept, ({ backup }) => backup.takenAt)?.backup;
   const rehearsal = latest(
     seen.flatMap(({ facts }) => facts.rehearsal ?? []),
     ({ at }) => at,
@@ -55,7 +53,9 @@ export function clusterBackups(spec: ClusterSpec, machines: MachineObservations,
   const failures = seen.flatMap(({ name, facts }) => failureOf(name, facts, nowMs));
   const hasFailed = new Set(failures.map(({ machine }) => machine));
   return {
+    unread: controlPlanes(spec).flatMap(({ name }) => (machines[name]?.facts === undefined ? [name] : [])),
     newest,
+    holders: kept.flatMap(({ name, backup }) => (backup.archive === newest?.archive ? [name] : [])),
     failures,
     running: seen.flatMap(({ name, facts }) =>
       facts.backup?.outcome === 'running' && !hasFailed.has(name) ? [name] : [],

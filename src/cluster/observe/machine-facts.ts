@@ -11,7 +11,14 @@ import { parseTimestamp } from '../../machines/systemd.ts';
 import { MANAGED_PATHS, OBSERVED_UNITS } from '../../node/catalogue.ts';
 import { parseCgroupFacts } from '../../node/cgroup-facts.ts';
 import { parseEndpointFacts } from '../../node/endpoint-facts.ts';
-import type { BackupState, MachineFacts, RehearsalState, RenewalState, UnitState } from '../../node/facts.ts';
+import type {
+  BackupState,
+  MachineFacts,
+  RehearsalState,
+  RenewalState,
+  SuccessfulBackup,
+  UnitState,
+} from '../../node/facts.ts';
 import { STABLE_MS } from '../../node/facts.ts';
 import { type HardwareReport, parseHardwareReport } from '../../node/hardware-report.ts';
 import { OBSERVED_MODULES, OBSERVED_SYSCTLS } from '../../node/kernel-settings.ts';
@@ -34,6 +41,13 @@ export const FACTS_SCRIPT: string = renderScript(factsScript, {
   WORKING_DIRECTORIES: WORKING_DIRECTORIES.join(' '),
   KERNEL_SETTINGS: OBSERVED_SYSCTLS.join(' ').replaceAll('.', '/'),
   KERNEL_MODULES: OBSERVED_MODULES.join(' '),
+});
+
+const backupCopy: z.ZodType<SuccessfulBackup> = z.object({
+  machine: z.string(),
+  takenAt: z.iso.datetime(),
+  archive: z.string(),
+  sizeBytes: z.number(),
 });
 
 /** See BackupState. Other fields are the writer's own. */
@@ -231,12 +245,14 @@ function certificateFiles(lines: string[][]): Record<string, string> {
 }
 
 /** Ignores a damaged state file: the next attempt replaces it. */
-function parseBackup(records: string[][]): Pick<MachineFacts, 'backup' | 'rehearsal'> {
+function parseBackup(records: string[][]): Pick<MachineFacts, 'backup' | 'backupCopy' | 'rehearsal'> {
   const texts = new Map(records.map(([name = '', data = '']) => [name, fromBase64(data)]));
   const backup = backupState.safeParse(parseJson(texts.get('state')));
+  const copy = backupCopy.safeParse(parseJson(texts.get('copy')));
   const rehearsal = rehearsalState.safeParse(parseJson(texts.get('rehearsal')));
   return {
     ...(backup.success ? { backup: backup.data } : {}),
+    ...(copy.success ? { backupCopy: copy.data } : {}),
     ...(rehearsal.success ? { rehearsal: rehearsal.data } : {}),
   };
 }

@@ -278,6 +278,7 @@ endpoint_facts
 vrrp_facts
 encoded 'backup\tstate' "$BACKUP_STATE_DIR/state.json"
 encoded 'backup\trehearsal' "$BACKUP_STATE_DIR/rehearsal.json"
+encoded 'backup\tcopy' "$BACKUP_STATE_DIR/copy.json"
 encoded renewal "$RENEWAL_STATE_PATH"
 encoded binaries "$BINARIES_STAMP"
 [ -f "$MACHINES_PATH" ] && while read -r name address _; do printf 'admitted\t%s\t%s\n' "$name" "$address"; done < "$MACHINES_PATH"

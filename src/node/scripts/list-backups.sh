@@ -1,6 +1,8 @@
 #!/bin/sh
 # Prints `BYTES NAME LABEL` for each archive that has a label. Arguments: directory, cluster.
-cd -- "$1" 2> /dev/null || exit 0
+# Only a missing directory has no backups. A stale mount or a broken disk may have some.
+case $(LC_ALL=C stat -L -- "$1" 2>&1) in *'No such file or directory'*) exit 0 ;; esac
+cd -- "$1" && ls > /dev/null || exit 1
 for label in "$2"-????????T??????Z-*.json; do
   name=${label%.json}
   for suffix in $ARCHIVE_SUFFIXES; do

@@ -1,4 +1,4 @@
-import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -27,7 +27,7 @@ const DIRECTORY = spec.etcd.snapshots.directory;
 const NEW = 'demo-20261121T114500Z-cp1';
 const OLD = 'demo-20261114T114500Z-cp2';
 
-const directory = useDirectory();
+const directory = useDirectory('QUORATE_STATE_DIR');
 
 function label(name: string, encrypted: string, overrides: Partial<ArchiveLabel> = {}): ArchiveLabel {
   const [, stamp = '', machine = ''] = name.split('-');
@@ -56,6 +56,12 @@ describe('the list of a machine', () => {
     expect(await list()).toEqual([]);
     await rm(directory, { recursive: true });
     expect(await list()).toEqual([]);
+  });
+
+  it('fails if the directory cannot be read', async () => {
+    await rm(directory, { recursive: true });
+    await symlink(directory, directory);
+    await expect(list()).rejects.toMatchObject({ exitCode: 1 });
   });
 });
 

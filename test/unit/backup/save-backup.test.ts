@@ -15,7 +15,7 @@ const spec = makeSpec({ workers: 0 });
 const ARCHIVE = 'demo-20261121T114500Z-cp2.tar.age';
 const BEFORE: BackupState = { lastAttempt: '2026-11-21T06:00:00Z', outcome: 'ok', archive: 'demo-old.tar.age' };
 
-useDirectory('QUORATE_RUNTIME_DIR');
+useDirectory('QUORATE_RUNTIME_DIR', 'QUORATE_STATE_DIR');
 
 /** A control plane whose unit runs for two looks and then leaves this state. */
 async function machineWith(after: BackupState | undefined) {

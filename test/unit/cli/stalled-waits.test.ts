@@ -38,7 +38,7 @@ describe('a wait', () => {
     await pass(44);
     expect(findCause).not.toHaveBeenCalled();
     await pass(1 + 90 + 180 + 300);
-    expect(findCause.mock.calls.map(([, about]) => about)).toEqual(Array(4).fill(`${CONDITION}: not Ready`));
+    expect(findCause).toHaveBeenCalledTimes(4);
     expect(shown().map(plainLines(PLAIN_THEME, false))).toEqual([
       [
         `after 45.0 s of waiting for "${CONDITION}", quorate diagnose found: containerd does not run on w1`,
@@ -119,15 +119,15 @@ describe('the cause of a stalled wait', () => {
   const situations = [situation('machine-down', 'w1'), situation('node-broken', 'w10')];
 
   it.each([
-    ['w10 is healthy again: not Ready', 'node-broken w10'],
-    ['the cluster is healthy: ', 'machine-down w1'],
-  ])('for "%s" is %s', (about, title) => {
-    expect(causeOfStall({ situations }, about)).toMatchObject({ title, label: 'to repair it', command: 'x' });
+    [['w10'], 'node-broken w10'],
+    [[], 'machine-down w1'],
+  ])('in a step on %j is %s', (machines, title) => {
+    expect(causeOfStall({ situations }, machines)).toMatchObject({ title, label: 'to repair it', command: 'x' });
   });
 
   it('is not that the cluster is yet to be built, or that a backup has failed', () => {
     expect(
-      causeOfStall({ situations: [situation('no-cluster'), situation('backups-failing', 'cp1')] }, 'cp1'),
+      causeOfStall({ situations: [situation('no-cluster'), situation('backups-failing', 'cp1')] }, ['cp1']),
     ).toBeUndefined();
   });
 });

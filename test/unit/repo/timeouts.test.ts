@@ -75,6 +75,8 @@ describe('timeouts follow the time factor', () => {
         'src/dashboard/server/event-stream.ts': 'a pause',
         'src/drills/history/recorder.ts': 'a pause',
         'src/drills/probes/': 'drills judge outages by them',
+        'src/cli/stalled-waits.ts': 'its times are scaled where they begin',
+        'src/core/probe-limit.ts': 'gets the rest of a scaled deadline',
         'src/drills/watched/probes.ts': 'drills measure outages by them',
       }),
     ).toEqual([]);

@@ -10,7 +10,7 @@ import { problemLines } from './shared.ts';
 export const command: CommandDefinition = {
   kind: 'SnapshotList',
   description:
-    'Lists the backups on control planes and in the bucket, the newest first, and names unreachable locations. Needs no key. Exits with 12 if it finds no backup and could not reach every location.',
+    'Lists the backups on control planes, in the bucket and on this host, the newest first. A backup with several copies is listed once. It names unreachable locations. Needs no key. Exits with 12 if it finds no backup and could not reach every location.',
   examples: [
     ['quorate backup list', ''],
     ['quorate backup list -o json', 'as JSON'],

@@ -10,7 +10,7 @@ import { problemLines } from './shared.ts';
 export const command: CommandDefinition = {
   kind: 'SnapshotPrune',
   description:
-    'Removes backups from control planes and the bucket: those older than --older-than, and all but the newest --keep. Without options, the retention in cluster.yaml applies. The newest backup, the newest with a correct checksum and the newest in the bucket always stay. It lists what it will remove, and asks. Exits with 12 if it could not reach every location.',
+    'Removes backups with all their copies, from control planes, the bucket and this host: those older than --older-than, and all but the newest --keep. Without options, the retention in cluster.yaml applies. The newest backup, the newest with a correct checksum and the newest in the bucket always stay. It lists what it will remove, and asks. Exits with 12 if it could not reach every location.',
   examples: [
     ['quorate backup prune', 'according to the retention in cluster.yaml'],
     ['quorate backup prune --older-than 7d', ''],
@@ -64,7 +64,7 @@ function render({ removed, kept, problems }: PruneReport, theme: Theme): string 
   const what = removed.length === 0 ? 'nothing to remove' : `removed ${removed.join(', ')}`;
   const where = problems.length === 0 ? '' : ' in the reachable locations';
   return [
-    `${style.green(glyphs.ok)} ${what}; ${count(kept, 'backup')} left${where}`,
+    `${problems.length === 0 ? style.green(glyphs.ok) : style.yellow(glyphs.warning)} ${what}; ${count(kept, 'backup')} left${where}`,
     ...problemLines(problems, theme),
   ].join('\n');
 }

@@ -1,5 +1,7 @@
 import { Option } from 'commander';
 import { type SaveReport, saveBackup } from '../../../backup/save-backup.ts';
+import { copiesDirectory } from '../../../backup-archive/on-this-host.ts';
+import { THIS_HOST } from '../../../backup-archive/store.ts';
 import { bytes } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { unscaled } from '../../../core/time-factor.ts';
@@ -9,7 +11,7 @@ import type { CommandDefinition, Invocation, Result, Session } from '../../comma
 export const command: CommandDefinition = {
   kind: 'SnapshotSave',
   description:
-    'Starts quorate-backup.service on a healthy control plane and waits for the result. The backup is stored there, and in the bucket if cluster.yaml has one. The cluster keeps serving.',
+    'Starts quorate-backup.service on a healthy control plane and waits for the result. The backup is stored there, and in the bucket if cluster.yaml has one. It is copied to a second control plane, or to this host if none can take it; the last line says if no copy could be made. The cluster keeps serving.',
   examples: [
     ['quorate backup save', ''],
     ['quorate backup save --machine cp2 --to .', 'made by cp2, with a copy here'],
@@ -37,10 +39,12 @@ export async function run(session: Session, { options: { machine, to } }: Invoca
 }
 
 function render(
-  { archive, machine, sizeBytes, path, durationMs }: SaveReport,
+  { cluster, archive, places, sizeBytes, path, durationMs }: SaveReport,
   { style, glyphs, waitedMs }: Theme,
 ): string {
   const copied = path === undefined ? '' : `\n  copied to ${path}`;
   const facts = style.dim(`${bytes(sizeBytes)}, ${formatDuration(waitedMs ?? durationMs)}`);
-  return `${style.green(glyphs.ok)} ${archive} on ${machine}  ${facts}${copied}`;
+  const sign = places.length > 1 ? style.green(glyphs.ok) : style.yellow(glyphs.warning);
+  const named = places.map((place) => (place === THIS_HOST ? `this host (${copiesDirectory(cluster)})` : place));
+  return `${sign} ${archive} on ${named.join(' and ')}  ${facts}${copied}`;
 }

@@ -16,7 +16,7 @@ export function MaintenanceSection({ status }: { readonly status: Status }) {
   );
 }
 
-function Certificates({ status: { certificates, failedRenewals } }: { readonly status: Status }) {
+function Certificates({ status: { certificates, failedRenewals, unread } }: { readonly status: Status }) {
   const [first] = [...certificates].sort((a, b) => a.daysLeft - b.daysLeft);
   return (
     <div>
@@ -27,6 +27,7 @@ function Certificates({ status: { certificates, failedRenewals } }: { readonly s
           The first to expire is <code>{first.path}</code> on {first.machine}.
         </dd>
       )}
+      {unread !== undefined && <dd>Unknown on {unread.join(', ')}, which cannot be read.</dd>}
       {failedRenewals.map(({ machine, error }) => (
         <dd key={machine} class="bad">
           {machine} could not renew its certificates: {error}
@@ -36,18 +37,19 @@ function Certificates({ status: { certificates, failedRenewals } }: { readonly s
   );
 }
 
-function Backups({ backups: { isKnown, lastSuccess, failures, running, schedule, places } }: Pick<Status, 'backups'>) {
+function Backups({ backups: { unread, lastSuccess, failures, running, schedule, places } }: Pick<Status, 'backups'>) {
   return (
     <div>
       <dt>Last backup</dt>
       <dd class="value">
-        {lastSuccess === undefined ? nothingWord(isKnown, 'none yet') : `${age(lastSuccess.ageMs)} ago`}
+        {lastSuccess === undefined ? nothingWord(unread, 'none yet') : `${age(lastSuccess.ageMs)} ago`}
       </dd>
       <dd>
         {lastSuccess !== undefined && `${bytes(lastSuccess.sizeBytes)} by ${lastSuccess.machine}. `}
         Scheduled at <code>{schedule}</code> UTC, kept in {places.join(' and ')}.
         {running.length > 0 && ` ${running.join(', ')}: backup in progress.`}
       </dd>
+      {unread !== undefined && <dd>{unread.join(', ')} cannot be read, and may have other backups.</dd>}
       {failures.map(({ machine, error }) => (
         <dd key={machine} class="bad">
           The last attempt on {machine} failed: {error}
@@ -57,17 +59,17 @@ function Backups({ backups: { isKnown, lastSuccess, failures, running, schedule,
   );
 }
 
-/** The text for an empty list. If no control plane is reachable, "none" would be wrong. */
-function nothingWord(isKnown: boolean, word: string): string {
-  return isKnown ? word : 'unknown';
+/** The text for an empty list. If a control plane cannot be read, "none" would be wrong. */
+function nothingWord(unread: readonly string[] | undefined, word: string): string {
+  return unread === undefined ? word : 'unknown';
 }
 
-function Rehearsal({ backups: { isKnown, rehearsal } }: Pick<Status, 'backups'>) {
+function Rehearsal({ backups: { unread, rehearsal } }: Pick<Status, 'backups'>) {
   if (rehearsal === undefined) {
     return (
       <div>
         <dt>Last restore rehearsal</dt>
-        <dd class="value">{nothingWord(isKnown, 'never')}</dd>
+        <dd class="value">{nothingWord(unread, 'never')}</dd>
         <dd>
           <code>quorate backup rehearse latest</code> shows whether the newest backup can be restored.
         </dd>

@@ -2,6 +2,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { runBackupUnit } from '../../../../src/backup-archive/run-unit.ts';
 import { switchOn } from '../../../../src/change/fencing/devices.ts';
+import { copyBackup } from '../../../../src/change/machine/copy-backup.ts';
 import { startHosts } from '../../../../src/change/shutdown/start-hosts.ts';
 import { applicationPods } from '../../../../src/change/shutdown/stop-applications.ts';
 import { type StopOptions, stopMachines } from '../../../../src/change/shutdown/stop-machines.ts';
@@ -27,6 +28,7 @@ vi.mock('../../../../src/backup-archive/run-unit.ts', async (original) => ({
   ...(await original<object>()),
   runBackupUnit: vi.fn(),
 }));
+vi.mock('../../../../src/change/machine/copy-backup.ts', () => ({ copyBackup: vi.fn() }));
 // The renewals of the Lease must not use up the deadlines.
 skipPauses(0);
 
@@ -54,6 +56,10 @@ class Site {
     vi.mocked(runBackupUnit).mockImplementation(() => {
       this.log.push('backup');
       return unlessBroken({ archive: 'last.tar.age', outcome: 'ok', lastAttempt: '' });
+    });
+    vi.mocked(copyBackup).mockImplementation(async (_ctx, _fleet, _observed, { name, machine }) => {
+      this.log.push(`copy ${name} of ${machine}`);
+      return [];
     });
     const { fleet } = recordingTools(spec).tools;
     const machine = (name: string): Machine => ({
@@ -98,7 +104,15 @@ describe('the whole cluster', () => {
   it('saves a backup, and stops applications, workers and control planes under the lock', async () => {
     const site = new Site();
     const report = await site.stop();
-    expect(site.log).toEqual(['take lock', 'backup', 'pause', 'delete db-0', 'ended', ...POWER_OFF]);
+    expect(site.log).toEqual([
+      'take lock',
+      'backup',
+      'copy last.tar.age of cp1',
+      'pause',
+      'delete db-0',
+      'ended',
+      ...POWER_OFF,
+    ]);
     expect(report).toEqual({ machines: ALL, backup: 'last.tar.age', startBefore: expect.stringMatching(/^20/) });
   });
 

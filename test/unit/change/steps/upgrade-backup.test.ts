@@ -1,5 +1,6 @@
 // The backup before an upgrade, and what may be deleted because there is a backup.
 
+import { writeFile } from 'node:fs/promises';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { withoutLastCopies } from '../../../../src/backup/backups.ts';
 import { LIST_SCRIPT, type StoredArchive } from '../../../../src/backup-archive/store.ts';
@@ -7,14 +8,17 @@ import type { Step } from '../../../../src/change/step.ts';
 import { plainSnapshotSteps } from '../../../../src/change/steps/plain-snapshots.ts';
 import { upgradeBackupSteps } from '../../../../src/change/steps/upgrade-backup.ts';
 import type { Toolbox } from '../../../../src/change/toolbox.ts';
+import type { ExecOptions } from '../../../../src/core/command.ts';
 import { type Context, silentContext } from '../../../../src/core/context.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import { contents, labelOf } from '../../../helpers/archive.ts';
+import { useDirectory } from '../../../helpers/directory.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { skipPauses } from '../../../helpers/pauses.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 skipPauses();
+useDirectory('QUORATE_STATE_DIR');
 
 const spec = makeSpec({ workers: 0 });
 const OLD = 'v1.30.1';
@@ -51,7 +55,18 @@ function world(stored: StoredArchive[], fails: Record<string, 'early' | 'late'> 
       const state = { lastAttempt: day(25), archive: archive(name, 25).label.archive, ...end };
       return `inactive\n${started.includes(name) ? JSON.stringify(state) : ''}`;
     };
-    return { name, exec: async (_ctx: unknown, argv: readonly string[]) => ({ exitCode: 0, stdout: answer(argv) }) };
+    const at = (path = '') => stored.find((one) => path.includes(one.name)) ?? expect.fail(`no ${path}`);
+    return {
+      name,
+      exec: async (_ctx: unknown, argv: readonly string[], options?: ExecOptions) => {
+        if (options?.stdoutFile) await writeFile(options.stdoutFile, at(argv[1]).name);
+        return { exitCode: 0, stdout: answer(argv) };
+      },
+      readFile: async (_ctx: unknown, path: string) => Buffer.from(JSON.stringify(at(path).label)),
+      upload: async (_ctx: unknown, _from: string, path: string) =>
+        Object.assign(at(path), { places: [...at(path).places, name] }),
+      writeFiles: async () => {},
+    };
   };
   const fleet = { spec, machine, controlPlanes: spec.machines.map(({ name }) => machine(name)) } as unknown as Fleet;
   const emit = (_code: string, { text }: { text?: string }) => text !== undefined && said.push(text);
@@ -86,16 +101,20 @@ describe('the backup before an upgrade', () => {
     expect(upgradeBackupSteps(spec, healthy)).toEqual([]);
   });
 
-  it('is new as long as no control plane has changed, and is named', async () => {
-    const { run, started, said } = world([archive('cp2', 21)]);
+  it('is new as long as no control plane has changed, is copied, and is named', async () => {
+    const stored = [archive('cp2', 21)];
+    const { run, started, said } = world(stored);
     await run(steps());
+    expect(stored.at(-1)?.places).toEqual(['cp1', 'cp2']);
     expect(started).toEqual(['cp1']);
     expect(said).toEqual([expect.stringMatching(/ is demo-20261125T000000Z-cp1$/)]);
   });
 
-  it('is that of the first run when an upgrade is resumed', async () => {
-    const { run, started, said } = world([archive('cp1', 19), archive('cp1', 21), archive('cp3', 22)]);
+  it('is that of the first run when an upgrade is resumed, and gets the copy that it lacks', async () => {
+    const stored = [archive('cp1', 19), archive('cp1', 21), archive('cp3', 22)];
+    const { run, started, said } = world(stored);
     await run(steps(['cp1']));
+    expect(stored[1]?.places).toEqual(['cp1', 'cp2']);
     expect(started).toEqual([]);
     expect(said).toEqual([expect.stringContaining('demo-20261121T000000Z-cp1')]);
   });
@@ -115,7 +134,7 @@ describe('the backup before an upgrade', () => {
   it('counts, with a warning, when only its upload fails', async () => {
     const { run, said } = world([], { cp1: 'late' });
     await run(steps());
-    expect(said[0]).toContain('demo-20261125T000000Z-cp1 is only on cp1');
+    expect(said[0]).toContain('demo-20261125T000000Z-cp1 was saved, but the backup on cp1 failed: no room');
   });
 
   it('stops an upgrade when it cannot be made, but not a rollback', async () => {

@@ -39,6 +39,14 @@ describe('the status screen', () => {
     await expect(screen(without(healthy, 'cp3'))).toMatchFileSnapshot('../../../golden/status/one-down.txt');
   });
 
+  it('does not say "no warnings" while a condition is undecided', () => {
+    const undecided = [
+      { id: 'x', title: 'pods reach pods', state: 'skipped', detail: 'no response', unchecked: true } as const,
+    ];
+    const text = renderStatus({ ...statusReport(spec, healthy), undecided }, PLAIN_THEME);
+    expect(text.split('\n').at(-1)).toBe('? pods reach pods  no response');
+  });
+
   it('treats a removed member as yet to join, not as by design', () => {
     const members = (healthy.etcd?.members ?? []).filter(({ name }) => name !== 'cp3');
     expect(screen({ ...healthy, etcd: { alarms: [], members } })).toContain(

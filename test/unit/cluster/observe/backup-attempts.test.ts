@@ -29,6 +29,7 @@ const made = (hours: number): BackupState => ({
 
 interface Told {
   readonly backup?: BackupState;
+  readonly backupCopy?: MachineFacts['backupCopy'];
   readonly rehearsal?: RehearsalState;
   readonly unit?: string;
   /** Hours since the recipients were written. */
@@ -38,7 +39,7 @@ interface Told {
 /** The healthy cluster with what these control planes say. */
 function told(words: Readonly<Record<string, Told>>): Seen {
   const machines = { ...healthy.machines };
-  for (const [name, { backup, rehearsal, unit = 'inactive', age }] of Object.entries(words)) {
+  for (const [name, { backup, backupCopy, rehearsal, unit = 'inactive', age }] of Object.entries(words)) {
     const facts = healthy.machines[name]?.facts as MachineFacts;
     const recipients = facts.files[RECIPIENTS_PATH];
     const state = { active: false, enabled: false, activeSinceMs: 0, state: unit };
@@ -54,6 +55,7 @@ function told(words: Readonly<Record<string, Told>>): Seen {
         files,
         units: { ...facts.units, [BACKUP_SERVICE]: state },
         ...(backup ? { backup } : {}),
+        ...(backupCopy ? { backupCopy } : {}),
         ...(rehearsal ? { rehearsal } : {}),
       },
     };
@@ -137,9 +139,35 @@ describe('backups of a cluster', () => {
     );
   });
 
-  it('says nothing of machines that do not answer', () => {
+  describe('while a control plane cannot be read', () => {
+    const withoutCp1 = (seen: Seen): Seen => ({
+      ...seen,
+      machines: { ...seen.machines, cp1: { name: 'cp1', state: 'stopped' } },
+    });
+    const section = (observed: Seen) => renderStatus(statusReport(spec, observed), PLAIN_THEME).split('Backups')[1];
+
+    it('are unknown, not missing', () => {
+      const observed = withoutCp1(told({ cp2: { age: 99 } }));
+      expect(backupsRecent.check(spec, observed)).toMatchObject({ state: 'unknown', detail: 'not checked on cp1' });
+      expect(section(observed)).toMatch(/^ +unknown: cp1 cannot be read/);
+    });
+
+    it('include the copy of its backup on another control plane', () => {
+      const backupCopy = { machine: 'cp1', takenAt: hoursAgo(2), archive: 'demo-2.tar.age', sizeBytes: 2_000_000 };
+      const text = section(withoutCp1(told({ cp2: { backup: made(5), backupCopy } })));
+      expect(text).toMatch(/by cp1: demo-2.tar.age .*, with a copy on cp2\n +cp1 cannot be read, and may have a newer/);
+      expect(text).not.toContain('no restore has been rehearsed');
+    });
+  });
+
+  it('names the machines that do not answer, and says nothing else of them', () => {
     const machines = { cp1: {}, cp2: undefined };
-    expect(clusterBackups(spec, machines, healthy.takenAtMs)).toEqual({ failures: [], running: [] });
+    expect(clusterBackups(spec, machines, healthy.takenAtMs)).toEqual({
+      unread: ['cp1', 'cp2', 'cp3'],
+      holders: [],
+      failures: [],
+      running: [],
+    });
   });
 });
 

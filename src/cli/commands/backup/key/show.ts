@@ -21,7 +21,11 @@ function render(report: KeyReport, { style, glyphs }: Theme): string {
     ({ recipient, isHere }) => `  ${recipient}${isHere ? style.green('  its private key is on this host') : ''}`,
   );
   const none =
-    isLocked === undefined ? '  unknown: no control plane is reachable' : '  none yet: quorate up creates a key';
+    isLocked === undefined
+      ? '  unknown: no control plane is reachable'
+      : report.unreachable.length > 0
+        ? `  unknown: ${report.unreachable.join(', ')} cannot be read, and the other control planes have no key`
+        : '  none yet: quorate up creates a key';
   const canOpen = recipients.length === 0 || recipients.some(({ isHere }) => isHere);
   const locked = isLocked ? 'yes, every backup contains the encrypted key' : 'no';
   return [
