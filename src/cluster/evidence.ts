@@ -25,6 +25,8 @@ const ETCD_DAMAGE =
 
 export const isOfThePath = (error: string): boolean => OF_THE_PATH.test(error);
 
+export const isOfTheHost = (error: string): boolean => OF_THE_HOST.test(error);
+
 export const isDamagedDatabase = (error: string): boolean => BOLT_DAMAGE.test(error) && !OF_THE_HOST.test(error);
 
 /** For an error of etcd. */

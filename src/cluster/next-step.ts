@@ -19,6 +19,10 @@ export function onMachine(machine: string, ...argv: readonly string[]): string {
   return shellJoin(['quorate', 'machine', 'exec', machine, '--', ...argv]);
 }
 
+/** Runs on one machine after the other. */
+export const onMachines = (machines: readonly string[], ...argv: readonly string[]): string =>
+  onMachine(machines.join(','), ...argv);
+
 export const STEP_LABELS: Readonly<Record<NextStep['kind'], string>> = {
   repair: 'to repair it',
   inspect: 'to inspect it',

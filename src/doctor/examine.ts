@@ -22,6 +22,7 @@ import { type ClusterSpec, etcdMachines } from '../spec/types.ts';
 import { attemptsByMachine } from './machines/connections.ts';
 import { inspectionRequests, type MachineResult, machineProblems } from './machines/index.ts';
 import type { MachineCheckInput } from './machines/types.ts';
+import { readReboots, withUnfinishedRuns } from './unfinished-runs.ts';
 
 export interface MachineExamination {
   /** The most serious first. */
@@ -36,6 +37,20 @@ export async function examineMachines(
   fleet: Fleet,
   observed: Observation,
   suspects: readonly string[] = [],
+): Promise<MachineExamination> {
+  const { situations, checks } = await findSymptoms(ctx, fleet, observed, suspects);
+  // A run that has left no trace needs no advice, and is not worth a request.
+  if (situations.length === 0) return { situations, checks };
+  const reboots = await readReboots(ctx, fleet, observed);
+  return { situations: withUnfinishedRuns(fleet.spec, observed, reboots, situations), checks };
+}
+
+/** As examineMachines, but what an unfinished run has left behind is still listed one by one. */
+export async function findSymptoms(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observation,
+  suspects: readonly string[],
 ): Promise<MachineExamination> {
   const hasLeader = clusterView(fleet.spec, observed).leader !== undefined;
   const [probed, faults, damagedMembers, volumes] = await Promise.all([

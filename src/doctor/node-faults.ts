@@ -1,11 +1,13 @@
-// Decides which findings without a known cause are the fault of one node, and gives them that node's repair. Pure.
-import { isOfThePath } from '../cluster/evidence.ts';
+// Gives each symptom the advice that follows from where its evidence lies (cluster/remedies.ts). Pure.
+import type { ConditionProblem } from '../cluster/health/condition.ts';
+import { placeOfError } from '../cluster/health/error-places.ts';
 import { machinesOf } from '../cluster/health/layers/fold.ts';
 import { damageTo, type MachineInput, machineInputs, RESTORE_FILES } from '../cluster/health/layers/machine.ts';
 import { nodeRepair, whyNotRepairable } from '../cluster/health/node-repair.ts';
 import type { Situation } from '../cluster/health/situations.ts';
-import { isDamagedImage } from '../cluster/kube/sandbox-failures.ts';
+import { isDamagedImage, isDamagedStore } from '../cluster/kube/sandbox-failures.ts';
 import type { Observation } from '../cluster/observe/observed.ts';
+import { changes, cheapestRemedy, type Place } from '../cluster/remedies.ts';
 import { clusterView } from '../cluster/view.ts';
 import { containerd } from '../node/components/containerd.ts';
 import { kubelet } from '../node/components/kubelet.ts';
@@ -13,72 +15,101 @@ import { podNetwork } from '../node/components/pod-network.ts';
 import { podRetry } from '../node/components/pod-retry.ts';
 import { tcpTimeouts } from '../node/components/tcp-timeouts.ts';
 import type { ClusterSpec } from '../spec/types.ts';
+import { type FoundCause, type Hosts, NO_HOSTS, withHostCauses } from './host-causes.ts';
 import { isVoteNeeded, type LastResort } from './last-resort.ts';
-import type { SuspectReport } from './suspects.ts';
-
-/** The repair keeps settings and certificates, so these errors would return. */
-const OF_SETTINGS = /unknown flag|failed to parse kubelet flag|invalid configuration|x509:|forbidden|OOMKilled/i;
+import { errorsOf, isSymptom, type SuspectReport } from './suspects.ts';
 
 interface Findings {
   readonly situations: readonly Situation[];
+  readonly unexplained?: readonly ConditionProblem[];
   readonly suspects?: readonly SuspectReport[];
 }
 
-export function withNodeRepairs<T extends Findings>(spec: ClusterSpec, observed: Observation, findings: T): T {
-  const repairable = machineInputs(spec, observed).filter(canRepair);
-  const blamed = findings.situations.map((one) => blamedNode(observed, one, findings.suspects ?? []));
-  const nodes = ifNotAll(spec, observed, blamed);
-  const situations = findings.situations.map((situation, at) => {
-    const input = repairable.find(({ machine }) => machine.name === nodes[at]);
-    return input === undefined ? situation : withRepair(input, situation);
-  });
-  const suspects = findings.suspects?.map((suspect) =>
-    repairable.some(({ machine }) => machine.name === suspect.machine)
-      ? { ...suspect, lastResorts: lastResortsOf(suspect, nodes.includes(suspect.machine)) }
-      : suspect,
-  );
-  return { ...findings, situations, ...(suspects && { suspects }) };
+interface Evidence {
+  readonly place: Place;
+  /** A sentence each. */
+  readonly found: readonly string[];
+  /** A setting of a machine. */
+  readonly cause?: FoundCause;
 }
 
-function canRepair({ spec, observed, machine, facts, node }: MachineInput): boolean {
-  return node !== undefined && !whyNotRepairable(machine, facts) && !isVoteNeeded(spec, observed, machine.name);
+interface Case {
+  readonly situation: Situation;
+  /** The one node that may be at fault. */
+  readonly input?: MachineInput;
+  readonly evidence?: Evidence;
 }
 
-/** If several nodes fail and none works, they have a common cause. */
-function ifNotAll(
+export function withAdvice<T extends Findings>(
   spec: ClusterSpec,
   observed: Observation,
-  blamed: readonly (string | undefined)[],
-): readonly (string | undefined)[] {
-  const nodes = spec.machines.flatMap(({ name }) => clusterView(spec, observed).machine(name).node ?? []);
-  return nodes.length === 1 || nodes.some(({ name, ready }) => ready && !blamed.includes(name)) ? blamed : [];
+  findings: T,
+  hosts: Hosts = NO_HOSTS,
+): T {
+  const inputs = machineInputs(spec, observed);
+  const cases = findings.situations.map((situation): Case => {
+    if (!isSymptom(situation)) return { situation };
+    const input = inputs.find(({ machine }) => machine.name === blamedNode(observed, situation));
+    return { situation, input, evidence: evidenceFor(situation, input, hosts.causesOf(situation)) };
+  });
+  const isShared = isCommonCause(spec, observed, cases);
+  const advised = cases.map((one) => ({
+    situation: advise(one, isShared, findings.suspects ?? []),
+    cause: one.evidence?.cause,
+  }));
+  const { situations, unexplained, causes } = withHostCauses(advised, findings.unexplained ?? [], hosts);
+  const suspects = findings.suspects?.map((suspect): SuspectReport => {
+    const cause = causes.find(({ machine }) => machine === suspect.machine);
+    if (cause !== undefined)
+      return { ...suspect, cause: { text: cause.text, isCertain: cause.isNamed || cause.isFault }, lastResorts: [] };
+    const input = inputs.find(({ machine }) => machine.name === suspect.machine);
+    return { ...suspect, lastResorts: lastResortsOf(suspect, input, situations) };
+  });
+  return { ...findings, situations, ...(findings.unexplained && { unexplained }), ...(suspects && { suspects }) };
 }
 
-const errorsOf = ({ found, lastError }: Situation): string => [...found, lastError?.text ?? ''].join('\n');
-
-function blamedNode(
-  observed: Observation,
+/** The strongest evidence. `causes`: the most likely first. */
+function evidenceFor(
   situation: Situation,
-  suspects: readonly SuspectReport[],
-): string | undefined {
-  if (situation.kind === 'repair' || OF_SETTINGS.test(errorsOf(situation))) return undefined;
-  if (situation.id === 'addon-broken') return nodeOfAddon(observed, situation);
-  const [name, ...others] = machinesOf(situation);
-  const differs = suspects.some(({ machine, differences }) => machine === name && differences.length > 0);
-  return others.length === 0 && isLocal(situation, differs) ? name : undefined;
+  input: MachineInput | undefined,
+  causes: readonly FoundCause[],
+): Evidence | undefined {
+  const errors = errorsOf(situation);
+  const [cause] = causes;
+  const ofSetting = cause && { place: cause.place, found: [`${cause.machine}: ${cause.text}`], cause };
+  if (input === undefined) return ofSetting;
+  const damage: Evidence = {
+    place: 'node-state',
+    found: [`an image or a binary on ${input.machine.name} is probably damaged`],
+  };
+  if (isDamagedStore(errors)) return damage;
+  if (cause?.isNamed) return ofSetting;
+  if (situation.layer !== 'runtime' && situation.layer !== 'kubelet' && isDamagedImage(errors)) return damage;
+  const altered = [containerd, kubelet, podNetwork, tcpTimeouts, podRetry].flatMap((one) => damageTo(input, one));
+  if (altered.length > 0 && !isOfStaticPod(situation)) return { place: 'managed-settings', found: altered };
+  // Other evidence says what was probed, and only an error says why that failed.
+  const error = situation.id === 'services-unreachable' ? undefined : placeOfError(input.facts, errors);
+  const ofError = error && { place: error.place, found: [`the error is about ${error.about}${survival(error.place)}`] };
+  if (error?.place === 'node-state') return ofError;
+  return ofSetting ?? ofError ?? (situation.id === 'node-cut-off' ? { place: 'network', found: [] } : undefined);
 }
 
-/** `differs`: from its healthy peers. Otherwise a failed connection may be the fault of the network. */
-function isLocal(situation: Situation, differs: boolean): boolean {
-  const { id, layer, lastError, log } = situation;
-  if (layer === undefined || layer === 'machine') return false;
-  if (id === 'etcd-member-lost') return isDamagedImage(errorsOf(situation));
-  if (id === 'node-cut-off') return differs;
-  if (id !== 'node-broken') return id === 'services-unreachable';
+const isOfStaticPod = ({ log }: Situation): boolean => log !== undefined && 'pod' in log;
+
+function survival(place: Place): string {
+  return changes('repair', place) ? '' : ', which neither a reboot nor the repair of the node changes';
+}
+
+/** The only node that a symptom can be the fault of. */
+function blamedNode(observed: Observation, situation: Situation): string | undefined {
+  const { id, layer, log } = situation;
+  if (id === 'addon-broken') return nodeOfAddon(observed, situation);
+  if (layer === undefined || layer === 'machine' || id === 'load-balancer-trouble') return undefined;
+  if (id === 'etcd-member-lost' && !isDamagedImage(errorsOf(situation))) return undefined;
   // A static pod has no log if its manifest is missing.
-  if (layer === 'static-pods' && log === undefined) return false;
-  const error = lastError?.text ?? '';
-  return differs || !(isOfThePath(error) && /https:|\btcp\b/.test(error));
+  if (id === 'node-broken' && layer === 'static-pods' && log === undefined) return undefined;
+  const [name, ...others] = machinesOf(situation);
+  return others.length === 0 ? name : undefined;
 }
 
 /** The node with the damaged image, or the only one on which an add-on fails that works elsewhere. */
@@ -91,24 +122,52 @@ function nodeOfAddon({ inspection }: Observation, situation: Situation): string 
   return others.length === 0 ? name : undefined;
 }
 
-function withRepair(input: MachineInput, situation: Situation): Situation {
-  const { name } = input.machine;
-  const { found, command, does } = situation;
-  const isImage = situation.layer !== 'runtime' && situation.layer !== 'kubelet' && isDamagedImage(errorsOf(situation));
-  const altered = [containerd, kubelet, podNetwork, tcpTimeouts, podRetry].flatMap((component) =>
-    damageTo(input, component),
-  );
-  if (altered.length > 0 && !isImage) return { ...situation, found: [...found, ...altered], ...RESTORE_FILES };
-  const cause = isImage
-    ? `an image or a binary on ${name} is probably damaged`
-    : `to look for the cause: ${command} (${does})`;
-  return { ...situation, machine: name, found: [...found, cause], ...nodeRepair(name) };
+/** True if several nodes fail and none works. */
+function isCommonCause(spec: ClusterSpec, observed: Observation, cases: readonly Case[]): boolean {
+  const blamed = cases.map(({ input }) => input?.machine.name);
+  const nodes = spec.machines.flatMap(({ name }) => clusterView(spec, observed).machine(name).node ?? []);
+  return nodes.length !== 1 && !nodes.some(({ name, ready }) => ready && !blamed.includes(name));
 }
 
-/** The repair includes a reboot, and comes before a rebuild. `isAdvised`: a finding has it already. */
-function lastResortsOf({ machine, lastResorts }: SuspectReport, isAdvised: boolean): readonly LastResort[] {
-  if (isAdvised) return lastResorts.filter(({ action }) => action === 'rebuild');
+function canRepair({ spec, observed, machine, facts, node }: MachineInput): boolean {
+  return node !== undefined && !whyNotRepairable(machine, facts) && !isVoteNeeded(spec, observed, machine.name);
+}
+
+/** A setting with a fix of its own gets that fix in withHostCauses. */
+function advise(
+  { situation, input, evidence }: Case,
+  isShared: boolean,
+  suspects: readonly SuspectReport[],
+): Situation {
+  if (evidence?.cause?.fix !== undefined) return situation;
+  const placed = evidence
+    ? { ...situation, place: evidence.place, found: [...situation.found, ...evidence.found] }
+    : situation;
+  const remedy = evidence ? cheapestRemedy(evidence.place) : 'repair';
+  if (remedy === 'up') return { ...placed, ...RESTORE_FILES };
+  if (input === undefined || isShared || !canRepair(input)) return placed;
+  const { name } = input.machine;
+  if (remedy === 'repair') {
+    const look = evidence ? [] : [`to look for the cause: ${situation.command} (${situation.does})`];
+    return { ...placed, machine: name, found: [...placed.found, ...look], ...nodeRepair(name) };
+  }
+  const reboot = suspects.find(({ machine }) => machine === name)?.lastResorts.find(({ action }) => action === remedy);
+  return reboot?.command ? { ...placed, kind: 'repair', command: reboot.command, does: reboot.cost } : placed;
+}
+
+/** Those that change where the evidence lies, and cost more than the advice. */
+function lastResortsOf(
+  { machine, lastResorts }: SuspectReport,
+  input: MachineInput | undefined,
+  situations: readonly Situation[],
+): readonly LastResort[] {
+  const own = situations.filter((one) => machinesOf(one).includes(machine));
   const { command, does } = nodeRepair(machine);
-  const repair: LastResort = { action: 'repair', command, cost: does };
-  return lastResorts.flatMap((one) => (one.action === 'rebuild' ? [repair, one] : [one]));
+  const repair: readonly LastResort[] = input && canRepair(input) ? [{ action: 'repair', command, cost: does }] : [];
+  const all = lastResorts.flatMap((one) => (one.action === 'rebuild' ? [...repair, one] : [one]));
+  if (own.some((one) => one.command === command)) return all.filter(({ action }) => action === 'rebuild');
+  // A failed connection does not show at which end its cause lies.
+  const mayHelp = ({ action }: LastResort, { place }: Situation) =>
+    place === undefined || changes(action, place) || (place === 'network' && action === 'reboot');
+  return all.filter((one) => own.some((at) => mayHelp(one, at)) && !own.some((at) => at.command === one.command));
 }

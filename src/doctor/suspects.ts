@@ -4,7 +4,9 @@ import type { Problem } from '../cluster/health/condition.ts';
 import { machinesOf } from '../cluster/health/layers/fold.ts';
 import type { Situation, SituationId } from '../cluster/health/situations.ts';
 import type { Observation } from '../cluster/observe/observed.ts';
-import { type Comparison, compareWithPeers, readProfiles, type Suspect } from '../cluster/peers/gather.ts';
+import type { Symptoms } from '../cluster/peers/compare.ts';
+import { type Comparison, compareWithPeers, NO_PEERS, readProfiles } from '../cluster/peers/gather.ts';
+import { isInApi } from '../cluster/remedies.ts';
 import { clusterView } from '../cluster/view.ts';
 import type { Context } from '../core/context.ts';
 import { escapeControlCharacters } from '../core/terminal/escape.ts';
@@ -15,15 +17,24 @@ import { type LastResort, readHoldings, reboot, rebuild } from './last-resort.ts
 export interface SuspectReport extends Comparison {
   /** The cheaper one first. Empty if the fault may be elsewhere. */
   readonly lastResorts: readonly LastResort[];
+  /** The setting that a finding names as the cause. `isCertain`: it is wrong anywhere, or an error points to it. */
+  readonly cause?: { readonly text: string; readonly isCertain: boolean };
 }
 
 /** More broken machines than this have a common cause, which the first few show as well. */
 const MOST_SUSPECTS = 4;
 const OF_NETWORK: readonly SituationId[] = ['node-cut-off', 'services-unreachable', 'load-balancer-trouble'];
 /** Without a repair, these know only a symptom. */
-const SYMPTOMS: readonly SituationId[] = [...OF_NETWORK, 'node-broken', 'addon-broken', 'etcd-member-lost'];
+const SYMPTOMS: readonly SituationId[] = [
+  ...OF_NETWORK,
+  'node-broken',
+  'addon-broken',
+  'etcd-member-lost',
+  'etcd-silent',
+];
 
-const isSymptom = ({ id, kind }: Situation): boolean => kind === 'inspect' && SYMPTOMS.includes(id);
+export const isSymptom = ({ id, kind, place }: Situation): boolean =>
+  kind === 'inspect' && SYMPTOMS.includes(id) && !isInApi(place);
 
 /** Whose paths are worth a probe. If nothing explains a failure, the cause may be between the control planes. Pure. */
 export function pathSuspects(
@@ -87,9 +98,9 @@ export async function examineSuspects(
   const { spec } = fleet;
   const { broken, healthy } = machinesToCompare(spec, observed, situations, unexplained);
   const about = ({ name }: MachineSpec) => situations.filter((one) => isSymptom(one) && machinesOf(one).includes(name));
-  const suspects = broken.map((one) => symptomsOf(one, about(one)));
+  const suspects = broken.map((machine) => ({ machine, ...symptomsOf(about(machine)) }));
   const comparisons = await compareWithPeers(ctx, fleet, observed, suspects, healthy);
-  return Promise.all(
+  const reports = await Promise.all(
     suspects.map(async ({ machine }, at): Promise<SuspectReport> => {
       const own = about(machine).filter((one) => machinesOf(one).length === 1);
       const comparison = comparisons[at] as Comparison;
@@ -101,20 +112,27 @@ export async function examineSuspects(
       return { ...comparison, lastResorts: escapeControlCharacters(lastResorts) };
     }),
   );
+  // What fails on all machines alike follows from the cause in the API.
+  const hasApiCause = situations.some(({ place }) => isInApi(place));
+  return reports.filter(({ unchecked }) => !hasApiCause || !unchecked.includes(NO_PEERS));
 }
 
-const textOf = ({ found, lastError }: Situation): string => [...found, lastError?.text ?? ''].join('\n');
+export const errorsOf = ({ found, lastError }: Situation): string => [...found, lastError?.text ?? ''].join('\n');
 
-function symptomsOf(machine: MachineSpec, situations: readonly Situation[]): Suspect {
-  const text = situations.map(textOf).join('\n');
-  const isNetwork = situations.some(({ id }) => OF_NETWORK.includes(id)) || /dial (tcp|udp)|i\/o timeout/.test(text);
-  return { machine, text, isNetwork };
+const LOST_CONNECTION = /dial (tcp|udp)|i\/o timeout|Client\.Timeout|no route to host/;
+
+const NO_RESPONSE = /time(d )?out|deadline exceeded|stopped posting|does not respond|\/readyz: |probe failed/i;
+
+export function symptomsOf(situations: readonly Situation[]): Symptoms {
+  const text = situations.map(errorsOf).join('\n');
+  const isNetwork = situations.some(({ id }) => OF_NETWORK.includes(id)) || LOST_CONNECTION.test(text);
+  return { text, isNetwork, isUnresponsive: NO_RESPONSE.test(text) };
 }
 
 function blames(spec: ClusterSpec, observed: Observation, situation: Situation, machine: string): boolean {
   const { id, layer, lastError } = situation;
   // A kubelet that is cut off logs all kinds of errors. Pressure comes from pods.
-  const error = layer === 'kubelet' ? textOf(situation) : (lastError?.text ?? textOf(situation));
+  const error = layer === 'kubelet' ? errorsOf(situation) : (lastError?.text ?? errorsOf(situation));
   const isOwn = id === 'node-broken' && (layer !== 'machine' || lastError !== undefined);
   return isOwn && evidenceOf(spec, observed, { what: 'machine', machine, error }) !== undefined;
 }

@@ -356,3 +356,10 @@ function certificatesOf(files: readonly FileContent[], ca: string): Record<strin
   // Any certificate that the CA has signed.
   return { ...found, [serving]: isSelfSigned(ca) ? ca : (found[KUBELET_CLIENT_LINK.path] ?? ca) };
 }
+
+/** Ten minutes later, when no machine counts as starting. */
+export function longAfterBoot(seen: Seen): Seen {
+  const takenAtMs = seen.takenAtMs + 600_000;
+  const leases = Object.entries(seen.kube?.leases ?? {}).map(([name, one]) => [name, { ...one, renewedMs: takenAtMs }]);
+  return { ...seen, takenAtMs, kube: seen.kube && { ...seen.kube, leases: Object.fromEntries(leases) } };
+}

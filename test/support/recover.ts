@@ -1,4 +1,5 @@
 // What `quorate diagnose` says, and its way out typed as it stands.
+import { execa } from 'execa';
 import { expect } from 'vitest';
 import type { Diagnosis } from '../../src/cli/commands/diagnose.ts';
 import type { HealthReport } from '../../src/cli/commands/health.ts';
@@ -28,11 +29,17 @@ export function untilFailing(id: string): Promise<string> {
   });
 }
 
+/** As the operator's shell splits a line. */
+async function wordsOf(line: string): Promise<readonly string[]> {
+  const { stdout } = await execa('sh', ['-c', `printf '%s\\0' ${line}`]);
+  return stdout.split('\0').slice(0, -1);
+}
+
 /** Runs the command of a situation word by word; where it asks, it is agreed to. */
 export async function takeWayOut({ command, kind }: Situation): Promise<void> {
   expect(kind).toBe('repair');
-  for (const part of command.split(' && ')) {
-    const [program, ...words] = part.split(' ');
+  for (const part of command.split(/ && (?=quorate )/)) {
+    const [program, ...words] = await wordsOf(part);
     expect(program).toBe('quorate');
     const passesArguments = words[0] === 'kubectl' || words[1] === 'exec';
     await mustRun(['-f', CLUSTER_FILE, ...words, ...(passesArguments ? [] : ['--yes'])]);

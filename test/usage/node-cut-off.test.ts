@@ -33,7 +33,9 @@ it('that blocks the pod network between two workers only', async () => {
   expect(await untilFailing('pod-network')).toMatch(
     /^w1 and w2 do not reach each other's pods: UDP port 8472 is blocked/,
   );
-  expect(await untilSituation('node-cut-off')).toMatchObject({ title: 'w1 and w2 are cut off from each other' });
+  const { title, command } = await untilSituation('node-cut-off');
+  expect(title).toContain('w1 and w2 are cut off from each other: on w1,');
+  expect(command).toContain('machine exec w1 -- nft delete rule inet report input handle');
 });
 
 it('that forwards nothing, as Docker does', async () => {

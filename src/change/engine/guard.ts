@@ -114,7 +114,7 @@ function refuseUnmounted(spec: ClusterSpec, { machines }: Observation): void {
   const names = etcdMachines(spec).flatMap(({ name }) => (machines[name]?.facts?.isEtcdDiskAway ? name : []));
   if (names.length === 0) return;
   throw new QuorateError('MACHINE_UNFIT', `the disk of ${ETCD_DATA_DIR} is not mounted on ${names.join(', ')}`, {
-    hint: `if the disk is lost, remove its line from /etc/fstab, or the link to it; otherwise: quorate machine exec ${names[0]} -- mount -a`,
+    hint: `if the disk is lost, remove its line from /etc/fstab, or the link to it; otherwise: quorate machine exec ${names.join(',')} -- mount -a`,
   });
 }
 

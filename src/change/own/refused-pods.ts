@@ -30,6 +30,6 @@ function warningOf(level: string, refused: Awaited<ReturnType<typeof refusedPods
     `with Pod Security level ${level}, these running pods cannot be created again:`,
     ...refused.flatMap(({ namespace, pods }) => pods.map((pod) => `  ${namespace}: ${pod}`)),
     'change them, or allow everything in their namespace: ' +
-      `quorate kubectl label namespace ${refused[0]?.namespace} pod-security.kubernetes.io/enforce=privileged`,
+      `quorate kubectl label namespace ${refused.map(({ namespace }) => namespace).join(' ')} pod-security.kubernetes.io/enforce=privileged`,
   ].join('\n');
 }

@@ -11,10 +11,11 @@ import {
 } from '../../cluster/health/condition.ts';
 import { isLostQuorum } from '../../cluster/health/etcd-conditions.ts';
 import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
+import { machinesOf } from '../../cluster/health/layers/fold.ts';
 import { healthNotes } from '../../cluster/health/notes.ts';
 import { totalLoss } from '../../cluster/health/quorum-situations.ts';
 import { type Situation, situationsOf } from '../../cluster/health/situations.ts';
-import { unexplainedProblems } from '../../cluster/health/unexplained.ts';
+import { remainingProblems, unexplainedProblems } from '../../cluster/health/unexplained.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { pendingClaimNotes } from '../../cluster/kube/pending-claims.ts';
 import { STEP_LABELS } from '../../cluster/next-step.ts';
@@ -23,6 +24,7 @@ import { inspect } from '../../cluster/observe/inspect-cluster.ts';
 import { probeLinks } from '../../cluster/observe/links.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import type { InspectionProgress } from '../../cluster/observe/progress.ts';
+import { readProfiles } from '../../cluster/peers/gather.ts';
 import { hazardNotes } from '../../cluster/peers/notes.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
 import { clusterView } from '../../cluster/view.ts';
@@ -36,15 +38,18 @@ import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { firstLine } from '../../core/text.ts';
 import { throwIfAborted } from '../../core/wait.ts';
-import { examineMachines, type MachineExamination } from '../../doctor/examine.ts';
-import { withNodeRepairs } from '../../doctor/node-faults.ts';
+import { findSymptoms, type MachineExamination } from '../../doctor/examine.ts';
+import { hostsOf } from '../../doctor/host-causes.ts';
+import { withAdvice } from '../../doctor/node-faults.ts';
 import {
   examineSuspects,
   machinesToCompare,
   pathSuspects,
   prefetchProfiles,
   type SuspectReport,
+  suspectNames,
 } from '../../doctor/suspects.ts';
+import { readReboots, withoutRebootNotes, withUnfinishedRuns } from '../../doctor/unfinished-runs.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { groupBy } from '../../spec/checks/view.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -53,12 +58,12 @@ import type { CommandDefinition, Result, Session } from '../command.ts';
 import { exitCodeOf, type PartialLook, renderPartialLook, untilTimeout } from '../operations/until-timeout.ts';
 import { noteLines } from '../render/notes.ts';
 import { renderConditions } from '../screens/conditions.ts';
-import { renderSuspect } from '../screens/suspects.ts';
+import { renderSuspects } from '../screens/suspects.ts';
 
 export const command: CommandDefinition = {
   kind: 'Diagnosis',
   description:
-    'Shows what has failed, and the command that repairs or inspects it. A disk that hangs, fails or is slow, and a link that loses packets or flaps, come first. For each node it names the lowest broken layer (machine, runtime, kubelet, static pods, pod network, add-ons), and quotes the last error of that component, with secrets masked. It lists every failed health check that these findings do not explain. If it knows no cause, it shows how the machine differs from its healthy peers, and what the repair of the node, a reboot or a rebuild costs. Changes nothing. Exits with 6 if it finds a cause, and with 7 if the cluster is unhealthy for another reason; with 12 if that could not be decided. After --timeout it shows what it has read, and advises nothing.',
+    'Shows what has failed, and the command that repairs or inspects it. A disk that hangs, fails or is slow, and a link that loses packets or flaps, come first. For each node it names the lowest broken layer (machine, runtime, kubelet, static pods, pod network, add-ons), and quotes the last error of that component, with secrets masked. It lists every failed health check that these findings do not explain. A setting of the host or an object in the API that explains a failure comes first, with its own fix. The repair of a node is advised only if the evidence lies in what it discards, or if there is none. If it knows no cause, it shows how the machine differs from its healthy peers. Changes nothing. Exits with 6 if it finds a cause, and with 7 if the cluster is unhealthy for another reason; with 12 if that could not be decided. After --timeout it shows what it has read, and advises nothing.',
   examples: [
     ['quorate diagnose', ''],
     ['quorate diagnose -o json', 'for a script that alerts someone'],
@@ -134,25 +139,33 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options
   const seemBroken = pathSuspects(spec, beforeProbes, openProblems);
   stages.begin('paths, logs and host settings are examined');
   prefetchProfiles(ctx, fleet, observed, machinesToCompare(spec, observed, beforeProbes, openProblems));
-  const [{ situations: found, checks }, claims] = await Promise.all([
-    examineMachines(ctx, fleet, observed, seemBroken),
+  const [{ situations: found, checks }, claims, reboots] = await Promise.all([
+    findSymptoms(ctx, fleet, observed, seemBroken),
     claimNotes(ctx, fleet, observed),
+    readReboots(ctx, fleet, observed),
   ]);
   const situations = await withLastErrors(ctx, fleet, observed, found);
   const unexplained = unexplainedProblems(spec, observed, situations);
   const suspects = await examineSuspects(ctx, fleet, observed, situations, unexplained);
   const { healthy } = machinesToCompare(spec, observed, situations, unexplained);
-  const hazards = await hazardNotes(ctx, fleet, observed, healthy);
-  return withNodeRepairs<Diagnosis>(spec, observed, {
+  const names = suspectNames(situations, unexplained);
+  const read = [...spec.machines.filter(({ name }) => names.includes(name)), ...healthy];
+  const hosts = hostsOf(spec, await readProfiles(ctx, fleet, observed, read, healthy), healthy);
+  const advised = withAdvice(spec, observed, { situations, unexplained, suspects }, hosts);
+  const final = withUnfinishedRuns(spec, observed, reboots, advised.situations);
+  const busy = final.filter(({ id }) => id === 'changed-by-hand').flatMap(machinesOf);
+  const compared = advised.suspects.filter(({ machine }) => !busy.includes(machine));
+  const hazards = await hazardNotes(ctx, fleet, observed, healthy, final.flatMap(machinesOf));
+  return {
     cluster: spec.name,
-    situations,
+    situations: final,
     checks,
     problems,
-    unexplained,
+    unexplained: remainingProblems(advised.unexplained, final),
     ...(undecided.length === 0 ? {} : { undecided }),
-    ...(suspects.length === 0 ? {} : { suspects }),
-    notes: [...hazards, ...healthNotes(spec, observed), ...claims],
-  });
+    ...(compared.length === 0 ? {} : { suspects: compared }),
+    notes: withoutRebootNotes(reboots, [...hazards, ...healthNotes(spec, observed), ...claims]),
+  };
 }
 
 async function claimNotes(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Note[]> {
@@ -224,18 +237,25 @@ function resultOf(diagnosis: Diagnosis): Result {
 }
 
 export function renderDiagnosis(diagnosis: Diagnosis, theme: Theme): string {
-  const suspects = (diagnosis.suspects ?? []).map((suspect) => `\n${renderSuspect(suspect, theme)}`);
+  const suspects = renderSuspects(diagnosis.suspects ?? [], theme).map((block) => `\n${block}`);
   return [renderVerdict(diagnosis, theme), ...suspects, ...noteLines(diagnosis.notes ?? [], theme)].join('\n');
 }
 
+/** No check starts a pod, so these can be at work without a failed check. */
+const OF_DAMAGE: readonly Note['id'][] = ['next-boot', 'differs-from-peers'];
+
 function renderVerdict(
-  { cluster, situations, checks, problems, unexplained, undecided }: Diagnosis,
+  { cluster, situations, checks, problems, unexplained, undecided, notes = [] }: Diagnosis,
   theme: Theme,
 ): string {
   const { style, glyphs } = theme;
   if (situations.length > 0) return renderFindings(situations, unexplained, theme);
   if (undecided !== undefined)
     return `${renderConditions(undecided, theme)}\nwhether cluster ${cluster} needs recovery is unknown`;
+  if (problems.length === 0 && notes.some(({ id }) => OF_DAMAGE.includes(id)))
+    return style.yellow(
+      `${glyphs.warning} cluster ${cluster} passes its checks, but the following can break it, or already has`,
+    );
   if (problems.length === 0) return `${style.green(glyphs.ok)} cluster ${cluster} needs no recovery`;
   return [
     `${style.red(glyphs.failed)} cluster ${cluster} is unhealthy, and no repair is known for it: ${count(problems.length, 'problem')}`,

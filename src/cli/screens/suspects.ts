@@ -3,6 +3,7 @@ import { abbreviateNames } from '../../cluster/health/condition.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import type { SuspectReport } from '../../doctor/suspects.ts';
+import { groupBy } from '../../spec/checks/view.ts';
 
 const LABELS = {
   reboot: 'if nothing else helps, reboot it',
@@ -10,7 +11,22 @@ const LABELS = {
   rebuild: 'if that fails too, rebuild it',
 } as const;
 
-export function renderSuspect(suspect: SuspectReport, { style, glyphs }: Theme): string {
+/** One block for each machine. Machines of which nothing is known share a line. */
+export function renderSuspects(suspects: readonly SuspectReport[], theme: Theme): readonly string[] {
+  const isBare = ({ peers, lastResorts }: SuspectReport) => peers.length === 0 && lastResorts.length === 0;
+  // A cause that is only likely leaves the other differences worth a look.
+  const open = suspects.flatMap(({ cause, ...suspect }) => {
+    if (cause === undefined) return suspect;
+    const differences = suspect.differences.filter(({ text }) => text !== cause.text);
+    return cause.isCertain || differences.length === 0 ? [] : { ...suspect, differences };
+  });
+  const bare = [...groupBy(open.filter(isBare), ({ unchecked }) => unchecked.join('; '))].map(([why, some]) =>
+    theme.style.dim(`not compared with other machines: ${abbreviateNames(some.map(({ machine }) => machine))}: ${why}`),
+  );
+  return [...open.filter((one) => !isBare(one)).map((one) => renderSuspect(one, theme)), ...bare];
+}
+
+function renderSuspect(suspect: SuspectReport, { style, glyphs }: Theme): string {
   const { machine, peers, differences, omitted, unchecked, lastResorts } = suspect;
   const others = `its healthy peers (${abbreviateNames(peers)})`;
   const title =

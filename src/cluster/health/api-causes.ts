@@ -4,22 +4,24 @@ import { addonGroups } from '../../node/addons/index.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { ADDON_CHECKS } from '../addon-checks/index.ts';
 import { describeEdit, type ObjectEdit, restoreCommand } from '../edits/edit.ts';
-import { objectOfKey } from '../kube/addons.ts';
-import { admissionWorkaround } from '../kube/admission.ts';
+import { addonKey, objectOfKey } from '../kube/addons.ts';
+import { admissionFix } from '../kube/admission-fix.ts';
 import type { BlockedWrite } from '../kube/blocked-writes.ts';
-import { workloadKey } from '../kube/pod-trouble.ts';
+import { lacksReadyReplicas, workloadKey } from '../kube/pod-trouble.ts';
 import { isDamagedImage } from '../kube/sandbox-failures.ts';
-import { repairWith, repairWithUp } from '../next-step.ts';
+import { repairWithUp } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
 import { abbreviateNames, type ConditionId, type Problem } from './condition.ts';
-import { type Explanation, explainsAll } from './explains.ts';
+import { type Explanation, explainsAll, NEEDS_POD_NETWORK } from './explains.ts';
+import { withConsequences } from './layers/fold.ts';
 import type { Situation } from './situations.ts';
 import { unexplainedProblems } from './unexplained.ts';
+import { NETWORK_AGENT } from './workload-conditions.ts';
 
 type Situations = readonly Situation[];
 
 export function withApiCauses(spec: ClusterSpec, observed: Observation, situations: Situations): Situations {
-  return withEdits(spec, observed, withBlockedWrites(observed, situations));
+  return withEdits(spec, observed, withMissingObjects(spec, observed, withBlockedWrites(observed, situations)));
 }
 
 /** Puts `cause` before the first situation that may follow from it, and lists `symptoms` as its consequences. */
@@ -29,14 +31,16 @@ function insert(
   symptoms: Situations,
   mayFollow: (one: Situation) => boolean,
 ): Situations {
-  const consequences = symptoms.flatMap(({ title, consequences: more = [] }) => [title, ...more]);
-  const whole: Situation = {
-    ...cause,
-    explains: [cause, ...symptoms].flatMap(({ explains }) => explains),
-    ...(consequences.length > 0 && { consequences: [...new Set(consequences)] }),
-  };
   const first = all.findIndex((one) => symptoms.includes(one) || mayFollow(one));
-  return all.toSpliced(first < 0 ? all.length : first, 0, whole).filter((one) => !symptoms.includes(one));
+  return all
+    .toSpliced(first < 0 ? all.length : first, 0, withConsequences(cause, symptoms))
+    .filter((one) => !symptoms.includes(one));
+}
+
+/** True for what fails on a sound node while the agent of the pod network is missing. */
+function needsPodNetwork({ id, layer }: Situation): boolean {
+  if (id === 'changed-by-hand') return false;
+  return id === 'addon-broken' || layer === 'pod-network' || layer === 'add-ons';
 }
 
 function covers(explanations: readonly Explanation[], condition: ConditionId, subject?: string): boolean {
@@ -62,19 +66,27 @@ const BLOCKED_TITLES: Readonly<Record<BlockedWrite['purpose'], string>> = {
 };
 
 function explainedByBlock({ purpose, subject }: BlockedWrite): readonly Explanation[] {
-  // A node can be NotReady for many other reasons, so that problem stays in the list.
   if (purpose === 'nodes') return [];
   return explainsAll(purpose === 'election' ? ['leases', 'control-plane-pods'] : ['addons', 'monitoring'], subject);
 }
 
-function withBlockedWrites({ inspection }: Observation, situations: Situations): Situations {
+function lacksNetworkAgent({ kube }: Observation): boolean {
+  return (ifPresent(kube)?.workloads ?? []).some((one) => NETWORK_AGENT.test(one.name) && lacksReadyReplicas(one));
+}
+
+function withBlockedWrites(observed: Observation, situations: Situations): Situations {
+  const { inspection } = observed;
   const blocked = inspection?.blockedWrites ?? [];
   const [first] = blocked;
   if (first === undefined) return situations;
-  const blockers = new Map(blocked.flatMap(({ by }) => by).map((by) => [`${by.resource}/${by.name}`, by]));
-  const names = [...blockers.keys()];
-  const commands = [...blockers.values()].map((by) => admissionWorkaround({ by }).command);
-  const explains = blocked.flatMap(explainedByBlock);
+  const blockers = blocked.flatMap(({ by }) => by);
+  const names = [...new Set(blockers.map(({ resource, name }) => `${resource}/${name}`))];
+  const workloads = blocked.flatMap(({ purpose, subject = '' }) => (purpose === 'pods' ? [subject.split(/[ /]/)] : []));
+  const stopsNetwork = workloads.some(([, , name = '']) => NETWORK_AGENT.test(name)) && lacksNetworkAgent(observed);
+  const explains = [
+    ...blocked.flatMap(explainedByBlock),
+    ...(stopsNetwork ? explainsAll([...NEEDS_POD_NETWORK, 'pod-starts', 'nodes-current', 'dns-spread']) : []),
+  ];
   const cause: Situation = {
     id: first.purpose === 'pods' ? 'pods-refused' : 'writes-blocked',
     title: `${names.join(' and ')} ${names.length === 1 ? 'blocks' : 'block'} ${BLOCKED_TITLES[first.purpose]}`,
@@ -83,18 +95,27 @@ function withBlockedWrites({ inspection }: Observation, situations: Situations):
       `blocked: ${abbreviateNames(blocked.map(({ what }) => what))}`,
     ],
     explains,
-    ...repairWith(
-      commands.join(' && '),
-      'deletes what blocks the writes, with all its rules; the runbook shows how to save it first, or to narrow it instead',
-    ),
+    place: 'users-objects',
+    ...admissionFix(blockers, {
+      namespaces: workloads.map(([, namespace = '']) => namespace),
+      isNetworkDown: stopsNetwork,
+    }),
   };
-  const isSymptom = (one: Situation) =>
-    one.id === 'pods-refused'
-      ? commands.includes(one.command) || inspection?.refusal?.isTimeout === true
-      : one.explains[0]?.subject !== undefined && onlyInspects(one, explains);
+  const refusedBy = inspection?.refusal?.by;
+  const isSymptom = (one: Situation) => {
+    if (one.id === 'pods-refused')
+      return names.includes(`${refusedBy?.resource}/${refusedBy?.name}`) || inspection?.refusal?.isTimeout === true;
+    if (stopsNetwork && needsPodNetwork(one)) return true;
+    return one.explains[0]?.subject !== undefined && onlyInspects(one, explains);
+  };
   const mayFollow = (one: Situation) =>
     one.layer === 'kubelet' || one.layer === 'static-pods' || one.id === 'changed-by-hand' || isAboveMachines(one);
-  return insert(situations, cause, situations.filter(isSymptom), mayFollow);
+  // Whether a node is NotReady for another reason shows only once it can report again.
+  const blocksNodes = blocked.some(({ purpose }) => purpose === 'nodes');
+  const isUnreported = ({ kind, title, machine }: Situation) =>
+    kind === 'inspect' && title === `${machine} is NotReady`;
+  const symptoms = situations.filter((one) => isSymptom(one) || (blocksNodes && isUnreported(one)));
+  return insert(situations, cause, symptoms, mayFollow);
 }
 
 /** By add-on: what can fail with it, besides its pods and its own check. */
@@ -105,7 +126,11 @@ const NEEDS_ADDON: Readonly<Record<string, readonly ConditionId[]>> = {
   policies: ['pod-network', 'service-access', 'addons', 'monitoring'],
 };
 
-function explainedByEdit(spec: ClusterSpec, observed: Observation, { key, addon }: ObjectEdit): readonly Explanation[] {
+function explainedByEdit(
+  spec: ClusterSpec,
+  observed: Observation,
+  { key, addon }: Pick<ObjectEdit, 'key' | 'addon'>,
+): readonly Explanation[] {
   const object = objectOfKey(key);
   // An object that has lost its label counts as missing.
   const missing = ifPresent(observed.kube)?.addons[key] === undefined ? explainsAll(['objects']) : [];
@@ -120,6 +145,32 @@ function explainedByEdit(spec: ClusterSpec, observed: Observation, { key, addon 
   const checks = ADDON_CHECKS.flatMap((check) => (check.addon === addon ? check.id : []));
   const spread = addon === 'dns' && object.kind === 'Deployment' ? explainsAll(['dns-spread']) : [];
   return [...missing, ...pods, ...spread, ...explainsAll([...checks, ...(NEEDS_ADDON[addon] ?? [])])];
+}
+
+/** A deleted object breaks what an edit of it can break. */
+function withMissingObjects(spec: ClusterSpec, observed: Observation, situations: Situations): Situations {
+  const finding = situations.find(({ place }) => place === 'missing-objects');
+  const kube = ifPresent(observed.kube);
+  if (finding === undefined || kube === undefined) return situations;
+  const isGone = (key: string) => !(key in kube.addons) || kube.misplaced?.some((one) => one.key === key) === true;
+  const gone = Object.entries(addonGroups(spec, { caCertificate: '' })).flatMap(([addon, stages]) =>
+    stages
+      .flat()
+      .map(addonKey)
+      .filter(isGone)
+      .map((key) => ({ key, addon })),
+  );
+  const explains = gone.flatMap((one) => explainedByEdit(spec, observed, one));
+  const isNetwork = gone.some(({ addon }) => addon === 'networking');
+  const others = situations.filter((one) => one !== finding);
+  const symptoms = others.filter(
+    (one) =>
+      (isNetwork && needsPodNetwork(one) && one.kind === 'inspect') ||
+      (isAboveMachines(one) && onlyInspects(one, explains)),
+  );
+  const cause = { ...finding, explains: [...finding.explains, ...explains] };
+  const later = situations.slice(situations.indexOf(finding));
+  return insert(others, cause, symptoms, (one) => later.includes(one) || isAboveMachines(one));
 }
 
 function withEdits(spec: ClusterSpec, observed: Observation, situations: Situations): Situations {
@@ -144,14 +195,18 @@ function withEdits(spec: ClusterSpec, observed: Observation, situations: Situati
       ...problemsOf(explains).map(({ title, text }) => `failed: ${title}: ${text}`),
     ],
     explains,
+    place: 'edited-objects',
     ...repairWithUp('undoes these edits; to keep an edit, correct it with quorate kubectl edit instead'),
     command: restoreCommand(suspects),
   };
   // A damaged image keeps its finding, because it has a repair of its own.
-  const symptoms = situations.filter(
-    (one) => one.id === 'addon-broken' && onlyInspects(one, explains) && !one.found.some(isDamagedImage),
-  );
   const isLikely = !isOfOneMachine(problemsOf(explains));
+  const symptoms = situations.filter(
+    (one) =>
+      (one.id === 'addon-broken' || (isLikely && isAboveMachines(one))) &&
+      onlyInspects(one, explains) &&
+      !one.found.some(isDamagedImage),
+  );
   // A plain `up` would wait for the broken add-on in vain.
   return insert(
     situations,

@@ -62,6 +62,11 @@ function restartDns(lags: readonly Lag[], { dnsPods }: Currency): NextStep {
       );
 }
 
+function restartSpeakers(lags: readonly Lag[]): NextStep {
+  const steps = lags.map(({ node }) => restartSpeaker(node));
+  return { ...(steps[0] as NextStep), command: steps.map(({ command }) => command).join(' && ') };
+}
+
 const CAUSES = {
   hangs: { program: 'kube-proxy', what: 'hangs', next: restartProxy },
   overdue: { program: 'kube-proxy', what: 'cannot write its rules', next: showProxyLog('shows why its syncs fail') },
@@ -76,7 +81,7 @@ const CAUSES = {
   addresses: {
     program: "MetalLB's speaker",
     what: 'announces an address that it cannot serve',
-    next: ([first]) => restartSpeaker(first?.node ?? ''),
+    next: restartSpeakers,
   },
 } as const satisfies Readonly<Record<string, Cause>>;
 

@@ -65,8 +65,8 @@ export const blockedFailoverPaths: SituationRule = (spec, observed) => {
       found: problemsOf(tolerance).map(({ text }) => text),
       explains: [...explainsAll(['failover']), ...(isVrrpBlocked ? explainsOn(names, ['vip']) : [])],
       machines: names,
-      does: `shows the firewall of ${names[0]}; allow ${what} on each of these machines, and in the network between them`,
-      command: `quorate machine exec ${names[0]} -- nft list ruleset`,
+      does: `shows the firewall of each; allow ${what} on each of these machines, and in the network between them`,
+      command: `quorate machine exec ${names.join(',')} -- nft list ruleset`,
     },
   ];
 };

@@ -4,6 +4,7 @@ import { ifPresent } from '../../core/reading.ts';
 import { shutdownSeconds } from '../../spec/kubelet-values.ts';
 import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
+import { onMachines } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
 import type { Note } from '../policies/notes.ts';
 import { abbreviateNames } from './condition.ts';
@@ -23,7 +24,7 @@ export function shutdownNotes(spec: ClusterSpec, { machines, kube }: Observation
   const notes: Note[] = [];
   if (unlocked.length > 0) {
     const text = `${abbreviateNames(unlocked)}: the kubelet has no inhibitor lock, so a shutdown gives pods no time to stop`;
-    notes.push({ ...ABOUT, text, fix: `quorate machine exec ${unlocked[0]} -- systemctl restart kubelet` });
+    notes.push({ ...ABOUT, text, fix: onMachines(unlocked, 'systemctl', 'restart', 'kubelet') });
   }
   if (limited.length > 0) {
     const text = `${abbreviateNames(limited)}: logind's InhibitDelayMaxSec is shorter than the time that pods should get to stop`;

@@ -1,12 +1,13 @@
 // What `health` and `status` mention although no condition fails.
 
-import { shellJoin } from '../../core/text.ts';
 import { isRetryUnsupported, RETRY_UNIT } from '../../node/components/service-retry.ts';
+import { groupBy } from '../../spec/checks/view.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { caNotes } from '../company-ca/notes.ts';
 import { editNotes } from '../edits/notes.ts';
 import type { UnavailableApi } from '../kube/api-services.ts';
 import { meshNotes } from '../mesh/notes.ts';
+import { onMachines } from '../next-step.ts';
 import { hostClockProblem } from '../observe/clocks.ts';
 import type { Observation } from '../observe/observed.ts';
 import { componentStates } from '../pinnable-versions.ts';
@@ -91,25 +92,29 @@ function apiFix({ name, reason, service, isOwn }: UnavailableApi): string {
   return `quorate kubectl ${service ? `-n ${service.namespace} get pods -o wide` : `describe apiservice ${name}`}`;
 }
 
-/** Machines with the same risk share one note; its command names the first machine. */
+/** Machines with the same risk share one note, and its command fixes them all. */
 export function bootNotes(spec: ClusterSpec, { machines }: Observation): readonly Note[] {
-  const found = new Map<string, { readonly risk: BootRisk; readonly names: string[] }>();
-  for (const machine of spec.machines) {
+  const found = spec.machines.flatMap((machine) => {
     const { facts, boot } = machines[machine.name] ?? {};
-    if (facts === undefined || (facts.cluster ?? facts.adopted) === undefined || boot === undefined) continue;
-    const risks =
+    if (facts === undefined || (facts.cluster ?? facts.adopted) === undefined || boot === undefined) return [];
+    const risks: readonly BootRisk[] =
       boot === null ? [{ what: 'cannot check the boot configuration' }] : bootRisks({ spec, machine, facts, boot });
-    for (const risk of risks) {
-      const group = found.get(risk.what) ?? { risk, names: [] };
-      group.names.push(machine.name);
-      found.set(risk.what, group);
-    }
-  }
-  return [...found.values()].map(({ risk: { what, fix, fixKind }, names }) => ({
-    id: 'next-boot',
-    text: `${abbreviateNames([...new Set(names)])}: ${what}`,
-    ...(fix && { fix: typeof fix === 'string' ? fix : `quorate machine exec ${names[0]} -- ${shellJoin(fix)}` }),
-    ...(fixKind && { fixKind }),
-    more: 'docs/runbooks/next-boot.md',
-  }));
+    return risks.map((risk) => ({ ...risk, name: machine.name }));
+  });
+  const namesOf = (some: Readonly<typeof found>) => [...new Set(some.map(({ name }) => name))];
+  return [...groupBy(found, ({ what }) => what)].map(([what, risks]) => {
+    // A line's number or a disk's name can differ between machines.
+    const commands = [...groupBy(risks, ({ fix }) => JSON.stringify(fix)).values()].flatMap((same) => {
+      const fix = same[0]?.fix ?? [];
+      return typeof fix === 'string' ? fix : fix.length === 0 ? [] : onMachines(namesOf(same), ...fix);
+    });
+    const fixKind = risks[0]?.fixKind;
+    return {
+      id: 'next-boot',
+      text: `${abbreviateNames(namesOf(risks))}: ${what}`,
+      ...(commands.length > 0 && { fix: commands.join(' && ') }),
+      ...(fixKind && { fixKind }),
+      more: 'docs/runbooks/next-boot.md',
+    };
+  });
 }

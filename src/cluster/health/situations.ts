@@ -10,6 +10,7 @@ import { FIND_MACHINE, ifProven, signOfLife } from '../evidence.ts';
 import { type NextStep, repairWith, repairWithUp } from '../next-step.ts';
 import { clusterBackups } from '../observe/backup-attempts.ts';
 import type { Observation } from '../observe/observed.ts';
+import type { Place } from '../remedies.ts';
 import { clusterView } from '../view.ts';
 import { failingAddonChecks } from './addon-checks.ts';
 import { changedAddresses, movedCluster } from './address.ts';
@@ -61,6 +62,8 @@ export interface Situation extends NextStep {
   /** Set if those machines fail to reach these. */
   readonly targets?: readonly string[];
   readonly layer?: Layer;
+  /** Where its cause lies, if there is evidence. */
+  readonly place?: Place;
   /** What else is broken in higher layers of the same machines. */
   readonly consequences?: readonly string[];
   /** The log on `machine` that tells why. */

@@ -12,11 +12,18 @@ export function unexplainedProblems(
   observed: Observation,
   situations: readonly Situation[],
 ): readonly ConditionProblem[] {
-  const explanations = situations.flatMap(({ explains }) => explains);
-  const left = findProblems(HEALTH_CONDITIONS, spec, observed).flatMap((one) => remainderOf(one, explanations) ?? []);
+  const left = remainingProblems(findProblems(HEALTH_CONDITIONS, spec, observed), situations);
   const isApiDown = observed.apiServers.length > 0 && observed.apiServers.every(({ ready }) => !ready);
   const isOutageExplained = isApiDown && !left.some(({ condition }) => condition === 'api-servers');
   return isOutageExplained ? left.filter(({ needsApi }) => !needsApi) : left;
+}
+
+export function remainingProblems(
+  problems: readonly ConditionProblem[],
+  situations: readonly Situation[],
+): readonly ConditionProblem[] {
+  const explanations = situations.flatMap(({ explains }) => explains);
+  return problems.flatMap((one) => remainderOf(one, explanations) ?? []);
 }
 
 function remainderOf(problem: ConditionProblem, explanations: readonly Explanation[]): ConditionProblem | undefined {

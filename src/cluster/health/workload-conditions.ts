@@ -149,7 +149,16 @@ export const refusedPods: SituationRule = (_spec, { inspection }) => {
   if (!refusal) return [];
   const title = 'the API refuses new pods in kube-system';
   const explains = explainsAll(['admission']);
-  return [{ id: 'pods-refused', title, found: [refusal.reason], explains, ...admissionWorkaround(refusal) }];
+  return [
+    {
+      id: 'pods-refused',
+      title,
+      found: [refusal.reason],
+      explains,
+      place: 'users-objects',
+      ...admissionWorkaround(refusal),
+    },
+  ];
 };
 
 /** Nodes behind a firewall, or whose pod network is broken. Their kubelets still report that all is well. */
@@ -204,7 +213,8 @@ function driftedMachines(spec: ClusterSpec, observed: Observation): readonly str
   );
 }
 
-type DriftKind = Pick<Finding, 'title' | 'found' | 'explains' | 'does' | 'layer' | 'on'> & OfPart;
+type DriftKind = Pick<Finding, 'title' | 'found' | 'explains' | 'does' | 'layer' | 'on' | 'machines' | 'place'> &
+  OfPart;
 
 function machineDrift(spec: ClusterSpec, observed: Observation): readonly DriftKind[] {
   const idle = idleUnits(spec, observed);
@@ -214,6 +224,7 @@ function machineDrift(spec: ClusterSpec, observed: Observation): readonly DriftK
       title: 'services do not run',
       found: idle.map(({ text }) => text),
       explains: idle.flatMap(({ machines, subject }) => explainsOn(machines, ['services'], subject)),
+      machines: [...new Set(idle.flatMap(({ machines }) => machines))],
       does: 'enables and starts the services',
     },
     {
@@ -232,11 +243,18 @@ function objectDrift(spec: ClusterSpec, observed: Observation): readonly DriftKi
   return [
     {
       title: 'objects of the cluster are missing',
+      place: 'missing-objects',
       found: missingObjects(spec, observed),
       explains,
       does: 'applies them; they were deleted, or are new in cluster.yaml or in this release',
     },
-    { title: 'Services are at wrong addresses', found: wrongAddresses(observed), explains, does: 'creates them again' },
+    {
+      title: 'Services are at wrong addresses',
+      place: 'missing-objects',
+      found: wrongAddresses(observed),
+      explains,
+      does: 'creates them again',
+    },
   ];
 }
 
@@ -288,6 +306,7 @@ export const drift: SituationRule = (spec, observed) => {
     },
     {
       title: 'a change was interrupted',
+      machines: cordoned,
       found: cordoned.map((name) => `${name} is still cordoned`),
       explains: [],
       does: 'resumes the change and uncordons the node',
@@ -308,7 +327,7 @@ export const noPodNetwork: SituationRule = (spec, { kube }) => {
   return [{ id: 'no-pod-network', ...about, explains, ...adviceFor(spec).noPodNetwork(spec, nodes[0]) }];
 };
 
-const NETWORK_AGENT = /^(kube-proxy|kube-flannel|cilium|calico-node)/;
+export const NETWORK_AGENT = /^(kube-proxy|kube-flannel|cilium|calico-node)/;
 
 function isNodeStarting(observed: Observation, name: string): boolean {
   const kubelet = observed.machines[name]?.facts?.units['kubelet.service'];

@@ -5,6 +5,7 @@ import { hasCode, messageOf } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
 import { scaled } from '../../core/time-factor.ts';
 import type { NextStep } from '../next-step.ts';
+import { type AdmissionBlocker, admissionFix } from './admission-fix.ts';
 import type { V1Pod } from './api-types.ts';
 import { httpStatus, type KubeClient } from './client.ts';
 import { MIRROR_ANNOTATION } from './pods.ts';
@@ -28,14 +29,6 @@ export interface PodRefusal {
   readonly isTimeout?: true;
 }
 
-/** An object that rejects pods, as kubectl names it. */
-export interface AdmissionBlocker {
-  /** `validatingwebhookconfiguration`, `resourcequota` … */
-  readonly resource: string;
-  readonly name: string;
-  readonly namespace?: string;
-}
-
 /** The command that lets the API admit pods again, and what it does. */
 export function admissionWorkaround({ by }: Pick<PodRefusal, 'by'>): NextStep {
   if (by === undefined) {
@@ -45,12 +38,7 @@ export function admissionWorkaround({ by }: Pick<PodRefusal, 'by'>): NextStep {
       does: 'shows what was rejected; cluster changes wait until pods are admitted again',
     };
   }
-  const where = by.namespace === undefined ? '' : `-n ${by.namespace} `;
-  return {
-    command: `quorate kubectl ${where}delete ${by.resource} ${by.name}`,
-    kind: 'repair',
-    does: `deletes the object that rejects the pods; to keep it, correct it instead: quorate kubectl ${where}edit ${by.resource} ${by.name}`,
-  };
+  return admissionFix([by]);
 }
 
 /** Why the API rejects new pods; undefined if it admits them or the result is unknown. Throws like dryRunPod. */
@@ -134,6 +122,7 @@ interface NamedBlocker {
   readonly name: string;
   /** Why a webhook could not be called. */
   readonly failure?: string;
+  readonly policy?: string;
 }
 
 /** The webhook or policy that a rejection names (k8s.io/apiserver, plugin/webhook/errors and plugin/policy). */
@@ -141,9 +130,10 @@ export function blockerIn(said: string): NamedBlocker | undefined {
   const [, down, failure] = /failed calling webhook "([^"]+)": (.*)/s.exec(said) ?? [];
   const webhook = down ?? /admission webhook "([^"]+)" denied/.exec(said)?.[1];
   if (webhook !== undefined) return { resource: 'webhook', name: webhook, failure };
-  const [, kind, name] = /(ValidatingAdmissionPolicy|policy) \S+ with binding ['"]([^'"]+)/.exec(said) ?? [];
+  const [, kind, policy, name] =
+    /(ValidatingAdmissionPolicy|policy) ['"]?([^'"\s]+)['"]? with binding ['"]([^'"]+)/.exec(said) ?? [];
   if (name === undefined) return undefined;
-  return { resource: `${kind === 'policy' ? 'mutating' : 'validating'}admissionpolicybinding`, name };
+  return { resource: `${kind === 'policy' ? 'mutating' : 'validating'}admissionpolicybinding`, name, policy };
 }
 
 /** Interprets the API's rejection message, also that of a quota (kubernetes, resourcequota/controller.go). */
@@ -152,15 +142,22 @@ export async function explainRefusal(kube: KubeClient, said: string): Promise<Po
   const blocker = blockerIn(said);
   if (blocker?.resource === 'webhook') {
     const why = blocker.failure?.replace(/^failed to call webhook: (\w+ "[^"]*": )?/, '');
-    const by = (await listWebhooks(kube)).find(({ name }) => name === blocker.name)?.by;
+    const found = (await listWebhooks(kube)).find(({ name }) => name === blocker.name)?.by;
+    const by = found && { ...found, ...(why !== undefined && { failure: failureOf(why) }) };
     return { reason: why === undefined ? said : `webhook ${blocker.name} does not answer: ${why}`, ...(by && { by }) };
   }
-  if (blocker !== undefined) return refusedBy(said, blocker);
+  if (blocker !== undefined)
+    return refusedBy(said, { resource: blocker.resource, name: blocker.name, policy: blocker.policy });
   const [, quota] = /(?:exceeded|failed) quota: ([^,:]+)/.exec(said) ?? [];
   if (quota === undefined) return { reason: said };
   // A quota that is full but not exceeded is fine: the old pod makes room for its replacement.
   if (isOnlyFull(said)) return null;
   return refusedBy(said, { resource: 'resourcequota', name: quota, namespace: NAMESPACE });
+}
+
+function failureOf(why: string): AdmissionBlocker['failure'] {
+  if (/service "[^"]+" not found/.test(why)) return 'gone';
+  return /deadline exceeded|timeout/i.test(why) ? 'hangs' : 'down';
 }
 
 function refusedBy(reason: string, by: AdmissionBlocker): PodRefusal {

@@ -4,7 +4,8 @@ import { hasCode } from '../../core/errors.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { sleep } from '../../core/wait.ts';
 import { MANAGED_BY, MANAGED_LABEL } from './addons.ts';
-import { type AdmissionBlocker, blockerIn, explainRefusal, serverTimeout } from './admission.ts';
+import { blockerIn, explainRefusal, serverTimeout } from './admission.ts';
+import type { AdmissionBlocker } from './admission-fix.ts';
 import { type KubeClient, statusOf } from './client.ts';
 import { listKind } from './objects.ts';
 import { oneLine } from './pod-trouble.ts';
@@ -112,7 +113,7 @@ function delayBy(slow: readonly Webhook[], matching: readonly Webhook[]): Cause 
     ({ name, timeoutSeconds, failurePolicy }) =>
       `webhook ${name} does not answer in time (timeoutSeconds: ${timeoutSeconds}, failurePolicy: ${failurePolicy})`,
   );
-  return { reason: reasons.join('; '), by: sharingBackend(hanging, matching) };
+  return { reason: reasons.join('; '), by: sharingBackend(hanging, matching, 'hangs') };
 }
 
 async function refusalBy(
@@ -127,13 +128,20 @@ async function refusalBy(
   if (refusal?.by === undefined) return undefined;
   const down = blocker?.failure === undefined ? [] : matching.filter(({ name }) => name === blocker.name);
   const closed = matching.filter(({ failurePolicy }) => failurePolicy !== 'Ignore');
-  return { reason: oneLine(refusal.reason), by: down.length > 0 ? sharingBackend(down, closed) : [refusal.by] };
+  return {
+    reason: oneLine(refusal.reason),
+    by: down.length > 0 ? sharingBackend(down, closed, refusal.by.failure) : [refusal.by],
+  };
 }
 
 /** A mutating webhook that is down hides the validating webhook of the same server, which would block next. */
-function sharingBackend(down: readonly Webhook[], others: readonly Webhook[]): readonly AdmissionBlocker[] {
+function sharingBackend(
+  down: readonly Webhook[],
+  others: readonly Webhook[],
+  failure: AdmissionBlocker['failure'],
+): readonly AdmissionBlocker[] {
   const backendOf = ({ clientConfig: { service, url } }: Webhook) =>
     url ?? [service?.namespace, service?.name, service?.port].join('/');
   const backends = down.map(backendOf);
-  return others.filter((one) => backends.includes(backendOf(one))).map(({ by }) => by);
+  return others.filter((one) => backends.includes(backendOf(one))).map(({ by }) => ({ ...by, failure }));
 }

@@ -30,6 +30,8 @@ const DAMAGED_STORE =
 const DAMAGED_PROGRAM =
   /exec format error|error while loading shared libraries|executable file not found|exec \S+ no such file|cannot start: (no such file|permission denied)|exit code 13[259]\b|ErrImageNeverPull/;
 
+export const isDamagedStore = (error: string): boolean => DAMAGED_STORE.test(error);
+
 /** For an image that is known to work. Any other may just be built wrongly. */
 export const isDamagedImage = (error: string): boolean => DAMAGED_STORE.test(error) || DAMAGED_PROGRAM.test(error);
 

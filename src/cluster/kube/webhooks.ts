@@ -1,5 +1,5 @@
 // The cluster's admission webhooks, and which of them are slow.
-import type { AdmissionBlocker } from './admission.ts';
+import type { AdmissionBlocker } from './admission-fix.ts';
 import type { V1ValidatingWebhookConfiguration } from './api-types.ts';
 import type { KubeClient } from './client.ts';
 
@@ -20,7 +20,10 @@ export async function listWebhooks(kube: KubeClient): Promise<readonly Webhook[]
   const kinds = ['ValidatingWebhookConfiguration', 'MutatingWebhookConfiguration'] as const;
   const lists = kinds.map(async (kind) =>
     (await kube.list(kind)).items.flatMap(({ metadata, webhooks = [] }) =>
-      webhooks.map((webhook) => ({ ...webhook, by: { resource: kind.toLowerCase(), name: metadata?.name ?? '' } })),
+      webhooks.map((webhook) => ({
+        ...webhook,
+        by: { resource: kind.toLowerCase(), name: metadata?.name ?? '', webhook: webhook.name },
+      })),
     ),
   );
   return (await Promise.all(lists)).flat();

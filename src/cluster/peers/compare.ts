@@ -8,11 +8,12 @@ import { onMachine } from '../next-step.ts';
 import { type Deviation, deviationOf, isHazard, type Sample } from './deviation.ts';
 import { firewall } from './firewall.ts';
 import { kernel, mounts, space, sysctls } from './kernel.ts';
-import { links, resolvers, routes } from './network.ts';
+import { links, routes } from './network.ts';
+import { resolvers } from './resolvers.ts';
 import { files, services } from './software.ts';
 import { hostOf, parseSections, type Trait, type TraitSource } from './trait.ts';
 
-const SOURCES: readonly TraitSource[] = [
+export const SOURCES: readonly TraitSource[] = [
   firewall,
   routes,
   links,
@@ -69,10 +70,12 @@ export interface Symptoms {
   /** What rules and logs say. A path or a setting that they name ranks higher. */
   readonly text: string;
   readonly isNetwork: boolean;
+  /** Something does not respond, which the network or the machine may cause. */
+  readonly isUnresponsive?: boolean;
 }
 
 /** A single trait, or lines of one file or table. */
-interface Group {
+export interface Group {
   readonly source: TraitSource;
   readonly name: string;
   /** The heaviest first. */
@@ -91,7 +94,7 @@ export function hazards(own: Profile, peers: readonly Profile[]): readonly Diffe
   return groups.filter(({ deviations }) => deviations.some(isHazard)).map((group) => differenceOf(own, group));
 }
 
-function groupsOf(source: TraitSource, own: Profile, peers: readonly Profile[]): readonly Group[] {
+export function groupsOf(source: TraitSource, own: Profile, peers: readonly Profile[]): readonly Group[] {
   const { area } = source;
   if (!own.traits.has(area)) return [];
   const readablePeers = peers.filter(({ traits }) => traits.has(area));
@@ -122,7 +125,7 @@ const SHOWN_LINES = 2;
 const LONGEST = 160;
 const LABELS = { extra: 'only here', missing: 'missing here' } as const;
 
-function describe(machine: string, name: string, group: readonly Deviation[]): Omit<Difference, 'area'> {
+export function describe(machine: string, name: string, group: readonly Deviation[]): Omit<Difference, 'area'> {
   const whole = group.find(({ trait }) => trait.partOf === undefined);
   const [first] = group as [Deviation];
   const { kind, trait, expected } = whole ?? first;
@@ -140,9 +143,13 @@ function describe(machine: string, name: string, group: readonly Deviation[]): O
         ? `${LABELS[kind]}: ${shorten(name)}${list(kind) && ` (${list(kind)})`}`
         : `${name} differs${parts.length > 0 ? `: ${parts.join('; ')}` : ''}`;
   const isComplete = whole !== undefined || group.length === 1;
-  const argv = kind !== 'missing' && isComplete ? trait.undo?.(expected) : undefined;
+  const argv = isComplete ? undoOf(whole ?? first) : undefined;
   const undo = argv && onMachine(machine, ...argv);
   return { text, ...(undo && secretRanges(undo).length === 0 && { undo }) };
+}
+
+export function undoOf({ kind, trait, expected }: Deviation): readonly string[] | undefined {
+  return kind === 'missing' ? trait.restore : trait.undo?.(expected);
 }
 
 /** Masks first: half a secret no longer looks like one. */

@@ -17,6 +17,7 @@ export const DESCRIBE_HOST_SCRIPT: string = renderScript(describeHost);
 const PEERS_PER_ROLE = 3;
 const SHOWN = 5;
 const MACHINES_AT_ONCE = 32;
+export const NO_PEERS = 'there is no healthy machine of its kind';
 
 export interface Comparison {
   readonly machine: string;
@@ -51,7 +52,7 @@ export async function compareWithPeers(
   );
   return suspects.map(({ machine, ...symptoms }): Comparison => {
     const none = { machine: machine.name, peers: [], differences: [], omitted: 0 };
-    const own = read.get(machine.name) ?? 'there is no healthy machine of its kind';
+    const own = (peersOf(machine, healthy).length > 0 && read.get(machine.name)) || NO_PEERS;
     if (typeof own === 'string') return { ...none, unchecked: [own] };
     const results = peersOf(machine, healthy).flatMap(({ name }) => read.get(name) ?? []);
     const peers = results.filter(isProfile);
@@ -83,7 +84,7 @@ export type ProfileReading = Profile | string;
 
 export const isProfile = (reading: ProfileReading | undefined): reading is Profile => typeof reading === 'object';
 
-/** By name: the machines that have peers, and those peers. While sharing, each is read once. Throws only ABORTED. */
+/** By name: nodes, other machines that have peers, and those peers. While sharing, each is read once. Throws only ABORTED. */
 export async function readProfiles(
   ctx: Context,
   fleet: Fleet,
@@ -93,7 +94,7 @@ export async function readProfiles(
 ): Promise<ReadonlyMap<string, ProfileReading>> {
   const wanted = machines.flatMap((machine) => {
     const peers = peersOf(machine, healthy);
-    return peers.length > 0 ? [machine, ...peers] : [];
+    return peers.length > 0 || isNode(machine) ? [machine, ...peers] : [];
   });
   const entries = await mapLimit([...new Set(wanted)], MACHINES_AT_ONCE, async (machine) => {
     const profile = await once(ctx, `profile ${machine.name}`, (own) => readProfile(own, fleet, observed, machine));

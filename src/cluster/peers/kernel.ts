@@ -1,5 +1,5 @@
 // Traits of the kernel: its settings, modules and file systems.
-import { type Host, OTHER_NIC, type Trait, type TraitSource, wordsOf } from './trait.ts';
+import { type Host, naming, OTHER_NIC, type Trait, type TraitSource, wordsOf } from './trait.ts';
 
 /** What containers and their network depend on. The rest has many counters, and follows from hardware. */
 const RELEVANT = new RegExp(
@@ -26,11 +26,22 @@ const OF_ROLE = /nonlocal_bind|promote_secondaries|arp_(ignore|filter|announce)/
 export const sysctls: TraitSource = {
   area: 'kernel settings',
   sections: ['links', 'sysctls'],
+  place: 'kernel',
   read: (host) => {
     const all = new Map(host.lines('sysctls').map((line) => [wordsOf(line)[0] ?? '', wordsOf(line).slice(2)]));
     const exhausted = (text: string, used: string, limit: string): Trait[] =>
       Number(all.get(used)?.[0]) >= 0.95 * Number(all.get(limit)?.[0])
-        ? [{ key: used, text: `${text} (${limit} is ${all.get(limit)})`, weight: 9, only: 'extra', hazardIf: 'extra' }]
+        ? [
+            {
+              key: used,
+              text: `${text} (${limit} is ${all.get(limit)})`,
+              weight: 9,
+              only: 'extra',
+              hazardIf: 'extra',
+              breaks: 'anything',
+              undo: () => ['sysctl', '-w', `${limit}=${2 * Number(all.get(limit)?.[0])}`],
+            },
+          ]
         : [];
     return [
       ...[...all].flatMap(([name, words]) => sysctlTrait(host, name, words.join(' '))),
@@ -55,10 +66,22 @@ function sysctlTrait(host: Host, name: string, value: string): readonly Trait[] 
       partOf: head === undefined ? undefined : `${head}*${tail}`,
       follows: SIZED.test(name) ? 'size' : OF_ROLE.test(name) ? 'role' : undefined,
       hazardIf: sysctlHazard(name, value),
+      breaks: name.startsWith('net.') ? 'network' : 'nothing',
+      signs: SIGNS.find(([setting]) => setting.test(name))?.[1] ?? naming(name.replaceAll('.', '/')),
       undo: (wanted) => ['sysctl', '-w', `${name}=${wanted.replace(/ or .*/, '')}`],
     },
   ];
 }
+
+/** The errors of a limit that is too low. */
+const SIGNS: readonly (readonly [setting: RegExp, error: RegExp])[] = [
+  [/^fs\.inotify\.max_user_watches/, /inotify.*no space left/],
+  [/^fs\.(inotify\.max_user_instances|file-max|nr_open)/, /too many open files/],
+  [/^kernel\.(pid_max|threads-max)/, /resource temporarily unavailable|failed to create new OS thread/],
+  [/^kernel\.keys/, /session key.*quota exceeded/],
+  [/^user\.max_(net|mnt|pid|ipc|uts)_|^fs\.mount-max/, /(namespace|netns|unshare|mount).*no space left/],
+  [/ip_local_port_range/, /cannot assign requested address/],
+];
 
 const NEEDED = /\.(ip_forward|bridge-nf-call-iptables|netfilter\.nf_conntrack_max|pid_max|inotify\.max_user_watches)$/;
 const FEW_PORTS = 1_000;
@@ -79,14 +102,31 @@ const BOOT_PARAMETERS = /^(systemd\.|cgroup|ipv6\.|selinux|enforcing|apparmor|se
 export const kernel: TraitSource = {
   area: 'kernel',
   sections: ['modules', 'cmdline', 'swap'],
+  place: 'host',
   read: ({ facts, lines }) => [
     { key: 'release', text: 'the kernel', value: facts.kernel, weight: 3 },
     { key: 'os', text: 'the operating system', value: `${facts.os.id} ${facts.os.versionId}`, weight: 3 },
     { key: 'cgroup', text: 'the cgroup version', value: facts.cgroup, weight: 5 },
-    { key: 'swap', text: 'swap', value: lines('swap').length > 1 ? 'on' : 'off', weight: 6 },
+    {
+      key: 'swap',
+      text: 'swap',
+      value: lines('swap').length > 1 ? 'on' : 'off',
+      weight: 6,
+      signs: /swap on/,
+      undo: (wanted) => (wanted === 'off' ? ['swapoff', '--all'] : undefined),
+    },
     ...lines('modules')
       .filter((name) => MODULES.test(name))
-      .map((name): Trait => ({ key: `module ${name}`, text: `module ${name}`, weight: 6, only: 'missing' })),
+      .map(
+        (name): Trait => ({
+          key: `module ${name}`,
+          text: `module ${name}`,
+          weight: 6,
+          only: 'missing',
+          signs: naming(name),
+          restore: ['modprobe', name],
+        }),
+      ),
     ...lines('cmdline')
       .flatMap(wordsOf)
       .filter((word) => BOOT_PARAMETERS.test(word) && !/^systemd\.(set|machine_id|hostname)/.test(word))
@@ -112,6 +152,7 @@ const isNodes = (target: string): boolean => SYSTEM.test(target) && !TRANSIENT.t
 export const mounts: TraitSource = {
   area: 'mounts',
   sections: ['mounts'],
+  place: 'kernel',
   read: ({ lines }) => lines('mounts').flatMap(mountTraits),
 };
 
@@ -132,11 +173,18 @@ function mountTraits(line: string): readonly Trait[] {
     Object.entries(OPPOSITES).flatMap(([flag, not]) =>
       wanted.includes(flag) === flags.includes(flag) ? [] : wanted.includes(flag) ? flag : not,
     );
+  const refuses = flags.includes('ro') ? 'read-only file system' : 'permission denied';
+  const signs = isRestricted ? naming(target === '/' ? '' : target, { after: `.*${refuses}` }) : undefined;
+  // The node never writes to or runs from most mounts.
+  const breaks = stopsNode ? 'node' : 'nothing';
   const mount: Trait = {
     key: `mount ${target}`,
     text: `mount ${target} (${[type, ...flags].join(', ')})`,
     weight: isRestricted ? 8 : type === 'tmpfs' ? 6 : 4,
     hazardIf: stopsNode ? 'extra' : undefined,
+    signs,
+    breaks,
+    undo: isRestricted ? () => ['mount', '-o', 'remount,rw,exec', target] : undefined,
     // One more disk does no harm.
     only: !isRestricted && root === '/' && /^(ext4|xfs|btrfs|zfs)$/.test(type) ? 'missing' : undefined,
   };
@@ -146,16 +194,28 @@ function mountTraits(line: string): readonly Trait[] {
     value,
     weight: isRestricted ? 8 : 4,
     hazardIf: stopsNode ? 'changed' : undefined,
+    signs,
+    breaks,
     undo: (wanted) => ['mount', '-o', ['remount', ...remount(wanted)].join(','), target],
   };
   const propagation = optional.some((field) => field.startsWith('shared:')) ? 'shared' : 'private';
   const sharing: Trait = { key: `shared ${target}`, text: `mount ${target}`, value: propagation, weight: 5 };
-  return [mount, restrictions, { ...sharing, partOf: 'mount propagation' }];
+  return [
+    mount,
+    restrictions,
+    {
+      ...sharing,
+      partOf: 'mount propagation',
+      signs: naming(target, { before: 'mounted on "?', after: '"? but it is not a shared' }),
+      undo: (wanted) => ['mount', `--make-r${wanted}`, target],
+    },
+  ];
 }
 
 export const space: TraitSource = {
   area: 'free space',
   sections: ['space'],
+  place: 'host',
   read: ({ lines }) =>
     lines('space').flatMap((line) => {
       const [bytes = '', inodes = '', ...path] = wordsOf(line);
@@ -164,7 +224,15 @@ export const space: TraitSource = {
         .filter(([, used]) => Number.parseInt(used, 10) >= 95 && isNodes(target))
         .map(([what, used]): Trait => {
           const text = `${target} with ${used} of its ${what} used`;
-          return { key: `${what} ${target}`, text, weight: 9, only: 'extra', hazardIf: 'extra' };
+          return {
+            key: `${what} ${target}`,
+            text,
+            weight: 9,
+            only: 'extra',
+            hazardIf: 'extra',
+            breaks: 'nothing',
+            signs: /no space left/,
+          };
         });
     }),
 };

@@ -1,5 +1,5 @@
-// Traits of links, routes and name resolution.
-import { cidrsOverlap, parseCidr } from '../../spec/cidr.ts';
+// Traits of links and routes.
+import { type Cidr, cidrsOverlap, parseCidr } from '../../spec/cidr.ts';
 import { type Host, type Link, OTHER_NIC, PODS, type Trait, type TraitSource, UPLINK, wordsOf } from './trait.ts';
 
 /** What a kernel or a driver chooses by itself. */
@@ -8,6 +8,7 @@ const DEFAULT_QDISCS = ['noqueue', 'mq', 'pfifo_fast', 'fq_codel', 'fq', 'noop']
 export const links: TraitSource = {
   area: 'links',
   sections: ['links', 'qdiscs', 'neighbours'],
+  place: 'kernel',
   isNetwork: true,
   read: (host) => [
     ...host.links.flatMap((link) => linkTraits(host, link)),
@@ -42,7 +43,7 @@ function linkTraits(host: Host, { ifname, flags = [], mtu, master, linkinfo }: L
   if (device === OTHER_NIC)
     return state === 'up'
       ? []
-      : [{ key: stateKey, text: `${ifname} of ${master} is ${state}`, weight: 6, hazardIf: 'extra' }];
+      : [{ key: stateKey, text: `${ifname} of ${master} is ${state}`, weight: 6, hazardIf: 'extra', place: 'network' }];
   const size: Trait = {
     key: `mtu ${device}`,
     text: `the MTU of ${ifname}`,
@@ -52,7 +53,14 @@ function linkTraits(host: Host, { ifname, flags = [], mtu, master, linkinfo }: L
     undo: (value) => set('mtu', value),
   };
   return [
-    { key: stateKey, text: `link ${ifname}`, value: state, weight: 9, ...(state === 'down' && { undo }) },
+    {
+      key: stateKey,
+      text: `link ${ifname}`,
+      value: state,
+      weight: 9,
+      ...(state === 'down' && { undo }),
+      ...(ifname === 'lo' && { breaks: 'anything' }),
+    },
     ...(isIdle ? [] : [size]),
   ];
 }
@@ -65,6 +73,7 @@ const INCIDENTAL = / (proto|src|metric|pref|expires|scope|nhid|hoplimit) \S+| (l
 export const routes: TraitSource = {
   area: 'routes',
   sections: ['links', 'routes', 'rules'],
+  place: 'kernel',
   isNetwork: true,
   read: (host) => [
     ...host.lines('routes').flatMap((line) => routeTraits(host, line.trim())),
@@ -98,13 +107,53 @@ function routeTraits(host: Host, line: string): readonly Trait[] {
   if (key === 'learnt undefined') return [];
   const undo = () => ['ip', 'route', 'del', ...wordsOf(route)];
   const weight = REJECTS.test(line) || first === 'default' ? 9 : key.includes(PODS) ? 7 : 6;
-  const traits: Trait[] = [
-    { key: `route ${key}`, text: `route ${route}`, weight, hazardIf: routeHazard(route, device), undo },
-  ];
   const gateway = DEFAULT_ROUTE.exec(route)?.[1];
+  const hazardIf = routeHazard(route, device);
+  const isStray = weight < 8 && device === UPLINK && isOfCluster(host, route);
+  // flannel and Cilium find their device by the default route.
+  const asDefault = gateway && {
+    restore: ['ip', 'route', 'add', 'default', 'via', gateway],
+    signs: /default (route|interface)|network is unreachable/,
+  };
+  const traits: Trait[] = [
+    {
+      key: `route ${key}`,
+      text: `route ${route}`,
+      weight: isStray ? 8 : weight,
+      hazardIf,
+      undo,
+      breaks: isOfCluster(host, route) ? 'network' : 'nothing',
+      ...asDefault,
+    },
+  ];
   const subnet = host.facts.networks?.find((one) => one.device === name)?.cidr;
   if (gateway === undefined || device !== UPLINK) return traits;
-  return [...traits, { key: `gateway ${subnet}`, text: 'the default gateway', value: gateway, weight: 8 }];
+  return [
+    ...traits,
+    {
+      key: `gateway ${subnet}`,
+      text: 'the default gateway',
+      value: gateway,
+      weight: 8,
+      undo: (wanted) => ['ip', 'route', 'replace', 'default', 'via', wanted],
+    },
+  ];
+}
+
+/** True for the default route, and for a route to machines, pods or Services. */
+function isOfCluster({ spec }: Host, route: string): boolean {
+  const [, address, bits = '/32'] = /^(?:[a-z]+ )?([\d.]+)(\/\d+)?/.exec(route) ?? [];
+  const network = address === undefined ? undefined : parseCidr(address + bits);
+  return network === undefined ? /\bdefault\b/.test(route) : takenBy(spec, network) !== undefined;
+}
+
+/** The first of the cluster's networks and addresses that overlaps `network`. */
+function takenBy({ networking, machines, endpoint }: Host['spec'], network: Cidr): string | undefined {
+  const addresses = [...machines.map(({ address }) => address), endpoint.host].map((address) => `${address}/32`);
+  return [networking.podSubnet, networking.serviceSubnet, ...addresses].find((text) => {
+    const other = parseCidr(text);
+    return other !== undefined && cidrsOverlap(network, other);
+  });
 }
 
 function routeHazard(route: string, device: string | undefined): Trait['hazardIf'] {
@@ -115,60 +164,12 @@ function routeHazard(route: string, device: string | undefined): Trait['hazardIf
 /** A connected network is harmless, unless it takes addresses of the cluster, as Docker's bridges can. */
 function overlap({ spec, facts }: Host, destination: string, device: string): readonly Trait[] {
   const network = parseCidr(destination);
-  const { podSubnet, serviceSubnet } = spec.networking;
   if (network === undefined || device === facts.interface || /^(cni|flannel|cilium|kube-|weave)/.test(device))
     return [];
-  const taken = [podSubnet, serviceSubnet, ...spec.machines.map(({ address }) => `${address}/32`)].find((text) => {
-    const other = parseCidr(text);
-    return other !== undefined && cidrsOverlap(network, other);
-  });
+  const taken = takenBy(spec, network);
+  const undo = () => ['ip', 'route', 'del', destination, 'dev', device];
   const text = `route ${destination} dev ${device}, which overlaps ${taken}`;
-  return taken === undefined ? [] : [{ key: `overlap ${taken}`, text, weight: 8, only: 'extra', hazardIf: 'extra' }];
-}
-
-export const resolvers: TraitSource = {
-  area: 'resolvers',
-  sections: ['resolvers'],
-  isNetwork: true,
-  read: (host) => {
-    const of = (path: string) =>
-      host
-        .lines('resolvers')
-        .flatMap((line) => (line.startsWith(`${path}:`) ? line.slice(path.length + 1).replace(/[#;].*/, '') : []))
-        .map(wordsOf);
-    const setting = (path: string, name: string, weight: number): Trait => {
-      const values = of(path).flatMap(([first, ...rest]) => (first === name ? rest : []));
-      const value = values.map((one) => (host.facts.addresses.includes(one) ? 'its own address' : one)).join(' ');
-      const hazardIf = name === 'nameserver' && value === '' ? 'changed' : undefined;
-      return {
-        key: `${path} ${name}`,
-        text: `${name.replace(':', '')} in ${path}`,
-        value: value || 'none',
-        weight,
-        hazardIf,
-      };
-    };
-    return [
-      ...['/etc/resolv.conf', '/run/systemd/resolve/resolv.conf'].flatMap((path) =>
-        path.startsWith('/run') && of(path).length === 0
-          ? []
-          : [setting(path, 'nameserver', 7), setting(path, 'search', 4), setting(path, 'options', 3)],
-      ),
-      setting('/etc/nsswitch.conf', 'hosts:', 4),
-      ...of('/etc/hosts').flatMap(([address = '', ...names]) => hostsTraits(host, address, names)),
-    ];
-  },
-};
-
-function hostsTraits({ spec, facts }: Host, address: string, names: readonly string[]): readonly Trait[] {
-  const isOwn = address.startsWith('127.') || address.includes(':') || facts.addresses.includes(address);
-  const isRight = (name: string) =>
-    (isOwn && name.split('.')[0] === facts.hostname.split('.')[0]) ||
-    spec.machines.some((one) => one.address === address && one.name.split('.')[0] === name.split('.')[0]);
-  // A line for a machine may add any alias.
-  return (names.some(isRight) ? names.filter((name) => name === 'localhost') : names).map((name) => ({
-    key: `hosts ${name} ${address}`,
-    text: `${address} ${name} in /etc/hosts`,
-    weight: name.startsWith('ip6-') ? 1 : 7,
-  }));
+  return taken === undefined
+    ? []
+    : [{ key: `overlap ${taken}`, text, weight: 8, only: 'extra', hazardIf: 'extra', place: 'host', undo }];
 }

@@ -15,6 +15,8 @@ export async function hazardNotes(
   fleet: Fleet,
   observed: Observation,
   healthy: readonly MachineSpec[],
+  /** Machines whose fault is a finding. */
+  except: readonly string[] = [],
 ): Promise<readonly Note[]> {
   const profiles = await readProfiles(ctx, fleet, observed, healthy, healthy);
   for (const [gap, machines] of groupBy([...profiles], ([, profile]) => gapOf(profile))) {
@@ -22,7 +24,7 @@ export async function hazardNotes(
     if (gap !== '') ctx.emit('warning', { text: `the comparison with peers is incomplete for ${names}: ${gap}` });
   }
   return healthy.flatMap((machine) => {
-    const own = profiles.get(machine.name);
+    const own = except.includes(machine.name) ? undefined : profiles.get(machine.name);
     const peers = peersOf(machine, healthy).map(({ name }) => profiles.get(name));
     return isProfile(own) ? hazards(own, peers.filter(isProfile)).map((hazard) => noteOf(machine, hazard)) : [];
   });

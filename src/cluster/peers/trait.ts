@@ -1,8 +1,17 @@
 // A machine's settings as traits: statements that are equal on machines that are configured alike.
-import { parseJson } from '../../core/text.ts';
+import { parseJson, shellJoin } from '../../core/text.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { type Cidr, cidrContains, parseCidr, parseIPv4 } from '../../spec/cidr.ts';
+import {
+  API_SERVER_PORT,
+  CILIUM_HEALTH_PORT,
+  MEMBERLIST_PORT,
+  NODE_BALANCER_PORT,
+  PORTS_IN_USE,
+  vxlanPortOf,
+} from '../../spec/ports.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
+import type { Place } from '../remedies.ts';
 
 export interface Trait {
   /** Has no address, name or number that is the machine's own. */
@@ -24,7 +33,19 @@ export interface Trait {
   /** It is as quorate wrote it for this machine. */
   readonly isIntended?: boolean;
   /** The command that removes it, or that gives it the peers' value. */
-  readonly undo?: (peersValue: string) => readonly string[];
+  readonly undo?: (peersValue: string) => readonly string[] | undefined;
+  /** What `undo` does, if it does not just remove the difference. */
+  readonly undoes?: string;
+  /** The command that gives it to a machine that lacks it. */
+  readonly restore?: readonly string[];
+  /** Default: that of its source. */
+  readonly place?: Place;
+  /** Matches the errors that point to it. */
+  readonly signs?: RegExp;
+  /** What a hazardous or heavy deviation explains without such an error. Default: follows from its source. */
+  readonly breaks?: 'network' | 'node' | 'anything' | 'nothing';
+  /** Set if it is wrong on any machine. */
+  readonly fault?: { readonly text: string; readonly stopsPods?: true };
 }
 
 export interface Link {
@@ -51,6 +72,7 @@ export interface TraitSource {
   /** For messages and JSON: `routes`. */
   readonly area: string;
   readonly sections: readonly string[];
+  readonly place: Place;
   /** It ranks higher when the symptom is a lost connection. */
   readonly isNetwork?: true;
   read(host: Host): readonly Trait[];
@@ -116,3 +138,20 @@ function addressNames({ networking, machines }: ClusterSpec, all: readonly Machi
 }
 
 export const wordsOf = (line: string): readonly string[] => line.trim().split(/\s+/);
+
+/** The ports without which a node or a control plane fails. */
+export function clusterPorts({ endpoint, networking }: ClusterSpec): readonly number[] {
+  const others = [API_SERVER_PORT, NODE_BALANCER_PORT, CILIUM_HEALTH_PORT, MEMBERLIST_PORT];
+  return [...PORTS_IN_USE, ...others, endpoint.port, vxlanPortOf(networking)];
+}
+
+/** One command that runs all, and stops at the first failure. */
+export function inTurn(...commands: readonly (readonly string[])[]): readonly string[] {
+  return commands.length === 1 ? (commands[0] ?? []) : ['sh', '-c', commands.map(shellJoin).join(' && ')];
+}
+
+/** Matches an error that has the whole word or path. `before` and `after` are patterns. */
+export function naming(word: string, { before = '', after = '' } = {}): RegExp {
+  const literal = word.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
+  return new RegExp(`${before || '(?<![\\w-])'}${literal}(?![\\w-])${after}`);
+}

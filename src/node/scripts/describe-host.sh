@@ -26,7 +26,7 @@ section neighbours 'ip -4 neigh show nud permanent'
 section qdiscs 'tc qdisc show'
 # kube-proxy has chains for each Service and endpoint.
 section nftables 'command -v nft >/dev/null || exit 0
-  nft --stateless --terse list ruleset | sed -E "/^\tchain [^ ]+\//,/^\t}/d"'
+  nft --stateless --terse --handle list ruleset | sed -E "/^\tchain [^ ]+\//,/^\t}/d"'
 # nft lists what iptables-nft cannot.
 # shellcheck disable=SC2016 # the inner shell expands it
 section iptables 'for program in iptables ip6tables; do
@@ -52,6 +52,7 @@ section processes 'ps -e -o stat=,comm= | sed -n "/^[Tt]/p"'
 section limits 'for name in containerd crio kubelet; do
     pid=$(pgrep -ox $name) && sed -nE "s/^Max (open files|processes) +([^ ]+).*/$name\t\1\t\2/p" /proc/$pid/limits
   done; true'
+section process-units 'ps -e -o pid=,unit:200= | tr -s " "'
 section ports 'ss --no-header --listening --tcp --numeric --processes'
 file_section resolvers 'grep -Ha . /etc/resolv.conf /run/systemd/resolve/resolv.conf /etc/nsswitch.conf /etc/hosts'
 
@@ -60,7 +61,10 @@ CONFIGURATION='/etc/cni/net.d /etc/containerd /etc/crio /etc/modprobe.d /etc/env
   /etc/systemd/system.conf.d /etc/systemd/system/*.d /run/systemd/system/*.d /etc/systemd/system.control
   /run/systemd/system.control /etc/systemd/system/kubelet.service /etc/systemd/system/containerd.service'
 DIRECTORIES='/ /tmp /run /dev/null /dev/shm /etc/resolv.conf /etc/hosts /etc/cni/net.d /opt/cni/bin
-  /var/lib/kubelet /var/lib/kubelet/pods /var/lib/containerd /var/log/pods /var/log/containers /run/flannel/subnet.env'
+  /var/lib/kubelet /var/lib/kubelet/pods /var/lib/containerd /var/log/pods /var/log/containers /run/flannel/subnet.env
+  /run/systemd/resolve/resolv.conf /var/log/kubernetes/audit /etc/kubernetes/manifests /etc/kubernetes/pki
+  /etc/kubernetes/pki/etcd /etc/kubernetes/pki/etcd/*.key /var/lib/etcd /var/lib/etcd/member /var/lib/etcd/member/snap
+  /var/lib/etcd/member/snap/db /var/lib/etcd/member/wal'
 export CONFIGURATION DIRECTORIES
 # shellcheck disable=SC2016 # the inner shell expands these
 {
@@ -68,7 +72,8 @@ export CONFIGURATION DIRECTORIES
   file_section files 'ls /etc/systemd/system /run/systemd/system >/dev/null
     find -L $CONFIGURATION -type f -size -65k ! -name "*kubeconfig*" ! -name "*.key" ! -name "*.pem" \
       ! -name "*.cert" -printf "%p\t\n" -exec grep -IHZ . {} \; | tr "\0" "\t"'
-  file_section directories 'find -L $DIRECTORIES -maxdepth 0 -printf "%p\t%y\t%m\n"'
+  file_section directories 'find -L $DIRECTORIES -maxdepth 0 -printf "%p\t%y\t%m\t%u\n"'
+  section recent-files 'find -L $CONFIGURATION -type f -ctime -7; true'
   # type skips a program that it cannot read, so find checks the places where that program could be.
   file_section programs 'names="runc containerd containerd-shim-runc-v2 iptables nft mount"
     find -L $(for name in $names; do printf "%s/$name " ${PATH//:/ }; done) -maxdepth 0 -false

@@ -40,8 +40,9 @@ async function hangingWebhook(): Promise<void> {
       }),
     );
     const situation = await untilSituation('writes-blocked');
-    expect(situation.command).toBe(`quorate kubectl delete validatingwebhookconfiguration ${UNIT}`);
+    expect(situation.command).toContain(`quorate kubectl patch validatingwebhookconfiguration ${UNIT} -p`);
     await takeWayOut(situation);
+    expect(await get('validatingwebhookconfiguration', UNIT)).toMatchObject({ webhooks: [{ timeoutSeconds: 1 }] });
     for (const name of ['kube-controller-manager', 'kube-scheduler']) {
       const before = await renewalOf(name);
       await until(`${name} renews its Lease`, async () => ((await renewalOf(name)) === before ? undefined : true), {

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { type Situation, situationsOf } from '../../../src/cluster/health/situations.ts';
 import type { KubeClient } from '../../../src/cluster/kube/client.ts';
 import { readSandboxFailures } from '../../../src/cluster/kube/sandbox-failures.ts';
-import { withNodeRepairs } from '../../../src/doctor/node-faults.ts';
+import { withAdvice } from '../../../src/doctor/node-faults.ts';
 import { healthyCluster, type Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 import { withDead, withNode } from '../change/phases/scenario.ts';
@@ -15,7 +15,7 @@ const healthy: Seen = { ...built, takenAtMs: built.takenAtMs + 600_000 };
 function repaired(seen: Seen, text = ''): readonly string[] {
   const situations = situationsOf(spec, seen).map((one): Situation => ({ ...one, lastError: { component: '', text } }));
   expect(situations).not.toEqual([]);
-  const advised = withNodeRepairs(spec, seen, { situations }).situations;
+  const advised = withAdvice(spec, seen, { situations }).situations;
   return advised.flatMap(({ command }) => /^quorate machine reboot (\w+) --repair$/.exec(command)?.[1] ?? []);
 }
 
@@ -35,6 +35,12 @@ it.each([
   ['dial unix /run/containerd/containerd.sock: connection refused', ['w1']],
   ['dial tcp 10.88.0.10:6443: i/o timeout', []],
   ['unknown flag: --network-plugin', []],
+  ['open /etc/resolv.conf: no such file or directory', []],
+  ['open /opt/nobody/knows.conf: input/output error', []],
+  ['mkdir /var/lib/kubelet/pods/a: read-only file system', []],
+  ['read /var/lib/kubelet/pki/kubelet.key: is a directory', []],
+  ['read /var/lib/kubelet/device-plugins/kubelet_internal_checkpoint: is a directory', ['w1']],
+  ['open /var/lib/cni/results/a: bad message', ['w1']],
 ])('a node that says "%s" gets the repair of %j', (error, machines) => {
   expect(repaired(notReady(healthy, 'w1'), error)).toEqual(machines);
 });

@@ -1,25 +1,33 @@
 import { Argument } from 'commander';
 import { openFleet } from '../../../change/open-cluster.ts';
+import type { ExecResult } from '../../../core/command.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 
 export const command: CommandDefinition = {
   kind: 'MachineExec',
   description:
-    "Runs a command as root on a machine, without a shell, and exits with its exit code. Options before -- belong to quorate. Without --, everything after the command's name is passed to the command. With -o json the output is captured.",
+    "Runs a command as root on a machine, without a shell, and exits with its exit code. Several machines run it one after the other, until it fails on one. Options before -- belong to quorate. Without --, everything after the command's name is passed to the command. With -o json the output is captured.",
   examples: [
     ['quorate machine exec cp1 -- systemctl status kubelet', ''],
     ['quorate machine exec cp1 --cluster demo -- ls -l /etc', 'on a machine of another cluster'],
+    ['quorate machine exec worker1,worker2 -- uptime', 'on two machines'],
     ["quorate machine exec cp1 -- sh -c 'ls /etc/kubernetes/manifests | wc -l'", 'with a shell'],
   ],
   takes: ['cluster'],
   arguments: [
-    new Argument('<machine>', "the machine's name"),
+    new Argument('<machine>', "the machine's name, or several names with commas between them"),
     new Argument('<command...>', 'the command and its arguments'),
   ],
   isInteractive: true,
   passesOptionsOn: true,
 };
+
+/** The result on the last machine that ran the command. */
+export interface MachineExec extends ExecResult {
+  /** With several machines: the results of those before it. */
+  readonly earlier?: readonly ExecResult[];
+}
 
 export async function run(
   { ctx, options, spec }: Session,
@@ -32,8 +40,20 @@ export async function run(
     });
   }
   const isCaptured = options.output === 'json';
-  const host = openFleet(ctx, await spec()).machine(machine);
+  const fleet = openFleet(ctx, await spec());
+  // A misspelt name is refused before the command runs anywhere.
+  const hosts = machine.split(',').map((name) => fleet.machine(name));
   const stdio = isCaptured ? 'capture' : 'inherit';
-  const result = await host.exec(ctx, argv, { stdio, allowFailure: true, timeoutMs: 0 });
-  return isCaptured ? { data: result, text: () => result.stdout, exitCode: result.exitCode } : result.exitCode;
+  const results: ExecResult[] = [];
+  for (const host of hosts) {
+    if (hosts.length > 1) ctx.emit('note', { text: `${host.name}:` });
+    results.push(await host.exec(ctx, argv, { stdio, allowFailure: true, timeoutMs: 0 }));
+    if (results.at(-1)?.exitCode !== 0) break;
+  }
+  const last = results.at(-1) as ExecResult;
+  const skipped = hosts.slice(results.length).map(({ name }) => name);
+  if (skipped.length > 0)
+    ctx.emit('warning', { text: `the command failed on ${last.machine}, and did not run on ${skipped.join(',')}` });
+  const data: MachineExec = { ...last, ...(hosts.length > 1 && { earlier: results.slice(0, -1) }) };
+  return isCaptured ? { data, text: () => last.stdout, exitCode: last.exitCode } : last.exitCode;
 }

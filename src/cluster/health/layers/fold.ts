@@ -62,3 +62,11 @@ export function foldByLayer(findings: readonly Finding[]): readonly Situation[] 
       };
     });
 }
+
+/** `finding` lists `symptoms`, and accounts for their problems. */
+export function withConsequences(finding: Situation, symptoms: readonly Situation[]): Situation {
+  const titles = symptoms.flatMap(({ title, consequences = [] }) => [title, ...consequences]);
+  const consequences = [...new Set([...(finding.consequences ?? []), ...titles])];
+  const explains = [finding, ...symptoms].flatMap((one) => one.explains);
+  return { ...finding, explains, ...(consequences.length > 0 && { consequences }) };
+}

@@ -1,4 +1,5 @@
 // Nodes whose pods get no sandbox, no address or no routes. `up` plans its repairs from the same functions.
+import { basename } from 'node:path/posix';
 import { ifPresent } from '../../../core/reading.ts';
 import { runsThere } from '../../../node/component.ts';
 import { containerd } from '../../../node/components/containerd.ts';
@@ -71,6 +72,13 @@ export const lostFlannelState: SituationRule = onEachMachine((input): MachineFin
   ];
 });
 
+/** Every new pod runs these, so they are missed long before the next boot. */
+function lostPrograms(input: MachineInput): readonly string[] {
+  const names = ['runc', 'containerd-shim-runc-v2', ...(hasOwnFlannel(input) ? ['ptp', 'host-local', 'portmap'] : [])];
+  const paths = input.node?.ready ? (input.facts.deletedBinaries ?? []) : [];
+  return paths.filter((path) => names.includes(basename(path))).map((path) => describeAltered(input.facts, path));
+}
+
 export const failedSandboxes: SituationRule = onEachMachine((input): MachineFinding[] => {
   const {
     observed,
@@ -93,6 +101,8 @@ export const failedSandboxes: SituationRule = onEachMachine((input): MachineFind
         ...repairWithUp('releases the addresses that no pod has'),
       },
     ];
+  const lost = failure === undefined ? lostPrograms(input) : [];
+  if (lost.length > 0) return [{ layer: 'runtime', ...about, found: lost, ...RESTORE_FILES }];
   if (failure === undefined || isRecent(observed, facts.units['containerd.service']?.activeSinceMs)) return [];
   if (isOurs(input.spec, 'runtime') && !facts.runtimeFault && !facts.images.some((image) => image.includes('/pause:')))
     return [

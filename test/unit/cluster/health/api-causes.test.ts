@@ -4,7 +4,8 @@ import type { ObjectEdit } from '../../../../src/cluster/edits/edit.ts';
 import { editNotes } from '../../../../src/cluster/edits/notes.ts';
 import { situationsOf } from '../../../../src/cluster/health/situations.ts';
 import { unexplainedProblems } from '../../../../src/cluster/health/unexplained.ts';
-import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
+import { suspectNames } from '../../../../src/doctor/suspects.ts';
+import { healthyCluster, longAfterBoot, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 const spec = makeSpec();
@@ -73,7 +74,9 @@ describe('an edit', () => {
 });
 
 it('a webhook that blocks a Lease is the cause of the missing leader', () => {
-  const by = [{ resource: 'validatingwebhookconfiguration', name: 'engine' }];
+  const by = [
+    { resource: 'validatingwebhookconfiguration', name: 'engine', webhook: 'a.example.com', failure: 'hangs' } as const,
+  ];
   const { 'kube-scheduler': _lease, ...leases } = kube().leases;
   const observed: Seen = {
     ...healthy,
@@ -85,8 +88,60 @@ it('a webhook that blocks a Lease is the cause of the missing leader', () => {
   };
   const found = situationsOf(spec, observed);
   expect(found).toMatchObject([
-    { id: 'writes-blocked', command: 'quorate kubectl delete validatingwebhookconfiguration engine' },
+    {
+      id: 'writes-blocked',
+      command: `quorate kubectl patch validatingwebhookconfiguration engine -p '{"webhooks":[{"name":"a.example.com","failurePolicy":"Ignore","timeoutSeconds":1}]}'`,
+    },
   ]);
   expect(found[0]?.consequences).toContain('kube-scheduler has no leader');
   expect(unexplainedProblems(spec, observed, found)).toEqual([]);
+});
+
+it("a webhook that refuses flannel's pods is narrowed, and the workers get no command", () => {
+  const by = [
+    { resource: 'validatingwebhookconfiguration', name: 'policy', webhook: 'a.example.com', failure: 'down' } as const,
+  ];
+  const subject = 'DaemonSet kube-flannel/kube-flannel-ds';
+  const flannel = {
+    kind: 'DaemonSet',
+    namespace: 'kube-flannel',
+    name: 'kube-flannel-ds',
+    desired: 5,
+    ready: 3,
+  } as const;
+  const sandboxes = ['w1', 'w2'].map((node) => ({
+    node,
+    pod: 'shop/policy',
+    attempts: 4,
+    error: 'no lease',
+    isNetwork: true,
+  }));
+  const observed = longAfterBoot({
+    ...healthy,
+    kube: { ...kube(), workloads: [flannel] },
+    inspection: {
+      sandboxes,
+      workloads: { [subject]: { reason: 'failed calling webhook', nodes: [] } },
+      blockedWrites: [{ purpose: 'pods', what: 'new pods of kube-flannel-ds', subject, reason: 'refused', by }],
+    },
+  });
+  const found = situationsOf(spec, observed);
+  expect(found).toHaveLength(1);
+  expect(found[0]?.command).toMatch(
+    /^quorate kubectl patch validatingwebhookconfiguration policy .*not-pods-of-kube-flannel/,
+  );
+  expect(found[0]?.command).not.toContain('Ignore');
+  expect(found[0]?.consequences).toEqual(expect.arrayContaining(['w1 cannot start pods', 'w2 cannot start pods']));
+  expect(suspectNames(found, unexplainedProblems(spec, observed, found))).toEqual([]);
+});
+
+it('a deleted Service kube-dns explains the failed lookups, so no machine is compared', () => {
+  const { 'Service/kube-system/kube-dns': _digest, ...addons } = kube().addons;
+  const attempts = [{ origin: 'pod', service: 'ok', dns: 'timeout', servers: [spec.networking.dnsServiceIP] }] as const;
+  const services = { nodes: spec.machines.map(({ name }) => ({ node: name, attempts })) };
+  const observed = longAfterBoot({ ...healthy, kube: { ...kube(), addons }, inspection: { services } });
+  const found = situationsOf(spec, observed);
+  expect(found).toMatchObject([{ command: 'quorate up', found: ['Service kube-system/kube-dns'] }]);
+  expect(unexplainedProblems(spec, observed, []).map(({ condition }) => condition)).toContain('service-access');
+  expect(suspectNames(found, unexplainedProblems(spec, observed, found))).toEqual([]);
 });

@@ -178,7 +178,7 @@ it('is one note for all machines with the same risk, and one for those that did 
     { text: 'cp1: cannot check the boot configuration' },
     {
       text: expect.stringMatching(/^w1, w2: /),
-      fix: "quorate machine exec w1 -- sed -i --follow-symlinks '1s/^/#/' /etc/modprobe.d/cis.conf",
+      fix: "quorate machine exec w1,w2 -- sed -i --follow-symlinks '1s/^/#/' /etc/modprobe.d/cis.conf",
     },
   ]);
   expect(parseNextBoot('boot\tcontainer\t\n')).toBeUndefined();

@@ -71,7 +71,7 @@ describe('a dry-run pod', () => {
     const refusal = await tried(refusing(500, said));
     expect(refusal).toEqual({
       reason: 'webhook pods.example.com does not answer: service "engine" not found',
-      by: { resource: 'validatingwebhookconfiguration', name: 'engine' },
+      by: { resource: 'validatingwebhookconfiguration', name: 'engine', webhook: 'pods.example.com', failure: 'gone' },
     });
     expect(refusal && admissionWorkaround(refusal).command).toBe(
       'quorate kubectl delete validatingwebhookconfiguration engine',

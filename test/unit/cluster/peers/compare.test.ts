@@ -1,6 +1,3 @@
-// recorded.json.br has the output of describe-host.sh on a cluster from `init`: healthy, and with one fault at a time.
-import { readFileSync } from 'node:fs';
-import { brotliDecompressSync } from 'node:zlib';
 import { expect, it, vi } from 'vitest';
 import { EMPTY_OBSERVATION } from '../../../../src/cluster/observe/observed.ts';
 import { differences, hazards, profileOf, uncomparedAreas } from '../../../../src/cluster/peers/compare.ts';
@@ -9,14 +6,10 @@ import { hazardNotes } from '../../../../src/cluster/peers/notes.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { sharing } from '../../../../src/core/sharing.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
-import type { MachineFacts } from '../../../../src/node/facts.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
+import { broken, healthy, type Recorded } from './recorded.ts';
 
-type Recorded = { readonly facts: MachineFacts; readonly output: string };
-const { healthy, broken } = JSON.parse(
-  brotliDecompressSync(readFileSync(new URL('recorded.json.br', import.meta.url))).toString(),
-) as Record<'healthy' | 'broken', Record<string, Recorded>>;
 const spec = makeSpec({ prefix: '10.87.63' });
 const all = Object.values(healthy).map(({ facts }) => facts);
 const profile = ({ facts, output }: Recorded = expect.fail()) => {

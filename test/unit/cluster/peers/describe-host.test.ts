@@ -24,11 +24,11 @@ it.skipIf(process.platform !== 'linux')('a missing or empty file is compared, an
   mkdirSync(join(root, 'systemd/system'), { recursive: true });
   symlinkSync('/dev/null', join(root, 'systemd/system/kubelet.service'));
   const sections = describeFiles();
-  expect([...sections.keys()]).toEqual(['unit-files', 'resolvers', 'files', 'directories', 'programs']);
+  expect([...sections.keys()]).toEqual(['unit-files', 'resolvers', 'files', 'directories', 'recent-files', 'programs']);
   expect(sections.get('unit-files')).toContain('kubelet.service masked');
   expect(sections.get('resolvers')).toEqual([`${root}/resolv.conf:nameserver 192.0.2.53`]);
 
   symlinkSync(UNREADABLE, join(root, 'hosts'));
   symlinkSync(UNREADABLE, join(root, 'environment'));
-  expect([...describeFiles().keys()]).toEqual(['unit-files', 'directories', 'programs']);
+  expect([...describeFiles().keys()]).toEqual(['unit-files', 'directories', 'recent-files', 'programs']);
 });

@@ -95,7 +95,7 @@ function refuseCorrupt(members: ClusterView['members']): void {
   const names = members.filter(({ alarms }) => alarms.includes('CORRUPT')).map(({ name }) => name);
   if (names.length === 0) return;
   throw new QuorateError('ETCD_ALARMED', `CORRUPT: the data of ${names.join(', ')} differs from the other members`, {
-    hint: `replace the member: quorate etcd member replace ${names[0]}`,
+    hint: `replace the member: ${names.map((name) => `quorate etcd member replace ${name}`).join(' && ')}`,
     data: { members: names },
   });
 }

@@ -1,0 +1,53 @@
+// An interrupted run has one next command.
+import { expect, it } from 'vitest';
+import type { RebootEntry } from '../../../src/change/lifecycle/reboot-progress.ts';
+import { healthNotes } from '../../../src/cluster/health/notes.ts';
+import { type Situation, situationsOf } from '../../../src/cluster/health/situations.ts';
+import { unexplainedProblems } from '../../../src/cluster/health/unexplained.ts';
+import { withAdvice } from '../../../src/doctor/node-faults.ts';
+import { withoutRebootNotes, withUnfinishedRuns } from '../../../src/doctor/unfinished-runs.ts';
+import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_REBOOT } from '../../../src/node/node-labels.ts';
+import { healthyCluster, longAfterBoot, type Seen } from '../../helpers/observed.ts';
+import { makeSpec } from '../../helpers/spec.ts';
+import { withDead, withFacts, withNode } from '../change/phases/scenario.ts';
+
+const spec = makeSpec();
+const healthy = longAfterBoot(await healthyCluster(spec));
+const cordoned = withNode(healthy, 'w1', { schedulable: false, cordonedFor: 'change' });
+const labels = {
+  ...healthy.kube?.nodes.find(({ name }) => name === 'w1')?.labels,
+  [EXCLUDE_FROM_LOAD_BALANCERS]: EXCLUDED_FOR_REBOOT,
+};
+const drained = withNode(cordoned, 'w1', { labels });
+const notReady = (seen: Seen) => withNode(seen, 'w1', { ready: false, reason: 'unknown' });
+const STOPPED = { active: false, enabled: false, activeSinceMs: 0, state: 'inactive' };
+const held = withFacts(notReady(drained), 'w1', ({ units }) => ({
+  units: { ...units, 'kubelet.service': STOPPED, 'containerd.service': STOPPED },
+}));
+
+/** Of findings and notes. */
+function commands(seen: Seen, entry?: Partial<RebootEntry>, more: readonly Situation[] = []): readonly string[] {
+  const reboots = new Map(entry && [['w1', { stage: 'started', at: '', ...entry } as const]]);
+  const { situations } = withAdvice(spec, seen, { situations: [...situationsOf(spec, seen), ...more] });
+  const found = withUnfinishedRuns(spec, seen, reboots, situations);
+  expect(unexplainedProblems(spec, seen, found)).toEqual([]);
+  const notes = withoutRebootNotes(reboots, healthNotes(spec, seen));
+  return [...found.map(({ command }) => command), ...notes.flatMap(({ fix }) => fix ?? [])];
+}
+
+it.each<[string, Seen, Partial<RebootEntry> | undefined, string]>([
+  ['a reboot, in its drain', drained, {}, 'quorate machine reboot w1'],
+  ['a reboot, while the machine is down', withDead(notReady(drained), 'w1'), {}, 'quorate machine reboot w1'],
+  ['a reboot that has not helped', notReady(drained), { bootId: 'former' }, 'quorate machine reboot w1 --repair'],
+  ['a repair, with the kubelet disabled', held, { repair: 'held' }, 'quorate machine reboot w1 --repair'],
+  ['up, after its drain', cordoned, undefined, 'quorate up'],
+  ['up, with the node down', notReady(cordoned), undefined, 'quorate up'],
+])('%s', (_what, seen, entry, command) => {
+  expect(commands(seen, entry)).toEqual([command]);
+});
+
+it('a cause that would stop the run again is fixed first', () => {
+  const cause = { id: 'node-broken', machine: 'w1', title: '', found: [], explains: [], does: '' } as const;
+  const command = 'quorate machine exec w1 -- swapoff --all';
+  expect(commands(drained, { repair: 'renewed' }, [{ ...cause, kind: 'repair', command }])).toEqual([command]);
+});
