@@ -1,5 +1,6 @@
 // A run that has begun with a machine leaves it half broken. The one next command is the one that finishes the run.
 import { REBOOTS, type RebootProgress } from '../change/lifecycle/reboot-progress.ts';
+import { findHeldServers } from '../change/phases/restart-held-node.ts';
 import { abbreviateNames } from '../cluster/health/condition.ts';
 import { explainsAll, explainsOn, NEEDS_MACHINE } from '../cluster/health/explains.ts';
 import { machinesOf, withConsequences } from '../cluster/health/layers/fold.ts';
@@ -21,10 +22,15 @@ import { HOLD_CONFLIST_PATH, LAST_GOOD_MARK } from '../node/paths.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 /** A record that cannot be read is a warning. Throws only ABORTED. */
-export async function readReboots(ctx: Context, fleet: Fleet, { kube }: Observation): Promise<RebootProgress> {
-  if (!isPresent(kube)) return new Map();
+export async function readReboots(ctx: Context, fleet: Fleet, observed: Observation): Promise<RebootProgress> {
+  const isDisabled = Object.values(observed.machines).some(
+    ({ facts }) => facts?.units['kubelet.service']?.enabled === false,
+  );
   try {
-    return await REBOOTS.read(await connectKube(ctx, fleet));
+    if (isPresent(observed.kube)) return await REBOOTS.read(await connectKube(ctx, fleet));
+    // A repair that has stopped the API has its stage on the machine.
+    const held = isDisabled ? await findHeldServers(ctx, fleet, observed) : [];
+    return new Map(held.map(({ name }) => [name, { stage: 'started', at: '', repair: 'held' }]));
   } catch (error) {
     throwIfAborted(ctx);
     ctx.emit('warning', { text: `cannot check for an unfinished reboot: ${firstLine(messageOf(error))}` });
@@ -76,7 +82,7 @@ export function withUnfinishedRuns(
   return unfinishedRuns(spec, observed, reboots).reduce((all, run) => {
     const busy = machinesOf(run);
     const isOwn = (one: Situation) =>
-      machinesOf(one).length > 0 && machinesOf(one).every((name) => busy.includes(name));
+      machinesOf(one).length === 0 ? one.id === 'etcd-silent' : machinesOf(one).every((name) => busy.includes(name));
     const hasFailed = (one: Situation) => one.command.endsWith('--repair') && isRepairDue(reboots, one, observed);
     const traces = all.filter((one) => isOwn(one) && isTrace(observed, one) && !hasFailed(one));
     const obstacle = all.find((one) => !traces.includes(one) && machinesOf(one).some((name) => busy.includes(name)));

@@ -144,7 +144,7 @@ it.each<[string, readonly Edit[], string]>([
   [
     'mkdir /var/log/pods: not a directory',
     [[/^\/var\/log\/pods\td/m, '/var/log/pods\tf']],
-    'mkdir -m 755 /var/log/pods',
+    'mkdir -m 750 /var/log/pods',
   ],
   ['fork/exec /opt/cni/bin/ptp: permission denied', [[/(?<=bin\/ptp\t)755/, '644']], 'chmod +x /opt/cni/bin/ptp'],
   [

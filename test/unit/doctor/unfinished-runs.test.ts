@@ -7,7 +7,7 @@ import { unexplainedProblems } from '../../../src/cluster/health/unexplained.ts'
 import { withAdvice } from '../../../src/doctor/node-faults.ts';
 import { withoutRebootNotes, withUnfinishedRuns } from '../../../src/doctor/unfinished-runs.ts';
 import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_REBOOT } from '../../../src/node/node-labels.ts';
-import { healthyCluster, longAfterBoot, type Seen } from '../../helpers/observed.ts';
+import { API_DOWN, healthyCluster, longAfterBoot, type Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 import { withDead, withFacts, withNode } from '../change/phases/scenario.ts';
 
@@ -44,6 +44,19 @@ it.each<[string, Seen, Partial<RebootEntry> | undefined, string]>([
   ['up, with the node down', notReady(cordoned), undefined, 'quorate up'],
 ])('%s', (_what, seen, entry, command) => {
   expect(commands(seen, entry)).toEqual([command]);
+});
+
+it('a repair that has stopped the only control plane is finished, not undone by up', async () => {
+  const single = makeSpec({ controlPlanes: 1 });
+  const stopped = withFacts(await healthyCluster(single), 'cp1', ({ units }) => ({
+    running: [],
+    units: { ...units, 'kubelet.service': STOPPED, 'containerd.service': STOPPED },
+  }));
+  const seen = { ...stopped, etcd: undefined, kube: API_DOWN };
+  const reboots = new Map([['cp1', { stage: 'started', at: '', repair: 'held' } as const]]);
+  expect(withUnfinishedRuns(single, seen, reboots, situationsOf(single, seen))).toMatchObject([
+    { command: 'quorate machine reboot cp1 --repair' },
+  ]);
 });
 
 it('a cause that would stop the run again is fixed first', () => {
