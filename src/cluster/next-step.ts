@@ -1,5 +1,6 @@
 // The command that a finding ends with.
 import { shellJoin } from '../core/text.ts';
+import type { Remedy } from './remedies.ts';
 
 export interface NextStep {
   /** repair: the command removes the cause. inspect: it only shows more, and a person has to decide. */
@@ -9,6 +10,8 @@ export interface NextStep {
   readonly does: string;
   /** The command runs `quorate up`, so whatever `up` refuses has to be fixed first. */
   readonly needsUp?: true;
+  /** Set if the command reboots or repairs a node. */
+  readonly remedy?: Extract<Remedy, 'reboot' | 'repair'>;
 }
 
 export const repairWith = (command: string, does: string): NextStep => ({ kind: 'repair', command, does });

@@ -96,7 +96,7 @@ export function withHostCauses(
     ),
   );
   // Graver findings keep their rank. No symptom, and no repair without a cause, comes before a known cause.
-  const first = all.findIndex((one) => isOpen(one) || one.command.endsWith('--repair'));
+  const first = all.findIndex((one) => isOpen(one) || one.remedy !== undefined);
   const before = first < 0 ? all : all.slice(0, first);
   return {
     situations: [...before, ...whole, ...rest.filter((one) => !before.includes(one) && causeFor(one) === undefined)],

@@ -152,7 +152,9 @@ function advise(
     return { ...placed, machine: name, found: [...placed.found, ...look], ...nodeRepair(name) };
   }
   const reboot = suspects.find(({ machine }) => machine === name)?.lastResorts.find(({ action }) => action === remedy);
-  return reboot?.command ? { ...placed, kind: 'repair', command: reboot.command, does: reboot.cost } : placed;
+  return reboot?.command
+    ? { ...placed, kind: 'repair', command: reboot.command, does: reboot.cost, remedy: 'reboot' }
+    : placed;
 }
 
 /** Those that change where the evidence lies, and cost more than the advice. */
@@ -165,9 +167,9 @@ function lastResortsOf(
   const { command, does } = nodeRepair(machine);
   const repair: readonly LastResort[] = input && canRepair(input) ? [{ action: 'repair', command, cost: does }] : [];
   const all = lastResorts.flatMap((one) => (one.action === 'rebuild' ? [...repair, one] : [one]));
-  if (own.some((one) => one.command === command)) return all.filter(({ action }) => action === 'rebuild');
+  if (own.some(({ remedy }) => remedy === 'repair')) return all.filter(({ action }) => action === 'rebuild');
   // A failed connection does not show at which end its cause lies.
   const mayHelp = ({ action }: LastResort, { place }: Situation) =>
     place === undefined || changes(action, place) || (place === 'network' && action === 'reboot');
-  return all.filter((one) => own.some((at) => mayHelp(one, at)) && !own.some((at) => at.command === one.command));
+  return all.filter((one) => own.some((at) => mayHelp(one, at)) && !own.some((at) => at.remedy === one.action));
 }

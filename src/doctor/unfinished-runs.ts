@@ -65,12 +65,10 @@ function unfinishedRuns(spec: ClusterSpec, observed: Observation, reboots: Reboo
 }
 
 /** What a run leaves behind, or ends by itself. Any other finding on its machine would stop it again. */
-function isTrace(observed: Observation, { id, kind, needsUp, layer, machine = '', command }: Situation): boolean {
+function isTrace(observed: Observation, { id, kind, needsUp, layer, machine = '', remedy }: Situation): boolean {
   if (id === 'machine-down' || id === 'control-plane-lost') return observed.machines[machine]?.state === 'unreachable';
   if (layer === 'machine' && id !== 'changed-by-hand') return false;
-  return (
-    kind === 'inspect' || needsUp === true || id === 'changed-by-hand' || command.startsWith('quorate machine reboot')
-  );
+  return kind === 'inspect' || needsUp === true || id === 'changed-by-hand' || remedy !== undefined;
 }
 
 export function withUnfinishedRuns(
@@ -83,7 +81,7 @@ export function withUnfinishedRuns(
     const busy = machinesOf(run);
     const isOwn = (one: Situation) =>
       machinesOf(one).length === 0 ? one.id === 'etcd-silent' : machinesOf(one).every((name) => busy.includes(name));
-    const hasFailed = (one: Situation) => one.command.endsWith('--repair') && isRepairDue(reboots, one, observed);
+    const hasFailed = (one: Situation) => one.remedy === 'repair' && isRepairDue(reboots, one, observed);
     const traces = all.filter((one) => isOwn(one) && isTrace(observed, one) && !hasFailed(one));
     const obstacle = all.find((one) => !traces.includes(one) && machinesOf(one).some((name) => busy.includes(name)));
     const lastError = traces.find((one) => one.lastError)?.lastError;
@@ -115,7 +113,7 @@ function isRepairDue(reboots: RebootProgress, { machine = '' }: Situation, obser
 /** These notes would give a second command for a machine of an unfinished reboot. */
 export function withoutRebootNotes(reboots: RebootProgress, notes: readonly Note[]): readonly Note[] {
   return notes.filter(
-    ({ id, text }) =>
-      (id !== 'reboot-unfinished' && id !== 'node-down') || reboots.get(text.split(' ')[0] ?? '')?.stage !== 'started',
+    ({ id, machine = '' }) =>
+      (id !== 'reboot-unfinished' && id !== 'node-down') || reboots.get(machine)?.stage !== 'started',
   );
 }

@@ -112,8 +112,8 @@ function withBlockedWrites(observed: Observation, situations: Situations): Situa
     one.layer === 'kubelet' || one.layer === 'static-pods' || one.id === 'changed-by-hand' || isAboveMachines(one);
   // Whether a node is NotReady for another reason shows only once it can report again.
   const blocksNodes = blocked.some(({ purpose }) => purpose === 'nodes');
-  const isUnreported = ({ kind, title, machine }: Situation) =>
-    kind === 'inspect' && title === `${machine} is NotReady`;
+  const isUnreported = ({ kind, layer, explains: [main] }: Situation) =>
+    kind === 'inspect' && layer === 'kubelet' && main?.conditions.includes('nodes');
   const symptoms = situations.filter((one) => isSymptom(one) || (blocksNodes && isUnreported(one)));
   return insert(situations, cause, symptoms, mayFollow);
 }

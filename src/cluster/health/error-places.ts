@@ -26,7 +26,7 @@ export function placeOfPath({ files, binaries, layout }: MachineFacts, path: str
   if (path.startsWith(`${kubeletDir}/`))
     return KEPT_BY_REPAIR.test(path.slice(kubeletDir.length)) ? 'host' : 'node-state';
   if (RUNTIME_STATE.test(path)) return 'node-state';
-  return /^\/((var\/)?run\/(?!systemd\/resolve)|sys\/fs\/cgroup)/.test(path) ? 'kernel' : 'host';
+  return /^\/((var\/)?run\/(?!systemd\/resolve)|sys\/fs\/cgroup|dev\/(null|shm))/.test(path) ? 'kernel' : 'host';
 }
 
 /** Undefined if the error is no evidence. */

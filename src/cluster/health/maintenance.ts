@@ -54,7 +54,7 @@ function requiredReboots(spec: ClusterSpec, { machines }: Observation): readonly
 function unfinishedReboot({ name, labels }: ObservedNode): readonly Note[] {
   if (labels[EXCLUDE_FROM_LOAD_BALANCERS] !== EXCLUDED_FOR_REBOOT) return [];
   const text = `${name} is out of service: its reboot is in progress, or was interrupted`;
-  return [{ id: 'reboot-unfinished', text, fix: `quorate machine reboot ${name}`, more: REBOOT_PAGE }];
+  return [{ id: 'reboot-unfinished', machine: name, text, fix: `quorate machine reboot ${name}`, more: REBOOT_PAGE }];
 }
 
 function fenceNotes(node: ObservedNode, { facts, state }: ObservedMachine, needsPerson: boolean): readonly Note[] {
@@ -71,7 +71,7 @@ function fenceNotes(node: ObservedNode, { facts, state }: ObservedMachine, needs
   const isReserved = node.taints.some(({ key }) => key === 'node-role.kubernetes.io/control-plane');
   if (!isDead || isReserved) return [];
   const text = `${name} is down: its pods wait for their eviction, and those of StatefulSets until it returns or is fenced`;
-  const down = { id: 'node-down', more: FENCE_PAGE } as const;
+  const down = { id: 'node-down', machine: name, more: FENCE_PAGE } as const;
   if (!needsPerson) return [{ ...down, text, fix: `quorate node fence ${name}` }];
   const advice = 'quorate cannot switch it off, so first make sure that it is off';
   return [{ ...down, text: `${text}; ${advice}`, fix: confirmFenceCommand(name) }];

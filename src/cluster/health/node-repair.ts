@@ -4,12 +4,13 @@ import { isNode, type MachineSpec } from '../../spec/types.ts';
 import { type NextStep, repairWith } from '../next-step.ts';
 
 export function nodeRepair(machine: string): NextStep {
-  return repairWith(
+  const step = repairWith(
     `quorate machine reboot ${machine} --repair`,
     `reboots ${machine}, and discards the state of its runtime, kubelet and pod network. ` +
       "Persistent volumes, etcd's data and your own settings stay. " +
       'emptyDir volumes are lost, and so are images that no registry has and containerd cannot export',
   );
+  return { ...step, remedy: 'repair' };
 }
 
 export function whyNotRepairable(machine: MachineSpec, { layout }: MachineFacts): string | undefined {

@@ -84,7 +84,7 @@ export type ProfileReading = Profile | string;
 
 export const isProfile = (reading: ProfileReading | undefined): reading is Profile => typeof reading === 'object';
 
-/** By name: nodes, other machines that have peers, and those peers. While sharing, each is read once. Throws only ABORTED. */
+/** By name: nodes, machines that have peers, and those peers. While sharing, each is read once. Throws only ABORTED. */
 export async function readProfiles(
   ctx: Context,
   fleet: Fleet,

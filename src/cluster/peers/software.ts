@@ -185,10 +185,8 @@ function pathTraits({ facts }: Host, line: string): readonly Trait[] {
   const mend = (wanted: string) => {
     const wantedMode = wanted.split(' ').at(-1) ?? '';
     if (wanted.startsWith(kind)) return ['chmod', wantedMode, path];
-    const create =
-      path === '/dev/null' ? ['mknod', '-m', '666', path, 'c', '1', '3'] : ['mkdir', '-m', wantedMode, path];
-    const isKnown = path === '/dev/null' || (wanted.startsWith('a directory') && type === 'f');
-    return isKnown ? inTurn(['mv', '--backup=numbered', path, `${path}.old`], create) : undefined;
+    if (!wanted.startsWith('a directory') || type !== 'f') return undefined;
+    return inTurn(['mv', '--backup=numbered', path, `${path}.old`], ['mkdir', '-m', wantedMode, path]);
   };
   return [
     {
@@ -207,6 +205,7 @@ function pathTraits({ facts }: Host, line: string): readonly Trait[] {
         type === 'd'
           ? denied
           : failing('permission denied|not a directory|file exists|not a (char|device)|no such file'),
+      place: path.startsWith('/dev/') ? 'kernel' : 'host',
       undo: mend,
     },
     {

@@ -44,6 +44,8 @@ export interface Note {
     | 'node-down'
     | 'node-fenced';
   readonly text: string;
+  /** Set in notes about a node that is down or out of service. */
+  readonly machine?: string;
   /** The next command. */
   readonly fix?: string;
   /** Default: repair. */
