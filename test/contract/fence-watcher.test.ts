@@ -30,7 +30,8 @@ vi.mock('../../src/cluster/observe/observe.ts', () => ({
 }));
 
 const hungDisks = vi.hoisted(() => new Set<string>());
-vi.mock('../../src/cluster/observe/disk-writes.ts', () => ({
+vi.mock('../../src/cluster/observe/disk-writes.ts', async (original) => ({
+  ...(await original<object>()),
   readDiskWrites: async (_ctx: unknown, _fleet: Fleet, name: string) =>
     hungDisks.has(name) ? [{ path: '/', state: 'hung', stalledMs: 90_000, latencyMs: 1 }] : [],
 }));
@@ -246,7 +247,7 @@ it('never uses that device again, also when its victim is back and the node has 
   fleet = fleetWith({ unhealthy: { diskStalled: '1s' }, devices: { w1: deviceOf('swapped') } });
   hungDisks.add('w1');
   const watcher = startWatcher();
-  expect((await watcher.reported('wrong-device')).message).toContain('has reported "off" while it runs commands');
+  expect((await watcher.reported('wrong-device')).message).toContain('reported "off", but the machine answered');
   await watcher.reported('CheckFailed');
   await expect(byHand('w1')).rejects.toThrow('is not used');
   expect(powerOf('swapped')).toBe('on');
@@ -265,7 +266,7 @@ it('finds a device wrong whose machine returns in the boot that it claims to hav
   await until('the device is recorded', async () => (await readRecords(kube)).get('cut', 'w1') === undefined);
   await watcher.stop();
   await removeOutOfService(kube, 'w1');
-  expect((await startWatcher().reported('CheckFailed')).message).toContain('the machine kept its boot ID');
+  expect((await startWatcher().reported('CheckFailed')).message).toContain('but the machine kept its boot ID');
 });
 
 it('leaves a NotReady node alone while it boots or is busy, and then reboots it without a power cut', async () => {

@@ -137,7 +137,7 @@ async function checkNode(ctx: Context, sample: Sample, node: SampledNode): Promi
     const { deviceId = '' } = one;
     // The machine may have been switched on since the first reading.
     if (readings.get(deviceId) === 'off' && (await readSwitch(ctx, one)) === 'off')
-      proofs[deviceId] = 'the machine ran';
+      proofs[deviceId] = 'the machine answered';
   }
   if (Object.keys(proofs).length > 0) await recordWrong(records, name, proofs);
   return { ...login, canSwitch };

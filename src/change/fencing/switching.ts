@@ -33,8 +33,9 @@ export class WrongOffError extends QuorateError {
   readonly deviceId: string | undefined;
   readonly proof: string;
 
-  constructor(name: string, { title, deviceId }: PowerSwitch, proof: string) {
-    super('FENCE_DEVICE_FAILED', `${name} is not fenced: ${title} reports "off", but ${proof}`, {
+  /** `proof`: `signs` in short, for the record. */
+  constructor(name: string, { title, deviceId }: PowerSwitch, signs: string, proof = signs) {
+    super('FENCE_DEVICE_FAILED', `${name} is not fenced: ${title} reports "off", but ${signs}`, {
       hint: `check whether it has switched another machine off; ${confirmHint(name)}`,
     });
     this.deviceId = deviceId;

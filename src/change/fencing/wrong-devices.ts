@@ -11,7 +11,7 @@ export function withoutWrong(
   const proofOf = ({ deviceId = '' }: PowerSwitch) => records.get('wrong', node)?.proofs[deviceId];
   const reasons = switches.flatMap((one) => {
     const proof = proofOf(one);
-    return proof === undefined ? [] : `${one.title} is not used, because it has reported "off" while ${proof}`;
+    return proof === undefined ? [] : `${one.title} is not used, because it has reported "off", but ${proof}`;
   });
   return { usable: switches.filter((one) => proofOf(one) === undefined), whyWrong: reasons.join('; ') || undefined };
 }

@@ -155,7 +155,7 @@ export async function cutPower(
     if (deviceId !== undefined)
       await remember(ctx, cluster, (records) => records.write('cut', name, { bootId, deviceId }));
     const signs = hasAnswered ? await signsOf(ctx, cluster, node, false) : [];
-    if (signs.length > 0) throw new WrongOffError(name, used, signs.join('; '));
+    if (signs.length > 0) throw new WrongOffError(name, used, signs.join('; '), 'the machine answered');
   } catch (error) {
     if (!(error instanceof WrongOffError) || error.deviceId === undefined) throw error;
     const proofs = { [error.deviceId]: error.proof };
