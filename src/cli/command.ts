@@ -192,7 +192,7 @@ async function runModule(
     // After --timeout or Ctrl-C, machines that were cut off look slow.
     const { signal } = session.ctx;
     const hinted = signal.aborted ? causeOf(error, signal) : withTimeoutHint(toQuorateError(error), argv, frame.io.env);
-    const explained = withStallCause(hinted, session.stall());
+    const explained = withStallCause(hinted, session.stalls.latest());
     frame.exitCode = reportError(frame.io, explained, { ...options, logFile: logFile(), warnings: warnings() });
   }
 }

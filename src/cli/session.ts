@@ -2,7 +2,7 @@
 import { createJournal } from '../change/engine/journal.ts';
 import type { Context } from '../core/context.ts';
 import { DeadlineError } from '../core/errors.ts';
-import { EventBus, type EventData } from '../core/events.ts';
+import { EventBus } from '../core/events.ts';
 import { proxyPasswords } from '../core/proxy.ts';
 import { Redactor } from '../core/redact.ts';
 import { makeTheme, type Theme } from '../core/terminal/theme.ts';
@@ -14,7 +14,7 @@ import { type InProgress, watchInProgress } from './in-progress.ts';
 import type { Io } from './io.ts';
 import { makeRenderer } from './render/renderer.ts';
 import { handleSignals, leaveSignalsToChild } from './signals.ts';
-import { type FindCause, watchStalledWaits } from './stalled-waits.ts';
+import { type FindCause, type StalledWaits, watchStalledWaits } from './stalled-waits.ts';
 import { watchTimeouts } from './timeout-hint.ts';
 
 export interface Session {
@@ -34,8 +34,8 @@ export interface Session {
   confirmName(question: string, name: string, given?: string, briefing?: ConfirmationPrompt): Promise<void>;
   /** Writes text to standard error, above the progress. */
   show(text: (theme: Theme) => string): void;
-  /** What the diagnosis found for a wait whose condition has not been met. */
-  stall(): EventData['wait.stalled'] | undefined;
+  /** What the diagnosis finds for waits whose condition is not met. */
+  readonly stalls: Pick<StalledWaits, 'latest' | 'settled'>;
 }
 
 interface SpecSettings {
@@ -109,13 +109,14 @@ export function openSession(
       spec = await readSpec(session, settings);
       return spec;
     },
-    stall: stalls.latest,
+    stalls,
     ...questions(io, options, controller.signal, { show, warn, ask }),
     show,
   };
   let closing: Promise<void> | undefined;
   const close = async () => {
     clearTimeout(deadline);
+    stalls.close();
     removeSignals();
     renderer.close();
     await journal.close();

@@ -124,7 +124,7 @@ export async function run(session: Session, { options }: Invocation<HealthFlags>
   const spec = await session.spec({ warnIfLab: true });
   const whole = async (progress?: InspectionProgress): Promise<Result> => {
     const found = await health(session.ctx, spec, { waitMs, successes, progress });
-    const diagnosed = found.healthy ? undefined : session.stall()?.cause;
+    const diagnosed = found.healthy ? undefined : (await session.stalls.settled())?.cause;
     const report = { ...found, ...(diagnosed && { diagnosed }) };
     const exitCode = EXIT_CODES[worstOf(report.conditions.map(stateOf))] ?? 0;
     return { data: report, text: (theme) => render(report, theme), exitCode };

@@ -64,12 +64,27 @@ describe('a wait', () => {
     expect(round * 10).toBe(expectedSeconds);
   });
 
-  it('shares the diagnosis with parallel waits, and aborts it when it ends', async () => {
+  it('shares the diagnosis with parallel waits, and aborts it when its condition is met', async () => {
     const { findCause, start } = watching(() => new Promise(() => {}));
     const [first] = [start(), start('w2 is healthy again')];
     await pass(600);
     first.end(true);
     expect(findCause.mock.calls.map(([{ signal }]) => signal.aborted)).toEqual([true]);
+  });
+
+  it.each([
+    [20, CAUSE],
+    [40, undefined],
+  ])('that ends %i s before its diagnosis has the cause %o', async (seconds, cause) => {
+    const { stalls, shown, start } = watching(
+      () => new Promise((resolve) => setTimeout(resolve, seconds * 1000, CAUSE)),
+    );
+    const wait = start();
+    await pass(45);
+    wait.end(false);
+    const settled = stalls.settled();
+    await pass(seconds);
+    expect([(await settled)?.cause, shown()]).toEqual([cause, []]);
   });
 
   it('survives a diagnosis that fails, and tries again', async () => {

@@ -284,6 +284,7 @@ describe('what drills put into the cluster', () => {
         code: 'warning',
         data: {
           text: 'namespace quorate-drill and the keys under /quorate-drill/ in etcd may remain: no etcd member answers; quorate drill heal removes them',
+          isLeftUndone: true,
         },
       }),
     );
