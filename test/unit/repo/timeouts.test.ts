@@ -56,6 +56,7 @@ describe('timeouts follow the time factor', () => {
         'src/doctor/host/disk-latency.ts': 'the duration of a measurement',
         'src/dashboard/monitor/assessment.ts': 'a pause, not a timeout',
         'src/machines/ssh/connection.ts': 'when to check a connection again',
+        'src/cli/stalled-waits.ts': 'a multiple of a scaled time',
         'src/machines/ssh/login.ts': 'how long a fallback is remembered',
       }),
     ).toEqual([]);
