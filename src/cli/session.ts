@@ -157,7 +157,7 @@ function diagnosisOf(cluster: () => ClusterSpec | undefined, { machines }: InPro
       import('./commands/diagnose.ts'),
       import('./stall-cause.ts'),
     ]);
-    return causeOfStall(await diagnose(ctx, spec), machines());
+    return causeOfStall(await diagnose(ctx, spec, { isOfRun: true }), machines());
   };
 }
 

@@ -26,6 +26,12 @@ export function onMachine(machine: string, ...argv: readonly string[]): string {
 export const onMachines = (machines: readonly string[], ...argv: readonly string[]): string =>
   onMachine(machines.join(','), ...argv);
 
+/** The same step for several machines, as one. */
+export function allOf(steps: readonly NextStep[]): NextStep | undefined {
+  const commands = new Set(steps.map(({ command }) => command));
+  return steps[0] && { ...steps[0], command: [...commands].join(' && ') };
+}
+
 export const STEP_LABELS: Readonly<Record<NextStep['kind'], string>> = {
   repair: 'to repair it',
   inspect: 'to inspect it',

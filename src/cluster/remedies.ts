@@ -7,9 +7,9 @@ export type Place =
   | 'kernel'
   /** The data of containerd, the kubelet and the pod network. */
   | 'node-state'
-  /** The binaries that quorate has installed. */
+  /** quorate's binaries, where no timestamp shows a change. */
   | 'programs'
-  /** The files, units and rules that quorate has set on a machine. */
+  /** The files, binaries, units and rules that quorate has set on a machine. */
   | 'managed-settings'
   | 'missing-objects'
   | 'edited-objects'

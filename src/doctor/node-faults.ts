@@ -97,7 +97,7 @@ function evidenceFor(
 const isOfStaticPod = ({ log }: Situation): boolean => log !== undefined && 'pod' in log;
 
 function survival(place: Place): string {
-  return changes('repair', place) ? '' : ', which neither a reboot nor the repair of the node changes';
+  return cheapestRemedy(place) ? '' : ', which neither a reboot nor the repair of the node changes';
 }
 
 /** The only node that a symptom can be the fault of. */

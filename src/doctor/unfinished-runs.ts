@@ -49,6 +49,7 @@ function unfinishedRuns(spec: ClusterSpec, observed: Observation, reboots: Reboo
   const isRepair = rebooting.length === 1 && reboots.get(rebooting[0] ?? '')?.repair !== undefined;
   const about = (what: string, machines: readonly string[]) => ({
     id: 'changed-by-hand' as const,
+    isOfRun: true as const,
     title: `${what} of ${abbreviateNames(machines)} is in progress, or was interrupted`,
     found: machines.map((name) => `${name} is still out of service`),
     machines,
@@ -84,6 +85,7 @@ export function withUnfinishedRuns(
     const hasFailed = (one: Situation) => one.remedy === 'repair' && isRepairDue(reboots, one, observed);
     const traces = all.filter((one) => isOwn(one) && isTrace(observed, one) && !hasFailed(one));
     const obstacle = all.find((one) => !traces.includes(one) && machinesOf(one).some((name) => busy.includes(name)));
+    const unsolved = traces.filter(({ kind }) => kind === 'inspect');
     const lastError = traces.find((one) => one.lastError)?.lastError;
     const finding = obstacle
       ? {
@@ -91,7 +93,7 @@ export function withUnfinishedRuns(
           found: [...obstacle.found, `${run.title}; after this fix, quorate diagnose says how to finish it`],
           explains: [...obstacle.explains, ...run.explains],
         }
-      : { ...run, ...(lastError && { lastError }) };
+      : { ...run, found: [...run.found, ...unsolved.flatMap(({ found }) => found)], ...(lastError && { lastError }) };
     const first = all.findIndex((one) => one === obstacle || traces.includes(one) || one.kind === 'inspect');
     const others = (some: readonly Situation[]) => some.filter((one) => one !== obstacle && !traces.includes(one));
     const at = first < 0 ? all.length : first;

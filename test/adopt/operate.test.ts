@@ -15,7 +15,7 @@ function isAdoptedAndHealthy(cluster: Cluster): void {
     const before = await cluster.processes();
     expect((await cluster.adopt('--yes')).exitCode).toBe(0);
     await cluster.run('health', '--wait', '90s');
-    expect(await cluster.run('recover')).toContain('needs no recovery');
+    expect(await cluster.run('recover')).toMatch(/needs no recovery|passes its checks/);
     expect(await cluster.run('status')).not.toMatch(/quorum lost|not installed|To fix/);
     expect(await cluster.processes()).toEqual(before);
   });

@@ -89,6 +89,8 @@ export interface Diagnosis extends MachineExamination {
 interface DiagnoseOptions extends DriverOptions {
   /** Gets what has been read, as it arrives. */
   readonly progress?: InspectionProgress;
+  /** The caller is the run that has machines out of service, and wants to know what stalls it. */
+  readonly isOfRun?: boolean;
 }
 
 /** Throws STORE_UNREACHABLE if the machines are empty and the bucket cannot be read. */
@@ -152,8 +154,10 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options
   const read = [...spec.machines.filter(({ name }) => names.includes(name)), ...healthy];
   const hosts = hostsOf(spec, await readProfiles(ctx, fleet, observed, read, healthy), healthy);
   const advised = withAdvice(spec, observed, { situations, unexplained, suspects }, hosts);
-  const final = withUnfinishedRuns(spec, observed, reboots, advised.situations);
-  const busy = final.filter(({ id }) => id === 'changed-by-hand').flatMap(machinesOf);
+  const final = options.isOfRun
+    ? advised.situations.filter(({ isOfRun }) => !isOfRun)
+    : withUnfinishedRuns(spec, observed, reboots, advised.situations);
+  const busy = final.filter(({ isOfRun }) => isOfRun).flatMap(machinesOf);
   const compared = advised.suspects.filter(({ machine }) => !busy.includes(machine));
   const hazards = await hazardNotes(ctx, fleet, observed, healthy, final.flatMap(machinesOf));
   return {

@@ -58,12 +58,11 @@ export function changedAddressHint(
   observed: Observation,
   edited: readonly MachineSpec[],
 ): string | undefined {
-  const [first] = edited;
-  if (first === undefined) return undefined;
+  if (edited.length === 0) return undefined;
   if (findMove(spec, observed) !== undefined) return `first move the hosts to their new addresses: ${MOVE.command}`;
   const members = etcdMachines(spec);
   const isMajority = 2 * members.filter((member) => edited.includes(member)).length > members.length;
-  const rejoin = `or join it at the new address: ${rejoinCommand(spec, first).command}`;
+  const rejoin = `or join it at the new address: ${edited.map((one) => rejoinCommand(spec, one).command).join(' && ')}`;
   if (!isOurs(spec, 'pki')) {
     const undo = 'quorate cannot move the hosts of an adopted cluster: keep the old addresses, in cluster.yaml too';
     return isMajority ? undo : `${undo}; ${rejoin}`;

@@ -6,7 +6,7 @@ import { excludeNode, restartSpeaker } from '../addon-checks/addresses.ts';
 import type { Difference } from '../current/differences.ts';
 import type { Currency } from '../current/inspect.ts';
 import type { NodeCurrency } from '../current/judge.ts';
-import { inspectWith, type NextStep, onMachine, repairWith } from '../next-step.ts';
+import { allOf, inspectWith, type NextStep, onMachine, onMachines, repairWith } from '../next-step.ts';
 import {
   abbreviateNames,
   type Condition,
@@ -48,8 +48,16 @@ function restartProxy([first, ...more]: readonly Lag[]): NextStep {
 
 const showProxyLog =
   (does: string): Cause['next'] =>
-  ([first]) =>
-    inspectWith(onMachine(first?.node ?? '', 'sh', '-c', 'tail -n 20 /var/log/containers/kube-proxy-*.log'), does);
+  (lags) =>
+    inspectWith(
+      onMachines(
+        lags.map(({ node }) => node),
+        'sh',
+        '-c',
+        'tail -n 20 /var/log/containers/kube-proxy-*.log',
+      ),
+      does,
+    );
 
 /** Deleting most of the pods at once would interrupt DNS. */
 function restartDns(lags: readonly Lag[], { dnsPods }: Currency): NextStep {
@@ -60,11 +68,6 @@ function restartDns(lags: readonly Lag[], { dnsPods }: Currency): NextStep {
         `${KUBECTL} rollout restart deployment,daemonset -l k8s-app=kube-dns`,
         'replaces the CoreDNS pods in turn',
       );
-}
-
-function restartSpeakers(lags: readonly Lag[]): NextStep {
-  const steps = lags.map(({ node }) => restartSpeaker(node));
-  return { ...(steps[0] as NextStep), command: steps.map(({ command }) => command).join(' && ') };
 }
 
 const CAUSES = {
@@ -81,7 +84,7 @@ const CAUSES = {
   addresses: {
     program: "MetalLB's speaker",
     what: 'announces an address that it cannot serve',
-    next: restartSpeakers,
+    next: (lags) => allOf(lags.map(({ node }) => restartSpeaker(node))) as NextStep,
   },
 } as const satisfies Readonly<Record<string, Cause>>;
 

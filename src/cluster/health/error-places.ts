@@ -1,8 +1,9 @@
 // Where an error says that its cause lies. It knows paths and the system's errors, not components. Pure.
-import type { MachineFacts } from '../../node/facts.ts';
-import { WRITTEN_DIR } from '../../node/paths.ts';
+import { createHash } from 'node:crypto';
+import { damagedBinaries, type MachineFacts } from '../../node/facts.ts';
 import { isOfTheHost, isOfThePath } from '../evidence.ts';
 import type { Place } from '../remedies.ts';
+import { alteredFiles } from './layers/machine.ts';
 
 export interface PlacedError {
   readonly place: Place;
@@ -10,6 +11,7 @@ export interface PlacedError {
   readonly about: string;
 }
 
+const EMPTY_SHA256 = createHash('sha256').digest('hex');
 const OF_SETTINGS =
   /unknown flag|failed to parse kubelet flag|invalid (configuration|argument \S+ for)|x509:|forbidden|Unauthorized|OOMKilled|proxyconnect|swap on/i;
 /** Go's os.PathError, and errors that quote a file. */
@@ -19,9 +21,17 @@ const RUNTIME_STATE = /^\/(var\/lib\/(containerd|cni)|(var\/)?run\/(containerd|n
 /** The repair keeps these in the kubelet's directory. */
 const KEPT_BY_REPAIR = /^\/(config\.yaml|kubeadm-flags\.env|pki|plugins|seccomp)(\/|$)/;
 
-export function placeOfPath({ files, binaries, layout }: MachineFacts, path: string): Place {
+/** Without an execute bit, or empty. Whoever replaces a program may have a working one. */
+export function isUnrunnable({ files }: MachineFacts, path: string): boolean {
+  const file = files[path];
+  return file !== undefined && ((file.mode & 0o111) === 0 || file.sha256 === EMPTY_SHA256);
+}
+
+export function placeOfPath(facts: MachineFacts, path: string): Place {
+  const { binaries, layout } = facts;
+  const isChanged = damagedBinaries(facts).includes(path) || alteredFiles(facts, [path]).length > 0;
+  if (isChanged || (path in binaries && isUnrunnable(facts, path))) return 'managed-settings';
   if (path in binaries) return 'programs';
-  if (WRITTEN_DIR + path in files) return 'managed-settings';
   const kubeletDir = layout.node?.rootDir ?? '/var/lib/kubelet';
   if (path.startsWith(`${kubeletDir}/`))
     return KEPT_BY_REPAIR.test(path.slice(kubeletDir.length)) ? 'host' : 'node-state';
@@ -35,9 +45,8 @@ export function placeOfError(facts: MachineFacts, error: string): PlacedError | 
   // Go wraps errors, so the last path is closest to the cause.
   const path = [...error.matchAll(PATH)].at(-1)?.[1];
   const place = path === undefined ? undefined : placeOfPath(facts, path);
-  if (isOfTheHost(error) && place !== 'programs') return { place: 'host', about: path ?? 'a resource of the host' };
-  // A file that is as quorate wrote it stays so after any repair.
-  if (path !== undefined && place !== undefined)
-    return { place: place === 'managed-settings' ? 'host' : place, about: path };
+  if (isOfTheHost(error) && place !== 'managed-settings')
+    return { place: 'host', about: path ?? 'a resource of the host' };
+  if (path !== undefined && place !== undefined) return { place, about: path };
   return isOfThePath(error) && /https:|\btcp\b/.test(error) ? { place: 'network', about: 'a connection' } : undefined;
 }

@@ -1,8 +1,9 @@
 // The paths to the API that need no shared load balancer: each node's own, and DNS records for other clients.
 import { NODE_BALANCER_UNIT } from '../../node/components/node-balancer.ts';
+import { groupBy } from '../../spec/checks/view.ts';
 import { NODE_BALANCER } from '../../spec/node-api.ts';
 import { type ClusterSpec, controlPlanes, isNode } from '../../spec/types.ts';
-import { inspectWith, type NextStep, onMachine, repairWith, repairWithUp } from '../next-step.ts';
+import { allOf, inspectWith, type NextStep, onMachine, repairWith, repairWithUp } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
 import {
   abbreviateNames,
@@ -56,23 +57,20 @@ function faultOn(spec: ClusterSpec, observed: Observation, name: string): Fault 
 }
 
 interface SharedFault extends Fault {
-  readonly nodes: string[];
+  readonly nodes: readonly string[];
 }
 
 function faultsOf(spec: ClusterSpec, observed: Observation): readonly SharedFault[] {
-  const groups = new Map<string, SharedFault>();
-  for (const { name } of spec.loadBalancer.nodeLocal ? spec.machines.filter(isNode) : []) {
+  const nodes = spec.loadBalancer.nodeLocal ? spec.machines.filter(isNode) : [];
+  const faults = nodes.flatMap(({ name }) => {
     const fault = faultOn(spec, observed, name);
-    if (fault === undefined) continue;
-    const group = groups.get(fault.what) ?? { ...fault, nodes: [] };
-    group.nodes.push(name);
-    groups.set(fault.what, group);
-  }
-  return [...groups.values()].map(({ what, next, targets, nodes }) => ({
-    what: `the load balancer on ${abbreviateNames(nodes)} ${what}`,
-    next,
-    targets,
-    nodes,
+    return fault === undefined ? [] : { ...fault, name };
+  });
+  return [...groupBy(faults, ({ what }) => what)].map(([what, same]) => ({
+    what: `the load balancer on ${abbreviateNames(same.map(({ name }) => name))} ${what}`,
+    next: allOf(same.flatMap(({ next }) => next ?? [])),
+    targets: same[0]?.targets,
+    nodes: same.map(({ name }) => name),
   }));
 }
 

@@ -54,10 +54,9 @@ function retryNotes(spec: ClusterSpec, { machines }: Observation): readonly Note
     const facts = machines[machine.name]?.facts;
     return facts && isRetryUnsupported(spec, machine, facts) ? machine.name : [];
   });
-  const [first] = names;
-  if (first === undefined) return [];
+  if (names.length === 0) return [];
   const text = `${abbreviateNames(names)}: nft could not load the rules of ${RETRY_UNIT}, so connections to a dead node's pods fail until it is NotReady`;
-  const { command: fix } = showJournal(first, RETRY_UNIT);
+  const { command: fix } = showJournal(names.join(','), RETRY_UNIT);
   return [{ id: 'service-retry', text, fix, fixKind: 'inspect', more: 'docs/guides/applications.md' }];
 }
 

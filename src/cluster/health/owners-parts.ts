@@ -5,7 +5,7 @@ import { isPresent } from '../../core/reading.ts';
 import { describeForeign } from '../../machines/foreign.ts';
 import { isUnitUnread, type MachineFacts } from '../../node/facts.ts';
 import { isNode } from '../../spec/types.ts';
-import { inspectWith, type NextStep } from '../next-step.ts';
+import { allOf, inspectWith, type NextStep } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
 import { explainsOn, NEEDS_KUBELET, NEEDS_MACHINE } from './explains.ts';
 import type { Situation, SituationRule } from './situations.ts';
@@ -89,8 +89,11 @@ export const ownersDrift: SituationRule = (spec, { machines, kube }) =>
     ];
   });
 
-/** Begins with a member that does not run. */
+/** Starts all members whose units are stopped. Otherwise it begins with a member that does not run. */
 export function startOwnersMembers({ machines }: Observation, names: readonly string[]): NextStep {
+  const steps = names.flatMap((one) => (machines[one]?.facts ? adviseOnMember(one, machines[one].facts) : []));
+  const start = allOf(steps.filter(({ kind }) => kind === 'repair'));
+  if (start !== undefined) return start;
   const name = names.find((one) => machines[one]?.facts?.layout.components.etcd?.pid === undefined) ?? names[0] ?? '';
   const facts = machines[name]?.facts;
   return facts ? adviseOnMember(name, facts) : inspectWith('quorate doctor', 'shows which machines are reachable');

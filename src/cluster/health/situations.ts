@@ -62,6 +62,8 @@ export interface Situation extends NextStep {
   /** Set if those machines fail to reach these. */
   readonly targets?: readonly string[];
   readonly layer?: Layer;
+  /** A run in progress looks the same. */
+  readonly isOfRun?: true;
   /** Where its cause lies, if there is evidence. */
   readonly place?: Place;
   /** What else is broken in higher layers of the same machines. */

@@ -213,7 +213,10 @@ function driftedMachines(spec: ClusterSpec, observed: Observation): readonly str
   );
 }
 
-type DriftKind = Pick<Finding, 'title' | 'found' | 'explains' | 'does' | 'layer' | 'on' | 'machines' | 'place'> &
+type DriftKind = Pick<
+  Finding,
+  'title' | 'found' | 'explains' | 'does' | 'layer' | 'on' | 'machines' | 'place' | 'isOfRun'
+> &
   OfPart;
 
 function machineDrift(spec: ClusterSpec, observed: Observation): readonly DriftKind[] {
@@ -307,6 +310,7 @@ export const drift: SituationRule = (spec, observed) => {
     {
       title: 'a change was interrupted',
       machines: cordoned,
+      isOfRun: true,
       found: cordoned.map((name) => `${name} is still cordoned`),
       explains: [],
       does: 'resumes the change and uncordons the node',

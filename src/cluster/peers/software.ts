@@ -156,7 +156,7 @@ export const files: TraitSource = {
           ...about,
           // Hosts can have different builds of their own programs.
           ...(isRunnable && size !== '0' && about.place === 'host' && { signs: undefined }),
-          ...(!isRunnable && { undo: () => ['chmod', '+x', path] }),
+          ...(!isRunnable && about.place !== 'managed-settings' && { undo: () => ['chmod', '+x', path] }),
           key: `build ${name} ${host.facts.arch}`,
           text: name,
           value,

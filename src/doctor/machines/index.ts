@@ -116,7 +116,7 @@ function resultOf(id: string, title: string, group: readonly MachineProblem[]): 
   const subject = subjectOf(machines);
   const fix =
     typeof first.fix === 'string'
-      ? { fix: first.fix }
+      ? { fix: [...new Set(group.map((one) => one.fix))].join('; ') }
       : { fix: `on ${subject}${afterPlace(first.fix)}`, localFix: first.fix };
   return { id, title, state: first.state, evidence: `${subject} ${first.what}`, ...fix, machines };
 }

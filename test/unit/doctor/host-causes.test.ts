@@ -1,4 +1,5 @@
 // A setting of the host that explains a symptom comes first with its own fix, and the node is not repaired.
+import { createHash } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { renderDiagnosis } from '../../../src/cli/commands/diagnose.ts';
 import { type Situation, situationsOf } from '../../../src/cluster/health/situations.ts';
@@ -164,6 +165,19 @@ it.each<[string, readonly Edit[], string]>([
 it('a deleted runc is a finding, not a note about the next boot', () => {
   const seen = withFacts(healthy, 'w1', () => ({ deletedBinaries: ['/usr/local/sbin/runc'] }));
   expect(advice(seen, [])).toMatchObject([{ title: 'w1 cannot start pods', command: 'quorate up' }]);
+});
+
+it('an empty or unexecutable runc is a finding, and a replaced one is not', () => {
+  const path = '/usr/local/sbin/runc';
+  const withRunc = (mode: number, content: string) =>
+    withFacts(healthy, 'w1', ({ files, binaries }) => ({
+      binaries: { ...binaries, [path]: { version: 'v1', sha256: '' } },
+      files: { ...files, [path]: { mode, sha256: createHash('sha256').update(content).digest('hex'), mtimeMs: 0 } },
+    }));
+  const found = [withRunc(0o644, 'a'), withRunc(0o755, ''), withRunc(0o755, 'a')].map((seen) =>
+    commands(advice(seen, [])),
+  );
+  expect(found).toEqual([['quorate up'], ['quorate up'], []]);
 });
 
 it('no note about the next boot stands below "needs no recovery"', () => {

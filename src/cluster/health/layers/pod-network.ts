@@ -9,6 +9,7 @@ import { CONFLIST_PATH, IPAM_DIR } from '../../../node/paths.ts';
 import { isOurs } from '../../../spec/owners.ts';
 import { repairWithUp } from '../../next-step.ts';
 import { abbreviateNames } from '../condition.ts';
+import { isUnrunnable } from '../error-places.ts';
 import { explainsOn, NEEDS_POD_NETWORK } from '../explains.ts';
 import type { SituationRule } from '../situations.ts';
 import { isRecent } from '../starting.ts';
@@ -75,8 +76,10 @@ export const lostFlannelState: SituationRule = onEachMachine((input): MachineFin
 /** Every new pod runs these, so they are missed long before the next boot. */
 function lostPrograms(input: MachineInput): readonly string[] {
   const names = ['runc', 'containerd-shim-runc-v2', ...(hasOwnFlannel(input) ? ['ptp', 'host-local', 'portmap'] : [])];
-  const paths = input.node?.ready ? (input.facts.deletedBinaries ?? []) : [];
-  return paths.filter((path) => names.includes(basename(path))).map((path) => describeAltered(input.facts, path));
+  const { facts, node } = input;
+  const broken = Object.keys(facts.binaries).filter((path) => isUnrunnable(facts, path));
+  const paths = node?.ready ? [...(facts.deletedBinaries ?? []), ...broken] : [];
+  return paths.filter((path) => names.includes(basename(path))).map((path) => describeAltered(facts, path));
 }
 
 export const failedSandboxes: SituationRule = onEachMachine((input): MachineFinding[] => {
@@ -101,8 +104,8 @@ export const failedSandboxes: SituationRule = onEachMachine((input): MachineFind
         ...repairWithUp('releases the addresses that no pod has'),
       },
     ];
-  const lost = failure === undefined ? lostPrograms(input) : [];
-  if (lost.length > 0) return [{ layer: 'runtime', ...about, found: lost, ...RESTORE_FILES }];
+  const lost = lostPrograms(input);
+  if (lost.length > 0) return [{ layer: 'runtime', ...about, found: [...found, ...lost], ...RESTORE_FILES }];
   if (failure === undefined || isRecent(observed, facts.units['containerd.service']?.activeSinceMs)) return [];
   if (isOurs(input.spec, 'runtime') && !facts.runtimeFault && !facts.images.some((image) => image.includes('/pause:')))
     return [

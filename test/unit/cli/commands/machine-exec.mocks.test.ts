@@ -1,0 +1,32 @@
+import { expect, it, vi } from 'vitest';
+import { openFleet } from '../../../../src/change/open-cluster.ts';
+import type { Session } from '../../../../src/cli/command.ts';
+import { run } from '../../../../src/cli/commands/machine/exec.ts';
+import { silentContext } from '../../../../src/core/context.ts';
+import { createFleet } from '../../../../src/machines/fleet.ts';
+import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
+import { makeSpec } from '../../../helpers/spec.ts';
+
+vi.mock('../../../../src/change/open-cluster.ts', () => ({ openFleet: vi.fn() }));
+
+/** The command fails on w1. */
+async function exec(names: string): Promise<{ readonly ran: readonly string[]; readonly result: unknown }> {
+  const ran: string[] = [];
+  const answer = vi.fn((_command, { spec: { name } }) => {
+    ran.push(name);
+    return { exitCode: name === 'w1' ? 3 : 0 };
+  });
+  const driver = createFakeDriver({ power: 'running', rules: [{ when: ['uptime'], answer }] });
+  vi.mocked(openFleet).mockReturnValue(createFleet(makeSpec(), () => driver));
+  const session = { ctx: silentContext(), options: {}, spec: async () => makeSpec() } as unknown as Session;
+  const result = await run(session, { args: [names, ['uptime']], options: {} }).catch(() => 'refused');
+  return { ran, result };
+}
+
+it.each([
+  ['cp1,cp2,w2', ['cp1', 'cp2', 'w2'], 0],
+  ['cp1,w1,w2', ['cp1', 'w1'], 3],
+  ['cp1,typo', [], 'refused'],
+])('machine exec %s runs on %j, and ends with %s', async (names, ran, result) => {
+  expect(await exec(names)).toEqual({ ran, result });
+});
