@@ -188,20 +188,28 @@ function nftTraits(host: Host, known: readonly string[]): readonly Trait[] {
   });
 }
 
+const RULE_COMMENT = 'cluster-traffic';
+
 function nftUndo(host: Host, { table, chain, rule, handle }: NftRule, all: readonly NftRule[]): Partial<Trait> {
   const at = [...wordsOf(table), chain];
   if (handle !== undefined) return { undo: () => ['nft', 'delete', 'rule', ...at, 'handle', handle] };
   const hook = /^type .*hook (input|output|forward) .*policy drop;/.exec(rule)?.[1];
   if (hook === undefined || !/^(ip|inet) /.test(table)) return {};
-  const isOpen = all.some(
-    (one) =>
-      one.table === table &&
-      one.chain === chain &&
-      one.rule.includes(host.spec.networking.podSubnet) &&
-      one.rule.endsWith('accept'),
-  );
+  // nft merges adjacent networks, so only the comment identifies the rule.
+  const isOpen = all.some((one) => one.table === table && one.chain === chain && one.rule.includes(RULE_COMMENT));
   if (isOpen) return { hazardIf: undefined, breaks: 'nothing' };
   const { ends, addresses } = clusterTraffic(host, hook);
-  const accepts = ends.map((end) => ['nft', 'insert', 'rule', ...at, 'ip', `${end}addr`, `{ ${addresses} }`, 'accept']);
+  const accepts = ends.map((end) => [
+    'nft',
+    'insert',
+    'rule',
+    ...at,
+    'ip',
+    `${end}addr`,
+    `{ ${addresses} }`,
+    'accept',
+    'comment',
+    RULE_COMMENT,
+  ]);
   return { undoes: ADMITS, undo: () => inTurn(...accepts) };
 }

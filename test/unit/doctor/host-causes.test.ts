@@ -116,6 +116,16 @@ it.each<[string, readonly Edit[], string]>([
   ['strict rp_filter', [[/(?<=conf\.all\.rp_filter = )\d/, '1']], 'sysctl -w net.ipv4.conf.all.rp_filter=2'],
   ["another port's rule", [table('tcp dport 25 drop # handle 3')], 'nft list ruleset'],
   ["another network's blackhole", [add('routes', 'blackhole 192.0.2.0/24')], 'nft list ruleset'],
+  [
+    'a firewall that admits the cluster',
+    [
+      table(
+        'type filter hook input priority filter; policy drop;',
+        'ip saddr { 10.42.0.0/15 } accept comment "cluster-traffic" # handle 4',
+      ),
+    ],
+    'nft list ruleset',
+  ],
   ['a FORWARD chain that accepts pods', [DROP, ACCEPTED], 'nft list ruleset'],
 ])('a node that is cut off, with %s', (_what, edits, command) => {
   expect(commands(advice(cutOff('w1'), edits))).toEqual([expect.stringContaining(command)]);
