@@ -8,13 +8,17 @@ export interface InProgress {
   describe(timeoutMs: number): string;
   /** The machines of those steps. */
   readonly machines: () => readonly string[];
+  /** Whether this command has begun to change the cluster. */
+  readonly isRun: () => boolean;
 }
 
 export function watchInProgress(): InProgress {
   const conditions = new Map<string, string>();
   const steps = new Map<string, { readonly machine?: string; readonly title: string }>();
+  let isRun = false;
   return {
     onEvent: ({ code, data }) => {
+      isRun ||= code === 'run.started';
       if (code === 'condition.changed') {
         if (data.state === 'running') conditions.set(data.condition, data.detail ?? 'no response yet');
         else conditions.delete(data.condition);
@@ -24,6 +28,7 @@ export function watchInProgress(): InProgress {
       if (code === 'step.finished') steps.delete(key);
     },
     machines: () => [...steps.values()].flatMap(({ machine }) => machine ?? []),
+    isRun: () => isRun,
     describe: (timeoutMs) =>
       [
         ...[...conditions].map(([condition, detail]) => `${UNMET_CONDITION_PREFIX} ${condition}: ${detail}`),

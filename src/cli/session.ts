@@ -149,7 +149,7 @@ function collectWarnings(bus: EventBus, redactor: Redactor): Pick<OpenSession, '
 }
 
 /** Loaded on first use, because few waits stall. */
-function diagnosisOf(cluster: () => ClusterSpec | undefined, { machines }: InProgress): FindCause {
+function diagnosisOf(cluster: () => ClusterSpec | undefined, { machines, isRun }: InProgress): FindCause {
   return async (ctx) => {
     const spec = cluster();
     if (spec === undefined) return undefined;
@@ -157,7 +157,7 @@ function diagnosisOf(cluster: () => ClusterSpec | undefined, { machines }: InPro
       import('./commands/diagnose.ts'),
       import('./stall-cause.ts'),
     ]);
-    return causeOfStall(await diagnose(ctx, spec, { isOfRun: true }), machines());
+    return causeOfStall(await diagnose(ctx, spec, { isOfRun: isRun() }), machines());
   };
 }
 

@@ -34,3 +34,11 @@ describe('--timeout', () => {
     expect(watchInProgress().describe(1_000)).toBe('the command exceeded its --timeout of 1.0 s');
   });
 });
+
+it('tells the diagnosis whether the command is a run, and which machines it is changing', () => {
+  const { onEvent, isRun, machines } = watchInProgress();
+  expect([isRun(), machines()]).toEqual([false, []]);
+  onEvent({ t: 0, code: 'run.started', data: { verb: 'up', cluster: 'demo' } });
+  onEvent({ t: 0, code: 'step.started', data: { phase: 'roll', step: 'w1', machine: 'w1', title: 'change' } });
+  expect([isRun(), machines()]).toEqual([true, ['w1']]);
+});
