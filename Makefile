@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 # Suites that create their own clusters.
 SUITES = adopt aws assess contract systems install manual clusters look usage reports policies power change loss drills monitoring upgrades histories alerts
-.PHONY: help setup setup-tests setup-install setup-aws up down status check test test-life test-slow test-full test-status test-all list-tests test-vm test-arm64 test-conformance test-browser test-balancers $(SUITES:%=test-%) bench bench-network bench-growth bench-assess bench-backup drills docs lock newer release record-release site pictures screenshots fmt clean
+.PHONY: help setup setup-tests setup-install setup-aws up down status check test test-life test-slow test-full test-status test-all list-tests test-vm test-arm64 test-conformance test-browser test-balancers test-binaries $(SUITES:%=test-%) bench bench-network bench-growth bench-assess bench-backup drills docs lock newer release record-release site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
 # Chooses among the tests of a target: docs/development/testing.md.
 export ONLY
@@ -41,7 +41,7 @@ check: node_modules/.ready ## types, lint and unit tests: no root, no network, a
 	@$(TEST) check
 
 test: setup-tests ## run check and the slow unit tests, then the dashboard in a browser, load balancer configuration, and a real cluster (root)
-	@$(TEST) check slow browser balancers main
+	@$(TEST) check slow browser balancers binaries main
 
 test-life: setup-tests ## one cluster over SSH through every main operation; FROM=STEP starts there, ONLY="STEP..." runs those (root)
 	@QUORATE_TEST_STEPS='$(ONLY)' ONLY= $(TEST) life
@@ -78,7 +78,7 @@ test-aws: setup setup-aws ## the Terraform module and the cloud controller manag
 
 # Short for `make test-all ONLY=SUITE`.
 test-install: setup-install
-test-browser test-balancers $(filter-out test-aws,$(SUITES:%=test-%)): setup-tests
+test-browser test-balancers test-binaries $(filter-out test-aws,$(SUITES:%=test-%)): setup-tests
 	@$(TEST) $(@:test-%=%)
 
 drills: setup ## run all drills on the demo cluster, or those in ARGS; two to three hours (root)

@@ -75,6 +75,7 @@ const PROJECTS: readonly TestProjectInlineConfiguration['test'][] = [
     hookTimeout: WAIT_MS,
     fileParallelism: false,
   },
+  { name: 'binaries', include: ['test/binaries/*.test.ts'], ...UNIT },
   { name: 'balancers', include: ['test/balancers/*.test.ts'], ...ON_MACHINES },
   ...Object.entries(SUITES).map(([name, { cluster, isShared, hasSite }]) => ({
     name,

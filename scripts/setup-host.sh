@@ -23,10 +23,17 @@ pkg-config           pkg-config
 check='
 age                  age
 ethtool              ethtool
+git                  git
+gpg                  gnupg
+ip                   iproute2
 jq                   jq
+nft                  nftables
+openssl              openssl
 rclone               rclone
 shellcheck           shellcheck
 socat                socat
+ssh                  openssh-client
+systemd-analyze      systemd
 '
 install='
 gh                   gh
@@ -40,7 +47,6 @@ ipmi_sim             openipmi
 ipmitool             ipmitool
 nmap                 nmap
 psql                 postgresql-client
-ssh                  openssh-client
 strace               strace
 telnet               telnet
 mkfs.btrfs           btrfs-progs

@@ -28,7 +28,7 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
           cache: npm
-      - name: Install the tools without which unit tests are skipped
+      - name: Install the programs that unit tests need
         run: sudo sh scripts/setup-host.sh check
       - run: make check
       - run: make test-slow

@@ -8,7 +8,7 @@ import { readRecord, writeRecord } from './record.ts';
 import { choose, type Runner, remaining, runTests } from './regression.ts';
 import { forgetResults, formatTime, Recorder, readResults } from './results.ts';
 import { readSources } from './sources.ts';
-import { command, run, stop, stoppedBy, vitest } from './stages.ts';
+import { pullArtifacts, run, stop, stoppedBy, vitest } from './stages.ts';
 import { renderParts, renderStatus } from './status.ts';
 import { allTests, SUITES, type Test, targetOf, testsOf } from './suites.ts';
 import { coalesceTimers } from './timer-slack.ts';
@@ -49,10 +49,7 @@ const runner: Runner = {
 async function runRecorded(tests: readonly Test[], isResumable = false): Promise<void> {
   for (const suite of new Set(tests.map((test) => test.suite))) {
     const { pulls = [], cluster = 'e2e' } = SUITES[suite] ?? {};
-    for (const args of pulls) {
-      const argv = ['artifacts', 'pull', ...args.split(' ').filter(Boolean)];
-      await command('artifacts', argv.join(' '), ['./quorate', ...argv, '-f', clusterFile(cluster), '-o', 'plain']);
-    }
+    for (const args of pulls) await pullArtifacts(cluster, args);
   }
   if (tests.length === 0) console.log('No test is left to run.');
   if (UNUSUAL.length > 0) console.log(`${UNUSUAL.join(' and ')} is set, so no result is recorded.`);

@@ -1,6 +1,7 @@
 // Runs programs and vitest projects, and counts each in the results of this run.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
+import { type ClusterName, clusterFile } from '../../test/support/clusters.ts';
 import { formatTime, Recorder, readResults, type TestResult } from './results.ts';
 
 const children = new Set<ChildProcess>();
@@ -38,6 +39,12 @@ export async function command(suite: string, name: string, argv: readonly string
   if (code === 0) new Recorder().add({ ...result, state: 'passed' });
   else new Recorder().add({ ...result, state: 'failed', reason: `    ${argv.join(' ')} exited with ${code}` });
   console.log(`${code === 0 ? '✓' : '✗'} ${name}  ${formatTime(durationMs)}`);
+}
+
+/** Fills the artifact cache for a test cluster. `args` are those of `quorate artifacts pull`. */
+export function pullArtifacts(cluster: ClusterName, args = ''): Promise<void> {
+  const argv = ['artifacts', 'pull', ...args.split(' ').filter(Boolean)];
+  return command('artifacts', argv.join(' '), ['./quorate', ...argv, '-f', clusterFile(cluster), '-o', 'plain']);
 }
 
 /** Runs vitest, whose reporter counts the results under `title`. Undefined if it was stopped. */

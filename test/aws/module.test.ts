@@ -2,12 +2,12 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { hasProgram } from '../helpers/programs.ts';
+import { isInstalled } from '../helpers/programs.ts';
 import { type Emulator, PROGRAMS, startEmulator } from './emulator.ts';
 import { copyModule } from './workspace.ts';
 
 describe.each(PROGRAMS)('%s', (program) => {
-  describe.skipIf(program !== 'tofu' && !hasProgram(program))('and the AWS module', () => {
+  describe.skipIf(program !== 'tofu' && !isInstalled(program))('and the AWS module', () => {
     let aws: Emulator;
     let module = '';
     beforeAll(async () => {

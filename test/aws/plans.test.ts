@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { importOnce } from '../helpers/import-terraform.ts';
-import { hasProgram } from '../helpers/programs.ts';
+import { isInstalled } from '../helpers/programs.ts';
 import { PATH_WITH_TOOLS, PROGRAMS } from './emulator.ts';
 
 const CONFIGURATION = `
@@ -48,7 +48,7 @@ output "quorate" {
 const ALL = ['cp1', 'cp2', 'cp3', 'worker1', 'worker2'];
 
 describe.each(PROGRAMS)('a plan of %s', (program) => {
-  describe.skipIf(program !== 'tofu' && !hasProgram(program))('with', () => {
+  describe.skipIf(program !== 'tofu' && !isInstalled(program))('with', () => {
     let cwd = '';
     const env = { CHECKPOINT_DISABLE: '1', PATH: PATH_WITH_TOOLS };
     const run = (...args: readonly string[]) => execa(program, args, { cwd, env, reject: false, stdin: 'ignore' });

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { componentVersions } from '../../src/artifacts/components.ts';
-import { hasProgram } from '../helpers/programs.ts';
+import { isInstalled } from '../helpers/programs.ts';
 import { ROOT, VERSION } from '../support/cli.ts';
 import { startPublishers } from './publishers.ts';
 
@@ -18,7 +18,7 @@ afterAll(() => rm(directory, { recursive: true }));
 
 it('installs the tools without which unit tests are skipped', async () => {
   await execa('sh', ['scripts/setup-host.sh', 'check'], { cwd: ROOT });
-  expect(['age', 'jq', 'rclone', 'shellcheck', 'socat'].filter((name) => !hasProgram(name))).toEqual([]);
+  expect(['age', 'jq', 'rclone', 'shellcheck', 'socat'].filter((name) => !isInstalled(name))).toEqual([]);
 });
 
 it('lists suites that make knows', async () => {

@@ -6,6 +6,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { verifyOpenPgp } from '../../../src/artifacts/signatures/openpgp.ts';
 import { type KeylessSigner, signerOfImage } from '../../../src/artifacts/signatures/signers.ts';
 import { verifyAttestation, verifyContent, verifyImageClaim } from '../../../src/artifacts/signatures/sigstore.ts';
+import { hasProgram } from '../../helpers/programs.ts';
 import { useSandbox } from './support/sandbox.ts';
 
 /** Files of other projects, which are not part of this repository. */
@@ -40,7 +41,7 @@ describe.skipIf(!existsSync(SAMPLES))("with Sigstore's public root", () => {
   });
 });
 
-describe.skipIf(spawnSync('gpg', ['--version']).status !== 0)('a signature by gpg', () => {
+describe.skipIf(!hasProgram('gpg'))('a signature by gpg', () => {
   const sandbox = useSandbox();
   const gpg = (args: readonly string[], input?: Buffer): string =>
     execFileSync('gpg', ['--homedir', sandbox.dir, '--batch', '--quiet', ...args], { input, stdio: 'pipe' }).toString();

@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import { existsSync, lstatSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -6,7 +5,6 @@ import { parse, stringify } from 'yaml';
 import { defaultKubeconfigPath, mergeKubeconfig, removeFromKubeconfig } from '../../../src/cli/kubeconfig/merge.ts';
 import { writeYaml } from '../../../src/core/yaml.ts';
 import { useDirectory } from '../../helpers/directory.ts';
-import { hasProgram } from '../../helpers/programs.ts';
 
 const entry = (name: string, server: string) =>
   stringify({
@@ -159,16 +157,6 @@ extensions:
   ])('says why %j is refused, and leaves it alone', async (content, reason) => {
     await expect(merge(content)).rejects.toThrow(reason);
     expect(readFileSync(path)).toEqual(Buffer.from(content));
-  });
-
-  it.skipIf(!hasProgram('kubectl'))('is read by kubectl, with every entry that was there', async () => {
-    const traps = ['on', '1.30', '0x1f', '1_000', '12:30:45', '2026-12-20'];
-    const users = traps.map((name) => entry(name, 'https://prod:6443')).map((text) => parse(text));
-    await merge(writeYaml({ ...users[0], contexts: users.flatMap(({ contexts }) => contexts) }));
-    const argv = ['--kubeconfig', path, 'config', 'get-contexts', '--output', 'name'];
-    expect(spawnSync('kubectl', argv, { encoding: 'utf8' }).stdout.split('\n')).toEqual(
-      expect.arrayContaining([...traps, 'quorate-demo']),
-    );
   });
 
   it('is where kubectl looks', () => {

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { type HostInspection, parseInspection } from '../../../src/cluster/observe/inspect-host.ts';
@@ -15,6 +15,7 @@ import type { Machine } from '../../../src/machines/machine.ts';
 import type { MachineFacts } from '../../../src/node/facts.ts';
 import { rootDisk } from '../../helpers/disks.ts';
 import { healthyCluster, type Seen } from '../../helpers/observed.ts';
+import { hasProgram } from '../../helpers/programs.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 
 const GIB = 1024 ** 3;
@@ -349,7 +350,7 @@ describe('the inspection', () => {
   const here = { name: 'here', address: '127.0.0.1', exec: runCommand } as unknown as Machine;
   const request = { onlyNew: false, ports: [], targets: [], diskMs: 0 };
 
-  it.skipIf(!existsSync('/usr/bin/perl'))('comes with the facts, and leaves no file behind', async () => {
+  it.skipIf(!hasProgram('perl'))('comes with the facts, and leaves no file behind', async () => {
     const server = createServer().listen(0, '127.0.0.1');
     await new Promise((resolve) => server.once('listening', resolve));
     const { port } = server.address() as { port: number };

@@ -5,6 +5,7 @@ import { parseInspection } from '../../../src/cluster/observe/inspect-host.ts';
 import { shellJoin } from '../../../src/core/text.ts';
 import inspectScript from '../../../src/node/scripts/look.pl';
 import { inNamespaces } from '../../helpers/namespaces.ts';
+import { hasProgram } from '../../helpers/programs.ts';
 
 const GUIDE = readFileSync(new URL('../../../docs/guides/pod-networks.md', import.meta.url), 'utf8');
 const RECIPE = /^ethtool .*/m.exec(GUIDE)?.[0] ?? 'false';
@@ -21,9 +22,9 @@ for i in 1 2; do
 done
 socat INTERFACE:w1 INTERFACE:w2 &`;
 
-const tools = await inNamespaces(NETWORK);
+const canRun = ['ip', 'ethtool', 'socat'].every(hasProgram) && !(await inNamespaces(NETWORK)).failed;
 
-describe.skipIf(tools.exitCode !== 0)('checksum offload (needs iproute2, ethtool and socat)', () => {
+describe.skipIf(!canRun)('checksum offload (needs iproute2, ethtool and socat)', () => {
   it('lets ARP cross a tunnel, and TCP only after the command of the manual', async () => {
     const { stdout } = await inNamespaces(`${NETWORK}
 dial() { LC_ALL=C ip netns exec w1 socat /dev/null TCP:10.42.0.2:53,connect-timeout=$1 2>&1 || true; }

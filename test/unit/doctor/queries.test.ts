@@ -8,6 +8,7 @@ import { withQueries } from '../../../src/doctor/machines/queries.ts';
 import type { Machine } from '../../../src/machines/machine.ts';
 import { inNamespaces } from '../../helpers/namespaces.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
+import { hasProgram } from '../../helpers/programs.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 
 const spec = makeSpec({ driver: 'ssh', prefix: '192.0.2', controlPlanes: 1, workers: 0 });
@@ -31,9 +32,9 @@ async function check(id: string, setup: string): Promise<MachineResult | undefin
   return runMachineChecks(await withQueries(silentContext(), fleet, question)).find((result) => result.id === id);
 }
 
-const tools = await inNamespaces(`${NETWORK}\ncommand -v socat`);
+const canRun = ['ip', 'socat'].every(hasProgram) && !(await inNamespaces(NETWORK)).failed;
 
-describe.skipIf(tools.exitCode !== 0)('doctor (needs iproute2 and socat)', { concurrent: true }, () => {
+describe.skipIf(!canRun)('doctor (needs iproute2 and socat)', { concurrent: true }, () => {
   const silent = { state: 'warning', evidence: expect.stringContaining('no DNS response from 192.0.2.53') };
 
   it.each([

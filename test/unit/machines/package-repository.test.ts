@@ -12,11 +12,12 @@ import { makeRepository } from '../../../src/machines/package-repository.ts';
 import { installPackages } from '../../../src/machines/packages.ts';
 import { recordingContext } from '../../helpers/context.ts';
 import { useFileDirectory } from '../../helpers/directory.ts';
+import { hasProgram } from '../../helpers/programs.ts';
 
 const ctx = silentContext();
 const dir = useFileDirectory();
 const FACTS = { os: { id: 'debian', versionId: '12', name: 'Debian' }, arch: goArch() };
-const hasDpkg = execaSync('dpkg-deb', ['--version'], { reject: false }).exitCode === 0;
+const hasDpkg = hasProgram('dpkg-deb');
 
 /** A real package without files. */
 function makePackage(name: string, version: string, depends = ''): string {

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { onCalendar } from '../../../src/node/backup-units.ts';
 import { backup } from '../../../src/node/components/backup.ts';
 import type { SnapshotSpec } from '../../../src/spec/types.ts';
+import { hasProgram } from '../../helpers/programs.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 import { asText, fileOf, filesOn, machineOf } from './helpers.ts';
 
@@ -25,7 +26,7 @@ describe('the calendar of a schedule', () => {
     expect(onCalendar(schedule, slot, slots)).toEqual(wanted);
   });
 
-  const hasSystemd = spawnSync('systemd-analyze', ['--version']).status === 0;
+  const hasSystemd = hasProgram('systemd-analyze');
   it.skipIf(!hasSystemd)('is one that systemd understands, and fires when cron would (needs systemd-analyze)', () => {
     const next = (expression: string) =>
       spawnSync('systemd-analyze', ['calendar', '--iterations=3', '--base-time=2026-11-20 12:00:00 UTC', expression], {

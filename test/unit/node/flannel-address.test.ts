@@ -6,6 +6,7 @@ import { renderScript } from '../../../src/node/script.ts';
 import keepFlannelAddress from '../../../src/node/scripts/keep-flannel-address.sh';
 import removeCilium from '../../../src/node/scripts/remove-cilium.sh';
 import removeFlannel from '../../../src/node/scripts/remove-flannel.sh';
+import { hasProgram } from '../../helpers/programs.ts';
 
 const NETWORK = `set -e
 mount -t tmpfs tmpfs /run
@@ -36,9 +37,9 @@ async function after(...commands: readonly string[]): Promise<readonly string[]>
   return stdout.split('\n').filter((line) => line !== '');
 }
 
-const { exitCode } = await inNewNetwork('');
+const canRun = hasProgram('ip') && !(await inNewNetwork('')).failed;
 
-describe.skipIf(exitCode !== 0)("flannel's address (needs iproute2, and a kernel with VXLAN)", () => {
+describe.skipIf(!canRun)("flannel's address (needs iproute2, and a kernel with VXLAN)", () => {
   const route = expect.stringContaining('via 10.42.2.0 dev flannel.1');
 
   it('is on `lo` too before Cilium starts, and flannel goes on', async () => {

@@ -8,6 +8,7 @@ import { localApiServerRouting } from '../../../src/node/components/own-server.t
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { useDirectory } from '../../helpers/directory.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
+import { hasProgram } from '../../helpers/programs.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 import { fileOf, filesOn, machineOf } from './helpers.ts';
 
@@ -120,7 +121,7 @@ describe('prefer-own-server', () => {
     });
 
   it('makes the kernel connect there (skipped without iproute2, nft and socat)', ({ skip }) => {
-    if (onMachine('command -v nft && command -v socat').status !== 0) skip();
+    if (!['ip', 'nft', 'socat'].every(hasProgram) || onMachine('true').status !== 0) skip();
     program('curl', 'exit 0');
     program('getent', 'echo 192.0.2.1 STREAM');
     program('sleep', 'kill $PPID');

@@ -6,6 +6,7 @@ import type { ProbedConnection } from '../../../../src/cluster/observe/network.t
 import { shellJoin } from '../../../../src/core/text.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { type FakeApi, startApi } from '../../../helpers/kube-server.ts';
+import { hasProgram } from '../../../helpers/programs.ts';
 
 /** Machines 1 to 3 on one switch, with the entries that flannel makes. They vanish with the shell. */
 const NETWORK = `set -e
@@ -36,10 +37,10 @@ function inNewNetwork(script: string) {
   return execa('unshare', [...user, '--net', '--mount', 'sh', '-c', `${NETWORK}${script}`], { reject: false });
 }
 
-const tools = await inNewNetwork("ip netns exec w1 sh -c 'command -v nft && command -v perl'");
+const canRun = ['ip', 'nft', 'perl'].every(hasProgram) && !(await inNewNetwork('ip netns exec w1 true')).failed;
 
 // At the same time, because a tunnel is given some seconds to answer.
-describe.skipIf(tools.exitCode !== 0)(
+describe.skipIf(!canRun)(
   "flannel's tunnels (needs iproute2, nft, Perl, and a kernel with VXLAN)",
   { concurrent: true },
   () => {

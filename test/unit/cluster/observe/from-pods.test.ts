@@ -8,6 +8,7 @@ import { silentContext } from '../../../../src/core/context.ts';
 import { shellJoin } from '../../../../src/core/text.ts';
 import { createFleet, type Fleet } from '../../../../src/machines/fleet.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
+import { hasProgram } from '../../../helpers/programs.ts';
 import { makeMachine, makeSpec } from '../../../helpers/spec.ts';
 
 const PEER = '192.0.2.2';
@@ -57,9 +58,9 @@ const REJECTS = `ip netns exec other ${rule('input', 'reject')}`;
 const IS_CLOSED = `ip netns exec other ${rule('input', 'meta l4proto tcp reject with tcp reset')}`;
 const DROPS_PODS = rule('forward', 'drop');
 const WITHOUT_SETNS = 'sh() { setpriv --bounding-set=-sys_admin --inh-caps=-sys_admin sh "$@"; }';
-const tools = await inNewNetwork(REJECTS, ['true']);
+const canRun = ['ip', 'nft', 'perl'].every(hasProgram) && !(await inNewNetwork(REJECTS, ['true'])).failed;
 
-describe.skipIf(tools.exitCode !== 0)('probes (need iproute2, nft and Perl)', { concurrent: true }, () => {
+describe.skipIf(!canRun)('probes (need iproute2, nft and Perl)', { concurrent: true }, () => {
   it.each([
     ['nothing is wrong', '', true, 'reached', 'reached'],
     ['the machine does not forward', DROPS_PODS, true, 'reached', 'pods-only'],

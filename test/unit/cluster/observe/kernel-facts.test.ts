@@ -8,6 +8,7 @@ import { driftOn } from '../../../../src/node/catalogue.ts';
 import { firewallRules, networkUnit } from '../../../../src/node/components/network.ts';
 import { BINARIES_STAMP, type MachineFacts } from '../../../../src/node/facts.ts';
 import { LOADED_TABLES_DIR } from '../../../../src/node/paths.ts';
+import { hasProgram } from '../../../helpers/programs.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 
 const PRIVATE = [...(process.getuid?.() === 0 ? [] : ['--map-root-user']), '--mount', '--net', '--pid', '--fork'];
@@ -143,7 +144,7 @@ describe.skipIf(!canRun('mount -t tmpfs none /run'))('the running kernel', () =>
   });
 });
 
-describe.skipIf(!canRun('nft add table inet trial'))('nftables', () => {
+describe.skipIf(!hasProgram('nft') || !canRun('nft add table inet trial'))('nftables', () => {
   const keep = /^ExecStartPost=-(.*inet quorate.*)$/m.exec(networkUnit(spec, worker))?.[1];
   const proxy = `table ip kube-proxy {
     map service-ips { type ipv4_addr : verdict; }
