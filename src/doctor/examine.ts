@@ -66,7 +66,7 @@ export async function findSymptoms(
 function checkVolumes(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Situation[]> {
   return lostVolumes(ctx, fleet, observed).catch((error: unknown) => {
     throwIfAborted(ctx);
-    ctx.emit('warning', { text: `local volumes were not checked: ${firstLine(messageOf(error))}` });
+    ctx.emit('warning', { text: `local volumes were not checked: ${firstLine(messageOf(error))}`, isLeftUndone: true });
     return [];
   });
 }

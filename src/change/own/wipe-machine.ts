@@ -25,6 +25,7 @@ const UNSAFE = 47;
  * machine.
  */
 export const OPERATOR_STATE_ENTRIES = [
+  'backup-copies',
   'keys',
   'host-id',
   'clusters',

@@ -183,7 +183,7 @@ async function claimNotes(ctx: Context, fleet: Fleet, observed: Observation): Pr
     );
   } catch (error) {
     throwIfAborted(ctx);
-    ctx.emit('warning', { text: `claims were not checked: ${firstLine(messageOf(error))}` });
+    ctx.emit('warning', { text: `claims were not checked: ${firstLine(messageOf(error))}`, isLeftUndone: true });
     return [];
   }
 }
