@@ -1,8 +1,9 @@
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers/promises';
-import { afterEach, beforeEach, vi } from 'vitest';
+import { afterEach, beforeEach } from 'vitest';
 
 const { setTimeout: pause } = timers;
+const { now } = Date;
 
 /**
  * In the tests of this file a pause between two looks (`sleep`, `waitFor`) takes no time, and Date.now() says that it
@@ -12,8 +13,8 @@ export function skipPauses(factor = 1): void {
   let skippedMs = 0;
   beforeEach(() => {
     skippedMs = 0;
-    const { now } = Date;
-    vi.spyOn(Date, 'now').mockImplementation(() => now() + skippedMs);
+    // A spy would keep a record of every call.
+    Date.now = () => now() + skippedMs;
     timers.setTimeout = async (ms = 0, value, options) => {
       const result = await pause(0, value, options);
       skippedMs += ms * factor;
@@ -23,7 +24,7 @@ export function skipPauses(factor = 1): void {
     syncBuiltinESMExports();
   });
   afterEach(() => {
-    vi.mocked(Date.now).mockRestore();
+    Date.now = now;
     timers.setTimeout = pause;
     syncBuiltinESMExports();
   });

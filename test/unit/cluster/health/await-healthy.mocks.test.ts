@@ -111,7 +111,7 @@ it('postpones the inspection of machines while pods become ready, but not for a 
   const polls = () => api.requests.filter(({ path }) => path === '/api/v1/nodes').length;
   const [before, startMs] = [polls(), Date.now()];
   const seconds = () => 5 * (polls() - before);
-  vi.mocked(Date.now).mockImplementation(() => startMs + 1000 * seconds());
+  Date.now = () => startMs + 1000 * seconds();
   readyPods = () => 1 + (seconds() <= 30 ? seconds() : seconds() % 10);
   await awaitHealthy(ctx, fleet, { observeCluster: async () => healthy });
   expect(seconds()).toBeGreaterThanOrEqual(40);
