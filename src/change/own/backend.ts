@@ -3,15 +3,14 @@ import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { CATALOGUE } from '../../node/catalogue.ts';
-import { LAST_GOOD_MARK } from '../../node/paths.ts';
 import { sharedPathsOf } from '../../pki/shared.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { Backend } from '../lifecycle/backend.ts';
-import { pendingChange } from './change.ts';
+import { isChanging, pendingChange } from './change.ts';
 import { wipeMachine } from './wipe-machine.ts';
 
 export const ownBackend: Backend = {
-  isChanging: (facts) => facts?.files[LAST_GOOD_MARK] !== undefined,
+  isChanging,
   changeOf: pendingChange,
   beforeRetiring: (spec, observed, machine) => {
     refuseLosingLastCaCopy(spec, observed, machine);

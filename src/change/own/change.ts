@@ -8,7 +8,8 @@ import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { isPresent } from '../../core/reading.ts';
 import { staticPodDigests } from '../../node/components/static-pods.ts';
-import { ADMISSION_CONFIG_PATH, API_SERVER_MANIFEST, ETCD_MANIFEST } from '../../node/paths.ts';
+import type { MachineFacts } from '../../node/facts.ts';
+import { ADMISSION_CONFIG_PATH, API_SERVER_MANIFEST, ETCD_MANIFEST, LAST_GOOD_MARK } from '../../node/paths.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { isOlder, parseVersion } from '../../spec/versions.ts';
 import { nodeVersion } from '../engine/known-state.ts';
@@ -36,25 +37,37 @@ import { validateApiServerConfig } from './try-api-server.ts';
 /** Machines that are starting or joining get their files from other phases. Pure. */
 export function pendingChange(spec: ClusterSpec, observed: Observation, machine: MachineSpec): Change | undefined {
   const input = fileGroupInput(spec, observed, machine);
-  const { stage } = clusterView(spec, observed).machine(machine.name);
-  const isRunning =
-    machine.role === 'worker' ? hasReadApi(observed) && hasJoined(observed, machine) : stage === 'running';
-  const change = input && isRunning ? machineChange(input) : undefined;
+  const change = input && takesChanges(input) ? machineChange(input) : undefined;
   return input && change && ownChange(input, change);
 }
 
+/** An interrupted change may be why a component is down, and then only its rollback brings the component back. */
+function takesChanges({ spec, observed, machine, facts }: FileGroupInput): boolean {
+  if (machine.role === 'worker') return hasReadApi(observed) && hasJoined(observed, machine);
+  const { stage } = clusterView(spec, observed).machine(machine.name);
+  // Without a quorum, a member that runs may be the last one that can vote.
+  const isDown = stage === 'start' || (stage === 'waiting' && etcdMachines(spec).length === 1);
+  return stage === 'running' || (isDown && isChanging(facts));
+}
+
+export function isChanging(facts: MachineFacts | undefined): boolean {
+  return facts?.files[LAST_GOOD_MARK] !== undefined;
+}
+
 export function ownChange(input: FileGroupInput, change: MachineChange): Change {
-  const { spec, machine } = input;
+  const { spec, observed, machine } = input;
   const { name } = machine;
   const serves = runsEtcd(spec, machine) || machine.role === 'control-plane';
   const files = change.parts.flatMap(({ work }) => work.changed);
   const changes = (...paths: readonly string[]) => files.some(({ path }) => paths.includes(path));
+  // The gate asks etcd, which may be down because of this very change. A member that has no vote can lose none.
+  const isGated = serves && !(runsEtcd(spec, machine) && clusterView(spec, observed).life === 'down');
   return {
     id: 'roll',
     title: titleOf(input, change),
     why: whyOf(input, change),
     details: change.details,
-    disruption: serves && stopsControlPlane(change) ? { machine: name, kind: 'restart' } : undefined,
+    disruption: isGated && stopsControlPlane(change) ? { machine: name, kind: 'restart' } : undefined,
     // Right after the change, so that Prometheus misses metrics only for seconds.
     after: serves ? metricsSocketSteps(input, SERIAL_LANE) : [],
     drain: async (ctx, fleet) =>

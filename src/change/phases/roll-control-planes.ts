@@ -21,14 +21,21 @@ export const rollControlPlanes: Phase = {
   startsApi: true,
   plan: (spec, observed) => {
     const changes = (['etcd', 'control-plane'] as const).flatMap((role) => rollSteps(spec, observed, ownBackend, role));
+    const needsBackup = changes.length > 0 && !isStalled(spec, observed);
     return [
-      ...(changes.length === 0 ? [] : upgradeBackupSteps(spec, observed)),
+      ...(needsBackup ? upgradeBackupSteps(spec, observed) : []),
       // A reload drops no connections. Going one at a time limits a bad file to one load balancer.
       ...balancersInOrder(spec, observed).flatMap((machine) => balancerSteps(spec, observed, machine, SERIAL_LANE)),
       ...explainingNodeTimings(spec, observed, changes),
     ];
   },
 };
+
+/** True if etcd is down in the middle of a change. The run that began the change has saved its backup. */
+function isStalled(spec: ClusterSpec, observed: Observation): boolean {
+  const isChanging = Object.values(observed.machines).some(({ facts }) => ownBackend.isChanging(facts));
+  return isChanging && clusterView(spec, observed).life === 'down';
+}
 
 /**
  * Running load balancers come before new ones. keepalived only talks to the peers in its file; an instance that hears
