@@ -18,6 +18,7 @@ const SLOW = [
   'artifacts/lossy-line',
   'artifacts/replica.mocks',
   'assess/model/every-order',
+  'change/every-command.mocks',
   'change/unread.mocks',
   'backup/kubeadm-backup',
   'backup-archive/keys',

@@ -1,0 +1,248 @@
+// What commands and scripts do on a simulated host. Those that no component depends on succeed and print nothing.
+import { createHash } from 'node:crypto';
+import { allUnitsOf, CATALOGUE } from '../../../src/node/catalogue.ts';
+import * as paths from '../../../src/node/paths.ts';
+import { certificatePath, ENCRYPTION_CONFIG_PATH } from '../../../src/pki/names.ts';
+import { NEEDS_RESTART_TO_RELOAD, servingPorts } from '../../../src/pki/serving.ts';
+import { NODE_BALANCER } from '../../../src/spec/node-api.ts';
+import { timestamp } from '../facts-text.ts';
+import type { FakeAnswer, FakeCommand } from '../fake-machines/fake-machine.ts';
+import { KEYSPACE } from './backup.ts';
+import type { SimulatedCluster } from './cluster.ts';
+import { ETCD_WAL, type Host, manifestPath, STATIC_PODS } from './host.ts';
+import { KUBEADM_PROGRAMS } from './kubeadm.ts';
+import { restoreState, saveState } from './rollback.ts';
+
+export interface Call {
+  readonly cluster: SimulatedCluster;
+  readonly host: Host;
+  readonly args: readonly string[];
+  /** Empty for a program. */
+  readonly script: string;
+  readonly stdin: Uint8Array;
+}
+
+/** A string is standard output. */
+export type Program = ((call: Call) => FakeAnswer | string | undefined) | ((call: Call) => void);
+
+const words = (text = ''): string[] => text.split(' ').filter(Boolean);
+const lines = (rows: readonly (readonly unknown[])[]): string => rows.map((row) => `${row.join('\t')}\n`).join('');
+const succeedsIf = (condition: unknown): FakeAnswer => ({ exitCode: condition ? 0 : 1 });
+const RENEWED_MARK = '/var/lib/containerd/renewed';
+const BACKUP_STATE = `${paths.BACKUP_STATE_DIR}/state.json`;
+
+function systemctl({ cluster, host, args }: Call): FakeAnswer | string | undefined {
+  const [verb = '', ...units] = args.filter((word) => !word.startsWith('-'));
+  const [unit = ''] = units;
+  if (verb === 'is-active') return succeedsIf(host.isActive(unit));
+  if (unit === 'quorate-backup.service') {
+    const result = cluster.etcd.hasQuorum ? { outcome: 'ok', archive: 'backup' } : { outcome: 'failed' };
+    host.write(BACKUP_STATE, JSON.stringify({ lastAttempt: new Date().toISOString(), ...result }));
+  } else host.systemctl(verb, ...units);
+  if (args.includes('--now')) host.systemctl(verb === 'enable' ? 'start' : 'stop', ...units);
+  return undefined;
+}
+
+function repairNode({ host, args: [stage, outcome] }: Call): FakeAnswer | string | undefined {
+  const isHeld = !host.unit('kubelet').enabled;
+  const isIdle = isHeld && Object.keys(host.state.processes).length === 0;
+  if (stage === 'is_idle' || (stage === 'discard' && !isIdle)) return succeedsIf(isIdle);
+  if (stage === 'stage') return host.files.has(RENEWED_MARK) ? 'renewed' : isHeld ? 'held' : '';
+  if (stage === 'hold') {
+    host.systemctl('disable', 'kubelet', 'containerd');
+    host.systemctl('stop', 'kubelet');
+  }
+  if (stage === 'mark_renewed' || outcome === 'renewed') host.write(RENEWED_MARK, '');
+  if (stage === 'unmark') host.remove(RENEWED_MARK);
+  if (stage === 'release') for (const verb of ['enable', 'start']) host.systemctl(verb, 'containerd', 'kubelet');
+  return undefined;
+}
+
+function moveManifests({ host, args: [where] }: Call): void {
+  for (const pod of STATIC_PODS.slice(1)) {
+    const [live, stopped] = [manifestPath(pod), `${paths.STOPPED_MANIFEST_PREFIX}${pod}.yaml`];
+    if (where === 'delete') host.remove(live, stopped);
+    else host.move(where === 'aside' ? live : stopped, where === 'aside' ? stopped : live);
+  }
+}
+
+function stopControlPlane(host: Host): void {
+  for (const verb of ['stop', 'disable']) host.systemctl(verb, 'etcd');
+  host.systemctl('stop', 'kubelet');
+  for (const pod of STATIC_PODS) host.kill(pod);
+  host.remove(...STATIC_PODS.map(manifestPath), ETCD_WAL);
+}
+
+/** What ports present. Servers reload their certificates. */
+function serving({ cluster, host, args }: Call): string {
+  const presented = (target: string) => {
+    const { path } =
+      servingPorts(cluster.spec, host.spec).find((port) => port.target.split(':')[1] === target.split(':')[1]) ?? {};
+    if (!target.endsWith(':6443') && target !== NODE_BALANCER.authority) return host.read(path ?? '');
+    return cluster.serverAt(target.split(':')[0] ?? '')?.read(certificatePath('apiserver'));
+  };
+  const programs = Object.keys(NEEDS_RESTART_TO_RELOAD).filter((program) => host.serves(program));
+  return lines([
+    ...args.map((target) => ['served', target, btoa(presented(target) ?? '')]),
+    ...programs.map((program) => ['program', program, 'fresh']),
+  ]);
+}
+
+/** By the program's name, or the name that a script is given. */
+const PROGRAMS: Readonly<Record<string, Program>> = {
+  ...KUBEADM_PROGRAMS,
+  systemctl,
+  serving,
+  show: ({ host, args: [, , unit = ''] }) => {
+    const since = timestamp(host.unit(unit).sinceMs ?? 0);
+    return `ActiveState=${host.isActive(unit) ? 'active' : 'inactive'}\nActiveEnterTimestamp=${since}\n`;
+  },
+  date: () => `${Date.now()}000000\n`,
+  'set-server': ({ host, args: [path = '', from = '', to = ''] }) =>
+    host.write(path, host.read(path)?.replace(from, to) ?? ''),
+  restore: ({ cluster, host, args: [stamp = ''] }) => {
+    // The script of a rollback has the same name as that of a restore.
+    if (!stamp.startsWith('{')) return restoreState(host, paths.LAST_GOOD_DIR);
+    cluster.etcd.state.revision = JSON.parse(stamp).revision;
+    host.write(ETCD_WAL, '');
+  },
+  'repair-node': repairNode,
+  'move-manifests': moveManifests,
+  etcdctl: ({ cluster, host, args }) => cluster.etcd.etcdctl(host, args),
+  status: ({ cluster, args }) => cluster.etcd.status(args),
+  units: ({ host, args: [, restarts, reloads, idle] }) => {
+    host.systemctl('restart', ...words(restarts));
+    host.systemctl('reload', ...words(reloads));
+    for (const verb of ['enable', 'start']) host.systemctl(verb, ...words(idle));
+  },
+  retire: ({ host, args: [units, ...files] }) => {
+    for (const verb of ['disable', 'stop']) host.systemctl(verb, ...words(units));
+    host.remove(...files);
+  },
+  rm: ({ host, args }) => host.remove(...args),
+  delete: ({ host, args: [verb, ...files] }) => host.remove(...(verb === 'delete_trees' ? files : [])),
+  test: ({ host, args }) => succeedsIf(host.find(args.at(-1) ?? '').length > 0),
+  sha256sum: ({ host, args }) => {
+    const sumOf = (path: string) => createHash('sha256').update(host.read(path) ?? '');
+    return args.map((path) => `${sumOf(path).digest('hex')}  ${path}\n`).join('');
+  },
+  awk: ({ cluster, host, args: [program] }) => {
+    if (!cluster.etcd.servesOn(host)) return '';
+    return program?.includes('k8s:enc') ? 'all 0\n' : `${KEYSPACE.contentHash} -\nkeys\t${KEYSPACE.keys}\n`;
+  },
+  perl: ({ args }) => lines(args.slice(6).map((target) => ['reached', target])),
+  'api-clients': ({ cluster, host, args }) =>
+    lines(
+      args.flatMap((address) => {
+        const isUsed = (path: string) =>
+          host.read(path)?.includes(address) && cluster.serverAt(address.split(':')[0] ?? '');
+        const programs = Object.entries(NEEDS_RESTART_TO_RELOAD).filter(
+          ([name, path]) => host.serves(name) && isUsed(path),
+        );
+        return [
+          ['resolved', address, address],
+          ...programs.map(([name]) => ['socket', '', address, name.slice(0, 15)]),
+        ];
+      }),
+    ),
+  'carry-images': ({ args: [stage] }) =>
+    stage === 'inspect' ? '@disk\n/dev/sda 80000000 8000000 72000000 10% /\n@complete\n' : '',
+  uname: () => 'x86_64\n',
+  pgrep: ({ host, args }) => {
+    const { pid } = host.state.processes[host.programNamed(args.at(-1) ?? '') ?? ''] ?? {};
+    return pid === undefined ? { exitCode: 1 } : `${pid}\n`;
+  },
+  pkill: ({ host, args }) => host.kill(args[args.indexOf('-x') + 1] ?? ''),
+  kill: ({ host }) => host.kill('kube-apiserver'),
+  'stop-program': ({ host, args: [program = ''] }) => {
+    const wasRunning = host.programNamed(program) !== undefined;
+    host.kill(program);
+    return wasRunning ? 'stopped\n' : '';
+  },
+  'running-api-server': ({ host }) => {
+    const { pid } = host.state.processes['kube-apiserver'] ?? {};
+    return pid === undefined ? '' : `${pid} 0s\n`;
+  },
+  'read-boot': ({ host }) => `${host.bootId}\n\n`,
+  reboot: ({ host, args: [bootId] }) => (bootId === host.bootId ? host.boot() : undefined),
+  poweroff: ({ host }) => {
+    host.powerOff();
+    return 'asked\n';
+  },
+  'upgrade-packages': ({ args: [stage] }) => (stage === 'download' ? 'linux-image-amd64\n' : ''),
+  ip: ({ cluster, host }) => cluster.virtualIpsOn(host).join('\n'),
+  keep: ({ host, args: [state = ''] }) => {
+    if (!host.files.has(paths.LAST_GOOD_MARK)) {
+      saveState(host, paths.LAST_GOOD_DIR);
+      for (const path of [`${paths.LAST_GOOD_DIR}/state`, paths.LAST_GOOD_MARK]) host.write(path, state);
+    }
+    return host.read(paths.LAST_GOOD_MARK);
+  },
+  label: ({ host, args, script }) => {
+    const pins = args.map((image) => `/var/lib/containerd/pinned/${image}`);
+    if (!script.includes('=pinned')) return host.remove(...pins);
+    host.state.images = [...new Set([...host.state.images, ...args])];
+    for (const path of pins) host.write(path, '');
+  },
+  wipe: ({ host }) => {
+    for (const verb of ['disable', 'stop']) host.systemctl(verb, ...CATALOGUE.flatMap(allUnitsOf));
+    Object.assign(host.state, { processes: {}, images: [] });
+    host.files.clear();
+  },
+  'end-member': ({ host, args }) => {
+    for (const verb of ['disable', 'stop']) host.systemctl(verb, 'etcd');
+    host.remove(...args);
+    host.kill('etcd');
+  },
+  fence: ({ host }) => stopControlPlane(host),
+  'systemd-run': ({ cluster, args }) => {
+    cluster.etcd.state.standIns.push(...args.flatMap((flag) => /^--name=(.*)/.exec(flag)?.[1] ?? []));
+  },
+  use: ({ cluster: { spec } }) =>
+    lines([['used', 'pod', spec.networking.dnsServiceIP, 'ok', spec.networking.apiServiceIP]]),
+};
+
+/** Scripts without a name, by their text. */
+const UNNAMED: readonly (readonly [RegExp, Program])[] = [
+  [/^systemctl show quorate-backup/, ({ host }) => `inactive\n${host.read(BACKUP_STATE) ?? ''}`],
+  [
+    /^systemctl [^\n]* && systemctl /,
+    (call) => {
+      for (const command of call.script.split(' && ')) systemctl({ ...call, args: words(command).slice(1) });
+    },
+  ],
+  [
+    /^end_stand_ins/m,
+    ({ cluster, host }) => {
+      cluster.etcd.state.standIns = [];
+      host.remove(paths.STAND_IN_DIR, paths.STAND_IN_DATA_DIR);
+    },
+  ],
+  [
+    /^# Prints the uids of pods/m,
+    ({ cluster, host }) =>
+      lines(
+        cluster.objects
+          .ofKind('Pod')
+          .flatMap(({ metadata, spec }) => (spec.nodeName === host.spec.name ? [[metadata.uid]] : [])),
+      ),
+  ],
+  [
+    /encryption_config_controller/,
+    ({ cluster, host }) => {
+      const hash = createHash('sha256').update(host.read(ENCRYPTION_CONFIG_PATH) ?? '');
+      return cluster.servesApi(host) ? `hash="sha256:${hash.digest('hex')}"` : succeedsIf(false);
+    },
+  ],
+];
+
+export function run(cluster: SimulatedCluster, host: Host, { argv, stdin }: FakeCommand): FakeAnswer {
+  const start = argv[0] === 'env' ? argv.findIndex((word) => ['sh', 'etcdctl', 'awk'].includes(word)) : 0;
+  const command = argv.slice(start);
+  const isScript = command[1] === '-c';
+  const script = isScript ? (command[2] ?? '') : '';
+  const [name = '', ...args] = command.slice(isScript ? 3 : 0);
+  const program = PROGRAMS[name] ?? UNNAMED.find(([text]) => text.test(script))?.[1];
+  const answer = program?.({ cluster, host, args, script, stdin }) ?? {};
+  return typeof answer === 'string' ? { stdout: answer } : answer;
+}
