@@ -14,7 +14,7 @@ import { type CheckedMachine, groupBy, listNames, MACHINES_FIELD, PREFER_LOCAL_F
 /** With stacked etcd, each control plane is a voter. */
 export function* checkControlPlaneCount(view: SpecView): Iterable<Finding> {
   const count = controlPlanesOf(view).length;
-  if (!view.areRolesKnown || view.spec.etcd?.topology === 'external') return;
+  if (!view.areRolesKnown || (count > 0 && view.spec.etcd?.topology === 'external')) return;
   const place = { at: 'key' } as const;
   if (count === 0) {
     const message = 'spec.machines has no control plane to run the API';
