@@ -334,3 +334,8 @@ export function workloadMachines(spec: ClusterSpec): readonly MachineSpec[] {
 export function isNode(machine: Pick<MachineSpec, 'role'>): boolean {
   return machine.role === 'control-plane' || machine.role === 'worker';
 }
+
+/** True if the loss of the machine can affect etcd or the API. */
+export function servesApi({ role, etcd }: MachineSpec): boolean {
+  return role !== 'worker' || Boolean(etcd);
+}

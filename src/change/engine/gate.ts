@@ -15,7 +15,7 @@ import { isPresent } from '../../core/reading.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { sleep } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { type ClusterSpec, controlPlanes, etcdMachines } from '../../spec/types.ts';
+import { type ClusterSpec, controlPlanes, etcdMachines, servesApi } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
 import type { Disruption, Toolbox } from '../toolbox.ts';
 import { addedOutage, failoverRefusal } from './gate-failover.ts';
@@ -59,7 +59,7 @@ async function observeSettled(
   disruption: Disruption,
 ): Promise<Observation> {
   // Workers have no part in the quorum, and there may be hundreds.
-  const servers = tools.fleet.machines.filter(({ role, etcd }) => role !== 'worker' || etcd);
+  const servers = tools.fleet.machines.filter(servesApi);
   for (let attempt = 1; ; attempt++) {
     const observed = await tools.observe(ctx, ['etcd', 'kube', 'paths'], servers);
     const { leader, votes } = clusterView(tools.fleet.spec, observed);

@@ -10,6 +10,7 @@ import type { MachineFacts } from '../../node/facts.ts';
 import { STOPPED_MANIFEST_PREFIX } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import moveManifests from '../../node/scripts/move-manifests.sh';
+import { servesApi } from '../../spec/types.ts';
 import { awaitStopped, killProgram } from '../machine/processes.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { abandon, handOverRoles, type Outage } from './out-of-service.ts';
@@ -71,7 +72,7 @@ async function isServing(ctx: Context, tools: Toolbox, address: string): Promise
 /** A load balancer may know no other backend. Throws ENDPOINT_IN_USE after it has started the API server again. */
 export async function requireEndpointWithout(ctx: Context, tools: Toolbox, name: string): Promise<void> {
   const { authority } = tools.fleet.spec.endpoint;
-  const servers = tools.fleet.machines.filter(({ role, etcd }) => role !== 'worker' || etcd);
+  const servers = tools.fleet.machines.filter(servesApi);
   const condition = `the endpoint ${authority} works without ${name}`;
   try {
     await waitFor(ctx, { condition, deadlineMs: ENDPOINT_DEADLINE_MS, intervalMs: 1_000 }, async () => {

@@ -8,6 +8,9 @@ import { readNode } from '../../cluster/kube/read-node.ts';
 import type { ObservedNode } from '../../cluster/kube/types.ts';
 import { claimsOf, isOnNode, readVolumes } from '../../cluster/kube/volumes.ts';
 import { readDiskWrites } from '../../cluster/observe/disk-writes.ts';
+import { observe } from '../../cluster/observe/observe.ts';
+import { mayDisrupt } from '../../cluster/quorum.ts';
+import { clusterView } from '../../cluster/view.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
@@ -15,6 +18,7 @@ import { findByName } from '../../core/per-object.ts';
 import { throwIfAborted, waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { describeStall, stalledDisk } from '../../node/disk-writes.ts';
+import { servesApi } from '../../spec/types.ts';
 import { powerSwitchesOf, trustedNow } from '../fencing/power.ts';
 import { type Records, readRecords } from '../fencing/records.ts';
 import {
@@ -92,6 +96,7 @@ export async function fenceNode(
   const canStop = signs.length > 0 && all.length > 0 && findByName(fleet.machines, name) !== undefined;
   const deadDisk = canStop ? stalledDisk(await readDiskWrites(ctx, fleet, name)) : undefined;
   if (deadDisk === undefined) refuseAlive(name, signs);
+  else await requireApiWithout(ctx, fleet, name);
   const { switches, device } = await chooseSwitches(ctx, kube, node, all);
   const evidence = switches[0]?.evidence ?? (isLocal ? 'driver' : 'operator');
   const ofDisk = deadDisk === undefined ? [] : [`${name} still answers, but ${describeStall(deadDisk)}`];
@@ -101,6 +106,21 @@ export async function fenceNode(
   else if (deadDisk === undefined) refuseAlive(name, [await leaseSign(kube, name, heartbeat)]);
   if (switches.length > 0) await cutPower(ctx, { fleet, kube }, node, { switches, hasAnswered: signs.length > 0 });
   return { node: name, evidence, deleted: await releasePods(kube, name) };
+}
+
+/** A machine with a dead disk may still serve, and the pods are released only after its power is cut. */
+async function requireApiWithout(ctx: Context, fleet: Fleet, name: string): Promise<void> {
+  const servers = fleet.machines.filter(servesApi);
+  if (findByName(servers, name) === undefined) return;
+  const observed = await observe(ctx, { ...fleet, machines: servers.filter((other) => other.name !== name) });
+  const { votes } = clusterView(fleet.spec, observed);
+  const { allowed, reason } = mayDisrupt({ ...votes, plannedDown: [] }, { kind: 'restart', machine: name });
+  const hasServer = observed.apiServers.some(({ machine, ready }) => ready && machine !== name);
+  if (allowed && hasServer) return;
+  const why = hasServer ? reason : 'no other API server is ready';
+  throw new QuorateError('FENCE_REFUSED', `${name} is not fenced, because the API would stop with it: ${why}`, {
+    hint: 'see what to repair first: quorate diagnose',
+  });
 }
 
 async function signsOf(

@@ -11,7 +11,7 @@ import { firstLine } from '../../core/text.ts';
 import { abortError, throwIfAborted } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { endsByPath } from '../../pki/inspect.ts';
-import type { MachineSpec } from '../../spec/types.ts';
+import { type MachineSpec, servesApi } from '../../spec/types.ts';
 import { quorumRiskOfStopping } from '../engine/gate.ts';
 import { STOP_VERB, withOperatorLock } from '../engine/operator-lock.ts';
 import { isOperatorHost } from '../machine/boot.ts';
@@ -52,11 +52,6 @@ interface Shutdown {
   readonly observed: Observation;
   readonly machines: readonly MachineSpec[];
   readonly endMs: number | undefined;
-}
-
-/** True if the loss of the machine can affect etcd or the API. */
-export function servesApi({ role, etcd }: MachineSpec): boolean {
-  return role !== 'worker' || Boolean(etcd);
 }
 
 /** Throws FOREIGN_MACHINE and LOCKED before any change. Later failures are warnings, or skipped machines. */

@@ -147,6 +147,7 @@ const PROGRAMS: Readonly<Record<string, Program>> = {
     ),
   'carry-images': ({ args: [stage] }) =>
     stage === 'inspect' ? '@disk\n/dev/sda 80000000 8000000 72000000 10% /\n@complete\n' : '',
+  'hardware-report': ({ host }) => host.read(paths.HARDWARE_REPORT_PATH),
   uname: () => 'x86_64\n',
   pgrep: ({ host, args }) => {
     const { pid } = host.state.processes[host.programNamed(args.at(-1) ?? '') ?? ''] ?? {};

@@ -1,6 +1,7 @@
 // The layouts and the commands of every-command.mocks.test.ts.
 import type { ErrorCode } from '../../../src/core/error-codes.ts';
-import { ETCD_DATA_DIR, ETCD_MANIFEST } from '../../../src/node/paths.ts';
+import { HARDWARE_METRICS, REPORT_CONSTANTS } from '../../../src/node/hardware-report.ts';
+import { ETCD_DATA_DIR, ETCD_MANIFEST, HARDWARE_REPORT_PATH } from '../../../src/node/paths.ts';
 import type { SimulatedCluster } from '../../helpers/simulated-cluster/cluster.ts';
 import { PREVIOUS_MINOR, VERSION } from '../../support/versions.ts';
 
@@ -61,6 +62,8 @@ const ADOPTED = ['adoptedOne', 'adoptedThree'] as const;
 const EXTERNALS = ['external', 'externalOne'] as const;
 /** With one control plane and one etcd member. */
 const LONE = ['single', 'externalOne', 'adoptedOne'] as const;
+const SEVERAL = ['three', 'external', 'adoptedThree'] as const;
+const ALL = [...LONE, ...SEVERAL];
 
 const ONLY_BUILT = each(ADOPTED, 'ADOPTED_CLUSTER');
 const LAST_MACHINE = {
@@ -85,6 +88,19 @@ function loseMajority({ hosts, etcd }: SimulatedCluster): void {
     host.systemctl('stop', 'etcd');
   }
 }
+
+function hangDisk(cluster: SimulatedCluster): void {
+  const { state, timestamp } = HARDWARE_METRICS;
+  const report = `node_time_seconds 1\n${timestamp} 1\n${state}{path="/var/lib"} ${REPORT_CONSTANTS.DISK_HUNG}\n`;
+  cluster.host('cp1').write(HARDWARE_REPORT_PATH, report);
+}
+
+const FENCE: Row = {
+  line: 'node fence cp1',
+  with: 'a dead disk',
+  edit: () => ({ powerOffCommand: ['false'] }),
+  before: hangDisk,
+};
 
 export const ROWS: readonly Row[] = [
   setting('a flag of the API server', apiFlag),
@@ -130,8 +146,20 @@ export const ROWS: readonly Row[] = [
   { line: 'reset cp1', refuses: LAST_MACHINE, stops: 'cp1' },
   { line: 'reset etcd1', only: EXTERNALS, refuses: LAST_MACHINE, stops: 'MEMBER' },
   { line: 'machine stop', stops: 'all' },
-  { line: 'machine stop cp1', only: ['three', 'external', 'adoptedThree'], stops: 'cp1' },
+  { line: 'machine stop cp1', only: SEVERAL, stops: 'cp1' },
   { line: 'node drain cp1' },
+  // The question that --yes does not answer comes after all checks, so no power command runs.
+  { ...FENCE, refuses: { ...each(ALL, 'CONFIRMATION_NEEDED'), ...each(LONE, 'FENCE_REFUSED') } },
+  {
+    ...FENCE,
+    with: 'a dead disk, while cp2 is off',
+    before: (cluster) => {
+      hangDisk(cluster);
+      cluster.host('cp2').powerOff();
+    },
+    only: SEVERAL,
+    refuses: each(SEVERAL, 'FENCE_REFUSED'),
+  },
   { line: 'certs renew' },
   { line: 'certs renew kubelet-client' },
   { line: 'certs rotate-ca', refuses: ONLY_BUILT },
@@ -175,6 +203,5 @@ export const WITHOUT_ROW: Readonly<Record<string, readonly string[]>> = {
   'it only starts machines': ['machine start'],
   'stopping is its last step': ['machine kill', 'recover split'],
   'it stops no more than `etcd defrag`': ['etcd alarms clear'],
-  'it needs a fence device, and stops only a node that has failed': ['node fence'],
   'its faults end by a timer on the machine, and the suite of drills runs each': ['drill run'],
 };

@@ -8,7 +8,6 @@ import {
   type SkippedMachine,
   type StopOptions,
   type StopReport,
-  servesApi,
   stopMachines,
 } from '../../../change/shutdown/stop-machines.ts';
 import { observe } from '../../../cluster/observe/observe.ts';
@@ -17,7 +16,7 @@ import type { Context } from '../../../core/context.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
-import type { ClusterSpec } from '../../../spec/types.ts';
+import { type ClusterSpec, servesApi } from '../../../spec/types.ts';
 import type { Result, Session } from '../../command.ts';
 
 export type PowerVerb = 'start' | 'stop' | 'kill';
