@@ -71,8 +71,8 @@ it("in another subnet, the worker's original is found behind its firewall", asyn
   await rack.bootCopy('w2', 'w1', `${AWAY}.71`);
   await writeCluster(AWAY, 71);
   const { stderr } = await quorate(['plan', '-f', file]);
-  expect(stderr).toContain('the original of w1: a host with its SSH host key and its firewall responds');
   await rack.cutPower('w2');
+  expect(stderr).toContain('the original of w1: a host with its SSH host key and its firewall responds');
 });
 
 it('the move finishes without the damaged member, and names it', async () => {

@@ -155,8 +155,11 @@ export class Rack {
     await this.disk(to).mount();
     const { upper, binds } = machineLayout(this.#spec.name, to);
     for (const directory of [upper, binds.kubelet, binds.etcd].map((path) => basename(path))) {
-      await rm(join(this.disk(to).path, directory), { recursive: true });
-      await execa('cp', ['-a', join(this.disk(from).path, directory), this.disk(to).path]);
+      // A file may vanish during the copy.
+      await until(`${directory} of ${from} is copied`, async () => {
+        await rm(join(this.disk(to).path, directory), { recursive: true, force: true });
+        return execa('cp', ['-ax', join(this.disk(from).path, directory), this.disk(to).path]);
+      });
     }
     await writeFile(join(upper, NETWORK_PATH), await this.#networkAt(address));
     await this.#bootUntilLogin(to);
