@@ -5,16 +5,15 @@ import { databaseDeadlineMs } from '../../cluster/etcd/deadline.ts';
 import { isMemberAt } from '../../cluster/etcd/members.ts';
 import { updatePeerUrl } from '../../cluster/etcd/membership.ts';
 import { readSurvivor, type Survivor } from '../../cluster/etcd/survivors.ts';
+import { evidenceOf } from '../../cluster/evidence.ts';
 import type { MovingHost } from '../../cluster/moved-hosts.ts';
 import { findDamagedMembers } from '../../cluster/observe/damaged-members.ts';
-import { observe } from '../../cluster/observe/observe.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import { firstLine } from '../../core/text.ts';
 import { throwIfAborted, waitFor } from '../../core/wait.ts';
-import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { peerURL } from '../../node/etcd.ts';
 import { ETCD_DATA_DIR } from '../../node/paths.ts';
@@ -24,6 +23,7 @@ import type { ExpectedCertificate } from '../../pki/expected.ts';
 import { certificatePath } from '../../pki/names.ts';
 import { ETCD_PEER_PORT } from '../../spec/ports.ts';
 import { etcdMachines } from '../../spec/types.ts';
+import type { OpenCluster } from '../open-cluster.ts';
 
 export const COPY_PREFIX = `${ETCD_DATA_DIR}/before-move-`;
 const REDIRECTS = renderScript('. lib/moved-peers.sh\n"$@"');
@@ -111,16 +111,20 @@ export async function updatePeerUrls(
 }
 
 /** After a move. No later phase can bring such a member back, and most would wait for it. Throws ETCD_MEMBER_LOST. */
-export async function refuseDamagedMembers(ctx: Context, fleet: Fleet): Promise<void> {
+export async function refuseDamagedMembers(ctx: Context, { fleet, observed }: OpenCluster): Promise<void> {
   const { spec } = fleet;
-  const observed = await observe(ctx, { ...fleet, machines: etcdMachines(spec) }, { parts: ['etcd'] });
-  const lost = etcdMachines(spec).filter(({ name }) => clusterView(spec, observed).machine(name).stage === 'lost');
-  const names = [...(await findDamagedMembers(ctx, fleet, observed)), ...lost.map(({ name }) => name)];
+  const view = clusterView(spec, observed);
+  // Only a quorum can replace a member.
+  if (view.leader === undefined) return;
+  const showsDamage = (error: string, machine: string) =>
+    evidenceOf(spec, observed, { what: 'member', machine, error }) !== undefined;
+  const lost = etcdMachines(spec).flatMap(({ name }) => (view.machine(name).stage === 'lost' ? name : []));
+  const names = [...(await findDamagedMembers(ctx, fleet, observed, showsDamage)), ...lost];
   const [first] = names;
   if (first === undefined) return;
   const text = `the hosts have moved, but etcd on ${names.join(', ')} cannot start, because its data is damaged or lost`;
   const commands = names.map((name) => adviceFor(spec).replaceMember(name).command).join(' && ');
-  throw new QuorateError('ETCD_MEMBER_LOST', `${text}\nadd-ons and Services still have their old addresses`, {
+  throw new QuorateError('ETCD_MEMBER_LOST', `${text}\nadd-ons and the addresses of Services have not changed yet`, {
     hint: `replace the member, and apply the rest: ${commands} && quorate up\nif its disk is failing, repair the host, then: quorate machine replace ${first}`,
     data: { machine: first, machines: names },
   });

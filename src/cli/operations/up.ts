@@ -9,6 +9,7 @@ import { refuseDamagedMembers } from '../../change/move/members.ts';
 import { openCluster, openFleet } from '../../change/open-cluster.ts';
 import { type UpRequest, upPlan } from '../../change/up-plan.ts';
 import { warnOfCas } from '../../cluster/company-ca/notes.ts';
+import { observe } from '../../cluster/observe/observe.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { inspectionRequests } from '../../doctor/machines/index.ts';
@@ -55,7 +56,9 @@ async function afterMove(
   apply: Change['apply'],
   options: UpOptions,
 ): Promise<ChangeReport> {
-  await refuseDamagedMembers(ctx, openFleet(ctx, spec, options));
+  const fleet = openFleet(ctx, spec, options);
+  // openCluster would wait for such a member, because its host has just booted.
+  await refuseDamagedMembers(ctx, { fleet, observed: await observe(ctx, fleet, { parts: ['etcd'] }) });
   const cluster = await openCluster(ctx, spec, options);
   const plan = await upPlan(ctx, cluster, options);
   if (plan.mode !== 'move') return (await apply(cluster, plan)).report;

@@ -21,13 +21,14 @@ export async function findDamagedMembers(
   ctx: Context,
   fleet: Fleet,
   observed: Observation,
+  showsDamage: (error: string, machine: string) => boolean = namesDamagedData,
 ): Promise<readonly string[]> {
   const view = clusterView(fleet.spec, observed);
   const found = etcdMachines(fleet.spec).map(async ({ name }) => {
     const { facts, member } = view.machine(name);
     if (!facts?.hasEtcdData || member?.status !== undefined) return [];
     try {
-      return (await isDamaged(ctx, fleet.machine(name), observed)) ? [name] : [];
+      return (await isDamaged(ctx, fleet.machine(name), observed, showsDamage)) ? [name] : [];
     } catch (error) {
       throwIfAborted(ctx);
       ctx.emit('warning', { text: `cannot read the log of etcd on ${name}: ${firstLine(messageOf(error))}` });
@@ -37,7 +38,12 @@ export async function findDamagedMembers(
   return (await Promise.all(found)).flat();
 }
 
-async function isDamaged(ctx: Context, machine: Machine, observed: Observation): Promise<boolean> {
+async function isDamaged(
+  ctx: Context,
+  machine: Machine,
+  observed: Observation,
+  showsDamage: (error: string, machine: string) => boolean,
+): Promise<boolean> {
   const unit = observed.machines[machine.name]?.facts?.layout.components.etcd?.unit;
   const argv =
     unit === undefined
@@ -45,7 +51,7 @@ async function isDamaged(ctx: Context, machine: Machine, observed: Observation):
       : [...unitLogArguments(unit, LINES), '--boot'];
   const { stdout } = await machine.exec(ctx, argv, { timeoutMs: 30_000 });
   const error = unit === undefined ? lastErrorOfPod(stdout, observed.takenAtMs) : lastErrorOfUnit(stdout, true);
-  if (error === undefined || !namesDamagedData(error)) return false;
+  if (error === undefined || !showsDamage(error, machine.name)) return false;
   // The log of a repaired member still has its last crash.
   return (await readSurvivor(ctx, machine)).members.length === 0;
 }

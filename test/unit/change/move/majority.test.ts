@@ -1,12 +1,12 @@
 // One broken member or kubelet does not hold up a move.
-import { expect, it, onTestFinished } from 'vitest';
-import { updatePeerUrls } from '../../../../src/change/move/members.ts';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { refuseDamagedMembers, updatePeerUrls } from '../../../../src/change/move/members.ts';
 import { restartPodsStep } from '../../../../src/change/move/pods.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import type { Machine } from '../../../../src/machines/machine.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { startApi } from '../../../helpers/kube-server.ts';
-import { absentCluster } from '../../../helpers/observed.ts';
+import { absentCluster, healthyCluster } from '../../../helpers/observed.ts';
 import { skipPauses } from '../../../helpers/pauses.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { makeToolbox } from '../../../helpers/toolbox.ts';
@@ -78,4 +78,31 @@ it.each([
   expect(patches.map(({ path }) => path)).toEqual(patched);
   for (const { body } of patches) expect(JSON.stringify(body)).toContain('"InternalIP","address":"10.88.0.11"');
   expect(warnings(ctx)).toHaveLength(patched.length);
+});
+
+describe('after the move, with the member of cp1 down', async () => {
+  const healthy = await healthyCluster(spec);
+  const members = (healthy.etcd?.members ?? []).map((one) =>
+    one.name === 'cp1' ? { ...one, status: undefined } : one,
+  );
+  const observed = { ...healthy, etcd: { members, alarms: [] } };
+  const withLog = (line: string) => {
+    const stdout = `${new Date(observed.takenAtMs).toISOString()} stderr F ${line}\n`;
+    const machine = (name: string) => ({ name, address: '10.88.0.11', exec: async () => ({ exitCode: 1, stdout }) });
+    return refuseDamagedMembers(recordingContext(), { fleet: { spec, machine } as unknown as Fleet, observed });
+  };
+
+  it.each(['panic: failed to open database', 'panic: walpb: crc mismatch'])('up names it for "%s"', async (line) => {
+    await expect(withLog(line)).rejects.toMatchObject({
+      code: 'ETCD_MEMBER_LOST',
+      hint: expect.stringContaining('quorate etcd member replace cp1 && quorate up'),
+    });
+  });
+
+  it.each(['{"level":"info","msg":"replaying"}', 'panic: no space left on device'])(
+    'up goes on for %s',
+    async (line) => {
+      await expect(withLog(line)).resolves.toBeUndefined();
+    },
+  );
 });
