@@ -25,7 +25,8 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/change/by-hand': 'usage/changed-by-hand reports/kubelet-settings',
   'src/change/endpoint': 'change/endpoint clusters/node-local clusters/ssh adopt/life adopt/adopt adopt/tutorial',
   'src/change/engine': `${ROLLS} ${JOINS} adopt/life clusters/interrupted histories`,
-  'src/change/fencing': 'life contract/fence-agents contract/fence-memory contract/fence-watcher',
+  'src/change/fencing':
+    'life contract/fence-agents contract/fence-memory contract/fence-watcher clusters/fence-watcher',
   'src/change/kubeadm':
     'adopt/life adopt/joins adopt/upgrade adopt/restore adopt/adopt adopt/old adopt/oldest adopt/tutorial ' +
     'adopt/etcd-step',

@@ -27,6 +27,14 @@ export function stalledDisk(disks: readonly DiskWrites[] | undefined): DiskWrite
   return disks?.filter(({ state }) => state in STALLS).sort((a, b) => b.stalledMs - a.stalledMs)[0];
 }
 
+/** After this time, whatever should have thawed a file system has failed. */
+const LONGEST_FREEZE_MS = 300_000;
+
+/** Such a disk recovers by itself, and a power cut would spoil the snapshot. */
+export function isFrozenForSnapshot({ state, stalledMs }: DiskWrites): boolean {
+  return state === 'frozen' && stalledMs < LONGEST_FREEZE_MS;
+}
+
 /** `the disk of /var/lib hangs, and has taken no write for 45.0 s` */
 export function describeStall({ path, state, stalledMs }: DiskWrites, subject = `the disk of ${path}`): string {
   const duration = stalledMs === 0 ? '' : `, and has taken no write for ${formatDuration(stalledMs)}`;

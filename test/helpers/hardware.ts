@@ -11,8 +11,8 @@ export function withLatency(latencyMs: number): Fault {
 }
 
 /** The machine gives no facts, and its node stays Ready. */
-export function withStall(state: DiskWrites['state']): Fault {
-  const diskWrites = [{ path: '/var/lib', state, stalledMs: 45_000, latencyMs: 2 }];
+export function withStall(state: DiskWrites['state'], stalledMs = 45_000): Fault {
+  const diskWrites = [{ path: '/var/lib', state, stalledMs, latencyMs: 2 }];
   return (seen, name) => ({
     ...seen,
     machines: { ...seen.machines, [name]: { name, state: 'unreachable', diskWrites } },

@@ -36,6 +36,7 @@ export const rack = new Rack({
   prefix: siteAddresses.prefixes[0],
   controlPlanes: 5,
   workers: 3,
+  hanging: CLUSTER === 'life' ? ['cp1', 'w1'] : [],
 });
 
 /** The operator's home, with the backup key and the cache. */

@@ -1,14 +1,12 @@
 // Finds machines that answer but cannot work (fencing.unhealthy). It reads no clock and no machine itself.
 import { formatDuration } from '../../core/wait.ts';
-import { type DiskWrites, describeStall, stalledDisk } from '../../node/disk-writes.ts';
+import { type DiskWrites, describeStall, isFrozenForSnapshot, stalledDisk } from '../../node/disk-writes.ts';
 import type { UnhealthyLimits } from '../../spec/fencing.ts';
 
 /** A disk that was readable this recently, and is not any more, may hang too. */
 const LOST_DISK_MS = 600_000;
 /** A write that takes this long can make a node NotReady. */
 const SLOW_WRITE_MS = 1_000;
-/** A snapshot freezes a file system for a while. After this time, whatever should have thawed it has failed. */
-const LONGEST_FREEZE_MS = 300_000;
 
 export interface Symptoms {
   readonly name: string;
@@ -91,7 +89,7 @@ function isHeldUp({ hasDiskPressure, disks = [] }: Symptoms): boolean {
 }
 
 function deadDisk(disks: readonly DiskWrites[] = []): DiskWrites | undefined {
-  return stalledDisk(disks.filter(({ state, stalledMs }) => state !== 'frozen' || stalledMs >= LONGEST_FREEZE_MS));
+  return stalledDisk(disks.filter((disk) => !isFrozenForSnapshot(disk)));
 }
 
 function dueFault(

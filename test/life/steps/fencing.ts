@@ -1,4 +1,4 @@
-// The fence watcher, with the settings of `init`, meets devices that lie and die, and disks that stay frozen.
+// The fence watcher, with the settings of `init`, meets devices that lie and die, and disks that hang or freeze.
 import { readFile } from 'node:fs/promises';
 import { expect } from 'vitest';
 import { fenceWatcherIn } from '../../../src/cluster/kube/fence-watcher.ts';
@@ -134,17 +134,17 @@ export const secondDevice: Step = {
 
 export const hungDisk: Step = {
   name: 'fence-disk',
-  title: "a worker's disk stays frozen: PostgreSQL takes writes elsewhere, and nobody types a command",
+  title: "a worker's disk hangs: PostgreSQL takes writes elsewhere, and nobody types a command",
   run: () =>
     withWatcher(['w1'], {}, (watcher, devices) =>
       withSharedDatabase(async (database) => {
         await untilCovered(watcher, ['w1']);
-        await rack.disk('w1').freeze();
+        await rack.disk('w1').hang();
         const failedMs = Date.now();
         await watcher.logs(/w1 Fenced: /).catch(restartW1);
         await untilWrittenOnW2(database, failedMs);
         await watcher.logs(/w1 Unfenced: /);
-        expect(watcher.lines.join('\n')).toMatch(/w1 PoweringOff: the disk of .* is frozen/);
+        expect(watcher.lines.join('\n')).toMatch(/w1 PoweringOff: the disk of .* hangs/);
         expect(devices.switched).toEqual(['w1 off by BMC', 'w1 on by BMC']);
         expect(await database.places()).toEqual(['w1', 'w2']);
       }),

@@ -27,7 +27,7 @@ type WayOut = (machine: string, finding: Situation) => Promise<Mend>;
 
 const SLOWLY = { everyMs: 2_000 };
 
-const stall = (how: 'freeze' | 'fail') => async (machine: string) => {
+const stall = (how: 'hang' | 'fail') => async (machine: string) => {
   await rack.disk(machine)[how]();
   return () => powerCycle(machine);
 };
@@ -35,7 +35,7 @@ const link = (fault: LinkFault) => (machine: string) => breakLink(rack, machine,
 
 const FAULTS = {
   'disk-slow': { make: (machine) => slowDisk(rack, machine), showsAfterMs: 35_000, finding: /disk .* is slow: .*\d/ },
-  'disk-hangs': { make: stall('freeze'), showsAfterMs: 32_000, finding: /disk .* is frozen, .* no write for \d/ },
+  'disk-hangs': { make: stall('hang'), showsAfterMs: 32_000, finding: /disk .* hangs, .* no write for \d/ },
   'disk-fails': { make: stall('fail'), showsAfterMs: 12_000, finding: /disk .* returns I\/O errors/ },
   lossy: { make: link('lossy'), showsAfterMs: 5_000, finding: /link .* loses packets: \d+ %/ },
   flapping: { make: link('flapping'), showsAfterMs: 35_000, finding: /link .* flaps: it went down \d+ times/ },

@@ -12,6 +12,10 @@ export const CHECK_SHARED_STORAGE: NextStep = awaitRepair(
   'several machines have this fault, so repair the storage that they share, and switch none of them off',
 );
 
+export const AWAIT_THAW: NextStep = awaitRepair(
+  'a snapshot thaws the file system when it finishes. If none is in progress, run on the machine: fsfreeze --unfreeze MOUNTPOINT',
+);
+
 export const CHECK_SWITCH: NextStep = awaitRepair('several links flap, so repair the switch that they share');
 
 /** Why the machine must stay on. */

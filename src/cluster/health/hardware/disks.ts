@@ -1,6 +1,8 @@
 // Disks that take no writes, or take them slowly.
 import { formatDuration } from '../../../core/terminal/format.ts';
-import { type DiskWrites, describeStall, stalledDisk } from '../../../node/disk-writes.ts';
+import { type DiskWrites, describeStall, isFrozenForSnapshot, stalledDisk } from '../../../node/disk-writes.ts';
+import type { MachineSpec } from '../../../spec/types.ts';
+import type { NextStep } from '../../next-step.ts';
 import type { Observation } from '../../observe/observed.ts';
 import {
   abbreviateNames,
@@ -14,7 +16,7 @@ import {
 } from '../condition.ts';
 import { explainsOn, NEEDS_MACHINE, NEEDS_MEMBER } from '../explains.ts';
 import type { Situation, SituationRule } from '../situations.ts';
-import { CHECK_SHARED_STORAGE, cutPower, takeOutOfService } from './advice.ts';
+import { AWAIT_THAW, CHECK_SHARED_STORAGE, cutPower, takeOutOfService } from './advice.ts';
 
 /** 25 times what etcd asks of a disk, and beyond the seek times of a busy hard disk. */
 const SLOW_MS = 250;
@@ -49,6 +51,10 @@ export const stalledDisks: SituationRule = (spec, observed) => {
     const disk = stalledDisk(disksOf(observed, machine.name));
     return disk === undefined ? [] : { machine, disk };
   });
+  const adviceFor = (machine: MachineSpec, disk: DiskWrites): NextStep => {
+    if (isFrozenForSnapshot(disk)) return AWAIT_THAW;
+    return stalled.length > 1 ? CHECK_SHARED_STORAGE : cutPower(spec, observed, machine);
+  };
   return stalled.map(
     ({ machine, disk }): Situation => ({
       id: 'disk-stalled',
@@ -56,7 +62,7 @@ export const stalledDisks: SituationRule = (spec, observed) => {
       title: describeStall(disk, `a disk of ${machine.name}`),
       found: [`it holds ${disk.path}`],
       explains: explainsOn([machine.name], ['disk-writes', 'pod-starts', ...NEEDS_MACHINE]),
-      ...(stalled.length > 1 ? CHECK_SHARED_STORAGE : cutPower(spec, observed, machine)),
+      ...adviceFor(machine, disk),
     }),
   );
 };

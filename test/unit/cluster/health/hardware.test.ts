@@ -36,6 +36,15 @@ describe('a stalled disk', () => {
     expect(situationsOf({ ...spec, powerOffCommand: ['off'] }, hung)[0]?.command).toBe('quorate node fence w1');
   });
 
+  it('gets no power cut while it is frozen for a snapshot', () => {
+    const commandAfter = (stalledMs: number) =>
+      situationsOf(spec, withStall('frozen', stalledMs)(healthy, 'w1'))[0]?.command;
+    expect([45_000, 300_000].map(commandAfter)).toEqual([
+      'quorate health --wait',
+      'quorate node fence w1 --confirm w1',
+    ]);
+  });
+
   it('is not fenced on several machines, or where etcd needs the vote', () => {
     for (const seen of [withStall('hung')(hung, 'w2'), withStall('failing')(withDead(healthy, 'cp3'), 'cp2')])
       expect(situationsOf(spec, seen)[0]).toMatchObject({ id: 'disk-stalled', kind: 'inspect' });
