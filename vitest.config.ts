@@ -13,33 +13,9 @@ const ON_MACHINES = { testTimeout: DEADLINE_MS, hookTimeout: DEADLINE_MS, filePa
 const WAIT_MS = 600_000;
 /** Unit tests compare timeouts, also in `make test QUORATE_TIME_FACTOR=3`. */
 const WITHOUT_FACTOR = { QUORATE_TIME_FACTOR: '' };
-/** Unit tests that wait for real programs or encrypt much. `make test` runs them, and `make check` does not. */
-const SLOW = [
-  'artifacts/lossy-line',
-  'artifacts/replica.mocks',
-  'assess/model/every-order',
-  'change/every-command.mocks',
-  'change/unread.mocks',
-  'backup/kubeadm-backup',
-  'backup-archive/keys',
-  'bench/growth',
-  'change/volumes/kept',
-  'change/lifecycle/contract.mocks',
-  'change/machine/wipe-mounts',
-  'cli/bundle',
-  'cluster/health/service-access',
-  'cluster/hubble/hubble',
-  'cluster/observe/flannel-tunnels',
-  'cluster/observe/from-pods',
-  'drills/faults/script-fault',
-  'drills/judging/judge-many',
-  'machines/ssh/remote-command',
-  'node/backup-script',
-  'node/backup-script-fips',
-  'node/defragmentation',
-  'node/renew-script',
-].map((name) => `test/unit/${name}.test.ts`);
-const SLOW_MOCKS = SLOW.filter((path) => path.endsWith('.mocks.test.ts'));
+/** Unit tests that wait for real programs or simulate whole runs. `make test` runs them, and `make check` does not. */
+const SLOW = 'test/unit/**/*.slow.test.ts';
+const SLOW_MOCKS = 'test/unit/**/*.slow.mocks.test.ts';
 /** Unit tests reach no server of a company, and each process and TLS client would parse its CAs. */
 const WITHOUT_CAS = { NODE_EXTRA_CA_CERTS: '' };
 const UNIT = { env: { ...WITHOUT_FACTOR, ...WITHOUT_CAS }, testTimeout: WAIT_MS, hookTimeout: WAIT_MS };
@@ -63,10 +39,10 @@ const filesAsText = {
 };
 
 const PROJECTS: readonly TestProjectInlineConfiguration['test'][] = [
-  { name: 'unit', include: ['test/unit/**/*.test.ts'], exclude: [REPLACES_MODULES, ...SLOW], ...SHARING },
-  { name: 'unit-mocks', include: [REPLACES_MODULES], exclude: SLOW, ...UNIT },
-  { name: 'unit-mocks-slow', include: SLOW_MOCKS, ...UNIT },
-  { name: 'unit-slow', include: SLOW, exclude: SLOW_MOCKS, ...SHARING },
+  { name: 'unit', include: ['test/unit/**/*.test.ts'], exclude: [REPLACES_MODULES, SLOW], ...SHARING },
+  { name: 'unit-mocks', include: [REPLACES_MODULES], exclude: [SLOW_MOCKS], ...UNIT },
+  { name: 'unit-mocks-slow', include: [SLOW_MOCKS], ...UNIT },
+  { name: 'unit-slow', include: [SLOW], ...SHARING },
   {
     name: 'browser',
     include: ['test/browser/**/*.test.ts'],

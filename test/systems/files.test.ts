@@ -48,10 +48,10 @@ const SCRIPT_TESTS = [
   'cluster/observe/machine-facts.test.ts',
   'drills/faults',
   'machines/remote-files.test.ts',
-  'machines/ssh/remote-command.test.ts',
-  'node/backup-script.test.ts',
+  'machines/ssh/remote-command.slow.test.ts',
+  'node/backup-script.slow.test.ts',
   'node/machine-metrics.test.ts',
-  'node/renew-script.test.ts',
+  'node/renew-script.slow.test.ts',
   'node/scripts.test.ts',
 ];
 

@@ -1,5 +1,5 @@
-// Files share what they load. Once renew-script.test.ts has run, Node 20 cannot start TLS servers unless node:tls was
-// loaded before it.
+// Files share what they load. Once renew-script.slow.test.ts has run, Node 20 cannot start TLS servers unless node:tls
+// was loaded before it.
 import 'node:tls';
 import fc from 'fast-check';
 

@@ -1,4 +1,4 @@
-// The layouts and the commands of every-command.mocks.test.ts.
+// The layouts and the commands of every-command.slow.mocks.test.ts.
 import type { ErrorCode } from '../../../src/core/error-codes.ts';
 import { HARDWARE_METRICS, REPORT_CONSTANTS } from '../../../src/node/hardware-report.ts';
 import { ETCD_DATA_DIR, ETCD_MANIFEST, HARDWARE_REPORT_PATH } from '../../../src/node/paths.ts';
