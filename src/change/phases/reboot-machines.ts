@@ -101,8 +101,10 @@ export function rebootPhases(
     choices.filter((one) => one.action === action && roles.includes(one.machine.role)).map(({ machine }) => machine);
   const step = (spec: ClusterSpec, machine: MachineSpec, lane: string) => {
     const choice = choices.find((one) => one.machine === machine) as RebootChoice;
-    const isRepairBegun = choice.action === 'resume' && progress.get(machine.name)?.repair !== undefined;
-    return rebootStep(spec, seen, choice, isRepairBegun ? { repair: true } : settings, lane);
+    const repair = choice.action === 'resume' ? progress.get(machine.name)?.repair : undefined;
+    const made = rebootStep(spec, seen, choice, repair === undefined ? settings : { repair: true }, lane);
+    // What is left then stops nothing, so the gate has nothing to decide.
+    return repair === 'renewed' ? { ...made, title: 'finish the repair', disruption: undefined } : made;
   };
   const resumed = of('resume', 'loadbalancer', 'etcd', 'control-plane');
   const fresh = choices.filter(({ action }) => action === 'reboot').map(({ machine }) => machine.name);

@@ -153,6 +153,15 @@ describe('a repair', () => {
     }
   });
 
+  it('announces no outage when only the start of the node is left', () => {
+    const disruptions = (['held', 'renewed'] as const).map((repair) => {
+      const progress = new Map([['cp1', { stage: 'started', at: '', repair } as const]]);
+      const phases = rebootPhases(chooseReboots(spec, healthy, progress, { names: ['cp1'] }), progress, {}, healthy);
+      return phases.flatMap((phase) => phase.plan(spec, healthy)).filter(({ disruption }) => disruption).length;
+    });
+    expect(disruptions).toEqual([1, 0]);
+  });
+
   it('evicts pods that serve, and is blocked by no other', async () => {
     const cluster = new RebootingCluster(spec);
     const stuck = podOn('w1', 'stuck-1', 'ReplicaSet');
