@@ -1,5 +1,6 @@
 // Saves the images of a node that nothing makes again, and checks first that its disk has room for that.
 import { parseDocument } from 'yaml';
+import { requiredArtifacts } from '../../artifacts/catalog.ts';
 import { forArch } from '../../artifacts/platform.ts';
 import { readMachineFacts } from '../../cluster/observe/machine-facts.ts';
 import type { Context } from '../../core/context.ts';
@@ -35,7 +36,10 @@ export async function checkImages(ctx: Context, tools: Toolbox, machine: Machine
   const cached = await tools.artifacts(ctx, forArch(own, facts.arch));
   const { stdout } = await remote.exec(ctx, [...CARRY_IMAGES, 'inspect'], { timeoutMs: INSPECT_TIMEOUT_MS });
   const store = parseImageStore(stdout);
-  const references = own.map(({ reference }) => reference);
+  // A local worker has the control plane's images too. It does not need them, and quorate loads them for a promotion.
+  const references = isBuilt
+    ? requiredArtifacts(spec).flatMap((one) => (one.kind === 'image' ? one.reference : []))
+    : [];
   const plan = planImages(store, references, imagesOfControlPlane(store, facts));
   const whyKept = isBuilt ? plan.whyKept : ['quorate has not installed containerd', ...plan.whyKept];
   const loadedBytes = cached.reduce((sum, { sizeBytes }) => sum + sizeBytes, plan.returningBytes);

@@ -1,5 +1,6 @@
 // Which images a repair saves, from lists as ctr prints them, and whether the disk has room for that.
 import { describe, expect, it } from 'vitest';
+import { imageReference } from '../../../../src/artifacts/catalog.ts';
 import { checkImages } from '../../../../src/change/machine/carry-images.ts';
 import { parseImageStore, planImages } from '../../../../src/change/machine/image-store.ts';
 import type { Machine } from '../../../../src/machines/machine.ts';
@@ -90,7 +91,7 @@ describe('the check of free space', () => {
       readFile: async () => Buffer.from(kubelet),
     });
     const own = { ...tools, fleet: { ...tools.fleet, machine }, artifacts: async () => [] };
-    return checkImages(recordingContext(), own, spec.machines[0] ?? expect.fail());
+    return checkImages(recordingContext(), own, spec.machines.at(-1) ?? expect.fail());
   };
   const FULL = { code: 'DISK_FULL' };
 
@@ -114,6 +115,11 @@ describe('the check of free space', () => {
     const store = { names: ['r.test/base:1'], source: PULLED, freeBytes: 17 * GIB };
     await check(listing(store));
     await expect(check(listing({ ...store, containers: 'mine' }))).rejects.toMatchObject(FULL);
+  });
+
+  it("does not count the control plane's images on a worker", async () => {
+    const store = listing({ names: [imageReference('kube-apiserver', spec.kubernetesVersion)], freeBytes: 0 });
+    expect((await check(store)).carried).toEqual([]);
   });
 
   it('lets a repair that needs no space run on a full disk', async () => {
