@@ -1,21 +1,34 @@
 // Machines that differ from what `up` has set, and that shut down or boot while something is in the way.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { execa } from 'execa';
-import { beforeAll, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { providerOf } from '../../bench/machines.ts';
 import { imageReference } from '../../src/artifacts/catalog.ts';
 import { openFleet } from '../../src/change/open-cluster.ts';
 import { silentContext } from '../../src/core/context.ts';
-import { CONFLIST_PATH, ETCD_KEYS_DIR, UNITS_DIR } from '../../src/node/paths.ts';
+import type { Component } from '../../src/node/component.ts';
+import { localApiServerRouting } from '../../src/node/components/own-server.ts';
+import { REPORT_CONSTANTS } from '../../src/node/hardware-report.ts';
+import {
+  BACKUP_STATE_DIR,
+  CONFLIST_PATH,
+  ETCD_KEYS_DIR,
+  HARDWARE_REPORT_PATH,
+  KEPT_DIR_NAME,
+  LOADED_TABLES_DIR,
+  LOCAL_VOLUMES_DIR,
+  UNITS_DIR,
+} from '../../src/node/paths.ts';
 import { renderClusterYaml } from '../../src/spec/init.ts';
 import { parseSpec } from '../../src/spec/load.ts';
+import type { ClusterSpec } from '../../src/spec/types.ts';
 import { adminOf } from '../support/admin.ts';
 import { LAUNCHER, mustRun } from '../support/cli.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 import { until } from '../support/wait.ts';
-import { machineOf } from '../unit/node/helpers.ts';
+import { filesOn, machineOf } from '../unit/node/helpers.ts';
 
 const YAML = renderClusterYaml({ name: 'drift', subnet: '10.88.93.0/24', controlPlanes: 1, workers: 1 });
 const { spec } = parseSpec(YAML);
@@ -23,6 +36,7 @@ const ctx = silentContext();
 const fleet = openFleet(ctx, spec);
 const admin = adminOf(ctx, fleet);
 const WORKER = 'worker1';
+const LIMIT = { deadlineMs: 120_000, everyMs: 1_000 };
 let file = '';
 
 const on = (machine: string, script: string) => admin.run(machine, ['sh', '-ec', script]);
@@ -95,6 +109,74 @@ it('names a drop-in that overrides a unit, with a command that disables it', asy
   expect(await on(WORKER, 'systemctl show -p Restart quorate-hardware-probe')).toBe('Restart=always');
 });
 
+const UNIT = 'quorate-node-balancer.service';
+
+it('kills a node-local load balancer that hangs, from inside its sandbox', async () => {
+  const mainPid = () => on(WORKER, `systemctl show --value -p MainPID ${UNIT}`);
+  const status = await on(WORKER, `cat /proc/$(systemctl show --value -p MainPID ${WATCHDOG})/status`);
+  expect(status).toMatch(/CapBnd:\s+0+\n[\s\S]*NoNewPrivs:\s+1/);
+  const before = await mainPid();
+  await on(WORKER, `systemctl kill --signal=STOP ${UNIT}`);
+  await until('HAProxy runs again', async () => ![before, '0'].includes(await mainPid()), LIMIT);
+  expect(await on(WORKER, `journalctl -o cat -u ${WATCHDOG}`)).toContain('does not respond: killing it');
+});
+
+/** Installs the script and the service of a component that only other settings would bring. */
+async function install(component: Component, settings: Partial<ClusterSpec>): Promise<void> {
+  const files = filesOn({ ...spec, ...settings }, machineOf(spec, 'cp1'), component);
+  await fleet.machine('cp1').writeFiles(ctx, files);
+  await on('cp1', 'systemctl daemon-reload');
+  onTestFinished(async () => void (await admin.run('cp1', ['rm', ...files.map(({ path }) => path)])));
+}
+
+describe('in its sandbox', () => {
+  /** Returns what the run has logged. */
+  const start = (name: string) =>
+    on(
+      'cp1',
+      `rm -f /run/cursor; journalctl -n 1 --cursor-file=/run/cursor >/dev/null; systemctl start quorate-${name}; journalctl --sync
+      journalctl -o cat -u quorate-${name} --cursor-file=/run/cursor`,
+    );
+
+  it('the probe writes to a disk', async () => {
+    const report = await on('cp1', `cat ${HARDWARE_REPORT_PATH}`);
+    expect(report).toMatch(new RegExp(`^quorate_disk_state{path="/var/lib[^"]*"} ${REPORT_CONSTANTS.DISK_OK}$`, 'm'));
+    expect(await on('cp1', 'systemctl show -p NRestarts quorate-hardware-probe')).toBe('NRestarts=0');
+  });
+
+  it("the timer purges another user's expired volume", async () => {
+    const entry = `${LOCAL_VOLUMES_DIR}/${KEPT_DIR_NAME}/1000000000_pvc-1`;
+    await on('cp1', `mkdir -p ${entry}/data; touch ${entry}/data/a; chown -R 999 ${entry}; chmod -R 1700 ${entry}`);
+    await start('expire-volumes');
+    await until('it is gone', async () => (await on('cp1', `ls ${dirname(entry)}`)) === '', LIMIT);
+  });
+
+  it('the timer approves the request of a kubelet', async () => {
+    const current = '/var/lib/kubelet/pki/kubelet-server-current.pem';
+    await on(WORKER, `rm ${current}; systemctl restart kubelet`);
+    const isApproved = () => start('approve-kubelet-serving').then(() => on(WORKER, `ls ${current}`));
+    await until('the kubelet has a certificate', isApproved, LIMIT);
+  });
+
+  it('the timer makes a backup', async () => {
+    await start('backup');
+    expect(JSON.parse(await on('cp1', `cat ${BACKUP_STATE_DIR}/state.json`))).toMatchObject({ outcome: 'ok' });
+  });
+
+  it("the timer checks etcd's file", async () => {
+    const log = await start('defragment-etcd');
+    expect(log).not.toMatch(/skipped|denied|Read-only/);
+  });
+
+  it('the redirect to the local API server loads its table, and keeps the listing', async () => {
+    await install(localApiServerRouting, { loadBalancer: { type: 'external', preferLocal: true } });
+    await start('own-server');
+    const listing = `grep dnat ${LOADED_TABLES_DIR}/ip-quorate_own_server`;
+    await until('the rules are loaded', () => on('cp1', listing), LIMIT);
+    expect(await on('cp1', 'systemctl stop quorate-own-server; nft list tables')).not.toContain('own_server');
+  });
+});
+
 /** Prints the times, and returns the journals of the shutdown and the boot. */
 async function reboot(name: string): Promise<readonly string[]> {
   const since = await on(name, 'date +%s');
@@ -126,7 +208,12 @@ it('shuts down without a timeout, while the kubelet is stopped and a container i
   };
   const volumes = [{ name: 'host', hostPath: { path: '/var/lib/stubborn', type: 'DirectoryOrCreate' } }];
   const pod = { nodeName: WORKER, containers: [container], volumes, terminationGracePeriodSeconds: 1 };
-  await admin.apply({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'stubborn' }, spec: pod });
+  await admin.apply({
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name: 'stubborn', namespace: 'kube-system' },
+    spec: pod,
+  });
   await until('the pod runs', () => on(WORKER, 'ls /var/lib/stubborn/ready'));
   await fleet
     .machine(WORKER)

@@ -6,6 +6,7 @@ import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { type Component, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { MACHINES_PATH, SCRIPTS_DIR } from '../paths.ts';
+import { sandbox } from '../sandbox.ts';
 import { renderScript } from '../script.ts';
 import approve from '../scripts/approve-kubelet-serving-certificates.sh';
 
@@ -36,7 +37,7 @@ Type=oneshot
 ExecStart=${APPROVE_PATH}
 TimeoutStartSec=45
 TimeoutStopSec=3
-`;
+${sandbox({ capabilities: [], writes: 'state', hasNetwork: true, memoryMiB: 512 })}`;
 }
 
 /** Kubelets renew months ahead, so a minute's delay matters only for new nodes, whose CSRs `up` approves. */

@@ -21,6 +21,7 @@ import {
   S3_CA_PATH,
   TEXTFILE_METRICS_DIR,
 } from '../paths.ts';
+import { sandboxIfBuilt } from '../sandbox.ts';
 import script from '../scripts/backup.sh';
 import { SHARE_FILES_PATH } from './machine-files.ts';
 
@@ -43,8 +44,11 @@ export const backup: Component = {
       ({ spec: { etcd } }) => etcd.snapshots.s3 && rcloneConfig(etcd.snapshots.s3),
     ),
     scriptFile(BACKUP_PATH, backupScript),
-    textFile(unitPath(BACKUP_SERVICE), ({ spec }) =>
-      backupUnit(spec.proxy !== undefined && spec.etcd.snapshots.s3 !== undefined),
+    textFile(
+      unitPath(BACKUP_SERVICE),
+      ({ spec }) =>
+        backupUnit(spec.proxy !== undefined && spec.etcd.snapshots.s3 !== undefined) +
+        sandboxIfBuilt(spec, { capabilities: 'most', writes: 'anywhere', hasNetwork: true }),
     ),
     textFile(unitPath(BACKUP_TIMER), ({ spec, machine }) => {
       const names = controlPlanes(spec).map(({ name }) => name);

@@ -1,9 +1,10 @@
 // Weekly defragmentation frees the space of deleted keys in etcd's database. `quorate etcd defrag` runs it now.
 
 import { nodeBackend } from '../backend.ts';
-import { type Component, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
+import { type Component, type NodeInput, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { SCRIPTS_DIR } from '../paths.ts';
+import { sandboxIfBuilt } from '../sandbox.ts';
 import { renderScript } from '../script.ts';
 import script from '../scripts/defragment-etcd.sh';
 import { scaleTimeoutFor } from '../slow-machines.ts';
@@ -46,7 +47,7 @@ export const defragmentation: Component = {
   change: 'rolled',
 };
 
-function service(): string {
+function service({ spec }: NodeInput): string {
   return `[Unit]
 Description=quorate: free the unused space in etcd's files
 
@@ -55,7 +56,7 @@ Type=oneshot
 ExecStart=${SCRIPT_PATH}
 TimeoutStartSec=infinity
 TimeoutStopSec=15
-`;
+${sandboxIfBuilt(spec, { capabilities: [], writes: 'state', hasNetwork: true, memoryMiB: 256 })}`;
 }
 
 /** Fires on all machines at once, so that exactly one of them sees itself as the etcd leader. */

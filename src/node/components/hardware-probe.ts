@@ -4,6 +4,7 @@ import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../compone
 import { scriptFile, textFile } from '../file.ts';
 import { CARRIER_WINDOW_SECONDS } from '../hardware-report.ts';
 import { ETCD_DATA_DIR, HARDWARE_REPORT_PATH, LOCAL_VOLUMES_DIR, SCRIPTS_DIR } from '../paths.ts';
+import { sandbox } from '../sandbox.ts';
 import { renderScript, type ScriptConstants } from '../script.ts';
 import script from '../scripts/hardware-probe.sh';
 
@@ -11,6 +12,9 @@ const SCRIPT_PATH = `${SCRIPTS_DIR}/hardware-probe`;
 const UNIT = 'quorate-hardware-probe.service';
 const ROUND_SECONDS = 10;
 const DIRECTORIES = ['/var/lib', '/var/lib/kubelet', '/var/lib/containerd', ETCD_DATA_DIR, LOCAL_VOLUMES_DIR];
+
+/** A read-only view of a disk would be reported as its failure. */
+const SANDBOX = sandbox({ capabilities: ['DAC_OVERRIDE'], writes: 'anywhere', hasNetwork: false, memoryMiB: 64 });
 
 export const hardwareProbe: Component = {
   id: 'hardware-probe',
@@ -49,7 +53,7 @@ Restart=always
 RestartSec=10
 # A write to a hung disk cannot be killed, and must not delay a shutdown.
 TimeoutStopSec=2
-
+${SANDBOX}
 [Install]
 WantedBy=multi-user.target
 `;

@@ -12,6 +12,7 @@ import { type Component, type Drift, type NodeInput, PLACEMENTS, unitPath } from
 import type { MachineFacts } from '../facts.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { NODE_BALANCER_CONFIG_PATH, NODE_BALANCER_SOCKET, SCRIPTS_DIR } from '../paths.ts';
+import { sandbox } from '../sandbox.ts';
 import { renderScript } from '../script.ts';
 import watchNodeBalancer from '../scripts/watch-node-balancer.sh';
 import {
@@ -37,7 +38,7 @@ ExecStart=${WATCHDOG_PATH}
 Restart=always
 RestartSec=5
 TimeoutStopSec=1
-`;
+${sandbox({ capabilities: [], writes: 'state', hasNetwork: false, memoryMiB: 64 })}`;
 
 const MAX_CONNECTIONS = 1_000;
 /** For a check's TCP and TLS handshakes together, and again for its response. */

@@ -8,6 +8,7 @@ import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { LOADED_TABLES_DIR, SCRIPTS_DIR } from '../paths.ts';
+import { sandbox } from '../sandbox.ts';
 import { renderScript } from '../script.ts';
 import preferOwnServer from '../scripts/prefer-own-server.sh';
 import { listedTableDrift, reloadAfterFlush } from './network.ts';
@@ -56,7 +57,7 @@ ExecStopPost=-/usr/sbin/nft delete table ip quorate_own_server
 Restart=always
 RestartSec=1
 TimeoutStopSec=3
-
+${sandbox({ capabilities: ['NET_ADMIN'], writes: 'state', hasNetwork: true, memoryMiB: 64 })}
 [Install]
 WantedBy=multi-user.target
 `;

@@ -5,6 +5,7 @@ import { type Component, PLACEMENTS, timerUnit, unitPath } from '../component.ts
 import { type DiskSignal, diskThreshold, type EvictionSettings } from '../disk-thresholds.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { KEPT_ENABLED_PATH, SCRIPTS_DIR } from '../paths.ts';
+import { sandbox } from '../sandbox.ts';
 import { renderScript, type ScriptConstants } from '../script.ts';
 import script from '../scripts/expire-volumes.sh';
 import { kubeletConfiguration } from './kubelet.ts';
@@ -23,7 +24,7 @@ TimeoutStopSec=3
 # The journal gets what was purged, not each start.
 SyslogLevel=notice
 LogLevelMax=notice
-`;
+${sandbox({ capabilities: ['DAC_OVERRIDE', 'FOWNER'], writes: 'anywhere', hasNetwork: false, memoryMiB: 256 })}`;
 
 export const volumeExpiry: Component = {
   id: 'volume-expiry',
