@@ -17,6 +17,8 @@ export function shutdownNotes(spec: ClusterSpec, { machines, kube }: Observation
   const names = spec.machines
     // A kubelet takes its lock before it reports Ready.
     .filter(({ name }) => findByName(ifPresent(kube)?.nodes, name)?.ready)
+    // A node stays Ready for a while after a repair has stopped its kubelet.
+    .filter(({ name }) => machines[name]?.facts?.units['kubelet.service']?.active !== false)
     .filter((machine) => (delayOf(machine.name) ?? Infinity) < shutdownSeconds(spec, machine))
     .map(({ name }) => name);
   const unlocked = names.filter((name) => delayOf(name) === 0);

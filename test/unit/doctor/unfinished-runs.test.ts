@@ -1,9 +1,11 @@
 // An interrupted run has one next command.
 import { expect, it } from 'vitest';
 import type { RebootEntry } from '../../../src/change/lifecycle/reboot-progress.ts';
+import { shutdownNotes } from '../../../src/cluster/health/graceful-shutdown.ts';
 import { healthNotes } from '../../../src/cluster/health/notes.ts';
 import { type Situation, situationsOf } from '../../../src/cluster/health/situations.ts';
 import { unexplainedProblems } from '../../../src/cluster/health/unexplained.ts';
+import { parseNextBoot } from '../../../src/cluster/observe/next-boot.ts';
 import { withAdvice } from '../../../src/doctor/node-faults.ts';
 import { withoutRebootNotes, withUnfinishedRuns } from '../../../src/doctor/unfinished-runs.ts';
 import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_REBOOT } from '../../../src/node/node-labels.ts';
@@ -57,6 +59,13 @@ it('a repair that has stopped the only control plane is finished, not undone by 
   expect(withUnfinishedRuns(single, seen, reboots, situationsOf(single, seen))).toMatchObject([
     { command: 'quorate machine reboot cp1 --repair' },
   ]);
+});
+
+it('a kubelet that a repair has just stopped gets no note that would start it', () => {
+  const stopped = withFacts(drained, 'w1', ({ units }) => ({ units: { ...units, 'kubelet.service': STOPPED } }));
+  const boot = parseNextBoot('boot\tinhibited\t0\nboot\tcomplete\t\n');
+  const machines = { ...stopped.machines, w1: { ...(stopped.machines.w1 ?? expect.fail()), boot } };
+  expect(shutdownNotes(spec, { ...stopped, machines })).toEqual([]);
 });
 
 it('a cause that would stop the run again is fixed first', () => {
