@@ -8,7 +8,7 @@ export function nodeRepair(machine: string): NextStep {
     `quorate machine reboot ${machine} --repair`,
     `reboots ${machine}, and discards the state of its runtime, kubelet and pod network. ` +
       "Persistent volumes, etcd's data and your own settings stay. " +
-      'emptyDir volumes are lost, and so are images that no registry has and containerd cannot export',
+      'emptyDir volumes of evicted pods are lost; other files that nothing makes again are set aside',
   );
   return { ...step, remedy: 'repair' };
 }
