@@ -142,18 +142,23 @@ function whyOf({ facts }: FileGroupInput, { binaries, isResumed }: MachineChange
   return binaries.length > 0 ? whyInstalled(facts, binaries) : 'differs from cluster.yaml';
 }
 
+/** Undefined in an upgrade. Otherwise the usual hint, upgrade --rollback, would change Kubernetes. */
+function hintAfterRollback(input: FileGroupInput, change: MachineChange): string | undefined {
+  const pins = patchesOf(input, change).map(({ name, from }) => `${name}: ${from}`);
+  if (pins.length > 0)
+    return `choose another release in cluster.yaml, or go back with versions: { ${pins.join(', ')} }; then: quorate up`;
+  const isUpgrade = change.binaries.some(({ name }) => name === 'kubelet');
+  return isUpgrade ? undefined : 'correct the setting in cluster.yaml, or the cause on the machine; then: quorate up';
+}
+
 async function begin(ctx: Context, tools: Toolbox, input: FileGroupInput, change: MachineChange): Promise<Attempt> {
   const { spec, machine } = input;
   const remote = tools.fleet.machine(machine.name);
   const reset = await findKubeletReset(ctx, remote, input, change);
   const programs = change.binaries.map(({ installPath }) => installPath);
   const former = await saveRollbackState(ctx, remote, formerState(input), programs);
-  const pins = patchesOf(input, change).map(({ name, from }) => `${name}: ${from}`);
   return {
-    // The usual hint, upgrade --rollback, would change Kubernetes.
-    ...(pins.length > 0 && {
-      hint: `choose another release in cluster.yaml, or go back with versions: { ${pins.join(', ')} }; then: quorate up`,
-    }),
+    hint: hintAfterRollback(input, change),
     apply: async () => {
       const wanted = wantedState(spec, machine, input);
       await allowEtcdVersion(ctx, tools, input, wanted);

@@ -80,7 +80,8 @@ describe('cpuManagerPolicy: static for a running node', () => {
       'drains the node first, because of cpuManagerPolicy',
       `removes ${CPU} while the kubelet is stopped`,
     ]);
-    await expect(step.run(ctx, tools)).rejects.toMatchObject({ code: 'ROLLED_BACK' });
+    const hint = expect.stringMatching(/^correct the setting in cluster.yaml.*: quorate up$/);
+    await expect(step.run(ctx, tools)).rejects.toMatchObject({ code: 'ROLLED_BACK', hint });
     await api.close();
     const marks =
       /^cordon|^w1: systemctl stop|^w1: rm -f .*_state$|^w1: write|(?<= )(?:units|restore)(?= (?:no|yes) | 0$)/;
