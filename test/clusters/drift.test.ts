@@ -9,6 +9,7 @@ import { imageReference } from '../../src/artifacts/catalog.ts';
 import { openFleet } from '../../src/change/open-cluster.ts';
 import { silentContext } from '../../src/core/context.ts';
 import type { Component } from '../../src/node/component.ts';
+import { exporter } from '../../src/node/components/node-exporter.ts';
 import { localApiServerRouting } from '../../src/node/components/own-server.ts';
 import { REPORT_CONSTANTS } from '../../src/node/hardware-report.ts';
 import {
@@ -17,8 +18,10 @@ import {
   ETCD_KEYS_DIR,
   HARDWARE_REPORT_PATH,
   KEPT_DIR_NAME,
+  KEPT_METRICS_DIR,
   LOADED_TABLES_DIR,
   LOCAL_VOLUMES_DIR,
+  MACHINE_METRICS_DIR,
   UNITS_DIR,
 } from '../../src/node/paths.ts';
 import { renderClusterYaml } from '../../src/spec/init.ts';
@@ -37,6 +40,7 @@ const fleet = openFleet(ctx, spec);
 const admin = adminOf(ctx, fleet);
 const WORKER = 'worker1';
 const LIMIT = { deadlineMs: 120_000, everyMs: 1_000 };
+const MAY_FAIL = { allowFailure: true, timeoutMs: 600_000 };
 let file = '';
 
 const on = (machine: string, script: string) => admin.run(machine, ['sh', '-ec', script]);
@@ -131,12 +135,13 @@ async function install(component: Component, settings: Partial<ClusterSpec>): Pr
 
 describe('in its sandbox', () => {
   /** Returns what the run has logged. */
-  const start = (name: string) =>
-    on(
-      'cp1',
-      `rm -f /run/cursor; journalctl -n 1 --cursor-file=/run/cursor >/dev/null; systemctl start quorate-${name}; journalctl --sync
-      journalctl -o cat -u quorate-${name} --cursor-file=/run/cursor`,
-    );
+  async function start(name: string): Promise<string> {
+    const since = await on('cp1', 'date +%s.%6N');
+    const { exitCode } = await fleet.machine('cp1').exec(ctx, ['systemctl', 'start', `quorate-${name}`], MAY_FAIL);
+    const log = await on('cp1', `journalctl --sync; journalctl -o cat -u quorate-${name} --since @${since}`);
+    expect(exitCode, log).toBe(0);
+    return log;
+  }
 
   it('the probe writes to a disk', async () => {
     const report = await on('cp1', `cat ${HARDWARE_REPORT_PATH}`);
@@ -166,6 +171,20 @@ describe('in its sandbox', () => {
   it("the timer checks etcd's file", async () => {
     const log = await start('defragment-etcd');
     expect(log).not.toMatch(/skipped|denied|Read-only/);
+  });
+
+  it('the timer renews certificates', async () => {
+    await on('cp1', 'systemctl set-environment RENEW_BELOW_DAYS=400');
+    expect(await start('renew-certificates')).toMatch(/^ok: renewed .*apiserver/m);
+    await on('cp1', 'systemctl unset-environment RENEW_BELOW_DAYS');
+  });
+
+  it('the timer exports metrics', async () => {
+    await install(exporter, { monitoring: { enabled: true } });
+    await start('machine-metrics');
+    const metrics = await on('cp1', `cat ${MACHINE_METRICS_DIR}/*.prom ${KEPT_METRICS_DIR}/states.prom`);
+    for (const line of ['held 1', 'servers_up 1', '{condition="Ready"} 1', '{name="apiserver"', 'attempt_success 1'])
+      expect(metrics).toContain(line);
   });
 
   it('the redirect to the local API server loads its table, and keeps the listing', async () => {

@@ -62,8 +62,10 @@ export const nodeBalancer: Component = {
   files: [
     sessionCloser(NODE_BALANCER_CONFIG_PATH, NODE_BALANCER_UNIT),
     textFile(NODE_BALANCER_CONFIG_PATH, nodeBalancerConfig, { reloads: NODE_BALANCER_UNIT, check: CHECK_CONFIG }),
-    scriptFile(WATCHDOG_PATH, () => renderScript(watchNodeBalancer, { UNIT: NODE_BALANCER_UNIT })),
-    textFile(unitPath(WATCHDOG_UNIT), () => WATCHDOG_UNIT_FILE),
+    scriptFile(WATCHDOG_PATH, () => renderScript(watchNodeBalancer, { UNIT: NODE_BALANCER_UNIT }), {
+      restarts: WATCHDOG_UNIT,
+    }),
+    textFile(unitPath(WATCHDOG_UNIT), () => WATCHDOG_UNIT_FILE, { restarts: WATCHDOG_UNIT }),
     textFile(unitPath(NODE_BALANCER_UNIT), unit),
   ],
   units: [NODE_BALANCER_UNIT],

@@ -7,6 +7,7 @@ import { isNode } from '../../spec/types.ts';
 import { type Component, type NodeInput, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { HARDWARE_REPORT_PATH, KEPT_METRICS_DIR, MACHINE_METRICS_DIR, SCRIPTS_DIR } from '../paths.ts';
+import { sandbox } from '../sandbox.ts';
 import { renderScript } from '../script.ts';
 import machineMetrics from '../scripts/machine-metrics.sh';
 
@@ -62,7 +63,7 @@ TimeoutStartSec=25
 TimeoutStopSec=3
 # Not two lines in the journal every half minute.
 LogLevelMax=notice
-`;
+${sandbox({ capabilities: ['DAC_READ_SEARCH'], writes: 'state', hasNetwork: true, memoryMiB: 256 })}`;
 }
 
 function metricsTimer(): string {

@@ -9,6 +9,7 @@ import { type Component, type NodeInput, PLACEMENTS, timerUnit, unitPath } from 
 import { scriptFile, textFile } from '../file.ts';
 import { KUBEADM_CERTIFICATES } from '../kubeadm-pki.ts';
 import { RENEWAL_STATE_PATH, SCRIPTS_DIR } from '../paths.ts';
+import { sandboxIfBuilt } from '../sandbox.ts';
 import { renderScript } from '../script.ts';
 import kubeadmSite from '../scripts/lib/renewal-site-kubeadm.sh';
 import renew from '../scripts/renew-certificates.sh';
@@ -28,6 +29,9 @@ export function renewingMachines(spec: ClusterSpec): readonly MachineSpec[] {
 function sorted(machines: readonly MachineSpec[]): readonly MachineSpec[] {
   return [...machines].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
+
+/** It gives etcd its keys, restarts components, and runs `kubeadm --rootfs`. */
+const CAPABILITIES = ['CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'KILL', 'SYS_CHROOT'];
 
 export const certificateRenewal: Component = {
   id: 'renewal',
@@ -90,7 +94,7 @@ EnvironmentFile=${RENEW_ENVIRONMENT_PATH}
 ExecStart=${RENEW_PATH}
 TimeoutStartSec=600
 TimeoutStopSec=15
-`;
+${sandboxIfBuilt(spec, { capabilities: CAPABILITIES, writes: 'anywhere', hasNetwork: true, memoryMiB: 512 })}`;
 }
 
 /** Machines renew in turn. If a machine is unhealthy afterwards, the next machine waits. */

@@ -72,9 +72,14 @@ lock_id="defragmentation-$(cat /proc/sys/kernel/random/uuid)"
 holder=$(printf '{"id":"%s","who":"root@%s","verb":"defragmentation (its timer)","process":{"pid":%d}}' \
   "$lock_id" "$(cat /proc/sys/kernel/hostname)" $$)
 lock take "$lock_id" "$holder" >/dev/null || stop "skipped until next week: an operator is changing the cluster"
-while sleep 10; do lock beat "$lock_id"; done >/dev/null 2>&1 &
+heartbeat() {
+  # systemd would wait for a sleep that outlives the script.
+  trap 'kill $!; wait; exit' TERM
+  while sleep 10 & wait $!; do lock beat "$lock_id"; done
+}
+heartbeat >/dev/null 2>&1 &
 beat=$!
-trap 'kill $beat; lock drop "$lock_id"' EXIT
+trap 'kill $beat; wait $beat; lock drop "$lock_id"' EXIT
 trap 'exit 1' HUP INT TERM
 
 alarms=$(ask $own alarm list) || stop "etcd does not answer" 1
