@@ -156,6 +156,8 @@ export const mounts: TraitSource = {
   read: ({ lines }) => lines('mounts').flatMap(mountTraits),
 };
 
+const REMOUNTS = 'remounts it until the next boot; if /etc/fstab has the option, remove it there too';
+
 function mountTraits(line: string): readonly Trait[] {
   const [head = '', tail = ''] = line.split(' - ');
   const [, , , root, escaped = '', options = '', ...optional] = wordsOf(head);
@@ -185,6 +187,7 @@ function mountTraits(line: string): readonly Trait[] {
     signs,
     breaks,
     undo: isRestricted ? () => ['mount', '-o', 'remount,rw,exec', target] : undefined,
+    undoes: REMOUNTS,
     // One more disk does no harm.
     only: !isRestricted && root === '/' && /^(ext4|xfs|btrfs|zfs)$/.test(type) ? 'missing' : undefined,
   };
@@ -197,6 +200,7 @@ function mountTraits(line: string): readonly Trait[] {
     signs,
     breaks,
     undo: (wanted) => ['mount', '-o', ['remount', ...remount(wanted)].join(','), target],
+    undoes: REMOUNTS,
   };
   const propagation = optional.some((field) => field.startsWith('shared:')) ? 'shared' : 'private';
   const sharing: Trait = { key: `shared ${target}`, text: `mount ${target}`, value: propagation, weight: 5 };

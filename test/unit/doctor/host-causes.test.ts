@@ -197,3 +197,13 @@ it('no note about the next boot stands below "needs no recovery"', () => {
   expect(renderDiagnosis(diagnosis, PLAIN_THEME)).toContain('needs no recovery');
   expect(renderDiagnosis({ ...diagnosis, notes }, PLAIN_THEME)).not.toContain('needs no recovery');
 });
+
+it('a noexec mount is remounted, and the advice names /etc/fstab', () => {
+  const seen = withoutSandbox('fork/exec /opt/cni/bin/ptp: permission denied');
+  expect(advice(seen, [add('mounts', '1 1 7:0 / /opt rw,noexec - ext4 /dev/loop0 rw')])).toMatchObject([
+    {
+      command: 'quorate machine exec w1 -- mount -o remount,rw,exec /opt',
+      does: expect.stringContaining('/etc/fstab'),
+    },
+  ]);
+});
