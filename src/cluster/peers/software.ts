@@ -2,6 +2,7 @@
 import { isSecretName } from '../../core/secret-patterns.ts';
 import { OBSERVED_UNITS } from '../../node/catalogue.ts';
 import { WRITTEN_DIR } from '../../node/paths.ts';
+import { CONTROLLER_MANAGER_PORT, SCHEDULER_PORT } from '../../spec/ports.ts';
 import { placeOfPath } from '../health/error-places.ts';
 import { clusterPorts, type Host, inTurn, naming, type Trait, type TraitSource, wordsOf } from './trait.ts';
 
@@ -95,6 +96,19 @@ function listeners(lines: readonly string[]): readonly Trait[] {
 
 /** The kubelet restarts the cluster's own programs, so a conflict with one of them has another cause. */
 const OF_CLUSTER = /^(kube|etcd|containerd|crio|flanneld|cilium|speaker|haproxy$)/;
+/** The sockets for metrics have the components' ports, on another address. */
+const OF_SOCKET_UNITS = /^systemd(-socket|$)/;
+
+/** These get no finding, and so no log, while they may only have lost their lease. */
+const ELECTED: Readonly<Record<string, string>> = {
+  [CONTROLLER_MANAGER_PORT]: 'kube-controller-manager',
+  [SCHEDULER_PORT]: 'kube-scheduler',
+};
+
+function signsOfConflict(port: string): RegExp {
+  const logged = naming(port, { before: ':', after: '.*address already in use' });
+  return port in ELECTED ? new RegExp(`${logged.source}|${ELECTED[port]}-\\S+ is not ready`) : logged;
+}
 
 /** Other programs on the ports that the cluster needs. */
 function portHolders(
@@ -106,7 +120,7 @@ function portHolders(
   return ports.flatMap((line): Trait[] => {
     const [, port = '', program = '', pid = ''] =
       /^\S+\s+\d+\s+\d+\s+\S+:(\d+)\s.*?\(\("([^"]+)",pid=(\d+)/.exec(line) ?? [];
-    if (!needed.includes(Number(port)) || OF_CLUSTER.test(program)) return [];
+    if (!needed.includes(Number(port)) || OF_CLUSTER.test(program) || OF_SOCKET_UNITS.test(program)) return [];
     const unit = units.get(pid) ?? '';
     // A program that somebody started by hand belongs to the unit of that login.
     const isService = unit.endsWith('.service') && !/^(ssh|cron|user@|quorate|kubelet|containerd|docker)/.test(unit);
@@ -121,10 +135,10 @@ function portHolders(
         value: '',
         weight: 9,
         breaks: 'nothing',
-        signs: naming(port, { before: ':', after: '.*address already in use' }),
+        signs: signsOfConflict(port),
         fault: { text },
         undoes: `stops ${program}; to keep it, give it another port instead`,
-        undo: () => (pid === '1' ? undefined : stop),
+        undo: () => stop,
       },
     ];
   });

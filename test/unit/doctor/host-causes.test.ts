@@ -207,3 +207,20 @@ it('a noexec mount is remounted, and the advice names /etc/fstab', () => {
     },
   ]);
 });
+
+it.each([
+  ['kube-scheduler', 10259],
+  ['kube-controller-manager', 10257],
+])('a program on the port of %s is the finding as soon as the pod is unready', (component, port) => {
+  const kube = healthy.kube ?? expect.fail();
+  const name = `${component}-cp2`;
+  const pod = { ...(kube.staticPods[name] ?? expect.fail()), ready: false, unreadySinceMs: healthy.takenAtMs };
+  const seen = { ...healthy, kube: { ...kube, staticPods: { ...kube.staticPods, [name]: pod } } };
+  const holder: Edit = [new RegExp(`(?<=:${port} .*)"kube-[^"]+",pid=\\d+`), '"nc",pid=4242'];
+  const ownSocket: Edit = [
+    new RegExp(`(?<=:${port} .*\\n)`),
+    `LISTEN 0 4096 10.87.63.12:${port} 0.0.0.0:* users:(("systemd",pid=1,fd=40))\n`,
+  ];
+  expect(advice(seen, [ownSocket], ['cp2'])).toEqual([]);
+  expect(commands(advice(seen, [holder, ownSocket], ['cp2']))).toEqual(['quorate machine exec cp2 -- kill 4242']);
+});
