@@ -71,7 +71,7 @@ function fileTargets(input: FileGroupInput): readonly Target[] {
   });
 }
 
-/** Whoever can write to a directory can replace its files. */
+/** A user who can write to a directory can replace its files. */
 function directoryTargets({ facts }: FileGroupInput, files: readonly Target[]): readonly Target[] {
   return Object.entries(facts.openDirectories ?? {})
     .filter(([directory]) => files.some(({ path }) => path.startsWith(`${directory}/`)))

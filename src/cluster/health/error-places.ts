@@ -21,7 +21,7 @@ const RUNTIME_STATE = /^\/(var\/lib\/(containerd|cni)|(var\/)?run\/(containerd|n
 /** The repair keeps these in the kubelet's directory. */
 const KEPT_BY_REPAIR = /^\/(config\.yaml|kubeadm-flags\.env|pki|plugins|seccomp)(\/|$)/;
 
-/** Without an execute bit, or empty. Whoever replaces a program may have a working one. */
+/** Without an execute bit, or empty. A program that was only replaced may work. */
 export function isUnrunnable({ files }: MachineFacts, path: string): boolean {
   const file = files[path];
   return file !== undefined && ((file.mode & 0o111) === 0 || file.sha256 === EMPTY_SHA256);
