@@ -59,8 +59,8 @@ export async function finishOnMachine(
 }
 
 /**
- * Starts the node, and waits for the API. Returns false if the repair had not reached its reboot, which needs the API's
- * checks. Throws REBOOT_FAILED, COMMAND_FAILED, WAIT_TIMED_OUT.
+ * Starts the node, and waits for the API. Returns false if the repair had not reached its reboot, which needs the
+ * API's checks. Throws REBOOT_FAILED, COMMAND_FAILED, WAIT_TIMED_OUT.
  */
 export async function restartHeldNode(ctx: Context, tools: Toolbox, machine: MachineSpec): Promise<boolean> {
   const { name } = machine;
