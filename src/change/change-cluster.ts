@@ -342,7 +342,7 @@ function run(
   agreed: PlanReport,
   settings: ChangeSettings,
 ): Promise<Pass> {
-  const { readsApi, awaitsApplications } = rulesOf(plan);
+  const { readsApi } = rulesOf(plan);
   return asOperator(ctx, { fleet, observed: seen }, settings, agreed, async (alone) => {
     const observed = await (readsApi ? observeWithRetries(alone, fleet) : observe(alone, fleet, MACHINES_ONLY));
     if (readsApi) refuseUnreadable(fleet.spec, observed, plan);
@@ -355,7 +355,7 @@ function run(
       confirmed = { ...(await describePlan(ctx, { fleet, observed }, plan, planned)), incomplete: agreed.incomplete };
       await settings.confirm?.(confirmed);
     }
-    const tools = createToolbox(fleet, settings, !awaitsApplications);
+    const tools = createToolbox(fleet, settings, plan.mode);
     const earlier = readsApi ? seen : observed;
     return {
       ...(await reportingCordons(tools.run, () =>

@@ -1,4 +1,4 @@
-// The modes of a change, and the rules that each follows.
+// The modes of a change or of one machine's outage, and the rules that each follows.
 
 /**
  * - `normal`: the cluster works.
@@ -13,16 +13,17 @@ export interface ModeRules {
   readonly readsApi: boolean;
   /** Refuses an older quorate and a jump of versions, because the change writes whole configurations. */
   readonly checksVersions: boolean;
-  readonly awaitsApplications: boolean;
+  /** Waits for applications and for new leaders, and refuses a join that weakens etcd. A broken cluster cannot. */
+  readonly expectsHealth: boolean;
   /** The mode of the phases that had to wait for the API. */
   readonly afterwards: ChangeMode;
 }
 
 const RULES: Readonly<Record<ChangeMode, ModeRules>> = {
-  normal: { readsApi: true, checksVersions: true, awaitsApplications: true, afterwards: 'normal' },
-  repair: { readsApi: true, checksVersions: false, awaitsApplications: false, afterwards: 'repair' },
-  recovery: { readsApi: false, checksVersions: false, awaitsApplications: false, afterwards: 'repair' },
-  move: { readsApi: false, checksVersions: true, awaitsApplications: true, afterwards: 'normal' },
+  normal: { readsApi: true, checksVersions: true, expectsHealth: true, afterwards: 'normal' },
+  repair: { readsApi: true, checksVersions: false, expectsHealth: false, afterwards: 'repair' },
+  recovery: { readsApi: false, checksVersions: false, expectsHealth: false, afterwards: 'repair' },
+  move: { readsApi: false, checksVersions: true, expectsHealth: true, afterwards: 'normal' },
 };
 
 export const rulesOf = ({ mode = 'normal' }: { readonly mode?: ChangeMode }): ModeRules => RULES[mode];

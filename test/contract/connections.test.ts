@@ -80,13 +80,13 @@ describe('two new control planes of a built cluster', () => {
   });
 
   it('join etcd only when they reach its member, or as a repair', async () => {
-    const check = (isRepair: boolean) =>
-      requireEtcdConnections(ctx, { fleet, run: new RunState(isRepair) }, observed, spec.machines.slice(1));
+    const check = (mode: 'normal' | 'repair') =>
+      requireEtcdConnections(ctx, { fleet, run: new RunState(mode) }, observed, spec.machines.slice(1));
     await sh('cp1', 'nft -f -', firewallRules(spec));
-    await check(false);
+    await check('normal');
     await filter('cp1', 'input', 'ip saddr 10.88.0.13 tcp dport 2380 drop');
-    await expect(check(false)).rejects.toThrow(/added: cp3 does not reach port 2380 of cp1$/);
-    await check(true);
+    await expect(check('normal')).rejects.toThrow(/added: cp3 does not reach port 2380 of cp1$/);
+    await check('repair');
   });
 });
 

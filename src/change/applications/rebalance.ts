@@ -19,6 +19,7 @@ import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
+import { rulesOf } from '../modes.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { finishEarlierRuns, throughGate } from './gate.ts';
 import { waitsForApplications } from './objects.ts';
@@ -76,7 +77,7 @@ export function explainRebalance(spec: ClusterSpec): readonly string[] {
 
 /** Evicts at most one pod of each workload. Throws APPLICATIONS_NOT_READY; the record then stays for the next run. */
 export async function rebalance(ctx: Context, tools: Toolbox): Promise<RebalanceReport> {
-  if (tools.run.isRepair) return {};
+  if (!rulesOf(tools.run).expectsHealth) return {};
   const entries = await SPREAD.read(await tools.kube(ctx));
   const wanted = new Set([...entries.values()].flatMap(({ spreads }) => spreads));
   await avoidOnly(ctx, tools, []);

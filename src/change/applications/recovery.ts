@@ -3,6 +3,7 @@ import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
 import { podsOnNode } from '../../cluster/kube/pods.ts';
 import type { Context } from '../../core/context.ts';
 import { waitTimeout } from '../../spec/rolling-update.ts';
+import { rulesOf } from '../modes.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { awaitNoProblem, type Problem } from './not-ready.ts';
 import { objectProblems, type Rule, rulesInForce, waitsForApplications } from './objects.ts';
@@ -33,7 +34,7 @@ export async function awaitApplications(
 ): Promise<void> {
   const { spec } = tools.fleet;
   const entry = (await AWAITED.read(await tools.kube(ctx))).get(machine);
-  if (entry !== undefined && !tools.run.isRepair) {
+  if (entry !== undefined && rulesOf(tools.run).expectsHealth) {
     if (waitsForApplications(spec)) await awaitWorkloads(ctx, tools, machine, entry);
     const kube = await tools.kube(ctx);
     // Storage stays degraded while a node is missing, so the last machine that returns waits for it.

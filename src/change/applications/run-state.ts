@@ -1,11 +1,11 @@
 // What the steps of one run know about each other's machines. Losing it loses nothing that a resumed run needs.
 import { Semaphore } from '../../core/semaphore.ts';
+import type { ChangeMode } from '../modes.ts';
 import type { WorkloadBaseline } from './record.ts';
 
 export class RunState {
   readonly startedMs: number = Date.now();
-  /** A repair never waits for applications. */
-  readonly isRepair: boolean;
+  readonly mode: ChangeMode;
   /** Machines go out of service one at a time, so that each decision counts the earlier ones. */
   readonly door: Semaphore = new Semaphore(1);
   /** The machines that are out of service, with the UIDs of their DaemonSets. */
@@ -21,7 +21,7 @@ export class RunState {
   /** A step has failed, so no further machine may go. */
   hasFailed = false;
 
-  constructor(isRepair = false) {
-    this.isRepair = isRepair;
+  constructor(mode: ChangeMode = 'normal') {
+    this.mode = mode;
   }
 }

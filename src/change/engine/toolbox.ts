@@ -21,6 +21,7 @@ import {
 } from '../../pki/shared.ts';
 import { apiServerPortOf, isOurs, requireLevel } from '../../spec/owners.ts';
 import { RunState } from '../applications/run-state.ts';
+import type { ChangeMode } from '../modes.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { checkQuorumGate } from './gate.ts';
 import { API_DEADLINE_MS } from './observer.ts';
@@ -30,7 +31,7 @@ export interface ToolboxOptions {
   readonly bundle?: BundleOpener;
 }
 
-export function createToolbox(fleet: Fleet, options: ToolboxOptions = {}, isRepair = false): Toolbox {
+export function createToolbox(fleet: Fleet, options: ToolboxOptions = {}, mode?: ChangeMode): Toolbox {
   const shared = once((ctx: Context) => loadShared(ctx, fleet));
   const ca = once(async (ctx: Context) =>
     isOurs(fleet.spec, 'pki') ? (await shared(ctx)).cas.ca.certificate : readCa(ctx, fleet),
@@ -39,7 +40,7 @@ export function createToolbox(fleet: Fleet, options: ToolboxOptions = {}, isRepa
     observe(ctx, { ...fleet, machines }, { parts });
   return {
     fleet,
-    run: new RunState(isRepair),
+    run: new RunState(mode),
     artifacts: (ctx, wanted) => pullArtifacts(ctx, wanted, { ...options, registries: fleet.spec.registries }),
     bundle: options.bundle,
     shared,

@@ -35,7 +35,7 @@ export async function undoJoin(
   // A worker keeps its Node and its pods, also if it does not respond.
   const staysNode = isPromotion || isWorkerSoFar;
   if (node?.ready && !staysNode)
-    await takeOut(ctx, tools, { machine, what: 'undo the join', drain: { force: true }, isRepair: true });
+    await takeOut(ctx, tools, { machine, what: 'undo the join', drain: { force: true }, mode: 'repair' });
   if (member !== undefined) await tools.checkQuorumGate(ctx, 'undo the join', { machine: name, kind: 'remove' });
   // A kubelet that has never reached the API stops no pods.
   if (node !== undefined && facts?.layout.apiServer !== undefined) await stopApi(ctx, tools, name, 'delete');

@@ -9,7 +9,7 @@ import { incompletePlan } from '../plan-warnings.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import type { Attempt, Change } from './backend.ts';
-import { abandon, bringBack, canDrain, isBroken, type Outage, takeOut } from './out-of-service.ts';
+import { abandon, bringBack, canDrain, modeFor, type Outage, takeOut } from './out-of-service.ts';
 
 export function changeStep(
   spec: ClusterSpec,
@@ -42,7 +42,7 @@ export function changeStep(
     },
     run: async (ctx, tools) => {
       const stops = await change.prepare(ctx, tools);
-      const about = { machine, what: title, disruption, isRepair: isBroken(spec, observed, machine) };
+      const about = { machine, what: title, disruption, mode: modeFor(spec, observed, machine) };
       await changeMachine(ctx, tools, { ...about, ...stops, drain: await drainOf(ctx, tools) }, change);
     },
   };

@@ -6,6 +6,7 @@ import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { etcdMachines, type MachineSpec } from '../../spec/types.ts';
+import { rulesOf } from '../modes.ts';
 import type { Toolbox } from '../toolbox.ts';
 
 /** etcd promotes a learner that reaches only the leader. Throws ETCD_QUORUM_AT_RISK; a repair gets a warning. */
@@ -33,7 +34,7 @@ export async function requireEtcdConnections(
   const fix = `allow TCP port ${ports} between ${members.map(({ address }) => address).join(', ')} in the firewalls`;
   const { voters } = clusterView(fleet.spec, observed).votes;
   // An even number is a replacement or a join that is half done.
-  if (run.isRepair || voters.length % 2 === 0 || voters.some(({ up }) => !up))
+  if (!rulesOf(run).expectsHealth || voters.length % 2 === 0 || voters.some(({ up }) => !up))
     return ctx.emit('warning', { text: `${text}; ${fix}` });
   throw new QuorateError('ETCD_QUORUM_AT_RISK', `no etcd member was added: ${text}`, {
     hint: `${fix}; then run: quorate up`,

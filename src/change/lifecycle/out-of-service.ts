@@ -23,6 +23,7 @@ import { awaitApplications } from '../applications/recovery.ts';
 import { returnToBalancers, takeOutOfBalancers } from '../machine/balancer-rotation.ts';
 import { awaitBalancer } from '../machine/external-balancer.ts';
 import { handOverLeadership, handOverLeases, handOverVirtualIp } from '../machine/hand-over.ts';
+import { type ChangeMode, rulesOf } from '../modes.ts';
 import type { Disruption, Toolbox } from '../toolbox.ts';
 import { cleanUpDrain } from './failed-drain.ts';
 
@@ -45,8 +46,8 @@ export interface Outage {
   /** The whole machine stops, with its addresses. */
   readonly isOff?: boolean;
   readonly disruption?: Disruption;
-  /** The machine or the API is broken, and the change may repair it. Nothing is waited for. */
-  readonly isRepair?: boolean;
+  /** A normal run can repair one machine. */
+  readonly mode?: ChangeMode;
 }
 
 export interface Drain extends Pick<Partial<DrainOptions>, 'force' | 'only' | 'deadlineMs'> {
@@ -61,11 +62,11 @@ export function canDrain({ kube }: Observation, { name }: Pick<MachineSpec, 'nam
   return isPresent(kube) && findByName(kube.nodes, name) !== undefined && kube.nodes.length > 1;
 }
 
-/** True if the API is down, or the machine's etcd member or API server. A node that is not Ready shows later. */
-export function isBroken(spec: ClusterSpec, observed: Observation, machine: MachineSpec): boolean {
+/** `repair` if the API is down, or the machine's etcd member or API server. A node that is not Ready shows later. */
+export function modeFor(spec: ClusterSpec, observed: Observation, machine: MachineSpec): ChangeMode {
   const { member } = clusterView(spec, observed).machine(machine.name);
   const server = observed.apiServers.find((one) => one.machine === machine.name);
-  return !isPresent(observed.kube) || member?.isUp === false || server?.ready === false;
+  return !isPresent(observed.kube) || member?.isUp === false || server?.ready === false ? 'repair' : 'normal';
 }
 
 /** Throws APPLICATIONS_NOT_READY, DRAIN_BLOCKED, and the errors of the quorum gate. It then lifts its own cordon. */
@@ -103,9 +104,10 @@ export async function abandon(ctx: Context, tools: Toolbox, outage: Outage): Pro
   if (!ctx.signal.aborted && leavesBalancers(tools, outage)) await returnToBalancers(ctx, tools, outage.machine.name);
 }
 
-function concernsApplications({ fleet }: Toolbox, { machine, drain, alsoStops, isRepair }: Outage): boolean {
+function concernsApplications({ fleet }: Toolbox, outage: Outage): boolean {
+  const { machine, drain, alsoStops } = outage;
   const hasRules = (fleet.spec.rollingUpdate?.waitFor?.length ?? 0) > 0;
-  return (isNode(machine) && (drain ?? alsoStops) !== undefined) || (hasRules && !isRepair);
+  return (isNode(machine) && (drain ?? alsoStops) !== undefined) || (hasRules && rulesOf(outage).expectsHealth);
 }
 
 async function movePods(ctx: Context, tools: Toolbox, outage: Outage, node?: ObservedNode): Promise<DrainReport> {
@@ -117,7 +119,7 @@ async function movePods(ctx: Context, tools: Toolbox, outage: Outage, node?: Obs
     if (node.schedulable && !drain.isUsers) await cordonNode(await tools.kube(ctx), name, CORDON_MARK);
     return pacedDrain(ctx, tools, name, workloads, drain);
   };
-  if (outage.isRepair || tools.run.isRepair || node?.ready === false) return leave([]);
+  if (!rulesOf(outage).expectsHealth || !rulesOf(tools.run).expectsHealth || node?.ready === false) return leave([]);
   const isEvicted = (pod: V1Pod) =>
     drain !== undefined && drainActionFor(pod) !== 'skip' && (drain.only?.(pod) ?? true);
   const stops = node && (drain ?? alsoStops) && ((pod: V1Pod) => isEvicted(pod) || alsoStops?.(pod) === true);
@@ -146,7 +148,7 @@ export async function handOverRoles(ctx: Context, tools: Toolbox, outage: Outage
   const leases = COMPONENT_LEASES.filter((name) => components.includes(name) || components.includes('kube-apiserver'));
   if (outage.isOff) await handOverVirtualIp(ctx, fleet, machine.name);
   if (components.includes('etcd')) await handOverLeadership(ctx, fleet.machine(machine.name));
-  if (!outage.isRepair) await handOverLeases(ctx, tools, machine.name, leases);
+  if (rulesOf(outage).expectsHealth) await handOverLeases(ctx, tools, machine.name, leases);
   if (leavesBalancers(tools, outage)) await takeOutOfBalancers(ctx, tools, machine.name);
 }
 

@@ -17,7 +17,7 @@ import { SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { explainWipe } from '../volumes/removal.ts';
 import type { Backend } from './backend.ts';
-import { isBroken, takeOut } from './out-of-service.ts';
+import { modeFor, takeOut } from './out-of-service.ts';
 import { requireEndpointWithout, stopApi } from './stop-api.ts';
 
 export interface Retirement {
@@ -55,7 +55,7 @@ export function retireSteps(
   const drain: Step['run'] = async (ctx, tools) => {
     // The user has removed the machine, so pods without a controller are deleted too.
     const outage = { machine, what: 'drain', drain: { force: true, isNeeded: true } } as const;
-    await takeOut(ctx, tools, { ...outage, isRepair: isBroken(spec, observed, machine) });
+    await takeOut(ctx, tools, { ...outage, mode: modeFor(spec, observed, machine) });
     const again = isReplaced ? awaitedAgain(deletes(tools.fleet).includes('/')) : undefined;
     await awaitApplications(ctx, tools, name, again);
   };

@@ -44,7 +44,12 @@ export async function stopApi(
   // An API server without etcd would take two minutes to stop.
   const serves = await isServing(ctx, tools, remote.address);
   const machine = { name, role: 'control-plane' } as const;
-  const outage: Outage = { machine, what: 'stop the API server', components: COMPONENTS, isRepair: !serves };
+  const outage: Outage = {
+    machine,
+    what: 'stop the API server',
+    components: COMPONENTS,
+    mode: serves ? 'normal' : 'repair',
+  };
   try {
     await handOverRoles(ctx, tools, outage);
     await move(ctx, remote, manifests);

@@ -16,7 +16,7 @@ import {
 } from '../../spec/types.ts';
 import { explainDrain } from '../applications/explain-drain.ts';
 import type { RebalanceReport } from '../applications/rebalance.ts';
-import { canDrain, componentsOf, isBroken } from '../lifecycle/out-of-service.ts';
+import { canDrain, componentsOf, modeFor } from '../lifecycle/out-of-service.ts';
 import { needsUpgrade, type RebootResult, type RebootSettings, rebootMachine } from '../lifecycle/reboot.ts';
 import { REBOOTS, type RebootProgress } from '../lifecycle/reboot-progress.ts';
 import { expectedAfterRepair, explainLosses, isWorthDraining } from '../lifecycle/repair.ts';
@@ -174,8 +174,8 @@ function rebootStep(
   const drain = repair ? { only: isWorthDraining } : {};
   const stops = { drain: isDrained ? drain : undefined, alsoStops: () => true, components, isOff: true };
   const expected = repair ? expectedAfterRepair(spec, seen, machine) : [];
-  const isRepair = repair || isBroken(spec, seen, machine);
-  const outage = { ...stops, machine, what: 'reboot', disruption, isRepair, expected };
+  const mode = repair ? 'repair' : modeFor(spec, seen, machine);
+  const outage = { ...stops, machine, what: 'reboot', disruption, mode, expected };
   return {
     id: `${name}/reboot`,
     lane,

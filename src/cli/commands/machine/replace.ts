@@ -1,6 +1,6 @@
 import { Argument } from 'commander';
 import { type ChangeOptions, type ChangeReport, changeCluster } from '../../../change/change-cluster.ts';
-import { isBroken } from '../../../change/lifecycle/out-of-service.ts';
+import { modeFor } from '../../../change/lifecycle/out-of-service.ts';
 import { isDead } from '../../../change/lifecycle/retire.ts';
 import { machineNamed, openCluster } from '../../../change/open-cluster.ts';
 import { PHASES } from '../../../change/phases/index.ts';
@@ -40,7 +40,7 @@ export function replaceMachine(
       phases: [
         retirePhase(spec, observed, `Remove ${name}`, { machine, why: 'it is being replaced', isReplaced: true }),
       ],
-      mode: isDead(spec, observed, machine) || isBroken(spec, observed, machine) ? 'repair' : 'normal',
+      mode: isDead(spec, observed, machine) ? 'repair' : modeFor(spec, observed, machine),
       expected: (seen) => withoutMachine(spec, seen, name, fleet.provider !== undefined),
       rest: PHASES,
     });

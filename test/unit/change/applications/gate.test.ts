@@ -160,7 +160,7 @@ describe('nothing is blocked by', () => {
   });
 
   it.each([
-    ['in a repair', {}, { isRepair: true }],
+    ['in a repair', {}, { mode: 'repair' as const }],
     ['with waitForApplications: false', { waitForApplications: false }, {}],
   ])('any workload %s', async (_what, settings, outage) => {
     const api = cluster(database(never));

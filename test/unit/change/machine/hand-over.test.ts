@@ -1,7 +1,7 @@
 // What happens before and while the static pods of a control plane are replaced.
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
-import { handOverRoles, isBroken } from '../../../../src/change/lifecycle/out-of-service.ts';
+import { handOverRoles, modeFor } from '../../../../src/change/lifecycle/out-of-service.ts';
 import { handOverLeases } from '../../../../src/change/machine/hand-over.ts';
 import { applyChange, stoppedComponents } from '../../../../src/change/own/apply-change.ts';
 import { machineChange } from '../../../../src/change/own/machine-change.ts';
@@ -84,8 +84,8 @@ it('a change does not wait for an API that is down to hand over leases', async (
     const { machine } = input;
     const change = machineChange(input) ?? expect.fail('a change');
     const components = await stoppedComponents(ctx, tools.fleet.machine('cp1'), input, change);
-    const isRepair = isBroken(spec, observed, machine);
-    await handOverRoles(ctx, { ...tools, kube }, { machine, what: 'change', components, isRepair });
+    const mode = modeFor(spec, observed, machine);
+    await handOverRoles(ctx, { ...tools, kube }, { machine, what: 'change', components, mode });
     return kube.mock.calls.length;
   };
   expect([await connections(healthy), await connections({ ...healthy, kube: undefined })]).toEqual([2, 0]);
