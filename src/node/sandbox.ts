@@ -8,8 +8,8 @@ interface Needs {
   /** `state`: only /run and /var. `anywhere`: users choose the directories, or link them to other disks. */
   readonly writes: 'state' | 'anywhere';
   readonly hasNetwork: boolean;
-  /** Absent where the page cache of large files would count. */
-  readonly memoryMiB?: number;
+  /** MiB, or a share of the machine's memory. */
+  readonly memory: `${number}${'M' | '%'}`;
 }
 
 const OF_KERNEL = ['SYS_MODULE', 'SYS_BOOT', 'SYS_TIME', 'SYS_RAWIO', 'NET_ADMIN', 'NET_RAW'];
@@ -18,19 +18,28 @@ const READ_ONLY = ['ProtectSystem=full', 'ProtectHome=read-only', 'ProtectKernel
 
 const named = (capabilities: readonly string[]): string => capabilities.map((name) => `CAP_${name}`).join(' ');
 
+function boundingSet(capabilities: Needs['capabilities']): string {
+  return `CapabilityBoundingSet=${capabilities === 'most' ? `~${named(OF_KERNEL)}` : named(capabilities)}`;
+}
+
 /** Lines of a unit's section [Service]. They need systemd 232. */
-export function sandbox({ capabilities, writes, hasNetwork, memoryMiB }: Needs): string {
+export function sandbox({ capabilities, writes, hasNetwork, memory }: Needs): string {
   const lines = [
     'NoNewPrivileges=yes',
-    `CapabilityBoundingSet=${capabilities === 'most' ? `~${named(OF_KERNEL)}` : named(capabilities)}`,
+    boundingSet(capabilities),
     ...(writes === 'state' ? READ_ONLY : []),
     ...(hasNetwork ? [] : ['RestrictAddressFamilies=AF_UNIX AF_NETLINK']),
-    ...(memoryMiB === undefined ? [] : [`MemoryMax=${memoryMiB}M`]),
+    `MemoryMax=${memory}`,
   ];
   return lines.map((line) => `${line}\n`).join('');
 }
 
-/** Nothing on an adopted host: its scripts read other processes, and SELinux may need a change of privileges. */
-export function sandboxIfBuilt(spec: ClusterSpec, needs: Needs): string {
-  return isOurs(spec, 'runtime') ? sandbox(needs) : '';
+/** On an adopted host, scripts read other users' processes and files, and SELinux may need a change of privileges. */
+export function adoptedSandbox(memory: Needs['memory']): string {
+  return `${boundingSet('most')}\nMemoryMax=${memory}\n`;
+}
+
+/** For a unit that runs in built and in adopted clusters. */
+export function sandboxIn(spec: ClusterSpec, needs: Needs): string {
+  return isOurs(spec, 'runtime') ? sandbox(needs) : adoptedSandbox(needs.memory);
 }

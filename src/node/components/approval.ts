@@ -37,7 +37,7 @@ Type=oneshot
 ExecStart=${APPROVE_PATH}
 TimeoutStartSec=45
 TimeoutStopSec=3
-${sandbox({ capabilities: [], writes: 'state', hasNetwork: true, memoryMiB: 512 })}`;
+${sandbox({ capabilities: [], writes: 'state', hasNetwork: true, memory: '512M' })}`;
 }
 
 /** Kubelets renew months ahead, so a minute's delay matters only for new nodes, whose CSRs `up` approves. */

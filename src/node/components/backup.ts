@@ -21,9 +21,12 @@ import {
   S3_CA_PATH,
   TEXTFILE_METRICS_DIR,
 } from '../paths.ts';
-import { sandboxIfBuilt } from '../sandbox.ts';
+import { sandboxIn } from '../sandbox.ts';
 import script from '../scripts/backup.sh';
 import { SHARE_FILES_PATH } from './machine-files.ts';
+
+/** No fixed size: etcdutl holds the names of all keys. etcd and the API server need more than that for the same keys. */
+const MEMORY_LIMIT = '50%';
 
 export const backup: Component = {
   id: 'backup',
@@ -48,7 +51,7 @@ export const backup: Component = {
       unitPath(BACKUP_SERVICE),
       ({ spec }) =>
         backupUnit(spec.proxy !== undefined && spec.etcd.snapshots.s3 !== undefined) +
-        sandboxIfBuilt(spec, { capabilities: 'most', writes: 'anywhere', hasNetwork: true }),
+        sandboxIn(spec, { capabilities: 'most', writes: 'anywhere', hasNetwork: true, memory: MEMORY_LIMIT }),
     ),
     textFile(unitPath(BACKUP_TIMER), ({ spec, machine }) => {
       const names = controlPlanes(spec).map(({ name }) => name);

@@ -4,7 +4,7 @@ import { nodeBackend } from '../backend.ts';
 import { type Component, type NodeInput, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { SCRIPTS_DIR } from '../paths.ts';
-import { sandboxIfBuilt } from '../sandbox.ts';
+import { sandboxIn } from '../sandbox.ts';
 import { renderScript } from '../script.ts';
 import script from '../scripts/defragment-etcd.sh';
 import { scaleTimeoutFor } from '../slow-machines.ts';
@@ -56,7 +56,7 @@ Type=oneshot
 ExecStart=${SCRIPT_PATH}
 TimeoutStartSec=infinity
 TimeoutStopSec=15
-${sandboxIfBuilt(spec, { capabilities: [], writes: 'state', hasNetwork: true, memoryMiB: 256 })}`;
+${sandboxIn(spec, { capabilities: [], writes: 'state', hasNetwork: true, memory: '256M' })}`;
 }
 
 /** Fires on all machines at once, so that exactly one of them sees itself as the etcd leader. */

@@ -14,7 +14,7 @@ const ROUND_SECONDS = 10;
 const DIRECTORIES = ['/var/lib', '/var/lib/kubelet', '/var/lib/containerd', ETCD_DATA_DIR, LOCAL_VOLUMES_DIR];
 
 /** A read-only view of a disk would be reported as its failure. */
-const SANDBOX = sandbox({ capabilities: ['DAC_OVERRIDE'], writes: 'anywhere', hasNetwork: false, memoryMiB: 64 });
+const SANDBOX = sandbox({ capabilities: ['DAC_OVERRIDE'], writes: 'anywhere', hasNetwork: false, memory: '64M' });
 
 export const hardwareProbe: Component = {
   id: 'hardware-probe',

@@ -4,6 +4,7 @@ import { nodeBackend } from '../backend.ts';
 import { type Component, type NodeInput, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { BACKUP_STATE_DIR, SCRIPTS_DIR } from '../paths.ts';
+import { adoptedSandbox } from '../sandbox.ts';
 import { renderScript } from '../script.ts';
 import script from '../scripts/share-files.sh';
 
@@ -85,5 +86,5 @@ ExecStart=${SHARE_FILES_PATH} put
 TimeoutStartSec=300
 TimeoutStopSec=15
 Nice=10
-`;
+${adoptedSandbox('512M')}`;
 }

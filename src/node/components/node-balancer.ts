@@ -38,7 +38,7 @@ ExecStart=${WATCHDOG_PATH}
 Restart=always
 RestartSec=5
 TimeoutStopSec=1
-${sandbox({ capabilities: [], writes: 'state', hasNetwork: false, memoryMiB: 64 })}`;
+${sandbox({ capabilities: [], writes: 'state', hasNetwork: false, memory: '64M' })}`;
 
 const MAX_CONNECTIONS = 1_000;
 /** For a check's TCP and TLS handshakes together, and again for its response. */

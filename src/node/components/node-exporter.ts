@@ -63,7 +63,7 @@ TimeoutStartSec=25
 TimeoutStopSec=3
 # Not two lines in the journal every half minute.
 LogLevelMax=notice
-${sandbox({ capabilities: ['DAC_READ_SEARCH'], writes: 'state', hasNetwork: true, memoryMiB: 256 })}`;
+${sandbox({ capabilities: ['DAC_READ_SEARCH'], writes: 'state', hasNetwork: true, memory: '256M' })}`;
 }
 
 function metricsTimer(): string {

@@ -57,7 +57,7 @@ ExecStopPost=-/usr/sbin/nft delete table ip quorate_own_server
 Restart=always
 RestartSec=1
 TimeoutStopSec=3
-${sandbox({ capabilities: ['NET_ADMIN'], writes: 'state', hasNetwork: true, memoryMiB: 64 })}
+${sandbox({ capabilities: ['NET_ADMIN'], writes: 'state', hasNetwork: true, memory: '64M' })}
 [Install]
 WantedBy=multi-user.target
 `;

@@ -9,7 +9,7 @@ import { type Component, type NodeInput, PLACEMENTS, timerUnit, unitPath } from 
 import { scriptFile, textFile } from '../file.ts';
 import { KUBEADM_CERTIFICATES } from '../kubeadm-pki.ts';
 import { RENEWAL_STATE_PATH, SCRIPTS_DIR } from '../paths.ts';
-import { sandboxIfBuilt } from '../sandbox.ts';
+import { sandboxIn } from '../sandbox.ts';
 import { renderScript } from '../script.ts';
 import kubeadmSite from '../scripts/lib/renewal-site-kubeadm.sh';
 import renew from '../scripts/renew-certificates.sh';
@@ -94,7 +94,7 @@ EnvironmentFile=${RENEW_ENVIRONMENT_PATH}
 ExecStart=${RENEW_PATH}
 TimeoutStartSec=600
 TimeoutStopSec=15
-${sandboxIfBuilt(spec, { capabilities: CAPABILITIES, writes: 'anywhere', hasNetwork: true, memoryMiB: 512 })}`;
+${sandboxIn(spec, { capabilities: CAPABILITIES, writes: 'anywhere', hasNetwork: true, memory: '512M' })}`;
 }
 
 /** Machines renew in turn. If a machine is unhealthy afterwards, the next machine waits. */

@@ -24,7 +24,7 @@ TimeoutStopSec=3
 # The journal gets what was purged, not each start.
 SyslogLevel=notice
 LogLevelMax=notice
-${sandbox({ capabilities: ['DAC_OVERRIDE', 'FOWNER'], writes: 'anywhere', hasNetwork: false, memoryMiB: 256 })}`;
+${sandbox({ capabilities: ['DAC_OVERRIDE', 'FOWNER'], writes: 'anywhere', hasNetwork: false, memory: '256M' })}`;
 
 export const volumeExpiry: Component = {
   id: 'volume-expiry',

@@ -3,27 +3,30 @@ import { execa } from 'execa';
 import { describe, expect, it } from 'vitest';
 import { nodeBalancer } from '../../../src/node/components/node-balancer.ts';
 import { SCRIPTS_DIR } from '../../../src/node/paths.ts';
+import { sandboxIn } from '../../../src/node/sandbox.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 import { SERVICES, textsOf, valuesOf } from './every-unit.ts';
 import { fileOf, filesOn, machineOf } from './helpers.ts';
 
-const UNCONFINED = [
-  // They run only after a change.
-  ...['flannel-cni.service', 'quorate-etcd-files.service'],
-  // No cluster test shows them at work in a sandbox. The renewal would need CAP_SYS_CHROOT, for kubeadm --rootfs.
-  ...['quorate-share-files.service', 'quorate-machine-metrics.service', 'quorate-renew-certificates.service'],
-];
+/** They run only after a change. */
+const UNCONFINED = ['flannel-cni.service', 'quorate-etcd-files.service'];
 
-it('the other services that run a script have a sandbox, and all but the backup have a memory limit', () => {
+it('the other services that run a script have a sandbox and a memory limit', () => {
   const lacking = (key: string) =>
     SERVICES.filter((service) => !UNCONFINED.includes(service)).filter((service) =>
       textsOf(service).some((text) => text.includes(`ExecStart=${SCRIPTS_DIR}/`) && valuesOf(text, key).length === 0),
     );
-  expect(['NoNewPrivileges', 'CapabilityBoundingSet', 'MemoryMax'].map(lacking)).toEqual([
-    [],
-    [],
-    ['quorate-backup.service'],
-  ]);
+  expect(lacking('CapabilityBoundingSet')).toEqual([]);
+  expect(lacking('MemoryMax')).toEqual([]);
+  // It runs only on adopted hosts, which may have SELinux.
+  expect(lacking('NoNewPrivileges')).toEqual(['quorate-share-files.service']);
+});
+
+it('the timers of an adopted cluster have limits, and can still inspect processes and read keys', () => {
+  const spec = makeSpec({ overrides: { adopted: { id: 'a', ca: 'b', level: 'manage' } } });
+  const lines = sandboxIn(spec, { capabilities: [], writes: 'state', hasNetwork: true, memory: '256M' });
+  expect(lines).toMatch(/^CapabilityBoundingSet=~.*CAP_SYS_MODULE.*\nMemoryMax=256M\n$/);
+  expect(lines).not.toMatch(/PTRACE|DAC_/);
 });
 
 describe('watch-node-balancer', () => {
@@ -45,5 +48,16 @@ describe('watch-node-balancer', () => {
     expect(stderr).toBe(
       killedIn.map((round) => `${round}: kill --signal=KILL quorate-node-balancer.service`).join('\n'),
     );
+  });
+
+  it('kills within 30 s of the last response', async () => {
+    const stubs = `sleep() { echo "$1"; }
+      timeout() { echo "$1" >&3; return ${HUNG}; }
+      systemctl() { exit; }
+      exec 3>&1\n`;
+    const { stdout } = await execa('sh', ['-c', stubs + script]);
+    const waits = stdout.split('\n').slice(0, -1).map(Number);
+    expect(waits).toHaveLength(6);
+    expect(waits.reduce((sum, seconds) => sum + seconds)).toBeLessThanOrEqual(30);
   });
 });
