@@ -16,6 +16,14 @@ const systemUsers = {
   userGroups: ['system:nodes', 'system:serviceaccounts:kube-system', 'system:serviceaccounts:kube-flannel'],
 } as const;
 
+/** They are in none of those groups. */
+const CONTROL_PLANE_USERS = ['system:apiserver', 'system:kube-controller-manager', 'system:kube-scheduler'] as const;
+
+const LEASE_RENEWALS = {
+  verbs: ['get', 'update'],
+  resources: [{ group: 'coordination.k8s.io', resources: ['leases'] }],
+} as const;
+
 /**
  * Logs metadata of every request and no bodies, which may contain Secrets. Health checks, watches of proxies, lease
  * renewals and events are left out: they are frequent and tell nothing.
@@ -26,12 +34,8 @@ const DEFAULT_POLICY = {
   rules: [
     { ...NONE, nonResourceURLs: ['/healthz*', '/livez*', '/readyz*', '/version*', '/openapi/*', '/metrics'] },
     { ...NONE, resources: [{ group: '', resources: ['events'] }, { group: 'events.k8s.io' }] },
-    {
-      ...NONE,
-      verbs: ['get', 'update'],
-      ...systemUsers,
-      resources: [{ group: 'coordination.k8s.io', resources: ['leases'] }],
-    },
+    { ...NONE, ...LEASE_RENEWALS, ...systemUsers },
+    { ...NONE, ...LEASE_RENEWALS, users: CONTROL_PLANE_USERS, namespaces: ['kube-system'] },
     {
       ...NONE,
       verbs: ['get', 'list', 'watch'],

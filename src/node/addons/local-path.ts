@@ -109,7 +109,9 @@ function provisionerPod(spec: ClusterSpec): object {
         ],
         env: http2KeepaliveEnv(),
         startupProbe: { initialDelaySeconds: null, periodSeconds: 1, failureThreshold: 120 },
-        ...PROMPT_PROBES,
+        livenessProbe: PROMPT_PROBES.livenessProbe,
+        // Each probe lists five kinds, and no traffic depends on it. The first follows the startup probe at once.
+        readinessProbe: { ...PROMPT_PROBES.readinessProbe, periodSeconds: 10 },
         securityContext: {
           allowPrivilegeEscalation: false,
           capabilities: { drop: ['ALL'] },

@@ -218,6 +218,8 @@ ExecStartPre=-/usr/bin/chmod 0600 ${certificatePath('ca')}
 ExecStart=/usr/local/bin/kubelet
 Restart=always
 RestartSec=1
+# Lets Linux fire nearby timers together. Go's runtime sets many short ones. Containers do not inherit this.
+TimerSlackNSec=4ms
 
 [Install]
 WantedBy=multi-user.target

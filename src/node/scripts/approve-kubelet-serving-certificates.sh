@@ -52,7 +52,10 @@ if [ "${1:-}" = judge ]; then
   judge
   exit
 fi
-requests=$(ask get certificatesigningrequests --field-selector spec.signerName=kubernetes.io/kubelet-serving -o json) || exit 1
+# Most runs find nothing, and need neither kubectl's discovery nor jq.
+selector=spec.signerName=kubernetes.io/kubelet-serving
+requests=$(ask get --raw "/apis/certificates.k8s.io/v1/certificatesigningrequests?fieldSelector=$selector") || exit 1
+case $requests in *'"items":[]}') exit 0 ;; esac
 good=$(printf '%s\n' "$requests" | judge deny)
 # shellcheck disable=SC2086 # a list
 [ -z "$good" ] || ask certificate approve $good

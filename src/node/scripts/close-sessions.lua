@@ -2,9 +2,9 @@
 -- but only while another one is ready. Otherwise its clients would reconnect to servers that are overloaded too.
 local was_ready = {}
 
-local function close_sessions()
+local function close_sessions(backend)
   local down, is_any_ready = {}, false
-  for name, server in pairs(core.backends["kube-apiserver"].servers) do
+  for name, server in pairs(backend.servers) do
     -- Plain UP: its last check passed. HAProxy starts each server as "UP 1/2", before any check.
     local stats = server:get_stats()
     if stats.status == "UP" and stats.act == 1 then
@@ -19,9 +19,22 @@ local function close_sessions()
   end
 end
 
+local function count(items)
+  local total = 0
+  for _ in pairs(items) do total = total + 1 end
+  return total
+end
+
+-- No server is down, and each active one has been ready. Statistics are costly, so this reads only the backend's.
+local function is_settled(backend)
+  local usable = backend:get_stats()
+  return usable.act + usable.bck == count(backend.servers) and usable.act == count(was_ready)
+end
+
 core.register_task(function()
   while true do
-    close_sessions()
+    local backend = core.backends["kube-apiserver"]
+    if not is_settled(backend) then close_sessions(backend) end
     core.msleep(200)
   end
 end)

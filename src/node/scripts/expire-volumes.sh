@@ -3,6 +3,14 @@
 set -u
 . lib/kept-volumes.sh
 
+# Most runs find nothing, and this starts no process.
+has_entries() {
+  for entry in "$LOCAL_VOLUMES_DIR/$KEPT_DIR_NAME"/* "$KEPT_INDEX_DIR"/*/*; do
+    if is_directory "$entry"; then return 0; fi
+  done
+  return 1
+}
+
 # File systems without a limit on inodes report none.
 is_short() {
   df -k --output=size,avail,itotal,iavail "$1" | awk -v percent="$FREE_PERCENT" -v bytes="$FREE_BYTES" \
@@ -25,6 +33,7 @@ expire() {
   if is_short "${1%/*}"; then sync -f "${1%/*}"; fi
 }
 
+has_entries || exit 0
 { entries 'purging_*'; kept_entries; } | {
   status=0
   while IFS= read -r found; do expire "$found" || status=1; done

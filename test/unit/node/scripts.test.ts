@@ -146,9 +146,15 @@ describe.skipIf(!hasProgram('socat'))('check-haproxy (needs socat)', () => {
     ['API servers are down everywhere, and say so', 0, [NOT_READY, REFUSED, NOT_READY]],
     ['it is cut off together with another one', 1, [NOT_READY, SILENT, NOT_READY]],
     ['there are no others', 0, [NOT_READY]],
+    ['only its own API server is silent', 0, [SILENT, NOT_READY, REFUSED]],
+    ['it has no route to the others', 1, [NOT_READY, NO_ROUTE, NO_ROUTE]],
     ['it is cut off', 1, [NOT_READY, SILENT, NO_ROUTE]],
   ])('%s: %i', async (_what, code, servers) => {
     expect(await check(servers)).toBe(code);
+  });
+
+  it("does not take a machine's name for the result of a check", async () => {
+    expect(await check([NOT_READY], `${HEADER}kube-apiserver,router,${NOT_READY}\n`)).toBe(0);
   });
 
   it('fails when something else answers, or nobody', async () => {
