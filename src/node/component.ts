@@ -1,6 +1,7 @@
 // The form of the catalogue's entries (catalogue.ts), and the files that a machine gets from one.
 
 import type { RegistryAccess } from '../artifacts/download/registry-access.ts';
+import { memoizeByObject } from '../core/per-object.ts';
 import { isOurs, type Part } from '../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode, loadBalancers, type MachineSpec, type Role } from '../spec/types.ts';
 import type { MachineFacts } from './facts.ts';
@@ -122,6 +123,15 @@ export function runsThere({ part, runsOn }: Component, spec: ClusterSpec, machin
 
 /** The files that a machine gets from a component; none where it does not run. */
 export function filesOf(component: Component, input: NodeInput): readonly RenderedFile[] {
+  return renderedFor(input)(component);
+}
+
+/** Several phases of a plan ask for the same files. */
+const renderedFor = memoizeByObject((input: NodeInput) =>
+  memoizeByObject((component: Component) => renderFiles(component, input)),
+);
+
+function renderFiles(component: Component, input: NodeInput): readonly RenderedFile[] {
   if (!runsThere(component, input.whole, input.machine)) return [];
   const { files, chosen, units = [] } = component;
   return [...files, ...(chosen?.files(input.spec) ?? [])].flatMap((template) => {

@@ -1,5 +1,6 @@
 // Scripts for machines: the files in scripts/, with quorate's constants as variables.
 
+import { memoizeByText } from '../core/per-object.ts';
 import { shellQuote } from '../core/text.ts';
 import { TIME_FACTOR_VARIABLE } from '../core/time-factor.ts';
 import { NEEDS_RESTART_TO_RELOAD } from '../pki/serving.ts';
@@ -118,20 +119,27 @@ export function renderScript(
   constants: ScriptConstants = {},
   library: Readonly<Record<string, string>> = {},
 ): string {
-  const whole = withLibrary(text, { ...LIBRARY, ...library }, new Set()).replace(/^ *# shellcheck .*\n/gm, '');
-  const used = new Set([...whole.matchAll(/\$\{?([A-Z][A-Z0-9_]+)/g)].map(([, name]) => name));
-  const assignments = Object.entries({ ...CONSTANTS, ...constants })
+  const { head, body, used, common } = parseScript(withLibrary(text, library, new Set()));
+  const assignments = Object.entries({ ...common, ...constants })
     .filter(([name]) => used.has(name))
     .map(([name, value]) => `${name}=${shellQuote(String(value))}\n`);
-  return whole
-    .replaceAll(' * TIME_FACTOR))', () => ` * ${GIVEN_FACTOR}))`)
-    .replace(/^(#.*\n)*/, (head) => head + assignments.join(''));
+  return head + assignments.join('') + body;
 }
+
+/** A plan renders the same scripts for every machine. */
+const parseScript = memoizeByText((text) => {
+  const source = text.replace(/^ *# shellcheck .*\n/gm, '');
+  const used = new Set([...source.matchAll(/\$\{?([A-Z][A-Z0-9_]+)/g)].map(([, name]) => name));
+  const common = Object.fromEntries(Object.entries(CONSTANTS).filter(([name]) => used.has(name)));
+  const whole = source.replaceAll(' * TIME_FACTOR))', () => ` * ${GIVEN_FACTOR}))`);
+  const head = /^(#.*\n)*/.exec(whole)?.[0] ?? '';
+  return { head, body: whole.slice(head.length), used, common };
+});
 
 /** Files of the library may need each other. Each is included once. */
 function withLibrary(text: string, library: Readonly<Record<string, string>>, included: Set<string>): string {
   return text.replace(/^\. lib\/([\w-]+)\.sh\n/gm, (line, name: string) => {
-    const file = library[name];
+    const file = library[name] ?? LIBRARY[name];
     if (file === undefined) return line;
     if (included.has(name)) return '';
     included.add(name);

@@ -2,6 +2,7 @@
 import { manuallyJoinedNodes } from '../../cluster/observe/joined-by-hand.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
+import { memoizeByObject } from '../../core/per-object.ts';
 import { withLeavingMachines } from '../../machines/fleet.ts';
 import { pathsOf, ROLLING_UPDATE_COMPONENTS } from '../../node/catalogue.ts';
 import { type Component, driftOf, filesOf, type NodeInput, runsThere } from '../../node/component.ts';
@@ -25,6 +26,15 @@ export function fileGroupInput(
   observed: Observation,
   machine: MachineSpec,
 ): FileGroupInput | undefined {
+  return inputs(observed)(spec)(machine);
+}
+
+/** All phases get the same object, so a machine's files are rendered once for each observation. */
+const inputs = memoizeByObject((observed: Observation) =>
+  memoizeByObject((spec: ClusterSpec) => memoizeByObject((machine: MachineSpec) => newInput(spec, observed, machine))),
+);
+
+function newInput(spec: ClusterSpec, observed: Observation, machine: MachineSpec): FileGroupInput | undefined {
   const facts = clusterView(spec, observed).machine(machine.name).planningFacts;
   if (facts === undefined) return undefined;
   const { registryAccess } = observed;
@@ -78,10 +88,11 @@ function leftovers(
 
 /** Files that cluster.yaml no longer asks for. A file without a quorate copy belongs to the machine's owner. */
 function unchosen({ chosen }: Component, { spec, facts }: FileGroupInput): ObsoleteFiles | undefined {
-  const wanted = chosen?.files(spec).map(({ path }) => path) ?? [];
+  if (chosen === undefined) return undefined;
+  const wanted = chosen.files(spec).map(({ path }) => path);
   const written = Object.keys(facts.files).flatMap((path) => originalPath(path) ?? []);
   const left = written.filter(
-    (path) => chosen?.places.some((place) => path.startsWith(place)) && !wanted.includes(path),
+    (path) => chosen.places.some((place) => path.startsWith(place)) && !wanted.includes(path),
   );
   return left.length === 0 ? undefined : { units: [], paths: left };
 }
