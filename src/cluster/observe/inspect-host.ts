@@ -34,7 +34,7 @@ export interface HostInspection {
   readonly dropping: readonly { readonly hook: 'input' | 'forward'; readonly table: string }[];
   /** The VXLAN devices of flannel and Cilium. `address` is empty if the device is bound to none. */
   readonly tunnels?: readonly { readonly port: number; readonly address: string }[];
-  /** What listens, by port: a program and its process id if known. */
+  /** What listens, by port: a program and its process id if known. Empty on a machine that quorate has built. */
   readonly listeners: Readonly<Record<string, string>>;
   /** Targets that did not accept a connection. */
   readonly connectFailures: Readonly<Record<string, ConnectFailure>>;

@@ -70,7 +70,7 @@ export interface ObserveOptions {
   readonly inspections?: Readonly<Record<string, InspectionRequest>>;
   /** true: also read what machines will boot with. */
   readonly nextBoot?: boolean;
-  /** true: `pinnedImages` stays empty, which saves a call of containerd. Only plans need it. */
+  /** true: `pinnedImages` stays empty and `hostPrepared` false, which saves commands. Only plans need them. */
   readonly skipPins?: boolean;
   /** The machines of an observation that has just been made, so that they are not inspected again. */
   readonly machines?: Observation['machines'];
@@ -88,7 +88,7 @@ async function observeAll(ctx: Context, fleet: Fleet, options: ObserveOptions): 
   const { etcd: planned, monitoring, registries } = fleet.spec;
   const [machines, hostPrepared, bucketFiles, registryAccess, alertmanagerConfig] = await Promise.all([
     options.machines ?? observeMachines(ctx, fleet, options),
-    fleet.provider?.isHostPrepared(ctx, fleet.spec) ?? true,
+    !options.skipPins && (fleet.provider?.isHostPrepared(ctx, fleet.spec) ?? true),
     observeBucketFiles(planned.snapshots.s3),
     registries && observeRegistryAccess(ctx, registries),
     observeAlertmanagerFile(monitoring.alertmanagerConfig),

@@ -52,7 +52,8 @@ for device in /sys/class/net/*; do
   case ${device##*/} in lo | veth* | lxc* | cali* | '*') continue ;; esac
   read -r value < "$device/mtu" && printf 'mtu\t%s\t%s\n' "${device##*/}" "$value"
 done 2>/dev/null
-[ -f "$CLUSTER_PATH" ] && first_line cluster "$CLUSTER_PATH"
+cluster=
+[ -f "$CLUSTER_PATH" ] && first_line cluster "$CLUSTER_PATH" && cluster=$value
 foreign
 encoded adopted "$ADOPTED_PATH"
 discover_layout
@@ -287,6 +288,8 @@ if [ -n "${LOOK-}" ] && grep -qsi '^ENABLED=yes' /etc/ufw/ufw.conf; then
   iptables -w 5 -S 2>/dev/null | awk '{ print "ufw\t" $0 }'
 fi
 if [ -n "${LOOK-}" ] && { [ -z "$LOOK_ONLY_NEW" ] || [ ! -e "$CLUSTER_PATH" ]; }; then
+  # A machine of a cluster uses the ports itself, and has thousands of open files to search.
+  [ -z "$cluster" ] || LOOK_PORTS=
   perl -e "$LOOK" "$LOOK_PORTS" "$LOOK_TARGETS" "$LOOK_DISK_MS" "$LOOK_MODULES" "$LOOK_BPF" "$LOOK_WRITES" 2>/dev/null
   fact end "$(date +%s%N)"
 fi

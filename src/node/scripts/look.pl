@@ -5,10 +5,8 @@ use strict;
 use warnings;
 use Errno qw(EINPROGRESS ECONNREFUSED);
 use Fcntl;
-use POSIX ();
 use Socket;
 my ($ports, $targets, $disk_ms, $modules, $try_bpf, $time_writes) = @ARGV;
-my $kernel = (POSIX::uname())[2];
 $| = 1;
 
 sub lines { open(my $file, '<', $_[0]) or return; return <$file>; }
@@ -41,6 +39,7 @@ for (grep { /^\d+: (flannel\.\d+|cilium_vxlan):/ } qx(ip -o -d link show up type
 say_fields('missing', 'systemd as its init') unless -d '/run/systemd/system';
 say_fields('missing', 'apt-get') unless -x '/usr/bin/apt-get';
 say_fields('missing', 'seccomp in its kernel') unless grep { /^Seccomp:/ } lines('/proc/self/status');
+my ($kernel) = map { /(.+)/ } lines('/proc/sys/kernel/osrelease');
 my $known = join('', map { lines("/lib/modules/$kernel/modules.$_") } 'dep', 'builtin');
 for my $module (split ' ', $modules) {
   next if -d "/sys/module/$module" || $known =~ m{/$module\.ko};

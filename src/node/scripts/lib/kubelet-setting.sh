@@ -1,8 +1,7 @@
 # shellcheck shell=sh
-kubelet=$(pgrep -oax kubelet)
-
 # kubelet_flag NAME: sets $value. Fails if the kubelet runs without that flag.
 kubelet_flag() {
+  kubelet=${kubelet-$(pgrep -oax kubelet)}
   case $kubelet in *" --$1"[=\ ]*) value=${kubelet##* --"$1"[= ]} ;; *) return 1 ;; esac
   value=${value%% *}
 }
