@@ -8,6 +8,7 @@ import { listAt } from '../../cluster/kube/resources.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
+import { memoizeByText } from '../../core/per-object.ts';
 import { firstLine } from '../../core/text.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import {
@@ -34,6 +35,7 @@ interface Reader {
   readonly api: Api;
   readonly namespaces: readonly string[];
   readonly count: (objects: number) => void;
+  readonly lacksGroup: (group: string) => Promise<boolean>;
 }
 
 type Items = Listed<Kinds[Kind]>;
@@ -67,7 +69,8 @@ export async function recordCluster(
     total += objects;
     onProgress?.(total);
   };
-  const lists = await mapLimit(SOURCES, LISTS_AT_ONCE, (source) => read({ ctx, api, namespaces, count }, source));
+  const reader = { ctx, api, namespaces, count, lacksGroup: memoizeByText((group) => lacksGroup(api, group)) };
+  const lists = await mapLimit(SOURCES, LISTS_AT_ONCE, (source) => read(reader, source));
   const objects: Partial<Record<Kind, Items>> = {};
   for (const [index, { into }] of SOURCES.entries()) objects[into] = merged(objects[into], lists[index] as Items);
   linkCalls(objects as Recording['objects']);
@@ -110,7 +113,16 @@ async function read(reader: Reader, source: Source): Promise<Items> {
   }
 }
 
+/** Saves a request for each kind and version. After another error, those requests decide. */
+function lacksGroup(api: Api, group: string): Promise<boolean> {
+  return api(`get /apis/${group}`, `/apis/${group}`, { timeoutMs: FIRST_REQUEST_MS }).then(
+    () => false,
+    (error: unknown) => httpStatus(error) === NOT_FOUND,
+  );
+}
+
 async function readAnyVersion(reader: Reader, source: Source): Promise<Items> {
+  if (source.isOptional && (await reader.lacksGroup(source.group))) return { seen: true, items: [] };
   for (const version of source.versions) {
     const base = source.group === '' ? `/api/${version}` : `/apis/${source.group}/${version}`;
     try {

@@ -18,11 +18,17 @@ import { type ShippedObject, shippedObjects } from './shipped.ts';
 const CONCURRENCY = 2;
 const TIMED_OUT = 504;
 
-/** Nothing while the cluster is being built. Throws the errors of KubeClient. */
-export async function findEdits(kube: KubeClient, spec: ClusterSpec, observed: Observed): Promise<ObjectEdits> {
+/** Nothing while the cluster is being built. `addons`: if they have just been listed. Throws the errors of KubeClient. */
+export async function findEdits(
+  kube: KubeClient,
+  spec: ClusterSpec,
+  observed: Observed,
+  addons?: readonly KubernetesObject[],
+): Promise<ObjectEdits> {
   const shipped = observed.kube?.record ? shippedObjects(withPreviousNetwork(spec, observed), observed) : [];
   if (shipped.length === 0) return { edits: [], unchecked: [] };
-  const listed = new Map((await listAddons(overFewConnections(kube))).map((object) => [addonKey(object), object]));
+  const objects = addons ?? (await listAddons(overFewConnections(kube)));
+  const listed = new Map(objects.map((object) => [addonKey(object), object]));
   // Objects of an add-on that quorate has not installed are the user's, whatever their names.
   const installed = new Set(
     shipped.flatMap(({ key, addon, outline }) => (listed.has(key) && !CONTAINERS.includes(outline.kind) ? addon : [])),

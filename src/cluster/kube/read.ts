@@ -4,7 +4,7 @@ import { meshOf } from '../../spec/mesh.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { readMeshCertificates } from '../mesh/ca.ts';
 import { digestsOf, listAddons } from './addons.ts';
-import type { V1Node, V1Pod } from './api-types.ts';
+import type { KubernetesObject, V1Node, V1Pod } from './api-types.ts';
 import { readApiUsers } from './api-users.ts';
 import type { KubeClient } from './client.ts';
 import { CORDONED_BY_ANNOTATION } from './cordon.ts';
@@ -21,6 +21,14 @@ const ROLE_PREFIX = 'node-role.kubernetes.io/';
 /** The leases that kube-scheduler and kube-controller-manager elect their leaders with. */
 export const COMPONENT_LEASES = ['kube-controller-manager', 'kube-scheduler'] as const;
 
+/** Beside the observation and not in it, because Secrets are among the objects. */
+const addonsByDigests = new WeakMap<ObservedKube['addons'], readonly KubernetesObject[]>();
+
+/** The objects whose digests an observation has. Undefined if readKube has not made it. */
+export function observedAddons({ addons }: ObservedKube): readonly KubernetesObject[] | undefined {
+  return addonsByDigests.get(addons);
+}
+
 /** Reads everything of ObservedKube. Throws API_UNREACHABLE or KUBE_FAILED. */
 export async function readKube(kube: KubeClient, spec?: ClusterSpec): Promise<ObservedKube> {
   const [state, addons, config, recorded, apiUsers, awaited, spread, meshCertificates] = await Promise.all([
@@ -36,10 +44,12 @@ export async function readKube(kube: KubeClient, spec?: ClusterSpec): Promise<Ob
   const misplaced = spec === undefined ? [] : misplacedServices(spec, addons);
   const record = parseRecord(recorded);
   const clusterConfiguration = config?.ClusterConfiguration;
+  // Without its digest, a misplaced Service is applied again.
+  const digests = { ...digestsOf(addons), ...Object.fromEntries(misplaced.map(({ key }) => [key, ''])) };
+  addonsByDigests.set(digests, addons);
   return {
     ...state,
-    // Without its digest, a misplaced Service is applied again.
-    addons: { ...digestsOf(addons), ...Object.fromEntries(misplaced.map(({ key }) => [key, ''])) },
+    addons: digests,
     ...(misplaced.length === 0 ? {} : { misplaced }),
     ...(meshCertificates && { meshCertificates }),
     ...(apiUsers.length === 0 ? {} : { apiUsers }),

@@ -26,6 +26,7 @@ import type { BlockedWrite } from '../kube/blocked-writes.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { connectKube } from '../kube/connect.ts';
 import { type WorkloadProblem, workloadProblems } from '../kube/pod-trouble.ts';
+import { observedAddons } from '../kube/read.ts';
 import { readSandboxFailures, type SandboxFailure } from '../kube/sandbox-failures.ts';
 import { inspectPeers, type PeerStatus } from '../mesh/peers.ts';
 import { readUnenforcedPolicies } from '../policies/unenforced.ts';
@@ -194,7 +195,7 @@ export async function inspectCluster<O extends Observation>(
     addresses: async () => probeAddressOwners(ctx, fleet, observed, await connect()),
     refusal: async () => dryRunPod(await connect()),
     blockedWrites: async () => probeAdmission(ctx, fleet, { ...observed, kube: seen }, await connect()),
-    edits: async () => findEdits(await connect(), fleet.spec, { ...observed, kube: seen }),
+    edits: async () => findEdits(await connect(), fleet.spec, { ...observed, kube: seen }, observedAddons(seen)),
     network: async () => inspectNetwork(ctx, fleet, observed, await connect()),
     kubelets: async () => probeKubelets(ctx, await connect(), withOpenKubeletPort(inspection.network)),
     paths: () => probeFailoverPaths(ctx, fleet, observed),

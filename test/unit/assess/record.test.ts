@@ -129,15 +129,31 @@ describe('recording from a server', () => {
     expect(objects).toMatchObject({ cronJobs: { seen: true }, routes: { seen: true }, budgets: { why: 'failed' } });
   });
 
+  it.each([
+    [404, false],
+    [403, true],
+    [500, true],
+  ])('after a %i for the group of Gateway API, lists its kinds: %s', async (status, isListed) => {
+    const paths: string[] = [];
+    const recording = await record(({ path }) => {
+      paths.push(path);
+      return path === '/apis/gateway.networking.k8s.io' ? { status, body: {} } : undefined;
+    });
+    expect(paths.some((path) => path.endsWith('/httproutes'))).toBe(isListed);
+    expect(recording.objects.routes).toEqual({ seen: true, items: [] });
+  });
+
   it('reads routes of an older Gateway API, with backends in other namespaces', async () => {
     const backendRefs = [{ name: 'web' }, { name: 'pay', namespace: 'b' }, { name: 'files', kind: 'Bucket' }];
     const route = {
       metadata: { namespace: 'a', name: 'r' },
       spec: { parentRefs: [{ name: 'edge' }], rules: [{ backendRefs }] },
     };
-    const recording = await record(({ path }) =>
-      path.endsWith('v1beta1/httproutes') ? { body: { items: [route] } } : undefined,
-    );
+    const served: Record<string, ApiAnswer> = {
+      '/apis/gateway.networking.k8s.io': { body: { kind: 'APIGroup' } },
+      '/apis/gateway.networking.k8s.io/v1beta1/httproutes': { body: { items: [route] } },
+    };
+    const recording = await record(({ path }) => served[path]);
     expect(itemsOf(recording, 'routes')).toMatchObject([{ backends: ['a/web', 'b/pay'], gateways: ['a/edge'] }]);
   });
 });

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { readKube } from '../../../../src/cluster/kube/read.ts';
+import { digestsOf } from '../../../../src/cluster/kube/addons.ts';
+import { observedAddons, readKube } from '../../../../src/cluster/kube/read.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { healthyApi } from '../../../helpers/healthy-api.ts';
 import { startApi } from '../../../helpers/kube-server.ts';
@@ -19,6 +20,8 @@ describe('readKube', () => {
       const seen = await readKube(api.kube);
       expect(seen.staticPods).toEqual(kube.staticPods);
       expect(seen.addons).toEqual(kube.addons);
+      expect(digestsOf(observedAddons(seen) ?? [])).toEqual(kube.addons);
+      expect(observedAddons(kube)).toBeUndefined();
       expect(seen.record).toEqual(kube.record);
       expect(seen.clusterConfiguration).toBe(kube.clusterConfiguration);
       expect(seen.nodes.map(({ name, ready, labels }) => ({ name, ready, labels }))).toEqual(
