@@ -1,6 +1,6 @@
 // Adds quorate's marks, tools and timers to a surveyed cluster.
 
-import { uncopiedKey } from '../backup/backup-key.ts';
+import { uncopiedKey } from '../backup/uncopied-key.ts';
 import type { UncopiedKey } from '../backup-archive/keys.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster } from '../change/change-cluster.ts';
 import { openFleet } from '../change/open-cluster.ts';

@@ -1,19 +1,10 @@
 // The backup key (ADR 0012): who can decrypt backups, and the passphrase-protected identity stored with them.
 
-import {
-  encryptIdentity,
-  ensureIdentity,
-  findIdentities,
-  findUncopiedKey,
-  identityPath,
-  recipientOf,
-  type UncopiedKey,
-} from '../backup-archive/keys.ts';
+import { encryptIdentity, ensureIdentity, findIdentities, identityPath, recipientOf } from '../backup-archive/keys.ts';
 import { changeCluster } from '../change/change-cluster.ts';
 import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
 import { refreshMachineFiles } from '../change/phases/share-files.ts';
 import { observe } from '../cluster/observe/observe.ts';
-import type { Observation } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import type { Fleet } from '../machines/fleet.ts';
@@ -22,17 +13,6 @@ import { rootFile } from '../node/file.ts';
 import { RECIPIENTS_PATH } from '../node/paths.ts';
 import { CIPHER_FORMATS, cipherNameOf } from '../spec/backup-ciphers.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-
-/**
- * The backup key, while this host has its only copy. Undefined if cluster.yaml lists recipients, who keep their own
- * keys, or if backups carry a passphrase-protected copy.
- */
-export async function uncopiedKey(spec: ClusterSpec, { machines }: Observation): Promise<UncopiedKey | undefined> {
-  const isLocked = Object.values(machines).some(({ facts }) => facts?.files[encryptedIdentityPath(spec)] !== undefined);
-  return isLocked || spec.etcd.snapshots.recipients.length > 0
-    ? undefined
-    : findUncopiedKey(spec.name, cipherNameOf(spec));
-}
 
 /** Contains no secret. */
 export interface KeyReport {

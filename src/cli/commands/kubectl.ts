@@ -1,7 +1,6 @@
 import { Argument } from 'commander';
-import { openFleet } from '../../change/open-cluster.ts';
+import { openFleet } from '../../change/open-fleet.ts';
 import { type ApiRoute, apiRouteTo, routedTarget } from '../../cluster/kube/api-route.ts';
-import { findApi, readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -33,12 +32,9 @@ export async function kubectl(ctx: Context, spec: ClusterSpec, args: readonly st
 async function routeOf(ctx: Context, fleet: Fleet, ca: string): Promise<ApiRoute> {
   const { endpoint } = fleet.spec;
   const mayChoose = endpoint.isRoundRobin || (endpoint.isDirect && fleet.controlPlanes.length > 1);
-  return apiRouteTo(
-    ctx,
-    fleet,
-    mayChoose ? await findApi(ctx, fleet, await readOperatorKubeconfig(ctx, fleet)) : endpoint,
-    ca,
-  );
+  if (!mayChoose) return apiRouteTo(ctx, fleet, endpoint, ca);
+  const { findApi, readOperatorKubeconfig } = await import('../../cluster/kube/connect.ts');
+  return apiRouteTo(ctx, fleet, await findApi(ctx, fleet, await readOperatorKubeconfig(ctx, fleet)), ca);
 }
 
 export const run = async ({ ctx, spec }: Session, { args: [words] }: Invocation<object, [words: string[]]>) =>

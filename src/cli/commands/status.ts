@@ -1,6 +1,6 @@
 import { Option } from 'commander';
 import { assessBeside, TOO_LARGE } from '../../assess/summary.ts';
-import { uncopiedKey } from '../../backup/backup-key.ts';
+import { uncopiedKey } from '../../backup/uncopied-key.ts';
 import { type DriverOptions, openFleet } from '../../change/open-cluster.ts';
 import { evaluate } from '../../cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
@@ -15,11 +15,9 @@ import { sharing } from '../../core/sharing.ts';
 import { examineMachines } from '../../doctor/examine.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
-import { watchUntilFirstSample } from '../first-sample.ts';
 import { type PartialLook, renderPartialLook, renderUnread, untilTimeout } from '../operations/until-timeout.ts';
 import { type ClusterStatus, renderFirstLook, renderStatus } from '../screens/status.ts';
 import { abortOnSignals } from '../signals.ts';
-import { showLiveStatus } from '../watch.ts';
 
 interface StatusFlags {
   readonly watch?: true;
@@ -107,6 +105,8 @@ function partialStatus(spec: ClusterSpec, look: PartialLook): Result {
 async function watch(session: Session): Promise<number> {
   const stop = abortOnSignals();
   try {
+    const { watchUntilFirstSample } = await import('../first-sample.ts');
+    const { showLiveStatus } = await import('../watch.ts');
     const source = await watchUntilFirstSample(session, stop.signal);
     await showLiveStatus(session, source, stop.signal, renderStatus);
     source.close();

@@ -1,8 +1,7 @@
 import { parse } from 'yaml';
-import { openFleet } from '../../change/open-cluster.ts';
+import { openFleet } from '../../change/open-fleet.ts';
 import { withChain } from '../../cluster/company-ca/client-trust.ts';
-import { readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
-import { caOf } from '../../cluster/kube/operator-kubeconfig.ts';
+import { caOf, readOperatorKubeconfig } from '../../cluster/kube/operator-kubeconfig.ts';
 import type { ApiTarget } from '../../cluster/kube/transport.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';

@@ -2,9 +2,9 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileKey, lookUpCache } from '../../artifacts/cache.ts';
 import { requiredArtifacts } from '../../artifacts/catalog.ts';
 import { isKnownRelease } from '../../artifacts/components.ts';
-import { listArtifacts } from '../../artifacts/list.ts';
 import { forThisHost } from '../../artifacts/platform.ts';
 import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
@@ -40,7 +40,7 @@ export async function runKubectl(
 async function kubectlPath(spec: ClusterSpec): Promise<string> {
   // An adopted cluster can run a version for which quorate has no artifacts.
   if (!isOurs(spec, 'kubelet') && !isKnownRelease(spec.kubernetesVersion)) return 'kubectl';
-  const wanted = requiredArtifacts(spec).filter(({ name }) => name === 'kubectl');
-  const [cached] = await listArtifacts(forThisHost(wanted));
-  return cached?.state === 'cached' && cached.path !== undefined ? cached.path : 'kubectl';
+  const [wanted] = forThisHost(requiredArtifacts(spec).filter(({ name }) => name === 'kubectl'));
+  const found = wanted && (await lookUpCache(fileKey(wanted)));
+  return found?.state === 'cached' ? found.entry.path : 'kubectl';
 }

@@ -2,7 +2,7 @@
 
 import { rememberArchitectures } from '../../artifacts/architectures.ts';
 import { type ComponentOrigins, prefetchArtifacts } from '../../artifacts/stock.ts';
-import { uncopiedKey } from '../../backup/backup-key.ts';
+import { uncopiedKey } from '../../backup/uncopied-key.ts';
 import type { UncopiedKey } from '../../backup-archive/keys.ts';
 import { type Change, type ChangeOptions, type ChangeReport, changeCluster } from '../../change/change-cluster.ts';
 import { refuseDamagedMembers } from '../../change/move/members.ts';

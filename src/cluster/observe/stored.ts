@@ -15,7 +15,6 @@ import {
   WRITTEN_DIR,
 } from '../../node/paths.ts';
 import { loadCel } from '../../spec/cel.ts';
-import { parseSpec } from '../../spec/load.ts';
 import { identityOf } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { type ConfigMapData, readStoredConfigMap } from '../etcd/config-map.ts';
@@ -75,10 +74,13 @@ async function readCopies(ctx: Context, fleet: Fleet, { machines }: Observation)
   places.sort((a, b) => b.mtimeMs - a.mtimeMs);
   const texts = await Promise.all(places.map(({ name, path }) => readText(ctx, fleet.machine(name), path)));
   if (texts.some((text) => text.includes('waitFor'))) await loadCel();
-  return [...new Set(texts)].flatMap(parseCopy).filter((copy) => identityOf(copy)?.id === identityOf(fleet.spec)?.id);
+  const copies = await Promise.all([...new Set(texts)].map(parseCopy));
+  return copies.flat().filter((copy) => identityOf(copy)?.id === identityOf(fleet.spec)?.id);
 }
 
-function parseCopy(text: string): readonly ClusterSpec[] {
+async function parseCopy(text: string): Promise<readonly ClusterSpec[]> {
+  // The schema is slow to load, and few observations need it.
+  const { parseSpec } = await import('../../spec/load.ts');
   try {
     return [parseSpec(text, CLUSTER_FILE_PATH, { unsupported: 'allow' }).spec];
   } catch {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { Duplex } from 'node:stream';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { parse } from 'yaml';
-import { openFleet } from '../../../../src/change/open-cluster.ts';
+import { openFleet } from '../../../../src/change/open-fleet.ts';
 import { kubectl } from '../../../../src/cli/commands/kubectl.ts';
 import { apiRouteTo, needsTunnel } from '../../../../src/cluster/kube/api-route.ts';
 import { connectKube } from '../../../../src/cluster/kube/connect.ts';
@@ -22,7 +22,7 @@ import { makeSpec } from '../../../helpers/spec.ts';
 
 // Nothing here connects to the addresses of machines.
 vi.mock('../../../../src/cluster/kube/connects.ts', () => ({ probeTls: vi.fn() }));
-vi.mock('../../../../src/change/open-cluster.ts', () => ({ openFleet: vi.fn() }));
+vi.mock('../../../../src/change/open-fleet.ts', () => ({ openFleet: vi.fn() }));
 
 const ctx = silentContext();
 const spec = makeSpec({ driver: 'ssh' });
