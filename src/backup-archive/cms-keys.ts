@@ -1,10 +1,10 @@
 // The keys of CMS archives: P-384 in PEM, as openssl reads and writes them.
 import { createCipheriv, createPrivateKey, createPublicKey, generateKeyPair, pbkdf2, randomBytes } from 'node:crypto';
 import { promisify } from 'node:util';
-import { integer, NULL, objectId, octets, sequence } from '../core/der.ts';
 import { QuorateError } from '../core/errors.ts';
 import { decodeText } from '../core/user-text.ts';
 import type { CipherKeys } from './cipher.ts';
+import { integer, NULL, objectId, octets, sequence } from './der.ts';
 
 const PEM = { type: 'pkcs8', format: 'pem' } as const;
 const LOCKED = 'ENCRYPTED PRIVATE KEY';

@@ -3,7 +3,6 @@ import { appendFile, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import type { Context } from '../core/context.ts';
-import { decodeValues } from '../core/der.ts';
 import { hasCode, QuorateError } from '../core/errors.ts';
 import {
   type Cipher,
@@ -14,6 +13,7 @@ import {
   runDecryptor,
 } from './cipher.ts';
 import { cmsKeys } from './cms-keys.ts';
+import { decodeValues } from './der.ts';
 import { decryptCommand, opensslProblem } from './openssl.ts';
 import { readTar } from './read-tar.ts';
 

@@ -1,12 +1,21 @@
 // Issues certificates as kubeadm does (cmd/kubeadm/app/util/pkiutil/pki_helpers.go: NewSelfSignedCACert,
 // NewSignedCert).
-import { createPrivateKey, createPublicKey, generateKeyPair, type KeyObject } from 'node:crypto';
+import {
+  createPrivateKey,
+  createPublicKey,
+  generateKeyPair,
+  type KeyObject,
+  randomBytes,
+  webcrypto,
+} from 'node:crypto';
 import { isIP } from 'node:net';
 import { promisify } from 'node:util';
+import type { Extension, Name, X509CertificateCreateWithKeyParams } from '@peculiar/x509';
 import { QuorateError } from '../core/errors.ts';
-import { encodeName, encodeValidity, fieldsOf, signCertificate, signRequest } from './encoding.ts';
-import { caExtensions, leafExtensions, type Usage, withAlternativeNames } from './extensions.ts';
-import { parseCertificate } from './inspect.ts';
+import { canonicalSan } from './inspect.ts';
+
+/** Loaded on first use. */
+type X509Library = typeof import('./x509.ts');
 
 const DAY_MS = 86_400_000;
 /** kubeadm's CACertificateValidityPeriod. */
@@ -27,6 +36,8 @@ export interface Ca extends KeyPair {
   readonly chain?: string;
 }
 
+export type Usage = 'server' | 'client';
+
 export interface LeafRequest {
   readonly commonName: string;
   /** Kubernetes reads them as groups. */
@@ -43,33 +54,49 @@ export type Issuer = (request: LeafRequest, nowMs: number) => Promise<KeyPair>;
 
 /** Makes a self-signed CA. Like kubeadm's, its common name is also a DNS name. */
 export async function createCa(commonName: string, nowMs: number): Promise<KeyPair> {
-  const { key, privateKey, publicKey } = await newKey();
-  const name = encodeName(commonName, []);
-  const fields = {
-    issuer: name,
-    validity: validity(nowMs, CA_TTL_MS),
+  const x509 = await import('./x509.ts');
+  const privateKey = await newPrivateKey();
+  const publicKey = publicKeyDer(privateKey);
+  const name = nameOf(x509, commonName, []);
+  const certificate = await sign(x509, {
+    ...validity(nowMs, CA_TTL_MS),
     subject: name,
+    issuer: name,
     publicKey,
-    extensions: withAlternativeNames(caExtensions(publicKey), [commonName]),
-  };
-  return { certificate: signCertificate(fields, key), privateKey };
+    signingKey: await importSigningKey(privateKey),
+    extensions: [
+      keyUsage(x509, true),
+      new x509.BasicConstraintsExtension(true, undefined, true),
+      await x509.SubjectKeyIdentifierExtension.create(publicKey, false, crypto),
+      alternativeNames(x509, [commonName]),
+    ],
+  });
+  return { certificate, privateKey };
 }
 
 /** Throws PKI_INVALID for a key that cannot sign. */
 export async function loadCa(ca: KeyPair): Promise<Issuer> {
-  const { subject: issuer, extensions } = fieldsOf(ca.certificate);
-  const endMs = Date.parse(parseCertificate(ca.certificate).validTo);
-  const signingKey = signingKeyOf(ca.privateKey);
+  const x509 = await import('./x509.ts');
+  const certificate = new x509.X509Certificate(ca.certificate);
+  const signingKey = await importSigningKey(ca.privateKey);
+  const subjectKey = certificate.getExtension(x509.SubjectKeyIdentifierExtension);
   return async (request, nowMs) => {
-    const { privateKey, publicKey } = await newKey();
-    const fields = {
-      issuer,
-      validity: validity(nowMs, request.ttlMs ?? LEAF_TTL_MS, endMs),
-      subject: encodeName(request.commonName, request.organizations),
-      publicKey,
-      extensions: withAlternativeNames(leafExtensions(request.usages, extensions), inKubeadmOrder(request.sans)),
-    };
-    return { certificate: signCertificate(fields, signingKey), privateKey };
+    const privateKey = await newPrivateKey();
+    const leaf = await sign(x509, {
+      ...validity(nowMs, request.ttlMs ?? LEAF_TTL_MS, certificate.notAfter.getTime()),
+      subject: nameOf(x509, request.commonName, request.organizations),
+      issuer: certificate.subjectName,
+      publicKey: publicKeyDer(privateKey),
+      signingKey,
+      extensions: [
+        keyUsage(x509, false),
+        extendedKeyUsage(x509, request.usages),
+        new x509.BasicConstraintsExtension(false, undefined, true),
+        ...(subjectKey ? [new x509.AuthorityKeyIdentifierExtension(subjectKey.keyId)] : []),
+        ...(request.sans.length > 0 ? [alternativeNames(x509, request.sans)] : []),
+      ],
+    });
+    return { certificate: leaf, privateKey };
   };
 }
 
@@ -78,18 +105,68 @@ export async function certificateRequest(
   privateKey: string,
   { commonName, organizations }: Pick<LeafRequest, 'commonName' | 'organizations'>,
 ): Promise<string> {
-  const key = signingKeyOf(privateKey);
-  return signRequest(encodeName(commonName, organizations), publicKeyDer(key), key);
+  const x509 = await import('./x509.ts');
+  const signingKey = await importSigningKey(privateKey);
+  const algorithm = { name: 'ECDSA', namedCurve: 'P-256' };
+  const publicKey = await webcrypto.subtle.importKey('spki', publicKeyDer(privateKey), algorithm, true, ['verify']);
+  const request = await x509.Pkcs10CertificateRequestGenerator.create(
+    {
+      name: nameOf(x509, commonName, organizations),
+      keys: { privateKey: signingKey, publicKey },
+      signingAlgorithm: { name: 'ECDSA', hash: 'SHA-256' },
+    },
+    crypto,
+  );
+  return `${request.toString('pem')}\n`;
 }
 
-function validity(nowMs: number, ttlMs: number, latestMs = Infinity): Buffer {
+export async function sign(x509: X509Library, params: Omit<X509CertificateCreateWithKeyParams, 'serialNumber'>) {
+  const serialNumber = newSerialNumber();
+  const certificate = await x509.X509CertificateGenerator.create({ ...params, serialNumber }, crypto);
+  return `${certificate.toString('pem')}\n`;
+}
+
+/** 126 random bits; the leading 01 keeps the number positive and its length fixed (RFC 5280: at most 20 octets). */
+function newSerialNumber(): string {
+  const bytes = randomBytes(16);
+  bytes[0] = ((bytes[0] ?? 0) & 0x3f) | 0x40;
+  return bytes.toString('hex');
+}
+
+function validity(nowMs: number, ttlMs: number, latestMs = Infinity): { notBefore: Date; notAfter: Date } {
   const now = Math.floor(nowMs / 1000) * 1000;
-  return encodeValidity(new Date(now - BACKDATE_MS), new Date(Math.min(now + ttlMs, latestMs)));
+  return { notBefore: new Date(now - BACKDATE_MS), notAfter: new Date(Math.min(now + ttlMs, latestMs)) };
 }
 
-/** Sorted names, then addresses, so that certificates can be compared with kubeadm's as text. */
-function inKubeadmOrder(sans: readonly string[]): readonly string[] {
-  return [...sans.filter((san) => isIP(san) === 0).sort(), ...sans.filter((san) => isIP(san) !== 0)];
+function nameOf(x509: X509Library, commonName: string, organizations: readonly string[]): Name {
+  const groups = organizations.map((organization) => ({ O: [attribute(organization)] }));
+  return new x509.Name([...groups, { CN: [attribute(commonName)] }]);
+}
+
+/** Typed as Go does it; a bare string would be parsed as an RFC 4514 expression. */
+function attribute(value: string): { printableString: string } | { utf8String: string } {
+  return /^[A-Za-z0-9 '()+,\-./:=?]*$/.test(value) ? { printableString: value } : { utf8String: value };
+}
+
+/** kubeadm sets key encipherment for ECDSA too, and checkers compare. */
+function keyUsage(x509: X509Library, isCa: boolean): Extension {
+  const { digitalSignature, keyEncipherment, keyCertSign } = x509.KeyUsageFlags;
+  return new x509.KeyUsagesExtension(digitalSignature | keyEncipherment | (isCa ? keyCertSign : 0), true);
+}
+
+function extendedKeyUsage(x509: X509Library, usages: readonly Usage[]): Extension {
+  const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
+  return new x509.ExtendedKeyUsageExtension(usages.map((usage) => (usage === 'server' ? serverAuth : clientAuth)));
+}
+
+/** Sorted names, then addresses: kubeadm's order, so that certificates can be compared as text. */
+function alternativeNames(x509: X509Library, sans: readonly string[]): Extension {
+  const names = sans.filter((san) => isIP(san) === 0).sort();
+  const addresses = sans.filter((san) => isIP(san) !== 0).map(canonicalSan);
+  return new x509.SubjectAlternativeNameExtension([
+    ...names.map((value) => ({ type: 'dns' as const, value })),
+    ...addresses.map((value) => ({ type: 'ip' as const, value })),
+  ]);
 }
 
 const generate = promisify(generateKeyPair);
@@ -99,13 +176,8 @@ const generate = promisify(generateKeyPair);
  * hundredth of the time of an RSA 2048 key.
  */
 export async function newPrivateKey(): Promise<string> {
-  return (await newKey()).privateKey;
-}
-
-/** In all forms at once: OpenSSL takes longer to parse a key than to make one. */
-async function newKey(): Promise<{ key: KeyObject; privateKey: string; publicKey: Buffer }> {
-  const { privateKey: key } = await generate('ec', { namedCurve: 'P-256' });
-  return { key, privateKey: key.export({ type: 'sec1', format: 'pem' }).toString(), publicKey: publicKeyDer(key) };
+  const { privateKey } = await generate('ec', { namedCurve: 'P-256' });
+  return privateKey.export({ type: 'sec1', format: 'pem' }).toString();
 }
 
 /** PEM ("PUBLIC KEY"). */
@@ -113,16 +185,23 @@ export function publicKeyOf(privateKeyPem: string): string {
   return createPublicKey(privateKeyPem).export({ type: 'spki', format: 'pem' }).toString();
 }
 
-function publicKeyDer(privateKey: KeyObject): Buffer {
-  return createPublicKey(privateKey).export({ type: 'spki', format: 'der' });
+function publicKeyDer(privateKeyPem: string): Uint8Array<ArrayBuffer> {
+  return new Uint8Array(createPublicKey(privateKeyPem).export({ type: 'spki', format: 'der' }));
 }
 
-/** OpenSSL's names for P-256, P-384 and P-521. */
-export const CURVES: readonly string[] = ['prime256v1', 'secp384r1', 'secp521r1'];
-
 /** kubeadm's CAs have RSA keys by default, so those work too. Throws PKI_INVALID for other kinds. */
-export function signingKeyOf(privateKeyPem: string): KeyObject {
+export async function importSigningKey(privateKeyPem: string): Promise<webcrypto.CryptoKey> {
   const key = createPrivateKey(privateKeyPem);
-  if (key.asymmetricKeyType === 'rsa' || CURVES.includes(key.asymmetricKeyDetails?.namedCurve ?? '')) return key;
+  const der = key.export({ type: 'pkcs8', format: 'der' });
+  return webcrypto.subtle.importKey('pkcs8', der, signingAlgorithm(key), false, ['sign']);
+}
+
+/** OpenSSL's names for the curves that WebCrypto supports. */
+export const CURVES: Readonly<Record<string, string>> = { prime256v1: 'P-256', secp384r1: 'P-384', secp521r1: 'P-521' };
+
+function signingAlgorithm(key: KeyObject): webcrypto.EcKeyImportParams | webcrypto.RsaHashedImportParams {
+  const curve = CURVES[key.asymmetricKeyDetails?.namedCurve ?? ''];
+  if (curve !== undefined) return { name: 'ECDSA', namedCurve: curve };
+  if (key.asymmetricKeyType === 'rsa') return { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' };
   throw new QuorateError('PKI_INVALID', `the CA has a key of type ${key.asymmetricKeyType}; use ECDSA or RSA`);
 }

@@ -1,6 +1,6 @@
 import { localApiServerUrl } from '../spec/node-api.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
-import type { Usage } from './extensions.ts';
+import type { Usage } from './certificate.ts';
 import {
   type CaName,
   CLUSTER_ADMINS,

@@ -159,7 +159,10 @@ export function caBundleDigest(pem: string | undefined): string {
     .digest('hex');
 }
 
-/** One spelling for each name: lower case, IPv6 as in URLs. Node prints 0:0:0:0:0:0:0:1 where people write ::1. */
+/**
+ * One spelling for each name: lower case, IPv6 as in URLs. Node prints 0:0:0:0:0:0:0:1 where people write ::1, and
+ * @peculiar/x509 2.2 encodes forms such as ::ffff:10.0.0.1 wrongly.
+ */
 export function canonicalSan(san: string): string {
   if (!isIPv6(san)) return san.toLowerCase();
   const withoutZone = san.replace(/%.*$/, '');

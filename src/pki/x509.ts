@@ -1,5 +1,5 @@
 // What quorate uses of @peculiar/x509. Load this with `await import('./x509.ts')`: it costs a tenth of a second, and
-// only a company's CA is read with it. The names are listed because bundlers see no names in a dynamic import of
+// most commands never issue a certificate. The names are listed because bundlers see no names in a dynamic import of
 // CommonJS.
 import './reflect-metadata.ts';
 
@@ -10,7 +10,12 @@ export {
   BasicConstraintsExtension,
   ExtendedKeyUsage,
   ExtendedKeyUsageExtension,
+  KeyUsageFlags,
   KeyUsagesExtension,
+  Name,
+  Pkcs10CertificateRequestGenerator,
+  SubjectAlternativeNameExtension,
   SubjectKeyIdentifierExtension,
   X509Certificate,
+  X509CertificateGenerator,
 } from '@peculiar/x509';

@@ -6,7 +6,7 @@ import { createFile } from '../../core/atomic-file.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { expandHome } from '../../core/paths.ts';
 import { shellJoin } from '../../core/text.ts';
-import { createCa, type KeyPair, signingKeyOf } from '../../pki/certificate.ts';
+import { createCa, importSigningKey, type KeyPair } from '../../pki/certificate.ts';
 import { certificatesIn, parseCertificate } from '../../pki/inspect.ts';
 import { MESH_SECRETS, type MeshCertificates } from '../../pki/mesh.ts';
 import { type KubeClient, unlessMissing } from '../kube/client.ts';
@@ -26,7 +26,7 @@ export async function readCaFile(file: string): Promise<KeyPair | undefined> {
     new QuorateError('CREDENTIALS_UNREADABLE', `cannot use ${file} as the mesh's CA: ${why}`, { hint });
   let ca: KeyPair;
   try {
-    ca = parseCa(await readFile(path, 'utf8'));
+    ca = await parseCa(await readFile(path, 'utf8'));
   } catch (error) {
     if (errnoOf(error) === 'ENOENT') return undefined;
     throw unusable(messageOf(error), 'put a CA certificate and its key into the file, both as PEM');
@@ -36,10 +36,10 @@ export async function readCaFile(file: string): Promise<KeyPair | undefined> {
   return ca;
 }
 
-function parseCa(text: string): KeyPair {
+async function parseCa(text: string): Promise<KeyPair> {
   const [pem] = /-----BEGIN (?:RSA |EC )?PRIVATE KEY-----[^-]+-----END [A-Z ]+-----/.exec(text) ?? [];
   if (pem === undefined) throw new Error('it has no unencrypted private key');
-  signingKeyOf(pem);
+  await importSigningKey(pem);
   const certificate = certificatesIn(text)
     .map(parseCertificate)
     .find((one) => one.checkPrivateKey(createPrivateKey(pem)));

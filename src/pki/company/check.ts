@@ -105,7 +105,7 @@ function unusableKey({ pem, depth, fips }: Link): Problem | undefined {
   const { asymmetricKeyType: type, asymmetricKeyDetails: { modulusLength = 0, namedCurve = '' } = {} } = publicKey;
   if (type === 'rsa') return modulusLength < 2048 ? [`has an RSA key of only ${modulusLength} bits`, hint] : undefined;
   // kubeadm, which renews the certificates, signs only with RSA and ECDSA.
-  if (CURVES.includes(namedCurve) || (type === 'ed25519' && depth > 0)) return undefined;
+  if (namedCurve in CURVES || (type === 'ed25519' && depth > 0)) return undefined;
   return [`has a key of type ${namedCurve || type}, which the cluster cannot use`, hint];
 }
 
