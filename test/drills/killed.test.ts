@@ -44,7 +44,7 @@ it('after kill -9 of quorate and of all machines, as by a reboot of this host, q
   await expectNothingLeft();
 });
 
-/** The kubelet has 70 s to end its pods (shutdownGracePeriod); then the machine goes down. */
+/** The kubelet has 70 s to end applications and critical pods; then the machine goes down. */
 const GONE_BY_MS = 80_000;
 
 describe('quorate ends while a machine is on its way down', () => {

@@ -9,7 +9,7 @@ import {
 } from '../../pki/names.ts';
 import type { ConfigFields } from '../../spec/component-settings.ts';
 import { nodeAddresses } from '../../spec/dual-stack.ts';
-import { KUBELET_SHUTDOWN, SHARED_DISK_SETTINGS, shutdownSeconds } from '../../spec/kubelet-values.ts';
+import { SHARED_DISK_SETTINGS, shutdownDefaults, shutdownSeconds } from '../../spec/kubelet-values.ts';
 import { differsIn } from '../../spec/local-differences.ts';
 import { nodeTimingsOf } from '../../spec/node-timings.ts';
 import { KUBELET_HEALTH_PORT } from '../../spec/ports.ts';
@@ -76,7 +76,7 @@ export const kubelet: Component = {
 export function kubeletConfiguration(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): object {
   const taints = registrationTaints(machine);
   const own = {
-    ...ownClusterConfiguration(spec),
+    ...ownClusterConfiguration(spec, machine.kubelet),
     ...cgroupSettings(facts),
     ...resolverSettings(facts),
     ...(facts.hasCapSysResource ? {} : { featureGates: { KubeletInUserNamespace: true } }),
@@ -114,7 +114,7 @@ function withRetriesSysctl(spec: ClusterSpec, config: ConfigFields): ConfigField
   return { ...config, allowedUnsafeSysctls: [...new Set([...listed, RETRIES_SYSCTL])] };
 }
 
-function ownClusterConfiguration(spec: ClusterSpec): ConfigFields {
+function ownClusterConfiguration(spec: ClusterSpec, ofMachine: ConfigFields = {}): ConfigFields {
   const timings = nodeTimingsOf(spec);
   return {
     apiVersion: 'kubelet.config.k8s.io/v1beta1',
@@ -139,7 +139,7 @@ function ownClusterConfiguration(spec: ClusterSpec): ConfigFields {
     serverTLSBootstrap: true,
     tlsCipherSuites: CIPHER_SUITES,
     tlsMinVersion: 'VersionTLS12',
-    ...KUBELET_SHUTDOWN,
+    ...shutdownDefaults(deepMerge(settingsOf(spec), ofMachine)),
     ...(timings && {
       nodeStatusUpdateFrequency: `${timings.statusSeconds}s`,
       nodeLeaseDurationSeconds: timings.leaseSeconds,

@@ -57,7 +57,7 @@ describe('kubelet configuration', () => {
   });
 
   it.each([
-    [{}, '70'],
+    [{}, '100'],
     [{ shutdownGracePeriod: '30s' }, undefined],
     [{ shutdownGracePeriod: '1m30s' }, '90'],
     [
@@ -71,6 +71,22 @@ describe('kubelet configuration', () => {
     const files = filesOn({ ...spec, kubelet: settings }, machineOf(spec, 'w1'), kubeletComponent);
     const dropIn = files.find(({ path }) => path.includes('logind.conf.d'));
     expect(/InhibitDelayMaxSec=(\d+)/.exec(String(dropIn?.content))?.[1]).toBe(seconds);
+  });
+
+  it.each([
+    [{}, [undefined, undefined, [0, 1e9, 2e9]]],
+    [{ shutdownGracePeriod: '310s' }, ['310s', '10s', undefined]],
+    [{ shutdownGracePeriodCriticalPods: '20s' }, ['70s', '20s', undefined]],
+    [{ featureGates: { GracefulNodeShutdownBasedOnPodPriority: false } }, ['70s', '10s', undefined]],
+    [{ shutdownGracePeriodByPodPriority: [{ priority: 5, shutdownGracePeriodSeconds: 9 }] }, ['0s', '0s', [5]]],
+  ])('with %j for all machines or for one has either periods or groups for a shutdown', (settings, expected) => {
+    const machines = spec.machines.map((machine) => ({ ...machine, kubelet: settings }));
+    for (const change of [{ kubelet: settings }, { machines }]) {
+      const config = kubelet('w1', makeFacts(), { ...spec, ...change });
+      const groups = config.shutdownGracePeriodByPodPriority as { priority: number }[] | undefined;
+      const priorities = groups?.map(({ priority }) => priority);
+      expect([config.shutdownGracePeriod, config.shutdownGracePeriodCriticalPods, priorities]).toEqual(expected);
+    }
   });
 
   it('starts after dbus and logind, which do not run on a host that has just got dbus', () => {

@@ -1,6 +1,8 @@
 // Well-typed settings that stop the kubelet from starting (k8s.io/kubernetes, pkg/kubelet/apis/config/validation,
 // pkg/kubelet/cm and pkg/kubelet/eviction).
+
 import { assignment } from '../../fixes.ts';
+import { NO_SHUTDOWN } from '../../kubelet-values.ts';
 import { type Finding, formatPath, invalid } from '../../problem.ts';
 import { didYouMean } from '../../suggest.ts';
 import { durationMs, kindNamed, parseQuantity } from '../../upstream/kinds.ts';
@@ -126,7 +128,6 @@ const add = (fields: Fields): string =>
 const msOf = (value: unknown): number => durationMs(value) ?? NaN;
 const isSet = (value: unknown): boolean => value !== undefined && value !== '';
 const hasShutdown = (config: Fields): boolean => Object.keys(NO_SHUTDOWN).some((field) => msOf(config[field]) > 0);
-const NO_SHUTDOWN = { shutdownGracePeriod: '0s', shutdownGracePeriodCriticalPods: '0s' };
 
 function reservesCpu(config: Fields): boolean {
   const amounts = ['kubeReserved', 'systemReserved'].map((field) => ownValue(config, [field, 'cpu']) ?? 0);
@@ -216,7 +217,7 @@ const RULES: readonly Rule[] = [
     hasShutdown(config) && {
       fields: ['shutdownGracePeriodByPodPriority'],
       message:
-        'with shutdownGracePeriodByPodPriority, shutdownGracePeriod and shutdownGracePeriodCriticalPods, which quorate sets, must be 0s',
+        'with shutdownGracePeriodByPodPriority, shutdownGracePeriod and shutdownGracePeriodCriticalPods must be 0s',
       fix: add(NO_SHUTDOWN),
     },
   ({ serializeImagePulls, maxParallelImagePulls }) =>

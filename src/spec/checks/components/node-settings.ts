@@ -1,5 +1,5 @@
 // The configuration that each kubelet ends up with: upstream's defaults, quorate's, spec.kubelet, and the machine's.
-import { KUBELET_SHUTDOWN, SHARED_DISK_SETTINGS } from '../../kubelet-values.ts';
+import { SHARED_DISK_SETTINGS, shutdownDefaults } from '../../kubelet-values.ts';
 import { differsIn } from '../../local-differences.ts';
 import type { SpecPath } from '../../problem.ts';
 import { deepMerge, type Fields, isMap, ownValue } from '../../values.ts';
@@ -40,7 +40,8 @@ export function nodeSettings({ spec, machines }: SpecView): readonly NodeSetting
         );
         return places[0] ?? ['spec', 'kubelet'];
       };
-      const config = deepMerge(UPSTREAM_DEFAULTS, KUBELET_SHUTDOWN, isSharing ? SHARED_DISK_SETTINGS : {}, shared, own);
+      const shutdown = shutdownDefaults(deepMerge(shared, own));
+      const config = deepMerge(UPSTREAM_DEFAULTS, shutdown, isSharing ? SHARED_DISK_SETTINGS : {}, shared, own);
       return { machine, config, placeOf };
     });
 }

@@ -335,8 +335,13 @@ data:
     readOnlyPort: 0
     rotateCertificates: true
     serverTLSBootstrap: true
-    shutdownGracePeriod: 70s
-    shutdownGracePeriodCriticalPods: 10s
+    shutdownGracePeriodByPodPriority:
+      - priority: 0
+        shutdownGracePeriodSeconds: 60
+      - priority: 1000000000
+        shutdownGracePeriodSeconds: 30
+      - priority: 2000000000
+        shutdownGracePeriodSeconds: 10
     tlsCipherSuites:
       - TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256
       - TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256

@@ -8,7 +8,7 @@ const spec = makeSpec();
 const healthy = await healthyCluster(spec);
 
 it.each([
-  [70_000_000, {}, []],
+  [100_000_000, {}, []],
   [30_000_000, {}, [expect.stringContaining("w1: logind's InhibitDelayMaxSec is shorter")]],
   [0, {}, [expect.stringContaining('w1: the kubelet has no inhibitor lock')]],
   [0, { shutdownGracePeriod: '0s' }, []],

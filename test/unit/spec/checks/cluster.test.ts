@@ -74,7 +74,10 @@ describe('settings with which no kubelet starts', () => {
     ['cgroupsPerQOS: false', 'enforceNodeAllocatable must be empty'],
     ['imageGCHighThresholdPercent: 70', 'imageGCLowThresholdPercent 80 must be less'],
     ['shutdownGracePeriod: 5s', 'shutdownGracePeriodCriticalPods 10s must not be more'],
-    ['shutdownGracePeriodByPodPriority: [{ priority: 0, shutdownGracePeriodSeconds: 9 }]', 'must be 0s'],
+    [
+      'shutdownGracePeriod: 30s, shutdownGracePeriodByPodPriority: [{ priority: 0, shutdownGracePeriodSeconds: 9 }]',
+      'must be 0s',
+    ],
     ['serializeImagePulls: true, maxParallelImagePulls: 3', 'must be false'],
     ['containerLogMaxFiles: 1', 'at least 2'],
   ])('are refused with a fix that works: %s', (fields, message) => {
@@ -101,6 +104,7 @@ describe('settings that fit', () => {
     'kubelet: { logging: { flushFrequency: 0, options: { text: { infoBufferSize: "0" }, json: { infoBufferSize: 1Ki } } } }',
     'kubelet: { logging: { flushFrequency: 5s }, syncFrequency: .5s, kubeReserved: { cpu: ".5", memory: "1E9" } }',
     'kubelet: { shutdownGracePeriod: 0s, shutdownGracePeriodCriticalPods: 0s, imageMaximumGCAge: 0s, memorySwap: {} }',
+    'kubelet: { shutdownGracePeriodByPodPriority: [{ priority: 0, shutdownGracePeriodSeconds: 9 }] }',
     'kubeProxy: { conntrack: { maxPerCore: null, tcpCloseWaitTimeout: null }, nodePortAddresses: null, oomScoreAdj: null }',
     'kubeProxy: { metricsBindAddress: "0.0.0.0:10249", nodePortAddresses: [10.88.0.0/24] }',
     'apiServer: { extraArgs: { service-node-port-range: 20000-32767 } }',
