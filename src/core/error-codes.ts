@@ -287,7 +287,7 @@ export const ERRORS = {
   },
   DRAIN_BLOCKED: {
     family: 'kube',
-    meaning: 'pods could not be evicted from a node; each is listed with the reason',
+    meaning: 'pods could not be evicted from a node, or their volumes stay there; each is listed with the reason',
     hint: 'change the replicas or the PodDisruptionBudget of their workload, then run the same command again',
   },
   FENCE_DEVICE_FAILED: {

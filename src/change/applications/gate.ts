@@ -1,16 +1,20 @@
 // The application gate: when a machine may go out of service. ADR 0023.
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
-import { podsOnNode } from '../../cluster/kube/pods.ts';
+import { toleratesCordon } from '../../cluster/kube/drain.ts';
+import { drainActionFor, podsOnNode } from '../../cluster/kube/pods.ts';
+import { claimsOf } from '../../cluster/kube/volumes.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
+import { count } from '../../core/terminal/format.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { objectProblems, type Rule, rulesInForce, waitsForApplications } from './objects.ts';
+import { hasBuiltInKind, objectProblems, type Rule, rulesInForce, waitsForApplications } from './objects.ts';
 import { AWAITED, type PendingRecovery, type WorkloadBaseline } from './record.ts';
 import { awaitApplications, awaitObjects, readAbsent } from './recovery.ts';
 import { baselineOf, keptCount, serves } from './replicas.ts';
 import { recordSpread } from './spread-record.ts';
+import { besideDrivers } from './stop-order.ts';
 import { nameOf, readWorkloads, workloadsOf } from './workloads.ts';
 
 /** The steps of the other machines have their own timeouts. */
@@ -22,6 +26,7 @@ export interface Departure {
   readonly stops?: (pod: V1Pod) => boolean;
   /** An earlier run has taken the machine out, which may be why applications are degraded. */
   readonly isResumed: boolean;
+  readonly isCordoned?: boolean;
   /** Only some stateless pods leave, so storage and other objects do not matter. */
   readonly staysInService?: true;
 }
@@ -43,19 +48,23 @@ export async function throughGate<T>(
     const entries = await AWAITED.read(await tools.kube(ctx));
     const earlier = entries.get(machine)?.isUndone ? undefined : entries.get(machine);
     const isResumed = departure.isResumed || earlier !== undefined;
-    for (const { workloads, excused: alreadyUnhealthy } of entries.values()) {
+    for (const { workloads, excused: alreadyUnhealthy, replicas } of entries.values()) {
       for (const workload of workloads) remember(tools, workload);
       run.alreadyUnhealthy ??= alreadyUnhealthy;
+      run.replicas ??= replicas;
     }
     if (!isResumed) await finishEarlierRuns(ctx, tools, [...entries.keys()]);
     const { entry, needsAllOthers } = await awaitTurn(ctx, tools, departure, rules, earlier);
-    if (rules.length > 0) run.alreadyUnhealthy ??= await findBeyondRepair(ctx, await tools.kube(ctx), rules);
+    if (rules.length > 0 && run.alreadyUnhealthy === undefined) await noteBeyondRepair(ctx, tools, rules);
+    const { replicas } = run;
     const alreadyUnhealthy = rules.length === 0 ? undefined : [...(run.alreadyUnhealthy ?? [])];
-    if (alreadyUnhealthy && !isResumed && othersOut(tools, machine).length === 0)
-      await awaitObjects(ctx, tools, rules, { alreadyUnhealthy, when: `before ${machine}`, isAfter: false });
+    if (alreadyUnhealthy && !isResumed && othersOut(tools, machine).length === 0) {
+      const due = await rulesBefore(await tools.kube(ctx), departure, rules);
+      await awaitObjects(ctx, tools, due, { alreadyUnhealthy, replicas, when: `before ${machine}`, isAfter: false });
+    }
     if (entry.workloads.length > 0 && !staysInService) await recordSpread(ctx, tools, machine);
     if (alreadyUnhealthy || entry.workloads.length + entry.daemons.length > 0)
-      await AWAITED.write(await tools.kube(ctx), { [machine]: { ...entry, excused: alreadyUnhealthy } });
+      await AWAITED.write(await tools.kube(ctx), { [machine]: { ...entry, excused: alreadyUnhealthy, replicas } });
     run.out.set(
       machine,
       entry.daemons.map(({ uid }) => uid),
@@ -66,6 +75,16 @@ export async function throughGate<T>(
     return { left: leaving };
   });
   return left;
+}
+
+/** A drained node has nothing more to take from storage, which cannot recover while the cordon keeps its pods away. */
+async function rulesBefore(kube: KubeClient, departure: Departure, rules: readonly Rule[]): Promise<readonly Rule[]> {
+  if (!departure.isCordoned) return rules;
+  const pods = await podsOnNode(kube, departure.machine);
+  const isBesideDriver = besideDrivers(pods);
+  const isBystander = (pod: V1Pod) => toleratesCordon(pod) && !isBesideDriver(pod) && claimsOf(pod).length === 0;
+  const isDrained = pods.every((pod) => drainActionFor(pod) === 'skip' || isBystander(pod));
+  return isDrained ? rules.filter((rule) => !hasBuiltInKind(rule)) : rules;
 }
 
 function othersOut({ run }: Toolbox, machine: string): readonly string[] {
@@ -155,11 +174,19 @@ async function survey(ctx: Context, tools: Toolbox, departure: Departure, earlie
   return { entry: { workloads: all.filter((one) => !daemons.includes(one)), daemons, stoppedPods }, needsAllOthers };
 }
 
-async function findBeyondRepair(ctx: Context, kube: KubeClient, rules: readonly Rule[]): Promise<readonly string[]> {
+async function noteBeyondRepair(ctx: Context, tools: Toolbox, rules: readonly Rule[]): Promise<void> {
+  const kube = await tools.kube(ctx);
   const problems = await Promise.all(rules.map((rule) => (rule.isBeyondRepair ? objectProblems(kube, rule) : [])));
-  return problems.flat().flatMap(({ object, text, isBeyondRepair }) => {
-    if (!isBeyondRepair || object === undefined) return [];
-    ctx.emit('warning', { text: `not waiting for what was unhealthy before the run: ${text}` });
-    return nameOf(object);
-  });
+  const names: string[] = [];
+  const counts: Record<string, number> = {};
+  for (const { object, text, isBeyondRepair, replicas } of problems.flat()) {
+    if (!isBeyondRepair || object === undefined) continue;
+    names.push(nameOf(object));
+    const had = replicas === undefined ? 0 : replicas.healthy + replicas.rebuilding;
+    if (had > 0) counts[nameOf(object)] = had;
+    const waiting = had > 0 ? `waiting only for ${count(had, 'replica')} of` : 'not waiting for';
+    ctx.emit('warning', { text: `${waiting} what was unhealthy before the run: ${text}` });
+  }
+  tools.run.alreadyUnhealthy = names;
+  tools.run.replicas = counts;
 }

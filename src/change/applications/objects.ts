@@ -18,12 +18,25 @@ export interface Rule extends WaitRule {
   readonly isBeyondRepair?: string;
   /** Such an object holds the run even if it was beyond repair. */
   isDown?(object: Reported): boolean;
+  /** By nameOf. An object that was beyond repair must still get back the replicas that it had. */
+  countReplicas?(kube: KubeClient): Promise<ReadonlyMap<string, Replicas>>;
   /** The gate counts the objects' pods, so machines may still go together. */
   readonly hasPods?: true;
   /** The status of an unhealthy object, in its own words. */
   describe?(object: Reported): string;
   /** For a status that is polled. It changes with each poll. */
   polledAt?(object: Reported): string | undefined;
+}
+
+interface Replicas {
+  readonly healthy: number;
+  readonly rebuilding: number;
+}
+
+/** longhorn-manager, k8s/pkg/apis/longhorn/v1beta2/engine.go */
+interface LonghornEngine extends KubernetesObject {
+  readonly spec?: { readonly volumeName?: string; readonly active?: boolean };
+  readonly status?: { readonly replicaModeMap?: Readonly<Record<string, 'RW' | 'WO' | 'ERR'>> | null };
 }
 
 interface Reported extends KubernetesObject {
@@ -49,6 +62,7 @@ const BUILT_IN: readonly Rule[] = [
       "(status.?state.orValue('') != 'attached' || status.robustness == 'healthy')",
     isDown: ({ status }) => status?.robustness === 'faulted',
     isBeyondRepair: "status.conditions.exists(c, c.type == 'Scheduled' && c.status == 'False')",
+    countReplicas: countLonghornReplicas,
     describe: ({ status }) => `it is ${status?.robustness}`,
   },
   {
@@ -79,6 +93,28 @@ const BUILT_IN: readonly Rule[] = [
 
 const groupOf = ({ apiVersion }: WaitRule): string => apiVersion.split('/')[0] ?? '';
 
+const isSameKind = (one: WaitRule, other: WaitRule): boolean =>
+  one.kind === other.kind && groupOf(one) === groupOf(other);
+
+/** Also true for a user's rule that replaces a built-in one. */
+export function hasBuiltInKind(rule: Rule): boolean {
+  return BUILT_IN.some((one) => isSameKind(one, rule));
+}
+
+/** Longhorn derives a volume's robustness from these modes. */
+async function countLonghornReplicas(kube: KubeClient): Promise<ReadonlyMap<string, Replicas>> {
+  const engines = await listObjects<LonghornEngine>(kube, { apiVersion: 'longhorn.io/v1beta2', kind: 'Engine' });
+  const counts = new Map<string, Replicas>();
+  for (const { metadata, spec, status } of engines ?? []) {
+    const name = nameOf({ kind: 'Volume', namespace: metadata?.namespace, name: spec?.volumeName ?? '' });
+    // A volume has a second engine during a live migration.
+    if (counts.has(name) && !spec?.active) continue;
+    const inMode = (mode: string) => Object.values(status?.replicaModeMap ?? {}).filter((one) => one === mode).length;
+    counts.set(name, { healthy: inMode('RW'), rebuilding: inMode('WO') });
+  }
+  return counts;
+}
+
 export function waitsForApplications({ rollingUpdate }: ClusterSpec): boolean {
   return rollingUpdate?.waitForApplications !== false;
 }
@@ -86,7 +122,7 @@ export function waitsForApplications({ rollingUpdate }: ClusterSpec): boolean {
 /** The user's rules. `stopsPods`: also the built-in ones whose CRD exists, unless a rule of the user has their kind. */
 export async function rulesInForce(kube: KubeClient, spec: ClusterSpec, stopsPods: boolean): Promise<readonly Rule[]> {
   const own = spec.rollingUpdate?.waitFor ?? [];
-  const isReplaced = (rule: Rule) => own.some((one) => one.kind === rule.kind && groupOf(one) === groupOf(rule));
+  const isReplaced = (rule: Rule) => own.some((one) => isSameKind(one, rule));
   const candidates = stopsPods && waitsForApplications(spec) ? BUILT_IN.filter((rule) => !isReplaced(rule)) : [];
   const served = await Promise.all(candidates.map(({ apiVersion, kind }) => resourceOf(kube, [apiVersion, kind])));
   return [...own, ...candidates.filter((_rule, index) => served[index] !== undefined)];
@@ -95,6 +131,7 @@ export async function rulesInForce(kube: KubeClient, spec: ClusterSpec, stopsPod
 export interface ObjectProblem extends Problem {
   readonly isBeyondRepair: boolean;
   readonly isDown?: boolean;
+  readonly replicas?: Replicas;
 }
 
 /**
@@ -135,18 +172,22 @@ export async function objectProblems(
       isBeyondRepair: !isDown && isBeyondRepair(found) === true,
     });
   }
-  return problems;
+  const counts = problems.length > 0 ? await rule.countReplicas?.(kube) : undefined;
+  return problems.map((problem) => ({ ...problem, replicas: problem.object && counts?.get(nameOf(problem.object)) }));
 }
 
 /** Undefined if the API does not serve the kind. */
-async function listObjects(kube: KubeClient, rule: Rule): Promise<readonly Reported[] | undefined> {
+async function listObjects<T = Reported>(
+  kube: KubeClient,
+  rule: Omit<WaitRule, 'expr'>,
+): Promise<readonly T[] | undefined> {
   const { apiVersion, kind, namespace, name, labelSelector } = rule;
   const resource = await resourceOf(kube, [apiVersion, kind]);
   if (resource === undefined) return undefined;
   const query = { labelSelector, fieldSelector: name && `metadata.name=${name}`, limit: 500 };
   const read = (after: string | undefined) =>
-    listAt<Reported>(kube.request, collectionPath(resource, namespace), { query: { ...query, continue: after } });
-  const objects: Reported[] = [];
+    listAt<T>(kube.request, collectionPath(resource, namespace), { query: { ...query, continue: after } });
+  const objects: T[] = [];
   for await (const { items } of paginate(read)) objects.push(...items);
   return objects;
 }

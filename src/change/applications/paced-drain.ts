@@ -3,7 +3,7 @@ import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import { DRAIN_DEADLINE_MS, type DrainOptions, type DrainReport, drainNode } from '../../cluster/kube/drain.ts';
 import type { Context } from '../../core/context.ts';
 import { amended, DeadlineError, hasCode } from '../../core/errors.ts';
-import { scaled } from '../../core/time-factor.ts';
+import { scaled, type Timeout } from '../../core/time-factor.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import { waitTimeout } from '../../spec/rolling-update.ts';
 import type { Toolbox } from '../toolbox.ts';
@@ -15,16 +15,21 @@ import { readAbsent } from './recovery.ts';
 import { isStuck, keptCount, safeCount, serves, troubleOf } from './replicas.ts';
 import { belongsTo, nameOf, readWorkloads, type WorkloadState } from './workloads.ts';
 
+export function drainDeadline({ fleet }: Toolbox): Timeout {
+  const timeout = waitTimeout(fleet.spec.rollingUpdate);
+  return scaled(timeout) > scaled(DRAIN_DEADLINE_MS) ? timeout : DRAIN_DEADLINE_MS;
+}
+
 /** Throws APPLICATIONS_NOT_READY, and the errors of drainNode. */
 export async function pacedDrain(
   ctx: Context,
   tools: Toolbox,
   node: string,
   workloads: readonly WorkloadBaseline[],
-  options: Partial<DrainOptions> = {},
+  options: DrainOptions,
 ): Promise<DrainReport> {
   const timeout = waitTimeout(tools.fleet.spec.rollingUpdate);
-  const deadlineMs = options.deadlineMs ?? (scaled(timeout) > scaled(DRAIN_DEADLINE_MS) ? timeout : DRAIN_DEADLINE_MS);
+  const { deadlineMs } = options;
   const condition = `the workloads of ${node} can spare their pods there`;
   const warned = new Set<string>();
   const unavoidable = new Map<WorkloadBaseline, string>();
@@ -60,7 +65,7 @@ export async function pacedDrain(
     return due;
   };
   try {
-    return await drainNode(ctx, await tools.kube(ctx), node, { ...options, deadlineMs, holdBack, next });
+    return await drainNode(ctx, await tools.kube(ctx), node, { ...options, holdBack, next });
   } catch (error) {
     if (ctx.signal.reason instanceof DeadlineError && hasCode(error, 'DRAIN_BLOCKED') && problems.length === 0)
       throw amended(ctx.signal.reason, { hint: error.hint, data: error.data });

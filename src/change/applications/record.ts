@@ -25,6 +25,8 @@ const entry = z.object({
   stoppedPods: z.boolean(),
   /** Present if objects are waited for: those that were beyond repair before the run. The key is stored. */
   excused: z.array(z.string()).optional(),
+  /** The replicas that excused objects had before the run, if their rule counts them. */
+  replicas: z.record(z.string(), z.number()).optional(),
   /** The machine is being replaced, so pods that find no node are not waited for. */
   isReplaced: z.boolean().optional(),
   /** The drain failed and the node is back in service, so the next run starts afresh. */

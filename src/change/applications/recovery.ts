@@ -42,6 +42,7 @@ export async function awaitApplications(
       const rules = await rulesInForce(kube, spec, entry.stoppedPods);
       await awaitObjects(ctx, tools, rules, {
         alreadyUnhealthy: entry.excused,
+        replicas: entry.replicas,
         when: `after ${machine}`,
         isAfter: true,
       });
@@ -111,6 +112,7 @@ async function unreadyDaemons(
 
 interface ObjectWait {
   readonly alreadyUnhealthy: readonly string[];
+  readonly replicas: PendingRecovery['replicas'];
   /** `after w1` */
   readonly when: string;
   /** A status from before the wait does not count. */
@@ -122,16 +124,20 @@ export async function awaitObjects(
   ctx: Context,
   tools: Toolbox,
   rules: readonly Rule[],
-  { alreadyUnhealthy, when, isAfter }: ObjectWait,
+  { alreadyUnhealthy, replicas, when, isAfter }: ObjectWait,
 ): Promise<void> {
   for (const rule of rules) {
     const polls = isAfter ? new Map<string, string | undefined>() : undefined;
     const condition = `${rule.name ?? 'each'} ${rule.kind} (${rule.apiVersion}) is healthy ${when}`;
     await awaitNoProblem(ctx, condition, waitTimeout(tools.fleet.spec.rollingUpdate, rule), async () => {
       const problems = await objectProblems(await tools.kube(ctx), rule, polls);
-      return problems.filter(
-        ({ object, isDown }) => isDown || object === undefined || !alreadyUnhealthy.includes(nameOf(object)),
-      );
+      return problems.flatMap((problem): Problem[] => {
+        const { object, isDown, text } = problem;
+        if (isDown || object === undefined || !alreadyUnhealthy.includes(nameOf(object))) return [problem];
+        const before = replicas?.[nameOf(object)] ?? 0;
+        const healthy = problem.replicas?.healthy ?? 0;
+        return healthy < before ? [{ object, text: `${text}, with ${healthy} of ${before} replicas healthy` }] : [];
+      });
     });
   }
 }

@@ -1,7 +1,7 @@
 // What the steps of one run know about each other's machines. Losing it loses nothing that a resumed run needs.
 import { Semaphore } from '../../core/semaphore.ts';
 import type { ChangeMode } from '../modes.ts';
-import type { WorkloadBaseline } from './record.ts';
+import type { PendingRecovery, WorkloadBaseline } from './record.ts';
 
 export class RunState {
   readonly startedMs: number = Date.now();
@@ -18,6 +18,8 @@ export class RunState {
   spreads: readonly { readonly id: string; readonly nodes: readonly string[] }[] | undefined;
   /** See PendingRecovery. */
   alreadyUnhealthy: readonly string[] | undefined;
+  /** See PendingRecovery. */
+  replicas: PendingRecovery['replicas'];
   /** A step has failed, so no further machine may go. */
   hasFailed = false;
 

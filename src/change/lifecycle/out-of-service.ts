@@ -16,8 +16,8 @@ import { sleep } from '../../core/wait.ts';
 import { withLeavingMachines } from '../../machines/fleet.ts';
 import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_REBOOT } from '../../node/node-labels.ts';
 import { type ClusterSpec, controlPlanes, isNode, type MachineSpec, workloadMachines } from '../../spec/types.ts';
+import { emptyNode } from '../applications/empty-node.ts';
 import { throughGate } from '../applications/gate.ts';
-import { pacedDrain } from '../applications/paced-drain.ts';
 import type { WorkloadBaseline } from '../applications/record.ts';
 import { awaitApplications } from '../applications/recovery.ts';
 import { returnToBalancers, takeOutOfBalancers } from '../machine/balancer-rotation.ts';
@@ -113,17 +113,19 @@ function concernsApplications({ fleet }: Toolbox, outage: Outage): boolean {
 async function movePods(ctx: Context, tools: Toolbox, outage: Outage, node?: ObservedNode): Promise<DrainReport> {
   const { machine, drain, alsoStops } = outage;
   const { name } = machine;
+  const expectsHealth = rulesOf(outage).expectsHealth && rulesOf(tools.run).expectsHealth && node?.ready !== false;
   const leave = async (workloads: readonly WorkloadBaseline[]): Promise<DrainReport> => {
     if (drain === undefined || node === undefined || !(node.ready || drain.isNeeded)) return { evicted: [], left: [] };
     tools.run.cordons.set(name, { cordoned: true });
     if (node.schedulable && !drain.isUsers) await cordonNode(await tools.kube(ctx), name, CORDON_MARK);
-    return pacedDrain(ctx, tools, name, workloads, drain);
+    return emptyNode(ctx, tools, name, workloads, { ...drain, expectsHealth });
   };
-  if (!rulesOf(outage).expectsHealth || !rulesOf(tools.run).expectsHealth || node?.ready === false) return leave([]);
+  if (!expectsHealth) return leave([]);
   const isEvicted = (pod: V1Pod) =>
     drain !== undefined && drainActionFor(pod) !== 'skip' && (drain.only?.(pod) ?? true);
   const stops = node && (drain ?? alsoStops) && ((pod: V1Pod) => isEvicted(pod) || alsoStops?.(pod) === true);
-  return throughGate(ctx, tools, { machine: name, stops, isResumed: node?.cordonedFor === CORDON_MARK }, leave);
+  const isResumed = node?.cordonedFor === CORDON_MARK;
+  return throughGate(ctx, tools, { machine: name, stops, isResumed, isCordoned: node?.schedulable === false }, leave);
 }
 
 /** The label also keeps addresses away after the boot, until the node forwards packets again. */

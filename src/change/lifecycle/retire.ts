@@ -89,11 +89,12 @@ export function retireSteps(
 
 /** What the run waits for once the new machine has joined. What had its data on the old disk cannot recover. */
 function awaitedAgain(losesDisk: boolean): (entry: PendingRecovery) => PendingRecovery {
-  return ({ workloads, excused }) => ({
+  return ({ workloads, excused, replicas }) => ({
     workloads: workloads.filter(({ hasClaims }) => !(losesDisk && hasClaims)),
     daemons: [],
     stoppedPods: true,
     excused: losesDisk ? undefined : excused,
+    replicas: losesDisk ? undefined : replicas,
     isReplaced: true,
   });
 }

@@ -9,39 +9,43 @@ import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
 import { count } from '../../core/terminal/format.ts';
 import { waitFor } from '../../core/wait.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import { besideDrivers, TIERS, tiersAmong } from '../applications/stop-order.ts';
 import { PARALLEL } from '../applications/workloads.ts';
+import { awaitVolumesReleased } from '../volumes/await-released.ts';
 
 /** The value of system-cluster-critical. */
 const CRITICAL_PRIORITY = 2_000_000_000;
 const DEFAULT_GRACE_SECONDS = 30;
-/** For the kubelet to unmount volumes and report. */
+/** For the kubelet to report the end of a pod. */
 const CLEANUP_SECONDS = 60;
-
-function registersPlugin({ spec }: V1Pod): boolean {
-  return spec?.volumes?.some(({ hostPath }) => /\/plugins_registry\/?$/.test(hostPath?.path ?? '')) ?? false;
-}
 
 /** Pods that a controller recreates, except critical ones and the servers in the namespace of a CSI driver. */
 export function applicationPods(pods: readonly V1Pod[]): readonly V1Pod[] {
-  const storage = pods.filter(registersPlugin).map(({ metadata }) => metadata?.namespace);
-  const infrastructure = new Set(['kube-system', ...storage]);
+  const isBesideDriver = besideDrivers(pods);
   return pods
     .filter((pod) => drainActionFor(pod) === 'evict')
     .filter(({ spec }) => (spec?.priority ?? 0) < CRITICAL_PRIORITY)
-    .filter(({ metadata }) => !infrastructure.has(metadata?.namespace));
+    .filter((pod) => pod.metadata?.namespace !== 'kube-system' && !isBesideDriver(pod));
 }
 
-/** Each pod gets its own grace period. Returns their number. Throws API_UNREACHABLE, KUBE_FAILED, WAIT_TIMED_OUT. */
-export async function stopApplications(ctx: Context, kube: KubeClient): Promise<number> {
+/** Each pod gets its own grace period. Throws API_UNREACHABLE, KUBE_FAILED, WAIT_TIMED_OUT. */
+export async function stopApplications(ctx: Context, kube: KubeClient, fleet: Fleet): Promise<void> {
   const [nodes, { items }] = await Promise.all([readNodes(kube), kube.list('Pod')]);
   // No kubelet would report the end of a pod on another node.
   const ready = new Set(nodes.filter((node) => node.ready).map(({ name }) => name));
   const pods = applicationPods(items).filter(({ spec }) => ready.has(spec?.nodeName ?? ''));
   ctx.emit('note', { text: `stopping ${count(pods.length, 'application pod')}` });
-  const accepted = await mapLimit(pods, PARALLEL, (pod) => terminate(ctx, kube, pod));
-  const stopping = pods.filter((_pod, index) => accepted[index]);
-  await awaitStopped(ctx, kube, stopping);
-  return stopping.length;
+  const tierOf = tiersAmong(items);
+  for (const tier of TIERS) {
+    const due = pods.filter((pod) => tierOf(pod) === tier);
+    // An interrupted run may have stopped the applications, whose volumes are still mounted.
+    if (due.length === 0 && tier !== 'application') continue;
+    const accepted = await mapLimit(due, PARALLEL, (pod) => terminate(ctx, kube, pod));
+    const stopping = due.filter((_pod, index) => accepted[index]);
+    await awaitStopped(ctx, kube, stopping);
+    await awaitVolumesReleased(ctx, { fleet, kube: async () => kube }, [...ready], 'best-effort');
+  }
 }
 
 /** Tries an eviction first, which tells a Job's failure policy that the pod was disrupted. */

@@ -133,7 +133,7 @@ async function stopCluster(ctx: Context, shutdown: Shutdown): Promise<StopReport
       // The pause outlasts this stage, but must not prolong it.
       const paused = connectKube(pausing, fleet).then((kube) => pauseScheduler(pausing, kube));
       await Promise.race([paused, rejectOnAbort(own.signal)]);
-      await stopApplications(own, await connectKube(own, fleet));
+      await stopApplications(own, await connectKube(own, fleet), fleet);
     });
     if ('failure' in applications)
       ctx.emit('warning', { text: `the remaining applications stop with their machines: ${applications.failure}` });

@@ -64,3 +64,5 @@ export type V1StatefulSet = Wire<k8s.V1StatefulSet>;
 export type V1Status = Wire<k8s.V1Status>;
 export type V1Toleration = Wire<k8s.V1Toleration>;
 export type V1ValidatingWebhookConfiguration = Wire<k8s.V1ValidatingWebhookConfiguration>;
+export type V1Volume = Wire<k8s.V1Volume>;
+export type V1VolumeAttachment = Wire<k8s.V1VolumeAttachment>;

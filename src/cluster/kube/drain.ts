@@ -163,7 +163,7 @@ async function evict({ kube, force }: Drain, pod: V1Pod): Promise<string | undef
 }
 
 /** The replacement of such a pod may get the same node again and again. */
-function toleratesCordon({ spec }: V1Pod): boolean {
+export function toleratesCordon({ spec }: V1Pod): boolean {
   return (spec?.tolerations ?? []).some(
     ({ key, operator, effect }) =>
       (key ? key === 'node.kubernetes.io/unschedulable' : operator === 'Exists') &&

@@ -29,7 +29,7 @@ import { nodesNamed } from './scheduling.ts';
 export const command: CommandDefinition = {
   kind: 'NodeDrain',
   description:
-    'Cordons nodes and evicts their pods, one node at a time, as kubectl drain --ignore-daemonsets --delete-emptydir-data does. It keeps the last ready replica and the majority of a StatefulSet while waiting can help, and returns when the evicted pods that can run elsewhere are ready, and spread again. When a PodDisruptionBudget blocks an eviction, quorate names it and tries again until the deadline (10m for each node, or --timeout for all). Pods without a controller are refused unless you pass --force. It asks first, names the Services that would lose all their endpoints, and warns if etcd could lose its quorum with one of the machines down.',
+    'Cordons nodes and evicts their pods, one node at a time, as kubectl drain --ignore-daemonsets --delete-emptydir-data does. It keeps the last ready replica and the majority of a StatefulSet while waiting can help, and returns when the evicted pods that can run elsewhere are ready, and spread again. When a PodDisruptionBudget blocks an eviction, quorate names it and tries again until the deadline (10m for each node, or --timeout for all). It waits as long again until their volumes are unmounted and detached, and evicts storage last. Pods without a controller are refused unless you pass --force. It asks first, names the Services that would lose all their endpoints, and warns if etcd could lose its quorum with one of the machines down.',
   examples: [
     ['quorate node drain worker1', 'ask first'],
     ['quorate node drain worker1 --yes --timeout 5m', 'in a script'],

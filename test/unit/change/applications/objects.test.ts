@@ -85,6 +85,33 @@ describe('built-in checks', () => {
     expect(await roll(api, WORKERS, SOON)).toMatchObject(held);
   });
 
+  it('wait for as many replicas as before, where Longhorn wants more than there are nodes', async () => {
+    const { api } = clusterWith('Volume', { ...attached('degraded'), ...UNSCHEDULED });
+    const replicaModeMap = { a: 'RW', b: 'RW' };
+    const engine = { metadata: { namespace: 'shop' }, spec: { volumeName: 'main' }, status: { replicaModeMap } };
+    api.objects[`/apis/${KINDS.Volume}/engines`] = [{ kind: 'Engine', ...engine }];
+    api.onChange = (line) => line === 'w1: cordon' && Object.assign(replicaModeMap, { a: 'ERR' });
+    const { error, order } = await roll(api, WORKERS, SOON);
+    expect([error?.message, order]).toEqual([expect.stringContaining('with 1 of 2 replicas healthy'), 'w1- w1+']);
+    const held = { error: { code: 'APPLICATIONS_NOT_READY' }, order: '' };
+    expect(await roll(api, ['w2'], SOON)).toMatchObject(held);
+    replicaModeMap.a = 'RW';
+    expect([(await roll(api, ['w2'], SOON)).error, api.maps]).toEqual([undefined, {}]);
+    replicaModeMap.b = 'WO';
+    expect(await roll(api, ['w3'], SOON)).toMatchObject(held);
+  });
+
+  it.each([
+    ['let a drained node go, whose OSDs are down', 'w1', [], undefined],
+    ['hold a cordoned node that still has pods', 'w1', ['w1'], 'APPLICATIONS_NOT_READY'],
+    ['hold the neighbour of a drained node', 'w2', [], 'APPLICATIONS_NOT_READY'],
+  ])('%s', async (_what, name, nodes, code) => {
+    const { api } = clusterWith('CephCluster', ceph('HEALTH_WARN', 'OSD_DOWN'));
+    api.addApp({ name: 'osd', nodes });
+    Object.assign(api.nodes.w1 ?? {}, { spec: { unschedulable: true } });
+    expect((await roll(api, [name], SOON)).error?.code).toBe(code);
+  });
+
   it('take one worker at a time where replicas of volumes may be', async () => {
     const { order } = await roll(clusterWith('Volume', attached('healthy')).api, WORKERS, { maxUnavailable: 3 });
     expect(order).toBe('w1- w1+ w2- w2+ w3- w3+');

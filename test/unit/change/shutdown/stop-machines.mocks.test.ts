@@ -95,7 +95,7 @@ class Site {
     }
     const stuck = podOn('w2', 'db-1', 'StatefulSet');
     if (++this.#lists <= 3) return { body: { items: [podOn('w1', 'db-0', 'StatefulSet'), stuck] } };
-    this.log.push('ended');
+    if (!this.log.includes('ended')) this.log.push('ended');
     return { body: { items: [stuck] } };
   }
 }

@@ -1,0 +1,38 @@
+// Storage stops after its clients, in a drain and in a shutdown. Pure.
+import type { V1Pod } from '../../cluster/kube/api-types.ts';
+
+/** Each tier may need the later ones to flush, unmount and detach its volumes. */
+export const TIERS = ['application', 'server', 'driver'] as const;
+export type Tier = (typeof TIERS)[number];
+
+/** NFS, SMB and iSCSI. */
+const STORAGE_PORTS = [2049, 445, 3260];
+
+function registersPlugin({ spec }: V1Pod): boolean {
+  return spec?.volumes?.some(({ hostPath }) => /\/plugins_registry\/?$/.test(hostPath?.path ?? '')) ?? false;
+}
+
+function isAttacher({ spec }: V1Pod): boolean {
+  return spec?.containers?.some(({ image }) => image?.includes('csi-attacher')) ?? false;
+}
+
+function servesStorage({ spec }: V1Pod): boolean {
+  const ports = spec?.containers?.flatMap((container) => container.ports ?? []) ?? [];
+  return ports.some(({ containerPort }) => STORAGE_PORTS.includes(containerPort));
+}
+
+/** Selects attachers, and the pods in a namespace where one of `pods` is a CSI plugin. */
+export function besideDrivers(pods: readonly V1Pod[]): (pod: V1Pod) => boolean {
+  const namespaces = new Set(pods.filter(registersPlugin).map(({ metadata }) => metadata?.namespace));
+  return (pod) => namespaces.has(pod.metadata?.namespace) || isAttacher(pod);
+}
+
+export function tiersAmong(pods: readonly V1Pod[]): (pod: V1Pod) => Tier {
+  const isBesideDriver = besideDrivers(pods);
+  return (pod) => {
+    if (!isBesideDriver(pod)) return servesStorage(pod) ? 'server' : 'application';
+    // With a claim, it may be the driver's client too.
+    const hasClaim = pod.spec?.volumes?.some((source) => source.persistentVolumeClaim ?? source.ephemeral);
+    return hasClaim ? 'server' : 'driver';
+  };
+}
