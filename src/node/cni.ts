@@ -11,6 +11,7 @@ import { type ClusterSpec, isNode, type MachineSpec, type ManagedPodNetwork, typ
 import { ciliumObjects } from './addons/cilium/index.ts';
 import { flannelObjects } from './addons/flannel.ts';
 import { unmanagedNodeFlannelObjects } from './addons/flannel-guests.ts';
+import { flannelStandbyObjects } from './addons/flannel-standby.ts';
 import type { KubeObject } from './object.ts';
 import { CILIUM_CONFLIST_PATH, CONFLIST_PATH } from './paths.ts';
 
@@ -34,7 +35,7 @@ interface PodNetwork {
 
 const POD_NETWORKS: Readonly<Record<Networking['cni'], PodNetwork>> = {
   flannel: {
-    objects: flannelObjects,
+    objects: (spec) => [...flannelObjects(spec), ...flannelStandbyObjects(spec)],
     guestObjects: unmanagedNodeFlannelObjects,
     tunnelPorts: ({ networking }) => [vxlanPortOf(networking)],
     kernelModules: ['vxlan'],

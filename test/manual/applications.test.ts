@@ -211,6 +211,7 @@ describe('switching off', () => {
         .sort(),
     ).toEqual([
       'daemonset/coredns-node',
+      'daemonset/flannel-standby',
       ...['daemonset/kube-flannel-ds', 'daemonset/kube-proxy', 'deployment/coredns', 'deployment/echo'],
       ...['deployment/metrics-server', 'deployment/web', 'gateway/traefik', 'httproute/echo', 'httproute/web'],
       ...['ingress/web', 'storageclass/local-path'],

@@ -14,6 +14,7 @@ import type { Observation } from '../observe/observed.ts';
 import { abbreviateNames, type ConditionId, type Problem } from './condition.ts';
 import { type Explanation, explainsAll, NEEDS_POD_NETWORK } from './explains.ts';
 import { withConsequences } from './layers/fold.ts';
+import { isAbsent } from './objects.ts';
 import type { Situation } from './situations.ts';
 import { unexplainedProblems } from './unexplained.ts';
 import { NETWORK_AGENT } from './workload-conditions.ts';
@@ -152,7 +153,7 @@ function withMissingObjects(spec: ClusterSpec, observed: Observation, situations
   const finding = situations.find(({ place }) => place === 'missing-objects');
   const kube = ifPresent(observed.kube);
   if (finding === undefined || kube === undefined) return situations;
-  const isGone = (key: string) => !(key in kube.addons) || kube.misplaced?.some((one) => one.key === key) === true;
+  const isGone = (key: string) => isAbsent(kube, key) || kube.misplaced?.some((one) => one.key === key) === true;
   const gone = Object.entries(addonGroups(spec, { caCertificate: '' })).flatMap(([addon, stages]) =>
     stages
       .flat()

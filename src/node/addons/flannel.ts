@@ -12,8 +12,8 @@ import { restartWhenHung } from './replicated.ts';
 
 const NAMESPACE = 'kube-flannel';
 const LABELS = { app: 'flannel', 'k8s-app': 'flannel', tier: 'node' };
-const HEALTH_PORT = 8081;
-const CONFIG_DIR = '/etc/kube-flannel/';
+export const HEALTH_PORT = 8081;
+export const CONFIG_DIR = '/etc/kube-flannel/';
 /** A stub iptables, last on the PATH, for manually joined nodes without iptables: flanneld only needs a version. */
 const NO_IPTABLES = '#!/usr/bin/echo v1.8.0\n';
 const SYSTEM_DIRS = [...NFT_AND_IPTABLES_DIRS, { name: 'bin', path: '/usr/bin', mountPath: '/usr/bin' }];
@@ -23,7 +23,6 @@ const WITH_NODE_IPV6 = ['/usr/bin/sh', '-c', `exec "$0" "$@" "--public-ipv6=\${H
 
 /** Names as in upstream's kube-flannel.yml. */
 export function flannelObjects(spec: ClusterSpec): readonly KubeObject[] {
-  const files = { 'net-conf.json': networkConfiguration(spec), iptables: NO_IPTABLES, ip6tables: NO_IPTABLES };
   return [
     {
       apiVersion: 'v1',
@@ -40,9 +39,13 @@ export function flannelObjects(spec: ClusterSpec): readonly KubeObject[] {
     ]),
     clusterRoleBinding('flannel', 'flannel', { kind: 'ServiceAccount', name: 'flannel', namespace: NAMESPACE }),
     serviceAccount(NAMESPACE, 'flannel'),
-    configMap(NAMESPACE, 'kube-flannel-cfg', files, LABELS),
+    configMap(NAMESPACE, 'kube-flannel-cfg', flannelFiles(spec), LABELS),
     daemonSet(spec),
   ];
+}
+
+export function flannelFiles(spec: ClusterSpec): Record<string, string> {
+  return { 'net-conf.json': networkConfiguration(spec), iptables: NO_IPTABLES, ip6tables: NO_IPTABLES };
 }
 
 /**
@@ -66,22 +69,22 @@ function daemonSet(spec: ClusterSpec): KubeObject {
     metadata: { name: 'kube-flannel-ds', namespace: NAMESPACE, labels: LABELS },
     spec: {
       selector: { matchLabels: { app: 'flannel' } },
-      template: { metadata: { labels: LABELS }, spec: podSpec(spec) },
+      template: { metadata: { labels: LABELS }, spec: flannelPod(container(spec), 'flannel', 'kube-flannel-cfg') },
     },
   };
 }
 
-function podSpec(spec: ClusterSpec): object {
+export function flannelPod(flanneld: object, serviceAccountName: string, configMapName: string): object {
   return {
-    containers: [container(spec)],
+    containers: [flanneld],
     hostNetwork: true,
     nodeSelector: { 'kubernetes.io/os': 'linux' },
     priorityClassName: 'system-node-critical',
-    serviceAccountName: 'flannel',
+    serviceAccountName,
     tolerations: [{ operator: 'Exists' }],
     volumes: [
       { name: 'run', hostPath: { path: '/run/flannel', type: 'DirectoryOrCreate' } },
-      { name: 'flannel-cfg', configMap: { name: 'kube-flannel-cfg', defaultMode: 0o755 } },
+      { name: 'flannel-cfg', configMap: { name: configMapName, defaultMode: 0o755 } },
       ...programVolumes(SYSTEM_DIRS),
     ],
   };
@@ -89,8 +92,27 @@ function podSpec(spec: ClusterSpec): object {
 
 function container(spec: ClusterSpec): object {
   const health = { host: '127.0.0.1', path: '/healthz', port: HEALTH_PORT };
+  // The order of the fields is part of the object's digest.
+  const { securityContext, volumeMounts, ...flanneld } = flannelContainer(spec, '/usr/sbin');
   return {
     name: 'kube-flannel',
+    ...flanneld,
+    args: [...flanneld.args, '--healthz-ip=127.0.0.1', `--healthz-port=${HEALTH_PORT}`],
+    ...restartWhenHung(health),
+    resources: { requests: { cpu: '50m', memory: '50Mi' } },
+    securityContext,
+    volumeMounts,
+  };
+}
+
+interface Container extends Readonly<Record<string, unknown>> {
+  readonly command: readonly string[];
+  readonly args: readonly string[];
+}
+
+/** `path`: where it finds the machine's programs. */
+export function flannelContainer(spec: ClusterSpec, path: string): Container {
+  return {
     image: imageReference('flannel', spec.kubernetesVersion),
     imagePullPolicy: 'IfNotPresent',
     command: [...(isDualStack(spec) ? WITH_NODE_IPV6 : []), '/opt/bin/flanneld'],
@@ -101,20 +123,16 @@ function container(spec: ClusterSpec): object {
       // quorate-network.service sets up masquerading and forwarding before the first pod starts.
       '--ip-masq=false',
       '--iptables-forward-rules=false',
-      '--healthz-ip=127.0.0.1',
-      `--healthz-port=${HEALTH_PORT}`,
     ],
     env: [
       { name: 'NODE_NAME', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } },
       { name: 'HOST_IP', valueFrom: { fieldRef: { fieldPath: 'status.hostIP' } } },
       ...(isDualStack(spec) ? [{ name: 'HOST_IPS', valueFrom: { fieldRef: { fieldPath: 'status.hostIPs' } } }] : []),
       ...nodeEndpointEnv(spec),
-      { name: 'PATH', value: `/usr/sbin:${CONFIG_DIR}` },
+      { name: 'PATH', value: `${path}:${CONFIG_DIR}` },
       { name: 'EVENT_QUEUE_DEPTH', value: '5000' },
       ...http2KeepaliveEnv(),
     ],
-    ...restartWhenHung(health),
-    resources: { requests: { cpu: '50m', memory: '50Mi' } },
     securityContext: { privileged: false, capabilities: { add: ['NET_ADMIN', 'NET_RAW'] } },
     volumeMounts: [
       { name: 'run', mountPath: '/run/flannel' },

@@ -43,10 +43,11 @@ function tolerates(workload: Workload, taint: Taint): boolean {
 }
 
 describe('add-ons', () => {
-  it('are four workloads that select their own pods and ask for what they use', () => {
+  it('are five workloads that select their own pods and ask for what they use', () => {
     expect(workloads().map(({ metadata }) => metadata.name)).toEqual([
       'kube-proxy',
       'kube-flannel-ds',
+      'flannel-standby',
       'coredns',
       'metrics-server',
     ]);
@@ -95,6 +96,7 @@ describe('add-ons', () => {
     const single = makeSpec({ controlPlanes: 1, workers: 0 });
     expect(find('PodDisruptionBudget', 'coredns', single)).toBeUndefined();
     expect(workloads(single).map((workload) => workload.spec.replicas ?? 'every node')).toEqual([
+      'every node',
       'every node',
       'every node',
       1,

@@ -550,6 +550,75 @@ metadata:
   name: kube-flannel-cfg
   namespace: kube-flannel
 ---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: flannel-standby
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: flannel
+subjects:
+  - kind: ServiceAccount
+    name: flannel-standby
+    namespace: kube-system
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: flannel-standby
+  namespace: kube-system
+---
+apiVersion: v1
+data:
+  ip6tables: |
+    #!/usr/bin/echo v1.8.0
+  iptables: |
+    #!/usr/bin/echo v1.8.0
+  net-conf.json: |
+    {
+      "Network": "10.42.0.0/16",
+      "EnableNFTables": true,
+      "Backend": {
+        "Type": "vxlan",
+        "Port": 8472
+      }
+    }
+  standby: |
+    #!/bin/sh
+    # Written by quorate. Runs its arguments, flanneld, until the flanneld of kube-flannel-ds runs on this node.
+    HEAD_START_SECONDS=10
+    POLL_SECONDS=5
+    SOCKET_TABLE=/proc/net/tcp
+    HEALTH_LISTENER='0100007F:1F91 00000000:0000 0A'
+    set -u
+    trap 'exit 0' TERM
+
+    # The shell handles a signal during `wait`, but not during a command.
+    pause() {
+      sleep "$1" &
+      wait $!
+    }
+
+    flanneld=
+    pause "$HEAD_START_SECONDS"
+    until grep -qF "$HEALTH_LISTENER" "$SOCKET_TABLE"; do
+      if [ -z "$flanneld" ] || ! kill -0 "$flanneld" 2>/dev/null; then
+        echo 'kube-flannel-ds does not run on this node: starting flanneld'
+        "$@" &
+        flanneld=$!
+      fi
+      pause "$POLL_SECONDS"
+    done
+    # flanneld leaves its device and routes in place.
+    [ -z "$flanneld" ] || kill "$flanneld"
+    echo 'kube-flannel-ds runs on this node'
+    pause infinity
+kind: ConfigMap
+metadata:
+  name: flannel-standby
+  namespace: kube-system
+---
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -783,6 +852,128 @@ spec:
         - hostPath:
             path: /usr/bin
           name: bin
+---
+apiVersion: apps/v1
+kind: DaemonSet
+metadata:
+  labels:
+    app: flannel-standby
+  name: flannel-standby
+  namespace: kube-system
+spec:
+  selector:
+    matchLabels:
+      app: flannel-standby
+  template:
+    metadata:
+      labels:
+        app: flannel-standby
+    spec:
+      containers:
+        - args:
+            - --kube-subnet-mgr
+            - --iface=$(HOST_IP)
+            - --ip-masq=false
+            - --iptables-forward-rules=false
+          command:
+            - /usr/bin/sh
+            - /etc/kube-flannel/standby
+            - /opt/bin/flanneld
+          env:
+            - name: NODE_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: spec.nodeName
+            - name: HOST_IP
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.hostIP
+            - name: KUBERNETES_SERVICE_HOST
+              value: 10.88.0.10
+            - name: KUBERNETES_SERVICE_PORT
+              value: "6443"
+            - name: PATH
+              value: /usr/sbin:/usr/bin:/etc/kube-flannel/
+            - name: EVENT_QUEUE_DEPTH
+              value: "5000"
+            - name: HTTP2_READ_IDLE_TIMEOUT_SECONDS
+              value: "5"
+            - name: HTTP2_PING_TIMEOUT_SECONDS
+              value: "3"
+          image: ghcr.io/flannel-io/flannel:v0.28.4
+          imagePullPolicy: IfNotPresent
+          name: flannel-standby
+          resources:
+            requests:
+              cpu: 10m
+              memory: 5Mi
+          securityContext:
+            capabilities:
+              add:
+                - NET_ADMIN
+                - NET_RAW
+            privileged: false
+          volumeMounts:
+            - mountPath: /run/flannel
+              name: run
+            - mountPath: /etc/kube-flannel/
+              name: flannel-cfg
+            - mountPath: /usr/sbin
+              name: sbin
+              readOnly: true
+            - mountPath: /lib
+              name: lib
+              readOnly: true
+            - mountPath: /lib64
+              name: lib64
+              readOnly: true
+            - mountPath: /etc/alternatives
+              name: alternatives
+              readOnly: true
+            - mountPath: /usr/lib
+              name: usr-lib
+              readOnly: true
+            - mountPath: /usr/bin
+              name: bin
+              readOnly: true
+      hostNetwork: true
+      nodeSelector:
+        kubernetes.io/os: linux
+      priorityClassName: system-node-critical
+      serviceAccountName: flannel-standby
+      tolerations:
+        - operator: Exists
+      volumes:
+        - hostPath:
+            path: /run/flannel
+            type: DirectoryOrCreate
+          name: run
+        - configMap:
+            defaultMode: 493
+            name: flannel-standby
+          name: flannel-cfg
+        - hostPath:
+            path: /usr/sbin
+          name: sbin
+        - hostPath:
+            path: /usr/lib
+          name: lib
+        - hostPath:
+            path: /usr/lib64
+          name: lib64
+        - hostPath:
+            path: /etc/alternatives
+          name: alternatives
+        - hostPath:
+            path: /usr/lib
+          name: usr-lib
+        - hostPath:
+            path: /usr/bin
+          name: bin
+  updateStrategy:
+    rollingUpdate:
+      maxUnavailable: 100%
+    type: RollingUpdate
 ---
 # group dns
 apiVersion: v1
