@@ -1,4 +1,5 @@
 // Admission webhooks that reject new pods or Leases while their own pods are down.
+import { FLANNEL_STANDBY } from '../../node/addons/flannel-standby.ts';
 import type { RecordedWebhook } from '../recording.ts';
 import { isDns, isKubeProxy, isPodNetwork } from './clients.ts';
 import {
@@ -7,6 +8,7 @@ import {
   type Group,
   isSeen,
   itemsOf,
+  keyOf,
   memo,
   namespaceLabels,
   type Subject,
@@ -33,8 +35,12 @@ function matches({ rules }: RecordedWebhook, operation: string, group: string, r
   );
 }
 
+/** A pod that the scheduler cannot bind does not start either. A Binding has no labels. */
+const interceptsBinding = (webhook: RecordedWebhook): boolean =>
+  matches(webhook, 'CREATE', '', 'pods/binding') && meets({}, requirementsOf(webhook.objectSelector ?? {}));
+
 const interceptsPodCreation = (webhook: RecordedWebhook): boolean =>
-  webhook.failurePolicy !== 'Ignore' && matches(webhook, 'CREATE', '', 'pods');
+  webhook.failurePolicy !== 'Ignore' && (matches(webhook, 'CREATE', '', 'pods') || interceptsBinding(webhook));
 
 /** The controller manager and the scheduler give up a renewal of their Lease after this time. */
 const LEASE_REQUEST_SECONDS = 5;
@@ -106,10 +112,14 @@ export function intercepts({ webhook }: PodWebhook, { cluster, spec, workload }:
   return webhook.hasMatchConditions || known.length < requirements.length ? 'maybe' : 'yes';
 }
 
-/** The pods of the pod network, kube-proxy and DNS. */
-export const networkAndDnsPods = memo(({ groups }: Cluster): Group[] =>
-  groups.filter((group) => isDns(group) || isPodNetwork(group.workload) || isKubeProxy(group.workload)),
-);
+/** The pods of the pod network, kube-proxy and DNS. flannel's standby starts the network in its place. */
+export const networkAndDnsPods = memo(({ groups }: Cluster): Group[] => {
+  const isStandby = ({ workload }: Group): boolean => keyOf(workload.name) === `kube-system/${FLANNEL_STANDBY}`;
+  const hasStandby = groups.some(isStandby);
+  return groups
+    .filter((group) => isDns(group) || isPodNetwork(group.workload) || isKubeProxy(group.workload) || isStandby(group))
+    .filter(({ spec }) => !hasStandby || spec.namespace !== 'kube-flannel');
+});
 
 /** The fix that exempts the namespaces of the webhook's own pods, the pod network, DNS and Leases. */
 export function exemption(cluster: Cluster, hook: PodWebhook): Remedy[] {

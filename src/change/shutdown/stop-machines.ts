@@ -8,6 +8,7 @@ import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
+import { timeoutSignal } from '../../core/time-factor.ts';
 import { abortError, throwIfAborted } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { endsByPath } from '../../pki/inspect.ts';
@@ -17,13 +18,15 @@ import { STOP_VERB, withOperatorLock } from '../engine/operator-lock.ts';
 import { isOperatorHost } from '../machine/boot.ts';
 import { copyBackup, type SavedBackup, warnOfSingleCopy } from '../machine/copy-backup.ts';
 import { leaveBalancer } from '../machine/external-balancer.ts';
+import { warnOfConsequences } from './consequences.ts';
 import { pauseScheduler } from './pause-scheduler.ts';
 import { powerOff, requestPowerOff } from './power-off.ts';
 import { stopApplications } from './stop-applications.ts';
 import { runStage } from './time-budget.ts';
 
 /** Of the time that is left when the stage begins. */
-const SHARES = { backup: 0.2, copy: 0.15, applications: 0.5, machines: 0.5, lastMachines: 0.9 } as const;
+const SHARES = { check: 0.05, backup: 0.2, copy: 0.15, applications: 0.5, machines: 0.5, lastMachines: 0.9 } as const;
+const CHECK_DEADLINE_MS = 30_000;
 
 export interface StopOptions {
   /** Throws to decline. */
@@ -68,6 +71,7 @@ export async function stopMachines(
   throwIfAborted(ctx);
   const shutdown = { fleet, observed, machines, endMs };
   refuseForeign(shutdown);
+  if (isWhole) await checkConsequences(ctx, shutdown);
   const risks = isWhole ? [describeOutage(shutdown)] : risksOfSome(shutdown);
   if (risks.length > 0) await confirm(risks.join('; '));
   // A fence watcher does nothing while another run has the lock.
@@ -88,6 +92,18 @@ function refuseForeign({ fleet: { spec, provider }, observed, machines }: Shutdo
       hint: 'compare the addresses in cluster.yaml with your hosts: quorate machine list',
       data: { machines: [name] },
     });
+  }
+}
+
+/** Never prevents the shutdown, because a UPS may be calling. */
+async function checkConsequences(ctx: Context, { fleet, endMs }: Shutdown): Promise<void> {
+  const checked = await runStage(ctx, { endMs, share: SHARES.check }, async (stage) => {
+    const own = { ...stage, signal: AbortSignal.any([stage.signal, timeoutSignal(CHECK_DEADLINE_MS)]) };
+    await warnOfConsequences(own, await connectKube(own, fleet));
+  });
+  if ('failure' in checked) {
+    const text = `webhooks that block the next start, and emptyDir data that is deleted, were not checked: ${checked.failure}`;
+    ctx.emit('warning', { text });
   }
 }
 

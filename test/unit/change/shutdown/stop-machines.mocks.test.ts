@@ -93,6 +93,9 @@ class Site {
       this.log.push(`delete ${path.split('/').at(-1)}`);
       return { body: {} };
     }
+    if (path.endsWith('webhookconfigurations')) return { body: { items: [] } };
+    const volumes = [{ name: 'cache', emptyDir: {} }];
+    if (this.log.length === 0) return { body: { items: [podOn('w1', 'db-0', 'StatefulSet', { volumes })] } };
     const stuck = podOn('w2', 'db-1', 'StatefulSet');
     if (++this.#lists <= 3) return { body: { items: [podOn('w1', 'db-0', 'StatefulSet'), stuck] } };
     if (!this.log.includes('ended')) this.log.push('ended');
@@ -120,7 +123,13 @@ describe('the whole cluster', () => {
     const site = Object.assign(new Site(), { isBroken: true });
     expect(await site.stop()).not.toHaveProperty('backup');
     expect(site.log.slice(2)).toEqual(POWER_OFF);
-    expect(site.ctx.events.filter(({ code }) => code === 'warning')).toHaveLength(2);
+    expect(site.ctx.events.filter(({ code }) => code === 'warning')).toHaveLength(3);
+  });
+
+  it('names the data that it deletes before it asks', async () => {
+    const site = new Site();
+    await expect(site.stop(ALL, () => Promise.reject(new Error('declined')))).rejects.toThrow('declined');
+    expect(JSON.stringify(site.ctx.events)).toContain('emptyDir volumes: shop/db-0 (cache)');
   });
 
   it('names hosts that refuse or are unreachable, and stops the others', async () => {
