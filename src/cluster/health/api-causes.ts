@@ -90,7 +90,7 @@ function withBlockedWrites(observed: Observation, situations: Situations): Situa
   ];
   const cause: Situation = {
     id: first.purpose === 'pods' ? 'pods-refused' : 'writes-blocked',
-    title: `${names.join(' and ')} ${names.length === 1 ? 'blocks' : 'block'} ${BLOCKED_TITLES[first.purpose]}`,
+    title: `${names.join(' and ')} ${names.length === 1 ? 'blocks' : 'block'} ${first.isOfWebhook ? "the webhook's own pods" : BLOCKED_TITLES[first.purpose]}`,
     found: [
       ...new Set(blocked.map(({ reason }) => reason)),
       `blocked: ${abbreviateNames(blocked.map(({ what }) => what))}`,
@@ -99,7 +99,7 @@ function withBlockedWrites(observed: Observation, situations: Situations): Situa
     place: 'users-objects',
     ...admissionFix(blockers, {
       namespaces: workloads.map(([, namespace = '']) => namespace),
-      isNetworkDown: stopsNetwork,
+      isDeadlock: stopsNetwork || blocked.some(({ isOfWebhook }) => isOfWebhook),
     }),
   };
   const refusedBy = inspection?.refusal?.by;

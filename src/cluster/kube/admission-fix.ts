@@ -20,8 +20,8 @@ export interface AdmissionBlocker {
 export interface Blockage {
   /** Those whose pods are refused, besides kube-system. */
   readonly namespaces?: readonly string[];
-  /** The pod network's own pods are refused, so the webhook may be down only for that reason. */
-  readonly isNetworkDown?: boolean;
+  /** The pods of the webhook or the pod network are refused, so it may be down only for that reason. */
+  readonly isDeadlock?: boolean;
 }
 
 export function admissionFix(blockers: readonly AdmissionBlocker[], blockage: Blockage = {}): NextStep {
@@ -37,7 +37,7 @@ const kubectl = (...words: readonly string[]): string => shellJoin(['quorate', '
 const patch = (resource: string, name: string, body: object): string =>
   kubectl('patch', resource, name, '-p', JSON.stringify(body));
 
-function fixOf(same: readonly AdmissionBlocker[], { namespaces = [], isNetworkDown }: Blockage): NextStep {
+function fixOf(same: readonly AdmissionBlocker[], { namespaces = [], isDeadlock }: Blockage): NextStep {
   const [{ resource, name, namespace, policy, failure }] = same as [AdmissionBlocker];
   const exempt = [...new Set(['kube-system', ...namespaces])];
   const matchConditions = exemptions(exempt);
@@ -56,7 +56,7 @@ function fixOf(same: readonly AdmissionBlocker[], { namespaces = [], isNetworkDo
       `deletes ${what}; to keep it, correct it instead: ${edit}`,
     );
   }
-  if (failure === undefined || isNetworkDown) return repairWith(change({ matchConditions }), exempts);
+  if (failure === undefined || isDeadlock) return repairWith(change({ matchConditions }), exempts);
   // Leader election gives up before the default timeout, whatever the failure policy.
   const fields = { failurePolicy: 'Ignore', ...(failure === 'hangs' && { timeoutSeconds: 1 }) };
   return repairWith(

@@ -9,10 +9,10 @@ import type { AdmissionBlocker } from './admission-fix.ts';
 import { type KubeClient, statusOf } from './client.ts';
 import { listKind } from './objects.ts';
 import { oneLine } from './pod-trouble.ts';
-import type { VitalWrite } from './vital-writes.ts';
+import { type VitalWrite, webhookPodWrites } from './vital-writes.ts';
 import { listWebhooks, mayIntercept, readSlowCalls, type Webhook } from './webhooks.ts';
 
-export interface BlockedWrite extends Pick<VitalWrite, 'purpose' | 'what' | 'subject'> {
+export interface BlockedWrite extends Pick<VitalWrite, 'purpose' | 'what' | 'subject' | 'isOfWebhook'> {
   readonly reason: string;
   readonly by: readonly AdmissionBlocker[];
 }
@@ -40,9 +40,10 @@ export async function findBlockedWrites(
   const isAtRisk = (write: VitalWrite) =>
     hasPolicies || (write.purpose === 'pods' && !write.mayBeDenied) || webhooks.some((one) => mayIntercept(one, write));
   if (!stages.flat().some(isAtRisk)) return [];
-  const server = await connectOne();
+  const [server, ofWebhooks] = await Promise.all([connectOne(), webhookPodWrites(kube, webhooks)]);
   for (const stage of stages) {
-    const blocked = await tryWrites(ctx, server, webhooks, stage.filter(isAtRisk));
+    const writes = [...stage.filter(isAtRisk), ...(stage === stages.at(-1) ? ofWebhooks : [])];
+    const blocked = await tryWrites(ctx, server, webhooks, writes);
     if (blocked.length > 0) return blocked;
   }
   return [];
@@ -69,8 +70,8 @@ async function tryWrites(
   for (const { write, isLate, message } of results) {
     const matching = webhooks.filter((one) => mayIntercept(one, write));
     const cause = isLate ? delayBy(slow, matching) : await refusalBy(kube, write, message, matching);
-    const { purpose, what, subject } = write;
-    if (cause !== undefined) blocked.push({ purpose, what, subject, ...cause });
+    const { purpose, what, subject, isOfWebhook } = write;
+    if (cause !== undefined) blocked.push({ purpose, what, subject, isOfWebhook, ...cause });
   }
   return blocked;
 }

@@ -7,7 +7,7 @@ import { COMPONENT_LEASES } from './read.ts';
 import { collectionPath, mergePatch, objectPath } from './resources.ts';
 import type { ApiRequest } from './transport.ts';
 import type { KubeState } from './types.ts';
-import type { Operation } from './webhooks.ts';
+import { mayIntercept, type Operation, type Webhook } from './webhooks.ts';
 
 export interface VitalWrite extends Operation {
   readonly purpose: 'election' | 'nodes' | 'pods';
@@ -19,6 +19,8 @@ export interface VitalWrite extends Operation {
   readonly timeoutMs: number;
   /** Nothing needs the write at present, so a policy may deny it. */
   readonly mayBeDenied?: boolean;
+  /** The pods serve a webhook. */
+  readonly isOfWebhook?: true;
   readonly path: string;
   readonly headers: ApiRequest['headers'];
   /** Undefined if the object is gone. */
@@ -84,6 +86,29 @@ export function nodeWrites(nodes: KubeState['nodes']): readonly VitalWrite[] {
 export function podWrites(workloads: KubeState['workloads']): readonly VitalWrite[] {
   const sample = workloads.find(({ namespace }) => namespace === 'kube-system');
   return workloads.filter((one) => one === sample || lacksReadyReplicas(one)).map(podCreation);
+}
+
+/** For the Deployments behind these webhooks that have no ready pod. Throws the errors of KubeClient. */
+export async function webhookPodWrites(kube: KubeClient, webhooks: readonly Webhook[]): Promise<readonly VitalWrite[]> {
+  const services = webhooks
+    .filter((one) => one.failurePolicy !== 'Ignore')
+    .filter((one) => mayIntercept(one, { operation: 'CREATE', group: '', resource: 'pods' }))
+    .flatMap(({ clientConfig }) => clientConfig.service ?? []);
+  const unique = new Map(services.map(({ namespace, name }) => [`${namespace}/${name}`, { namespace, name }]));
+  const writes = [...unique.values()].map(async ({ namespace, name }) => {
+    const { items } = await kube.list('Deployment', { namespace });
+    const down = items.filter(({ spec, status }) => spec?.replicas !== 0 && !status?.readyReplicas);
+    const service = down.length === 0 ? undefined : await unlessMissing(kube.get('Service', { namespace, name }));
+    const selector = Object.entries(service?.spec?.selector ?? {});
+    if (selector.length === 0) return [];
+    return down
+      .filter(({ spec }) => selector.every(([key, value]) => spec?.template.metadata?.labels?.[key] === value))
+      .map(({ metadata }) =>
+        podCreation({ kind: 'Deployment', namespace, name: metadata?.name ?? '', desired: 1, ready: 0 }),
+      )
+      .map((write): VitalWrite => ({ ...write, mayBeDenied: true, isOfWebhook: true }));
+  });
+  return (await Promise.all(writes)).flat();
 }
 
 function podCreation(workload: KubeState['workloads'][number]): VitalWrite {

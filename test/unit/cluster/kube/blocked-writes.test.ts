@@ -1,8 +1,11 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { situationsOf } from '../../../../src/cluster/health/situations.ts';
 import { type BlockedWrite, findBlockedWrites } from '../../../../src/cluster/kube/blocked-writes.ts';
-import { electionWrites } from '../../../../src/cluster/kube/vital-writes.ts';
+import { electionWrites, podWrites } from '../../../../src/cluster/kube/vital-writes.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { type ApiAnswer, HANG_UP, startApi } from '../../../helpers/kube-server.ts';
+import { healthyCluster } from '../../../helpers/observed.ts';
+import { makeSpec } from '../../../helpers/spec.ts';
 
 const WEBHOOK = {
   name: 'leases.example.com',
@@ -53,4 +56,28 @@ describe.each<[string, ApiAnswer]>([
   it('does not blame a fast webhook', async () => {
     expect(await blockedWrites(response, 'fast')).toEqual([]);
   });
+});
+
+it('exempts the pods of a webhook that refuses them itself, and keeps its failure policy', async () => {
+  const ctx = silentContext();
+  const rules = [{ operations: ['CREATE'], apiGroups: [''], resources: ['pods'] }];
+  const configuration = { ...CONFIGURATION, webhooks: [{ ...WEBHOOK, rules, failurePolicy: 'Fail' }] };
+  const labels = { app: 'engine' };
+  const engine = { metadata: { name: 'engine' }, spec: { template: { metadata: { labels } } } };
+  const message = `failed calling webhook "${WEBHOOK.name}": connection refused`;
+  const { kube, close } = await startApi(ctx, ({ path }) => {
+    if (path.endsWith('/policy/pods')) return { status: 500, body: { kind: 'Status', message } };
+    if (path.endsWith('/policy/deployments')) return { body: { items: [engine] } };
+    if (path.endsWith('/deployments/engine')) return { body: engine };
+    if (path.endsWith('/services/engine')) return { body: { spec: { selector: labels } } };
+    return { body: { items: path.endsWith('/validatingwebhookconfigurations') ? [configuration] : [] } };
+  });
+  onTestFinished(close);
+  const spec = makeSpec();
+  const healthy = await healthyCluster(spec);
+  const blocked = await findBlockedWrites(ctx, kube, async () => kube, [podWrites(healthy.kube?.workloads ?? [])]);
+  const [found] = situationsOf(spec, { ...healthy, inspection: { blockedWrites: blocked } });
+  expect(found?.title).toBe("validatingwebhookconfiguration/engine blocks the webhook's own pods");
+  expect(found?.command).toContain('not-pods-of-policy');
+  expect(found?.command).not.toContain('Ignore');
 });
