@@ -18,6 +18,7 @@ import { type Situation, situationsOf } from '../../cluster/health/situations.ts
 import { remainingProblems, unexplainedProblems } from '../../cluster/health/unexplained.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { pendingClaimNotes } from '../../cluster/kube/pending-claims.ts';
+import { withStrandedVolumes } from '../../cluster/kube/stranded-volumes.ts';
 import { STEP_LABELS } from '../../cluster/next-step.ts';
 import { refuseForeignCluster } from '../../cluster/observe/foreign.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
@@ -141,9 +142,9 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options
   const seemBroken = pathSuspects(spec, beforeProbes, openProblems);
   stages.begin('paths, logs and host settings are examined');
   prefetchProfiles(ctx, fleet, observed, machinesToCompare(spec, observed, beforeProbes, openProblems));
-  const [{ situations: found, checks }, claims, reboots] = await Promise.all([
+  const [{ situations: found, checks }, notes, reboots] = await Promise.all([
     findSymptoms(ctx, fleet, observed, seemBroken),
-    claimNotes(ctx, fleet, observed),
+    notesWithClaims(ctx, fleet, observed),
     readReboots(ctx, fleet, observed),
   ]);
   const situations = await withLastErrors(ctx, fleet, observed, found);
@@ -168,23 +169,25 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options
     unexplained: remainingProblems(advised.unexplained, final),
     ...(undecided.length === 0 ? {} : { undecided }),
     ...(compared.length === 0 ? {} : { suspects: compared }),
-    notes: withoutRebootNotes(reboots, [...hazards, ...healthNotes(spec, observed), ...claims]),
+    notes: withoutRebootNotes(reboots, [...hazards, ...notes]),
   };
 }
 
-async function claimNotes(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Note[]> {
-  if (!isPresent(observed.kube)) return [];
+async function notesWithClaims(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Note[]> {
+  const notes = healthNotes(fleet.spec, observed);
+  if (!isPresent(observed.kube)) return notes;
   const reported = new Set(reportedClaims(observed));
   try {
     const kube = await connectKube(ctx, fleet);
-    return await pendingClaimNotes(
+    const pending = await pendingClaimNotes(
       kube,
       (one) => isOverdue(observed, one.metadata?.creationTimestamp) && !reported.has(nameOf(one)),
     );
+    return [...(await withStrandedVolumes(kube, notes)), ...pending];
   } catch (error) {
     throwIfAborted(ctx);
     ctx.emit('warning', { text: `claims were not checked: ${firstLine(messageOf(error))}`, isLeftUndone: true });
-    return [];
+    return notes;
   }
 }
 

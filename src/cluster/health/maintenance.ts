@@ -70,7 +70,7 @@ function fenceNotes(node: ObservedNode, { facts, state }: ObservedMachine, needs
   const isDead = facts === undefined && (state !== 'unreachable' || !node.ready);
   const isReserved = node.taints.some(({ key }) => key === 'node-role.kubernetes.io/control-plane');
   if (!isDead || isReserved) return [];
-  const text = `${name} is down: its pods wait for their eviction, and those of StatefulSets until it returns or is fenced`;
+  const text = `${name} is down: its pods wait for their eviction, and those of StatefulSets or with attached volumes until it returns or is fenced`;
   const down = { id: 'node-down', machine: name, more: FENCE_PAGE } as const;
   if (!needsPerson) return [{ ...down, text, fix: `quorate node fence ${name}` }];
   const advice = 'quorate cannot switch it off, so first make sure that it is off';

@@ -142,7 +142,7 @@ function startedMs({ status, metadata }: V1Pod): number {
   return new Date(status?.startTime ?? metadata?.creationTimestamp ?? 0).getTime();
 }
 
-function workloadOf({ metadata }: V1Pod): Workload | undefined {
+export function workloadOf({ metadata }: V1Pod): Workload | undefined {
   const owner = metadata?.ownerReferences?.find(({ controller }) => controller);
   const namespace = metadata?.namespace ?? '';
   if (owner?.kind === 'ReplicaSet') return ofReplicaSet(owner, namespace, metadata?.labels?.['pod-template-hash']);
