@@ -25,7 +25,7 @@ import { sandboxIn } from '../sandbox.ts';
 import script from '../scripts/backup.sh';
 import { SHARE_FILES_PATH } from './machine-files.ts';
 
-/** No fixed size: etcdutl holds the names of all keys. etcd and the API server need more than that for the same keys. */
+/** No fixed size: etcdutl holds the names of all keys. etcd and the API server need more for the same keys. */
 const MEMORY_LIMIT = '50%';
 
 export const backup: Component = {
