@@ -5,9 +5,9 @@ import { spawnSync } from 'node:child_process';
 
 const OWN = /^(src\/dashboard\/ui|test\/browser)\//;
 
-const { stdout, status, error } = spawnSync('npx', ['--no-install', 'tsc', '--noEmit', '-p', 'tsconfig.ui.json'], {
-  encoding: 'utf8',
-});
+const ARGS = ['--noEmit', '--checkers', '1', '-p', 'tsconfig.ui.json'];
+
+const { stdout, status, error } = spawnSync('node_modules/.bin/tsc', ARGS, { encoding: 'utf8' });
 // A finding begins in the first column; the lines that explain it are indented.
 const findings = stdout.split(/\n(?=\S)/).filter((text) => OWN.test(text) || !/^\S+\(\d+,\d+\): /.test(text));
 const text = findings.join('\n').trim();

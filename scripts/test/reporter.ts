@@ -1,14 +1,15 @@
 // What vitest prints in `make test`: failures at once, with their reason; slow tests a line each, as progress.
-import { existsSync, readFileSync } from 'node:fs';
-import { relative } from 'node:path';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import type { SerializedError, TestError, UserConsoleLog } from 'vitest';
 import type { Reporter, TestCase, TestModule, TestSuite } from 'vitest/node';
-import { formatTime, Recorder } from './results.ts';
+import { formatTime, LOGS, Recorder } from './results.ts';
 
 const MAX_REASON_LINES = 40;
 /** Tests that take this long, in milliseconds, are worth a line of progress. */
 const SLOW_MS = 1_000;
+const SLOWEST_FILES = 10;
 
 /** Stages run side by side, and each finds its own results by this name. */
 const STAGE = process.env.QUORATE_TEST_STAGE;
@@ -42,7 +43,8 @@ export default class LiveReporter implements Reporter {
     if (errors.length > 0) this.#record(module, 'the file itself', 'failed', 0, errors);
   }
 
-  onTestRunEnd(_modules: readonly TestModule[], unhandled: readonly SerializedError[]): void {
+  onTestRunEnd(modules: readonly TestModule[], unhandled: readonly SerializedError[]): void {
+    if (modules.length > SLOWEST_FILES) reportFileTimes(modules);
     for (const error of unhandled) {
       this.#recorder.add({
         suite: STAGE ?? 'vitest',
@@ -78,6 +80,17 @@ export default class LiveReporter implements Reporter {
     if (state === 'failed') console.log(`✗ ${file}: ${name}\n${reason}`);
     else if (durationMs >= SLOW_MS) console.log(`✓ ${name}  ${formatTime(durationMs)}`);
   }
+}
+
+/** The time of a file includes loading the modules that no earlier file has loaded. */
+function reportFileTimes(modules: readonly TestModule[]): void {
+  const timeOf = (module: TestModule): number => module.diagnostic().collectDuration + module.diagnostic().duration;
+  const lines = modules
+    .toSorted((a, b) => timeOf(b) - timeOf(a))
+    .map((module) => `${formatTime(timeOf(module)).padStart(10)}  ${relative(process.cwd(), module.moduleId)}`);
+  const path = join(LOGS, `${STAGE ?? 'vitest'}-files.txt`);
+  writeFileSync(path, `${lines.join('\n')}\n`);
+  console.log(`slowest files (all are in ${path}):\n${lines.slice(0, SLOWEST_FILES).join('\n')}`);
 }
 
 /** User and system time of vitest, its workers and the programs that they waited for. Only Linux tells. */

@@ -29,9 +29,9 @@ export function run([program = '', ...args]: readonly string[], more: NodeJS.Pro
   });
 }
 
-/** A command that counts as one test. */
-export async function command(suite: string, name: string, argv: readonly string[]): Promise<void> {
-  if (signalled) return;
+/** A command that counts as one test. Resolves to whether it passed. */
+export async function command(suite: string, name: string, argv: readonly string[]): Promise<boolean> {
+  if (signalled) return false;
   const start = Date.now();
   const code = await run(argv);
   const durationMs = Date.now() - start;
@@ -39,10 +39,11 @@ export async function command(suite: string, name: string, argv: readonly string
   if (code === 0) new Recorder().add({ ...result, state: 'passed' });
   else new Recorder().add({ ...result, state: 'failed', reason: `    ${argv.join(' ')} exited with ${code}` });
   console.log(`${code === 0 ? '✓' : '✗'} ${name}  ${formatTime(durationMs)}`);
+  return code === 0;
 }
 
 /** Fills the artifact cache for a test cluster. `args` are those of `quorate artifacts pull`. */
-export function pullArtifacts(cluster: ClusterName, args = ''): Promise<void> {
+export function pullArtifacts(cluster: ClusterName, args = ''): Promise<boolean> {
   const argv = ['artifacts', 'pull', ...args.split(' ').filter(Boolean)];
   return command('artifacts', argv.join(' '), ['./quorate', ...argv, '-f', clusterFile(cluster), '-o', 'plain']);
 }
