@@ -19,8 +19,11 @@ const SLOW_MOCKS = 'test/unit/**/*.slow.mocks.test.ts';
 /** Unit tests reach no server of a company, and each process and TLS client would parse its CAs. */
 const WITHOUT_CAS = { NODE_EXTRA_CA_CERTS: '' };
 const UNIT = { env: { ...WITHOUT_FACTOR, ...WITHOUT_CAS }, testTimeout: WAIT_MS, hookTimeout: WAIT_MS };
-/** The files share what they import, which takes longer than the tests. Those that replace modules cannot. */
+/** The files share what they import, which takes longer than the tests. */
 const SHARING = { ...UNIT, setupFiles: ['test/unit/setup.ts'], isolate: false };
+const RELOADING = { ...UNIT, setupFiles: ['test/unit/setup-mocks.ts'], isolate: false };
+/** Short tests end before V8's most costly optimisation pays, and most of their objects die young. */
+const SHORT = { execArgv: ['--no-turbo-inlining', '--max-semi-space-size=64'] };
 
 const SHARED_CLUSTER = 'test/support/shared-cluster.ts';
 /** What a suite of scripts/test/suites.ts needs besides its files. */
@@ -39,8 +42,8 @@ const filesAsText = {
 };
 
 const PROJECTS: readonly TestProjectInlineConfiguration['test'][] = [
-  { name: 'unit', include: ['test/unit/**/*.test.ts'], exclude: [REPLACES_MODULES, SLOW], ...SHARING },
-  { name: 'unit-mocks', include: [REPLACES_MODULES], exclude: [SLOW_MOCKS], ...UNIT },
+  { name: 'unit', include: ['test/unit/**/*.test.ts'], exclude: [REPLACES_MODULES, SLOW], ...SHARING, ...SHORT },
+  { name: 'unit-mocks', include: [REPLACES_MODULES], exclude: [SLOW_MOCKS], ...RELOADING, ...SHORT },
   { name: 'unit-mocks-slow', include: [SLOW_MOCKS], ...UNIT },
   { name: 'unit-slow', include: [SLOW], ...SHARING },
   {
