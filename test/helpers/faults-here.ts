@@ -1,10 +1,12 @@
 // Runs what faults run on machines on this host: below a directory, and with no program that could do harm.
+import { fail } from 'node:assert';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { Toolbox } from '../../src/change/toolbox.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
+import { findProgram } from './programs.ts';
 import { recordingTools } from './recording-tools.ts';
 
 const HARMLESS =
@@ -31,8 +33,7 @@ export function faultsHere(spec: ClusterSpec, imitated = ''): FaultsHere {
   const moved = (text: string) => text.replace(/(?<![\w/])\/(var|etc|run|usr\/local|proc\/uptime)\b/g, `${root}/$1`);
   const bin = join(root, 'bin');
   for (const directory of [bin, join(root, 'run/lock')]) mkdirSync(directory, { recursive: true });
-  for (const name of HARMLESS)
-    symlinkSync(execFileSync('sh', ['-c', `command -v ${name}`], { encoding: 'utf8' }).trim(), join(bin, name));
+  for (const name of HARMLESS) symlinkSync(findProgram(name) ?? fail(`${name} is not installed`), join(bin, name));
   const notes = join(root, 'did');
   writeFileSync(notes, '');
   const run = (script: string, args: readonly string[]) =>

@@ -28,7 +28,7 @@ import { toYaml } from '../../src/node/object.ts';
 import { FORMED_PATH } from '../../src/node/paths.ts';
 import { isSelfSigned } from '../../src/pki/chain.ts';
 import { expectedCertificates, kubeletClientCertificate } from '../../src/pki/expected.ts';
-import { issueCertificates, nodeKubeletConf } from '../../src/pki/issue.ts';
+import { nodeKubeletConf } from '../../src/pki/issue.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../src/pki/names.ts';
 import { generateSharedMaterial, heldPathsOf, type SharedMaterial, sharedFiles } from '../../src/pki/shared.ts';
 import {
@@ -41,6 +41,7 @@ import {
 } from '../../src/spec/types.ts';
 import { rootDisk } from './disks.ts';
 import { filesFrom, nodeInput } from './files.ts';
+import { issueOnce, materialOf } from './shared-pki.ts';
 
 /** An observation in which every part was read. */
 export type Seen = Omit<Observed, 'etcd'> & { readonly etcd?: ObservedEtcd };
@@ -69,11 +70,11 @@ const healthyClusters = new Map<string, Promise<HealthyFleet>>();
 
 /**
  * Everything as the specification says, healthy, with real certificates. Equal specifications have the same result,
- * which must not be changed.
+ * which must not be changed. Clusters of one name have the same CAs.
  */
 export async function healthyCluster(spec: ClusterSpec): Promise<Seen> {
   const key = JSON.stringify(spec);
-  const fleet = healthyClusters.get(key) ?? healthyFleet(spec, NOW);
+  const fleet = healthyClusters.get(key) ?? materialOf(spec, NOW).then((material) => fleetOf(spec, NOW, material));
   healthyClusters.set(key, fleet);
   return (await fleet).observed;
 }
@@ -97,14 +98,17 @@ export interface HealthyFleet {
 
 /**
  * The same with the files, as it is at `now` (milliseconds since the Unix epoch): certificates and leases count from
- * then.
+ * then. Its CAs are new.
  */
 export async function healthyFleet(
   spec: ClusterSpec,
   now: number,
   cas: Partial<SharedMaterial['cas']> = {},
 ): Promise<HealthyFleet> {
-  const material = await generateSharedMaterial(silentContext(), now, {}, cas);
+  return fleetOf(spec, now, await generateSharedMaterial(silentContext(), now, {}, cas));
+}
+
+async function fleetOf(spec: ClusterSpec, now: number, material: SharedMaterial): Promise<HealthyFleet> {
   const machines: Record<string, ObservedMachine> = {};
   const files: Record<string, readonly FileContent[]> = {};
   for (const machine of spec.machines) {
@@ -260,12 +264,12 @@ async function secretsOf(
     return [
       ca,
       { path: KUBELET_CONF_PATH, content: 'kubelet.conf', mode: 0o600 },
-      ...(await issueCertificates(material, spec, [kubeletClientCertificate(machine)], { nowMs: now })),
+      ...(await issueOnce(material, spec, [kubeletClientCertificate(machine)], now)),
     ];
   const shared = heldPathsOf(spec, machine);
   return [
     ...sharedFiles(material).filter(({ path }) => shared.includes(path)),
-    ...(await issueCertificates(material, spec, expectedCertificates(spec, machine), { nowMs: now })),
+    ...(await issueOnce(material, spec, expectedCertificates(spec, machine), now)),
     ...(machine.role === 'control-plane' ? [nodeKubeletConf(material, spec, machine)] : []),
   ];
 }

@@ -5,10 +5,12 @@ import { renderDiagnosis } from '../../../src/cli/commands/diagnose.ts';
 import { type Situation, situationsOf } from '../../../src/cluster/health/situations.ts';
 import { unexplainedProblems } from '../../../src/cluster/health/unexplained.ts';
 import { profileOf } from '../../../src/cluster/peers/compare.ts';
+import { memoizeByObject, memoizeByText } from '../../../src/core/per-object.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
 import { hostsOf } from '../../../src/doctor/host-causes.ts';
 import { withAdvice } from '../../../src/doctor/node-faults.ts';
 import { machinesToCompare } from '../../../src/doctor/suspects.ts';
+import type { MachineSpec } from '../../../src/spec/types.ts';
 import { healthyCluster, longAfterBoot, type Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec.ts';
 import { withFacts, withNode } from '../change/phases/scenario.ts';
@@ -22,15 +24,21 @@ const allFacts = Object.values(recorded).map(({ facts }) => facts);
 type Edit = readonly [from: RegExp, to: string];
 const add = (section: string, lines: string): Edit => [new RegExp(`(?<=@${section}\n)`), `${lines}\n`];
 
+/** Most machines of a case have their recorded settings, which are parsed once. */
+const profileFor = memoizeByObject((machine: MachineSpec) => {
+  const { facts } = recorded[machine.name] ?? expect.fail();
+  return memoizeByText((output) => profileOf(spec, { machine, facts }, allFacts, output));
+});
+
 /** `edits`: to the recorded settings of the machines `on`. `error`: the last one of each finding. */
 function advice(seen: Seen, edits: readonly Edit[], on = ['w1'], error?: string): readonly Situation[] {
   const profiles = spec.machines.map((machine) => {
-    const { facts, output } = recorded[machine.name] ?? expect.fail();
+    const { output } = recorded[machine.name] ?? expect.fail();
     const edited = (on.includes(machine.name) ? edits : []).reduce((text, [from, to]) => {
       expect(text).toMatch(from);
       return text.replace(from, to);
     }, output);
-    return [machine.name, profileOf(spec, { machine, facts }, allFacts, edited)] as const;
+    return [machine.name, profileFor(machine)(edited)] as const;
   });
   const lastError = error === undefined ? {} : { lastError: { component: 'kubelet', text: error } };
   const situations = situationsOf(spec, seen).map((one) => ({ ...one, ...lastError }));

@@ -9,10 +9,15 @@ import { everyFile, machineOf, makeFacts } from '../node/helpers.ts';
 import { REFERENCE } from '../node/reference-cluster.ts';
 
 const OBJECTS = resolve(import.meta.dirname, '../../golden/manifests/3cp-2w/objects.yaml');
+const objects = parseAllDocuments(readFileSync(OBJECTS, 'utf8')).map((document) => document.toJS() as object);
+const GOLDEN = { cp1: render('cp1'), w1: render('w1') };
 
 /** As the manifests have it, without what else is on a machine. */
 export function goldenMachine(name: 'cp1' | 'w1'): SecurityFacts {
-  const objects = parseAllDocuments(readFileSync(OBJECTS, 'utf8')).map((document) => document.toJS() as object);
+  return GOLDEN[name];
+}
+
+function render(name: string): SecurityFacts {
   const files = everyFile(REFERENCE, machineOf(REFERENCE, name), makeFacts());
   return renderedMachine(
     name,
