@@ -13,7 +13,7 @@ const ON_MACHINES = { testTimeout: DEADLINE_MS, hookTimeout: DEADLINE_MS, filePa
 const WAIT_MS = 600_000;
 /** Unit tests compare timeouts, also in `make test QUORATE_TIME_FACTOR=3`. */
 const WITHOUT_FACTOR = { QUORATE_TIME_FACTOR: '' };
-/** Unit tests that wait for real programs or simulate whole runs. `make test` runs them, and `make check` does not. */
+/** Unit tests with real programs, whole simulated runs or many generated cases. `make check` leaves them out. */
 const SLOW = 'test/unit/**/*.slow.test.ts';
 const SLOW_MOCKS = 'test/unit/**/*.slow.mocks.test.ts';
 /** Unit tests reach no server of a company, and each process and TLS client would parse its CAs. */

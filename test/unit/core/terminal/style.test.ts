@@ -1,4 +1,3 @@
-import stringWidth from 'string-width';
 import { describe, expect, it } from 'vitest';
 import { makeStyle, textWidth, truncate, wantsColour } from '../../../../src/core/terminal/style.ts';
 import { isUnicodeLocale, makeTheme } from '../../../../src/core/terminal/theme.ts';
@@ -24,11 +23,6 @@ describe('texts on a terminal', () => {
     expect(textWidth(makeStyle(true).red('etcd'))).toBe(4);
     expect(textWidth('日本')).toBe(4);
     expect(textWidth('e\u0301')).toBe(1);
-  });
-
-  it('are as wide as string-width says, for every character', () => {
-    const characters = Array.from({ length: 0x2900 }, (_, code) => `a${String.fromCharCode(code)}b`);
-    expect(characters.filter((text) => textWidth(text) !== stringWidth(text))).toEqual([]);
   });
 
   it('are cut to a width, with the ellipsis inside it', () => {
