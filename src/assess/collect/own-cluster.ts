@@ -9,7 +9,7 @@ import type { Context } from '../../core/context.ts';
 import { ifPresent } from '../../core/reading.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { BACKUP_TIMER } from '../../node/backup-units.ts';
-import { tryParseCertificate } from '../../pki/inspect.ts';
+import { endsByPath } from '../../pki/inspect.ts';
 import { type ClusterSpec, controlPlanes, loadBalancers } from '../../spec/types.ts';
 import type { Evidence, RecordedCertificate, Recording } from '../recording.ts';
 import { type RecordOptions, recordCluster } from './record.ts';
@@ -70,8 +70,8 @@ export function evidenceOf(
 
 /** Of a machine's certificates, as PEM by path. They are renewed together, so one speaks for all. */
 export function firstToExpire(node: string, pems: Readonly<Record<string, string>>): RecordedCertificate[] {
-  const all = Object.entries(pems).flatMap(([path, pem]): RecordedCertificate[] => {
-    const notAfter = tryParseCertificate(pem)?.notAfter.toISOString();
+  const all = endsByPath(pems).flatMap(({ path, endsMs }): RecordedCertificate[] => {
+    const notAfter = endsMs === undefined ? undefined : new Date(endsMs).toISOString();
     return notAfter === undefined ? [] : [{ name: `${node} in ${path}`, node, notAfter, source: 'machine' }];
   });
   return all.sort((a, b) => Date.parse(a.notAfter) - Date.parse(b.notAfter)).slice(0, 1);

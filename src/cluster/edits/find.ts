@@ -18,7 +18,7 @@ import { type ShippedObject, shippedObjects } from './shipped.ts';
 const CONCURRENCY = 2;
 const TIMED_OUT = 504;
 
-/** Nothing while the cluster is being built. `addons`: if they have just been listed. Throws the errors of KubeClient. */
+/** Nothing while the cluster is being built. `addons`: a fresh list. Throws the errors of KubeClient. */
 export async function findEdits(
   kube: KubeClient,
   spec: ClusterSpec,

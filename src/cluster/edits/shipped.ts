@@ -4,7 +4,7 @@ import { fileKey, lookUpCache } from '../../artifacts/cache.ts';
 import type { ManifestArtifact } from '../../artifacts/types.ts';
 import { addonsOf, monitoring } from '../../node/addons/catalogue.ts';
 import { stagesOf } from '../../node/addons/index.ts';
-import { isUpstreamPatch, parseManifest, patchUpstream } from '../../node/addons/upstream.ts';
+import { isUpstreamPatch, parseManifest, patchUpstream, withoutDefinitions } from '../../node/addons/upstream.ts';
 import { alertmanagerSecret } from '../../node/monitoring/alertmanager.ts';
 import type { KubeObject } from '../../node/object.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -31,8 +31,10 @@ export function shippedObjects(spec: ClusterSpec, observed: Observed): readonly 
   const complete = async (object: KubeObject): Promise<KubeObject | string> => {
     if (!isUpstreamPatch(object)) return object;
     const { name } = object.upstream;
-    if (!manifests.has(name)) manifests.set(name, cachedManifest(object.upstream));
-    const manifest = await manifests.get(name);
+    const needsDefinitions = object.kind === 'CustomResourceDefinition';
+    const key = `${name} ${needsDefinitions}`;
+    if (!manifests.has(key)) manifests.set(key, cachedManifest(object.upstream, needsDefinitions));
+    const manifest = await manifests.get(key);
     return manifest ? patchUpstream(manifest, object) : `this host lacks ${name}; get it: quorate artifacts pull`;
   };
   return addonsOf(spec).flatMap((addon) => [
@@ -44,9 +46,11 @@ export function shippedObjects(spec: ClusterSpec, observed: Observed): readonly 
   ]);
 }
 
-async function cachedManifest(artifact: ManifestArtifact): Promise<Manifest> {
+async function cachedManifest(artifact: ManifestArtifact, needsDefinitions: boolean): Promise<Manifest> {
   const found = await lookUpCache(fileKey(artifact));
-  return found.state === 'cached' ? parseManifest(await readFile(found.entry.path, 'utf8')) : undefined;
+  if (found.state !== 'cached') return undefined;
+  const text = await readFile(found.entry.path, 'utf8');
+  return parseManifest(needsDefinitions ? text : withoutDefinitions(text));
 }
 
 function alertmanagerConfig(spec: ClusterSpec): ShippedObject {

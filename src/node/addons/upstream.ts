@@ -15,6 +15,12 @@ export function parseManifest(text: string): readonly KubeObject[] {
     .filter(isMap) as unknown as KubeObject[];
 }
 
+/** Definitions are most of a manifest, and parsing them is slow. */
+export function withoutDefinitions(text: string): string {
+  const documents = text.split(/^(?=---\s)/m);
+  return documents.filter((document) => !/^kind: CustomResourceDefinition$/m.test(document)).join('');
+}
+
 /** Upstream's object with the patch applied. Throws INTERNAL if the manifest lacks the object. */
 export function patchUpstream(manifest: readonly KubeObject[], { upstream, ...patch }: UpstreamPatch): KubeObject {
   const { name, namespace } = patch.metadata;
