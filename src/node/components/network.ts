@@ -85,7 +85,7 @@ const hasProxyTable = ({ kubeProxy }: ClusterSpec): boolean => (kubeProxy?.mode 
 
 function tableDrift(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): readonly string[] {
   const { tables, alteredTables = [], files, startedMs } = facts;
-  if (tables === undefined) return ['`nft list tables` fails'];
+  if (tables === undefined) return ['`nft list chains` fails'];
   const wanted = [
     'inet quorate',
     ...(FLANNEL_NODES.has(spec, machine) && files[MASQUERADE_PATH] !== undefined

@@ -252,7 +252,8 @@ for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 
     if (match($0, /,[0-9.]+:[0-9]+,/) && split(substr($0, RSTART + 1), at, ":")) print "endpoint\tlisted\t" field[2] "\t" at[1]
   }
   kind == "file" { print (/^(stat|fact|directory)\t/ ? $0 : "sum\t" $1 "\t" substr($0, 67)) }
-  kind ~ /^(unit|image|ctr-exit|pinned|table|haproxy)$/ { print kind "\t" $0 }
+  kind == "table" && /^(table |listed$)/ { sub(/ [{].*/, ""); print "table\t" $0 }
+  kind ~ /^(unit|image|ctr-exit|pinned|haproxy)$/ { print kind "\t" $0 }
   END { if (proxy != "" && proxy !~ /vmap/) print "altered\tip kube-proxy"; print "etcd-user" owner }' || exit
 
 set --

@@ -12,4 +12,5 @@ done
 echo @proxy
 nft -t list chain ip kube-proxy services
 echo @table
-exec nft list tables
+# This names empty tables too. `list tables` would fetch every rule from the kernel.
+exec nft list chains

@@ -76,7 +76,7 @@ describe('nftables tables that another program has deleted', () => {
   it('are not taken for loaded when nft fails', () => {
     const { tables: _, ...facts } = healthy.machines.w1?.facts ?? expect.fail('answers');
     const machines = { ...healthy.machines, w1: { name: 'w1', state: 'running' as const, facts } };
-    expect(failing({ ...healthy, machines })).toEqual(['network-rules: w1: `nft list tables` fails']);
+    expect(failing({ ...healthy, machines })).toEqual(['network-rules: w1: `nft list chains` fails']);
   });
 });
 

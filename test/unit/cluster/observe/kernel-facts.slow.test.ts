@@ -155,6 +155,11 @@ describe.skipIf(!hasProgram('nft') || !canRun('nft add table inet trial'))('nfta
       RULES: `${firewallRules(spec)}${proxy}`,
     }).alteredTables;
 
+  it('lists tables with and without chains', () => {
+    const { tables } = factsAfter('echo "$RULES" | nft -f -; nft add table inet empty', { RULES: proxy });
+    expect(tables).toEqual(['ip kube-proxy', 'inet empty']);
+  });
+
   it.each([
     ['nft add table inet filter', undefined],
     [`sed -i '2s/$/\t# count 3/' ${LOADED_TABLES_DIR}/*`, undefined],
