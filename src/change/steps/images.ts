@@ -4,6 +4,7 @@ import { allArtifacts, requiredArtifacts } from '../../artifacts/catalog.ts';
 import { compressedArchive } from '../../artifacts/compressed.ts';
 import { forArch } from '../../artifacts/platform.ts';
 import type { Artifact, ImageArtifact } from '../../artifacts/types.ts';
+import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -16,6 +17,11 @@ import type { Toolbox } from '../toolbox.ts';
 const IMAGES = ['ctr', '-n', 'k8s.io', 'images'];
 /** `ctr import` reads no compressed archives, so they are piped through gzip, which every Debian and Ubuntu has. */
 export const IMPORT: readonly string[] = [...IMAGES, 'import', '--local', '--sync-fs', '-'];
+
+/** One import uses the link, a CPU and the disk in turn. Several keep them all busy. */
+const IMPORTS_AT_ONCE = 3;
+/** Beyond this, they would take all of the SSH driver's processes. */
+const MAX_MACHINES_FOR_PARALLEL_IMPORTS = 8;
 
 const STATIC_PODS = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'etcd'];
 
@@ -43,7 +49,7 @@ export function imageSteps(spec: ClusterSpec, machine: MachineSpec, facts: Machi
       : { title: `pin ${list(unpinned)}`, why: 'the kubelet may delete images that are not pinned' };
   const run: Step['run'] = async (ctx, tools) => {
     const remote = tools.fleet.machine(machine.name);
-    await loadImages(ctx, tools, remote, forArch(missing, facts.arch));
+    await loadImages(ctx, tools, remote, forArch(missing, facts.arch), importsAtOnce(spec, facts));
     await label(ctx, remote, 'pinned', [...new Set([...missing, ...unpinned].map(({ reference }) => reference))]);
   };
   return [{ id: `${machine.name}/images`, lane: machine.name, machine: machine.name, ...words, run }];
@@ -78,25 +84,33 @@ async function label(ctx: Context, machine: Machine, value: string, references: 
   await machine.exec(ctx, ['sh', '-c', script, 'label', ...references]);
 }
 
+/** An etcd member may share the disk, and must not wait for it. */
+function importsAtOnce({ machines }: ClusterSpec, { hasEtcdData }: MachineFacts): number {
+  return hasEtcdData || machines.length > MAX_MACHINES_FOR_PARALLEL_IMPORTS ? 1 : IMPORTS_AT_ONCE;
+}
+
 /** Another step may have loaded some images since the observation. */
 async function loadImages(
   ctx: Context,
   tools: Pick<Toolbox, 'artifacts'>,
   machine: Machine,
   images: readonly ImageArtifact[],
+  atOnce: number,
 ): Promise<void> {
   if (images.length === 0) return;
   const present = (await machine.exec(ctx, [...IMAGES, 'ls', '-q'])).stdout.split('\n');
   const missing = images.filter(({ reference }) => !present.includes(reference));
   if (missing.length === 0) return;
-  for (const archive of await tools.artifacts(ctx, missing)) {
+  const largestFirst = [...(await tools.artifacts(ctx, missing))].sort((a, b) => b.sizeBytes - a.sizeBytes);
+  await mapLimit(largestFirst, atOnce, async (archive) => {
     const compressed = machine.isDistant ? await compressedArchive(ctx, archive) : undefined;
     // From standard input, so that the archive takes no space on the machine.
     await machine.exec(ctx, compressed === undefined ? IMPORT : ['sh', '-c', `gzip -dc | ${IMPORT.join(' ')}`], {
       stdin: { file: compressed ?? archive.path },
-      timeoutMs: UPLOAD_DEADLINE_MS,
+      // The imports share the link.
+      timeoutMs: atOnce * UPLOAD_DEADLINE_MS,
     });
-  }
+  });
 }
 
 function isImage(artifact: Artifact): artifact is ImageArtifact {

@@ -5,7 +5,10 @@ import { expect, it } from 'vitest';
 import { layerEntries } from '../../../../src/artifacts/build/images.ts';
 import { imageArchive, storeArchive, textEntry } from '../../../../src/artifacts/oci.ts';
 import type { CachedArtifact } from '../../../../src/artifacts/types.ts';
+import { imageSteps } from '../../../../src/change/steps/images.ts';
 import { softwareSteps } from '../../../../src/change/steps/software.ts';
+import type { Toolbox } from '../../../../src/change/toolbox.ts';
+import { parseMachineFacts } from '../../../../src/cluster/observe/machine-facts.ts';
 import { type ExecOptions, runCommand } from '../../../../src/core/command.ts';
 import { machineFromExec } from '../../../../src/machines/remote-files.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
@@ -64,6 +67,31 @@ it.each([
   expect((await readFile(`${ctr}.image`)).equals(await readFile(path))).toBe(true);
   const reference = observed.machines.cp1?.facts?.images.find(isProxy);
   expect(await readFile(`${ctr}.labels`, 'utf8')).toBe(`${reference} io.cri-containerd.pinned=pinned\n`);
+});
+
+it.each([
+  [3, 2, false],
+  [1, 2, true],
+  [1, 20, false],
+])('imports %i at once with %i workers and etcd data %s, the largest first', async (atOnce, workers, hasEtcdData) => {
+  const spec = makeSpec({ workers });
+  const sent: string[] = [];
+  let running = 0;
+  let most = 0;
+  const exec = async (_ctx: unknown, _argv: unknown, { stdin }: ExecOptions = {}) => {
+    if (typeof stdin === 'object' && 'file' in stdin) sent.push(stdin.file);
+    running += 1;
+    most = Math.max(most, running);
+    await new Promise(setImmediate);
+    running -= 1;
+    return { stdout: '' };
+  };
+  const artifacts = async () => [2, 4, 1, 3].map((sizeBytes) => ({ sizeBytes, path: `${sizeBytes}.tar` }));
+  const tools = { artifacts, fleet: { machine: () => ({ exec }) } } as unknown as Toolbox;
+  const facts = parseMachineFacts('fact\tarch\tx86_64\n', '', { fromMs: 0, toMs: 0 });
+  const [step] = imageSteps(spec, spec.machines[0] ?? expect.fail('has a machine'), { ...facts, hasEtcdData });
+  await step?.run(recordingContext().ctx, tools);
+  expect({ most, sent }).toEqual({ most: atOnce, sent: ['4.tar', '3.tar', '2.tar', '1.tar'] });
 });
 
 it('sends each machine only what it runs, in a lane of its own', async () => {
