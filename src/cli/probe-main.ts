@@ -49,7 +49,8 @@ async function answer(request: ProbeRequest): Promise<ProbeResponse> {
     const now = () => sinceOrigin(origin);
     probing = probes?.start({ now, write: (record) => pending.push(record) });
     setInterval(flush, FLUSH_MS);
-  } else if (request.ask === 'stop') await probing?.stop();
+  } else if (request.ask === 'slow-down') await probing?.slowDown(request.except);
+  else if (request.ask === 'stop') await probing?.stop();
   else await probing?.readFinals(ctx);
   flush();
   return { say: 'done', ask: request.ask };

@@ -3,7 +3,7 @@ import type { History, OperationRecord, WatchRecord } from '../history/history.t
 import type { OutageWindow } from './report-model.ts';
 
 /** A single success between failures is luck. */
-const IN_A_ROW = 3;
+export const IN_A_ROW = 3;
 
 /** An unclear result is not a success: a client would have to retry. */
 export const isSuccess = ({ type }: OperationRecord): boolean => type === 'ok';

@@ -149,10 +149,12 @@ export function followLeader(
   link: Http2Link,
   member: string,
   write: WriteState,
-  members: EtcdAccess['members'] = new Map(),
+  members: EtcdAccess['members'],
+  isSlow: () => boolean,
 ): RunningTask {
   let names: Readonly<Record<string, string>> = {};
   let isAsking = false;
+  let askedAt = 0;
   const ask = async (path: string) => {
     const reply = await link.ask(post(path, {}), OPERATION_DEADLINE_MS);
     return reply.kind === 'answer' && reply.status === 200 ? reply.body : undefined;
@@ -171,7 +173,8 @@ export function followLeader(
     write('etcd-leader', member, [...members].find(([, one]) => one.name === name)?.[0] ?? name, term);
   };
   const timer = setInterval(() => {
-    if (isAsking) return;
+    if (isAsking || (isSlow() && performance.now() - askedAt < INTERVALS.slowMs)) return;
+    askedAt = performance.now();
     isAsking = true;
     poll()
       .catch(() => write('etcd-leader', member, ''))

@@ -18,6 +18,7 @@ import type { PreparedProbes, ProbeOptions, RunningProbes } from './probes.ts';
 export type ProbeRequest =
   | { readonly ask: 'prepare'; readonly spec: ClusterSpec; readonly options: ProbeOptions }
   | { readonly ask: 'start'; readonly origin: RecordOrigin }
+  | { readonly ask: 'slow-down'; readonly except: readonly string[] }
   | { readonly ask: 'stop' | 'finals' };
 
 export type ProbeResponse =
@@ -78,6 +79,7 @@ async function begin(ctx: Context, link: Link, recorder: FileRecorder): Promise<
   await within(ctx, ANSWER_DEADLINE_MS, link.ask({ ask: 'start', origin: recorder.origin }), 'start');
   let stopping: Promise<void> | undefined;
   return {
+    slowDown: (except) => within(ctx, ANSWER_DEADLINE_MS, link.ask({ ask: 'slow-down', except }), 'slow down'),
     stop: () => {
       // Stop the probes even after Ctrl-C.
       stopping ??= within(

@@ -71,6 +71,8 @@ export interface PreparedProbes {
 }
 
 export interface RunningProbes {
+  /** Lowers the rate, except for these series and states, and for probes of applications and policies. */
+  slowDown(except: readonly string[]): Promise<void>;
   /** Records pending operations and closes everything, within three seconds. Idempotent. */
   stop(): Promise<void>;
   /**
@@ -103,7 +105,9 @@ export async function prepareProbes(ctx: Context, tools: ProbeTools, options: Pr
   const registers = await readRegisters(ctx, fleet, kube);
   const controller = new AbortController();
   const own = { ...ctx, signal: AbortSignal.any([ctx.signal, controller.signal]) };
-  const parts = makeParts(own, fleet, options, { api, etcd, place, guarded });
+  let atFullRate: readonly string[] | undefined;
+  const isSlow = (name: string) => atFullRate !== undefined && !atFullRate.includes(name);
+  const parts = makeParts(own, fleet, options, { api, etcd, place, guarded }, isSlow);
   return {
     series: parts.infos,
     registers,
@@ -115,7 +119,13 @@ export async function prepareProbes(ctx: Context, tools: ProbeTools, options: Pr
         return stopping;
       };
       own.signal.addEventListener('abort', () => void stop(), { once: true });
-      return { stop, readFinals: (finalCtx) => writeFinals(finalCtx, tools, prefix, parts.ledger.names, recorder) };
+      return {
+        slowDown: async (except) => {
+          atFullRate = except;
+        },
+        stop,
+        readFinals: (finalCtx) => writeFinals(finalCtx, tools, prefix, parts.ledger.names, recorder),
+      };
     },
   };
 }
@@ -135,6 +145,7 @@ function makeParts(
   fleet: Fleet,
   { prefix, isLight, watched, application }: ProbeOptions,
   { api, etcd, place, guarded }: Access,
+  isSlow: (name: string) => boolean,
 ) {
   const { spec } = fleet;
   const { host, port, url } = spec.endpoint;
@@ -152,14 +163,15 @@ function makeParts(
     client: apiClient(api, host, port, 'reused'),
     next: () => ledger.next(),
   };
-  const own = [
+  const ofCluster = [
     ...apiSeries(spec, api, prefix),
     additions,
     ...serverSeries(spec, api),
     ...etcdSeries(spec, etcdLinks, prefix),
     ...workloadSeries(ctx, fleet, place),
-    ...(guarded === undefined ? [] : policySeries(spec, guarded)),
-  ].map((one) => (isLight ? reduceRate(one) : one));
+  ].map((one): Series => ({ ...one, isSlow: () => isSlow(one.info.name) }));
+  const ofPolicies = guarded === undefined ? [] : policySeries(spec, guarded);
+  const own = [...ofCluster, ...ofPolicies].map((one) => (isLight ? reduceRate(one) : one));
   const series = [
     ...own,
     ...(application === undefined ? [] : [applicationSeries(application)]),
@@ -174,12 +186,12 @@ function makeParts(
   };
   const infos: readonly SeriesInfo[] = [...series.map(({ info }) => info), watch];
   const watchLink = http2Link(url, dialTls({ host, port, secureContext: api, alpn: ['h2'] }));
-  return { series, infos, ledger, watchLink, etcdLinks, members: etcd.members };
+  return { series, infos, ledger, watchLink, etcdLinks, members: etcd.members, isSlow };
 }
 
 /** Returns a function that stops everything. */
 function startParts(ctx: Context, fleet: Fleet, parts: Parts, target: Recorder): () => Promise<void> {
-  const { series, watchLink, etcdLinks, ledger } = parts;
+  const { series, watchLink, etcdLinks, ledger, members, isSlow } = parts;
   let isOver = false;
   // Drop errors caused by closing the connections: clients did not see them.
   const recorder: Recorder = {
@@ -202,7 +214,7 @@ function startParts(ctx: Context, fleet: Fleet, parts: Parts, target: Recorder):
   const numbers = clientIdAllocator();
   const running = [
     recordProbeOverhead(recorder),
-    ...[...etcdLinks].map(([name, link]) => followLeader(link, name, write, parts.members)),
+    ...[...etcdLinks].map(([name, link]) => followLeader(link, name, write, members, () => isSlow('etcd-leader'))),
     // Stagger the series: if all started at once, they would delay each other.
     ...series.map((one, index) => startTicking(one, recorder, numbers, (one.info.intervalMs * index) / series.length)),
   ];

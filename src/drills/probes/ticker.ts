@@ -1,9 +1,10 @@
-// Sends the requests of each series at a fixed rate, regardless of responses, and records the cost.
+// Sends the requests of each series at a fixed rate, without waiting for responses, and records the cost.
 import { readFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import type { OperationRecord, SeriesInfo } from '../history/history.ts';
 import type { Recorder } from '../history/recorder.ts';
+import { IN_A_ROW, isSuccess } from '../judging/windows.ts';
 import { type Client, classifyOutcome, OPERATION_DEADLINE_MS, type Operation } from './operation.ts';
 
 /**
@@ -17,6 +18,8 @@ export const INTERVALS = {
   nodeportMs: 500,
   serviceMs: 1_000,
   stateMs: 250,
+  /** For probes that no verdict needs any more, while the cluster recovers. */
+  slowMs: 2_000,
 } as const;
 
 /** Elements added through the virtual IP. */
@@ -40,6 +43,8 @@ export interface Series {
   readonly maxOutstanding?: number;
   /** The server closes a connection that is idle for this long. */
   readonly idleTimeoutMs?: number;
+  /** While true, the series has the slow interval, except from a failure to the end of that outage. */
+  readonly isSlow?: () => boolean;
 }
 
 /** Lowers the rate by up to five times. Histories record the interval, so verdicts know what probes could miss. */
@@ -77,19 +82,26 @@ export function startTicking(
   const outstanding = new Set<Promise<void>>();
   let due = recorder.now() + phaseMs;
   let timer: NodeJS.Timeout | undefined;
+  let sentAt = Number.NEGATIVE_INFINITY;
+  let successes = 0;
   const begin = (): void => {
     const operation = outstanding.size < maxOutstanding ? series.next() : undefined;
     if (operation === undefined) return;
     const process = free.pop() ?? numbers();
     const running = perform(series, operation, process, recorder).then((record) => {
       recorder.write(record);
+      successes = isSuccess(record) ? successes + 1 : 0;
       if (record.type !== 'info') free.push(process);
       outstanding.delete(running);
     });
     outstanding.add(running);
   };
   const tick = (): void => {
-    for (let count = 0; count < atOnce; count += 1) begin();
+    const isSlow = series.isSlow?.() === true && successes >= IN_A_ROW;
+    if (!isSlow || Math.round(due - sentAt) >= INTERVALS.slowMs) {
+      sentAt = due;
+      for (let count = 0; count < atOnce; count += 1) begin();
+    }
     // Missed ticks are skipped, not made up for in a burst. Timers may fire slightly early.
     do due += info.intervalMs;
     while (due <= recorder.now());

@@ -31,6 +31,7 @@ import { awaitResponses, probingNode, type ResolvedWatch } from '../watched/reso
 import { colocateLeaders } from './gather-roles.ts';
 import { healFault, healOutstanding } from './healing.ts';
 import { reportProgress } from './progress.ts';
+import { awaitRecovery, stillJudged } from './recovery.ts';
 import {
   awaitMeasurements,
   awaitSteadyState,
@@ -212,7 +213,8 @@ async function record(
     mark(recorder, 'steady');
     await carryOutFaults(ctx, tools, { recorder, live, scenario }, planned);
     await observeRecovery(ctx, live, scenario);
-    await readEnd(ctx, tools, recorder, probing);
+    await probing.slowDown(stillJudged(live.history(), scenario));
+    await readEnd(ctx, tools, { recorder, live, scenario }, probing);
   } finally {
     await probing?.stop().catch(() => {});
     await probes.end();
@@ -231,8 +233,13 @@ function mark(recorder: FileRecorder, word: 'steady' | 'healthy' | 'probing-ende
  * Waits for the cluster, then reads all data back, even if the cluster did not recover (that error is thrown
  * afterwards).
  */
-async function readEnd(ctx: Context, tools: DrillTools, recorder: FileRecorder, probing: RunningProbes): Promise<void> {
-  const { problem } = await awaitHealthy(ctx, tools.fleet, { condition: 'the cluster is healthy after the drill' });
+async function readEnd(
+  ctx: Context,
+  tools: DrillTools,
+  { recorder, live }: Recording,
+  probing: RunningProbes,
+): Promise<void> {
+  const { problem } = await awaitRecovery(ctx, tools.fleet, live);
   if (problem === undefined) mark(recorder, 'healthy');
   try {
     await probing.stop();

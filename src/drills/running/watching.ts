@@ -15,6 +15,8 @@ export interface LiveHistory {
   lastFailure(): OperationRecord | undefined;
   /** Series without a single success. */
   failingSeries(): readonly string[];
+  /** Whether a load balancer reports this machine's API server as down, or its node is not Ready. */
+  isDown(machine: string): boolean;
   history(): History;
   close(): void;
 }
@@ -23,11 +25,14 @@ export interface LiveHistory {
 export function createLiveHistory(recorder: FileRecorder): LiveHistory {
   const records: HistoryRecord[] = [];
   const failing = new Set<string>();
+  const isUp = new Map<string, boolean>();
   let failure: OperationRecord | undefined;
   const close = recorder.subscribe((record) => {
     records.push(record);
     if (record.kind === 'header')
       for (const { name, connection } of record.series) if (connection !== 'stream') failing.add(name);
+    if (record.kind === 'state' && record.what === 'backend') isUp.set(record.subject, record.value === 'up');
+    if (record.kind === 'state' && record.what === 'node') isUp.set(record.subject, record.value === 'Ready');
     if (record.kind !== 'op') return;
     if (record.type === 'ok') failing.delete(record.series);
     else failure = record;
@@ -36,6 +41,7 @@ export function createLiveHistory(recorder: FileRecorder): LiveHistory {
     now: () => recorder.now(),
     lastFailure: () => failure,
     failingSeries: () => [...failing],
+    isDown: (machine) => [...isUp].some(([subject, up]) => !up && subject.split('/').at(-1) === machine),
     history: () => sortRecords(records),
     close,
   };

@@ -57,6 +57,7 @@ describe('timeouts follow the time factor', () => {
         'src/dashboard/monitor/assessment.ts': 'a pause, not a timeout',
         'src/machines/ssh/connection.ts': 'when to check a connection again',
         'src/cli/stalled-waits.ts': 'a multiple of a scaled time',
+        'src/drills/probes/etcd.ts': 'a pause',
         'src/machines/ssh/login.ts': 'how long a fallback is remembered',
       }),
     ).toEqual([]);

@@ -61,6 +61,13 @@ describe('ticking', () => {
     expect(begins).toEqual([5, 105, 205]);
   });
 
+  it('asks every two seconds when it is slow, and at its full rate from a failure to the third success', async () => {
+    const replies = [OK, OK, OK, OK, LOST, OK, LOST];
+    const client: Client = { ask: async () => replies.shift() ?? OK, close: () => {} };
+    const { begins } = await record(7_000, { ...seriesOf(1), client, isSlow: () => true });
+    expect(begins).toEqual([5, 25, 45, 2_045, 4_045, 4_065, 4_085, 4_105, 4_125, 4_145, 6_145]);
+  });
+
   it('begins as many at once as it is told, each by a process of its own', async () => {
     const { records, begins, processes } = await record(50, { ...seriesOf(1), atOnce: 3 });
     expect(begins).toEqual([5, 5, 5, 25, 25, 25, 45, 45, 45]);

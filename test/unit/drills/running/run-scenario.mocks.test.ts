@@ -32,7 +32,7 @@ vi.mock('../../../../src/drills/running/watching.ts', async (original) => ({
 async function endOf(problem?: QuorateError) {
   const directory = mkdtempSync(join(tmpdir(), 'run-scenario-'));
   const readFinals = async () => Promise.reject(new QuorateError('API_UNREACHABLE', 'no API server answers'));
-  const start = async () => ({ stop: async () => {}, readFinals });
+  const start = async () => ({ slowDown: async () => {}, stop: async () => {}, readFinals });
   vi.mocked(startProbeProcess).mockResolvedValue({ series: [], registers: {}, start, end: async () => {} });
   const health = { observed: EMPTY_OBSERVATION, conditions: [], failed: [] };
   vi.mocked(awaitHealthy)
