@@ -97,6 +97,10 @@ global
     maxconn ${connections}
     # expose-fd: a reload hands the listening socket over, and no connection is refused.
     stats socket ${socket} mode 660 level admin expose-fd listeners
+.if version_atleast(2.6)
+    # Nothing uses the HTTP client. Loading the system's CAs for it takes most of the CPU of a start.
+    httpclient.ssl.verify none
+.endif
 `;
 }
 
