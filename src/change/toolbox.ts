@@ -27,8 +27,8 @@ export interface Toolbox {
   artifacts(ctx: Context, wanted: readonly Artifact[]): Promise<readonly CachedArtifact[]>;
   /** The user's offline bundle, which also has packages for machines. */
   readonly bundle?: BundleOpener;
-  /** The CAs and keys of the cluster. */
-  shared(ctx: Context): Promise<SharedMaterial>;
+  /** The CAs and keys of the cluster. `observed`: what the running phase was planned from; it saves an inspection. */
+  shared(ctx: Context, observed?: Observation): Promise<SharedMaterial>;
   /** Waits for an API server that is ready. */
   kube(ctx: Context): Promise<KubeClient>;
   /** Returns a few seconds sooner than `kube`, for steps that retry requests to a starting API server. */

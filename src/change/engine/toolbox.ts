@@ -32,7 +32,7 @@ export interface ToolboxOptions {
 }
 
 export function createToolbox(fleet: Fleet, options: ToolboxOptions = {}, mode?: ChangeMode): Toolbox {
-  const shared = once((ctx: Context) => loadShared(ctx, fleet));
+  const shared = once((ctx: Context, observed?: Observation) => loadShared(ctx, fleet, observed));
   const ca = once(async (ctx: Context) =>
     isOurs(fleet.spec, 'pki') ? (await shared(ctx)).cas.ca.certificate : readCa(ctx, fleet),
   );
@@ -80,11 +80,11 @@ async function readCa(ctx: Context, fleet: Fleet): Promise<string> {
 }
 
 /** Loads the cluster's CAs and keys from the machines, or generates them for a new cluster. */
-async function loadShared(ctx: Context, fleet: Fleet): Promise<SharedMaterial> {
+async function loadShared(ctx: Context, fleet: Fleet, seen?: Observation): Promise<SharedMaterial> {
   // The keys of a kubeadm cluster look incomplete here, and must never be generated.
   requireLevel(fleet.spec, 'built', "issuing certificates from quorate's own keys");
   // Machines may have been started since the run began.
-  const observed = await observe(ctx, fleet, { parts: [] });
+  const observed = seen ?? (await observe(ctx, fleet, { parts: [] }));
   const machines = machinesWithSharedPki(fleet.spec).flatMap((machine) => {
     const facts = observed.machines[machine.name]?.facts;
     const isComplete = facts && sharedPathsOf(fleet.spec, machine).every((path) => facts.files[path] !== undefined);
@@ -136,10 +136,10 @@ function refuseNewKeys(fleet: Fleet, observed: Observation): void {
 }
 
 /** Makes a value on first use. After a failure the next call tries again. */
-function once<T>(make: (ctx: Context) => Promise<T>): (ctx: Context) => Promise<T> {
+function once<A extends unknown[], T>(make: (...args: A) => Promise<T>): (...args: A) => Promise<T> {
   let value: Promise<T> | undefined;
-  return (ctx) => {
-    value ??= make(ctx).catch((error: unknown) => {
+  return (...args) => {
+    value ??= make(...args).catch((error: unknown) => {
       value = undefined;
       throw error;
     });

@@ -122,7 +122,7 @@ function sharedSteps(spec: ClusterSpec, observed: Observation, machine: MachineS
         ? 'an earlier write was interrupted'
         : 'not present yet',
       run: async (ctx, tools) => {
-        const files = sharedFiles(await tools.shared(ctx)).filter(({ path }) => missing.includes(path));
+        const files = sharedFiles(await tools.shared(ctx, observed)).filter(({ path }) => missing.includes(path));
         await tools.fleet.machine(machine.name).writeFiles(ctx, files);
       },
     },

@@ -45,6 +45,8 @@ async function approveAll(
 ): Promise<void> {
   const condition = 'every kubelet has its serving certificate';
   let missing = waiting.map(({ name }) => name);
+  // Nothing signs before that, and the wait below would count as stalled.
+  await tools.kube(ctx);
   await waitFor(ctx, { condition, ...registrationWait(tools.fleet) }, async () => {
     const kube = await tools.startingKube(ctx);
     const requests = await readServingRequests(kube);

@@ -59,6 +59,8 @@ function newTaints(machine: MachineSpec, present: ObservedNode['taints']): reado
 }
 
 async function markNode(ctx: Context, tools: Toolbox, machine: MachineSpec): Promise<void> {
+  // Polling for each node would slow down an API server that is still starting.
+  await tools.kube(ctx);
   const node = await awaitNode(ctx, tools, machine.name);
   const kube = await tools.kube(ctx);
   const unwanted = unwantedLabelsAndTaints(machine);

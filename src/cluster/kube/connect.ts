@@ -15,6 +15,9 @@ import { type ApiProbe, probeApiServer } from './probe.ts';
 
 export { readOperatorKubeconfig };
 
+/** Each attempt costs every starting API server a TLS handshake and all of its readiness checks. */
+const POLL_MS = 500;
+
 /**
  * Connects to the first ready address: the endpoint, then each control plane, in case the load balancer is broken.
  * Throws API_UNREACHABLE with the reason for each address.
@@ -37,7 +40,7 @@ export async function awaitKube(
   const kubeconfig = await readOperatorKubeconfig(ctx, fleet);
   const condition = state === 'ready' ? 'an API server is ready' : 'an API server accepts requests';
   let client: KubeClient | undefined;
-  await waitFor(ctx, { condition, deadlineMs, intervalMs: 200 }, async () => {
+  await waitFor(ctx, { condition, deadlineMs, intervalMs: POLL_MS }, async () => {
     client = await connectWith(ctx, fleet, kubeconfig, state);
     return true;
   });

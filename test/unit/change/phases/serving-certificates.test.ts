@@ -34,6 +34,6 @@ it('approves the requests that the script names, and no others', async () => {
   const driver = createFakeDriver({ power: 'running', rules });
   const tools = { ...makeToolbox(spec, () => absentCluster(spec)), fleet: createFleet(spec, () => driver) };
   const [step] = servingCertificateSteps(spec, absentCluster(spec));
-  await step?.run(ctx, { ...tools, startingKube: async () => kube });
+  await step?.run(ctx, { ...tools, kube: async () => kube, startingKube: async () => kube });
   expect(approved.sort()).toEqual(['csr-cp1', 'csr-w1']);
 });
