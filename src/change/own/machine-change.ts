@@ -11,6 +11,7 @@ import type { MachineFacts } from '../../node/facts.ts';
 import { LAST_GOOD_MARK, MANIFESTS_DIR } from '../../node/paths.ts';
 import { diffFileGroup, type FileGroupDiff } from '../files/managed-files.ts';
 import { type FileGroupInput, fileGroupOf } from '../files/node-groups.ts';
+import { pendingControllers } from '../steps/controllers.ts';
 import { missingBinaries } from '../steps/software.ts';
 
 export interface MachineChange {
@@ -47,6 +48,11 @@ export function machineChange(input: FileGroupInput): MachineChange | undefined 
   );
   const planned = parts.map(({ work }) => work).filter(({ title }) => title !== '');
   if (binaries.length + planned.length === 0) return isResumed ? { ...ONLY_RESUMED, parts } : undefined;
+  // An interrupted first `up` has left these manifests to a step that disrupts nothing.
+  const pending = pendingControllers(input);
+  const isPending = ({ component, work }: ChangedPart) =>
+    component === staticPods && work.changed.every(({ path }) => pending.includes(path));
+  if (binaries.length === 0 && parts.every(isPending)) return undefined;
   const [only, ...others] = planned;
   return {
     binaries,

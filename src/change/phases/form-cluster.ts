@@ -5,11 +5,13 @@ import { textFile } from '../../node/file.ts';
 import { FORMED_PATH } from '../../node/paths.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { managedFilesStep } from '../files/managed-files.ts';
-import { componentSteps, fileGroupInput } from '../files/node-groups.ts';
+import { componentSteps, type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import { backupKeySteps } from '../steps/backup-key.ts';
 import { credentialSteps } from '../steps/bucket-credentials.ts';
 import { objectSteps, refuseForeignAddons } from '../steps/cluster-objects.ts';
+import { controllerSteps } from '../steps/controllers.ts';
+import { afterDns, dnsWaitOf } from '../steps/dns-first.ts';
 import { exporterSteps } from '../steps/exporter.ts';
 import { joinWorkerSteps } from '../steps/join-worker.ts';
 import { metricsSocketSteps } from '../steps/metrics-sockets.ts';
@@ -26,8 +28,11 @@ export const formCluster: Phase = {
   needs: 'api',
   precheck: refuseForeignAddons,
   plan: (spec, observed) => {
-    const objects = objectSteps(spec, observed);
+    const dnsWait = dnsWaitOf(spec, observed);
+    const objects = objectSteps(spec, observed, dnsWait);
+    const inputs = spec.machines.flatMap((machine) => fileGroupInput(spec, observed, machine) ?? []);
     return [
+      ...inputs.flatMap(controllerSteps),
       ...objects.first,
       ...rootCaSteps(spec, observed),
       ...spec.machines
@@ -37,20 +42,20 @@ export const formCluster: Phase = {
       ...objects.afterCertificates,
       ...(observed.kube?.record === undefined ? recordSteps(spec, observed, undefined) : []),
       ...etcdMachines(spec).flatMap((machine) => formedSteps(spec, observed, machine)),
-      ...spec.machines.flatMap((machine) => {
-        const input = fileGroupInput(spec, observed, machine);
-        if (input === undefined) return [];
-        return [
-          ...componentSteps(input, [hardwareProbe]),
-          ...exporterSteps(input),
-          ...(needsRollingUpdate(input) ? [] : metricsSocketSteps(input)),
-        ];
-      }),
+      ...afterDns(dnsWait, inputs.flatMap(probeAndMetricsSteps)),
       ...backupKeySteps(spec, observed),
       ...credentialSteps(spec, observed),
     ];
   },
 };
+
+function probeAndMetricsSteps(input: FileGroupInput): Step[] {
+  return [
+    ...componentSteps(input, [hardwareProbe]),
+    ...exporterSteps(input),
+    ...(needsRollingUpdate(input) ? [] : metricsSocketSteps(input)),
+  ];
+}
 
 /**
  * Marks machines as formed, so that an empty etcd disk later counts as data loss. Runs after the cluster record is

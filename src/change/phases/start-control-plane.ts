@@ -7,6 +7,7 @@ import { managedFilesStep } from '../files/managed-files.ts';
 import { type FileGroupInput, fileGroupInput, startupFileGroup } from '../files/node-groups.ts';
 import { firstStartStep } from '../own/first-start.ts';
 import type { Phase, Step } from '../step.ts';
+import { pendingControllers } from '../steps/controllers.ts';
 import { balancerSteps, isLoadBalancerReady } from '../steps/load-balancers.ts';
 import { nodeBalancerSteps } from './node-balancers.ts';
 
@@ -65,7 +66,10 @@ function memberSteps(spec: ClusterSpec, observed: Observation, machine: MachineS
 function startSteps(input: FileGroupInput): Step[] {
   const { spec, machine, facts } = input;
   const isFirst = runsEtcd(spec, machine) && !facts.hasEtcdData;
-  return [...(isFirst ? [firstStartStep(input)] : []), ...managedFilesStep(machine, facts, startupFileGroup(input))];
+  const group = startupFileGroup(input);
+  const later = pendingControllers(input);
+  const files = group.files.filter(({ path }) => !later.includes(path));
+  return [...(isFirst ? [firstStartStep(input)] : []), ...managedFilesStep(machine, facts, { ...group, files })];
 }
 
 function balancersAlone(spec: ClusterSpec): readonly MachineSpec[] {

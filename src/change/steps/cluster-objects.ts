@@ -30,6 +30,7 @@ import { machineOf } from '../volumes/removal.ts';
 import { explainLosses } from './addon-losses.ts';
 import { alertmanagerConfigSteps } from './alertmanager-config.ts';
 import { ciliumRolloutSteps } from './cilium-rollout.ts';
+import type { DnsWait } from './dns-first.ts';
 
 /** Parallel requests. More would only queue in a new API server. */
 const CONCURRENCY = 6;
@@ -39,13 +40,17 @@ export const API_DEADLINE_MS = 60_000;
 const OPERATOR_DEADLINE_MS = 300_000;
 
 /** `afterCertificates` follow the kubelets' serving certificates in their lane. */
-export function objectSteps(spec: ClusterSpec, observed: Observed): { first: Step[]; afterCertificates: Step[] } {
-  const first = stepsAfter(undefined, spec, observed).flatMap(({ addon, steps }) => [
+export function objectSteps(
+  spec: ClusterSpec,
+  observed: Observed,
+  wait?: DnsWait,
+): { first: Step[]; afterCertificates: Step[] } {
+  const first = stepsAfter(undefined, spec, observed, wait).flatMap(({ addon, steps }) => [
     ...(addon === monitoring ? alertmanagerConfigSteps(spec, observed) : []),
     ...steps,
     ...(addon === networking ? ciliumRolloutSteps(spec, observed, addon.step.lane) : []),
   ]);
-  const later = stepsAfter('certificates', spec, observed).flatMap(({ steps }) => steps);
+  const later = stepsAfter('certificates', spec, observed, wait).flatMap(({ steps }) => steps);
   return { first, afterCertificates: later.map((step) => ({ ...step, lane: SERVING_LANE })) };
 }
 
@@ -69,19 +74,39 @@ function stepsAfter(
   after: Addon['step']['after'],
   spec: ClusterSpec,
   observed: Observed,
+  wait?: DnsWait,
 ): readonly { readonly addon: Addon; readonly steps: Step[] }[] {
   const input = inputOf(spec, observed);
   const addons = addonsOf(spec).filter(({ step }) => step.after === after);
   return addons.flatMap((addon) => {
     const sharing = addons.filter(({ step }) => step.id === addon.step.id);
     if (sharing[0] !== addon) return [];
-    const stages = sharing.flatMap((one) => stagesOf(one, spec, input));
-    return [{ addon, steps: applySteps(observed, stages, addon.step) }];
+    const parts = sharing.map((one) => ({ one, stages: stagesOf(one, spec, input) }));
+    const all = parts.flatMap(({ stages }) => stages);
+    const later = parts.flatMap(({ one, stages }) => stages.flat().filter((object) => one.canWait?.(object)));
+    return [{ addon, steps: applySteps(observed, all, addon.step, wait && applyAround(wait, later)) }];
   });
 }
 
+/** Applies the objects of `later` after the wait, and the others before it. */
+function applyAround(wait: DnsWait, later: readonly KubeObject[]): typeof applyAll {
+  return async (ctx, tools, stages, deadlineMs) => {
+    const before = stages.map((stage) => stage.filter((object) => !later.includes(object)));
+    const after = stages.map((stage) => stage.filter((object) => later.includes(object)));
+    await applyAll(ctx, tools, before, deadlineMs);
+    if (after.flat().length === 0) return;
+    await wait(ctx, tools);
+    await applyAll(ctx, tools, after, deadlineMs);
+  };
+}
+
 /** At most one step: applies the objects that are missing or differ. */
-function applySteps(observed: Observed, stages: Stages, { id, lane }: Addon['step']): Step[] {
+function applySteps(
+  observed: Observed,
+  stages: Stages,
+  { id, lane }: Addon['step'],
+  apply: typeof applyAll = applyAll,
+): Step[] {
   const needsOperator = stages.flat().some(({ apiVersion }) => apiVersion.startsWith('cilium.io/'));
   const deadlineMs = needsOperator ? OPERATOR_DEADLINE_MS : API_DEADLINE_MS;
   const digests = observed.kube?.addons ?? {};
@@ -110,7 +135,7 @@ function applySteps(observed: Observed, stages: Stages, { id, lane }: Addon['ste
       explain: missing.length > 0 ? withMissing : losses,
       run: async (ctx, tools) => {
         const restarted = await tokenUsers(ctx, tools);
-        await applyAll(ctx, tools, stale, deadlineMs);
+        await apply(ctx, tools, stale, deadlineMs);
         if (restarted.length > 0) await restartWorkloads(await tools.kube(ctx), restarted);
       },
     },

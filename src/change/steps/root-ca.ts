@@ -11,7 +11,7 @@ import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
 import { API_DEADLINE_MS } from './cluster-objects.ts';
 
-/** At most one step, in a new cluster. It follows the objects of the pod network, which include its namespace. */
+/** At most one step, in a new cluster. It retries until the pod network's step has created its namespace. */
 export function rootCaSteps(spec: ClusterSpec, observed: Observed): Step[] {
   if (observed.kube?.record !== undefined) return [];
   const objects = networking.objects(spec, inputOf(spec, observed));
@@ -20,14 +20,16 @@ export function rootCaSteps(spec: ClusterSpec, observed: Observed): Step[] {
   return [
     {
       id: 'root-ca',
-      lane: networking.step.lane,
+      lane: 'root-ca',
       title: `publish the CA bundle (ConfigMap ${ROOT_CA_MAP})`,
       why: 'the first pods mount it',
       run: async (ctx, tools) => {
         // The controller manager publishes the bundle in any case.
         if (bundle === undefined) return;
+        // First, because the API has a longer deadline.
+        await tools.startingKube(ctx);
         const condition = `the API accepts ConfigMap ${ROOT_CA_MAP}`;
-        await waitFor(ctx, { condition, deadlineMs: API_DEADLINE_MS }, async () => {
+        await waitFor(ctx, { condition, deadlineMs: API_DEADLINE_MS, intervalMs: 1_000 }, async () => {
           const kube = await tools.startingKube(ctx);
           for (const namespace of namespaces) await createIfMissing(kube, namespace, bundle);
           return true;

@@ -83,7 +83,7 @@ export async function readKubeState(kube: KubeClient, spec?: ClusterSpec): Promi
 }
 
 /** The node of each ready DNS pod. Throws API_UNREACHABLE, KUBE_FAILED. */
-async function readDnsNodes(kube: KubeClient): Promise<string[]> {
+export async function readDnsNodes(kube: KubeClient): Promise<string[]> {
   return (await readSystemPods(kube, DNS_LABEL)).filter(isReady).map(nodeOf);
 }
 

@@ -15,6 +15,7 @@ import { DRILL_NAMESPACE, defaultDenyPolicy, deniesByDefault } from './cilium/de
 import { clusterMesh } from './cilium/mesh.ts';
 import { refuseHttpRules } from './cilium/refuse-http.ts';
 import { corednsObjects, NODE_DNS } from './coredns.ts';
+import { FLANNEL_STANDBY } from './flannel-standby.ts';
 import { gateway } from './gateway.ts';
 import { kubeProxyObjects } from './kube-proxy.ts';
 import { localPath } from './local-path.ts';
@@ -40,6 +41,7 @@ export const networking: Addon = {
     ...(guests.length === 0 ? [] : podNetworkOf(spec).guestObjects(spec, guests)),
   ],
   step: { id: 'network-objects', lane: 'network' },
+  canWait: ({ metadata }) => metadata.name === FLANNEL_STANDBY,
   removable: (spec, { hasEnvoy }) => [
     ...podNetworkOf(spec).guestObjects(spec, []),
     ...(hasEnvoy ? refuseHttpRules() : []),
@@ -69,6 +71,7 @@ const dns: Addon = {
   objects: corednsObjects,
   removable: () => [NODE_DNS],
   step: CLUSTER_STEP,
+  canWait: ({ kind }) => kind === NODE_DNS.kind,
 };
 
 const access: Addon = {

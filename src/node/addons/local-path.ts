@@ -51,6 +51,7 @@ export const localPath: Addon = {
   ...ADDON_FILES['local-path'],
   objects,
   step: { id: 'storage-objects', lane: 'storage' },
+  canWait: () => true,
   removable: objects,
   whenRemoved: 'local volumes keep their data and stay usable, but none are created or deleted any more',
   provisioner: 'rancher.io/local-path',

@@ -26,6 +26,7 @@ export const metallb: Addon = {
   ...ADDON_FILES.metallb,
   objects,
   step: { id: 'metallb-objects', lane: 'metallb' },
+  canWait: () => true,
   removable: objects,
   whenRemoved: 'without MetalLB, no node answers for the addresses of Services of type LoadBalancer',
   customKinds: [

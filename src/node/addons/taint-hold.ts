@@ -76,6 +76,7 @@ export const taintHold: Addon = {
   isWanted: (spec) => taintHoldSeconds(spec) !== undefined,
   objects,
   step: { id: 'cluster-objects', lane: 'cluster' },
+  canWait: () => true,
   removable: () => [BINDING, POLICY],
   kinds: [
     [API, POLICY.kind],
