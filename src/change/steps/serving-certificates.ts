@@ -53,7 +53,8 @@ async function approveAll(
     const refusal = requests.some(isOpen)
       ? await approveOpen(ctx, tools.fleet.machine(judge.name), kube, requests)
       : '';
-    const nodes = requests.map(({ spec }) => spec.username?.replace('system:node:', ''));
+    const signed = requests.filter(({ status }) => status?.certificate !== undefined);
+    const nodes = signed.map(({ spec }) => spec.username?.replace('system:node:', ''));
     // A restarted kubelet sends a second CSR, so an approved CSR does not prove that the kubelet has its certificate.
     const served = await Promise.all(missing.map((name) => nodes.includes(name) && hasCertificate(ctx, tools, name)));
     missing = missing.filter((_name, index) => !served[index]);

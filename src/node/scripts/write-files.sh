@@ -14,7 +14,7 @@ shift 2
 {
   trap 'rm -f -- $temporaries' EXIT
   trap 'exit 1' HUP INT TERM
-  for dir in $dirs; do [ -d "$dir" ] || mkdir -p -- "$dir"; done
+  for dir in $dirs; do [ -d "$dir" ] || mkdir -p -- $dirs; done
   # Temporary files left by killed runs.
   find $dirs -maxdepth 1 -name "$TEMPORARY_PREFIX*" -type f -mmin +10 -delete
   tar -x -p -m -f - -C /

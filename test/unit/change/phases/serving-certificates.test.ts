@@ -16,13 +16,14 @@ it('approves the requests that the script names, and no others', async () => {
   const spec = makeSpec({ controlPlanes: 1, workers: 1 });
   const ctx = recordingContext();
   const approved: string[] = [];
+  const signed = { conditions: [{ type: 'Approved', status: 'True' }], certificate: btoa('PEM') };
   api = await startApi(ctx, ({ method, path }) => {
     const name = /certificatesigningrequests\/([^/]+)\/approval$/.exec(path)?.[1];
     if (method === 'PUT' && name !== undefined) approved.push(name);
     const items = ['cp1', 'w1', 'stranger'].map((node) => ({
       metadata: { name: `csr-${node}` },
       spec: { username: `system:node:${node}` },
-      status: approved.includes(`csr-${node}`) ? { conditions: [{ type: 'Approved', status: 'True' }] } : {},
+      status: approved.includes(`csr-${node}`) ? signed : {},
     }));
     return { body: name === undefined ? { kind: 'CertificateSigningRequestList', items } : items[0] };
   });
