@@ -74,19 +74,18 @@ describe('the wait for DNS', () => {
     return order;
   }
 
-  it('comes between the DNS replicas and the other workloads', async () => {
+  it('comes between the pod network and what can wait', async () => {
     const order = await requestsWith('network-objects', [1, 2]);
     expect(order.slice(0, 2).sort()).toEqual(['kube-flannel-ds', 'kube-proxy']);
     expect(order.slice(2)).toEqual(['pods', 'pods', 'flannel-standby']);
-    expect(await requestsWith('cluster-objects', [2])).toEqual(['coredns', 'pods', 'coredns-node']);
   });
 
   it('lets the others start if DNS never becomes ready', async () => {
-    expect((await requestsWith('cluster-objects', [])).slice(-2)).toEqual(['pods', 'coredns-node']);
+    expect((await requestsWith('network-objects', [])).slice(-2)).toEqual(['pods', 'flannel-standby']);
   });
 
   it('ends when another step has failed', async () => {
-    await expect(requestsWith('cluster-objects', [], true)).rejects.toMatchObject({ code: 'ABORTED' });
+    await expect(requestsWith('network-objects', [], true)).rejects.toMatchObject({ code: 'ABORTED' });
   });
 
   it('is only for a new cluster with flannel', () => {
