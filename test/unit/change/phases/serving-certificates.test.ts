@@ -29,7 +29,7 @@ it('approves the requests that the script names, and no others', async () => {
   });
   const { kube } = api;
   const rules = [
-    { when: ['sh'], answer: () => ({ stdout: 'csr-cp1\ncsr-w1\n' }) },
+    { when: ['sh'], answer: () => ({ stdout: approved.length === 0 ? 'csr-cp1\ncsr-w1\n' : '' }) },
     { when: ['openssl'], answer: () => ({ exitCode: approved.length === 2 ? 0 : 1 }) },
   ];
   const driver = createFakeDriver({ power: 'running', rules });
