@@ -28,10 +28,10 @@ export async function requireQuietHost(ctx: Context, sample: typeof busyCores = 
   });
 }
 
-async function busyCores(ctx: Context): Promise<number> {
+export async function busyCores(ctx: Context, sampleMs: number = SAMPLE_MS): Promise<number> {
   const before = cpuTimeMs();
-  await sleep(SAMPLE_MS, ctx);
-  return (cpuTimeMs() - before) / SAMPLE_MS;
+  await sleep(sampleMs, ctx);
+  return (cpuTimeMs() - before) / sampleMs;
 }
 
 /** CPU time that this host has spent since it started, all cores together. */

@@ -6,7 +6,17 @@ import { isOlder } from '../src/spec/versions.ts';
 import { PAGE } from './report.ts';
 import { PREVIOUS_MINOR, VERSION } from './spec.ts';
 
-export const PARTS = ['build', 'daily', 'outages', 'applications', 'heartbeats', 'upgrade', 'size', 'ssh'] as const;
+export const PARTS = [
+  'build',
+  'idle',
+  'daily',
+  'outages',
+  'applications',
+  'heartbeats',
+  'upgrade',
+  'size',
+  'ssh',
+] as const;
 export type Part = (typeof PARTS)[number];
 const TOOLS = ['stock', 'tuned', 'quorate', 'cilium'] as const;
 

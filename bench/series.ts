@@ -10,6 +10,7 @@ import { measureBuild } from './parts/build.ts';
 import { measureDaily } from './parts/daily.ts';
 import { measureEvictions } from './parts/evictions.ts';
 import { measureHeartbeats } from './parts/heartbeats.ts';
+import { measureIdle } from './parts/idle.ts';
 import { measureOutages } from './parts/outages.ts';
 import { measureHosts, measureMachines } from './parts/size.ts';
 import { measureUpgrade } from './parts/upgrade.ts';
@@ -68,7 +69,7 @@ export function allSeries(ctx: Context, options: BenchOptions): readonly Series[
   const shared = (tool: Tool): Column => ({
     ...about(tool),
     // Timers play no role in a build.
-    parts: tool === stockKubeadm ? ['outages', 'applications'] : ['build', 'outages', 'applications'],
+    parts: tool === stockKubeadm ? ['outages', 'applications'] : ['build', 'idle', 'outages', 'applications'],
     measure: (parts) => onOneCluster(ctx, tool, parts),
   });
   const cilium: Column = { ...shared(quorateOf('cilium', PROGRAM)), parts: ['applications'] };
@@ -94,6 +95,7 @@ async function onOneCluster(ctx: Context, tool: Tool, parts: readonly Part[]): P
     benchCluster(tool),
     async (fleet) => ({
       build: shown(await measureBuild(ctx, fleet, tool)),
+      ...(parts.includes('idle') && { idle: shown(await measureIdle(ctx)) }),
       ...(parts.includes('outages') && { outages: shown(await measureOutages(ctx, fleet, tool)) }),
       ...(hasApplications && { applications: shown(await measureApplications(ctx, fleet, tool)) }),
     }),

@@ -13,10 +13,9 @@ import { benchCluster } from '../spec.ts';
 import { median } from '../statistics.ts';
 import type { Tool } from '../tool.ts';
 import { buildCluster } from './build.ts';
+import { measureIdle, SETTLE_MS } from './idle.ts';
 
 const REPEATS = 4;
-/** A new cluster is busy for a while. */
-const SETTLE_MS = 15_000;
 const KUBECONFIG = `${CLUSTER_FILE}.kubeconfig`;
 /** Node.js parses these certificates at every start, and few hosts set the variable. */
 const OPTIONS = { env: { NODE_EXTRA_CA_CERTS: undefined } };
@@ -26,7 +25,7 @@ export function measureDaily(ctx: Context, tool: Tool): Promise<Figures> {
     const { returnedMs } = await buildCluster(ctx, fleet, tool);
     const quorate = (...words: readonly string[]) => [tool.program ?? '', '--file', CLUSTER_FILE, ...words];
     await runCommand(ctx, quorate('kubectl', 'top', 'nodes'));
-    await sleep(SETTLE_MS, ctx);
+    const idle = await measureIdle(ctx);
     try {
       writeFileSync(KUBECONFIG, (await runCommand(ctx, quorate('kubeconfig'))).stdout, { mode: 0o600 });
       const healthy = await inTurn(ctx, {
@@ -36,6 +35,7 @@ export function measureDaily(ctx: Context, tool: Tool): Promise<Figures> {
         '`up` with nothing to do, s': quorate('up', '--yes'),
         '`quorate kubectl get nodes`, s': quorate('kubectl', 'get', 'nodes'),
         'plain `kubectl get nodes`, s': [await kubectlOf(fleet), '--kubeconfig', KUBECONFIG, 'get', 'nodes'],
+        'an empty Node.js, s': [process.execPath, '-e', ''],
       });
       await runQuorate(ctx, ['backup', 'save'], [0], tool.program);
       const restore = await runQuorate(ctx, ['restore', 'latest', '--confirm', fleet.spec.name], [0], tool.program);
@@ -44,6 +44,7 @@ export function measureDaily(ctx: Context, tool: Tool): Promise<Figures> {
       const degraded = await inTurn(ctx, { '`status` with a control plane off, s': quorate('status') }, 1);
       return {
         'first `up`, s': returnedMs / 1000,
+        ...idle,
         ...healthy,
         ...degraded,
         '`restore` of the whole cluster, until it is healthy, s': restore.totalMs / 1000,

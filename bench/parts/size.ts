@@ -3,18 +3,17 @@ import { rmSync } from 'node:fs';
 import { parseDocument } from 'yaml';
 import { mapLimit } from '../../src/core/concurrency.ts';
 import type { Context } from '../../src/core/context.ts';
-import { formatDuration, sleep } from '../../src/core/wait.ts';
+import { formatDuration } from '../../src/core/wait.ts';
 import type { Fleet } from '../../src/machines/fleet.ts';
 import { SHARED_DISK_SETTINGS } from '../../src/spec/kubelet-values.ts';
 import { makeLab, startServer } from '../../test/contract/ssh-subject.ts';
-import { cpuTimeMs } from '../host.ts';
 import { onMachines } from '../machines.ts';
 import { runQuorate, writeClusterFile } from '../quorate.ts';
 import { type Figures, say } from '../report.ts';
 import { countFailovers, countMarkedDown } from '../roles.ts';
 import { benchCluster } from '../spec.ts';
+import { measureIdle } from './idle.ts';
 
-const IDLE_MS = 10_000;
 /** Passed, failed, could not be checked. */
 const VERDICTS = [0, 7, 12];
 
@@ -51,9 +50,7 @@ async function measureCommands(ctx: Context, fleet: Fleet, yaml: string): Promis
   writeClusterFile(yaml);
   await measure('first `up`', ['up', '--yes']);
   const markedDown = await countMarkedDown(ctx, fleet);
-  const spentMs = cpuTimeMs();
-  await sleep(IDLE_MS, ctx);
-  figures['the idle cluster, % of a core'] = (100 * (cpuTimeMs() - spentMs)) / IDLE_MS;
+  Object.assign(figures, await measureIdle(ctx));
   await measure('`up` with nothing to do', ['up', '--yes']);
   await measure('`status`', ['status']);
   const verdict = await measure('`health`', ['health'], VERDICTS);
