@@ -6,6 +6,9 @@ import { type InitOptions, renderClusterYaml } from '../../src/spec/init.ts';
 import { isMap } from '../../src/spec/values.ts';
 import { PREVIOUS_MINOR, PREVIOUS_PATCH } from './versions.ts';
 
+/** Some tests then get a cheaper cluster, and no result is recorded. */
+export const IS_SLOW_HOST: boolean = Boolean(process.env.QUORATE_TEST_SMALL);
+
 /** A machine as `init` writes it. */
 export interface Machine {
   readonly name: string;
@@ -103,7 +106,7 @@ const CLUSTERS = {
   prediction: ['10.147.0'],
   promote: ['10.170.0', { controlPlanes: 1 }],
   reb: ['10.159.0', {}, { gateway: true }],
-  rotate: ['10.88.94', process.env.QUORATE_TEST_SMALL ? SMALL : {}],
+  rotate: ['10.88.94', IS_SLOW_HOST ? SMALL : {}],
 
   // Over SSH.
   'e2e-cilium': [
@@ -130,7 +133,7 @@ const CLUSTERS = {
     { ...BEHIND_BALANCER, workers: 1 },
     { controlPlaneEndpoint: '10.95.0.41:6443', loadBalancer: { preferLocal: true } },
   ],
-  life: ['10.88.1', SSH, { ...withApplications('10.88.1'), monitoring: { enabled: true } }],
+  life: ['10.88.1', SSH, { ...withApplications('10.88.1'), monitoring: { enabled: !IS_SLOW_HOST } }],
   power: ['10.88.2', { ...SSH, workers: 1, kubernetesVersion: PREVIOUS_PATCH }, withApplications('10.88.2')],
   portable: [
     '10.161.0',

@@ -7,11 +7,11 @@ import { silentContext } from '../../../src/core/context.ts';
 import { CLUSTER_FILE, onCluster, quorate } from '../../support/cli.ts';
 import { kubectl } from '../../support/kubectl.ts';
 import { breakLink, type LinkFault, type Mend } from '../../support/link-faults.ts';
-import { askPrometheus, type SeenAlert } from '../../support/prometheus.ts';
 import { untilFailing } from '../../support/recover.ts';
 import { rack } from '../../support/site.ts';
 import { slowDisk } from '../../support/slow-disk.ts';
 import { until } from '../../support/wait.ts';
+import { expectAlert } from '../alerts.ts';
 import { putWebPodsOnW1, untilReadyOn } from '../applications.ts';
 import { print, type Step, secondsSince } from '../step.ts';
 
@@ -62,11 +62,7 @@ const fence: WayOut = async (machine, { command }) => {
 
 const alertThenFence: WayOut = async (machine, finding) => {
   print(`health: ${await untilFailing('disk-writes')}`);
-  const findAlert = async () => {
-    const { alerts } = await askPrometheus<{ alerts: readonly SeenAlert[] }>(CLUSTER_FILE, 'cp2', 'alerts');
-    return alerts.find(({ labels }) => labels.alertname === 'DiskStalled' && labels.instance === machine);
-  };
-  expect(await until('DiskStalled fires', findAlert, SLOWLY)).toMatchObject({ state: 'firing' });
+  await expectAlert({ alertname: 'DiskStalled', instance: machine }, 'firing');
   return fence(machine, finding);
 };
 

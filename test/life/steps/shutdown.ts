@@ -3,12 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import type { PowerReport } from '../../../src/cli/commands/machine/power.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { CLUSTER_FILE, json, onCluster } from '../../support/cli.ts';
+import { json, onCluster } from '../../support/cli.ts';
 import { expectHealthy } from '../../support/health.ts';
 import { kubectl } from '../../support/kubectl.ts';
-import { askPrometheus, type SeenAlert } from '../../support/prometheus.ts';
 import { rack } from '../../support/site.ts';
 import { until } from '../../support/wait.ts';
+import { expectAlert } from '../alerts.ts';
 import { readyPods, untilReadyOn } from '../applications.ts';
 import { print, type Step, secondsSince } from '../step.ts';
 
@@ -47,15 +47,9 @@ async function expectCleanShutdown(sinceMs: number): Promise<void> {
 
 async function expectCrowdingReported(): Promise<void> {
   const isPrinted = async () => /default\/web.*quorate up --rebalance/.test(await onCluster('status')) || undefined;
-  const isActive = async () => {
-    const { alerts } = await askPrometheus<{ alerts: readonly SeenAlert[] }>(CLUSTER_FILE, 'cp1', 'alerts');
-    return (
-      alerts.some(({ labels }) => labels.alertname === 'ReplicasOnOneNode' && labels.deployment === 'web') || undefined
-    );
-  };
   // Soft, so that the step still shows whether the command works.
   expect.soft(await until('status prints the command', isPrinted, RARELY).catch(String)).toBe(true);
-  expect.soft(await until('ReplicasOnOneNode is active', isActive, RARELY).catch(String)).toBe(true);
+  expect.soft(await expectAlert({ alertname: 'ReplicasOnOneNode', deployment: 'web' }).catch(String)).toBeUndefined();
 }
 
 export const shutdown: Step = {
