@@ -38,7 +38,7 @@ export const formCluster: Phase = {
       ...spec.machines
         .filter(isNode)
         .flatMap((machine) => [...joinWorkerSteps(spec, observed, machine), ...labelAndTaintSteps(observed, machine)]),
-      ...servingCertificateSteps(spec, observed),
+      ...afterDns(dnsWait, servingCertificateSteps(spec, observed)),
       ...objects.afterCertificates,
       ...(observed.kube?.record === undefined ? recordSteps(spec, observed, undefined) : []),
       ...etcdMachines(spec).flatMap((machine) => formedSteps(spec, observed, machine)),

@@ -1,5 +1,4 @@
-// A new cluster gives its CPU to the pod network and DNS first. What can wait starts while metrics-server makes the two
-// scrapes that `up` waits for in any case.
+// A new cluster gives its CPU to the pod network and DNS first.
 import { readDnsNodes } from '../../cluster/kube/read.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';

@@ -46,7 +46,7 @@ export interface Addon {
     readonly lane: string;
     readonly after?: 'node-balancers' | 'certificates' | 'pod-network';
   };
-  /** Objects that a new cluster gets once DNS is ready. Only for what starts faster than metrics-server. */
+  /** Objects that a new cluster gets once DNS is ready. */
   readonly canWait?: (object: KubeObject) => boolean;
   /** Objects that are deleted unless `objects` has them. Namespaces and definitions stay: they hold users' objects. */
   readonly removable?: (spec: ClusterSpec, input: AddonInput) => readonly ObjectName[];

@@ -71,6 +71,7 @@ const dns: Addon = {
   objects: corednsObjects,
   removable: () => [NODE_DNS],
   step: CLUSTER_STEP,
+  canWait: ({ kind }) => kind === NODE_DNS.kind,
 };
 
 const access: Addon = {

@@ -80,6 +80,10 @@ describe('the wait for DNS', () => {
     expect(order.slice(2)).toEqual(['pods', 'pods', 'flannel-standby']);
   });
 
+  it("comes between CoreDNS's replicas and the DNS pod of each node", async () => {
+    expect(await requestsWith('cluster-objects', [2])).toEqual(['coredns', 'pods', 'coredns-node']);
+  });
+
   it('lets the others start if DNS never becomes ready', async () => {
     expect((await requestsWith('network-objects', [])).slice(-2)).toEqual(['pods', 'flannel-standby']);
   });
