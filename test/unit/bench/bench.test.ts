@@ -92,7 +92,7 @@ describe('a run of one column', () => {
     const columns = allSeries(recordingContext(), parseOptions(['--tool=tuned'])).flatMap((one) => one.columns);
     const measured = columns.filter(({ isLeftOut, parts }) => !isLeftOut && !['size', 'ssh'].includes(parts[0] ?? ''));
     expect(measured.map(({ title, parts }) => `${title}: ${parts}`)).toEqual([
-      `${RIVAL}: build,outages,applications`,
+      `${RIVAL}: build,idle,outages,applications`,
       `${RIVAL}: upgrade`,
     ]);
   });
