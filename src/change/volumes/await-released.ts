@@ -1,6 +1,7 @@
 // Waits until nodes have unmounted and detached the volumes of the pods that have left. A pod is gone before that.
 import { ACCEPT_ANNOTATION } from '../../assess/recording.ts';
 import { listOf } from '../../assess/report/words.ts';
+import { claimOf } from '../../cluster/kube/volumes.ts';
 import type { Context } from '../../core/context.ts';
 import { amended, DeadlineError, hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
@@ -9,7 +10,7 @@ import { scaled, type Timeout } from '../../core/time-factor.ts';
 import { formatDuration, throwIfAborted, waitFor } from '../../core/wait.ts';
 import { pauseFor } from '../../machines/fleet.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { claimOf, type HeldVolume } from './held.ts';
+import type { HeldVolume } from './held.ts';
 import { heldVolumeReader, type ObservedVolume } from './read-held.ts';
 
 /** The time that the kubelet gives one call of a CSI driver. */

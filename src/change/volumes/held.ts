@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { V1Node, V1PersistentVolume, V1Pod, V1Volume, V1VolumeAttachment } from '../../cluster/kube/api-types.ts';
 import { hasEnded, isDaemonSetPod, podName } from '../../cluster/kube/pods.ts';
-import { toClaimedVolume } from '../../cluster/kube/volumes.ts';
+import { claimOf } from '../../cluster/kube/volumes.ts';
 
 const CSI_PREFIX = 'kubernetes.io/csi/';
 /** The kubelet lists the CSI drivers that have registered here. */
@@ -61,10 +61,6 @@ function attachmentName(id: string, node: string): string {
 export function hasCsiDriver({ metadata, status }: V1Node): boolean {
   const ids = [...(status?.volumesInUse ?? []), ...(status?.volumesAttached ?? []).map(({ name }) => name)];
   return metadata?.annotations?.[DRIVERS_ANNOTATION] !== undefined || ids.some((id) => id.startsWith(CSI_PREFIX));
-}
-
-export function claimOf(volume: V1PersistentVolume | undefined): string | undefined {
-  return volume && toClaimedVolume(volume)?.claim;
 }
 
 function claimIn(pod: V1Pod, { name, persistentVolumeClaim: claim, ephemeral }: V1Volume): string | undefined {

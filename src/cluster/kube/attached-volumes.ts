@@ -2,7 +2,7 @@
 import type { V1PersistentVolume, V1Pod, V1VolumeAttachment } from './api-types.ts';
 import type { KubeClient } from './client.ts';
 import { hasEnded } from './pods.ts';
-import { claimsOf } from './volumes.ts';
+import { claimOf, claimsOf } from './volumes.ts';
 
 export interface AttachedVolumes {
   readonly attachments: readonly V1VolumeAttachment[];
@@ -25,12 +25,7 @@ export function isExclusive({ spec }: V1PersistentVolume): boolean {
   return !spec?.accessModes?.some((mode) => mode === 'ReadWriteMany' || mode === 'ReadOnlyMany');
 }
 
-/** `namespace/name`. */
-export function claimOf({ spec }: V1PersistentVolume): string {
-  return spec?.claimRef ? `${spec.claimRef.namespace}/${spec.claimRef.name}` : 'none';
-}
-
 export function usersOf(volume: V1PersistentVolume, pods: readonly V1Pod[]): readonly V1Pod[] {
   const claim = claimOf(volume);
-  return pods.filter((pod) => !hasEnded(pod) && claimsOf(pod).includes(claim));
+  return pods.filter((pod) => !hasEnded(pod) && claimsOf(pod).some((one) => one === claim));
 }

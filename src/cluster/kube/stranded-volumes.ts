@@ -1,10 +1,11 @@
 // The applications that wait for a volume which is still attached to a dead node.
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import type { Note } from '../policies/notes.ts';
-import { type AttachedVolumes, claimOf, isExclusive, readAttachedVolumes, usersOf } from './attached-volumes.ts';
+import { type AttachedVolumes, isExclusive, readAttachedVolumes, usersOf } from './attached-volumes.ts';
 import type { KubeClient } from './client.ts';
 import { podName } from './pods.ts';
 import { describeWorkload, workloadOf } from './stale-pods.ts';
+import { claimOf } from './volumes.ts';
 
 /** Adds them to the notes about dead nodes, whose fix frees the volumes. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function withStrandedVolumes(kube: KubeClient, notes: readonly Note[]): Promise<readonly Note[]> {

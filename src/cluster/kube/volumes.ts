@@ -62,3 +62,8 @@ export function claimsOf({ metadata, spec }: V1Pod): readonly string[] {
     claim === undefined ? [] : `${metadata?.namespace}/${claim.claimName}`,
   );
 }
+
+/** `namespace/name`. */
+export function claimOf(volume: V1PersistentVolume | undefined): string | undefined {
+  return volume && toClaimedVolume(volume)?.claim;
+}
