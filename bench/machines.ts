@@ -2,7 +2,7 @@
 import { requiredArtifacts } from '../src/artifacts/catalog.ts';
 import { pullArtifacts } from '../src/artifacts/pull.ts';
 import { changeCluster } from '../src/change/change-cluster.ts';
-import { openFleet } from '../src/change/open-cluster.ts';
+import { openFleet } from '../src/change/open-fleet.ts';
 import { mapLimit } from '../src/core/concurrency.ts';
 import { type Context, silentContext } from '../src/core/context.ts';
 import { QuorateError } from '../src/core/errors.ts';

@@ -3,7 +3,7 @@
 import { uncopiedKey } from '../backup/uncopied-key.ts';
 import type { UncopiedKey } from '../backup-archive/keys.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster } from '../change/change-cluster.ts';
-import { openFleet } from '../change/open-cluster.ts';
+import { openFleet } from '../change/open-fleet.ts';
 import { ADOPTION_PHASES } from '../change/phases/index.ts';
 import { recordCluster } from '../change/phases/record-cluster.ts';
 import { observe } from '../cluster/observe/observe.ts';

@@ -1,5 +1,5 @@
 // What `quorate diagnose` finds in a cluster, as findings of its adoption.
-import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
+import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
 import { type Situation, situationsOf } from '../cluster/health/situations.ts';
 import { inspectCluster } from '../cluster/observe/inspect-cluster.ts';
 import { observe } from '../cluster/observe/observe.ts';

@@ -1,6 +1,6 @@
 // Finds the way to each host over SSH, and reads its facts.
 
-import type { DriverOptions } from '../change/open-cluster.ts';
+import type { DriverOptions } from '../change/open-fleet.ts';
 import { readMachineFacts } from '../cluster/observe/machine-facts.ts';
 import type { Context } from '../core/context.ts';
 import { errorData, QuorateError } from '../core/errors.ts';

@@ -2,7 +2,7 @@
 
 import { compareWithKubeadm, describeDifference } from '../change/kubeadm/compare.ts';
 import type { Comparison } from '../change/kubeadm/comparison.ts';
-import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
+import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import { hasReadApi, whyUnread } from '../cluster/observe/observed.ts';

@@ -2,7 +2,7 @@
 
 import { encryptIdentity, ensureIdentity, findIdentities, identityPath, recipientOf } from '../backup-archive/keys.ts';
 import { changeCluster } from '../change/change-cluster.ts';
-import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
+import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
 import { refreshMachineFiles } from '../change/phases/share-files.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Context } from '../core/context.ts';

@@ -7,7 +7,7 @@ import {
   readKeyspaceSummary,
   resourceName,
 } from '../backup-archive/content.ts';
-import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
+import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
 import { type HashKV, hashKVArguments, parseHashKV } from '../cluster/etcd/hash-kv.ts';
 import type { CheckedCondition } from '../cluster/health/condition.ts';
 import type { Context } from '../core/context.ts';

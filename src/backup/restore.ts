@@ -9,7 +9,7 @@ import {
   changeCluster,
   MACHINES_ONLY,
 } from '../change/change-cluster.ts';
-import { openFleet } from '../change/open-cluster.ts';
+import { openFleet } from '../change/open-fleet.ts';
 import { finishChange } from '../change/phases/finish-change.ts';
 import { formCluster } from '../change/phases/form-cluster.ts';
 import { checkRestoredVolumes } from '../change/phases/guard-volumes.ts';

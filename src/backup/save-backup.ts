@@ -5,7 +5,7 @@ import { healthyMachines, runBackupUnit } from '../backup-archive/run-unit.ts';
 import { observeAfterBoot } from '../change/await-boot.ts';
 import { changeCluster } from '../change/change-cluster.ts';
 import { copyBackup } from '../change/machine/copy-backup.ts';
-import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
+import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
 import { refreshMachineFiles } from '../change/phases/share-files.ts';
 import { refuseSplit } from '../cluster/etcd/split.ts';
 import { observe } from '../cluster/observe/observe.ts';

@@ -9,7 +9,8 @@ import {
   MACHINES_ONLY,
 } from '../change/change-cluster.ts';
 import { awaitReloaded } from '../change/machine/await-certificates.ts';
-import { observeWithRetries, openFleet } from '../change/open-cluster.ts';
+import { observeWithRetries } from '../change/open-cluster.ts';
+import { openFleet } from '../change/open-fleet.ts';
 import { refuseNewNames } from '../change/phases/company-cas.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../change/step.ts';
 import { issueLeafCertificates } from '../change/steps/certificates.ts';

@@ -1,6 +1,6 @@
 // Inspects every certificate, on disk and as served, for `quorate certs list` and `check`. Machines need no API.
 
-import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
+import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
 import {
   type ClusterCertificates,
   checkCertificates,

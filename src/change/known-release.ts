@@ -5,7 +5,7 @@ import { discoverRelease } from '../artifacts/releases/learn.ts';
 import type { Context } from '../core/context.ts';
 import { isOurs } from '../spec/owners.ts';
 import { type ClusterSpec, isNode } from '../spec/types.ts';
-import { type FleetOptions, openFleet } from './open-cluster.ts';
+import { type FleetOptions, openFleet } from './open-fleet.ts';
 
 /** Machines that are down must not hold up a download. */
 const ANSWER_MS = 15_000;

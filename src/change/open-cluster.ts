@@ -15,8 +15,6 @@ import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { observeAfterBoot } from './await-boot.ts';
 import { type FleetOptions, openFleet } from './open-fleet.ts';
 
-export { type DriverOptions, type FleetOptions, openFleet } from './open-fleet.ts';
-
 /** An API server that has just lost its etcd member is ready but cannot be read for some seconds. */
 const READ_DEADLINE_MS = 60_000;
 const READ_PAUSE_MS = 2_000;

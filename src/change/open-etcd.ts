@@ -16,7 +16,8 @@ import type { Machine } from '../machines/machine.ts';
 import { isOurs } from '../spec/owners.ts';
 import { type ClusterSpec, etcdMachines } from '../spec/types.ts';
 import { isRunning } from './machine/processes.ts';
-import { type FleetOptions, type OpenCluster, openCluster } from './open-cluster.ts';
+import { type OpenCluster, openCluster } from './open-cluster.ts';
+import type { FleetOptions } from './open-fleet.ts';
 
 /** openCluster for changes of etcd itself. Throws ETCD_UNAVAILABLE, with what each machine says. */
 export async function openEtcd(ctx: Context, spec: ClusterSpec, options: FleetOptions): Promise<OpenCluster> {

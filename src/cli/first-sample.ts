@@ -1,4 +1,4 @@
-import { openFleet } from '../change/open-cluster.ts';
+import { openFleet } from '../change/open-fleet.ts';
 import { type Watch, watchCluster } from '../dashboard/monitor/watch.ts';
 import type { Session } from './session.ts';
 

@@ -1,7 +1,8 @@
 // Checks this host and the machines of a cluster.
 
 import { needsDiscovery } from '../change/known-release.ts';
-import { type DriverOptions, type OpenCluster, openCluster } from '../change/open-cluster.ts';
+import { type OpenCluster, openCluster } from '../change/open-cluster.ts';
+import type { DriverOptions } from '../change/open-fleet.ts';
 import { type Observation, whyUnread } from '../cluster/observe/observed.ts';
 import { published, stateOf, worstOf } from '../core/check.ts';
 import type { Context } from '../core/context.ts';

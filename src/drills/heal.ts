@@ -2,7 +2,7 @@
 import { changeCluster, MACHINES_ONLY } from '../change/change-cluster.ts';
 import { refuseForeignMachines } from '../change/engine/guard.ts';
 import { createToolbox } from '../change/engine/toolbox.ts';
-import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
+import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
 import { awaitHealthy } from '../cluster/health/await-healthy.ts';
 import type { CheckedCondition } from '../cluster/health/condition.ts';
 import { observe } from '../cluster/observe/observe.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { changeCluster } from '../change/change-cluster.ts';
 import { refuseForeignMachines, refuseUnfinishedRecovery } from '../change/engine/guard.ts';
 import { createToolbox, type ToolboxOptions } from '../change/engine/toolbox.ts';
-import { type DriverOptions, openFleet } from '../change/open-cluster.ts';
+import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
 import { awaitHealthy } from '../cluster/health/await-healthy.ts';
 import { describeConditions, evaluate } from '../cluster/health/condition.ts';
 import { CURRENT_STATE_CONDITIONS } from '../cluster/health/health.ts';

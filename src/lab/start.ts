@@ -2,7 +2,7 @@
 import { changeCluster, MACHINES_ONLY } from '../change/change-cluster.ts';
 import { applyPhases } from '../change/engine/apply.ts';
 import { createToolbox } from '../change/engine/toolbox.ts';
-import { openFleet } from '../change/open-cluster.ts';
+import { openFleet } from '../change/open-fleet.ts';
 import type { Phase } from '../change/step.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Context } from '../core/context.ts';

@@ -1,6 +1,7 @@
 // `quorate security check`: inspects a running cluster and evaluates each control.
 
-import { type DriverOptions, machineNamed, openFleet } from '../change/open-cluster.ts';
+import { machineNamed } from '../change/open-cluster.ts';
+import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
 import { worstOf } from '../core/check.ts';
 import { mapLimit } from '../core/concurrency.ts';

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { lazyBundle } from '../../src/artifacts/bundle/open.ts';
 import { writeBundle } from '../../src/artifacts/bundle/write.ts';
 import { runsDir } from '../../src/change/engine/journal.ts';
-import { openFleet } from '../../src/change/open-cluster.ts';
+import { openFleet } from '../../src/change/open-fleet.ts';
 import { chartFile, obtainChart } from '../../src/charts/fetch.ts';
 import { withHelm } from '../../src/charts/helm.ts';
 import { pullCharts } from '../../src/cli/bundle/charts.ts';

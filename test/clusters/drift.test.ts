@@ -6,7 +6,7 @@ import { execa } from 'execa';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { providerOf } from '../../bench/machines.ts';
 import { imageReference } from '../../src/artifacts/catalog.ts';
-import { openFleet } from '../../src/change/open-cluster.ts';
+import { openFleet } from '../../src/change/open-fleet.ts';
 import { silentContext } from '../../src/core/context.ts';
 import type { Component } from '../../src/node/component.ts';
 import { exporter } from '../../src/node/components/node-exporter.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { renderColumns } from '../../bench/report.ts';
 import type { Findings } from '../../src/assess/findings.ts';
-import { openFleet } from '../../src/change/open-cluster.ts';
+import { openFleet } from '../../src/change/open-fleet.ts';
 import { isReady } from '../../src/cluster/kube/pods.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { renderClusterYaml } from '../../src/spec/init.ts';

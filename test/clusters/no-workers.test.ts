@@ -7,7 +7,7 @@ import { endpointClient, openApi, read, readLease } from '../../bench/api.ts';
 import { providerOf } from '../../bench/machines.ts';
 import { renderColumns } from '../../bench/report.ts';
 import { imageReference } from '../../src/artifacts/catalog.ts';
-import { openFleet } from '../../src/change/open-cluster.ts';
+import { openFleet } from '../../src/change/open-fleet.ts';
 import type { V1EndpointSlice, V1Pod } from '../../src/cluster/kube/api-types.ts';
 import { machineOfHolder } from '../../src/cluster/kube/elections.ts';
 import { isReady } from '../../src/cluster/kube/pods.ts';

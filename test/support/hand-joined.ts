@@ -1,5 +1,5 @@
 // A machine beside a local cluster that quorate does not know, for `kubeadm join`.
-import { openFleet } from '../../src/change/open-cluster.ts';
+import { openFleet } from '../../src/change/open-fleet.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { loadSpec } from '../../src/spec/load.ts';
 import { makeMachine } from '../helpers/spec.ts';

@@ -1,6 +1,7 @@
 // `quorate backup restore`: brings a namespace or single objects back, and leaves the rest of the cluster alone.
 import { changeCluster } from '../../change/change-cluster.ts';
-import { type DriverOptions, openCluster, openFleet } from '../../change/open-cluster.ts';
+import { openCluster } from '../../change/open-cluster.ts';
+import { type DriverOptions, openFleet } from '../../change/open-fleet.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';

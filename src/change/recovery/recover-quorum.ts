@@ -13,7 +13,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../change-cluster.ts';
-import { openFleet } from '../open-cluster.ts';
+import { openFleet } from '../open-fleet.ts';
 import { PHASES } from '../phases/index.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import { fenceFor } from './fence.ts';

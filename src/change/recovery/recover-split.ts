@@ -6,7 +6,7 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../change-cluster.ts';
-import { openFleet } from '../open-cluster.ts';
+import { openFleet } from '../open-fleet.ts';
 import type { Phase } from '../step.ts';
 import { fenceFor } from './fence.ts';
 

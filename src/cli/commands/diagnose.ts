@@ -1,5 +1,5 @@
 import { BUCKET, listArchives } from '../../backup-archive/store.ts';
-import { type DriverOptions, openFleet } from '../../change/open-cluster.ts';
+import { type DriverOptions, openFleet } from '../../change/open-fleet.ts';
 import { isOverdue, nameOf } from '../../cluster/addon-checks/check.ts';
 import { reportedClaims } from '../../cluster/health/addon-checks.ts';
 import {

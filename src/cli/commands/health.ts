@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import { type DriverOptions, openFleet } from '../../change/open-cluster.ts';
+import { type DriverOptions, openFleet } from '../../change/open-fleet.ts';
 import { awaitHealthy, type Health } from '../../cluster/health/await-healthy.ts';
 import { type CheckedCondition, evaluate } from '../../cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';

@@ -1,7 +1,7 @@
 import { Option } from 'commander';
 import { assessBeside, TOO_LARGE } from '../../assess/summary.ts';
 import { uncopiedKey } from '../../backup/uncopied-key.ts';
-import { type DriverOptions, openFleet } from '../../change/open-cluster.ts';
+import { type DriverOptions, openFleet } from '../../change/open-fleet.ts';
 import { evaluate } from '../../cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
 import { firstLook } from '../../cluster/observe/first-look.ts';

@@ -8,7 +8,8 @@ import type { ChangeOptions, ChangeReport } from '../../change/change-cluster.ts
 import { knownRecord } from '../../change/engine/known-state.ts';
 import { reachedVersion, rollbackVersion } from '../../change/engine/version-change.ts';
 import { climbTo } from '../../change/kubeadm/climb.ts';
-import { type DriverOptions, openCluster } from '../../change/open-cluster.ts';
+import { openCluster } from '../../change/open-cluster.ts';
+import type { DriverOptions } from '../../change/open-fleet.ts';
 import { hasReadApi, type Observation } from '../../cluster/observe/observed.ts';
 import { componentStates } from '../../cluster/pinnable-versions.ts';
 import type { Context } from '../../core/context.ts';

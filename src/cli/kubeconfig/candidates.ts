@@ -1,5 +1,5 @@
 // What the Tab key offers for `quorate kubeconfig --for`, and other names that only the cluster knows.
-import { openFleet } from '../../change/open-cluster.ts';
+import { openFleet } from '../../change/open-fleet.ts';
 import { isSystemName, listAccess, listNamespaces, listRoles } from '../../cluster/kube/access.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';

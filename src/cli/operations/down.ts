@@ -3,7 +3,7 @@
 import { listCopies, removeCopies } from '../../backup-archive/on-this-host.ts';
 import { changeCluster } from '../../change/change-cluster.ts';
 import { refuseForeignMachines } from '../../change/engine/guard.ts';
-import { type FleetOptions, openFleet } from '../../change/open-cluster.ts';
+import { type FleetOptions, openFleet } from '../../change/open-fleet.ts';
 import { ownBackend } from '../../change/own/backend.ts';
 import { wipeMachine } from '../../change/own/wipe-machine.ts';
 import { type AffectedVolume, affected } from '../../change/volumes/affected.ts';

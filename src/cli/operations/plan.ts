@@ -3,7 +3,8 @@
 import { describePlan } from '../../change/change-cluster.ts';
 import type { PlanReport } from '../../change/engine/plan.ts';
 import { ensureReleaseKnown } from '../../change/known-release.ts';
-import { type FleetOptions, openCluster } from '../../change/open-cluster.ts';
+import { openCluster } from '../../change/open-cluster.ts';
+import type { FleetOptions } from '../../change/open-fleet.ts';
 import { type UpRequest, upPlan } from '../../change/up-plan.ts';
 import { warnOfCas } from '../../cluster/company-ca/notes.ts';
 import { editNotes } from '../../cluster/edits/notes.ts';

@@ -7,7 +7,7 @@ import { readRecording } from '../../assess/collect/files.ts';
 import { recordOwnCluster } from '../../assess/collect/own-cluster.ts';
 import { type RecordOptions, recordCluster } from '../../assess/collect/record.ts';
 import type { RecordedCertificate, RecordedNode, Recording } from '../../assess/recording.ts';
-import { openFleet } from '../../change/open-cluster.ts';
+import { openFleet } from '../../change/open-fleet.ts';
 import { httpStatus } from '../../cluster/kube/client.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import type { Context } from '../../core/context.ts';

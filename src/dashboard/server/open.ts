@@ -1,7 +1,7 @@
 // Watches a cluster, and serves the dashboard for it.
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { openFleet } from '../../change/open-cluster.ts';
+import { openFleet } from '../../change/open-fleet.ts';
 import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';

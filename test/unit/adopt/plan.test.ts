@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { planOf } from '../../../src/change/change-cluster.ts';
 import { makePlan } from '../../../src/change/engine/plan.ts';
 import { createToolbox } from '../../../src/change/engine/toolbox.ts';
-import { openFleet } from '../../../src/change/open-cluster.ts';
+import { openFleet } from '../../../src/change/open-fleet.ts';
 import { ADOPTION_PHASES, UP_PHASES } from '../../../src/change/phases/index.ts';
 import { down } from '../../../src/cli/operations/down.ts';
 import { withOwnFacts } from '../../../src/cluster/observe/foreign.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { showKey } from '../../../src/backup/backup-key.ts';
-import { openFleet } from '../../../src/change/open-cluster.ts';
+import { openFleet } from '../../../src/change/open-fleet.ts';
 import { backupKeySteps } from '../../../src/change/steps/backup-key.ts';
 import type { Toolbox } from '../../../src/change/toolbox.ts';
 import { recordingContext } from '../../helpers/context.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { openFleet } from '../../../src/change/open-cluster.ts';
+import { openFleet } from '../../../src/change/open-fleet.ts';
 import { failed, ok } from '../../../src/cluster/health/condition.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import type { Goal } from '../../../src/lab/exercise.ts';

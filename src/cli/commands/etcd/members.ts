@@ -1,5 +1,5 @@
-import { openFleet } from '../../../change/open-cluster.ts';
 import { inspectEtcd } from '../../../change/open-etcd.ts';
+import { openFleet } from '../../../change/open-fleet.ts';
 import { type EtcdMember, memberList } from '../../../cluster/etcd-status.ts';
 import { renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';

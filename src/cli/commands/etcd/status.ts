@@ -1,5 +1,5 @@
-import { openFleet } from '../../../change/open-cluster.ts';
 import { inspectEtcd } from '../../../change/open-etcd.ts';
+import { openFleet } from '../../../change/open-fleet.ts';
 import { type EtcdMemberRow, type EtcdReport, etcdReport } from '../../../cluster/etcd-status.ts';
 import { bytes, percent } from '../../../core/terminal/format.ts';
 import { type Column, renderTable } from '../../../core/terminal/table.ts';

@@ -1,4 +1,4 @@
-import { openFleet } from '../../../change/open-cluster.ts';
+import { openFleet } from '../../../change/open-fleet.ts';
 import {
   BLOCKED_FIELDS,
   BLOCKED_FILTERS,

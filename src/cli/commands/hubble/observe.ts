@@ -1,5 +1,5 @@
 import { Argument } from 'commander';
-import { openFleet } from '../../../change/open-cluster.ts';
+import { openFleet } from '../../../change/open-fleet.ts';
 import type { Flow } from '../../../cluster/hubble/flow.ts';
 import { type Hubble, openHubble, requireHubble } from '../../../cluster/hubble/hubble.ts';
 import { followFlows, readFlows, type UnreachableNode } from '../../../cluster/hubble/observe.ts';

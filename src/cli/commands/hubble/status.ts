@@ -1,4 +1,4 @@
-import { openFleet } from '../../../change/open-cluster.ts';
+import { openFleet } from '../../../change/open-fleet.ts';
 import { openHubble, requireHubble } from '../../../cluster/hubble/hubble.ts';
 import { type HubbleNodeStatus, readHubbleStatus } from '../../../cluster/hubble/status.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';

@@ -1,6 +1,7 @@
 // Which machines a cluster has, whatever Terraform and cluster.yaml say.
 
-import { observeWithRetries, openFleet } from '../../../change/open-cluster.ts';
+import { observeWithRetries } from '../../../change/open-cluster.ts';
+import { openFleet } from '../../../change/open-fleet.ts';
 import type { Observation } from '../../../cluster/observe/observed.ts';
 import { clusterView } from '../../../cluster/view.ts';
 import type { Context } from '../../../core/context.ts';

@@ -1,4 +1,4 @@
-import { openFleet } from '../../../change/open-cluster.ts';
+import { openFleet } from '../../../change/open-fleet.ts';
 import { type Access, type AccessReport, listAccess } from '../../../cluster/kube/access.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { age } from '../../../core/terminal/format.ts';

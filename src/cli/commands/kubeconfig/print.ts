@@ -1,6 +1,6 @@
 import { Option } from 'commander';
 import { changeCluster } from '../../../change/change-cluster.ts';
-import { openFleet } from '../../../change/open-cluster.ts';
+import { openFleet } from '../../../change/open-fleet.ts';
 import { withChain } from '../../../cluster/company-ca/client-trust.ts';
 import { type Access, type AccessRequest, grantAccess } from '../../../cluster/kube/access.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';

@@ -1,6 +1,6 @@
 import { Argument } from 'commander';
 import { changeCluster } from '../../../change/change-cluster.ts';
-import { openFleet } from '../../../change/open-cluster.ts';
+import { openFleet } from '../../../change/open-fleet.ts';
 import { type RevokedAccess, revokeAccess } from '../../../cluster/kube/access.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';

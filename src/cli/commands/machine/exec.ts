@@ -1,5 +1,5 @@
 import { Argument } from 'commander';
-import { openFleet } from '../../../change/open-cluster.ts';
+import { openFleet } from '../../../change/open-fleet.ts';
 import type { ExecResult } from '../../../core/command.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';

@@ -2,7 +2,8 @@
 
 import { type ChangeSettings, changeCluster } from '../../../change/change-cluster.ts';
 import { quorumRiskOfStopping } from '../../../change/engine/gate.ts';
-import { type DriverOptions, machineNamed, openFleet } from '../../../change/open-cluster.ts';
+import { machineNamed } from '../../../change/open-cluster.ts';
+import { type DriverOptions, openFleet } from '../../../change/open-fleet.ts';
 import { startHosts } from '../../../change/shutdown/start-hosts.ts';
 import {
   type SkippedMachine,

@@ -1,5 +1,6 @@
 import { Argument } from 'commander';
-import { machineNamed, openFleet } from '../../../change/open-cluster.ts';
+import { machineNamed } from '../../../change/open-cluster.ts';
+import { openFleet } from '../../../change/open-fleet.ts';
 import { runCommand } from '../../../core/command.ts';
 import type { CommandDefinition, Invocation, Session } from '../../command.ts';
 

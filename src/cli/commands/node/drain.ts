@@ -9,7 +9,7 @@ import { quorumRiskOfStopping } from '../../../change/engine/gate.ts';
 import { createToolbox } from '../../../change/engine/toolbox.ts';
 import { reportingCordons } from '../../../change/lifecycle/failed-drain.ts';
 import { takeOut } from '../../../change/lifecycle/out-of-service.ts';
-import { openFleet } from '../../../change/open-cluster.ts';
+import { openFleet } from '../../../change/open-fleet.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { cordonNode } from '../../../cluster/kube/cordon.ts';

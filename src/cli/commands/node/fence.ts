@@ -3,7 +3,7 @@ import { Argument, Option } from 'commander';
 import { changeCluster } from '../../../change/change-cluster.ts';
 import { confirmHint } from '../../../change/fencing/switching.ts';
 import { type FenceOptions, type FenceReport, fenceNode } from '../../../change/machine/fence-node.ts';
-import { openFleet } from '../../../change/open-cluster.ts';
+import { openFleet } from '../../../change/open-fleet.ts';
 import { abbreviateNames } from '../../../cluster/health/condition.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { hasCode, QuorateError } from '../../../core/errors.ts';

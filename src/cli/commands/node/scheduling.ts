@@ -1,6 +1,6 @@
 // What `quorate node cordon` and `uncordon` share.
 import { changeCluster } from '../../../change/change-cluster.ts';
-import { openFleet } from '../../../change/open-cluster.ts';
+import { openFleet } from '../../../change/open-fleet.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { cordonNode, uncordonNode } from '../../../cluster/kube/cordon.ts';

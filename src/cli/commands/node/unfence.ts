@@ -2,7 +2,7 @@ import { Argument } from 'commander';
 import { changeCluster } from '../../../change/change-cluster.ts';
 import { createToolbox } from '../../../change/engine/toolbox.ts';
 import { unfenceNode } from '../../../change/machine/fence-node.ts';
-import { openFleet } from '../../../change/open-cluster.ts';
+import { openFleet } from '../../../change/open-fleet.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { isFenced } from '../../../cluster/kube/fence.ts';
 import { readNode } from '../../../cluster/kube/read-node.ts';

@@ -3,7 +3,7 @@ import { Option } from 'commander';
 import { readHistory, type SharedRun } from '../../../change/engine/history.ts';
 import type { RunSummary } from '../../../change/engine/run-report.ts';
 import { listRuns } from '../../../change/engine/runs.ts';
-import { openFleet } from '../../../change/open-cluster.ts';
+import { openFleet } from '../../../change/open-fleet.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { messageOf, QuorateError } from '../../../core/errors.ts';
 import { escapeControlCharacters } from '../../../core/terminal/escape.ts';

@@ -1,6 +1,6 @@
 import { Option } from 'commander';
 import { changeCluster } from '../../../change/change-cluster.ts';
-import { openFleet } from '../../../change/open-cluster.ts';
+import { openFleet } from '../../../change/open-fleet.ts';
 import { adviceFor } from '../../../cluster/advice.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';

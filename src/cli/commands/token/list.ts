@@ -1,4 +1,4 @@
-import { openFleet } from '../../../change/open-cluster.ts';
+import { openFleet } from '../../../change/open-fleet.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { listTokens, type TokenInfo } from '../../../cluster/kube/tokens.ts';
 import { age } from '../../../core/terminal/format.ts';

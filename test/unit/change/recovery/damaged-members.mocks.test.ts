@@ -1,6 +1,6 @@
 // After a power cut, `diagnose` names damaged members, and `recover quorum` accepts the command that it prints.
 import { expect, it, vi } from 'vitest';
-import type { DriverOptions } from '../../../../src/change/open-cluster.ts';
+import type { DriverOptions } from '../../../../src/change/open-fleet.ts';
 import { recoverQuorum } from '../../../../src/change/recovery/recover-quorum.ts';
 import { diagnose, renderDiagnosis } from '../../../../src/cli/commands/diagnose.ts';
 import { inspect } from '../../../../src/cluster/observe/inspect-cluster.ts';

@@ -1,5 +1,5 @@
-import { openFleet } from '../../../../change/open-cluster.ts';
 import { inspectEtcd } from '../../../../change/open-etcd.ts';
+import { openFleet } from '../../../../change/open-fleet.ts';
 import { clusterView } from '../../../../cluster/view.ts';
 import type { CommandDefinition, Result, Session } from '../../../command.ts';
 import { renderAlarms } from '../../../screens/etcd-alarms.ts';
