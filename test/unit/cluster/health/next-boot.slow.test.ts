@@ -18,7 +18,7 @@ const machine = spec.machines.find(({ name }) => name === 'w1') ?? expect.fail('
 const facts = healthy.machines.w1?.facts ?? expect.fail('responds');
 const ROOT_MOUNT = '20 1 8:1 / / rw shared:1 - ext4 /dev/sda1 rw';
 const LOGIND = `#!/bin/sh
-case $1 in call) echo 'a(ssssuu) 1 "shutdown" "kubelet" "" "delay" 0 7' ;; *) echo 't 70000000' ;; esac
+case $1 in call) echo 'a(ssssuu) 1 "shutdown" "kubelet" "" "delay" 0 7' ;; *) echo 't 100000000' ;; esac
 `;
 
 let host: RootedMachine;
