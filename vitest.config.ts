@@ -3,7 +3,7 @@ import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config
 import { SUITES, testsOf } from './scripts/test/suites.ts';
 import { ByPath } from './test/support/sequencer.ts';
 
-/** Unit tests that call `vi.mock`. */
+/** Unit tests that call `vi.mock`. Each file needs its own process: `vi.resetModules` keeps the mocks. */
 const REPLACES_MODULES = 'test/unit/**/*.mocks.test.ts';
 /** One generous deadline for everything on real machines: no test judges how fast this host is. */
 const DEADLINE_MS = 3_600_000;
@@ -21,7 +21,6 @@ const WITHOUT_CAS = { NODE_EXTRA_CA_CERTS: '' };
 const UNIT = { env: { ...WITHOUT_FACTOR, ...WITHOUT_CAS }, testTimeout: WAIT_MS, hookTimeout: WAIT_MS };
 /** The files share what they import, which takes longer than the tests. */
 const SHARING = { ...UNIT, setupFiles: ['test/unit/setup.ts'], isolate: false };
-const RELOADING = { ...UNIT, setupFiles: ['test/unit/setup-mocks.ts'], isolate: false };
 /** Short tests end before V8's most costly optimisation pays, and most of their objects die young. */
 const SHORT = { execArgv: ['--no-turbo-inlining', '--max-semi-space-size=64'] };
 
@@ -43,7 +42,7 @@ const filesAsText = {
 
 const PROJECTS: readonly TestProjectInlineConfiguration['test'][] = [
   { name: 'unit', include: ['test/unit/**/*.test.ts'], exclude: [REPLACES_MODULES, SLOW], ...SHARING, ...SHORT },
-  { name: 'unit-mocks', include: [REPLACES_MODULES], exclude: [SLOW_MOCKS], ...RELOADING, ...SHORT },
+  { name: 'unit-mocks', include: [REPLACES_MODULES], exclude: [SLOW_MOCKS], ...UNIT, ...SHORT },
   { name: 'unit-mocks-slow', include: [SLOW_MOCKS], ...UNIT },
   { name: 'unit-slow', include: [SLOW], ...SHARING },
   {
