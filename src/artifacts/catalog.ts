@@ -144,6 +144,7 @@ export function requiredArtifacts(needs: ArtifactRequirements): readonly Artifac
     ...binaries(['runc'], versions.runc, '/usr/local/sbin'),
     ...binaries(cni, versions.cniPlugins, '/opt/cni/bin'),
     ...(setsPodSysctls(needs) ? [tuningPlugin(needs)] : []),
+    ...extraCniPlugins(needs),
     ...(isMonitored ? [nodeExporter(kubernetesVersion)] : []),
     ...names.map((name) => imageOf(name, versions)),
     ...manifests.map((name) => manifestArtifact(name, kubernetesVersion)),
@@ -180,6 +181,18 @@ export function tuningPlugin({ kubernetesVersion, tcpTimeouts }: ArtifactRequire
   // Older bundles lack it, and must still build and restore a cluster that did not ask for it by name.
   const optional = tcpTimeouts ? {} : { optionalFor: 'short TCP timeouts for pods' };
   return { kind: 'binary', name: 'tuning', version, installPath: '/opt/cni/bin/tuning', ...optional };
+}
+
+const EXTRA_CNI_PLUGINS: readonly string[] = [
+  ...['dhcp', 'dummy', 'firewall', 'host-device', 'ipvlan', 'macvlan'],
+  ...['sbr', 'static', 'tap', 'vlan', 'vrf'],
+];
+
+/** The rest of upstream's set, for the user's own networks. Older bundles lack them. Throws SPEC_UNSUPPORTED. */
+export function extraCniPlugins(needs: ArtifactRequirements): readonly BinaryArtifact[] {
+  const names = [...(setsPodSysctls(needs) ? [] : ['tuning']), ...EXTRA_CNI_PLUGINS];
+  const plugins = binaries(names, componentVersions(needs.kubernetesVersion).cniPlugins, '/opt/cni/bin');
+  return plugins.map((plugin) => ({ ...plugin, optionalFor: 'the CNI plugins for secondary networks' }));
 }
 
 /** For the charts of spec.addons. Machines do not get it. */

@@ -38,6 +38,17 @@ const CNI_PACKAGES = {
   portmap: 'meta/portmap',
   bandwidth: 'meta/bandwidth',
   tuning: 'meta/tuning',
+  dhcp: 'ipam/dhcp',
+  dummy: 'main/dummy',
+  firewall: 'meta/firewall',
+  'host-device': 'main/host-device',
+  ipvlan: 'main/ipvlan',
+  macvlan: 'main/macvlan',
+  sbr: 'meta/sbr',
+  static: 'ipam/static',
+  tap: 'main/tap',
+  vlan: 'main/vlan',
+  vrf: 'meta/vrf',
 };
 
 /** All binaries for a Kubernetes version, those in images and for tests included. Throws SPEC_UNSUPPORTED. */

@@ -7,6 +7,7 @@ import { requiredArtifacts, withRehearsalPrograms } from './catalog.ts';
 import { listArtifacts } from './list.ts';
 import { forArchitectures } from './platform.ts';
 import { type PullOptions, pullArtifacts } from './pull.ts';
+import { optionalFor } from './types.ts';
 
 /** Where the cached components of a cluster came from. */
 export interface ComponentOrigins {
@@ -34,7 +35,7 @@ export async function prefetchArtifacts(
   const listed = await listArtifacts(withRehearsalPrograms(required, spec.kubernetesVersion));
   const missing = listed.filter(({ state }) => state !== 'cached').map(({ artifact }) => artifact);
   // A host with an empty cache must not compile all of Kubernetes for a cluster that runs already.
-  const neverBuilds = !mayBuild || missing.some((artifact) => required.includes(artifact));
+  const neverBuilds = !mayBuild || missing.some((artifact) => required.includes(artifact) && !optionalFor(artifact));
   try {
     await pullArtifacts(ctx, missing, { bundle, registries: spec.registries, neverBuilds });
   } catch (error) {

@@ -5,7 +5,7 @@ import { podRetrySteps } from '../steps/new-pods.ts';
 import { nodeTrustSteps } from '../steps/node-trust.ts';
 import { packageSteps } from '../steps/packages.ts';
 import { permissionSteps } from '../steps/permissions.ts';
-import { softwareSteps } from '../steps/software.ts';
+import { cniPluginSteps, softwareSteps } from '../steps/software.ts';
 import { tcpTimeoutSteps } from '../steps/tcp-timeouts.ts';
 import { refuseNewNames } from './company-cas.ts';
 
@@ -23,6 +23,7 @@ export const prepareMachines: RepairPhase = {
       ...[fileGroupInput(spec, observed, machine) ?? []].flat().flatMap(permissionSteps),
       ...packageSteps(spec, observed, machine),
       ...softwareSteps(spec, observed, machine),
+      ...cniPluginSteps(spec, observed, machine),
       ...tcpTimeoutSteps(spec, observed, machine),
       ...podRetrySteps(spec, observed, machine),
       ...certificateSteps(spec, observed, machine),

@@ -1,4 +1,4 @@
-import { nodeExporter, requiredArtifacts, tuningPlugin, withFips } from '../../artifacts/catalog.ts';
+import { extraCniPlugins, nodeExporter, requiredArtifacts, tuningPlugin, withFips } from '../../artifacts/catalog.ts';
 import { forArch } from '../../artifacts/platform.ts';
 import type { Artifact, BinaryArtifact } from '../../artifacts/types.ts';
 import { alteredFiles } from '../../cluster/health/layers/machine.ts';
@@ -98,7 +98,7 @@ export function lacksSoftware(spec: ClusterSpec, observed: Observation, machine:
 export function missingBinaries(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): BinaryArtifact[] {
   return requiredArtifacts(spec)
     .filter(isBinary)
-    .filter(({ name }) => needsBinary(machine, name))
+    .filter(({ name, optionalFor }) => optionalFor === undefined && needsBinary(machine, name))
     .filter((binary) => !isInstalled(facts, binary));
 }
 
@@ -125,6 +125,29 @@ export function missingExporter(
 export function missingTuning(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): BinaryArtifact[] {
   const wanted = tuningPlugin(spec);
   return runsThere(tcpTimeouts, spec, machine) && !isInstalled(facts, wanted) ? [...withFips([wanted], spec.fips)] : [];
+}
+
+/** Separate from missingBinaries, because no component of the cluster runs them, so they need no roll. */
+export function cniPluginSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec): readonly Step[] {
+  const { facts } = clusterView(spec, observed).machine(machine.name);
+  if (facts === undefined || !isNode(machine)) return [];
+  const missing = withFips(extraCniPlugins(spec), spec.fips).filter((plugin) => !isInstalled(facts, plugin));
+  return binarySteps(spec, machine, facts, missing).map((step) =>
+    ifAvailable(forArch(missing, facts.arch), { ...step, id: `${machine.name}/cni-plugins` }),
+  );
+}
+
+/** Skips the step if no source has any of these optional plugins. */
+export function ifAvailable(plugins: readonly Artifact[], step: Step): Step {
+  return {
+    ...step,
+    run: async (ctx, tools) => {
+      if ((await tools.artifacts(ctx, plugins)).length > 0) return step.run(ctx, tools);
+      const names = plugins.map(({ name }) => name).join(', ');
+      ctx.emit('note', { text: `${step.machine}: skipped, because no source has these CNI plugins: ${names}` });
+      return undefined;
+    },
+  };
 }
 
 const ETCD_BINARIES = ['etcd', 'etcdctl', 'etcdutl', 'kubeadm'];

@@ -1,6 +1,5 @@
-import { tuningPlugin } from '../../artifacts/catalog.ts';
 import { forArch } from '../../artifacts/platform.ts';
-import { type Artifact, optionalFor } from '../../artifacts/types.ts';
+import { optionalFor } from '../../artifacts/types.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { pathsOf } from '../../node/catalogue.ts';
 import { runsThere } from '../../node/component.ts';
@@ -9,14 +8,14 @@ import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
 import type { Step } from '../step.ts';
 import { stepsForNewPods } from './new-pods.ts';
-import { binarySteps, missingTuning, removeBinary } from './software.ts';
+import { binarySteps, ifAvailable, missingTuning } from './software.ts';
 
 /** No pod starts while its CNI plugin is missing, so the plugin comes first, and no rollback removes it. */
 export function tcpTimeoutSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec): readonly Step[] {
   const input = fileGroupInput(spec, observed, machine);
   if (input === undefined) return [];
   const files = stepsForNewPods(input, tcpTimeouts, 'keep their TCP timeouts');
-  return runsThere(tcpTimeouts, spec, machine) ? withPlugin(input, files) : [...files, ...forgetSteps(input)];
+  return runsThere(tcpTimeouts, spec, machine) ? withPlugin(input, files) : files;
 }
 
 function withPlugin({ spec, observed, machine, facts }: FileGroupInput, files: readonly Step[]): readonly Step[] {
@@ -27,31 +26,4 @@ function withPlugin({ spec, observed, machine, facts }: FileGroupInput, files: r
   const install = binarySteps(spec, machine, facts, isNew ? [] : missing);
   const steps = [...install.map((step) => ({ ...step, id: `${machine.name}/tuning-plugin` })), ...files];
   return missing.some(optionalFor) ? steps.map((step) => ifAvailable(forArch(missing, facts.arch), step)) : steps;
-}
-
-function ifAvailable(plugin: readonly Artifact[], step: Step): Step {
-  return {
-    ...step,
-    run: async (ctx, tools) => {
-      if ((await tools.artifacts(ctx, plugin)).length > 0) return step.run(ctx, tools);
-      ctx.emit('note', { text: `${step.machine}: skipped, because the CNI plugin tuning is unavailable` });
-      return undefined;
-    },
-  };
-}
-
-/** The plugin stays, because the user's own networks may chain it. If they delete it, it is not missed. */
-function forgetSteps({ spec, machine, facts }: FileGroupInput): readonly Step[] {
-  const plugin = tuningPlugin(spec);
-  if (!facts.deletedBinaries?.includes(plugin.installPath)) return [];
-  return [
-    {
-      id: `${machine.name}/tuning-plugin`,
-      lane: machine.name,
-      machine: machine.name,
-      title: 'forget the deleted CNI plugin tuning',
-      why: 'no longer in cluster.yaml',
-      run: (ctx, { fleet }) => removeBinary(ctx, fleet.machine(machine.name), facts, plugin),
-    },
-  ];
 }

@@ -49,7 +49,7 @@ describe('builds', () => {
         "etcd-v3.7.4: etcd etcdctl etcdutl",
         "containerd-v2.4.2: containerd ctr containerd-shim-runc-v2",
         "runc-v1.5.2: runc",
-        "cni-plugins-v1.9.1: bridge ptp loopback host-local portmap bandwidth",
+        "cni-plugins-v1.9.1: bridge ptp loopback host-local portmap bandwidth tuning dhcp dummy firewall host-device ipvlan macvlan sbr static tap vlan vrf",
         "pause-3.10.2: pause",
       ]
     `);
@@ -62,7 +62,7 @@ describe('builds', () => {
         "etcd-v3.6.14: etcd etcdctl etcdutl",
         "containerd-v2.4.1: containerd ctr containerd-shim-runc-v2",
         "runc-v1.5.2: runc",
-        "cni-plugins-v1.9.1: bridge ptp loopback host-local portmap bandwidth",
+        "cni-plugins-v1.9.1: bridge ptp loopback host-local portmap bandwidth tuning dhcp dummy firewall host-device ipvlan macvlan sbr static tap vlan vrf",
         "kubernetes-v1.35.4: coredns",
         "pause-3.10.2: pause",
         "kubernetes-v1.37.3: flanneld metrics-server",

@@ -1,6 +1,6 @@
 // tcpTimeouts: who gets them, and how a running cluster takes them.
 import { describe, expect, it } from 'vitest';
-import { requiredArtifacts } from '../../../src/artifacts/catalog.ts';
+import { extraCniPlugins } from '../../../src/artifacts/catalog.ts';
 import { podRetrySteps } from '../../../src/change/steps/new-pods.ts';
 import { tcpTimeoutSteps } from '../../../src/change/steps/tcp-timeouts.ts';
 import type { Toolbox } from '../../../src/change/toolbox.ts';
@@ -40,7 +40,7 @@ it('need the plugin only where they apply', () => {
   const own = { ...short, networking: { ...short.networking, cni: 'none' } } as const;
   const alone = makeSpec({ overrides: { tcpTimeouts: 'short' } });
   const needs = [demoSpec(), alone, kernel, makeSpec(), own].map((spec) =>
-    requiredArtifacts(spec).some(({ name }) => name === 'tuning'),
+    extraCniPlugins(spec).every(({ name }) => name !== 'tuning'),
   );
   expect(needs).toEqual([true, true, false, false, false]);
 });
@@ -58,8 +58,11 @@ it('stay off in an exported cluster.yaml', () => {
 });
 
 describe('a running cluster', () => {
+  const withoutPlugin = async () =>
+    withFacts(await healthyCluster(kernel), 'w1', ({ binaries: { [TUNING]: _, ...binaries } }) => ({ binaries }));
+
   it('gets the plugin before its configuration, outside any roll, and is told about its pods', async () => {
-    const before = await healthyCluster(kernel);
+    const before = await withoutPlugin();
     expect(titlesOn(short, before)).toEqual([
       'write retry rules for Services (1 file), restart quorate-service-retry',
       'install 1 binary (tuning)',
@@ -72,7 +75,7 @@ describe('a running cluster', () => {
   });
 
   it('is left as it is while no source has the plugin', async () => {
-    const steps = tcpTimeoutSteps(short, await healthyCluster(kernel), machineOf(short, 'w1'));
+    const steps = tcpTimeoutSteps(short, await withoutPlugin(), machineOf(short, 'w1'));
     // Without a fleet, a step that touched the machine would throw.
     const tools = { artifacts: async () => [] } as unknown as Toolbox;
     expect(await Promise.all(steps.map(({ run }) => run(silentContext(), tools)))).toEqual([undefined, undefined]);
@@ -85,7 +88,7 @@ describe('a running cluster', () => {
     ]);
   });
 
-  it('gets a deleted plugin back only while it needs it', async () => {
+  it('gets a deleted plugin back, with or without the timeouts', async () => {
     const titles = async (spec: ClusterSpec) =>
       titlesOn(
         spec,
@@ -95,7 +98,7 @@ describe('a running cluster', () => {
         })),
       );
     expect(await titles(short)).toEqual(['install 1 binary (tuning)']);
-    expect(await titles(kernel)).toEqual(['forget the deleted CNI plugin tuning']);
+    expect(await titles(kernel)).toEqual(['install 1 binary (tuning)']);
   });
 });
 
