@@ -1,8 +1,8 @@
 # `make` lists the targets. Each one installs what it needs.
 .DEFAULT_GOAL := help
 # Suites that create their own clusters.
-SUITES = adopt aws assess contract systems install manual clusters look usage reports policies power change loss drills monitoring upgrades histories alerts
-.PHONY: help setup setup-tests setup-install setup-aws up down status check test test-life test-slow test-full test-status test-all list-tests test-vm test-arm64 test-conformance test-browser test-balancers test-binaries $(SUITES:%=test-%) bench bench-network bench-growth bench-assess bench-backup drills docs lock newer release record-release site pictures screenshots fmt clean
+SUITES = adopt aws assess contract systems install manual clusters look usage reports policies operations power change loss drills monitoring upgrades histories alerts
+.PHONY: help setup setup-tests setup-install setup-aws up down status check test test-life test-life-extras test-slow test-full test-status test-all list-tests test-vm test-arm64 test-conformance test-browser test-balancers test-binaries $(SUITES:%=test-%) bench bench-network bench-growth bench-assess bench-backup drills docs lock newer release record-release site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
 # Chooses among the tests of a target: docs/development/testing.md.
 export ONLY
@@ -43,8 +43,11 @@ check: node_modules/.ready ## types, lint and unit tests: no root, no network, t
 test: setup-tests ## run check and the slow unit tests, then the dashboard in a browser, load balancer configuration, and a real cluster (root)
 	@$(TEST) check slow browser balancers binaries main
 
-test-life: setup-tests ## one cluster over SSH through every main operation; FROM=STEP starts there, ONLY="STEP..." runs those (root)
+test-life: setup-tests ## the production guide's cluster through the main operations; FROM=STEP starts there, ONLY="STEP..." runs those (root)
 	@QUORATE_TEST_STEPS='$(ONLY)' ONLY= $(TEST) life
+
+test-life-extras: setup-tests
+	@ONLY=life/extras $(TEST) life
 
 test-slow: node_modules/.ready ## the unit tests that check leaves out: no root, no network
 	@$(TEST) slow
@@ -60,7 +63,7 @@ test-all: setup-tests $(call for-suite,install) $(call for-suite,aws) ## the tes
 
 # For .github/workflows/nightly.yml.
 list-tests:
-	@echo test test-life $(SUITES:%=test-%)
+	@echo test test-life test-life-extras $(SUITES:%=test-%)
 
 test-vm: node_modules/.ready ## the quick start and SSH hosts in QEMU, with Debian's own kernel; run it alone; KVM=1 uses KVM (root)
 	@sh scripts/setup-host.sh vm

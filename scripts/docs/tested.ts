@@ -13,6 +13,9 @@ export const NO = 'n/a';
 const ELSEWHERE = { ssh: NO, adopted: NO, vm: NO };
 const SSH = 'clusters/ssh';
 const LIFE = 'life/life';
+const CHANGES = 'operations/changes';
+const OUTAGES = 'operations/outages';
+const FAULTS = 'operations/faults';
 
 export const FEATURES: Readonly<Record<string, Feature>> = {
   '`up`, `health`, `down`': {
@@ -65,14 +68,14 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   '`upgrade --rollback`': { local: 'upgrades/minor' },
   'added and removed machines': {
     local: 'histories/walk',
-    ssh: `${LIFE} clusters/terraform`,
+    ssh: `${CHANGES} clusters/terraform`,
     adopted: 'adopt/life adopt/joins',
     never: "adopted: cri-dockerd, joins with external etcd, copies of keepalived's static pod",
   },
-  '`machine replace`': { local: 'clusters/settings', ssh: LIFE, adopted: 'adopt/joins adopt/restore' },
+  '`machine replace`': { local: 'clusters/settings', ssh: `${LIFE} ${CHANGES}`, adopted: 'adopt/joins adopt/restore' },
   'node-local load balancers': {
     local: 'clusters/node-local clusters/rotate upgrades/minor',
-    ssh: `${LIFE} clusters/subnets`,
+    ssh: `${CHANGES} clusters/subnets`,
     adopted: NO,
     never: 'more than five nodes; a node that was joined by hand',
   },
@@ -85,32 +88,37 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   },
   '`machine reboot`': {
     local: 'clusters/reboot',
-    ssh: `${LIFE} ${SSH}`,
+    ssh: `${LIFE} ${CHANGES} ${SSH}`,
     adopted: 'adopt/life',
     never: 'a reboot into a new kernel',
   },
-  '`machine reboot --repair`': { local: 'clusters/repair', ssh: LIFE, never: 'with Cilium or a CSI driver' },
+  '`machine reboot --repair`': { local: 'clusters/repair', ssh: CHANGES, never: 'with Cilium or a CSI driver' },
   '`applicationFailover`': {
     local: 'clusters/failover',
-    ssh: LIFE,
+    ssh: `${LIFE} ${OUTAGES}`,
     adopted: NO,
     vm: 'vm/service-retry',
-    never: 'the gateway with Cilium; HTTP/2 backends of the gateway',
+    never: 'requests to the gateway during a failure, with Cilium; HTTP/2 backends of the gateway',
   },
-  '`init --workers 0`': { local: 'clusters/no-workers' },
-  '`node drain`': { ssh: LIFE },
+  '`init --workers 0`': { local: 'clusters/no-workers', ssh: LIFE },
+  '`node drain`': { ssh: CHANGES },
   '`node fence`': { local: 'clusters/reboot', ssh: SSH, never: 'a real `powerOffCommand`' },
-  '`machine stop` of a whole cluster': { ssh: LIFE, never: 'a real UPS' },
-  'a move to another subnet': { ssh: LIFE, never: 'Cilium, or dual stack' },
-  '`node fence --watch`': { ssh: LIFE, never: 'a real BMC, PDU or hypervisor' },
-  'refusals with the API down, or a blocked etcd port': { ssh: LIFE },
+  '`machine stop` of a whole cluster': { ssh: `${LIFE} ${OUTAGES}`, never: 'a real UPS' },
+  'a move to another subnet': { ssh: `${OUTAGES} ${FAULTS}`, never: 'Cilium, or dual stack' },
+  '`node fence --watch`': { ssh: `${LIFE} ${OUTAGES} ${FAULTS}`, never: 'a real BMC, PDU or hypervisor' },
+  'refusals with the API down, or a blocked etcd port': { ssh: CHANGES },
+  '`diagnose` on a bad disk or link': { ssh: FAULTS },
+  'operations with an attached volume and an admission webhook': {
+    ssh: LIFE,
+    never: "a CSI driver other than the tests' own; Kyverno, Gatekeeper",
+  },
   'etcd maintenance': { local: 'change/etcd', adopted: 'adopt/operate' },
   'external etcd and load balancers': {
     local: 'clusters/external',
     adopted: 'adopt/operate',
     never: 'adopted: a restore with external etcd',
   },
-  'certificate renewal': { local: 'histories/walk', ssh: LIFE, adopted: 'adopt/restore' },
+  'certificate renewal': { local: 'histories/walk', ssh: `${CHANGES} power/cuts`, adopted: 'adopt/restore' },
   'rotation of CAs and keys': { local: 'clusters/rotate', adopted: NO },
   'access for people, join tokens': { local: 'look/access look/kubeadm' },
   backups: {
@@ -120,7 +128,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     vm: 'vm/control-plane',
     never: "the manual's systemd units for rehearsals",
   },
-  '`restore`': { local: 'main/main clusters/total-loss', ssh: SSH, adopted: 'adopt/restore adopt/oldest' },
+  '`restore`': { local: 'main/main clusters/total-loss', ssh: `${LIFE} ${SSH}`, adopted: 'adopt/restore adopt/oldest' },
   '`backup restore`, `upgrade --rehearse`': {
     local: 'clusters/objects clusters/deleted-namespace',
     adopted: 'adopt/upgrade adopt/settings',
@@ -131,24 +139,25 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     never:
       "Velero's images and chart, for which v1.18.3 with newer Kubernetes libraries stands in; Amazon S3, Ceph and Backblaze, for which versitygw does; pods with `runAsNonRoot`; Longhorn, Rook",
   },
-  'a lost zone, and two': { ssh: LIFE },
-  'a lost quorum': { local: 'histories/walk', ssh: LIFE, adopted: 'adopt/restore' },
+  'a lost zone, and two': { ssh: OUTAGES },
+  'a lost quorum': { local: 'histories/walk', ssh: OUTAGES, adopted: 'adopt/restore' },
   'a split etcd': { local: 'reports/split-brain' },
   drills: {
     local: 'drills/heal monitoring/alerts',
-    ssh: SSH,
+    ssh: `life/extras ${SSH}`,
     adopted: 'adopt/operate',
     never: 'wrong clocks; adopted: all but `etcd-follower-kill`',
   },
-  'monitoring and alerts': { local: 'monitoring/alerts', ssh: LIFE },
+  'monitoring and alerts': { local: 'monitoring/alerts', ssh: `${CHANGES} ${OUTAGES}` },
   'a change from flannel to Cilium': { local: 'change/pod-network', adopted: NO },
   ClusterMesh: { local: 'clusters/mesh', never: "more than two clusters, a peer's return, a replaced CA" },
   'Cilium and network policies': {
     local: 'clusters/cilium clusters/cilium-alone policies/guide',
-    ssh: 'clusters/ssh-cilium',
+    ssh: LIFE,
     never:
       "upstream's image; [features that need Envoy or further settings](../guides/pod-networks.md#ciliums-features)",
   },
+  'Cilium without kube-proxy': { local: 'clusters/cilium-alone', ssh: 'clusters/ssh-cilium' },
   'dual stack': {
     local: 'clusters/dual-stack',
     ssh: 'clusters/portable',
@@ -158,7 +167,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     local: 'main/main clusters/reboot',
     ssh: LIFE,
     adopted: NO,
-    never: "upstream's images; with Cilium; on a single machine",
+    never: "upstream's images; on a single machine",
   },
   'local volumes, DNS zones, runtimes': { local: 'manual/applications', adopted: NO, never: 'a GPU, gVisor, Kata' },
   'charts and manifests': { local: 'clusters/addons' },

@@ -1,14 +1,14 @@
 // Which suites or tests would show a fault in a source folder. The longest matching path counts.
 import type { Test } from './suites.ts';
 
-const ROLLS = 'main life power clusters/settings upgrades change/endpoint clusters/rotate reports/kubelet-settings';
+const ROLLS = 'main life operations power clusters/settings upgrades change/endpoint clusters/rotate reports/kubelet-settings';
 const JOINS =
-  'life change/etcd clusters/settings clusters/external clusters/terraform clusters/promote reports/address';
-const RESTORES = 'main life clusters/total-loss clusters/ssh clusters/fips clusters/large-database';
+  'life operations change/etcd clusters/settings clusters/external clusters/terraform clusters/promote reports/address';
+const RESTORES = 'main life operations clusters/total-loss clusters/ssh clusters/fips clusters/large-database';
 const BACKUPS = `${RESTORES} loss/backups loss/snapshots adopt/restore adopt/adopt adopt/operate`;
-const DRILLS = 'drills alerts monitoring/alerts clusters/reboot clusters/prediction';
-const CILIUM = 'change/pod-network clusters/cilium clusters/cilium-alone clusters/mesh clusters/ssh-cilium policies';
-const DIAGNOSES = 'main usage reports life adopt/operate';
+const DRILLS = 'drills life/extras alerts monitoring/alerts clusters/reboot clusters/prediction';
+const CILIUM = 'life change/pod-network clusters/cilium clusters/cilium-alone clusters/mesh clusters/ssh-cilium policies';
+const DIAGNOSES = 'main usage reports life operations adopt/operate';
 const OVER_SSH = 'clusters/ssh clusters/portable clusters/offline contract/ssh manual/production manual/own-hosts vm';
 
 export const COVERS: Readonly<Record<string, string>> = {
@@ -19,20 +19,20 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/backup/objects': 'clusters/objects clusters/deleted-namespace contract/restore adopt/upgrade',
   'src/backup/restore-kubeadm': 'adopt/restore adopt/adopt adopt/operate',
   'src/backup-archive': BACKUPS,
-  'src/certificates': 'life power clusters/rotate usage/expired adopt/restore adopt/adopt adopt/operate',
+  'src/certificates': 'operations power clusters/rotate usage/expired adopt/restore adopt/adopt adopt/operate',
   'src/change': `${ROLLS} ${JOINS} adopt/life clusters/interrupted histories`,
-  'src/change/applications': 'clusters/failover clusters/reboot life upgrades/minor adopt/life',
+  'src/change/applications': 'clusters/failover clusters/reboot life operations upgrades/minor adopt/life',
   'src/change/by-hand': 'usage/changed-by-hand reports/kubelet-settings',
   'src/change/endpoint': 'change/endpoint clusters/node-local clusters/ssh adopt/life adopt/adopt adopt/tutorial',
   'src/change/engine': `${ROLLS} ${JOINS} adopt/life clusters/interrupted histories`,
   'src/change/fencing':
-    'life contract/fence-agents contract/fence-memory contract/fence-watcher clusters/fence-watcher',
+    'life operations contract/fence-agents contract/fence-memory contract/fence-watcher clusters/fence-watcher',
   'src/change/kubeadm':
     'adopt/life adopt/joins adopt/upgrade adopt/restore adopt/adopt adopt/old adopt/oldest adopt/tutorial ' +
     'adopt/etcd-step',
   'src/change/lifecycle': `${ROLLS} ${JOINS} clusters/reboot clusters/repair change/pod-network adopt/life adopt/joins adopt/upgrade`,
   'src/change/machine': `${ROLLS} ${JOINS} clusters/reboot clusters/repair clusters/ssh change/pod-network`,
-  'src/change/move': 'life contract/move clusters/move reports/address',
+  'src/change/move': 'operations contract/move clusters/move reports/address',
   'src/change/own': `${ROLLS} ${JOINS} clusters/ssh clusters/patches reports/kept-volume`,
   'src/change/phases': `${ROLLS} ${JOINS} change/pod-network clusters/addons usage/changed-by-hand`,
   'src/change/recovery': `${RESTORES} reports/split-brain adopt/restore histories`,
@@ -45,11 +45,11 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/cluster/addon-checks': 'clusters/jobs',
   'src/cluster/etcd': `${JOINS}`,
   'src/cluster/connections': 'adopt/tutorial contract/connections clusters/ssh clusters/promote',
-  'src/cluster/failover': 'main life clusters/external adopt/adopt adopt/operate',
+  'src/cluster/failover': 'main life operations clusters/external adopt/adopt adopt/operate',
   'src/cluster/hubble': 'clusters/cilium-alone policies/guide',
   'src/cluster/mesh': 'clusters/mesh',
-  'src/cluster/edits': 'assess/api-repair life usage/addon-broken',
-  'src/cluster/kube': 'main assess/client assess/api-repair life clusters/ssh manual/manual vm/laptop',
+  'src/cluster/edits': 'assess/api-repair operations usage/addon-broken',
+  'src/cluster/kube': 'main assess/client assess/api-repair life operations clusters/ssh manual/manual vm/laptop',
   'src/cluster/policies': 'policies',
   'src/core': 'main contract install',
   'src/dashboard': 'monitoring/alerts monitoring/large',
@@ -58,15 +58,15 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/lab': 'clusters/labs',
   'src/machines': 'main contract clusters/ssh',
   'src/machines/local': 'main contract loss/cold-start clusters/reboot systems/main vm/laptop vm/laptop-docker',
-  'src/machines/ssh': `${OVER_SSH} life power`,
+  'src/machines/ssh': `${OVER_SSH} life operations power`,
   'src/node':
-    'main life look conformance systems clusters/settings clusters/external clusters/external-balancer clusters/subnets clusters/drift clusters/node-local contract/node-balancer contract/power-cut contract/early-pods contract/tcp-timeouts clusters/dual-stack clusters/failover vm/service-retry',
+    'main life operations look conformance systems clusters/settings clusters/external clusters/external-balancer clusters/subnets clusters/drift clusters/node-local contract/node-balancer contract/power-cut contract/early-pods contract/tcp-timeouts clusters/dual-stack clusters/failover vm/service-retry',
   'src/node/addons': `main manual/applications clusters/reboot clusters/failover clusters/no-workers clusters/jobs ${CILIUM}`,
   'src/node/addons/aws': 'aws/cloud-controller',
-  'src/node/monitoring': 'monitoring alerts',
+  'src/node/monitoring': 'monitoring alerts operations',
   'src/node/scripts':
-    'main systems contract/coreutils contract/power-cut clusters/ssh loss/backups life power adopt/restore vm',
-  'src/pki': 'main life clusters/rotate look/access',
+    'main systems contract/coreutils contract/power-cut clusters/ssh loss/backups life operations power adopt/restore vm',
+  'src/pki': 'main life operations clusters/rotate look/access',
   'src/rke2': 'aws/rke2-boot',
   'src/security': 'look/security reports/verdicts upgrades/first-release',
   'src/spec': 'main clusters/settings upgrades/first-release',
@@ -75,7 +75,8 @@ export const COVERS: Readonly<Record<string, string>> = {
   'scripts/ci': 'install clusters/ssh clusters/online drills/weekly',
   'scripts/release': 'install clusters/ssh',
   'test/adopt/support': 'adopt',
-  'test/life': 'life power',
+  'test/life': 'life operations power',
+  'test/operations': 'operations power',
   'test/vm/support': 'vm',
 };
 

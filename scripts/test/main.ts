@@ -10,6 +10,7 @@ import { forgetResults, formatTime, Recorder, readResults } from './results.ts';
 import { readSources } from './sources.ts';
 import { pullArtifacts, run, stop, stoppedBy, vitest } from './stages.ts';
 import { renderParts, renderStatus } from './status.ts';
+import { chooseSteps } from './steps.ts';
 import { allTests, SUITES, type Test, targetOf, testsOf } from './suites.ts';
 import { coalesceTimers } from './timer-slack.ts';
 import { UNRECORDED } from './unrecorded.ts';
@@ -74,7 +75,13 @@ async function runSuites(suites: readonly string[]): Promise<void> {
   const known = [...Object.keys(UNRECORDED), ...Object.keys(SUITES)];
   const unknown = suites.length === 0 ? 'none' : suites.find((suite) => !known.includes(suite));
   if (unknown !== undefined) throw new Error(`unknown suite: ${unknown}. There are: ${known.join(', ')}`);
-  for (const suite of suites) await (UNRECORDED[suite]?.() ?? runRecorded(choose('.', testsOf('.', suite), ONLY)));
+  for (const suite of suites) await (UNRECORDED[suite]?.() ?? runRecorded(chooseOf(suite)));
+}
+
+/** `life` stands for life/life, or for the tests that have the chosen steps. */
+function chooseOf(suite: string): readonly Test[] {
+  if (suite !== 'life' || ONLY.length > 0) return choose('.', testsOf('.', suite), ONLY);
+  return choose('.', TESTS, [...(chooseSteps(process.env)?.keys() ?? ['life/life'])]);
 }
 
 function runAll(words: readonly string[]): Promise<void> {

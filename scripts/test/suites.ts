@@ -25,15 +25,13 @@ export interface Suite {
 }
 
 const SHARED = { cluster: 'e2e', isShared: true } as const;
-const AT_SITE: Suite = {
-  hasSite: true,
-  bails: true,
-  pulls: [VERSION, PREVIOUS_PATCH].map((version) => `--kubernetes-version ${version}`),
-};
+const BOTH_PATCHES = [VERSION, PREVIOUS_PATCH].map((version) => `--kubernetes-version ${version}`);
+const AT_SITE: Suite = { hasSite: true, bails: true, pulls: BOTH_PATCHES };
 
 export const SUITES: Readonly<Record<string, Suite>> = {
   main: { cluster: 'main', bails: true, pulls: ['', 'agnhost'] },
-  life: { cluster: 'life', ...AT_SITE },
+  // Its steps go on after a failed check, if the cluster recovers.
+  life: { cluster: 'life', ...AT_SITE, bails: false, pulls: [...BOTH_PATCHES, 'agnhost busybox'] },
   adopt: {},
   alerts: SHARED,
   arm64: { isApart: true },
@@ -51,6 +49,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   manual: { bails: true },
   // A page of 500 machines is too slow for `make test`.
   monitoring: { ...SHARED, borrows: ['test/browser/large.test.ts'] },
+  operations: { cluster: 'operations', ...AT_SITE, pulls: [''] },
   policies: { cluster: 'policies', isShared: true },
   power: { cluster: 'power', ...AT_SITE },
   reports: SHARED,
@@ -64,6 +63,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
 /** The parts of `make test-full`, in order. A test that removes the shared cluster is the last one on it. */
 export const PARTS: Readonly<Record<string, readonly string[]>> = {
   basics: ['main/main', 'life/life'],
+  workers: ['operations/changes', 'operations/outages'],
   access: ['look/access', 'look/kubeadm', 'change/etcd', 'change/endpoint'],
   keys: ['clusters/rotate'],
   repairs: ['usage/changed-by-hand'],

@@ -2,13 +2,23 @@
 import { readFile } from 'node:fs/promises';
 import { expect } from 'vitest';
 import { get, kubeconfigPath, type List } from '../support/kubectl.ts';
-import { type Load, type LoadReport, loadText, lostWrites, startLoad, targetsOf } from '../support/load-client.ts';
+import { type FailedAttempt, type Load, type LoadReport, loadText, lostWrites, startLoad, targetsOf } from '../support/load-client.ts';
 import { until } from '../support/wait.ts';
 import { createTargets } from '../support/writer.ts';
-import { print } from './step.ts';
+import { printBalancerLogs } from './evidence.ts';
+import { print, timeOfDay } from './step.ts';
 
 /** Slower than other tests' clients: it runs for most of an hour beside the cluster. */
 const INTERVAL_MS = 1_000;
+
+/** Clients do not retry it, so each one counts. */
+const FORBIDDEN = 'HTTP 403';
+
+function printFailure({ series, isRetry, startMs, reason, message }: FailedAttempt): void {
+  if (isRetry && reason !== FORBIDDEN) return;
+  const what = `${series}${isRetry ? ' (retry)' : ''} failed after ${Date.now() - startMs} ms`;
+  print(`API: ${timeOfDay(startMs)} ${what}: ${reason}${message ? `: ${message}` : ''}`);
+}
 
 interface ConfigMap {
   readonly metadata: { readonly name: string };
@@ -17,13 +27,16 @@ interface ConfigMap {
 
 export class ApiClient {
   readonly #reports = new Map<string, LoadReport>();
+  #startMs = 0;
   #running: { readonly name: string; readonly load: Load } | undefined;
 
   /** Returns once it has written. */
   async start(step: string): Promise<void> {
     const name = `life-${step}`;
+    this.#startMs = Date.now();
     await createTargets(name);
-    this.#running = { name, load: startLoad(await readFile(await kubeconfigPath(), 'utf8'), name, INTERVAL_MS) };
+    const kubeconfig = await readFile(await kubeconfigPath(), 'utf8');
+    this.#running = { name, load: startLoad(kubeconfig, name, INTERVAL_MS, printFailure) };
     await this.untilWritten();
   }
 
@@ -52,7 +65,9 @@ export class ApiClient {
     const gapMs = Math.max(...series.map(({ longestGapMs }) => longestGapMs));
     const failed = sum('broken') + sum('unanswered');
     const why = failed === 0 ? '' : ` (${reasons}), longest gap ${gapMs} ms`;
-    print(`API: ${failed} of ${sum('requests')} first attempts failed${why}`);
+    const forbidden = series.reduce((all, one) => all + (one.reasons[FORBIDDEN] ?? 0), 0);
+    print(`API: ${failed} of ${sum('requests')} first attempts failed${why}; ${forbidden} attempts got ${FORBIDDEN}`);
+    if (failed > 0 && !mayFail) await printBalancerLogs(this.#startMs);
     const { items } = await get<List<ConfigMap>>('configmaps');
     for (const [name, earlier] of this.#reports) {
       const stored = items.filter(({ metadata }) => targetsOf(name).includes(metadata.name));

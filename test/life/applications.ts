@@ -24,18 +24,29 @@ function workload(kind: string, name: string, replicas: number, container: objec
   return { apiVersion: 'apps/v1', kind, metadata: { name }, spec };
 }
 
-/** Returns the address of the database's Service. */
-export async function deployDatabase(node: string): Promise<string> {
-  const { reference, archive } = await postgresImage();
-  await importImage(CLUSTER_FILE, node, archive);
-  const postgres = {
-    image: reference,
-    command: ['bash', '-ec', START_POSTGRES],
+/** It needs a volume named data. `prelude`: commands that run before the server. */
+export function postgresContainer(image: string, prelude = ''): object {
+  return {
+    image,
+    command: ['bash', '-ec', `${prelude}\n${START_POSTGRES}`],
     volumeMounts: [{ name: 'data', mountPath: '/data' }],
     readinessProbe: { tcpSocket: { port: 5432 }, periodSeconds: 2 },
     // On SIGTERM, PostgreSQL would wait for its clients.
     lifecycle: { preStop: { exec: { command: ['pg_ctl', 'stop', '-D', '/data/db', '-m', 'fast'] } } },
   };
+}
+
+/** Waits until a LoadBalancer Service has one. */
+export function serviceAddress(name: string, namespace = 'default'): Promise<string> {
+  const read = ['-n', namespace, 'get', 'service', name, '-o', 'jsonpath={..ingress[0].ip}'];
+  return until(`the Service ${name} has an address`, async () => (await kubectl(read)) || undefined, SLOWLY);
+}
+
+/** Returns the address of the database's Service. */
+export async function deployDatabase(node: string): Promise<string> {
+  const { reference, archive } = await postgresImage();
+  await importImage(CLUSTER_FILE, node, archive);
+  const postgres = postgresContainer(reference);
   const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
   const service = { type: 'LoadBalancer', selector: { app: 'db' }, ports: [{ port: 5432 }] };
   await apply(
@@ -43,14 +54,12 @@ export async function deployDatabase(node: string): Promise<string> {
     { apiVersion: 'v1', kind: 'Service', metadata: { name: 'db' }, spec: service },
   );
   await untilReadyOn('db', [node]);
-  const address = async () => (await kubectl(['get', 'service/db', '-o', 'jsonpath={..ingress[0].ip}'])) || undefined;
-  return until('the database has an address', address, SLOWLY);
+  return serviceAddress('db');
 }
 
-/** Returns the address of the database's Service. */
-export async function deployApplications(): Promise<string> {
+export async function deployApplications(): Promise<void> {
   await kubectl(['cordon', 'w1']);
-  const address = await deployDatabase('w2');
+  await deployDatabase('w2');
   await kubectl(['uncordon', 'w1']);
   await apply(workload('Deployment', 'web', 2, { image: 'registry.k8s.io/pause:3.10.2' }), {
     apiVersion: 'policy/v1',
@@ -58,7 +67,6 @@ export async function deployApplications(): Promise<string> {
     metadata: { name: 'web' },
     spec: { minAvailable: 1, selector: { matchLabels: { app: 'web' } } },
   });
-  return address;
 }
 
 export async function readyPods(app: string): Promise<readonly V1Pod[]> {
@@ -79,6 +87,17 @@ export async function putWebPodsOnW1(): Promise<void> {
   await kubectl(['uncordon', 'w2']);
 }
 
+/** At its start, PostgreSQL logs how its last run ended. */
+export async function expectCleanShutdown(sinceMs: number): Promise<void> {
+  const read = async (): Promise<string | undefined> => {
+    const log = await kubectl(['logs', 'db-0', `--since-time=${new Date(sinceMs).toISOString()}`]);
+    return log.includes('ready to accept connections') ? log : undefined;
+  };
+  const log = await until('PostgreSQL has started again', read, SLOWLY);
+  expect(log).toContain('database system was shut down at');
+  expect(log).not.toContain('automatic recovery');
+}
+
 /** Like a connection pool of one, with a query timeout. */
 export class DatabaseClient {
   #psql: readonly string[] = [];
@@ -93,6 +112,11 @@ export class DatabaseClient {
   constructor(address: string) {
     this.connectTo(address);
     this.#running = this.#run();
+  }
+
+  /** When the latest row was acknowledged. */
+  get lastWriteMs(): number {
+    return this.#lastMs ?? expect.fail('the database has acknowledged no row');
   }
 
   /** For the next connection. */

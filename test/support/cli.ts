@@ -1,10 +1,10 @@
 // The product as a user has it: the launcher, its output, its exit code.
 
-import { readFileSync, writeFileSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import { execa } from 'execa';
 import { parse } from 'yaml';
-import { type ClusterName, clusterFile, clusterFileIn } from './clusters.ts';
+import { type ClusterName, clusterFile, clusterYaml } from './clusters.ts';
 import { SiteAddresses } from './site-addresses.ts';
 
 export { PREVIOUS_MINOR, PREVIOUS_PATCH, VERSION } from './versions.ts';
@@ -17,10 +17,17 @@ export const SITE: string | undefined = process.env.QUORATE_TEST_SITE;
 export const LAUNCHER = SITE === undefined ? CHECKOUT_LAUNCHER : `${SITE}/home/launcher`;
 /** The cluster that the tests of a project share. `env` in vitest.config.ts can name another one. */
 export const CLUSTER = (process.env.QUORATE_TEST_CLUSTER ?? 'e2e') as ClusterName;
-export const CLUSTER_FILE = SITE === undefined ? clusterFile(CLUSTER) : clusterFileIn(`${SITE}/work`, CLUSTER);
-const { spec } = parse(readFileSync(CLUSTER_FILE, 'utf8')) as { spec: { controlPlaneEndpoint: string } };
+/** It exists once the site's cluster runs its applications. */
+export const BUILT_MARK = `${SITE}/home/built`;
+/** An earlier run has left that cluster, and its cluster.yaml with the edits of earlier steps. */
+export const IS_BUILT: boolean = process.env.QUORATE_TEST_KEEP !== undefined && existsSync(BUILT_MARK);
+export const CLUSTER_FILE = SITE === undefined ? clusterFile(CLUSTER) : `${SITE}/work/${CLUSTER}.yaml`;
+const { spec } = parse(clusterYaml(CLUSTER)) as { spec: { controlPlaneEndpoint: string } };
 export const siteAddresses = new SiteAddresses(spec.controlPlaneEndpoint.replace(/\.\d+:\d+$/, ''), SITE);
-if (SITE !== undefined) writeFileSync(CLUSTER_FILE, siteAddresses.translate(readFileSync(CLUSTER_FILE, 'utf8')));
+if (SITE !== undefined && !IS_BUILT) {
+  mkdirSync(dirname(CLUSTER_FILE), { recursive: true });
+  writeFileSync(CLUSTER_FILE, siteAddresses.translate(clusterYaml(CLUSTER)));
+}
 /** As it was when the test began. */
 export const ENDPOINT = `https://${siteAddresses.translate(spec.controlPlaneEndpoint)}`;
 /** An address in the /24 of the cluster. */

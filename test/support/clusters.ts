@@ -133,7 +133,16 @@ const CLUSTERS = {
     { ...BEHIND_BALANCER, workers: 1 },
     { controlPlaneEndpoint: '10.95.0.41:6443', loadBalancer: { preferLocal: true } },
   ],
-  life: ['10.88.1', SSH, { ...withApplications('10.88.1'), monitoring: { enabled: !IS_SLOW_HOST } }],
+  life: [
+    '10.88.1',
+    { ...SSH, ...NO_WORKERS, cni: 'cilium', kubernetesVersion: PREVIOUS_PATCH },
+    {
+      services: { addresses: ['10.88.1.200-10.88.1.249'] },
+      gateway: true,
+      security: { networkPolicy: { default: 'deny' } },
+    },
+  ],
+  operations: ['10.88.3', SSH, { ...withApplications('10.88.3'), monitoring: { enabled: !IS_SLOW_HOST } }],
   power: ['10.88.2', { ...SSH, workers: 1, kubernetesVersion: PREVIOUS_PATCH }, withApplications('10.88.2')],
   portable: [
     '10.161.0',
@@ -161,10 +170,7 @@ export function clusterYaml(name: ClusterName, ...changes: readonly Differences[
 
 /** Writes the file below coverage/clusters, and returns its path. */
 export function clusterFile(name: ClusterName, ...changes: readonly Differences[]): string {
-  return clusterFileIn(resolve('coverage/clusters'), name, ...changes);
-}
-
-export function clusterFileIn(directory: string, name: ClusterName, ...changes: readonly Differences[]): string {
+  const directory = resolve('coverage/clusters');
   const [path, temporary] = [`${directory}/${name}.yaml`, `${directory}/.${name}.${crypto.randomUUID()}`];
   mkdirSync(directory, { recursive: true });
   // Other test processes may be reading it.

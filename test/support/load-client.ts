@@ -30,6 +30,16 @@ export interface LoadReport {
   readonly acknowledged: readonly number[];
 }
 
+export interface FailedAttempt {
+  readonly series: Series;
+  readonly isRetry: boolean;
+  readonly startMs: number;
+  /** `HTTP 403`, or the error of the connection. */
+  readonly reason: string;
+  /** The server's, if it responded. */
+  readonly message: string | undefined;
+}
+
 /** Each of the four series begins at most five requests a second. */
 const INTERVAL_MS = 200;
 const TIMEOUT_MS = 30_000;
@@ -86,7 +96,12 @@ export interface Load {
 }
 
 /** Starts the load on the ConfigMaps of `targetsOf(name)`. */
-export function startLoad(kubeconfig: string, name: string, intervalMs: number = INTERVAL_MS): Load {
+export function startLoad(
+  kubeconfig: string,
+  name: string,
+  intervalMs: number = INTERVAL_MS,
+  onFailure: (attempt: FailedAttempt) => void = () => {},
+): Load {
   let credentials = credentialsOf(kubeconfig);
   const acknowledged: number[] = [];
   const ending = new AbortController();
@@ -103,11 +118,13 @@ export function startLoad(kubeconfig: string, name: string, intervalMs: number =
     });
     acknowledged.push(number);
   };
+  const repeat = (series: Series, request: () => Promise<void>) =>
+    runSeries(signal, intervalMs, request, (attempt) => onFailure({ ...attempt, series }));
   const run = {
-    'read-new': runSeries(signal, intervalMs, () => read(false)),
-    'read-reused': withAgent((agent) => runSeries(signal, intervalMs, () => read(agent))),
-    'write-new': runSeries(signal, intervalMs, () => write(false)),
-    'write-reused': withAgent((agent) => runSeries(signal, intervalMs, () => write(agent))),
+    'read-new': repeat('read-new', () => read(false)),
+    'read-reused': withAgent((agent) => repeat('read-reused', () => read(agent))),
+    'write-new': repeat('write-new', () => write(false)),
+    'write-reused': withAgent((agent) => repeat('write-reused', () => write(agent))),
   };
   return {
     acknowledged,
@@ -151,13 +168,18 @@ async function withAgent<T>(work: (agent: https.Agent) => Promise<T>): Promise<T
   }
 }
 
-async function runSeries(signal: AbortSignal, intervalMs: number, request: () => Promise<void>): Promise<SeriesReport> {
+async function runSeries(
+  signal: AbortSignal,
+  intervalMs: number,
+  request: () => Promise<void>,
+  onFailure: (attempt: Omit<FailedAttempt, 'series'>) => void,
+): Promise<SeriesReport> {
   const reasons: Record<string, number> = {};
   const report = { requests: 0, unanswered: 0, broken: 0, failures: 0, longestGapMs: 0, slowestMs: 0, reasons };
   let lastSuccess = Date.now();
   let hasFailed = false;
   /** undefined for a good answer, otherwise why it was none. */
-  const attempt = async (): Promise<string | undefined> => {
+  const attempt = async ({ isRetry } = { isRetry: false }): Promise<string | undefined> => {
     const start = Date.now();
     try {
       await request();
@@ -171,6 +193,8 @@ async function runSeries(signal: AbortSignal, intervalMs: number, request: () =>
       hasFailed = true;
       const reason = error instanceof Error ? error.message : String(error);
       reasons[reason] = (reasons[reason] ?? 0) + 1;
+      const message = error instanceof Error && typeof error.cause === 'string' ? error.cause : undefined;
+      onFailure({ isRetry, startMs: start, reason, message });
       return reason;
     }
   };
@@ -185,7 +209,7 @@ async function runSeries(signal: AbortSignal, intervalMs: number, request: () =>
     for (const pauseMs of RETRY_PAUSES_MS) {
       if (last === undefined) break;
       await pause(pauseMs);
-      last = await attempt();
+      last = await attempt({ isRetry: true });
     }
     if (last !== undefined && last !== NO_ANSWER) report.failures += 1;
     await pause(next - Date.now());
@@ -194,6 +218,15 @@ async function runSeries(signal: AbortSignal, intervalMs: number, request: () =>
 }
 
 const NO_ANSWER = `no answer in ${TIMEOUT_MS / 1000} s`;
+
+/** An API server sends a Status, or plain text while it starts or stops. */
+function messageIn(body: string): string {
+  try {
+    return (JSON.parse(body) as { message?: string }).message ?? body;
+  } catch {
+    return body.trim();
+  }
+}
 
 function ask(
   { server, secureContext, cert }: Credentials,
@@ -206,10 +239,11 @@ function ask(
     // An agent tells connections apart by `cert`, so a new kubeconfig gets new ones.
     const options = { method, secureContext, cert, headers, ...how };
     const request = https.request(`${server}${path}`, options, (response) => {
-      response.resume();
+      const chunks: Buffer[] = [];
+      response.on('data', (chunk: Buffer) => chunks.push(chunk));
       response.on('end', () => {
         if (response.statusCode === 200) resolve();
-        else reject(new Error(`HTTP ${response.statusCode}`));
+        else reject(new Error(`HTTP ${response.statusCode}`, { cause: messageIn(String(Buffer.concat(chunks))) }));
       });
       response.on('error', reject);
     });

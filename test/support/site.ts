@@ -10,6 +10,7 @@ import {
   CHECKOUT_LAUNCHER,
   CLUSTER,
   CLUSTER_FILE,
+  IS_BUILT,
   LAUNCHER,
   PREVIOUS_PATCH,
   SITE,
@@ -36,7 +37,7 @@ export const rack = new Rack({
   prefix: siteAddresses.prefixes[0],
   controlPlanes: 5,
   workers: 3,
-  hanging: CLUSTER === 'life' ? ['cp1', 'w1'] : [],
+  hanging: CLUSTER === 'operations' ? ['cp1', 'w1'] : [],
 });
 
 /** The operator's home, with the backup key and the cache. */
@@ -70,6 +71,10 @@ export async function installHosts(
   await forgetHostKeys(places.map(([, address]) => address));
 }
 
+export async function bootIfOff(name: string): Promise<void> {
+  if (!(await rack.isOn(name))) await rack.switchOn(name);
+}
+
 export async function forgetHostKeys(addresses: readonly string[]): Promise<void> {
   const knownHosts = join(workstation.path, 'known_hosts');
   if (!(await exists(knownHosts))) return;
@@ -86,7 +91,7 @@ async function installQuorate(directory: string): Promise<void> {
 /** Installs the hosts of cluster.yaml. With QUORATE_TEST_KEEP, an earlier run's site only gets this quorate. */
 export async function openSite(installation: Installation): Promise<void> {
   const { spec } = await loadSpec(CLUSTER_FILE);
-  if (!IS_KEPT || !(await workstation.isMounted())) {
+  if (!IS_KEPT || !(await exists(LAUNCHER))) {
     await stopWorkstation();
     await workstation.format();
     await rack.prepare();
@@ -104,7 +109,7 @@ export async function openSite(installation: Installation): Promise<void> {
     // Both ends share this host's cores, which have instructions for AES.
     sshConfig: 'User ops\nCiphers aes128-gcm@openssh.com\n',
     timeFactor: process.env.QUORATE_TIME_FACTOR,
-    needs: versions.map((kubernetesVersion) => ({ ...spec, kubernetesVersion })),
+    needs: IS_BUILT ? [] : versions.map((kubernetesVersion) => ({ ...spec, kubernetesVersion })),
   });
   await giveToOperator(dirname(CLUSTER_FILE));
   await execa('sync', ['--file-system', workstation.path]);

@@ -8,8 +8,8 @@ import { kubectl } from '../../support/kubectl.ts';
 import { takeWayOut } from '../../support/recover.ts';
 import { rack } from '../../support/site.ts';
 import { until } from '../../support/wait.ts';
-import { untilReadyOn } from '../applications.ts';
-import { print, type Step, secondsSince } from '../step.ts';
+import { untilReadyOn } from '../../life/applications.ts';
+import { print, type Step, secondsSince } from '../../life/step.ts';
 
 const VIP = new URL(ENDPOINT).hostname;
 const DEVICE = `${CLUSTER}-other`;

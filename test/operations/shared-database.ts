@@ -8,7 +8,7 @@ import { attachSharedDisk, SHARED_DIRECTORY } from '../support/shared-disk.ts';
 import { rack } from '../support/site.ts';
 import { postgresImage } from '../support/upstream/postgres-images.ts';
 import { until } from '../support/wait.ts';
-import { DatabaseClient, untilReadyOn } from './applications.ts';
+import { DatabaseClient, untilReadyOn } from '../life/applications.ts';
 
 export const SHARED_DB = 'shared-db';
 /** PostgreSQL's own lock does not work across PID namespaces, so each pod notes when it runs. */

@@ -1,73 +1,20 @@
 // The fence watcher, with the settings of `init`, meets devices that lie and die, and disks that hang or freeze.
-import { readFile } from 'node:fs/promises';
 import { expect } from 'vitest';
-import { fenceWatcherIn } from '../../../src/cluster/kube/fence-watcher.ts';
-import type { ObjectOf } from '../../../src/cluster/kube/kinds.ts';
-import { CLUSTER_FILE, CONTROL_PLANES, quorate, SITE, WORKERS } from '../../support/cli.ts';
+import { CLUSTER_FILE, CONTROL_PLANES, quorate, WORKERS } from '../../support/cli.ts';
 import { expectHealthy } from '../../support/health.ts';
-import { get, kubectl } from '../../support/kubectl.ts';
+import { kubectl } from '../../support/kubectl.ts';
 import { breakLink } from '../../support/link-faults.ts';
-import { installManagementHost, WatcherUnit } from '../../support/management-host.ts';
-import type { DeviceOptions, RackDevices } from '../../support/rack-devices.ts';
+import type { WatcherUnit } from '../../support/management-host.ts';
+import type { RackDevices } from '../../support/rack-devices.ts';
 import { rack } from '../../support/site.ts';
-import { untilReadyOn } from '../applications.ts';
-import { withFenceDevices } from '../fence-devices.ts';
+import { untilReadyOn } from '../../life/applications.ts';
+import { readCover, untilCovered, withWatcher } from '../../life/fence-watcher.ts';
 import { SHARED_DB, type SharedDatabase, withSharedDatabase } from '../shared-database.ts';
-import { print, type Step, secondsSince } from '../step.ts';
+import { print, type Step, secondsSince } from '../../life/step.ts';
 
-const MANAGEMENT_HOST = 'w3';
 const CONFIRM = 'quorate node fence w1 --confirm w1';
-let isInstalled = false;
 
 const attempt = (...args: readonly string[]) => quorate([...args, '-f', CLUSTER_FILE]);
-
-async function readCover() {
-  const lease = get<ObjectOf<'Lease'>>('-n', 'kube-system', 'lease/quorate-fence-watcher');
-  const found = await lease.then(
-    (one) => fenceWatcherIn([one]),
-    () => undefined,
-  );
-  return found?.state === 'alive' ? found : undefined;
-}
-
-function untilCovered(watcher: WatcherUnit, nodes: readonly string[], problems = 0): Promise<void> {
-  return watcher.until(`the watcher covers ${nodes}`, async () => {
-    const cover = await readCover();
-    return cover?.nodes.join() === nodes.join() && cover.problems.length === problems;
-  });
-}
-
-async function withWatcher(
-  names: readonly string[],
-  options: DeviceOptions,
-  work: (watcher: WatcherUnit, devices: RackDevices) => Promise<void>,
-): Promise<void> {
-  // Another step may have used and destroyed the host.
-  if (!isInstalled || !(await rack.isOn(MANAGEMENT_HOST)))
-    await installManagementHost(rack, MANAGEMENT_HOST, `${SITE}/home/quorate`, `${SITE}/key`);
-  isInstalled = true;
-  // Restarts of earlier runs would count against the limit for one day.
-  await kubectl([
-    '-n',
-    'kube-system',
-    'delete',
-    '--ignore-not-found',
-    'configmap/quorate-fencing',
-    'lease/quorate-fence-watcher',
-  ]);
-  const watch = async (devices: RackDevices) => {
-    const watcher = new WatcherUnit(rack.console(MANAGEMENT_HOST), print);
-    await watcher.start(await readFile(CLUSTER_FILE, 'utf8'));
-    try {
-      await watcher.logs(/ Watching: /);
-      await work(watcher, devices);
-      print(`the watcher uses ${await watcher.residentMiB()} MiB`);
-    } finally {
-      await watcher.stop();
-    }
-  };
-  await withFenceDevices(names, watch, options);
-}
 
 async function expectNothingFenced({ switched }: RackDevices, { lines }: WatcherUnit): Promise<void> {
   expect(switched).toEqual([]);

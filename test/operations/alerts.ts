@@ -4,7 +4,7 @@ import { CLUSTER_FILE } from '../support/cli.ts';
 import { IS_SLOW_HOST } from '../support/clusters.ts';
 import { askPrometheus, type SeenAlert } from '../support/prometheus.ts';
 import { until } from '../support/wait.ts';
-import { print } from './step.ts';
+import { print } from '../life/step.ts';
 
 /** All hosts share two cores and one physical disk. */
 const OF_SHARED_HOST = ['EtcdSlowDisk', 'EtcdSlowCommits', 'EtcdRequestsSlow', 'EtcdPeersSlow', 'ApiServerSlow'];

@@ -16,7 +16,7 @@ import { kubectl } from '../../support/kubectl.ts';
 import { countPromotions } from '../../support/learners.ts';
 import { installHosts, rack } from '../../support/site.ts';
 import { addMachines } from '../../support/variant.ts';
-import { editFile, type Step, status } from '../step.ts';
+import { editFile, type Step, status } from '../../life/step.ts';
 
 const FIRST = [...CONTROL_PLANES, ...WORKERS];
 const FIVE = [...CONTROL_PLANES, 'cp4', 'cp5'];
@@ -82,7 +82,7 @@ export const worker: Step = {
 };
 
 export const replace: Step = {
-  name: 'replace',
+  name: 'replace-holder',
   title:
     'the holder of the virtual IP loses its disk and is reinstalled and replaced, and a worker is reset and joins again',
   isOutage: true,

@@ -5,7 +5,7 @@ import { apply, get, kubectl } from '../../support/kubectl.ts';
 import { takeWayOut, untilSituation } from '../../support/recover.ts';
 import { until } from '../../support/wait.ts';
 import { webhookFor } from '../../support/webhooks.ts';
-import type { Step } from '../step.ts';
+import type { Step } from '../../life/step.ts';
 
 const METALLB = ['-n', 'metallb-system'];
 const UNIT = 'hanging-webhook';

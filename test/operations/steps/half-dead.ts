@@ -12,8 +12,8 @@ import { rack } from '../../support/site.ts';
 import { slowDisk } from '../../support/slow-disk.ts';
 import { until } from '../../support/wait.ts';
 import { expectAlert } from '../alerts.ts';
-import { putWebPodsOnW1, untilReadyOn } from '../applications.ts';
-import { print, type Step, secondsSince } from '../step.ts';
+import { putWebPodsOnW1, untilReadyOn } from '../../life/applications.ts';
+import { print, type Step, secondsSince } from '../../life/step.ts';
 
 interface Fault {
   readonly make: (machine: string) => Promise<Mend>;

@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import { CLUSTER_FILE, CONTROL_PLANES, json, mustOnMachine, onCluster, quorate } from '../../support/cli.ts';
 import { expectOneAfterAnother, lastRun, stepsOf } from '../../support/journal.ts';
 import { until } from '../../support/wait.ts';
-import type { Step } from '../step.ts';
+import type { Step } from '../../life/step.ts';
 
 interface Certificate {
   readonly machine: string;

@@ -21,7 +21,7 @@ import { apply, get, kubeconfigPath, kubectl, type List } from '../../support/ku
 import { untilSituation } from '../../support/recover.ts';
 import { forgetHostKeys, installHosts, rack } from '../../support/site.ts';
 import { until } from '../../support/wait.ts';
-import { print, type Step, secondsSince, status } from '../step.ts';
+import { print, type Step, secondsSince, status } from '../../life/step.ts';
 
 type Name = keyof typeof ADDRESSES;
 

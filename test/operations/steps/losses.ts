@@ -19,8 +19,8 @@ import { RECOVER_QUORUM } from '../../support/loss.ts';
 import { untilSituation } from '../../support/recover.ts';
 import { installHosts, rack } from '../../support/site.ts';
 import { until } from '../../support/wait.ts';
-import { putWebPodsOnW1, readyPods, untilReadyOn } from '../applications.ts';
-import { print, type Step, secondsSince } from '../step.ts';
+import { putWebPodsOnW1, readyPods, untilReadyOn } from '../../life/applications.ts';
+import { print, type Step, secondsSince } from '../../life/step.ts';
 
 const AWAIT_ETCD = 'until curl -so /dev/null -m 1 http://127.0.0.1:2381/metrics; do sleep 0.3; done';
 /** What a client reports when its node's load balancer has no server for it. */
@@ -110,7 +110,7 @@ export const quorum: Step = {
 };
 
 export const restore: Step = {
-  name: 'restore',
+  name: 'restore-secret',
   title: 'a backup brings a deleted Secret back, and the database runs throughout',
   run: async ({ api }) => {
     await kubectl(['create', 'secret', 'generic', 'kept', '--from-literal=word=plain']);

@@ -8,7 +8,7 @@ import { apply, kubectl } from '../../support/kubectl.ts';
 import { takeWayOut } from '../../support/recover.ts';
 import { variant } from '../../support/variant.ts';
 import { until } from '../../support/wait.ts';
-import type { Step } from '../step.ts';
+import type { Step } from '../../life/step.ts';
 
 const MANIFESTS = '/etc/kubernetes/manifests';
 const MANIFEST = `${MANIFESTS}/kube-controller-manager.yaml`;

@@ -1,6 +1,5 @@
 // Planned work on the machines that are there.
 import { expect, onTestFinished } from 'vitest';
-import type { StoredArchive } from '../../../src/backup-archive/store.ts';
 import {
   ADDRESSES,
   CLUSTER_FILE,
@@ -9,23 +8,12 @@ import {
   mustOnMachine,
   onCluster,
   onMachine,
-  PREVIOUS_PATCH,
   quorate,
-  VERSION,
 } from '../../support/cli.ts';
 import { expectHealthy, untilStatus } from '../../support/health.ts';
-import { expectOneAfterAnother, lastRun, stepsOf } from '../../support/journal.ts';
-import { kubectl } from '../../support/kubectl.ts';
 import { rack } from '../../support/site.ts';
-import { runningVersions, upgradeState } from '../../support/upgrade.ts';
-import { putWebPodsOnW1, readyPods } from '../applications.ts';
-import { editFile, type Step, status } from '../step.ts';
-
-async function expectControlPlanesRolledInTurn(): Promise<void> {
-  const rolled = stepsOf(await lastRun(), 'roll').filter(({ machine = '' }) => machine.startsWith('cp'));
-  expect(rolled.map(({ machine }) => machine).sort()).toEqual(CONTROL_PLANES);
-  expectOneAfterAnother(rolled);
-}
+import { putWebPodsOnW1, readyPods } from '../../life/applications.ts';
+import { bootId, editFile, expectControlPlanesRolledInTurn, type Step, status } from '../../life/step.ts';
 
 export const drain: Step = {
   name: 'drain',
@@ -52,7 +40,6 @@ export const setting: Step = {
   },
 };
 
-const bootId = (node: string) => kubectl(['get', 'node', node, '-o', 'jsonpath={.status.nodeInfo.bootID}']);
 const attemptReboot = (machine: string) => quorate(['machine', 'reboot', machine, '--yes', '-f', CLUSTER_FILE]);
 
 /** The quorum stands, but only the leader reaches both followers. */
@@ -73,7 +60,7 @@ async function expectRefusedWithFollowersApart(leader: string): Promise<void> {
 }
 
 export const reboot: Step = {
-  name: 'reboot',
+  name: 'reboot-leader',
   title: "it is refused while the quorum needs the machine, and then takes etcd's leader and the database's worker",
   run: async () => {
     const leader = (await status()).etcd.find(({ role }) => role === 'leader')?.name ?? '';
@@ -86,20 +73,5 @@ export const reboot: Step = {
     for (const node of [leader, 'w2']) expect(before, node).not.toContain(await bootId(node));
     const { machines } = await untilStatus({ quorum: { voters: 3, up: 3 } });
     expect(machines.filter(({ schedulable }) => !schedulable)).toEqual([]);
-  },
-};
-
-export const upgrade: Step = {
-  name: 'upgrade',
-  title: `${PREVIOUS_PATCH} becomes ${VERSION}, after a backup`,
-  run: async () => {
-    expect(await runningVersions()).toEqual([PREVIOUS_PATCH]);
-    await onCluster('upgrade', '--to', VERSION, '--yes');
-    await expectControlPlanesRolledInTurn();
-    expect(await runningVersions()).toEqual([VERSION]);
-    expect(await upgradeState()).toMatchObject({ version: VERSION, previous: PREVIOUS_PATCH });
-    const { archives } = await json<{ archives: readonly StoredArchive[] }>('backup', 'list');
-    expect(archives.map(({ label }) => label.kubernetesVersion)).toContain(PREVIOUS_PATCH);
-    for (const name of CONTROL_PLANES) await mustOnMachine(name, 'test ! -e /var/lib/quorate/snapshots');
   },
 };

@@ -5,12 +5,11 @@ import type { PowerReport } from '../../../src/cli/commands/machine/power.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { json, onCluster } from '../../support/cli.ts';
 import { expectHealthy } from '../../support/health.ts';
-import { kubectl } from '../../support/kubectl.ts';
 import { rack } from '../../support/site.ts';
 import { until } from '../../support/wait.ts';
 import { expectAlert } from '../alerts.ts';
-import { readyPods, untilReadyOn } from '../applications.ts';
-import { print, type Step, secondsSince } from '../step.ts';
+import { expectCleanShutdown, readyPods, untilReadyOn } from '../../life/applications.ts';
+import { print, type Step, secondsSince } from '../../life/step.ts';
 
 const HOSTS = ['cp1', 'cp2', 'cp3', 'w1', 'w2'];
 const LATE_MS = 120_000;
@@ -34,17 +33,6 @@ async function switchOn(...names: readonly string[]): Promise<void> {
   await Promise.all(names.map((name) => until(`${name} boots`, () => rack.switchOn(name).then(() => true), RARELY)));
 }
 
-/** At its start, PostgreSQL logs how its last run ended. */
-async function expectCleanShutdown(sinceMs: number): Promise<void> {
-  const read = async (): Promise<string | undefined> => {
-    const log = await kubectl(['logs', 'db-0', `--since-time=${new Date(sinceMs).toISOString()}`]);
-    return log.includes('ready to accept connections') ? log : undefined;
-  };
-  const log = await until('PostgreSQL has started again', read, SLOWLY);
-  expect(log).toContain('database system was shut down at');
-  expect(log).not.toContain('automatic recovery');
-}
-
 async function expectCrowdingReported(): Promise<void> {
   const isPrinted = async () => /default\/web.*quorate up --rebalance/.test(await onCluster('status')) || undefined;
   // Soft, so that the step still shows whether the command works.
@@ -53,7 +41,7 @@ async function expectCrowdingReported(): Promise<void> {
 }
 
 export const shutdown: Step = {
-  name: 'shutdown',
+  name: 'shutdown-late',
   title: 'the cluster shuts down, and a worker and a control plane return two minutes late',
   isOutage: true,
   run: async ({ api }) => {

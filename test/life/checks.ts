@@ -1,0 +1,12 @@
+// What must hold after each step, at the moment that quorate says "healthy".
+import type { Checks } from './run-steps.ts';
+import { expectAllowedFromPods, expectForbiddenFromPods, expectServedAt } from './web.ts';
+import { expectWebhookDecides } from './webhook.ts';
+
+export const CHECKS: Checks = {
+  'a pod on each node reaches a Service by its name': expectAllowedFromPods,
+  'forbidden requests fail on each node': expectForbiddenFromPods,
+  'the gateway serves': () => expectServedAt('traefik', 'traefik'),
+  'the Service address serves': () => expectServedAt('default', 'web'),
+  'the webhook admits one pod, and refuses another at each API server': expectWebhookDecides,
+};

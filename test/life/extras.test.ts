@@ -1,0 +1,8 @@
+// Steps on the production guide's cluster that would make life/life too long.
+import { PRODUCTION } from './production.ts';
+import { runSteps } from './run-steps.ts';
+import { drills } from './steps/drills.ts';
+import { powerCutUnwatched } from './steps/power-cut.ts';
+import { retryRules } from './steps/retry-rules.ts';
+
+runSteps('life/extras', PRODUCTION, [retryRules, drills, powerCutUnwatched]);

@@ -1,0 +1,45 @@
+// All hosts are off. The webhook's pods must return before any other application can.
+import { expect } from 'vitest';
+import type { PowerReport } from '../../../src/cli/commands/machine/power.ts';
+import { CONTROL_PLANES, json } from '../../support/cli.ts';
+import { expectHealthy } from '../../support/health.ts';
+import { rack } from '../../support/site.ts';
+import { until } from '../../support/wait.ts';
+import { expectCleanShutdown } from '../applications.ts';
+import { print, type Step, type StepContext, secondsSince } from '../step.ts';
+
+async function startAll({ api, checkNow }: StepContext): Promise<void> {
+  const bootMs = Date.now();
+  await rack.switchOn(...CONTROL_PLANES);
+  await api.untilWritten();
+  print(`the API takes writes ${secondsSince(bootMs)} after the power returned`);
+  await expectHealthy();
+  print(`the cluster is healthy after ${secondsSince(bootMs)}`);
+  await checkNow();
+}
+
+export const shutdown: Step = {
+  name: 'shutdown',
+  title: 'the cluster shuts down, and returns without a command',
+  isOutage: true,
+  run: async (context) => {
+    const stopMs = Date.now();
+    const report = await json<PowerReport>('machine', 'stop', '--yes', '--timeout', '10m');
+    for (const name of CONTROL_PLANES) await until(`${name} is off`, async () => !(await rack.isOn(name)));
+    print(`all hosts are off after ${secondsSince(stopMs)}`);
+    expect.soft(report).toMatchObject({ backup: expect.any(String), startBefore: expect.any(String) });
+    expect.soft(JSON.stringify(report)).not.toContain('the remaining applications');
+    await startAll(context);
+    await expectCleanShutdown(stopMs);
+  },
+};
+
+export const blackout: Step = {
+  name: 'blackout',
+  title: 'all hosts lose power and their unsynced data, and return without a command',
+  isOutage: true,
+  run: async (context) => {
+    await rack.cutPower(...CONTROL_PLANES);
+    await startAll(context);
+  },
+};

@@ -1,0 +1,13 @@
+// What runs on the cluster with flannel, two workers and monitoring.
+import { deployApplications } from '../life/applications.ts';
+import type { Fixture } from '../life/run-steps.ts';
+import { expectOnlyWatchdog } from './alerts.ts';
+
+export const MONITORED: Fixture = {
+  bare: ['cp1', 'w1'],
+  deploy: deployApplications,
+  whenHealthy: {},
+  afterStep: ({ isFirst, isLast }) => ({
+    'no alert pages anybody': () => expectOnlyWatchdog({ hasHadFaults: !isFirst, isAtRest: isFirst || isLast }),
+  }),
+};
