@@ -7,6 +7,8 @@ import { until } from './wait.ts';
 
 /** The image is sparse. */
 const SIZE = '40G';
+/** Stops a file system without a flush. */
+export const SHUT_DOWN = ['xfs_io', '-x', '-c', 'shutdown'] as const;
 
 export interface DiskOptions {
   /** Like a controller with a battery: a synced write survives a power cut, but does not wait for this host's disk. */
@@ -34,8 +36,7 @@ export class LoopDisk {
     await this.remove();
     await this.#below?.format();
     await mkdir(dirname(this.#image), { recursive: true });
-    await execa('install', ['-m', '600', '/dev/null', this.#image]);
-    await execa('mkfs.ext4', ['-qF', '-E', 'lazy_itable_init=1,lazy_journal_init=1', this.#image, SIZE]);
+    await makeImage(this.#image);
     await this.mount();
   }
 
@@ -69,7 +70,7 @@ export class LoopDisk {
   async fail(): Promise<void> {
     // The shutdown writes to the device.
     await this.#below?.resume();
-    await this.#onOwnMount('xfs_io', '-x', '-c', 'shutdown');
+    await this.#onOwnMount(...SHUT_DOWN);
     // A process that waits for a frozen disk cannot be killed.
     await this.resume();
   }
@@ -85,7 +86,7 @@ export class LoopDisk {
     if (await this.isMounted()) await execa('umount', ['--lazy', this.path]);
     // This also removes the copies of the mount in other mount namespaces.
     if (await exists(this.path)) await rmdir(this.path);
-    await until(`nothing uses ${this.#image}`, async () => (await this.#devices()).length === 0);
+    await until(`nothing uses ${this.#image}`, async () => (await loopDevicesOf(this.#image)).length === 0);
   }
 
   async remove(): Promise<void> {
@@ -97,27 +98,35 @@ export class LoopDisk {
 
   async isMounted(): Promise<boolean> {
     const { stdout } = await execa('findmnt', ['-nro', 'MAJ:MIN', '--mountpoint', this.path], { reject: false });
-    return (await this.#devices()).includes(stdout);
+    return (await loopDevicesOf(this.#image)).includes(stdout);
   }
 
-  /** The loop devices of the image, as MAJOR:MINOR. */
-  async #devices(): Promise<readonly string[]> {
-    const { stdout } = await execa('losetup', ['--noheadings', '--output', 'MAJ:MIN', '--associated', this.#image]);
-    return stdout.split(/\s+/).filter(Boolean);
+  #onOwnMount(program: string, ...args: readonly string[]): Promise<void> {
+    return onLoopMount(this.#image, this.path, program, ...args);
   }
+}
 
-  /** On any other path, these commands would stop this host's own disk. */
-  async #onOwnMount(program: string, ...args: readonly string[]): Promise<void> {
-    // The proof and the command use one open directory, which no unmount can replace between them.
-    const directory = await open(this.path);
-    try {
-      const pinned = `/proc/${process.pid}/fd/${directory.fd}/.`;
-      const { stdout: device } = await execa('stat', ['--format', '%Hd:%Ld', pinned]);
-      if (!(await this.#devices()).includes(device))
-        throw new Error(`${this.path} is not the loop mount of ${this.#image}`);
-      await execa(program, [...args, pinned], { env: { LC_ALL: 'C' } });
-    } finally {
-      await directory.close();
-    }
+export async function makeImage(image: string): Promise<void> {
+  await execa('install', ['-m', '600', '/dev/null', image]);
+  await execa('mkfs.ext4', ['-qF', '-E', 'lazy_itable_init=1,lazy_journal_init=1', image, SIZE]);
+}
+
+/** As MAJOR:MINOR. */
+export async function loopDevicesOf(image: string): Promise<readonly string[]> {
+  const { stdout } = await execa('losetup', ['--noheadings', '--output', 'MAJ:MIN', '--associated', image]);
+  return stdout.split(/\s+/).filter(Boolean);
+}
+
+/** On any other path than a mount of the image, these commands would stop this host's own disk. */
+export async function onLoopMount(image: string, path: string, program: string, ...args: readonly string[]): Promise<void> {
+  // The proof and the command use one open directory, which no unmount can replace between them.
+  const directory = await open(path);
+  try {
+    const pinned = `/proc/${process.pid}/fd/${directory.fd}/.`;
+    const { stdout: device } = await execa('stat', ['--format', '%Hd:%Ld', pinned]);
+    if (!(await loopDevicesOf(image)).includes(device)) throw new Error(`${path} is not the loop mount of ${image}`);
+    await execa(program, [...args, pinned], { env: { LC_ALL: 'C' } });
+  } finally {
+    await directory.close();
   }
 }

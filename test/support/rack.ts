@@ -6,6 +6,7 @@ import { execa } from 'execa';
 import { requiredArtifacts } from '../../src/artifacts/catalog.ts';
 import { pullArtifacts } from '../../src/artifacts/pull.ts';
 import { silentContext } from '../../src/core/context.ts';
+import { exists } from '../../src/core/file.ts';
 import { stateDir } from '../../src/core/paths.ts';
 import { allCgroups } from '../../src/machines/local/cgroups.ts';
 import { ensureNat } from '../../src/machines/local/firewall.ts';
@@ -15,13 +16,14 @@ import { linkName, machineLayout } from '../../src/machines/local/layout.ts';
 import { machineNetworkOf, setLinkDown } from '../../src/machines/local/network.ts';
 import { bakeNodeImage, type NodeImage } from '../../src/machines/local/node-image.ts';
 import { readClusterRecord } from '../../src/machines/local/records.ts';
-import { liveSupervisor } from '../../src/machines/local/supervisor.ts';
+import { findInitPid, liveSupervisor } from '../../src/machines/local/supervisor.ts';
 import type { Machine, MachineProvider } from '../../src/machines/machine.ts';
 import { loadSpec } from '../../src/spec/load.ts';
 import type { ClusterSpec, MachineSpec } from '../../src/spec/types.ts';
 import { makeSpec, type SpecOptions } from '../helpers/spec.ts';
 import { asFirmware } from './firmware.ts';
 import { LoopDisk } from './loop-disk.ts';
+import { type Boot, Volumes } from './san/volumes.ts';
 import { until } from './wait.ts';
 
 const ctx = silentContext();
@@ -42,6 +44,7 @@ export interface RackOptions extends SpecOptions {
 }
 
 export class Rack {
+  readonly volumes: Volumes;
   readonly #spec: ClusterSpec;
   readonly #disks: string;
   readonly #hanging: readonly string[];
@@ -50,6 +53,10 @@ export class Rack {
     this.#hanging = hanging;
     this.#spec = makeSpec({ ...options, driver: 'local' });
     this.#disks = join(stateDir(), 'test-disks', this.#spec.name);
+    this.volumes = new Volumes(join(this.#disks, 'volumes'), {
+      running: () => this.running(),
+      hasFile: (host, path) => exists(join(machineLayout(this.#spec.name, host).upper, path)),
+    });
   }
 
   /** Also those that are not installed. */
@@ -118,6 +125,7 @@ export class Rack {
     await Promise.all(names.map((name) => setLinkDown(ctx, this.link(name))));
     await Promise.all(
       names.map(async (name) => {
+        await this.volumes.losePower(name);
         const disk = this.disk(name);
         if (await disk.isMounted()) await disk.fail();
         await power.kill(ctx, this.#spec, this.machine(name));
@@ -133,6 +141,19 @@ export class Rack {
 
   async isOn(name: string): Promise<boolean> {
     return (await liveSupervisor(machineLayout(this.#spec.name, name).supervisor)) !== undefined;
+  }
+
+  /** Undefined while the host has no init process. */
+  async bootOf(host: string): Promise<Boot | undefined> {
+    const supervisor = await liveSupervisor(machineLayout(this.#spec.name, host).supervisor);
+    if (supervisor === undefined) return undefined;
+    const pid = await findInitPid(supervisor);
+    return pid === undefined ? undefined : { host, pid, id: `${supervisor.startTicks}-${pid}` };
+  }
+
+  async running(): Promise<readonly Boot[]> {
+    const boots = await Promise.all(this.machines.map(({ name }) => this.bootOf(name)));
+    return boots.filter((boot) => boot !== undefined);
   }
 
   /** Cuts the power of these hosts, and boots them at these addresses. They need own-boot-unit.sh and an SSH server. */
@@ -212,6 +233,7 @@ export class Rack {
 
   async remove(): Promise<void> {
     await this.destroy(...this.machines.map(({ name }) => name));
+    await this.volumes.remove();
     await power.releaseHost(ctx, this.#spec);
     await rm(this.#disks, { recursive: true, force: true });
   }

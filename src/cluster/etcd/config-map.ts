@@ -24,12 +24,12 @@ export function readStoredConfigMap(
 /** Field 2 is `raw` in runtime.Unknown, and `data` in ConfigMap (generated.proto of apimachinery and core/v1). */
 export function decodeConfigMap(value: Buffer): ConfigMapData | undefined {
   if (!value.subarray(0, PROTOBUF_PREFIX.length).equals(PROTOBUF_PREFIX)) return undefined;
-  const entries = fields(value.subarray(PROTOBUF_PREFIX.length), 2).flatMap((raw) => fields(raw, 2));
-  return Object.fromEntries(entries.map((entry) => [fields(entry, 1).join(''), fields(entry, 2).join('')]));
+  const entries = protobufFields(value.subarray(PROTOBUF_PREFIX.length), 2).flatMap((raw) => protobufFields(raw, 2));
+  return Object.fromEntries(entries.map((entry) => [protobufFields(entry, 1).join(''), protobufFields(entry, 2).join('')]));
 }
 
 /** These messages have only varints and length-delimited fields. */
-function fields(message: Buffer, number: number): readonly Buffer[] {
+export function protobufFields(message: Buffer, number: number): readonly Buffer[] {
   const found: Buffer[] = [];
   let at = 0;
   const varint = (): number => {
