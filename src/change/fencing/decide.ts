@@ -21,6 +21,8 @@ export interface WatchedNode {
   readonly isReady: boolean;
   /** For how long this watcher has seen it unreachable, without a gap. */
   readonly unreachableMs?: number;
+  /** A trusted device has reported "off" during this outage, so `afterMs` does not apply. */
+  readonly isSeenOff?: boolean;
   readonly fault?: Fault;
   readonly bootId: string;
   /** When a watcher saw it back from a boot that nobody had planned. */
@@ -138,6 +140,9 @@ const STOPPED = refuse('stopped', 'somebody has shut it down');
 
 /** Without `evidence`, it never returns an action. */
 export function decide(situation: Situation, node: WatchedNode, evidence?: Evidence): Decision {
+  // A machine whose power has returned gets the whole time.
+  if (node.isSeenOff && evidence !== undefined && evidence.power !== 'off')
+    return decide(situation, { ...node, isSeenOff: false }, evidence);
   const next = nextStep(situation, node);
   if (typeof next !== 'function') return next;
   if (node.isCordoned) return refuse('cordoned', 'it is cordoned, so somebody is working on it');
@@ -152,8 +157,8 @@ type Step = Decision | ((evidence: Evidence) => Decision);
 export const isOpen = (progress?: Progress): progress is Progress =>
   progress !== undefined && progress.phase !== 'finished';
 
-function isLost({ afterMs }: Situation, { unreachableMs }: WatchedNode): boolean {
-  return unreachableMs !== undefined && unreachableMs >= afterMs;
+function isLost({ afterMs }: Situation, { unreachableMs, isSeenOff = false }: WatchedNode): boolean {
+  return unreachableMs !== undefined && (isSeenOff || unreachableMs >= afterMs);
 }
 
 function nextStep(situation: Situation, node: WatchedNode): Step {

@@ -6,7 +6,9 @@ import type { ObservedNode } from '../../cluster/kube/types.ts';
 import { readDiskWrites } from '../../cluster/observe/disk-writes.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
+import { withOwnSignal } from '../../core/own-signal.ts';
 import { findByName } from '../../core/per-object.ts';
+import { timeoutSignal } from '../../core/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { DiskWrites } from '../../node/disk-writes.ts';
 import { bootTimeMs, unhealthyLimits } from '../../spec/fencing.ts';
@@ -21,6 +23,8 @@ import { withoutWrong } from './wrong-devices.ts';
 const SHUTTING_DOWN = 'node is shutting down';
 /** Devices that are away for longer may have lost their power, and not just a request. */
 const DEVICE_OUTAGE_MS = 60_000;
+/** A device may take one session at a time, so an early request must end before the regular one. */
+const EARLY_STATUS_MS = 10_000;
 const PARALLEL = 16;
 
 export interface Sample extends Situation {
@@ -40,6 +44,7 @@ export interface SampledNode extends WatchedNode {
 export class Sampler {
   readonly #unreachableSince = new Map<string, number>();
   readonly #deviceOutages = new Map<string, { readonly sinceMs?: number; readonly downMs?: number }>();
+  readonly #earlyReadings = new Map<string, { isOff: boolean }>();
   readonly #disks = new Map<string, readonly DiskWrites[] | undefined>();
   readonly #faults = new Faults();
   readonly #afterMs: number;
@@ -53,11 +58,13 @@ export class Sampler {
   /** Nodes may have come back while the API could not be read. */
   forget(): void {
     this.#unreachableSince.clear();
+    this.#earlyReadings.clear();
     this.#faults.forget();
   }
 
   /** For later samples: what the node's devices have just reported. */
   notePower(name: string, power: PowerReading): void {
+    if (power !== 'off') this.#earlyReadings.set(name, { isOff: false });
     const nowMs = Date.now();
     const { sinceMs = nowMs, downMs } = this.#deviceOutages.get(name) ?? {};
     if (typeof power === 'string') this.#deviceOutages.set(name, { downMs });
@@ -79,13 +86,27 @@ export class Sampler {
     });
   }
 
+  /** For later samples: asks the first trusted device of each node that is unreachable for `offAfterMs`, once. */
+  async readPowerEarly(ctx: Context, { nodes }: Sample, offAfterMs: number): Promise<void> {
+    const due = nodes.filter((node) => (node.unreachableMs ?? -1) >= offAfterMs && !isExplained(node));
+    await mapLimit(due, PARALLEL, async ({ name, trusted: [device] }) => {
+      if (device === undefined || this.#earlyReadings.has(name)) return;
+      const reading = { isOff: false };
+      this.#earlyReadings.set(name, reading);
+      const signals = [ctx.signal, timeoutSignal(EARLY_STATUS_MS)];
+      // The regular request reports a device that fails.
+      const power = await withOwnSignal(signals, (signal) => device.status({ ...ctx, signal })).catch(() => 'unknown');
+      reading.isOff = power === 'off';
+    });
+  }
+
   /** Throws API_UNREACHABLE, KUBE_FAILED. */
   async sample(fleet: Fleet, kube: KubeClient): Promise<Sample> {
     // In this order, no record is newer than the nodes that it is compared with.
     const records = await this.#readRecords(kube);
     const all = await readNodes(kube);
     const lost = new Set(all.filter(isUnreachable).map(({ name }) => name));
-    for (const outages of [this.#unreachableSince, this.#deviceOutages])
+    for (const outages of [this.#unreachableSince, this.#deviceOutages, this.#earlyReadings])
       for (const name of outages.keys()) if (!lost.has(name)) outages.delete(name);
     for (const name of lost) if (!this.#unreachableSince.has(name)) this.#unreachableSince.set(name, performance.now());
     const bootMs = bootTimeMs(fleet.spec);
@@ -96,6 +117,7 @@ export class Sampler {
       watched.push({
         ...watchedNode(fleet, node, records),
         unreachableMs: since === undefined ? undefined : performance.now() - since,
+        isSeenOff: this.#earlyReadings.get(node.name)?.isOff,
         devicesDownMs: this.#deviceOutages.get(node.name)?.downMs,
         rebootMs,
         wasShutDown: rebootMs === undefined && (await trackShutdown(node, records)),

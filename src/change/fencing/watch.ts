@@ -34,6 +34,8 @@ const RELEASE_DEADLINE_MS = 5_000;
 
 export interface WatchOptions {
   readonly afterMs: number;
+  /** A shorter time for a machine that its device reports as off. */
+  readonly offAfterMs?: number;
   readonly isDryRun: boolean;
   /** Called again and again, so that an edit of cluster.yaml applies. While it throws, nothing is fenced. */
   open(): Promise<Fleet>;
@@ -52,7 +54,7 @@ class Watcher {
   readonly #sampler: Sampler;
   readonly #reporter: Reporter;
   readonly #checks: Checks;
-  readonly #chores = { round: new Chore(), checks: new Chore(), disks: new Chore() };
+  readonly #chores = { round: new Chore(), checks: new Chore(), disks: new Chore(), power: new Chore() };
   readonly #pauses = new Map<string, { readonly untilMs: number; readonly failures: number }>();
   #fleet: Fleet | undefined;
   #kube: KubeClient | undefined;
@@ -69,10 +71,11 @@ class Watcher {
 
   /** Nodes are read also while a round waits for a device, so that no shutdown and no heartbeat is missed. */
   async run(): Promise<void> {
-    const { round, checks, disks } = this.#chores;
+    const { round, checks, disks, power } = this.#chores;
+    const { offAfterMs } = this.#options;
     while (!this.#ctx.signal.aborted) {
       // A sample from before the end of a chore lacks what that chore has recorded.
-      const idle = [round, checks, disks].filter(({ isRunning }) => !isRunning);
+      const idle = Object.values(this.#chores).filter(({ isRunning }) => !isRunning);
       const sample = await this.#poll().catch((error: unknown) => this.#pause(error));
       const stretch = Math.min(MAX_STRETCH, Math.max(1, (this.#fleet?.machines.length ?? 0) / MACHINES_AT_FULL_PACE));
       const start = (chore: Chore, intervalMs: number, work: (ctx: Context) => Promise<void>): void => {
@@ -82,10 +85,11 @@ class Watcher {
         start(round, 0, (ctx) => this.#round(ctx, sample));
         start(checks, CHECKS_MS, (ctx) => this.#checks.run(ctx, sample));
         start(disks, DISKS_MS, (ctx) => this.#sampler.readDisks(ctx, sample));
+        if (offAfterMs !== undefined) start(power, 0, (ctx) => this.#sampler.readPowerEarly(ctx, sample, offAfterMs));
       }
       await sleep(ROUND_MS * stretch, this.#ctx).catch(() => {});
     }
-    await Promise.all([round, checks, disks].map((chore) => chore.finished()));
+    await Promise.all(Object.values(this.#chores).map((chore) => chore.finished()));
     await this.#release().catch(() => {});
   }
 

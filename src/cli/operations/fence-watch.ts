@@ -12,6 +12,7 @@ import { API_VERSION, type Session } from '../command.ts';
 
 export interface FenceWatchSettings {
   readonly afterMs: number;
+  readonly offAfterMs?: number;
   readonly isDryRun: boolean;
   /** Throws unless the operator has allowed the powerOffCommand of this specification. */
   requireAllowedCommand(spec: ClusterSpec): void;

@@ -25,6 +25,8 @@ interface FenceFlags {
 }
 
 const DEFAULT_AFTER_SECONDS = 30;
+/** A machine without power cannot recover. This only lets nodes that were lost together show up together. */
+const OFF_AFTER_SECONDS = 10;
 
 export const command: CommandDefinition = {
   kind: 'NodeFence',
@@ -46,7 +48,7 @@ export const command: CommandDefinition = {
     new Option('-w, --watch', 'fence and restart every machine that dies or hangs'),
     new Option(
       '--after <duration>',
-      `with --watch: how long a node must be unreachable (default: ${DEFAULT_AFTER_SECONDS}s)`,
+      `with --watch: how long a node must be unreachable (default: ${DEFAULT_AFTER_SECONDS}s, or ${OFF_AFTER_SECONDS}s if it is off)`,
     ).argParser(parseDuration),
     new Option('--dry-run', 'with --watch: only report'),
   ],
@@ -147,6 +149,7 @@ async function watch(session: Session, flags: FenceFlags): Promise<number> {
   await session.spec();
   await runFenceWatch(session, {
     afterMs: flags.after ?? scaled(DEFAULT_AFTER_SECONDS * 1000),
+    offAfterMs: flags.after === undefined ? scaled(OFF_AFTER_SECONDS * 1000) : undefined,
     isDryRun: flags.dryRun === true,
     requireAllowedCommand: (spec) => requireAllowedCommand(spec, '--watch', flags),
   });

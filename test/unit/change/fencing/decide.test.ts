@@ -18,6 +18,25 @@ async function watched({ workers = 2, zones = 3, limits = {} } = {}) {
   return { world, w1: world.box('w1'), w2: world.box('w2') };
 }
 
+describe('a control plane that its device has reported as off, before --after has passed', () => {
+  async function logAfter(states: Readonly<Record<string, Box['state']>>): Promise<readonly string[]> {
+    const { world } = await watched({ workers: 0 });
+    for (const [name, state] of Object.entries(states)) Object.assign(world.box(name), { state, isSeenOff: true });
+    world.pass(MINUTE / 2);
+    await world.round();
+    return world.log;
+  }
+
+  it('is fenced, and stays off', async () => {
+    expect(await logAfter({ cp1: 'off' })).toEqual(['cp1 taint']);
+  });
+
+  it('is left alone if its power has returned, or the quorum is lost', async () => {
+    expect(await logAfter({ cp1: 'dead' })).toEqual([]);
+    expect(await logAfter({ cp1: 'off', cp2: 'off' })).toEqual([]);
+  });
+});
+
 describe('a machine that hangs', () => {
   it.each([1, 2, 3, 4])('is cycled and counted once if watchers are killed after step %d', async (killedAfter) => {
     for (const name of ['w1', 'cp1']) {

@@ -69,6 +69,7 @@ export class Box {
   unplannedBootMs?: number;
   devicesDownMs?: number;
   isCordoned = false;
+  isSeenOff = false;
   readonly bmc: Device = { mode: 'ok', checkedMs: -Infinity };
   readonly pdu: Device = { mode: 'ok', checkedMs: -Infinity };
   isOutletOn = true;
@@ -280,6 +281,7 @@ export class World {
       devicesDownMs,
       control: this.#trusted(box).length === 0 ? 'untrusted' : 'off-and-on',
       rebootMs: box.reboot?.atMs,
+      isSeenOff: box.isSeenOff,
       isReady: !box.isUnreachable && !box.isNotReady,
       unreachableMs: box.isUnreachable ? box.silentMs - GRACE_MS : undefined,
       bootId: `boot-${box.reportedBoots}`,
