@@ -36,7 +36,9 @@ import { findBackup, type OpenBackup, type OpenBackupOptions, withOpenBackup } f
 import { replaceOldAddresses, restartMovedPods } from './restore/addresses.ts';
 import { compareData, restoreMembers } from './restore/etcd.ts';
 import { fenceControlPlanes, newRevision } from './restore/fence.ts';
+import type { MovedVolume } from './restore/moved-volumes.ts';
 import { apiReadyTime, resumeNodes, startApiServers, verifyRestore } from './restore/start.ts';
+import { movedVolumesIn, returnMovedVolumes, unmountMovedVolumes } from './restore/volumes.ts';
 import { planKubeadmRestore } from './restore-kubeadm/plan.ts';
 
 export interface RestoreOptions extends ChangeOptions {
@@ -57,6 +59,8 @@ export interface RestoreReport extends ChangeReport {
   readonly bump: number;
   readonly keys: number;
   readonly contentHash: string;
+  /** Attached volumes that were on another node than in the backup. */
+  readonly movedVolumes: readonly MovedVolume[];
   /** Only for a kubeadm cluster: where the replaced data is, and what is left to its owner. */
   readonly notes?: readonly string[];
 }
@@ -92,6 +96,7 @@ export async function restoreBackup(
         bump: restoredRevision - meta.revision,
         keys: meta.keys,
         contentHash: meta.contentHash,
+        movedVolumes: movedVolumesIn(results),
         ...(notes === undefined ? {} : { notes }),
       };
     });
@@ -118,9 +123,11 @@ async function ownPlan(
     { ...prepareMachines, needs: undefined },
     restoreMembers(source),
     compareData(source),
+    ...unmountMovedVolumes(meta),
     startApiServers(source),
     checkRestoredVolumes(meta.takenAt),
     resumeNodes(source),
+    ...returnMovedVolumes(meta),
   ];
   const rest = [formCluster, restartMovedPods, returnMachines, rollWorkers, finishChange, verifyRestore(source)];
   return { plan: { phases, rest, mode: 'recovery' } };

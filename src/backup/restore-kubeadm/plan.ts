@@ -16,6 +16,7 @@ import type { OpenBackup } from '../open-backup.ts';
 import { canRead, type Etcdutl, nearestEtcdutl } from '../programs.ts';
 import { compareData } from '../restore/etcd.ts';
 import { resumeNodes } from '../restore/start.ts';
+import { returnMovedVolumes, unmountMovedVolumes } from '../restore/volumes.ts';
 import { requireFitHosts, requireOthersOff } from './hosts.ts';
 import { fencePhase, filesPhase, type KubeadmSource, membersPhase, startPhase } from './phases.ts';
 import { chooseTargets } from './targets.ts';
@@ -56,9 +57,11 @@ export async function planKubeadmRestore(
     filesPhase(source),
     membersPhase(source),
     compareData(source, dataDirs),
+    ...unmountMovedVolumes(meta),
     startPhase(source),
     checkRestoredVolumes(meta.takenAt),
     resumeNodes(source),
+    ...returnMovedVolumes(meta),
     ...ADOPTION_PHASES.map((phase) => ({ ...phase, isRepeat: true as const })),
     verifyPhase(source),
   ];

@@ -52,7 +52,7 @@ function idOf({ iscsi, fc, csi }: V1Volume | V1PersistentVolume['spec'] = {}): s
 }
 
 /** Links an ID to its PersistentVolume also where that has an in-tree source (getAttachmentName in pkg/volume/csi). */
-function attachmentName(id: string, node: string): string {
+export function attachmentName(id: string, node: string): string {
   const [driver, ...handle] = id.slice(CSI_PREFIX.length).split('^');
   const key = `${handle.join('^')}${driver}${node}`;
   return `csi-${createHash('sha256').update(key).digest('hex')}`;

@@ -1,4 +1,5 @@
 import { Option } from 'commander';
+import { describeMove } from '../../backup/restore/moved-volumes.ts';
 import { type RestoreReport, restoreBackup, writeArchivedSpec } from '../../backup/restore.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { formatDuration } from '../../core/wait.ts';
@@ -66,6 +67,7 @@ function render(report: RestoreReport, theme: Theme): string {
     `  ${keys} keys with content hash ${contentHash.slice(0, 16)}${glyphs.ellipsis}, as in the backup`,
     `  revision ${revision} continues at ${restoredRevision}, higher than any revision that clients have seen`,
     ...notes.map((note) => `  ${style.dim(note)}`),
+    ...report.movedVolumes.map((volume) => `  ${describeMove(volume)}`),
     ...volumeResults(report.volumes, theme),
   ].join('\n');
 }

@@ -1,0 +1,69 @@
+// Makes the storage agree with the restored VolumeAttachments. Each write is a request to the driver's attacher.
+import { attachmentName } from '../../change/volumes/held.ts';
+import type { V1PersistentVolume, V1VolumeAttachment } from '../../cluster/kube/api-types.ts';
+import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
+import { mergePatch } from '../../cluster/kube/resources.ts';
+import type { NodeVolume } from './node-volumes.ts';
+
+const ATTACHER_FINALIZER = 'external-attacher/';
+/** On a VolumeAttachment that exists only to be deleted. */
+const DETACHES = 'quorate/detaches';
+
+export interface Storage {
+  readonly attachments: readonly V1VolumeAttachment[];
+  readonly volumes: readonly V1PersistentVolume[];
+}
+
+/** Throws API_UNREACHABLE, KUBE_FAILED. */
+export async function readStorage(kube: KubeClient): Promise<Storage> {
+  const [attachments, volumes] = await Promise.all([kube.list('VolumeAttachment'), kube.list('PersistentVolume')]);
+  return { attachments: attachments.items, volumes: volumes.items };
+}
+
+/** Kubernetes has given the volume to this node again. */
+export function isWantedOn({ attachments }: Storage, { id }: NodeVolume, node: string): boolean {
+  const name = attachmentName(id, node);
+  return attachments.some(({ metadata }) => metadata?.name === name && !metadata.annotations?.[DETACHES]);
+}
+
+export function persistentVolumeOf({ volumes }: Storage, { record }: NodeVolume): V1PersistentVolume | undefined {
+  return (
+    volumes.find(({ metadata }) => metadata?.name === record.specVolID) ??
+    volumes.find(({ spec }) => spec?.csi?.driver === record.driverName && spec.csi.volumeHandle === record.volumeHandle)
+  );
+}
+
+/**
+ * An attacher detaches only when an object with its finalizer is deleted, and the backup has none for this node. Throws
+ * API_UNREACHABLE, KUBE_FAILED.
+ */
+export async function detach(kube: KubeClient, storage: Storage, volume: NodeVolume, nodeName: string): Promise<void> {
+  const name = attachmentName(volume.id, nodeName);
+  const attacher = volume.record.driverName;
+  const persistent = persistentVolumeOf(storage, volume);
+  const finalizer = [persistent, ...storage.attachments.filter(({ spec }) => spec.attacher === attacher)]
+    .flatMap((object) => object?.metadata?.finalizers ?? [])
+    .find((one) => one.startsWith(ATTACHER_FINALIZER));
+  // For a driver that has nothing to detach, the attacher sets no finalizer, and would remove none.
+  if (persistent === undefined || finalizer === undefined) return;
+  const persistentVolumeName = persistent.metadata?.name;
+  const what = `detach volume ${persistentVolumeName} from ${nodeName}`;
+  if (!storage.attachments.some(({ metadata }) => metadata?.name === name))
+    await kube.create(what, 'VolumeAttachment', {
+      apiVersion: 'storage.k8s.io/v1',
+      kind: 'VolumeAttachment',
+      metadata: { name, finalizers: [finalizer], annotations: { [DETACHES]: 'true' } },
+      spec: { attacher, nodeName, source: { persistentVolumeName } },
+    });
+  await unlessMissing(kube.delete(what, 'VolumeAttachment', { name }));
+}
+
+/**
+ * An attacher skips an object that says "attached". Unlike a deletion, this cannot take a volume from a node that has
+ * just mounted it. Throws API_UNREACHABLE, KUBE_FAILED.
+ */
+export async function attachAgain(kube: KubeClient, { metadata, spec }: V1VolumeAttachment): Promise<void> {
+  const what = `attach volume ${spec.source.persistentVolumeName} to ${spec.nodeName}`;
+  const place = { name: metadata?.name ?? '', subresource: 'status' };
+  await unlessMissing(kube.patch(what, 'VolumeAttachment', place, mergePatch({ status: { attached: false } })));
+}
