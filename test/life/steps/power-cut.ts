@@ -1,0 +1,99 @@
+// The database's host loses power, with and without the fence watcher. Its BMC keeps its standby power.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect } from 'vitest';
+import type { V1Node, V1Pod, V1VolumeAttachment } from '../../../src/cluster/kube/api-types.ts';
+import { CLUSTER_FILE, quorate } from '../../support/cli.ts';
+import { get, kubectl, type List } from '../../support/kubectl.ts';
+import type { WatcherUnit } from '../../support/management-host.ts';
+import { rack } from '../../support/site.ts';
+import { until } from '../../support/wait.ts';
+import { DATABASE, databaseNode } from '../database.ts';
+import { untilCovered, withWatcher } from '../fence-watcher.ts';
+import { san } from '../san.ts';
+import { print, type Step, secondsSince } from '../step.ts';
+import { withVolumeNews } from '../volume-news.ts';
+
+const GIVE_UP_MS = 600_000;
+
+export const powerCut: Step = {
+  name: 'power-cut',
+  title: "the database's host loses power: the watcher fences it, and PostgreSQL writes on another host",
+  isOutage: true,
+  run: async ({ database }) => {
+    const host = await databaseNode();
+    await withWatcher([host], {}, async (watcher) => {
+      await untilCovered(watcher, [host]);
+      await database.untilWritten();
+      await withoutPower(host, async (cutMs) => {
+        await watcher.logs(new RegExp(`${host} Fenced: `));
+        await withVolumeNews(database.untilWritten());
+        print(`PostgreSQL writes on another host ${secondsSince(cutMs)} after the power cut; the goal is 90 s`);
+        expect(await san.mountedOn(DATABASE)).toEqual([await databaseNode()]);
+        for (const [what, time] of await milestones(host, watcher))
+          print(`  ${time === undefined ? '?' : Math.round((Date.parse(time) - cutMs) / 1000)} s: ${what}`);
+        await database.expectNothingLost();
+      });
+      await watcher.logs(new RegExp(`${host} Unfenced: `));
+    });
+  },
+};
+
+export const powerCutUnwatched: Step = {
+  name: 'power-cut-unwatched',
+  title: "the database's host loses power without a watcher: diagnose names what waits, and nothing moves",
+  isOutage: true,
+  run: async ({ database }) => {
+    const host = await databaseNode();
+    await database.untilWritten();
+    await withoutPower(host, async (cutMs) => {
+      const isLost = async () => (await readyCondition(host))?.status === 'Unknown';
+      await until(`${host} is unreachable`, isLost, { everyMs: 5_000 });
+      const lastMs = database.lastWriteMs;
+      const { stdout, stderr } = await quorate(['diagnose', '-o', 'json', '-f', CLUSTER_FILE]);
+      const waits = `StatefulSet default/${DATABASE} waits for volume ${DATABASE} (claim default/${DATABASE})`;
+      expect(stdout, stdout + stderr).toContain(`${waits}, which is still attached to ${host}`);
+      print(`diagnose: ${waits}`);
+      while (database.lastWriteMs === lastMs && Date.now() - cutMs < GIVE_UP_MS) await sleep(1_000);
+      const result = database.lastWriteMs === lastMs ? 'still takes no writes' : 'writes on another host';
+      print(`without the watcher, PostgreSQL ${result} ${secondsSince(cutMs)} after the power cut`);
+      print(await san.describe(DATABASE));
+    });
+    await withVolumeNews(database.untilWritten());
+  },
+};
+
+/** The host returns also after a failure, so that the step can be repeated. */
+async function withoutPower(host: string, work: (cutMs: number) => Promise<void>): Promise<void> {
+  const leader = await kubectl(['-n', 'kube-system', 'get', 'lease/kube-controller-manager', '-o', 'jsonpath={.spec.holderIdentity}']);
+  print(`${host} loses power; the controller manager leads on ${leader.split('_')[0]}`);
+  const cutMs = Date.now();
+  await rack.cutPower(host);
+  try {
+    await work(cutMs);
+  } finally {
+    await rack.switchOn(host);
+  }
+}
+
+async function readyCondition(host: string) {
+  const { status } = await get<V1Node>('node', host, '--request-timeout=10s');
+  return status?.conditions?.find(({ type }) => type === 'Ready');
+}
+
+/** Read afterwards, so that no polling slows the failover. The times are whole seconds. */
+async function milestones(host: string, { lines }: WatcherUnit): Promise<readonly [string, string | undefined][]> {
+  const logged = (event: string) => lines.find((line) => line.includes(` ${host} ${event}: `))?.split(' ')[0];
+  const { status } = await get<V1Pod>('pod', `${DATABASE}-0`);
+  const reached = (wanted: string) => status?.conditions?.find(({ type }) => type === wanted)?.lastTransitionTime;
+  const { items } = await get<List<V1VolumeAttachment>>('volumeattachments');
+  const attachment = items.find(({ spec }) => spec.source.persistentVolumeName === DATABASE);
+  return [
+    ['Kubernetes marks the node unreachable', (await readyCondition(host))?.lastTransitionTime],
+    ['the watcher has waited, and has found no sign of life', logged('PoweringOff')],
+    ['the BMC has confirmed "off", and the node is fenced', logged('Fenced')],
+    ['the new pod is scheduled', reached('PodScheduled')],
+    ['the volume is detached, and its attachment is requested', attachment?.metadata?.creationTimestamp],
+    ['the volume is mounted, and the container runs', status?.containerStatuses?.[0]?.state?.running?.startedAt],
+    ['the pod is ready', reached('Ready')],
+  ];
+}
