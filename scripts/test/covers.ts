@@ -1,13 +1,15 @@
 // Which suites or tests would show a fault in a source folder. The longest matching path counts.
 import type { Test } from './suites.ts';
 
-const ROLLS = 'main life operations power clusters/settings upgrades change/endpoint clusters/rotate reports/kubelet-settings';
+const ROLLS =
+  'main life operations power clusters/settings upgrades change/endpoint clusters/rotate reports/kubelet-settings';
 const JOINS =
   'life operations change/etcd clusters/settings clusters/external clusters/terraform clusters/promote reports/address';
 const RESTORES = 'main life operations clusters/total-loss clusters/ssh clusters/fips clusters/large-database';
 const BACKUPS = `${RESTORES} loss/backups loss/snapshots adopt/restore adopt/adopt adopt/operate`;
 const DRILLS = 'drills life/extras alerts monitoring/alerts clusters/reboot clusters/prediction';
-const CILIUM = 'life change/pod-network clusters/cilium clusters/cilium-alone clusters/mesh clusters/ssh-cilium policies';
+const CILIUM =
+  'life change/pod-network clusters/cilium clusters/cilium-alone clusters/mesh clusters/ssh-cilium policies';
 const DIAGNOSES = 'main usage reports life operations adopt/operate';
 const OVER_SSH = 'clusters/ssh clusters/portable clusters/offline contract/ssh manual/production manual/own-hosts vm';
 

@@ -2,7 +2,15 @@
 import { readFile } from 'node:fs/promises';
 import { expect } from 'vitest';
 import { get, kubeconfigPath, type List } from '../support/kubectl.ts';
-import { type FailedAttempt, type Load, type LoadReport, loadText, lostWrites, startLoad, targetsOf } from '../support/load-client.ts';
+import {
+  type FailedAttempt,
+  type Load,
+  type LoadReport,
+  loadText,
+  lostWrites,
+  startLoad,
+  targetsOf,
+} from '../support/load-client.ts';
 import { until } from '../support/wait.ts';
 import { createTargets } from '../support/writer.ts';
 import { printBalancerLogs } from './evidence.ts';

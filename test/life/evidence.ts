@@ -1,9 +1,9 @@
 // What explains most failures of a step.
 import { silentContext } from '../../src/core/context.ts';
-import { CONTROL_PLANES } from '../support/cli.ts';
-import { rack } from '../support/site.ts';
 import { messageOf } from '../../src/core/errors.ts';
+import { CONTROL_PLANES } from '../support/cli.ts';
 import { kubectl } from '../support/kubectl.ts';
+import { rack } from '../support/site.ts';
 import { print } from './step.ts';
 
 const LATEST_WARNINGS = 25;
@@ -21,7 +21,14 @@ export async function printPods(): Promise<void> {
 
 /** When and why each HAProxy gave up an API server. */
 export async function printBalancerLogs(sinceMs: number): Promise<void> {
-  const argv = ['journalctl', '--unit=haproxy', '--utc', '-o', 'short-precise', `--since=@${Math.floor(sinceMs / 1000)}`];
+  const argv = [
+    'journalctl',
+    '--unit=haproxy',
+    '--utc',
+    '-o',
+    'short-precise',
+    `--since=@${Math.floor(sinceMs / 1000)}`,
+  ];
   for (const name of CONTROL_PLANES) {
     const { stdout, stderr } = await rack.console(name).exec(silentContext(), argv, { allowFailure: true });
     const lines = stdout.split('\n').filter((line) => line.includes('is DOWN'));

@@ -6,4 +6,14 @@ import { drain, reboot, setting } from './steps/changes.ts';
 import { machines, replace, worker } from './steps/machines.ts';
 import { forbiddenEdit, repair } from './steps/repairs.ts';
 
-runSteps('operations/changes', MONITORED, [drain, setting, machines, worker, replace, certificates, reboot, repair, forbiddenEdit]);
+runSteps('operations/changes', MONITORED, [
+  drain,
+  setting,
+  machines,
+  worker,
+  replace,
+  certificates,
+  reboot,
+  repair,
+  forbiddenEdit,
+]);

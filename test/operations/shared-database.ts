@@ -1,6 +1,7 @@
 // PostgreSQL as a StatefulSet of one, on a disk that both workers mount, with a client outside the cluster.
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { DatabaseClient, untilReadyOn } from '../life/applications.ts';
 import { CLUSTER_FILE, mustRun, WORKERS } from '../support/cli.ts';
 import { imagesOf, importImage } from '../support/image.ts';
 import { apply, kubectl } from '../support/kubectl.ts';
@@ -8,7 +9,6 @@ import { attachSharedDisk, SHARED_DIRECTORY } from '../support/shared-disk.ts';
 import { rack } from '../support/site.ts';
 import { postgresImage } from '../support/upstream/postgres-images.ts';
 import { until } from '../support/wait.ts';
-import { DatabaseClient, untilReadyOn } from '../life/applications.ts';
 
 export const SHARED_DB = 'shared-db';
 /** PostgreSQL's own lock does not work across PID namespaces, so each pod notes when it runs. */

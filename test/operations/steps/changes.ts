@@ -1,5 +1,7 @@
 // Planned work on the machines that are there.
 import { expect, onTestFinished } from 'vitest';
+import { putWebPodsOnW1, readyPods } from '../../life/applications.ts';
+import { bootId, editFile, expectControlPlanesRolledInTurn, type Step, status } from '../../life/step.ts';
 import {
   ADDRESSES,
   CLUSTER_FILE,
@@ -12,8 +14,6 @@ import {
 } from '../../support/cli.ts';
 import { expectHealthy, untilStatus } from '../../support/health.ts';
 import { rack } from '../../support/site.ts';
-import { putWebPodsOnW1, readyPods } from '../../life/applications.ts';
-import { bootId, editFile, expectControlPlanesRolledInTurn, type Step, status } from '../../life/step.ts';
 
 export const drain: Step = {
   name: 'drain',

@@ -4,6 +4,8 @@ import { expect } from 'vitest';
 import type { Diagnosis } from '../../../src/cli/commands/diagnose.ts';
 import type { Situation } from '../../../src/cluster/health/situations.ts';
 import { silentContext } from '../../../src/core/context.ts';
+import { putWebPodsOnW1, untilReadyOn } from '../../life/applications.ts';
+import { print, type Step, secondsSince } from '../../life/step.ts';
 import { CLUSTER_FILE, onCluster, quorate } from '../../support/cli.ts';
 import { kubectl } from '../../support/kubectl.ts';
 import { breakLink, type LinkFault, type Mend } from '../../support/link-faults.ts';
@@ -12,8 +14,6 @@ import { rack } from '../../support/site.ts';
 import { slowDisk } from '../../support/slow-disk.ts';
 import { until } from '../../support/wait.ts';
 import { expectAlert } from '../alerts.ts';
-import { putWebPodsOnW1, untilReadyOn } from '../../life/applications.ts';
-import { print, type Step, secondsSince } from '../../life/step.ts';
 
 interface Fault {
   readonly make: (machine: string) => Promise<Mend>;

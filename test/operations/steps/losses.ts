@@ -1,5 +1,7 @@
 // Zones, the quorum and data are lost.
 import { expect } from 'vitest';
+import { putWebPodsOnW1, readyPods, untilReadyOn } from '../../life/applications.ts';
+import { print, type Step, secondsSince } from '../../life/step.ts';
 import {
   ADDRESSES,
   CLUSTER,
@@ -19,8 +21,6 @@ import { RECOVER_QUORUM } from '../../support/loss.ts';
 import { untilSituation } from '../../support/recover.ts';
 import { installHosts, rack } from '../../support/site.ts';
 import { until } from '../../support/wait.ts';
-import { putWebPodsOnW1, readyPods, untilReadyOn } from '../../life/applications.ts';
-import { print, type Step, secondsSince } from '../../life/step.ts';
 
 const AWAIT_ETCD = 'until curl -so /dev/null -m 1 http://127.0.0.1:2381/metrics; do sleep 0.3; done';
 /** What a client reports when its node's load balancer has no server for it. */

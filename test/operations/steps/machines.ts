@@ -1,6 +1,7 @@
 // Machines join, leave and are replaced.
 import { expect } from 'vitest';
 import { NODE_BALANCER_SOCKET } from '../../../src/node/paths.ts';
+import { editFile, type Step, status } from '../../life/step.ts';
 import {
   addressOf,
   CLUSTER_FILE,
@@ -16,7 +17,6 @@ import { kubectl } from '../../support/kubectl.ts';
 import { countPromotions } from '../../support/learners.ts';
 import { installHosts, rack } from '../../support/site.ts';
 import { addMachines } from '../../support/variant.ts';
-import { editFile, type Step, status } from '../../life/step.ts';
 
 const FIRST = [...CONTROL_PLANES, ...WORKERS];
 const FIVE = [...CONTROL_PLANES, 'cp4', 'cp5'];

@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import { expect } from 'vitest';
 import type { V1Pod } from '../../../src/cluster/kube/api-types.ts';
 import { silentContext } from '../../../src/core/context.ts';
+import { print, type Step, secondsSince, status } from '../../life/step.ts';
 import {
   ADDRESSES,
   addressOf,
@@ -21,7 +22,6 @@ import { apply, get, kubeconfigPath, kubectl, type List } from '../../support/ku
 import { untilSituation } from '../../support/recover.ts';
 import { forgetHostKeys, installHosts, rack } from '../../support/site.ts';
 import { until } from '../../support/wait.ts';
-import { print, type Step, secondsSince, status } from '../../life/step.ts';
 
 type Name = keyof typeof ADDRESSES;
 

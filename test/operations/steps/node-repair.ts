@@ -3,13 +3,13 @@ import { execa } from 'execa';
 import { expect } from 'vitest';
 import type { Diagnosis } from '../../../src/cli/commands/diagnose.ts';
 import type { Situation } from '../../../src/cluster/health/situations.ts';
+import { untilReadyOn } from '../../life/applications.ts';
+import { print, type Step, secondsSince } from '../../life/step.ts';
 import { ADDRESSES, CLUSTER, CLUSTER_FILE, ENDPOINT, mustOnMachine, quorate } from '../../support/cli.ts';
 import { kubectl } from '../../support/kubectl.ts';
 import { takeWayOut } from '../../support/recover.ts';
 import { rack } from '../../support/site.ts';
 import { until } from '../../support/wait.ts';
-import { untilReadyOn } from '../../life/applications.ts';
-import { print, type Step, secondsSince } from '../../life/step.ts';
 
 const VIP = new URL(ENDPOINT).hostname;
 const DEVICE = `${CLUSTER}-other`;

@@ -1,8 +1,8 @@
 // A firewall rule that fails no health check.
 import { expect } from 'vitest';
 import type { Diagnosis } from '../../../src/cli/commands/diagnose.ts';
-import { CLUSTER_FILE, mustOnMachine, quorate } from '../../support/cli.ts';
 import type { Step } from '../../life/step.ts';
+import { CLUSTER_FILE, mustOnMachine, quorate } from '../../support/cli.ts';
 
 const TABLE = 'table inet forgotten { chain out { type filter hook output priority 0; tcp dport 5999 drop; }; }';
 const UNDO = 'nft delete table inet forgotten';

@@ -2,13 +2,13 @@
 import { expect } from 'vitest';
 import type { Diagnosis } from '../../../src/cli/commands/diagnose.ts';
 import type { Situation } from '../../../src/cluster/health/situations.ts';
+import type { Step } from '../../life/step.ts';
 import { CLUSTER_FILE, CONTROL_PLANES, mustOnMachine, onCluster, PREVIOUS_MINOR, quorate } from '../../support/cli.ts';
 import { expectHealthy, untilStatus } from '../../support/health.ts';
 import { apply, kubectl } from '../../support/kubectl.ts';
 import { takeWayOut } from '../../support/recover.ts';
 import { variant } from '../../support/variant.ts';
 import { until } from '../../support/wait.ts';
-import type { Step } from '../../life/step.ts';
 
 const MANIFESTS = '/etc/kubernetes/manifests';
 const MANIFEST = `${MANIFESTS}/kube-controller-manager.yaml`;
