@@ -17,8 +17,10 @@ import { HAPROXY_CONFIG_PATH, HAPROXY_STATS_SOCKET, NODE_BALANCER_CONFIG_PATH } 
 import { renderScript } from '../script.ts';
 import checkHaproxy from '../scripts/check-haproxy.sh';
 import closeSessions from '../scripts/close-sessions.lua';
+import skipStartingServers from '../scripts/skip-starting-servers.lua';
 
 const UNIT = 'haproxy.service';
+const SKIP_STARTING_PATH = `${dirname(HAPROXY_CONFIG_PATH)}/quorate-skip-starting-servers.lua`;
 /** Without -q, which hides the reasons (HAProxy 2.6). */
 export const CHECK_CONFIG: readonly string[] = ['haproxy', '-c', '-f', '{}'];
 
@@ -39,6 +41,7 @@ export const haproxy: Component = {
   runsOn: balancerPlacement('haproxy'),
   files: [
     sessionCloser(HAPROXY_CONFIG_PATH, UNIT),
+    textFile(SKIP_STARTING_PATH, () => skipStartingServers, { reloads: UNIT }),
     textFile(
       HAPROXY_CONFIG_PATH,
       ({ whole, machine, facts }) => `${haproxyConfig(whole, facts)}${haproxyMetrics(whole, machine)}`,
@@ -61,7 +64,7 @@ export const haproxy: Component = {
 /** Identical on all load balancers. Throws SPEC_UNSUPPORTED when the endpoint is a DNS name. */
 export function haproxyConfig(spec: ClusterSpec, facts: MachineFacts): string {
   const binds = boundAddresses(spec).map(({ authority }) => `    bind ${authority} transparent`);
-  return `${globalSection(HAPROXY_STATS_SOCKET, maxConnections(facts.nofileHard))}${loadSessionCloser(spec, HAPROXY_CONFIG_PATH)}
+  return `${globalSection(HAPROXY_STATS_SOCKET, maxConnections(facts.nofileHard))}${loadScripts(spec, HAPROXY_CONFIG_PATH, SKIP_STARTING_PATH)}
 ${defaultsSection(spec)}
 frontend virtual-ip
     # transparent: the address may be on another machine just now; this one is ready to take it over.
@@ -116,14 +119,14 @@ function closerPath(configPath: string): string {
 }
 
 /** Lines of the global section. The only API server keeps its sessions, because its clients have no other. */
-export function loadSessionCloser(spec: ClusterSpec, configPath: string): string {
+export function loadScripts(spec: ClusterSpec, configPath: string, ...more: readonly string[]): string {
   if (hasOneServer(spec)) return '';
   return `.if version_atleast(3.1)
     tune.lua.bool-sample-conversion normal
 .endif
     # quorate checks a copy of this file before it installs the script.
 .if streq("\${.FILE}",${configPath})
-    lua-load ${closerPath(configPath)}
+${[closerPath(configPath), ...more].map((path) => `    lua-load ${path}`).join('\n')}
 .endif
 `;
 }

@@ -20,7 +20,7 @@ import {
   globalSection,
   hasOneServer,
   httpCheck,
-  loadSessionCloser,
+  loadScripts,
   sessionCloser,
   tlsCheck,
 } from './haproxy.ts';
@@ -120,7 +120,7 @@ export function nodeBalancerConfig({ spec, whole, machine, facts }: NodeInput): 
   return `${globalSection(NODE_BALANCER_SOCKET, Math.min(MAX_CONNECTIONS, maxConnections(facts.nofileHard)))}    nbthread 1
     # After a reload the old process checks nothing, so it must not keep its connections.
     hard-stop-after 30s
-${loadSessionCloser(whole, NODE_BALANCER_CONFIG_PATH)}${isNamed ? RESOLVERS : ''}
+${loadScripts(whole, NODE_BALANCER_CONFIG_PATH)}${isNamed ? RESOLVERS : ''}
 listen kube-apiserver
     bind ${NODE_BALANCER.authority}
     mode tcp

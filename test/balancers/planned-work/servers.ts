@@ -32,6 +32,14 @@ export function clientOf(connection: 'new' | 'reused', host: string = SPEC.endpo
   return apiClient(createSecureContext({ ca, cert, key }), host, SPEC.endpoint.port, connection);
 }
 
+export const USER_PATH = '/etc/kubernetes/user.pem';
+
+/** A client that is not in system:masters, and so needs RBAC. */
+export function userOf(host: string): Client {
+  const pem = readFileSync(USER_PATH);
+  return apiClient(createSecureContext({ ca: readFileSync(CA), cert: pem, key: pem }), host, SPEC.endpoint.port, 'new');
+}
+
 export function startEtcdAndHaproxy(): void {
   for (const address of [SPEC.endpoint.host, ...PLANES.map((machine) => machine.address)])
     execFileSync('ip', ['address', 'replace', `${address}/24`, 'dev', 'eth0']);
@@ -50,8 +58,8 @@ export function startEtcdAndHaproxy(): void {
   start('haproxy', 'haproxy', ['-f', HAPROXY_CONFIG_PATH]);
 }
 
-/** With quorate's flags for a shutdown, but a shorter delay. Returns when HAProxy uses it. */
-export async function startApiServer(
+/** With quorate's flags for a shutdown, but a shorter delay. */
+export async function spawnApiServer(
   { name, address }: MachineSpec,
   ...more: readonly string[]
 ): Promise<ChildProcess> {
@@ -71,7 +79,13 @@ export async function startApiServer(
     'authorization-mode': 'Node',
   };
   await until('etcd has a leader', async () => (await readMembers()).find(({ leads }) => leads));
-  const server = start(`kube-apiserver-${name}`, 'kube-apiserver', [...flagArguments(flags), ...more]);
+  return start(`kube-apiserver-${name}`, 'kube-apiserver', [...flagArguments(flags), ...more]);
+}
+
+/** Returns when HAProxy uses it. */
+export async function startApiServer(machine: MachineSpec, ...more: readonly string[]): Promise<ChildProcess> {
+  const { name, address } = machine;
+  const server = await spawnApiServer(machine, ...more);
   await until(`${name} is ready`, () => send(clientOf('new', address), { method: 'GET', path: '/readyz' }));
   await returnToBalancers(silentContext(), { fleet: FLEET }, name);
   // A check that a busy host misses would close the connections.
