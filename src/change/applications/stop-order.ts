@@ -21,6 +21,10 @@ function servesStorage({ spec }: V1Pod): boolean {
   return ports.some(({ containerPort }) => STORAGE_PORTS.includes(containerPort));
 }
 
+export function hasClaim({ spec }: V1Pod): boolean {
+  return spec?.volumes?.some((source) => source.persistentVolumeClaim ?? source.ephemeral) ?? false;
+}
+
 /** Selects attachers, and the pods in a namespace where one of `pods` is a CSI plugin. */
 export function besideDrivers(pods: readonly V1Pod[]): (pod: V1Pod) => boolean {
   const namespaces = new Set(pods.filter(registersPlugin).map(({ metadata }) => metadata?.namespace));
@@ -32,7 +36,6 @@ export function tiersAmong(pods: readonly V1Pod[]): (pod: V1Pod) => Tier {
   return (pod) => {
     if (!isBesideDriver(pod)) return servesStorage(pod) ? 'server' : 'application';
     // With a claim, it may be the driver's client too.
-    const hasClaim = pod.spec?.volumes?.some((source) => source.persistentVolumeClaim ?? source.ephemeral);
-    return hasClaim ? 'server' : 'driver';
+    return hasClaim(pod) ? 'server' : 'driver';
   };
 }

@@ -2,30 +2,32 @@
 import { abbreviateNames } from '../../cluster/health/condition.ts';
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
-import { deletePod, drainActionFor, evictPod, hasEnded, podName } from '../../cluster/kube/pods.ts';
+import { deletePod, drainActionFor, evictPod, hasEnded, isCritical, podName } from '../../cluster/kube/pods.ts';
 import { readNodes } from '../../cluster/kube/read.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
 import { count } from '../../core/terminal/format.ts';
-import { waitFor } from '../../core/wait.ts';
+import { scaled } from '../../core/time-factor.ts';
+import { sleep, waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { besideDrivers, TIERS, tiersAmong } from '../applications/stop-order.ts';
+import { besideDrivers, hasClaim, TIERS, tiersAmong } from '../applications/stop-order.ts';
 import { PARALLEL } from '../applications/workloads.ts';
 import { awaitVolumesReleased } from '../volumes/await-released.ts';
+import { dispensablePods, readWebhookServers } from './admission-order.ts';
 
-/** The value of system-cluster-critical. */
-const CRITICAL_PRIORITY = 2_000_000_000;
 const DEFAULT_GRACE_SECONDS = 30;
 /** For the kubelet to report the end of a pod. */
 const CLEANUP_SECONDS = 60;
+/** DaemonSets and StatefulSets create a pod only after the former one has ended. */
+const SUCCESSOR_MS = 3_000;
 
 /** Pods that a controller recreates, except critical ones and the servers in the namespace of a CSI driver. */
 export function applicationPods(pods: readonly V1Pod[]): readonly V1Pod[] {
   const isBesideDriver = besideDrivers(pods);
   return pods
     .filter((pod) => drainActionFor(pod) === 'evict')
-    .filter(({ spec }) => (spec?.priority ?? 0) < CRITICAL_PRIORITY)
+    .filter((pod) => !isCritical(pod))
     .filter((pod) => pod.metadata?.namespace !== 'kube-system' && !isBesideDriver(pod));
 }
 
@@ -34,18 +36,36 @@ export async function stopApplications(ctx: Context, kube: KubeClient, fleet: Fl
   const [nodes, { items }] = await Promise.all([readNodes(kube), kube.list('Pod')]);
   // No kubelet would report the end of a pod on another node.
   const ready = new Set(nodes.filter((node) => node.ready).map(({ name }) => name));
-  const pods = applicationPods(items).filter(({ spec }) => ready.has(spec?.nodeName ?? ''));
+  const isOnReadyNode = ({ spec }: V1Pod): boolean => ready.has(spec?.nodeName ?? '');
+  const pods = applicationPods(items).filter(isOnReadyNode);
   ctx.emit('note', { text: `stopping ${count(pods.length, 'application pod')}` });
+  const webhooks = await readWebhookServers(kube, items).catch((error: unknown): readonly V1Pod[] => {
+    if (!hasCode(error, 'KUBE_FAILED')) throw error;
+    ctx.emit('warning', { text: `webhooks stop together with the applications: ${error.message}` });
+    return [];
+  });
+  // One with a claim has to stop before its storage does.
+  const last = pods.filter((pod) => webhooks.includes(pod) && !hasClaim(pod));
   const tierOf = tiersAmong(items);
   for (const tier of TIERS) {
-    const due = pods.filter((pod) => tierOf(pod) === tier);
+    const due = pods.filter((pod) => tierOf(pod) === tier && !last.includes(pod));
     // An interrupted run may have stopped the applications, whose volumes are still mounted.
     if (due.length === 0 && tier !== 'application') continue;
-    const accepted = await mapLimit(due, PARALLEL, (pod) => terminate(ctx, kube, pod));
-    const stopping = due.filter((_pod, index) => accepted[index]);
-    await awaitStopped(ctx, kube, stopping);
+    await stopPods(ctx, kube, due);
     await awaitVolumesReleased(ctx, { fleet, kube: async () => kube }, [...ready], 'best-effort');
   }
+  if (webhooks.length === 0) return;
+  const handled = new Set([...pods, ...webhooks]);
+  const others = dispensablePods(fleet.spec, items).filter((pod) => isOnReadyNode(pod) && !handled.has(pod));
+  await stopPods(ctx, kube, others);
+  await sleep(scaled(SUCCESSOR_MS), ctx);
+  await stopPods(ctx, kube, last);
+}
+
+async function stopPods(ctx: Context, kube: KubeClient, pods: readonly V1Pod[]): Promise<void> {
+  const accepted = await mapLimit(pods, PARALLEL, (pod) => terminate(ctx, kube, pod));
+  const stopping = pods.filter((_pod, index) => accepted[index]);
+  await awaitStopped(ctx, kube, stopping);
 }
 
 /** Tries an eviction first, which tells a Job's failure policy that the pod was disrupted. */

@@ -8,6 +8,8 @@ import type { ApiResponse } from './transport.ts';
 /** Marks a mirror pod. The static pod stops only when its manifest is removed. */
 export const MIRROR_ANNOTATION = 'kubernetes.io/config.mirror';
 const NOT_FOUND = 404;
+/** The value of system-cluster-critical. */
+const CRITICAL_PRIORITY = 2_000_000_000;
 
 /** `skip`: stays on the node. `unmanaged`: would not be recreated, so evicting it needs the owner's consent. */
 export type DrainAction = 'skip' | 'evict' | 'unmanaged';
@@ -30,6 +32,10 @@ export function hasEnded({ status }: V1Pod): boolean {
 /** True if a DaemonSet controls the pod. */
 export function isDaemonSetPod({ metadata }: V1Pod): boolean {
   return metadata?.ownerReferences?.some(({ controller, kind }) => controller && kind === 'DaemonSet') ?? false;
+}
+
+export function isCritical({ spec }: V1Pod): boolean {
+  return (spec?.priority ?? 0) >= CRITICAL_PRIORITY;
 }
 
 /** `namespace/name`. */
