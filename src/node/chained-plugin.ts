@@ -1,6 +1,6 @@
 // How a CNI plugin joins the pod network, whose own configuration stays as it is.
 
-const CNI_DIR = '/etc/cni/net.d';
+export const CNI_DIR = '/etc/cni/net.d';
 
 /** Cilium calls its network `portmap` while it chains that plugin, which it does beside kube-proxy. */
 export const NETWORK_NAMES = { flannel: 'flannel', ciliumAlone: 'cilium', ciliumWithKubeProxy: 'portmap' } as const;

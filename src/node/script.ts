@@ -9,6 +9,7 @@ import { REPORT_CONSTANTS } from './hardware-report.ts';
 import * as paths from './paths.ts';
 import layoutAwk from './scripts/layout.awk';
 import apt from './scripts/lib/apt.sh';
+import attachedPods from './scripts/lib/attached-pods.sh';
 import certificates from './scripts/lib/certificates.sh';
 import cgroups from './scripts/lib/cgroups.sh';
 import clusterPaths from './scripts/lib/cluster-paths.sh';
@@ -65,6 +66,7 @@ const CONSTANTS: ScriptConstants = {
 };
 const LIBRARY: Readonly<Record<string, string>> = {
   apt,
+  'attached-pods': attachedPods,
   certificates,
   cgroups,
   'cluster-paths': clusterPaths,

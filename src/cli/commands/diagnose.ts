@@ -2,6 +2,7 @@ import { BUCKET, listArchives } from '../../backup-archive/store.ts';
 import { type DriverOptions, openFleet } from '../../change/open-fleet.ts';
 import { isOverdue, nameOf } from '../../cluster/addon-checks/check.ts';
 import { reportedClaims } from '../../cluster/health/addon-checks.ts';
+import { displacedNetworkNotes, podRetryNotes } from '../../cluster/health/chained-plugins.ts';
 import {
   abbreviateNames,
   type CheckedCondition,
@@ -142,10 +143,12 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options
   const seemBroken = pathSuspects(spec, beforeProbes, openProblems);
   stages.begin('paths, logs and host settings are examined');
   prefetchProfiles(ctx, fleet, observed, machinesToCompare(spec, observed, beforeProbes, openProblems));
-  const [{ situations: found, checks }, notes, reboots] = await Promise.all([
+  const [{ situations: found, checks }, notes, reboots, displaced, retries] = await Promise.all([
     findSymptoms(ctx, fleet, observed, seemBroken),
     notesWithClaims(ctx, fleet, observed),
     readReboots(ctx, fleet, observed),
+    displacedNetworkNotes(ctx, fleet, observed),
+    podRetryNotes(ctx, fleet, observed),
   ]);
   const situations = await withLastErrors(ctx, fleet, observed, found);
   const unexplained = unexplainedProblems(spec, observed, situations);
@@ -169,7 +172,7 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options
     unexplained: remainingProblems(advised.unexplained, final),
     ...(undecided.length === 0 ? {} : { undecided }),
     ...(compared.length === 0 ? {} : { suspects: compared }),
-    notes: withoutRebootNotes(reboots, [...hazards, ...notes]),
+    notes: withoutRebootNotes(reboots, [...hazards, ...notes, ...displaced, ...retries]),
   };
 }
 

@@ -2,9 +2,11 @@
 import { chainedPluginPath, NETWORK_NAMES, reloadPath, reloadUnit } from '../chained-plugin.ts';
 import { type Component, PLACEMENTS, unitPath } from '../component.ts';
 import { rootFile, scriptFile, textFile } from '../file.ts';
+import { SCRIPTS_DIR } from '../paths.ts';
 import { podRetryRules } from '../retry-rules.ts';
 import { renderScript } from '../script.ts';
 import loadPodRules from '../scripts/load-pod-rules.sh';
+import runningPods from '../scripts/pod-retry.sh';
 import { serviceRetry } from './service-retry.ts';
 
 const WHAT = 'retry rules for pods';
@@ -13,6 +15,10 @@ const UNIT = `${PLUGIN}.service`;
 const RULES_PATH = '/etc/quorate/nftables/pod-retry.nft';
 const CONFIG_PATH = chainedPluginPath(NETWORK_NAMES.ciliumWithKubeProxy, PLUGIN);
 const RELOAD_PATH = reloadPath(PLUGIN);
+const PLUGIN_PATH = `/opt/cni/bin/${PLUGIN}`;
+export const POD_RETRY_SCRIPT_PATH = `${SCRIPTS_DIR}/pod-retry`;
+
+export const podRetryScript = (): string => renderScript(runningPods, { PLUGIN_PATH });
 
 export const podRetry: Component = {
   id: 'pod-retry',
@@ -25,7 +31,8 @@ export const podRetry: Component = {
   },
   files: [
     textFile(RULES_PATH, ({ spec }) => podRetryRules(spec)),
-    scriptFile(`/opt/cni/bin/${PLUGIN}`, () => renderScript(loadPodRules, { RULES_PATH })),
+    scriptFile(PLUGIN_PATH, () => renderScript(loadPodRules, { RULES_PATH })),
+    scriptFile(POD_RETRY_SCRIPT_PATH, podRetryScript),
     rootFile(CONFIG_PATH, () => `${JSON.stringify({ type: PLUGIN })}\n`, { restarts: UNIT }),
     textFile(unitPath(UNIT), () => reloadUnit(WHAT, RELOAD_PATH)),
   ],

@@ -138,7 +138,7 @@ describe('the retry rules with Cilium', () => {
 
   it('reach a running cluster with a warning about its pods, and leave it again', async () => {
     const [step] = podRetrySteps(fast, await healthyCluster(slow), machineOf(fast, 'w1'));
-    expect(step?.title).toContain('write retry rules for pods (4 files)');
+    expect(step?.title).toContain('write retry rules for pods (5 files)');
     expect(await step?.explain?.(silentContext(), {} as Toolbox)).toEqual([
       { warning: expect.stringContaining('until they are replaced') },
     ]);
