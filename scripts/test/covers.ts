@@ -53,6 +53,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/cluster/edits': 'assess/api-repair operations usage/addon-broken',
   'src/cluster/kube': 'main assess/client assess/api-repair life operations clusters/ssh manual/manual vm/laptop',
   'src/cluster/policies': 'policies',
+  'src/cluster/startup': 'main life operations',
   'src/core': 'main contract install',
   'src/dashboard': 'monitoring/alerts monitoring/large',
   'src/doctor': 'adopt/tutorial contract/connections contract/preflight contract/host-errors clusters/ssh vm',

@@ -23,6 +23,10 @@ export interface RollingUpdate {
   readonly waitFor?: readonly WaitRule[];
 }
 
+export function waitsForApplications({ rollingUpdate }: { readonly rollingUpdate?: RollingUpdate }): boolean {
+  return rollingUpdate?.waitForApplications !== false;
+}
+
 /** The time factor stretches only the default. */
 export function waitTimeout(settings: RollingUpdate | undefined, rule?: WaitRule): Timeout {
   const written = durationMs(rule?.timeout ?? settings?.timeout);

@@ -3,10 +3,11 @@ import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import { drainActionFor, isDaemonSetPod, podName, podsOnNode } from '../../cluster/kube/pods.ts';
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
+import { waitsForApplications } from '../../spec/rolling-update.ts';
 import { incompletePlan } from '../plan-warnings.ts';
 import type { StepDetail } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { explainObjects, waitsForApplications } from './objects.ts';
+import { explainObjects } from './objects.ts';
 import { explainRebalance } from './rebalance.ts';
 
 const SHOWN = 8;

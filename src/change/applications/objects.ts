@@ -7,7 +7,7 @@ import { paginate } from '../../cluster/kube/pages.ts';
 import { collectionPath, listAt } from '../../cluster/kube/resources.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { compileExpression } from '../../spec/cel.ts';
-import type { WaitRule } from '../../spec/rolling-update.ts';
+import { type WaitRule, waitsForApplications } from '../../spec/rolling-update.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { StepDetail } from '../step.ts';
 import type { Problem } from './not-ready.ts';
@@ -113,10 +113,6 @@ async function countLonghornReplicas(kube: KubeClient): Promise<ReadonlyMap<stri
     counts.set(name, { healthy: inMode('RW'), rebuilding: inMode('WO') });
   }
   return counts;
-}
-
-export function waitsForApplications({ rollingUpdate }: ClusterSpec): boolean {
-  return rollingUpdate?.waitForApplications !== false;
 }
 
 /** The user's rules. `stopsPods`: also the built-in ones whose CRD exists, unless a rule of the user has their kind. */

@@ -2,11 +2,11 @@
 import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
 import { podsOnNode } from '../../cluster/kube/pods.ts';
 import type { Context } from '../../core/context.ts';
-import { waitTimeout } from '../../spec/rolling-update.ts';
+import { waitsForApplications, waitTimeout } from '../../spec/rolling-update.ts';
 import { rulesOf } from '../modes.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { awaitNoProblem, type Problem } from './not-ready.ts';
-import { objectProblems, type Rule, rulesInForce, waitsForApplications } from './objects.ts';
+import { objectProblems, type Rule, rulesInForce } from './objects.ts';
 import { AWAITED, type PendingRecovery, type WorkloadBaseline } from './record.ts';
 import { isStuck, serves, shortfall, troubleOf } from './replicas.ts';
 import { belongsTo, nameOf, readWorkloads } from './workloads.ts';

@@ -2,12 +2,11 @@
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import { isReady } from '../../cluster/kube/pods.ts';
 import { quorum } from '../../cluster/quorum.ts';
+import { STARTING_MS } from '../../cluster/startup/pods.ts';
 import { scaled } from '../../core/time-factor.ts';
 import type { WorkloadBaseline } from './record.ts';
 import type { Workload, WorkloadState } from './workloads.ts';
 
-/** How long a pod that was not ready before the run counts as starting, and not as broken. */
-const STARTING_MS = 180_000;
 /** From here on a container counts as crash-looping. */
 const CRASHES = 3;
 const FAILING = /BackOff|Err|Invalid/;

@@ -7,6 +7,7 @@ import { isDaemonSetPod, isReady, MIRROR_ANNOTATION, podName, podsOnNode } from 
 import { whyNotReady } from '../../cluster/kube/probe.ts';
 import { readNode } from '../../cluster/kube/read-node.ts';
 import { awaitsNetwork } from '../../cluster/kube/without-network.ts';
+import { readRunningContainers } from '../../cluster/observe/running-containers.ts';
 import { runsEtcd } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
@@ -19,8 +20,6 @@ import { rebootFailed } from './boot.ts';
 const HEALTHY_DEADLINE_MS = 600_000;
 /** In a list of what is unhealthy: the node waits for its owner's pod network. */
 const NO_NETWORK = 'pod network';
-/** Every runtime names a container's cgroup after its ID. */
-const RUNNING_CONTAINERS = "cat /proc/[0-9]*/cgroup 2>/dev/null | grep -oE '[0-9a-f]{64}' | sort -u";
 
 /** What does not work before the reboot, and so cannot be expected after it. */
 export async function unhealthyBefore(ctx: Context, tools: Toolbox, machine: MachineSpec): Promise<string[]> {
@@ -89,10 +88,8 @@ async function nodeProblem(
 /** Static pods, and DaemonSets such as the pod network. A DaemonSet's pod may get a new name at a reboot. */
 async function unreadyDaemons(ctx: Context, tools: Toolbox, node: string): Promise<readonly string[]> {
   const pods = await podsOnNode(await tools.kube(ctx), node);
-  const { stdout: running } = await tools.fleet.machine(node).exec(ctx, ['sh', '-c', RUNNING_CONTAINERS]);
-  const works = (pod: V1Pod) =>
-    isReady(pod) &&
-    (pod.status?.containerStatuses ?? []).every(({ containerID = '' }) => running.includes(containerID.slice(-64)));
+  const runs = await readRunningContainers(ctx, tools.fleet.machine(node));
+  const works = (pod: V1Pod) => isReady(pod) && runs(pod);
   const daemons = pods.flatMap((pod) => {
     if (pod.metadata?.annotations?.[MIRROR_ANNOTATION] !== undefined) return [{ name: podName(pod), pod }];
     const owner = pod.metadata?.ownerReferences?.find(({ controller }) => controller);

@@ -1,6 +1,7 @@
 import { Option } from 'commander';
 import { type DriverOptions, openFleet } from '../../change/open-fleet.ts';
 import { awaitHealthy, type Health } from '../../cluster/health/await-healthy.ts';
+import { podRetryNotes } from '../../cluster/health/chained-plugins.ts';
 import { type CheckedCondition, evaluate } from '../../cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
 import { healthNotes } from '../../cluster/health/notes.ts';
@@ -9,6 +10,7 @@ import { refuseForeignCluster } from '../../cluster/observe/foreign.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
 import type { InspectionProgress } from '../../cluster/observe/progress.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
+import { awaitStartup, startupNotes } from '../../cluster/startup/await.ts';
 import { type CheckState, stateOf, worstOf } from '../../core/check.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
@@ -35,7 +37,7 @@ interface HealthFlags {
 export const command: CommandDefinition = {
   kind: 'Health',
   description:
-    "For scripts. Checks an ordered list of conditions, from machines, etcd and API servers to Services and DNS, and shows the evidence for each. Notes name unavailable APIServices, and what would break at a machine's next reboot. If --wait makes no progress, it shows the cause that quorate diagnose finds. The exit code is 0 when all conditions hold, 7 when one fails, and 12 when none fails but one could not be decided. --timeout ends the command, also during --wait: it then shows what it has read, and never exits with 0.",
+    "For scripts. Checks an ordered list of conditions, from machines, etcd and API servers to Services and DNS, and shows the evidence for each. Notes name unavailable APIServices, pods without the retry rules, and what would break at a machine's next reboot. After a node has started, --wait also waits for pods that are starting. If --wait makes no progress, it shows the cause that quorate diagnose finds. The exit code is 0 when all conditions hold, 7 when one fails, and 12 when none fails but one could not be decided. --timeout ends the command, also during --wait: it then shows what it has read, and never exits with 0.",
   examples: [
     ['quorate health', 'check once'],
     ['quorate health --wait 5m', 'wait until all conditions hold, for up to five minutes'],
@@ -79,28 +81,47 @@ export async function health(ctx: Context, spec: ClusterSpec, options: HealthOpt
   const fleet = openFleet(ctx, spec, options);
   const { waitMs, successes = 1, progress } = options;
   if (waitMs === undefined)
-    return sharing(ctx, async (own) => reportOf(own, fleet, await checkOnce(own, fleet, progress)));
-  const last = await awaitHealthy(ctx, fleet, {
-    deadlineMs: unscaled(waitMs),
-    stalledMs: Math.min(waitMs / 3, scaled(STALLED_MS)),
-    successes,
-    observeCluster: (own) => inspect(own, fleet, { progress }),
-    needsAnswers: true,
-  });
-  return reportOf(ctx, fleet, last);
+    return sharing(ctx, async (own) => {
+      const checked = await checkOnce(own, fleet, progress);
+      return reportOf(own, fleet, checked, isHealthy(checked) ? await startupNotes(own, fleet, checked.observed) : []);
+    });
+  const startMs = Date.now();
+  const leftMs = (): number => Math.max(0, startMs + waitMs - Date.now());
+  const awaitConditions = (): Promise<Health> =>
+    awaitHealthy(ctx, fleet, {
+      deadlineMs: unscaled(leftMs()),
+      stalledMs: Math.min(waitMs / 3, scaled(STALLED_MS)),
+      successes,
+      observeCluster: (own) => inspect(own, fleet, { progress }),
+      needsAnswers: true,
+    });
+  const first = await awaitConditions();
+  const hasWaited = isHealthy(first) && (await awaitStartup(ctx, fleet, first.observed, unscaled(leftMs())));
+  return reportOf(ctx, fleet, hasWaited ? await awaitConditions() : first);
 }
 
 type Checked = Pick<Health, 'conditions' | 'observed'>;
 
-async function reportOf(ctx: Context, fleet: Fleet, { conditions, observed }: Checked): Promise<HealthReport> {
+const isHealthy = ({ conditions }: Checked): boolean => EXIT_CODES[worstOf(conditions.map(stateOf))] === undefined;
+
+async function reportOf(
+  ctx: Context,
+  fleet: Fleet,
+  checked: Checked,
+  more: readonly Note[] = [],
+): Promise<HealthReport> {
   const { spec } = fleet;
-  const healthy = EXIT_CODES[worstOf(conditions.map(stateOf))] === undefined;
-  const { situations = [] } = healthy ? await examineMachines(ctx, fleet, observed) : {};
+  const { conditions, observed } = checked;
+  const healthy = isHealthy(checked);
+  const [examined, retries] = await Promise.all([
+    healthy ? examineMachines(ctx, fleet, observed) : undefined,
+    podRetryNotes(ctx, fleet, observed),
+  ]);
   return {
     cluster: spec.name,
     healthy,
     conditions,
-    notes: [...situations.map(noteOf), ...healthNotes(spec, observed)],
+    notes: [...(examined?.situations ?? []).map(noteOf), ...healthNotes(spec, observed), ...retries, ...more],
   };
 }
 

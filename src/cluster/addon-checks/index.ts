@@ -30,6 +30,15 @@ export async function checkAddons(input: AddonCheckInput): Promise<AddonCheckRes
   );
 }
 
+const STARTING = 'it is starting';
+
+/** The add-ons for outside clients that have ready pods, and do not work yet. Throws the errors of their checks. */
+export async function startingEntryPoints(input: AddonCheckInput): Promise<readonly string[]> {
+  const checks = [announceAddresses, serveRoutes].filter((check) => hasAddonOf(input.fleet.spec, check));
+  const results = await Promise.all(checks.map((check) => runCheck(check, input)));
+  return checks.filter((_check, index) => results[index]?.notApplicable === STARTING).map(({ name }) => name);
+}
+
 async function runCheck(check: AddonCheck, input: AddonCheckInput): Promise<AddonCheckResult> {
   const { namespace, names } = check.pods;
   const workloads = input.seen.workloads.filter((one) => one.namespace === namespace && names.includes(one.name));
@@ -44,5 +53,5 @@ async function runCheck(check: AddonCheck, input: AddonCheckInput): Promise<Addo
       !isOverdue(input.observed, status?.conditions?.find(({ type }) => type === 'Ready')?.lastTransitionTime),
   );
   const problems = result.problems.filter(({ isCertain }) => isCertain || !isStarting);
-  return { ...result, problems, ...(problems.length === 0 ? { notApplicable: 'it is starting' } : {}) };
+  return { ...result, problems, ...(problems.length === 0 ? { notApplicable: STARTING } : {}) };
 }

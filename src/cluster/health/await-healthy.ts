@@ -22,6 +22,7 @@ import { clocksOf } from '../observe/clocks.ts';
 import { inspectCluster } from '../observe/inspect-cluster.ts';
 import { observe } from '../observe/observe.ts';
 import { EMPTY_OBSERVATION, type Observation } from '../observe/observed.ts';
+import { awaitStartup } from '../startup/await.ts';
 import { clusterView } from '../view.ts';
 import { type CheckedCondition, describeConditions, evaluate } from './condition.ts';
 import { CURRENT_STATE_CONDITIONS, HEALTH_CONDITIONS } from './health.ts';
@@ -164,7 +165,9 @@ export async function confirmHealth(ctx: Context, fleet: Fleet, health: Health, 
   if (health.conditions.some((one) => isFailed(one) && PRESENT.includes(one.id) && !REPORTED_ONLY.includes(one.id)))
     return health;
   const pauses = mayWait ? [...CONFIRM_PAUSES_MS] : [];
-  for (let seen = health.observed, attempt = 1; ; seen = await observe(ctx, fleet), attempt++) {
+  const hasWaited = mayWait && (await awaitStartup(ctx, fleet, health.observed));
+  const first = hasWaited ? await observe(ctx, fleet) : health.observed;
+  for (let seen = first, attempt = 1; ; seen = await observe(ctx, fleet), attempt++) {
     const observed = await inspectCluster(ctx, fleet, seen);
     const conditions = evaluate(HEALTH_CONDITIONS, fleet.spec, observed);
     const failed = conditions.filter((one) => isFailed(one) && PRESENT.includes(one.id));
@@ -172,7 +175,7 @@ export async function confirmHealth(ctx: Context, fleet: Fleet, health: Health, 
     const mayRepeat = attempt === 1 && Object.keys(observed.inspection?.errors ?? {}).length > 0;
     const pauseMs = pauses.shift() ?? (mayRepeat ? 0 : undefined);
     if (failed.length === 0 || pauseMs === undefined) return { observed, conditions, failed };
-    if (seen === health.observed) ctx.emit('note', { text: `waiting for: ${describeConditions(failed)}` });
+    if (seen === first) ctx.emit('note', { text: `waiting for: ${describeConditions(failed)}` });
     await sleep(scaled(pauseMs), ctx);
   }
 }

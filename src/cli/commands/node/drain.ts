@@ -1,7 +1,6 @@
 import { Argument, Option } from 'commander';
 import { forecastDrain, interruptionWarning } from '../../../assess/drains.ts';
 import { blockerWarnings } from '../../../change/applications/explain-drain.ts';
-import { waitsForApplications } from '../../../change/applications/objects.ts';
 import { explainRebalance, type RebalanceReport, rebalance } from '../../../change/applications/rebalance.ts';
 import { awaitApplications } from '../../../change/applications/recovery.ts';
 import { changeCluster } from '../../../change/change-cluster.ts';
@@ -21,6 +20,7 @@ import type { Theme } from '../../../core/terminal/theme.ts';
 import { type Timeout, unscaled } from '../../../core/time-factor.ts';
 import { formatDuration } from '../../../core/wait.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
+import { waitsForApplications } from '../../../spec/rolling-update.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { rebalanceLines } from '../../screens/rebalance.ts';
