@@ -8,7 +8,8 @@ import type { Observation } from '../observe/observed.ts';
 /** client-go pauses up to 60 s before it watches again, and after a restore once more before it lists. */
 const RELIST_MS = 135_000;
 
-const startOf = ({ status }: V1Pod): number => Date.parse(status?.containerStatuses?.[0]?.state?.running?.startedAt ?? '');
+const startOf = ({ status }: V1Pod): number =>
+  Date.parse(status?.containerStatuses?.[0]?.state?.running?.startedAt ?? '');
 
 /** The gateway's pods that have outlived all API servers, and may not have read the API since. */
 export function reconnectingGateways({ machines, takenAtMs }: Observation, pods: readonly V1Pod[]): readonly V1Pod[] {
