@@ -1,6 +1,7 @@
 // The manual as its readers see it: pages, headings, links, and the commands that they type.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { type Document, parseDocument } from 'yaml';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 
@@ -46,6 +47,11 @@ export function shellLines({ text }: Page): readonly string[] {
     .flatMap(([, , , code = '']) => code.replaceAll(/\s*\\\n\s*/g, ' ').split('\n'))
     .map((line) => line.replace(/(^|\s+)#.*$/, '').trim())
     .filter((line) => line !== '');
+}
+
+export function yamlBlocks({ text }: Page): readonly Document[] {
+  const blocks = [...text.matchAll(BLOCK)].filter(([, , language]) => language === 'yaml');
+  return blocks.map(([, , , code = '']) => parseDocument(code));
 }
 
 /** Where links and pictures lead, but for other web sites. */
