@@ -1,7 +1,7 @@
 // Nodes that are Ready, and repeatedly fail to create pod sandboxes or containers.
 import { mapLimit } from '../../core/concurrency.ts';
 import { scaled } from '../../core/time-factor.ts';
-import type { V1Pod } from './api-types.ts';
+import type { CoreV1Event, V1Pod } from './api-types.ts';
 import type { KubeClient } from './client.ts';
 import { oneLine, timeOf } from './pod-trouble.ts';
 import { podName, podsOnNode } from './pods.ts';
@@ -16,6 +16,8 @@ export interface SandboxFailure {
   readonly error: string;
   /** The CNI plugin has failed, not the runtime itself. */
   readonly isNetwork: boolean;
+  /** The API server has refused the token of a CNI plugin. */
+  readonly isTokenRefused?: boolean;
 }
 
 /** The kubelet retries every 10 to 15 s. A first failure is usual while the pod network starts. */
@@ -29,6 +31,11 @@ const DAMAGED_STORE =
   /content digest \S+ not found|blob not found|snapshot \S+ does not exist|missing parent|failed to stat parent|\/snapshots\/\d+\S* (no such file|file exists)/;
 const DAMAGED_PROGRAM =
   /exec format error|error while loading shared libraries|executable file not found|exec \S+ no such file|cannot start: (no such file|permission denied)|exit code 13[259]\b|ErrImageNeverPull/;
+
+/** The words of containerd, CRI-O and cri-dockerd. */
+const OF_NETWORK = /setup network|network sandbox|networkPlugin cni/;
+/** client-go's two texts for HTTP 401. Other clients print the code too, and Calico's "unauthorized" can be a 403. */
+const REFUSED_TOKEN = /(?<!401 )\bUnauthorized\b|asked for the client to provide credentials/;
 
 export const isDamagedStore = (error: string): boolean => DAMAGED_STORE.test(error);
 
@@ -49,13 +56,11 @@ export async function readSandboxFailures(kube: KubeClient, nowMs: number): Prom
       !hasSpecialSandbox(pod),
   );
   const nodes = [...new Set(waiting.flatMap(({ spec }) => spec?.nodeName ?? []))];
-  const found = await mapLimit(nodes, NODES_AT_ONCE, (node) =>
-    failureOn(
-      kube,
-      node,
-      waiting.filter(({ spec }) => spec?.nodeName === node),
-    ),
-  );
+  const found = await mapLimit(nodes, NODES_AT_ONCE, async (node) => {
+    const pods = waiting.filter(({ spec }) => spec?.nodeName === node);
+    const ordinary = pods.filter((pod) => !hasOwnNetwork(pod));
+    return (await failureOn(kube, node, ordinary)) ?? failureOn(kube, node, pods.filter(hasOwnNetwork));
+  });
   return [...found.flatMap((failure) => failure ?? []), ...items.flatMap((pod) => containerFailure(pod, nowMs) ?? [])];
 }
 
@@ -70,7 +75,7 @@ function containerFailure(pod: V1Pod, nowMs: number): SandboxFailure | undefined
 }
 
 /** Such a pod can fail on a healthy node. */
-function hasSpecialSandbox({ metadata, spec }: V1Pod): boolean {
+function hasSpecialSandbox({ spec }: V1Pod): boolean {
   const { sysctls = [], seccompProfile } = spec?.securityContext ?? {};
   return (
     spec?.runtimeClassName !== undefined ||
@@ -78,13 +83,18 @@ function hasSpecialSandbox({ metadata, spec }: V1Pod): boolean {
     spec?.setHostnameAsFQDN === true ||
     sysctls.length > 0 ||
     seccompProfile?.type === 'Localhost' ||
-    Object.keys(metadata?.annotations ?? {}).some((key) =>
-      /cni\.cncf\.io\/networks$|\/ip(Addrs|v[46]pools)$/.test(key),
-    ) ||
     // `memory: 128m` is less than a byte.
     (spec?.containers ?? []).some(({ resources }) => /^(\d+m|\d{1,6}|[1-4]Mi?)$/.test(resources?.limits?.memory ?? ''))
   );
 }
+
+/** Such a pod can name a wrong network, and can need a plugin that its neighbours do not. */
+function hasOwnNetwork({ metadata }: V1Pod): boolean {
+  const keys = Object.keys(metadata?.annotations ?? {});
+  return keys.some((key) => /cni\.cncf\.io\/networks$|\/ip(Addrs|v[46]pools)$/.test(key));
+}
+
+const countOf = (events: readonly CoreV1Event[]): number => events.reduce((sum, { count = 1 }) => sum + count, 0);
 
 async function failureOn(kube: KubeClient, node: string, pods: readonly V1Pod[]): Promise<SandboxFailure | undefined> {
   for (const pod of pods.toSorted((a, b) => sandboxChangedMs(b) - sandboxChangedMs(a)).filter(isSampled)) {
@@ -94,15 +104,21 @@ async function failureOn(kube: KubeClient, node: string, pods: readonly V1Pod[])
       .filter(({ reason }) => reason === 'FailedCreatePodSandBox')
       .sort((a, b) => timeOf(b) - timeOf(a));
     const [last] = failures;
-    const attempts = failures.reduce((sum, { count = 1 }) => sum + count, 0);
-    if (last === undefined || attempts < ATTEMPTS) continue;
+    if (last === undefined) continue;
+    // If the plugin cannot remove the failed sandbox either, each later attempt records only this.
+    const removals = items.filter((event) => event.reason === 'SandboxChanged' && timeOf(event) > timeOf(last));
+    const attempts = Math.max(countOf(failures), countOf(removals));
+    if (attempts < ATTEMPTS) continue;
     // The pod's condition lags while its image is pulled.
     if (items.some((event) => event.reason === 'Pulling' && timeOf(event) >= timeOf(last))) continue;
     const firstMs = Math.min(...failures.map((event) => Date.parse(event.firstTimestamp ?? '') || timeOf(event)));
-    if (await hasStartedPod(kube, node, firstMs)) return undefined;
     const { message = '' } = last;
+    const isNetwork = OF_NETWORK.test(message);
+    const isTokenRefused = isNetwork && REFUSED_TOKEN.test(message);
+    if (hasOwnNetwork(pod) && !isTokenRefused) continue;
+    if (!hasOwnNetwork(pod) && (await hasStartedPod(kube, node, firstMs))) return undefined;
     const error = oneLine(message.replace(/^.*?desc = /, '').replace(/ "[0-9a-f]{64}"/g, ''));
-    return { node, pod: podName(pod), attempts, error, isNetwork: /setup network|network sandbox/.test(message) };
+    return { node, pod: podName(pod), attempts, error, isNetwork, isTokenRefused };
   }
   return undefined;
 }

@@ -7,7 +7,7 @@ import { podNetwork } from '../../../node/components/pod-network.ts';
 import { damagedBinaries } from '../../../node/facts.ts';
 import { CONFLIST_PATH, IPAM_DIR } from '../../../node/paths.ts';
 import { isOurs } from '../../../spec/owners.ts';
-import { repairWithUp } from '../../next-step.ts';
+import { inspectWith, repairWithUp } from '../../next-step.ts';
 import { abbreviateNames } from '../condition.ts';
 import { isUnrunnable } from '../error-places.ts';
 import { explainsOn, NEEDS_POD_NETWORK } from '../explains.ts';
@@ -82,6 +82,25 @@ function lostPrograms(input: MachineInput): readonly string[] {
   return paths.filter((path) => names.includes(basename(path))).map((path) => describeAltered(facts, path));
 }
 
+/** The fault is in the plugin's DaemonSet: after a reboot or a repair, the next token would expire too. */
+function refusedToken({ spec, machine }: MachineInput, found: readonly string[]): Omit<MachineFinding, 'explains'> {
+  const lifetime = spec.security?.longLivedTokens === false ? ', as it does after an hour in this cluster' : '';
+  return {
+    layer: 'pod-network',
+    title: `the API server refuses the token of a CNI plugin on ${machine.name}`,
+    found: [
+      ...found,
+      `the plugin's copy of its token has probably expired${lifetime}`,
+      'for a lasting fix, or if a restart does not help: docs/reference/differences-from-kubeadm.md#expired-tokens',
+    ],
+    place: 'users-objects',
+    ...inspectWith(
+      'quorate kubectl get daemonsets -A',
+      "lists the plugin's DaemonSet. For a new token, run: quorate kubectl -n NAMESPACE rollout restart daemonset NAME",
+    ),
+  };
+}
+
 export const failedSandboxes: SituationRule = onEachMachine((input): MachineFinding[] => {
   const {
     observed,
@@ -107,6 +126,7 @@ export const failedSandboxes: SituationRule = onEachMachine((input): MachineFind
   const lost = lostPrograms(input);
   if (lost.length > 0) return [{ layer: 'runtime', ...about, found: [...found, ...lost], ...RESTORE_FILES }];
   if (failure === undefined || isRecent(observed, facts.units['containerd.service']?.activeSinceMs)) return [];
+  if (failure.isTokenRefused) return [{ ...about, ...refusedToken(input, found) }];
   if (isOurs(input.spec, 'runtime') && !facts.runtimeFault && !facts.images.some((image) => image.includes('/pause:')))
     return [
       { layer: 'runtime', ...about, found, ...repairWithUp("loads the cluster's images, which the node has lost") },
