@@ -46,6 +46,7 @@ fence_ipmilan        fence-agents
 ipmi_sim             openipmi
 ipmitool             ipmitool
 nmap                 nmap
+pebble               pebble
 psql                 postgresql-client
 strace               strace
 telnet               telnet

@@ -170,6 +170,13 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     never: "upstream's images; on a single machine",
   },
   'local volumes, DNS zones, runtimes': { local: 'manual/applications', adopted: NO, never: 'a GPU, gVisor, Kata' },
+  'HTTPS with cert-manager': {
+    ssh: 'life/extras',
+    adopted: NO,
+    never:
+      "Let's Encrypt, for which Pebble stands in; cert-manager's images, for which v1.21.3 with a test's main function and newer Kubernetes libraries does; renewals, DNS-01",
+  },
+  'OIDC with kubelogin': { ssh: 'life/extras', adopted: NO, never: 'a real provider or browser; refresh tokens' },
   'charts and manifests': { local: 'clusters/addons' },
   'add-ons that run, but do not do their job': { local: 'clusters/jobs' },
   FIPS: { local: 'clusters/fips', adopted: NO },

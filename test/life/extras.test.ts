@@ -2,7 +2,9 @@
 import { PRODUCTION } from './production.ts';
 import { runSteps } from './run-steps.ts';
 import { drills } from './steps/drills.ts';
+import { https } from './steps/https.ts';
+import { oidc } from './steps/oidc.ts';
 import { powerCutUnwatched } from './steps/power-cut.ts';
 import { retryRules } from './steps/retry-rules.ts';
 
-runSteps('life/extras', PRODUCTION, [retryRules, drills, powerCutUnwatched]);
+runSteps('life/extras', PRODUCTION, [retryRules, https, oidc, drills, powerCutUnwatched]);

@@ -16,7 +16,8 @@ function launcher(timeFactor: string): string {
   return `#!/bin/sh
 cd "$(dirname "$0")" || exit
 exec /usr/bin/setpriv ${AS_OPERATOR.join(' ')} env -i HOME="$PWD" PATH="$PWD:/usr/bin:/bin" \\
-  QUORATE_SSH_CONFIG="$PWD/ssh_config" QUORATE_TIME_FACTOR='${timeFactor}' "$PWD/quorate/quorate" "$@"
+  QUORATE_SSH_CONFIG="$PWD/ssh_config" QUORATE_TIME_FACTOR='${timeFactor}' QUORATE_HELM="$QUORATE_HELM" \\
+  "$PWD/quorate/quorate" "$@"
 `;
 }
 
