@@ -118,7 +118,12 @@ export async function loopDevicesOf(image: string): Promise<readonly string[]> {
 }
 
 /** On any other path than a mount of the image, these commands would stop this host's own disk. */
-export async function onLoopMount(image: string, path: string, program: string, ...args: readonly string[]): Promise<void> {
+export async function onLoopMount(
+  image: string,
+  path: string,
+  program: string,
+  ...args: readonly string[]
+): Promise<void> {
   // The proof and the command use one open directory, which no unmount can replace between them.
   const directory = await open(path);
   try {

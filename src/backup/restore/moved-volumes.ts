@@ -42,8 +42,13 @@ export function readStoredNames(ctx: Context, members: readonly Machine[]): Prom
 }
 
 /** The names that the VolumeAttachments of the chosen volumes must have. */
-export function attachmentsOf(nodes: readonly NodeVolumes[], isChosen: (volume: NodeVolume) => boolean): ReadonlySet<string> {
-  return new Set(nodes.flatMap(({ node, volumes }) => volumes.filter(isChosen).map(({ id }) => attachmentName(id, node))));
+export function attachmentsOf(
+  nodes: readonly NodeVolumes[],
+  isChosen: (volume: NodeVolume) => boolean,
+): ReadonlySet<string> {
+  return new Set(
+    nodes.flatMap(({ node, volumes }) => volumes.filter(isChosen).map(({ id }) => attachmentName(id, node))),
+  );
 }
 
 export const isMounted = ({ mounts }: NodeVolume): boolean => mounts.length > 0;

@@ -36,7 +36,8 @@ export async function returnVolumes(
       if (busy !== undefined) return `the kubelet of ${busy.node} has not released ${busy.volume.id}`;
       for (const { node, volume } of moved) await detach(kube, storage, volume, node);
       await attachUnmounted(ctx, kube, storage, nodes);
-      for (const { machine, volumes } of nodes) if (volumes.some((one) => one.isNoted)) await noteMoved(ctx, machine, []);
+      for (const { machine, volumes } of nodes)
+        if (volumes.some((one) => one.isNoted)) await noteMoved(ctx, machine, []);
       return true;
     });
   } catch (error) {

@@ -90,7 +90,9 @@ async function unmount(ctx: Context, fleet: Fleet, observed: Observation): Promi
   const [stored, nodes] = await Promise.all([readStoredNames(ctx, members), readNodes(ctx, fleet, observed)]);
   const found = findMoves(stored, nodes);
   for (const { name, to } of found.filter(({ isInBackup }) => !isInBackup))
-    ctx.emit('warning', { text: `volume ${name} is not in the backup: it keeps its data, and may stay attached to ${to}` });
+    ctx.emit('warning', {
+      text: `volume ${name} is not in the backup: it keeps its data, and may stay attached to ${to}`,
+    });
   const moves = found.filter(({ isInBackup }) => isInBackup);
   for (const move of moves) ctx.emit('note', { text: describeMove(move) });
   await mapLimit(nodes, PARALLEL, (node) => unmountOn(ctx, node, moves));

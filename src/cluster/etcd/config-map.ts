@@ -25,7 +25,9 @@ export function readStoredConfigMap(
 export function decodeConfigMap(value: Buffer): ConfigMapData | undefined {
   if (!value.subarray(0, PROTOBUF_PREFIX.length).equals(PROTOBUF_PREFIX)) return undefined;
   const entries = protobufFields(value.subarray(PROTOBUF_PREFIX.length), 2).flatMap((raw) => protobufFields(raw, 2));
-  return Object.fromEntries(entries.map((entry) => [protobufFields(entry, 1).join(''), protobufFields(entry, 2).join('')]));
+  return Object.fromEntries(
+    entries.map((entry) => [protobufFields(entry, 1).join(''), protobufFields(entry, 2).join('')]),
+  );
 }
 
 /** These messages have only varints and length-delimited fields. */

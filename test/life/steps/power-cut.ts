@@ -64,7 +64,14 @@ export const powerCutUnwatched: Step = {
 
 /** The host returns also after a failure, so that the step can be repeated. */
 async function withoutPower(host: string, work: (cutMs: number) => Promise<void>): Promise<void> {
-  const leader = await kubectl(['-n', 'kube-system', 'get', 'lease/kube-controller-manager', '-o', 'jsonpath={.spec.holderIdentity}']);
+  const leader = await kubectl([
+    '-n',
+    'kube-system',
+    'get',
+    'lease/kube-controller-manager',
+    '-o',
+    'jsonpath={.spec.holderIdentity}',
+  ]);
   print(`${host} loses power; the controller manager leads on ${leader.split('_')[0]}`);
   const cutMs = Date.now();
   await rack.cutPower(host);

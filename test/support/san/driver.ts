@@ -48,7 +48,12 @@ export class San {
     const volume = { ...common, capacity: size, csi: { driver: DRIVER, volumeHandle: name, fsType: 'ext4' } };
     const claim = { ...common, volumeName: name, resources: { requests: size } };
     return [
-      { apiVersion: 'storage.k8s.io/v1', kind: 'CSIDriver', metadata: { name: DRIVER }, spec: { attachRequired: true } },
+      {
+        apiVersion: 'storage.k8s.io/v1',
+        kind: 'CSIDriver',
+        metadata: { name: DRIVER },
+        spec: { attachRequired: true },
+      },
       { apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name }, spec: volume },
       { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name, namespace }, spec: claim },
     ];

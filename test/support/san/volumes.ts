@@ -92,7 +92,8 @@ export class Volumes {
     const reports: string[] = [];
     for (const [volume = '', host = '', id = ''] of marks.map((mark) => mark.split('@'))) {
       if (running.some((boot) => boot.host === host && boot.id === id)) continue;
-      if (await this.#hosts.hasFile(host, shutdownMark(id))) reports.push(`${host} has stopped with volume ${volume} still mounted`);
+      if (await this.#hosts.hasFile(host, shutdownMark(id)))
+        reports.push(`${host} has stopped with volume ${volume} still mounted`);
       await rm(this.#mark(volume, { host, id }));
     }
     return reports;

@@ -50,7 +50,10 @@ function write(node: string, path: string, content: string | Uint8Array): void {
 /** The kubelet's root is a link to /data. */
 function give(node: string, place = POD, mounts = [`${place}/mount`], record: object = RECORD): void {
   write(node, `var/lib/kubelet/${place}/vol_data.json`, JSON.stringify(record));
-  appendFileSync(join(directory, node, 'mounts'), mounts.map((path) => `/dev/sdb /data/${path} ext4 rw 0 0\n`).join(''));
+  appendFileSync(
+    join(directory, node, 'mounts'),
+    mounts.map((path) => `/dev/sdb /data/${path} ext4 rw 0 0\n`).join(''),
+  );
 }
 
 const cleanUp = (node: string) => rmSync(join(directory, node, 'var/lib/kubelet'), { recursive: true });
@@ -64,13 +67,19 @@ async function restoring({ observed = healthy as Observation, doesHang = false }
   const attachments = [attachmentOn('w1')];
   const nodes = spec.machines.map(({ name }) => ({ metadata: { name } }));
   const persistentvolumes = [{ metadata: { name: 'pv-1' } }];
-  const lists: Record<string, typeof nodes> = { volumeattachments: attachments, persistentvolumes, nodes, minions: nodes };
+  const lists: Record<string, typeof nodes> = {
+    volumeattachments: attachments,
+    persistentvolumes,
+    nodes,
+    minions: nodes,
+  };
   const api = await startApi(ctx, ({ path }) => ({ body: { items: lists[path.split('/').at(-1) ?? ''] } }));
   onTestFinished(api.close);
   const stops: (readonly string[])[] = [];
   const answer = (node: string, argv: readonly string[]): string => {
     const prefix = argv.find((word) => word.startsWith('/registry/'));
-    if (prefix) return (lists[prefix.split('/')[2] ?? ''] ?? []).map(({ metadata }) => `${prefix}${metadata.name}\n\n`).join('');
+    if (prefix)
+      return (lists[prefix.split('/')[2] ?? ''] ?? []).map(({ metadata }) => `${prefix}${metadata.name}\n\n`).join('');
     if (argv[3] === 'stop-volume-users') {
       if (doesHang) throw new QuorateError('COMMAND_TIMED_OUT', 'timed out');
       stops.push([node, ...argv.slice(4)]);
@@ -78,7 +87,9 @@ async function restoring({ observed = healthy as Observation, doesHang = false }
       return '';
     }
     const root = join(directory, node);
-    const [program = '', ...args] = argv.map((word) => word.replaceAll('/var/lib/', `${root}/var/lib/`).replace('/proc/1', root));
+    const [program = '', ...args] = argv.map((word) =>
+      word.replaceAll('/var/lib/', `${root}/var/lib/`).replace('/proc/1', root),
+    );
     return execFileSync(program, args, { encoding: 'utf8' });
   };
   const machine = (name: string): Machine => ({

@@ -15,13 +15,19 @@ const LOST = {
 };
 
 async function lostNode(status: () => Promise<'on' | 'off'>) {
-  const { kube, close } = await startApi(ctx, ({ path }) => (path.endsWith('/nodes') ? { body: { items: [LOST] } } : undefined));
+  const { kube, close } = await startApi(ctx, ({ path }) =>
+    path.endsWith('/nodes') ? { body: { items: [LOST] } } : undefined,
+  );
   onTestFinished(close);
   const sampler = new Sampler(30_000, dryRunRecords());
   const trusted = [{ evidence: 'agent', title: 'BMC', status, off: async () => {} }] as const;
   const isSeenOff = async (offAfterMs = 0) => {
     const sample = await sampler.sample(fleet, kube);
-    await sampler.readPowerEarly(ctx, { ...sample, nodes: sample.nodes.map((node) => ({ ...node, trusted })) }, offAfterMs);
+    await sampler.readPowerEarly(
+      ctx,
+      { ...sample, nodes: sample.nodes.map((node) => ({ ...node, trusted })) },
+      offAfterMs,
+    );
     return (await sampler.sample(fleet, kube)).nodes[0]?.isSeenOff === true;
   };
   return { sampler, isSeenOff };
