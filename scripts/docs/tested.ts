@@ -139,6 +139,11 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     never:
       "Velero's images and chart, for which v1.18.3 with newer Kubernetes libraries stands in; Amazon S3, Ceph and Backblaze, for which versitygw does; pods with `runAsNonRoot`; Longhorn, Rook",
   },
+  'host files and sysctls; drop-ins of containerd': {
+    ssh: `${LIFE} life/extras`,
+    adopted: NO,
+    never: "loading a kernel module; a drop-in from `hostFiles`; a GPU, and NVIDIA's operator",
+  },
   'a lost zone, and two': { ssh: OUTAGES },
   'a lost quorum': { local: 'histories/walk', ssh: OUTAGES, adopted: 'adopt/restore' },
   'a split etcd': { local: 'reports/split-brain' },

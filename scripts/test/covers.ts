@@ -29,6 +29,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/change/engine': `${ROLLS} ${JOINS} adopt/life clusters/interrupted histories`,
   'src/change/fencing':
     'life operations contract/fence-agents contract/fence-memory contract/fence-watcher clusters/fence-watcher',
+  'src/change/host': 'life',
   'src/change/kubeadm':
     'adopt/life adopt/joins adopt/upgrade adopt/restore adopt/adopt adopt/old adopt/oldest adopt/tutorial ' +
     'adopt/etcd-step',

@@ -523,6 +523,11 @@ export const ERRORS = {
     meaning: 'the backup key is damaged, or the passphrase is wrong',
     hint: 'check the passphrase, or use the key file from the host where the cluster was built',
   },
+  HOST_SETTING_REFUSED: {
+    family: 'precondition',
+    meaning: 'an entry of spec.hostFiles, spec.hostSysctls or spec.hostModules cannot be applied to a machine',
+    hint: 'correct or remove the entry in cluster.yaml, or fix the cause; then run the same command again',
+  },
   CREDENTIALS_UNREADABLE: {
     family: 'precondition',
     meaning:

@@ -2,6 +2,7 @@
 import type { CgroupFacts } from './cgroup-facts.ts';
 import type { EndpointFacts } from './endpoint-facts.ts';
 import type { HardwareReport } from './hardware-report.ts';
+import type { HostFacts } from './host-facts.ts';
 import type { AdoptedMark, Layout } from './layout.ts';
 
 /** Installed programs by path, as JSON. */
@@ -21,6 +22,8 @@ export interface FileState extends Permissions {
   readonly sha256: string;
   /** Last change of the content, milliseconds since the Unix epoch. */
   readonly mtimeMs: number;
+  /** Another program has saved it with the same settings. The digest and the time are those of quorate's copy. */
+  readonly isReformatted?: true;
 }
 
 /** A unit that has restarted counts as running once it has stayed up this long. */
@@ -190,6 +193,8 @@ export interface MachineFacts extends CgroupFacts, HardwareReport {
   readonly lacksVrrpSocket?: true;
   /** Installed Debian packages, of those that quorate may need or spec.hostPackages lists. */
   readonly packages: readonly string[];
+  /** Absent where spec.hostFiles, hostSysctls and hostModules ask for nothing, and have left nothing. */
+  readonly host?: HostFacts;
   /** Name of the cluster that the machine belongs to. */
   readonly cluster?: string;
   /** The cluster that adopted the machine. */

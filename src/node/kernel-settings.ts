@@ -138,12 +138,24 @@ const SET_BY_COMPONENTS: readonly string[] = [
   'net.core.bpf_jit_enable',
 ];
 
+const SET_BY_CILIUM: Sysctls = {
+  'kernel.timer_migration': '0',
+  'kernel.unprivileged_bpf_disabled': '1',
+  'net.core.bpf_jit_enable': '1',
+  'net.ipv4.conf.all.rp_filter': '0',
+  'net.ipv4.fib_multipath_use_neigh': '1',
+};
+
+const SET_BY_PROXY: readonly string[] = [
+  'net.netfilter.nf_conntrack_tcp_timeout_established',
+  'net.netfilter.nf_conntrack_tcp_timeout_close_wait',
+];
+
 /** What quorate, kube-proxy and Cilium set in a machine's own network namespace. */
 const SET_IN_NAMESPACE: readonly string[] = [
   ...Object.keys(TCP_WITH_CAP),
   ...Object.keys(valuesOf([...NETWORK, ...NGINX])),
-  'net.netfilter.nf_conntrack_tcp_timeout_established',
-  'net.netfilter.nf_conntrack_tcp_timeout_close_wait',
+  ...SET_BY_PROXY,
   'net.ipv4.conf.all.route_localnet',
   'net.ipv4.conf.all.rp_filter',
 ];
@@ -184,6 +196,42 @@ export function isSysctlDue(key: string, { files }: MachineFacts): boolean {
 function minimumsOn({ kubeProxy }: ClusterSpec, machine: MachineSpec): Readonly<Record<string, number>> {
   const isSetByProxy = isNode(machine) && isMap(kubeProxy?.conntrack) && Boolean(kubeProxy.conntrack.maxPerCore);
   return { ...(isNode(machine) ? MINIMUM_SYSCTLS : {}), ...(isSetByProxy ? {} : { [CONNTRACK_MAX]: CONNTRACK.min }) };
+}
+
+/** What each boot raises settings to. */
+export function sysctlFloors(machine: MachineSpec, cpus: number): Readonly<Record<string, number>> {
+  const entries = Math.max(CONNTRACK.min, cpus * CONNTRACK.perCore);
+  return {
+    ...(isNode(machine) ? MINIMUM_SYSCTLS : {}),
+    [CONNTRACK_MAX]: entries,
+    'net.nf_conntrack_max': entries,
+    'net.netfilter.nf_conntrack_buckets': entries / 4,
+  };
+}
+
+export interface ReservedSysctl {
+  /** Absent if it varies. */
+  readonly value?: string;
+  readonly why: string;
+}
+
+/** The keys that quorate or a component sets on a machine. */
+export function reservedSysctls(spec: ClusterSpec, machine: MachineSpec): ReadonlyMap<string, ReservedSysctl> {
+  const fixed = (by: string, values: Sysctls): [string, ReservedSysctl][] =>
+    Object.entries(values).map(([key, value]) => [key, { value, why: `${by} ${value}` }]);
+  const varying = (why: string, keys: readonly string[]): [string, ReservedSysctl][] =>
+    keys.map((key) => [key, { why }]);
+  const { cni, cilium } = spec.networking;
+  const ofNodes = [
+    ...fixed('the kubelet needs', valuesOf(KUBELET)),
+    ...fixed('Cilium sets it to', cni === 'cilium' ? SET_BY_CILIUM : {}),
+    ...varying('kube-proxy sets it; use spec.kubeProxy.conntrack', cilium?.kubeProxyReplacement ? [] : SET_BY_PROXY),
+  ];
+  return new Map([
+    ...fixed("the cluster's network needs", wantedSysctls(spec, machine)),
+    ...varying('quorate sets it, so that TCP recovers from an outage in time', Object.keys(TCP_WITH_CAP)),
+    ...(isNode(machine) ? ofNodes : []),
+  ]);
 }
 
 /** What an observation reads of the kernel, for any machine of any cluster. */

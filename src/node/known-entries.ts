@@ -27,8 +27,8 @@ export const KNOWN_DIRECTORY_ENTRIES: Readonly<Record<string, string>> = {
     'cluster cluster.yaml machines formed proxy.env renewal.env stand-in nftables/firewall.nft nftables/masquerade.nft ' +
     'node-balancer.cfg stopped-*.yaml backup/config backup/recipients backup/identity.* backup/rclone.conf backup/s3-*',
   '/var/lib/quorate':
-    'written last-good stand-in drills rehearsal restored.json kernel-settings* endpoint/pending endpoint/saved ' +
-    'renewal/state.json* restore/snapshot.db restore/etcdutl snapshots/before-v*.db* ' +
+    'written originals last-good stand-in drills rehearsal restored.json kernel-settings* endpoint/pending ' +
+    'endpoint/saved renewal/state.json* restore/snapshot.db restore/etcdutl snapshots/before-v*.db* ' +
     'backup/state.json backup/.state.json.new backup/rehearsal.json backup/copy.json backup/lock deleted-volumes',
   '/var/lib/quorate/metrics': '*.prom',
 };

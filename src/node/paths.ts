@@ -29,6 +29,7 @@ export const ADMISSION_CONFIG_PATH = `${APISERVER_CONFIG_DIR}/admission.yaml`;
 export const SCHEDULER_CONFIG_DIR = '/etc/kubernetes/kube-scheduler';
 export const SCHEDULER_CONFIG_PATH = `${SCHEDULER_CONFIG_DIR}/config.yaml`;
 export const AUDIT_LOG_DIR = '/var/log/kubernetes/audit';
+export const CONTAINERD_CONFIG_PATH = '/etc/containerd/config.toml';
 export const CONTAINERD_SOCKET = '/run/containerd/containerd.sock';
 export const HAPROXY_CONFIG_PATH = '/etc/haproxy/haproxy.cfg';
 export const NGINX_CONFIG_PATH = '/etc/nginx/nginx.conf';
@@ -94,6 +95,10 @@ export const OPERATOR_LOCK_PATH = '/run/quorate/operator.lock';
 
 /** A copy of each file that quorate has written. One that differs from its copy was changed by hand. */
 export const WRITTEN_DIR = '/var/lib/quorate/written';
+/** What spec.hostFiles and spec.hostSysctls have replaced (scripts/lib/originals.sh). */
+export const ORIGINALS_DIR = '/var/lib/quorate/originals';
+/** The content of a host file, until it is in its place. */
+export const STAGED_HOST_FILE = `${ORIGINALS_DIR}/staged`;
 
 /** A machine's previous state, kept until a change is verified (change/own/rollback-state.ts). */
 export const LAST_GOOD_DIR = '/var/lib/quorate/last-good';

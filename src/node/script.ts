@@ -23,6 +23,8 @@ import findEtcd from './scripts/lib/find-etcd.sh';
 import flannelAddress from './scripts/lib/flannel-address.sh';
 import foreign from './scripts/lib/foreign.sh';
 import hardwareReport from './scripts/lib/hardware-report.sh';
+import hostFacts from './scripts/lib/host-facts.sh';
+import hostSettings from './scripts/lib/host-settings.sh';
 import keptVolumes from './scripts/lib/kept-volumes.sh';
 import kernel from './scripts/lib/kernel.sh';
 import kubeletSetting from './scripts/lib/kubelet-setting.sh';
@@ -32,6 +34,7 @@ import lock from './scripts/lib/lock.sh';
 import machineFiles from './scripts/lib/machine-files.sh';
 import metrics from './scripts/lib/metrics.sh';
 import movedPeers from './scripts/lib/moved-peers.sh';
+import originals from './scripts/lib/originals.sh';
 import ownHost from './scripts/lib/own-host.sh';
 import podNetworks from './scripts/lib/pod-networks.sh';
 import programs from './scripts/lib/programs.sh';
@@ -80,6 +83,8 @@ const LIBRARY: Readonly<Record<string, string>> = {
   'flannel-address': flannelAddress,
   foreign,
   'hardware-report': hardwareReport,
+  'host-facts': hostFacts,
+  'host-settings': hostSettings,
   'kept-volumes': keptVolumes,
   kernel,
   'kubelet-setting': kubeletSetting,
@@ -89,6 +94,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   'machine-files': machineFiles,
   metrics,
   'moved-peers': movedPeers,
+  originals,
   'own-host': ownHost,
   'pod-networks': podNetworks,
   programs,

@@ -2,6 +2,7 @@
 
 import { MEMORY_LIMITS } from '../node/memory-limits.ts';
 import { DEFAULTS } from '../spec/defaults.ts';
+import { HOST_SETTING_FIELDS } from '../spec/host-settings.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 export interface UnrenderedSetting {
@@ -180,11 +181,11 @@ const ELSEWHERE: readonly (UnrenderedSetting & { readonly isSet: IsSet })[] = [
     instead: '/etc/default/rke2-server and /etc/default/rke2-agent',
     isSet: ({ proxy }) => proxy !== undefined,
   },
-  {
-    setting: 'hostPackages',
+  ...(['hostPackages', ...HOST_SETTING_FIELDS] as const).map((setting) => ({
+    setting,
     instead: 'the image or the provisioning of the machines',
-    isSet: ({ hostPackages }) => hostPackages !== undefined,
-  },
+    isSet: (spec: ClusterSpec) => spec[setting] !== undefined,
+  })),
 ];
 
 function hasMoreThanArgs(settings: object = {}): boolean {

@@ -5,8 +5,9 @@ import { formatValue } from './shape.ts';
 
 /** Warns of invisible characters in values that may have them, such as paths. */
 export function* checkCharacters(value: unknown, path: SpecPath = []): Iterable<Finding> {
-  // The warning quotes the value, and a chart's values may be passwords.
+  // The warning quotes the value, and a chart's values and a file's content may be passwords.
   if (path[1] === 'addons' && path[3] === 'values') return;
+  if (path[1] === 'hostFiles' && path[3] === 'content') return;
   if (typeof value === 'string') {
     const hidden = hiddenCharacter(value);
     if (hidden) yield warning(path, `${formatValue(value)} has ${hidden.what}`, `${hidden.fix}, unless it is intended`);

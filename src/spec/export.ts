@@ -4,6 +4,7 @@ import { applicationSettings } from './applications.ts';
 import { withoutValues } from './charts.ts';
 import { podSubnets, serviceSubnets } from './dual-stack.ts';
 import { fencingPolicy } from './fencing.ts';
+import { withoutContent } from './host-settings.ts';
 import type { ClusterSpec, MachineSpec } from './types.ts';
 
 const MIB = 2 ** 20;
@@ -60,6 +61,9 @@ export function clusterFileText(spec: ClusterSpec): string {
       registries: spec.registries,
       proxy: spec.proxy,
       hostPackages: spec.hostPackages,
+      hostFiles: spec.hostFiles?.map(withoutContent),
+      hostSysctls: spec.hostSysctls,
+      hostModules: spec.hostModules,
       addons: spec.addons?.map(withoutValues),
       machines: spec.machines.map(machineOf),
     },

@@ -71,7 +71,14 @@ export function formatReport(file: string, text: string, problems: readonly Prob
 export function formatProblem(file: string, text: string, problem: Problem): string {
   const { line, column, message, fix, kind } = problem;
   const label = kind === 'invalid' ? '' : kind === 'unsupported' ? 'unsupported: ' : 'warning: ';
-  return [`${file}:${line}:${column}: ${label}${message}`, ...excerpt(text, problem), `  fix: ${fix}`].join('\n');
+  const shown = mayShowContent(text, problem) ? [] : excerpt(text, problem);
+  return [`${file}:${line}:${column}: ${label}${message}`, ...shown, `  fix: ${fix}`].join('\n');
+}
+
+/** The content of a host file can be secret. A syntax error has no path, so any later line may be such content. */
+function mayShowContent(text: string, { path, line }: Problem): boolean {
+  const isAfter = text.split('\n', line).some((earlier) => /^[^#]*\bhostFiles\b/.test(earlier));
+  return path.startsWith('spec.hostFiles') || (path === '' && isAfter);
 }
 
 function excerpt(text: string, { line, column, length }: Problem): readonly string[] {

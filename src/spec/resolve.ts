@@ -9,6 +9,7 @@ import { DEFAULTS, defaultEndpointPort } from './defaults.ts';
 import { canonicalIPv6, localAddress6, parseCidr6 } from './dual-stack.ts';
 import { withEvictionRules } from './eviction.ts';
 import { powerSettings } from './fencing.ts';
+import { hostSettings } from './host-settings.ts';
 import { NODE_BALANCER } from './node-api.ts';
 import { resolvePreviousEndpoint, takenPortOf } from './previous-endpoints.ts';
 import type { ClusterFile, MachineFile } from './schema.ts';
@@ -79,6 +80,7 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
       registries: spec.registries,
       proxy: spec.proxy,
       hostPackages: spec.hostPackages?.length ? [...new Set(spec.hostPackages)].sort() : undefined,
+      ...hostSettings(spec),
       addons: spec.addons,
       machineNetwork:
         hasLocal && network !== undefined

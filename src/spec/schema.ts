@@ -16,6 +16,7 @@ import { components } from './schema/components.ts';
 import { etcd } from './schema/etcd.ts';
 import { fencing } from './schema/fencing.ts';
 import { cidr, fieldDocs, label, patternString, text } from './schema/field.ts';
+import { hostSettings } from './schema/host-settings.ts';
 import { machine } from './schema/machine.ts';
 import { maintenance } from './schema/maintenance.ts';
 import { pki } from './schema/pki.ts';
@@ -202,6 +203,7 @@ const spec = z.strictObject({
       'name restarts nothing, and removing a name uninstalls nothing. See docs/guides/ssh-hosts.md#more-packages.',
     ['nfs-common', 'open-iscsi'],
   ),
+  ...hostSettings,
   addons: fieldDocs(
     z.array(addon).optional(),
     'Helm charts and manifests that up applies in this order, each after the one before it is ready. An entry that is ' +

@@ -76,6 +76,9 @@ function findingsOf(issue: Issue, source: Source): ShapeFinding[] {
   const value = ownValue(root, path);
   if (value === undefined) return [missing(path)];
   const name = path.length === 0 ? 'the document' : formatPath(path);
+  // The messages below quote the value, which can be secret.
+  if (path[1] === 'hostFiles' && path[3] === 'content')
+    return [invalid(path, `${name} must be a string`, 'put it in quotes, or indent it below content: |')];
   if (ADDRESS_PATTERNS.has(schemaAt(path)?.pattern ?? '') && hasIPv6(String(value))) {
     return [
       unsupported(path, `${name} ${formatValue(value)} is IPv6, ${IPV6_UNSUPPORTED}`, formatFix(path, String(value))),

@@ -6,6 +6,7 @@ import type { ApplicationSettings } from './applications.ts';
 import type { AddonEntry } from './charts.ts';
 import type { ComponentSettings, ConfigFields, ExtraArgs } from './component-settings.ts';
 import type { FencingSpec } from './fencing.ts';
+import type { HostSettings } from './host-settings.ts';
 import type { PinnedVersions } from './pinned-versions.ts';
 import type { RollingUpdate } from './rolling-update.ts';
 
@@ -239,7 +240,7 @@ export interface Adoption {
   readonly apiServerPort?: number;
 }
 
-export interface ClusterSpec extends ComponentSettings, ApplicationSettings {
+export interface ClusterSpec extends HostSettings, ComponentSettings, ApplicationSettings {
   readonly name: string;
   readonly adopted?: Adoption;
   /** With the v: v1.36.3. */

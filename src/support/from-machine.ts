@@ -68,11 +68,14 @@ export async function collectFromMachine(
 ): Promise<void> {
   const directory = `machines/${machine.name}`;
   const layout = facts?.layout ?? EMPTY_LAYOUT;
+  const hostFiles = hostFileModes(facts);
   await collection.attempt(directory, async () => {
-    const pods = await learnFromMachine(ctx, collection, machine, layout, root);
+    const pods = await learnFromMachine(ctx, collection, machine, layout, root, hostFiles);
     if (facts !== undefined) addFacts(collection, directory, facts);
     for (const [name, pod] of pods) collection.add(`${directory}/static-pods/${name}.yaml`, podSummary(pod, true));
-    const configs = [...CONFIG_FILES, layout.node?.configFile ?? '/var/lib/kubelet/config.yaml'];
+    const configs = [...CONFIG_FILES, layout.node?.configFile ?? '/var/lib/kubelet/config.yaml'].filter(
+      (path) => !hostFiles.has(path),
+    );
     for (const [name, content] of await readSections(ctx, machine, collect, [root, String(lines), ...configs])) {
       const text = content.toString();
       const failures = text.split('\n').filter((line) => line.startsWith(FAILED));
@@ -82,6 +85,11 @@ export async function collectFromMachine(
   });
 }
 
+/** The mode of each file of spec.hostFiles, by its path. */
+export function hostFileModes(facts: MachineFacts | undefined): ReadonlyMap<string, number> {
+  return new Map(Object.keys(facts?.host?.originals ?? {}).map((path) => [path, facts?.files[path]?.mode ?? 0]));
+}
+
 /** Learns the machine's secrets, and returns the static pods of the control plane. */
 export async function learnFromMachine(
   ctx: Context,
@@ -89,9 +97,19 @@ export async function learnFromMachine(
   machine: Machine,
   layout: Layout,
   root = '',
+  hostFiles: ReadonlyMap<string, number> = new Map(),
 ): Promise<[string, V1Pod][]> {
   const named = layout.files.filter(({ kind }) => kind === 'file').map(({ path }) => path);
-  const files = await readSections(ctx, machine, secretFiles, [root, layout.pkiDir, layout.manifestsDir, ...named]);
+  const files = await readSections(ctx, machine, secretFiles, [
+    root,
+    layout.pkiDir,
+    layout.manifestsDir,
+    ...named,
+    ...hostFiles.keys(),
+  ]);
+  // A host file that not everybody may read is secret as a whole.
+  for (const [path, mode] of hostFiles)
+    if ((mode & 0o004) === 0) collection.secrets.addValue(basename(path), files.get(path) ?? '');
   for (const [path, content] of files) learnFile(collection.secrets, layout, path, content);
   for (const { flags } of Object.values(layout.components))
     for (const [name, values] of flags)

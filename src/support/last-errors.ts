@@ -23,7 +23,7 @@ import type { MachineFacts } from '../node/facts.ts';
 import { Collection } from './collection.ts';
 import { API_SECRETS, learnFromApi } from './from-api.ts';
 import { learnFromHost } from './from-host.ts';
-import { learnFromMachine } from './from-machine.ts';
+import { hostFileModes, learnFromMachine } from './from-machine.ts';
 
 /** A component that rejects a flag prints several hundred lines of usage. */
 const LINES = 1_000;
@@ -46,7 +46,7 @@ export async function withLastErrors(
   await mapLimit(logs, MACHINES_AT_ONCE, ({ index, machine, log, facts }) =>
     collection.attempt(`the logs of ${machine}`, async () => {
       const remote = fleet.machine(machine);
-      await learnFromMachine(ctx, collection, remote, facts.layout);
+      await learnFromMachine(ctx, collection, remote, facts.layout, '', hostFileModes(facts));
       for (const [name, argv] of Object.entries(commandsFor(log)))
         collection.add(`${index}/${name}.log`, (await remote.exec(ctx, argv, { timeoutMs: 30_000 })).stdout);
     }),

@@ -52,7 +52,7 @@ export class ChrootMachine {
     return { exitCode: status ?? -1, stdout, stderr };
   }
 
-  put(path: string, content = 'x'): void {
+  put(path: string, content: string | Uint8Array = 'x'): void {
     mkdirSync(dirname(join(this.root, path)), { recursive: true });
     writeFileSync(join(this.root, path), content, { mode: 0o755 });
   }

@@ -1,4 +1,6 @@
 // What must hold after each step, at the moment that quorate says "healthy".
+
+import { expectHostSettings } from './host-settings.ts';
 import type { Checks } from './run-steps.ts';
 import { expectAllowedFromPods, expectForbiddenFromPods, expectServedAt } from './web.ts';
 import { expectWebhookDecides } from './webhook.ts';
@@ -9,4 +11,5 @@ export const CHECKS: Checks = {
   'the gateway serves': () => expectServedAt('traefik', 'traefik'),
   'the Service address serves': () => expectServedAt('default', 'web'),
   'the webhook admits one pod, and refuses another at each API server': expectWebhookDecides,
+  'each host has the file and the sysctl of cluster.yaml': expectHostSettings,
 };

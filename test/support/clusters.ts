@@ -140,6 +140,8 @@ const CLUSTERS = {
       services: { addresses: ['10.88.1.200-10.88.1.249'] },
       gateway: true,
       security: { networkPolicy: { default: 'deny' } },
+      hostFiles: [{ path: '/etc/site/token', content: 'open-sesame\n', mode: '0640', owner: 'root:adm' }],
+      hostSysctls: [{ values: { 'net.core.somaxconn': 8192 } }],
     },
   ],
   operations: ['10.88.3', SSH, { ...withApplications('10.88.3'), monitoring: { enabled: !IS_SLOW_HOST } }],

@@ -21,7 +21,8 @@ export async function explainFiles(
 ): Promise<readonly StepDetail[]> {
   const details: StepDetail[] = [];
   for (const { path, content } of files) {
-    const current = facts.files[path] && textOf(await machine.readFile(ctx, path));
+    const compared = facts.files[path]?.isReformatted ? writtenCopyPath(path) : path;
+    const current = facts.files[path] && textOf(await machine.readFile(ctx, compared));
     if (current === undefined) continue;
     const wanted = textOf(content);
     const written = isChangedByHand(facts, path)

@@ -89,7 +89,8 @@ function leftovers(
 /** Files that cluster.yaml no longer asks for. A file without a quorate copy belongs to the machine's owner. */
 function unchosen({ chosen }: Component, { spec, facts }: FileGroupInput): ObsoleteFiles | undefined {
   if (chosen === undefined) return undefined;
-  const wanted = chosen.files(spec).map(({ path }) => path);
+  const hostFiles = Object.keys(facts.host?.originals ?? {});
+  const wanted = [...chosen.files(spec).map(({ path }) => path), ...hostFiles];
   const written = Object.keys(facts.files).flatMap((path) => originalPath(path) ?? []);
   const left = written.filter(
     (path) => chosen.places.some((place) => path.startsWith(place)) && !wanted.includes(path),

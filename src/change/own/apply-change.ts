@@ -8,7 +8,7 @@ import type { Context } from '../../core/context.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { filesOf } from '../../node/component.ts';
-import { containerd } from '../../node/components/containerd.ts';
+import { containerd, isContainerdDropIn } from '../../node/components/containerd.ts';
 import { etcdService } from '../../node/components/etcd-service.ts';
 import { kubelet } from '../../node/components/kubelet.ts';
 import { staticPods } from '../../node/components/static-pods.ts';
@@ -19,26 +19,29 @@ import { nodeVersion } from '../engine/known-state.ts';
 import { applyFileGroupDiff, type FileGroupDiff } from '../files/managed-files.ts';
 import type { FileGroupInput } from '../files/node-groups.ts';
 import { writeManagedFiles } from '../files/written.ts';
+import { applyHostFiles } from '../host/files.ts';
 import { letFinish } from '../machine/external-balancer.ts';
 import { awaitStopped, findPids, isRunning, stopProgram } from '../machine/processes.ts';
 import { installBinaries } from '../steps/software.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { removeKubeletState } from './kubelet-state.ts';
 import { type MachineChange, withRestart } from './machine-change.ts';
-import { requireWorkingRuntime } from './try-runtime.ts';
+import { requireCriPlugin, requireWorkingRuntime } from './try-runtime.ts';
 
 /** Applies a change. The caller rolls back on failure. */
 export async function applyChange(
   ctx: Context,
   tools: Toolbox,
   input: FileGroupInput,
-  { binaries, parts, isResumed }: MachineChange,
+  change: MachineChange,
   staleState: readonly string[] = [],
 ): Promise<void> {
+  const { binaries, parts, dropIns = [], isResumed } = change;
   const remote = tools.fleet.machine(input.machine.name);
   // An interrupted run may have left it in its shutdown delay.
   if (input.machine.role === 'control-plane') await letFinish(ctx, tools, remote, false);
   await installBinaries(ctx, tools, input.machine.name, input.facts, binaries);
+  await applyHostFiles(ctx, tools.fleet, input.machine.name, dropIns);
   const restartsKubelet = isKubeletRestarted(parts);
   for (const { component, work } of parts) {
     if (component === staticPods) await changeStaticPods(ctx, tools, input, work, restartsKubelet);
@@ -54,6 +57,12 @@ export async function applyChange(
       await applyFileGroupDiff(ctx, remote, withRestart(work, kubelet.units ?? []));
     } else await applyFileGroupDiff(ctx, remote, work);
   }
+  if (restartsWithDropIns(input, change)) await requireCriPlugin(ctx, remote);
+}
+
+function restartsWithDropIns({ facts }: FileGroupInput, { parts, dropIns = [] }: MachineChange): boolean {
+  const isRestarted = parts.some(({ component }) => component === containerd);
+  return isRestarted && (dropIns.length > 0 || Object.keys(facts.files).some(isContainerdDropIn));
 }
 
 function isKubeletRestarted(parts: MachineChange['parts']): boolean {

@@ -15,6 +15,7 @@ import { isOlder, parseVersion } from '../../spec/versions.ts';
 import { nodeVersion } from '../engine/known-state.ts';
 import { explainFiles } from '../files/changed-lines.ts';
 import { type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
+import { affectedPaths, validateDropIns } from '../host/files.ts';
 import type { Attempt, Change } from '../lifecycle/backend.ts';
 import { type HealthyState, waitUntilHealthy } from '../machine/await-node.ts';
 import { withOwnServerOnly } from '../machine/balancer-rotation.ts';
@@ -84,6 +85,7 @@ export function ownChange(input: FileGroupInput, change: MachineChange): Change 
       ...(changes(ADMISSION_CONFIG_PATH) ? await explainRefusals(ctx, tools, spec) : []),
     ],
     prepare: async (ctx, { fleet }) => {
+      await validateDropIns(ctx, fleet, name, change.dropIns ?? []);
       if (machine.role === 'control-plane') await validateApiServerConfig(ctx, fleet.machine(name), input, change);
       return {
         components: await stoppedComponents(ctx, fleet.machine(name), input, change),
@@ -156,7 +158,13 @@ async function begin(ctx: Context, tools: Toolbox, input: FileGroupInput, change
   const remote = tools.fleet.machine(machine.name);
   const reset = await findKubeletReset(ctx, remote, input, change);
   const programs = change.binaries.map(({ installPath }) => installPath);
-  const former = await saveRollbackState(ctx, remote, formerState(input), programs);
+  const former = await saveRollbackState(
+    ctx,
+    remote,
+    formerState(input),
+    programs,
+    change.dropIns?.flatMap(affectedPaths),
+  );
   return {
     hint: hintAfterRollback(input, change),
     apply: async () => {

@@ -9,8 +9,10 @@ import { kubelet } from '../../node/components/kubelet.ts';
 import { staticPods } from '../../node/components/static-pods.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { LAST_GOOD_MARK, MANIFESTS_DIR } from '../../node/paths.ts';
-import { diffFileGroup, type FileGroupDiff } from '../files/managed-files.ts';
+import { diffFileGroup, type FileGroupDiff, type ManagedFiles } from '../files/managed-files.ts';
 import { type FileGroupInput, fileGroupOf } from '../files/node-groups.ts';
+import { type HostFileChange, hostFileChanges, isRolled } from '../host/file-changes.ts';
+import { describeChange } from '../host/files.ts';
 import { pendingControllers } from '../steps/controllers.ts';
 import { missingBinaries } from '../steps/software.ts';
 
@@ -18,6 +20,8 @@ export interface MachineChange {
   readonly binaries: readonly BinaryArtifact[];
   /** What is done for each component, in this order. */
   readonly parts: readonly ChangedPart[];
+  /** containerd's drop-ins from spec.hostFiles. */
+  readonly dropIns?: readonly HostFileChange[];
   /** The title of the part, if the change has exactly one. */
   readonly onlyPart?: string;
   /** A run was killed before the machine proved healthy: its units may still run what was there before. */
@@ -37,9 +41,11 @@ export function machineChange(input: FileGroupInput): MachineChange | undefined 
   const { spec, machine, facts } = input;
   const isResumed = facts.files[LAST_GOOD_MARK] !== undefined;
   const binaries = missingBinaries(spec, machine, facts);
+  const dropIns = hostFileChanges(input).filter((change) => isRolled(facts, change));
   const parts = ROLLING_UPDATE_COMPONENTS.filter((component) => runsThere(component, spec, machine)).flatMap(
     (component): ChangedPart[] => {
-      const work = diffFileGroup(facts, fileGroupOf(component, input));
+      const group = fileGroupOf(component, input);
+      const work = diffFileGroup(facts, component === containerd ? withDropIns(group, dropIns) : group);
       const { programs, units = [] } = component;
       const isRestarted = isResumed ? programs !== undefined : binaries.some(({ name }) => programs?.includes(name));
       if (isRestarted) return [{ component, work: withRestart(work, units) }];
@@ -57,10 +63,16 @@ export function machineChange(input: FileGroupInput): MachineChange | undefined 
   return {
     binaries,
     parts,
+    dropIns,
     isResumed,
     ...(only !== undefined && binaries.length + others.length === 0 ? { onlyPart: only.title } : {}),
     details: [...binaryLines(facts, binaries), ...planned.map(({ title, why }) => `${title}: ${why}`)],
   };
+}
+
+function withDropIns(group: ManagedFiles, dropIns: readonly HostFileChange[]): ManagedFiles {
+  const { drift = [], units } = group;
+  return { ...group, drift: [...drift, ...dropIns.map((change) => ({ what: describeChange(change), units }))] };
 }
 
 const ONLY_RESUMED = {

@@ -14,10 +14,8 @@ import type { HealthyState } from '../machine/await-node.ts';
 import { runningApiServer } from '../machine/processes.ts';
 
 const WRITTEN = ROLLING_UPDATE_COMPONENTS.flatMap(pathsOf);
-const KEEP_SCRIPT = renderScript(keep, {
-  // Every file that a change of a running machine may write, relative to its root.
-  KEPT_PATHS: [...WRITTEN, ...WRITTEN.map(writtenCopyPath), BINARIES_STAMP].map((path) => path.slice(1)).join(' '),
-});
+/** Every file of quorate that a change of a running machine may write. */
+const KEPT = [...WRITTEN, ...WRITTEN.map(writtenCopyPath), BINARIES_STAMP];
 
 const RESTORE_SCRIPT = renderScript(restore, {
   // Only those whose unit file was saved are restarted.
@@ -30,9 +28,11 @@ export async function saveRollbackState(
   machine: Machine,
   state: HealthyState,
   binaries: readonly string[],
+  otherFiles: readonly string[] = [],
 ): Promise<HealthyState> {
   const paths = binaries.map((path) => path.slice(1));
-  const argv = ['sh', '-c', KEEP_SCRIPT, 'keep', JSON.stringify(state), ...paths];
+  const script = renderScript(keep, { KEPT_PATHS: [...KEPT, ...otherFiles].map((path) => path.slice(1)).join(' ') });
+  const argv = ['sh', '-c', script, 'keep', JSON.stringify(state), ...paths];
   const { stdout } = await machine.exec(ctx, argv, { timeoutMs: 120_000 });
   return JSON.parse(stdout) as HealthyState;
 }

@@ -1,6 +1,11 @@
+import type { Observation } from '../../cluster/observe/observed.ts';
+import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { fileGroupInput } from '../files/node-groups.ts';
-import type { RepairPhase } from '../step.ts';
+import { requireHostFileContents, withHostFileSteps } from '../host/files.ts';
+import { hostKernelSteps } from '../host/kernel.ts';
+import type { RepairPhase, Step } from '../step.ts';
 import { certificateSteps, refusePkiConflicts } from '../steps/certificates.ts';
+import { containerdImportSteps } from '../steps/containerd-imports.ts';
 import { podRetrySteps } from '../steps/new-pods.ts';
 import { nodeTrustSteps } from '../steps/node-trust.ts';
 import { packageSteps } from '../steps/packages.ts';
@@ -19,15 +24,25 @@ export const prepareMachines: RepairPhase = {
   precheck: (_ctx, { fleet }, observed) => refuseNewNames(fleet.spec, observed),
   plan: (spec, observed) => {
     refusePkiConflicts(spec, observed);
-    return spec.machines.flatMap((machine) => [
-      ...[fileGroupInput(spec, observed, machine) ?? []].flat().flatMap(permissionSteps),
-      ...packageSteps(spec, observed, machine),
-      ...softwareSteps(spec, observed, machine),
-      ...cniPluginSteps(spec, observed, machine),
-      ...tcpTimeoutSteps(spec, observed, machine),
-      ...podRetrySteps(spec, observed, machine),
-      ...certificateSteps(spec, observed, machine),
-      ...nodeTrustSteps(spec, observed, machine),
-    ]);
+    return spec.machines.flatMap((machine) => machineSteps(spec, observed, machine));
   },
 };
+
+function machineSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec): readonly Step[] {
+  requireHostFileContents({ spec, observed, machine });
+  const input = fileGroupInput(spec, observed, machine);
+  if (input === undefined) return [];
+  return [
+    ...permissionSteps(input),
+    ...withHostFileSteps(input, packageSteps(spec, observed, machine)),
+    ...softwareSteps(spec, observed, machine),
+    // After quorate's own settings, so that a removed key returns to a value that suits the cluster.
+    ...hostKernelSteps(input),
+    ...containerdImportSteps(input),
+    ...cniPluginSteps(spec, observed, machine),
+    ...tcpTimeoutSteps(spec, observed, machine),
+    ...podRetrySteps(spec, observed, machine),
+    ...certificateSteps(spec, observed, machine),
+    ...nodeTrustSteps(spec, observed, machine),
+  ];
+}

@@ -1,5 +1,7 @@
 import { Argument, Option } from 'commander';
 import { checkNamedCas } from '../../cluster/company-ca/notes.ts';
+import { readHostFiles } from '../../cluster/observe/host-files.ts';
+import { unreadHostFiles } from '../../cluster/policies/host-files.ts';
 import { specPolicyNotes } from '../../cluster/policies/notes.ts';
 import { count } from '../../core/terminal/format.ts';
 import { productionNotes } from '../../doctor/production-notes.ts';
@@ -37,7 +39,12 @@ export async function run(session: Session, { args }: Invocation<object, [string
     quorum: quorum(voters),
     tolerance: failureTolerance(voters),
     problems: warnings,
-    notes: [...specPolicyNotes(spec), ...productionNotes(spec), ...(await checkNamedCas(spec))],
+    notes: [
+      ...specPolicyNotes(spec),
+      ...productionNotes(spec),
+      ...(await checkNamedCas(spec)),
+      ...unreadHostFiles(spec, await readHostFiles(spec)),
+    ],
   };
   const machines = `${count(data.controlPlanes, 'control plane')}, ${count(data.workers, 'worker')}`;
   return {

@@ -11,6 +11,7 @@ import { openFleet } from '../../change/open-fleet.ts';
 import { type UpRequest, upPlan } from '../../change/up-plan.ts';
 import { warnOfCas } from '../../cluster/company-ca/notes.ts';
 import { observe } from '../../cluster/observe/observe.ts';
+import { unreadHostFiles } from '../../cluster/policies/host-files.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { inspectionRequests } from '../../doctor/machines/index.ts';
@@ -39,6 +40,7 @@ export function up(ctx: Context, spec: ClusterSpec, options: UpOptions, verb = '
     const cluster = await openCluster(ctx, spec, options, inspections);
     await rememberArchitectures(spec, cluster.observed.machines);
     warnOfCas(ctx, spec, cluster.observed);
+    for (const { text } of unreadHostFiles(spec, cluster.observed.hostFiles)) ctx.emit('warning', { text });
     await preflight(ctx, cluster, options);
     const plan = await upPlan(ctx, cluster, options);
     const { report: first } = await apply(cluster, plan);

@@ -35,6 +35,7 @@ function withoutSteps({ skipped, incomplete, notes }: PlanReport & Checked, refu
   if (refusedUntil !== undefined) return `no steps; quorate up refuses to run ${refusedUntil}`;
   if (notes?.some(({ id }) => id === 'object-edited' || id === 'unit-overridden'))
     return 'nothing to change: quorate up keeps the edits above';
+  if (notes?.some(({ id }) => id === 'host-file-unread')) return 'nothing to change, but some host files were not read';
   return `nothing to change${skipped.length > 0 ? ' on the reachable machines' : ': the cluster matches cluster.yaml'}`;
 }
 

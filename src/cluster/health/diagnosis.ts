@@ -6,6 +6,7 @@ import { byBackend } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { type NextStep, repairWithUp } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
+import { unreadHostFiles } from '../policies/host-files.ts';
 import { type Note, unsetPodRestrictions } from '../policies/notes.ts';
 import { adoptedNotes } from './adopted-notes.ts';
 import { overridingDropIns } from './drop-ins.ts';
@@ -34,7 +35,11 @@ export const diagnosisFor = byBackend<Diagnosis>({
     startMembers: () => repairWithUp('restores the files of etcd, and starts stopped services'),
     startUnits: () => repairWithUp('enables and starts it'),
     healthNotes: () => [],
-    planNotes: (spec, observed) => [...unsetPodRestrictions(spec), ...overridingDropIns(spec, observed)],
+    planNotes: (spec, observed) => [
+      ...unsetPodRestrictions(spec),
+      ...overridingDropIns(spec, observed),
+      ...unreadHostFiles(spec, observed.hostFiles),
+    ],
   },
   kubeadm: {
     foreignHosts,

@@ -33,7 +33,8 @@ const commentOut = ({ file, number }: ConfigLine) => ['sed', '-i', '--follow-sym
 /** Components read their files only at startup, so a change takes effect at the next boot. */
 const changedFiles: Check = ({ spec, machine, facts }) => {
   const { files } = facts;
-  const changed = alteredFiles(facts, componentsOn(spec, machine).flatMap(pathsOf));
+  const hostFiles = Object.keys(facts.host?.originals ?? {});
+  const changed = alteredFiles(facts, [...componentsOn(spec, machine).flatMap(pathsOf), ...hostFiles]);
   return [...damagedBinaries(facts), ...changed].map((path) =>
     path in files
       ? { what: `${path} was changed by hand, and the next boot uses it`, fix: 'quorate plan', fixKind: 'inspect' }

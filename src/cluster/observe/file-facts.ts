@@ -1,6 +1,8 @@
 // Parses the facts of facts.sh about files, directories, drop-ins and installed programs.
 import { fromBase64 } from '../../core/text.ts';
 import type { FileState, MachineFacts, Permissions } from '../../node/facts.ts';
+import { CONTAINERD_CONFIG_PATH, WRITTEN_DIR } from '../../node/paths.ts';
+import { haveSameSettings } from '../../node/toml-settings.ts';
 import type { RecordsOf } from './kernel-facts.ts';
 
 type BinaryFacts = Pick<MachineFacts, 'binaries' | 'deletedBinaries' | 'alteredBinaries'>;
@@ -17,11 +19,20 @@ export function parseFileFacts(
   const dropIns: Record<string, string[]> = {};
   for (const [path = '', key = ''] of of('drop-in')) dropIns[path] = [...new Set([...(dropIns[path] ?? []), key])];
   return {
-    files: Object.fromEntries(files),
+    files: ignoringFormat(Object.fromEntries(files), of),
     ...(directories.length > 0 && { openDirectories: Object.fromEntries(directories) }),
     ...(of('drop-in').length > 0 && { dropIns }),
     ...parseBinaries(of, sums),
   };
+}
+
+/** NVIDIA's toolkit saves containerd's configuration in its own format whenever it adds its drop-in. */
+function ignoringFormat(files: MachineFacts['files'], of: RecordsOf): MachineFacts['files'] {
+  const [written, current] = of('containerd-config').map(([data = '']) => fromBase64(data));
+  const [copy, seen] = [files[WRITTEN_DIR + CONTAINERD_CONFIG_PATH], files[CONTAINERD_CONFIG_PATH]];
+  if (!(written && current && copy && seen && haveSameSettings(written, current))) return files;
+  const { sha256, mtimeMs } = copy;
+  return { ...files, [CONTAINERD_CONFIG_PATH]: { ...seen, sha256, mtimeMs, isReformatted: true } };
 }
 
 function permissionsOf(mode = '0', uid = '0'): Permissions {

@@ -21,6 +21,7 @@ import type {
 } from '../../node/facts.ts';
 import { STABLE_MS } from '../../node/facts.ts';
 import { type HardwareReport, parseHardwareReport } from '../../node/hardware-report.ts';
+import { parseHostFacts } from '../../node/host-facts.ts';
 import { OBSERVED_MODULES, OBSERVED_SYSCTLS } from '../../node/kernel-settings.ts';
 import { parseAdoptedMark, parseLayout } from '../../node/layout.ts';
 import { renderScript } from '../../node/script.ts';
@@ -88,13 +89,15 @@ export interface ExtraFactsRequest {
   readonly nextBoot?: boolean | undefined;
   readonly skipPins?: boolean | undefined;
   readonly hostPackages?: readonly string[] | undefined;
+  /** See hostFactsRequest. */
+  readonly host?: Readonly<Record<string, string>>;
 }
 
 /** The facts, and the response to `request`. */
 export async function inspectMachine(
   ctx: Context,
   machine: Machine,
-  { request, backupDirectory, nextBoot, skipPins, hostPackages }: ExtraFactsRequest = {},
+  { request, backupDirectory, nextBoot, skipPins, hostPackages, host }: ExtraFactsRequest = {},
 ): Promise<{ readonly facts: MachineFacts } & Pick<ObservedMachine, 'inspection' | 'ufwRules' | 'boot'>> {
   const before = Date.now();
   const argv = ['sh', '-c', FACTS_SCRIPT, 'facts', ...MANAGED_PATHS, '--', ...OBSERVED_UNITS];
@@ -104,6 +107,7 @@ export async function inspectMachine(
     ...(nextBoot ? { NEXT_BOOT: NEXT_BOOT_SCRIPT } : {}),
     ...(skipPins ? { SKIP_PINS: 'yes' } : {}),
     ...(hostPackages === undefined ? {} : { LISTED_PACKAGES: hostPackages.join(' ') }),
+    ...host,
   };
   const { stdout, stderr } = await machine.exec(ctx, argv, { timeoutMs: 30_000, env }).catch(withoutRecords);
   refuseIncomplete(machine.name, { stdout, stderr });
@@ -176,6 +180,7 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     ...(clockSkewMs === 0 ? {} : { clockSlackMs: at.toMs - at.fromMs }),
     ...etcdUserOf(of('etcd-user')[0]),
     ...parseFileFacts(of),
+    ...parseHostFacts(of('host')),
     units: parseUnits(
       of('unit').map(([line = '']) => line),
       number('now') / 1e6,

@@ -17,6 +17,7 @@ import { sleep, throwIfAborted } from '../../core/wait.ts';
 import { type Fleet, withLeavingMachines } from '../../machines/fleet.ts';
 import { nodeBackend } from '../../node/backend.ts';
 import type { MachineFacts } from '../../node/facts.ts';
+import { hostFactsRequest } from '../../node/host-facts.ts';
 import { ADOPTED_PATH, API_SERVER_MANIFEST, FORMED_PATH, WRITTEN_DIR } from '../../node/paths.ts';
 import { meshOf } from '../../spec/mesh.ts';
 import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
@@ -41,6 +42,7 @@ import { readAlertmanagerFile } from './alertmanager-config.ts';
 import { observeBucketFiles } from './bucket-credentials.ts';
 import { clocksOf } from './clocks.ts';
 import { withOwnFacts } from './foreign.ts';
+import { readHostFiles } from './host-files.ts';
 import type { InspectionRequest } from './inspect-host.ts';
 import { withMachineNames } from './lease-holders.ts';
 import { inspectMachine } from './machine-facts.ts';
@@ -107,6 +109,7 @@ async function observeAll(ctx: Context, fleet: Fleet, options: ObserveOptions): 
     ...(registryAccess === undefined ? {} : { registryAccess }),
     ...(alertmanagerConfig === undefined ? {} : { alertmanagerConfig }),
     ...(fleet.spec.addons && { chartFiles: await observeChartFiles(ctx, fleet.spec) }),
+    ...(fleet.spec.hostFiles && { hostFiles: await readHostFiles(fleet.spec) }),
     vipHolders: vipHolders(fleet, machines),
   };
   const observed = { ...base, ...(await observeParts(ctx, fleet, machines, options)) };
@@ -240,13 +243,15 @@ async function observeMachines(
 ): Promise<Record<string, ObservedMachine>> {
   const statuses = (await fleet.provider?.status(ctx, withLeavingMachines(fleet.spec, fleet.leaving))) ?? [];
   const states = new Map(statuses.map(({ name, state }) => [name, state]));
-  const inspectOne = async ({ name, local, role }: MachineSpec): Promise<ObservedMachine> => {
+  const inspectOne = async (machine: MachineSpec): Promise<ObservedMachine> => {
+    const { name, local, role } = machine;
     const state = states.get(name) ?? 'running';
     if (state !== 'running') return { name, state };
     try {
       const backupDirectory = role === 'control-plane' ? fleet.spec.etcd.snapshots.directory : undefined;
       const { hostPackages } = fleet.spec;
-      const more = { request: inspections[name], backupDirectory, nextBoot, skipPins, hostPackages };
+      const host = hostFactsRequest(fleet.spec, machine);
+      const more = { request: inspections[name], backupDirectory, nextBoot, skipPins, hostPackages, host };
       const { facts, ...inspection } = await inspectMachine(ctx, fleet.machine(name), more);
       // A local machine sees all memory of this host, and may use less.
       const memoryBytes = Math.min(facts.memoryBytes, local?.memoryBytes ?? Number.POSITIVE_INFINITY);

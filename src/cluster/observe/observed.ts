@@ -17,6 +17,7 @@ import { mayLackEtcd } from '../kube/probe.ts';
 import type { EndpointProbe } from '../kube/probe-endpoint.ts';
 import type { ObservedApiServer, ObservedKube } from '../kube/types.ts';
 import type { MeshCaFile } from '../mesh/ca.ts';
+import type { HostFileContents } from './host-files.ts';
 import type { ClusterInspection } from './inspect-cluster.ts';
 import type { HostInspection } from './inspect-host.ts';
 import type { PingResult } from './links.ts';
@@ -87,6 +88,7 @@ export interface Observation {
   readonly charts?: InstalledCharts;
   /** spec.addons on this host. */
   readonly chartFiles?: ChartFiles;
+  readonly hostFiles?: HostFileContents;
   /** Machines that hold the virtual IP. More than one is a fault. */
   readonly vipHolders: readonly string[];
   readonly inspection?: ClusterInspection;

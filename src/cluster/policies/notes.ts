@@ -34,6 +34,7 @@ export interface Note {
     | 'object-edited'
     | 'objects-unchecked'
     | 'unit-overridden'
+    | 'host-file-unread'
     | 'admission-unchecked'
     | 'next-boot'
     | 'graceful-shutdown'

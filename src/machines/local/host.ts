@@ -26,6 +26,7 @@ import { areImagesReady } from './images.ts';
 import { bridgeName, clusterDir } from './layout.ts';
 import { ensureNetwork, interfaceNames, isNetworkReady, refuseNetworkConflict, removeNetwork } from './network.ts';
 import {
+  asRecorded,
   type LocalClusterRecord,
   listLocalClusters,
   listMachineDirs,
@@ -91,7 +92,7 @@ export async function isHostSetUp(ctx: Context, spec: ClusterSpec): Promise<bool
 
 /** Ignores the path of the file. */
 function isSameSpec(a: ClusterSpec, b: ClusterSpec): boolean {
-  const plain = ({ file: _file, ...rest }: ClusterSpec): unknown => JSON.parse(JSON.stringify(rest));
+  const plain = ({ file: _file, ...rest }: ClusterSpec): unknown => JSON.parse(JSON.stringify(asRecorded(rest)));
   return isDeepStrictEqual(plain(a), plain(b));
 }
 

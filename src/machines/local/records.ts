@@ -4,6 +4,7 @@ import { writeAtomic } from '../../core/atomic-file.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { readdirOrEmpty, readTextOrUndefined } from '../../core/file.ts';
 import { withEvictionRules } from '../../spec/eviction.ts';
+import { withoutContent } from '../../spec/host-settings.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { clusterDir, clustersDir, machineLayout } from './layout.ts';
 
@@ -40,7 +41,13 @@ export async function readClusterRecord(cluster: string): Promise<LocalClusterRe
 /** Mode 0600, because a specification names hosts and key files. */
 export async function writeClusterRecord(record: LocalClusterRecord): Promise<void> {
   await mkdir(join(clusterDir(record.spec.name), 'machines'), { recursive: true, mode: 0o700 });
-  await writeAtomic(clusterFile(record.spec.name), `${JSON.stringify(record, null, 2)}\n`, 0o600);
+  const text = JSON.stringify({ ...record, spec: asRecorded(record.spec) }, null, 2);
+  await writeAtomic(clusterFile(record.spec.name), `${text}\n`, 0o600);
+}
+
+/** Without the contents of host files, which can be secret. */
+export function asRecorded(spec: ClusterSpec): ClusterSpec {
+  return { ...spec, hostFiles: spec.hostFiles?.map(withoutContent) };
 }
 
 /** Undefined before the machine is created. Throws MACHINE_FAILED for a broken file. */

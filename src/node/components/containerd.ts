@@ -1,17 +1,27 @@
 // containerd and the command-line tools that speak to it.
+
+import { createHash } from 'node:crypto';
+import { dirname } from 'node:path/posix';
 import { imageReference } from '../../artifacts/catalog.ts';
 import { RUNC_SHIM, type RuntimeSpec } from '../../spec/applications.ts';
+import { hostFilesOn } from '../../spec/host-settings.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
 import type { MachineFacts } from '../facts.ts';
 import { rootFile, textFile } from '../file.ts';
-import { CONTAINERD_SOCKET, PROXY_PATH } from '../paths.ts';
+import { CONTAINERD_CONFIG_PATH, CONTAINERD_SOCKET, PROXY_PATH } from '../paths.ts';
 import { envAssignments, proxyVariables } from '../proxy.ts';
 
 const RUNTIME = "plugins.'io.containerd.cri.v1.runtime'";
 const IMAGES = "plugins.'io.containerd.cri.v1.images'";
 
 const UNIT = 'containerd.service';
+
+const DROP_IN_DIR = '/etc/containerd/conf.d';
+/** containerd follows only the imports of the file itself, although its default configuration has this one too. */
+const IMPORTS = `imports = ['${DROP_IN_DIR}/*.toml']\n`;
+
+export const CHECK_CONTAINERD_CONFIG: readonly string[] = ['containerd', '--config', '{}', 'config', 'dump'];
 
 /** systemd's default is 1024:524288. Servers that do not raise the soft limit fail under load. */
 const OPEN_FILES = { soft: 65_536, hard: 524_288 } as const;
@@ -23,9 +33,7 @@ export const containerd: Component = {
   about: 'Runs containers. A new version or configuration drains the node first.',
   runsOn: PLACEMENTS.nodes,
   files: [
-    textFile('/etc/containerd/config.toml', ({ spec, facts, machine }) => containerdConfig(spec, facts, machine), {
-      restarts: UNIT,
-    }),
+    textFile(CONTAINERD_CONFIG_PATH, configFile, { restarts: UNIT }),
     textFile(unitPath(UNIT), ({ facts, spec }) => containerdUnit(facts, spec.proxy !== undefined)),
     rootFile(PROXY_PATH, proxyFile, { restarts: UNIT }),
     textFile('/etc/crictl.yaml', crictlConfig),
@@ -37,10 +45,27 @@ export const containerd: Component = {
   change: 'rolled',
 };
 
+export function isContainerdDropIn(path: string): boolean {
+  return dirname(path) === DROP_IN_DIR && path.endsWith('.toml');
+}
+
+/** True if the machine's configuration is right but for the import, and that would import nothing. */
+export function lacksOnlyImports({ spec, facts, machine }: NodeInput): boolean {
+  const earlier = containerdConfig(spec, facts, machine).replace(IMPORTS, '');
+  if (facts.files[CONTAINERD_CONFIG_PATH]?.sha256 !== createHash('sha256').update(earlier).digest('hex')) return false;
+  return ![...Object.keys(facts.files), ...hostFilesOn(spec, machine).map(({ path }) => path)].some(isContainerdDropIn);
+}
+
+/** The import alone is no reason for a drain: change/steps/containerd-imports.ts adds it. */
+function configFile(input: NodeInput): string {
+  const text = containerdConfig(input.spec, input.facts, input.machine);
+  return lacksOnlyImports(input) ? text.replace(IMPORTS, '') : text;
+}
+
 /** See docs/cri/config.md of containerd 2.x. */
 export function containerdConfig(spec: ClusterSpec, facts: MachineFacts, machine?: MachineSpec): string {
   return `version = 3
-root = '/var/lib/containerd'
+${IMPORTS}root = '/var/lib/containerd'
 state = '/run/containerd'
 
 [plugins.'io.containerd.service.v1.diff-service']

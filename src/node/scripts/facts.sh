@@ -10,6 +10,7 @@
 . lib/etcd-disk.sh
 . lib/foreign.sh
 . lib/hardware-report.sh
+. lib/host-facts.sh
 . lib/layout.sh
 . lib/programs.sh
 . lib/systemd.sh
@@ -56,6 +57,10 @@ cluster=
 [ -f "$CLUSTER_PATH" ] && first_line cluster "$CLUSTER_PATH" && cluster=$value
 foreign
 encoded adopted "$ADOPTED_PATH"
+host_facts
+if [ -f "$WRITTEN_DIR$CONTAINERD_CONFIG_PATH" ] && ! cmp -s "$WRITTEN_DIR$CONTAINERD_CONFIG_PATH" "$CONTAINERD_CONFIG_PATH"; then
+  for path in "$WRITTEN_DIR$CONTAINERD_CONFIG_PATH" "$CONTAINERD_CONFIG_PATH"; do encoded containerd-config "$path"; done
+fi
 discover_layout
 print_layout
 # What lies elsewhere on hosts that quorate did not build. `named` has a path on each line.

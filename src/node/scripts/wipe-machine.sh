@@ -12,6 +12,7 @@ others=
 . lib/etcd-disk.sh
 . lib/flannel-address.sh
 . lib/foreign.sh
+. lib/host-settings.sh
 . lib/kernel.sh
 . lib/moved-peers.sh
 . lib/programs.sh
@@ -88,7 +89,11 @@ if [ "$2" != foreign ]; then
   if [ -n "$cluster" ] && [ "$cluster" != "$1" ]; then echo "cluster $cluster ($CLUSTER_PATH)"; exit 46; fi
   if [ -n "$(foreign)" ]; then foreign | awk -F '\t' '{ print $2 " (" $3 ")" }'; exit 46; fi
   # Without quorate's marker file, nothing here is quorate's: containers and a containerd may belong to others.
-  if [ ! -e "$CLUSTER_PATH" ] && [ ! -e "$BINARIES_STAMP" ]; then exit 0; fi
+  if [ ! -e "$CLUSTER_PATH" ] && [ ! -e "$BINARIES_STAMP" ]; then
+    # Host files are written before the marker.
+    restore_originals
+    exit
+  fi
 elif [ -n "$(foreign)" ]; then
   remove_foreign
 fi
@@ -159,6 +164,9 @@ drop_rules KUBE-
 for link in cni0 flannel.1 flannel-v6.1; do ip link delete "$link" 2>/dev/null; done
 drop_flannel_address
 remove_cilium || refuse
+restore_originals
+# shellcheck disable=SC2181 # a condition would switch off its `set -e`
+[ $? = 0 ] || exit 1
 restore_settings "$FORMER_SETTINGS_PATH"
 
 # The data goes first: the files include the mark that this machine's etcd member has had data.

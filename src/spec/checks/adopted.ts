@@ -137,6 +137,9 @@ const RENDERED: readonly RenderedSetting[] = [
   [['pki'], 'the CAs stay yours'],
   [['registries'], 'configure the container runtime on the machines'],
   [['hostPackages'], 'install the packages when you provision the machines'],
+  [['hostFiles'], 'write the files when you provision the machines'],
+  [['hostSysctls'], 'write a file in /etc/sysctl.d on the machines'],
+  [['hostModules'], 'write a file in /etc/modules-load.d on the machines'],
   [['proxy'], 'configure the container runtime and the package manager on the machines'],
 ];
 

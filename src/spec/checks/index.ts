@@ -10,6 +10,7 @@ import { checkComponents } from './components/index.ts';
 import { checkDualStack, withoutIPv6 } from './dual-stack.ts';
 import { checkFencing } from './fencing.ts';
 import { checkHostPackages } from './host-packages.ts';
+import { checkHostSettings } from './host-settings.ts';
 import { checkDrivers, checkLabelsAndTaints, checkResources } from './machines.ts';
 import { checkMesh } from './mesh.ts';
 import { checkDnsNames, checkNames } from './names.ts';
@@ -73,5 +74,10 @@ export function checkSemantics(draft: ClusterDraft, today?: string): readonly Fi
   const view = viewOf(draft, today);
   if (view.spec.adopted !== undefined) return checkAdopted(view);
   const ipv4 = withoutIPv6(view);
-  return [...CHECKS.flatMap((check) => [...check(ipv4)]), ...checkDualStack(view), ...checkMesh(view)];
+  return [
+    ...CHECKS.flatMap((check) => [...check(ipv4)]),
+    ...checkDualStack(view),
+    ...checkMesh(view),
+    ...checkHostSettings(view),
+  ];
 }

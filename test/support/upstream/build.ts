@@ -25,7 +25,7 @@ export interface Workspace {
 }
 
 /** `module`: another project, which is compiled with Kubernetes' versions of their shared libraries. */
-export async function openWorkspace(name: string, module?: GoModule): Promise<Workspace> {
+export async function openWorkspace(name: string, module?: GoModule, { cgo = false } = {}): Promise<Workspace> {
   const ctx = silentContext();
   const go = (await findGo(ctx))?.path ?? 'go';
   const lead = projects.kubernetes(VERSION);
@@ -36,7 +36,7 @@ export async function openWorkspace(name: string, module?: GoModule): Promise<Wo
   await writeWrapperModule(ctx, go, directory, build, modules);
   // The flags of src/artifacts/build/compile.ts: most packages are in Go's cache with them.
   const flags = ['-trimpath', '-gcflags=all=-dwarf=false', `-ldflags=-s -w ${lead.flags.join(' ')}`];
-  const options = { cwd: directory, env: goEnv(false), timeoutMs: 6 * DEADLINE_MS };
+  const options = { cwd: directory, env: goEnv(cgo), timeoutMs: 6 * DEADLINE_MS };
   return {
     directory,
     sources: modules[0]?.dir ?? '',

@@ -7,10 +7,13 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { runCommand } from '../../../src/core/command.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import type { Machine } from '../../../src/machines/machine.ts';
+import type { MachineFacts } from '../../../src/node/facts.ts';
+import { NO_HOST_FACTS } from '../../../src/node/host-facts.ts';
 import { Collection } from '../../../src/support/collection.ts';
 import { learnPod, learnSecret, podSummary } from '../../../src/support/from-api.ts';
 import { collectFromMachine } from '../../../src/support/from-machine.ts';
 import type { KnownSecrets } from '../../../src/support/known-secrets.ts';
+import { makeFacts } from '../node/helpers.ts';
 
 const WORD = 'quiet "fox" & <owl>?';
 const base64 = (text: string | Buffer) => Buffer.from(text).toString('base64');
@@ -99,7 +102,7 @@ describe('a machine', () => {
   let root = '';
   afterEach(() => rmSync(root, { recursive: true }));
 
-  async function collect(files: Readonly<Record<string, string>>) {
+  async function collect(files: Readonly<Record<string, string>>, facts?: MachineFacts) {
     root = mkdtempSync(join(tmpdir(), 'quorate-support-'));
     const programs = ['journalctl', 'systemctl', 'ip', 'ss', 'df'].map((name) => [`/bin/${name}`, '#!/bin/sh\n']);
     for (const [path, content] of Object.entries<string>({ ...Object.fromEntries(programs), ...files })) {
@@ -109,7 +112,7 @@ describe('a machine', () => {
     const env = { PATH: `${root}/bin:${process.env.PATH}` };
     const exec: Machine['exec'] = (ctx, argv, options) => runCommand(ctx, argv, { ...options, env });
     const collection = new Collection(silentContext());
-    await collectFromMachine(silentContext(), collection, { name: 'w1', exec } as Machine, undefined, {
+    await collectFromMachine(silentContext(), collection, { name: 'w1', exec } as Machine, facts, {
       lines: 1,
       root,
     });
@@ -129,6 +132,14 @@ describe('a machine', () => {
     expect([...files.keys()]).toEqual(['machines/w1/pods/kube-system_etcd-w1_1/etcd/0.log', 'machines/w1/system.txt']);
     expect([...files.values()][0]).toBe('[redacted] [redacted] [redacted] stay\n');
     expect(unread).toEqual([{ what: 'machines/w1/system.txt', why: 'ss exited with code 3' }]);
+  });
+
+  it('gives no host file, and finds the content of a private one in logs', async () => {
+    const host = { ...NO_HOST_FACTS, originals: { '/etc/site/a': 'absent', '/etc/resolv.conf': 'kept' } } as const;
+    const disk = { '/etc/site/a': 'open-sesame\n', '/etc/resolv.conf': 'search a', [LOG]: 'said open-sesame\n' };
+    const { files } = await collect(disk, { ...makeFacts(), host });
+    expect([...files.values()]).toContain('said [redacted]\n');
+    expect([...files.keys()].join()).not.toContain('resolv.conf');
   });
 
   it('gives no logs if its secrets cannot be read', async () => {

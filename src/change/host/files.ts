@@ -1,0 +1,122 @@
+// Writes the files of spec.hostFiles, and restores the originals of removed entries.
+import type { Context } from '../../core/context.ts';
+import { count } from '../../core/terminal/format.ts';
+import { throwIfAborted } from '../../core/wait.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import { CHECK_CONTAINERD_CONFIG, isContainerdDropIn } from '../../node/components/containerd.ts';
+import { rootFile } from '../../node/file.ts';
+import { ORIGINALS_DIR, STAGED_HOST_FILE } from '../../node/paths.ts';
+import { hostFilesOn } from '../../spec/host-settings.ts';
+import { validateCandidates } from '../files/candidates.ts';
+import type { FileGroupInput } from '../files/node-groups.ts';
+import { writtenCopyPath } from '../files/written.ts';
+import type { Step } from '../step.ts';
+import {
+  type Content,
+  contentOf,
+  type HostFileChange,
+  hostFileChanges,
+  isRolled,
+  type MachineInCluster,
+  obstacleTo,
+} from './file-changes.ts';
+import { changeHost, refused } from './run.ts';
+
+/** Needs no facts, so that `machine replace` refuses before it wipes the last copy. Throws HOST_SETTING_REFUSED. */
+export function requireHostFileContents(input: MachineInCluster): void {
+  const { spec, observed, machine } = input;
+  if (!['running', 'absent'].includes(observed.machines[machine.name]?.state ?? '')) return;
+  for (const entry of hostFilesOn(spec, machine)) {
+    const content = contentOf(input, entry);
+    if ('problem' in content) throw refused(machine.name, `write ${entry.path}`, content.problem);
+  }
+}
+
+/**
+ * apt's files come before `packages`, which may need them. The others come after, because packages create their owners
+ * and their originals. Throws HOST_SETTING_REFUSED.
+ */
+export function withHostFileSteps(input: FileGroupInput, packages: readonly Step[]): readonly Step[] {
+  const { machine, facts } = input;
+  const changes = hostFileChanges(input);
+  for (const change of changes) {
+    const obstacle = obstacleTo(facts, change);
+    if (obstacle !== undefined) throw refused(machine.name, `write ${change.path}`, obstacle);
+  }
+  const ofApt = changes.filter(({ path }) => path.startsWith('/etc/apt/'));
+  const others = changes.filter((change) => !ofApt.includes(change) && !isRolled(facts, change));
+  return [...stepsFor(machine.name, 'apt-files', ofApt), ...packages, ...stepsFor(machine.name, 'host-files', others)];
+}
+
+function stepsFor(name: string, id: string, changes: readonly HostFileChange[]): readonly Step[] {
+  if (changes.length === 0) return [];
+  return [
+    {
+      id: `${name}/${id}`,
+      lane: name,
+      machine: name,
+      title: `change ${count(changes.length, 'host file')}`,
+      why: 'differs from spec.hostFiles',
+      details: changes.filter(({ isChangedByHand }) => !isChangedByHand).map(describeChange),
+      explain: async () =>
+        changes.filter((one) => one.isChangedByHand).map((one) => ({ text: describeChange(one), reverts: one.path })),
+      run: async (ctx, { fleet }) => {
+        await validateDropIns(ctx, fleet, name, changes);
+        await applyHostFiles(ctx, fleet, name, changes);
+      },
+    },
+  ];
+}
+
+export function describeChange({ path, why, wanted }: HostFileChange): string {
+  const from = wanted && 'holder' in wanted.content ? ` (from the copy on ${wanted.content.holder})` : '';
+  return `${path}: ${why}${from}`;
+}
+
+/** The files that a rollback needs in order to undo the change. */
+export function affectedPaths({ path }: HostFileChange): readonly string[] {
+  return [path, writtenCopyPath(path), `${ORIGINALS_DIR}/kept${path}`, `${ORIGINALS_DIR}/absent${path}`];
+}
+
+/** Throws CONFIG_REJECTED. */
+export async function validateDropIns(
+  ctx: Context,
+  fleet: Fleet,
+  name: string,
+  changes: readonly HostFileChange[],
+): Promise<void> {
+  for (const { path, wanted } of changes) {
+    if (wanted === undefined || !isContainerdDropIn(path)) continue;
+    const bytes = await bytesOf(ctx, fleet, name, path, wanted.content);
+    await validateCandidates(ctx, fleet.machine(name), [rootFile(path, bytes, { check: CHECK_CONTAINERD_CONFIG })]);
+  }
+}
+
+/** Throws HOST_SETTING_REFUSED. */
+export async function applyHostFiles(
+  ctx: Context,
+  fleet: Fleet,
+  name: string,
+  changes: readonly HostFileChange[],
+): Promise<void> {
+  const remote = fleet.machine(name);
+  for (const { path, wanted } of changes) {
+    if (wanted === undefined) {
+      await changeHost(ctx, remote, `restore ${path}`, ['restore_file', path]);
+      continue;
+    }
+    await remote.writeFiles(ctx, [rootFile(STAGED_HOST_FILE, await bytesOf(ctx, fleet, name, path, wanted.content))]);
+    await changeHost(ctx, remote, `write ${path}`, ['write_file', path, wanted.entry.mode, wanted.entry.owner]);
+  }
+}
+
+async function bytesOf(ctx: Context, fleet: Fleet, name: string, path: string, content: Content): Promise<Uint8Array> {
+  if ('bytes' in content) return content.bytes;
+  if ('problem' in content) throw refused(name, `write ${path}`, content.problem);
+  const holder = fleet.machine(content.holder);
+  // The error of an interrupted read would quote the content.
+  const copy = await holder.readFile(ctx, writtenCopyPath(path)).catch(() => undefined);
+  throwIfAborted(ctx);
+  if (copy === undefined) throw refused(name, `write ${path}`, `the copy on ${content.holder} cannot be read`);
+  return copy;
+}
