@@ -40,6 +40,7 @@ gh                   gh
 pipx                 pipx
 '
 tests='
+bird                 bird2
 busybox              busybox
 chromium             chromium
 fence_ipmilan        fence-agents

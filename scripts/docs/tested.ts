@@ -80,6 +80,12 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     never: 'more than five nodes; a node that was joined by hand',
   },
   'several subnets without a load balancer': { local: NO, ssh: 'clusters/subnets', adopted: NO, never: 'the gateway' },
+  'addresses by BGP': {
+    local: NO,
+    ssh: 'clusters/bgp',
+    adopted: NO,
+    never: 'other routers than BIRD; iBGP; two routers for a node; Cilium',
+  },
   'a changed endpoint': {
     local: 'change/endpoint',
     ssh: SSH,

@@ -34,7 +34,7 @@ export const COVERS: Readonly<Record<string, string>> = {
     'adopt/life adopt/joins adopt/upgrade adopt/restore adopt/adopt adopt/old adopt/oldest adopt/tutorial ' +
     'adopt/etcd-step',
   'src/change/lifecycle': `${ROLLS} ${JOINS} clusters/reboot clusters/repair change/pod-network adopt/life adopt/joins adopt/upgrade`,
-  'src/change/machine': `${ROLLS} ${JOINS} clusters/reboot clusters/repair clusters/ssh change/pod-network`,
+  'src/change/machine': `${ROLLS} ${JOINS} clusters/reboot clusters/repair clusters/ssh clusters/bgp change/pod-network`,
   'src/change/move': 'operations contract/move clusters/move reports/address',
   'src/change/own': `${ROLLS} ${JOINS} clusters/ssh clusters/patches reports/kept-volume`,
   'src/change/phases': `${ROLLS} ${JOINS} change/pod-network clusters/addons usage/changed-by-hand`,
@@ -45,7 +45,8 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/cloud': 'clusters/terraform aws',
   'src/cluster': `${DIAGNOSES} look`,
   'src/cluster/charts': 'clusters/addons',
-  'src/cluster/addon-checks': 'clusters/jobs',
+  'src/cluster/addon-checks': 'clusters/jobs clusters/bgp',
+  'src/cluster/bgp': 'clusters/bgp',
   'src/cluster/etcd': `${JOINS}`,
   'src/cluster/connections': 'adopt/tutorial contract/connections clusters/ssh clusters/promote',
   'src/cluster/failover': 'main life operations clusters/external adopt/adopt adopt/operate',
@@ -65,7 +66,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/machines/ssh': `${OVER_SSH} life operations power`,
   'src/node':
     'main life operations look conformance systems clusters/settings clusters/external clusters/external-balancer clusters/subnets clusters/drift clusters/node-local contract/node-balancer contract/power-cut contract/early-pods contract/tcp-timeouts clusters/dual-stack clusters/failover vm/service-retry',
-  'src/node/addons': `main manual/applications clusters/reboot clusters/failover clusters/no-workers clusters/jobs ${CILIUM}`,
+  'src/node/addons': `main manual/applications clusters/reboot clusters/failover clusters/no-workers clusters/jobs clusters/bgp ${CILIUM}`,
   'src/node/addons/aws': 'aws/cloud-controller',
   'src/node/monitoring': 'monitoring alerts operations',
   'src/node/scripts':

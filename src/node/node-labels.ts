@@ -1,3 +1,4 @@
+import { ZONE_LABEL } from '../spec/applications.ts';
 import { evictionLabels } from '../spec/eviction.ts';
 import type { MachineSpec, Taint } from '../spec/types.ts';
 
@@ -12,9 +13,11 @@ const ROLE_LABELS: Readonly<Record<MachineSpec['role'], readonly string[]>> = {
 export const EXCLUDE_FROM_LOAD_BALANCERS = 'node.kubernetes.io/exclude-from-external-load-balancers';
 /** The label's value on a node that quorate is rebooting. */
 export const EXCLUDED_FOR_REBOOT = 'quorate-reboot';
+/** Its value on a drained node that has withdrawn its BGP routes. It lasts as long as the cordon. */
+export const EXCLUDED_FOR_DRAIN = 'quorate-drain';
 
 function ownLabels(machine: MachineSpec): Record<string, string> {
-  return { ...(machine.zone ? { 'topology.kubernetes.io/zone': machine.zone } : {}), ...machine.labels };
+  return { ...(machine.zone ? { [ZONE_LABEL]: machine.zone } : {}), ...machine.labels };
 }
 
 /** Keep ordinary pods away from control planes. */
@@ -75,13 +78,18 @@ export function isSameTaint(a: TaintId, b: TaintId): boolean {
 }
 
 /** Labels and taints that would keep workloads and load balancer traffic off a control plane that runs workloads. */
-export function unwantedLabelsAndTaints(machine: MachineSpec): {
+export function unwantedLabelsAndTaints(
+  machine: MachineSpec,
+  present: Readonly<Record<string, string>> = {},
+): {
   readonly labels: readonly string[];
   readonly taints: readonly Taint[];
 } {
   if (!machine.takesWorkloads) return { labels: [], taints: [] };
   return {
-    labels: [EXCLUDE_FROM_LOAD_BALANCERS].filter((key) => !(key in machine.labels)),
+    labels: [EXCLUDE_FROM_LOAD_BALANCERS].filter(
+      (key) => !(key in machine.labels) && present[key] !== EXCLUDED_FOR_DRAIN,
+    ),
     taints: CONTROL_PLANE_TAINTS.filter((taint) => !machine.taints.some((own) => isSameTaint(own, taint))),
   };
 }

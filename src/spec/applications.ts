@@ -10,8 +10,24 @@ export interface RuntimeSpec {
   readonly nodeSelector?: Readonly<Record<string, string>>;
 }
 
+export const ZONE_LABEL = 'topology.kubernetes.io/zone';
+
+export interface BgpPeer {
+  readonly address: string;
+  readonly asn: number;
+  readonly localASN?: number;
+  readonly zones?: readonly string[];
+}
+
+export interface BgpSettings {
+  readonly localASN: number;
+  readonly peers: readonly BgpPeer[];
+  readonly passwordFile?: string;
+  readonly holdSeconds?: number;
+}
+
 export interface ApplicationSettings {
-  readonly services?: { readonly addresses: readonly string[] };
+  readonly services?: { readonly addresses: readonly string[]; readonly bgp?: BgpSettings };
   readonly storage?: { readonly local: boolean; readonly keepDeleted?: string };
   readonly gateway?: boolean;
   readonly traefik?: { readonly extraArgs: Readonly<Record<string, string | number | boolean>> };

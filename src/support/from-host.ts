@@ -4,6 +4,7 @@ import { findAllIdentities } from '../backup-archive/keys.ts';
 import { JOURNAL_SUFFIX, runsDir } from '../change/engine/journal.ts';
 import { listRuns } from '../change/engine/runs.ts';
 import { parseDocuments } from '../charts/objects.ts';
+import { bgpPasswordPath } from '../cluster/bgp/password.ts';
 import { type EntryFile, entryPath, readEntryFiles } from '../cluster/charts/files.ts';
 import { readTextOrUndefined } from '../core/file.ts';
 import { expandHome } from '../core/paths.ts';
@@ -36,13 +37,22 @@ export async function learnFromHost(collection: Collection, spec: ClusterSpec): 
     ...[registries?.credentialsFile, etcd.snapshots.s3?.credentialsFile, monitoring.alertmanagerConfig],
     spec.networking.cilium?.mesh?.caFile,
     ...machines.map(({ ssh }) => ssh?.keyPath),
-    ...allFenceDevices(spec).map(([, { passwordFile }]) => passwordFile && entryPath(spec, passwordFile)),
     ...addons.map(({ credentialsFile }) => credentialsFile && entryPath(spec, credentialsFile)),
   ];
   for (const path of new Set(files.filter((one) => one !== undefined))) {
     await collection.attempt(`${path}, to search for its secrets`, async () =>
       secrets.addSettings((await readTextOrUndefined(expandHome(path))) ?? ''),
     );
+  }
+  const passwordFiles = [
+    bgpPasswordPath(spec),
+    ...allFenceDevices(spec).map(([, { passwordFile }]) => passwordFile && entryPath(spec, passwordFile)),
+  ];
+  for (const path of new Set(passwordFiles.filter((one) => one !== undefined))) {
+    await collection.attempt(`${path}, to search for its secrets`, async () => {
+      const [password = ''] = ((await readTextOrUndefined(path)) ?? '').split(/[\r\n]/);
+      secrets.add(password);
+    });
   }
   await collection.attempt('the backup keys, to search for them', async () => {
     for (const identity of await findAllIdentities(spec.name)) secrets.addSettings(identity);

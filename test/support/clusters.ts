@@ -109,6 +109,11 @@ const CLUSTERS = {
   rotate: ['10.88.94', IS_SLOW_HOST ? SMALL : {}],
 
   // Over SSH.
+  'e2e-bgp': [
+    '10.93.51',
+    { ...SSH, controlPlanes: 1, loadBalancer: 'none' },
+    { controlPlaneEndpoint: 'api.bgp.test', certSANs: [], gateway: true, allowSchedulingOnControlPlanes: true },
+  ],
   'e2e-cilium': [
     '10.93.1',
     { ...SSH, ...SMALL, cni: 'cilium' },

@@ -1,13 +1,14 @@
 // Runs a program of fence-agents. Its parameters go through standard input (fence-agents, doc/FenceAgentAPI.md).
 import { lookup } from 'node:dns/promises';
-import { readFile, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { entryPath } from '../../cluster/charts/files.ts';
 import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
-import { messageOf, QuorateError } from '../../core/errors.ts';
+import { QuorateError } from '../../core/errors.ts';
 import { findProgram } from '../../core/file.ts';
 import { hostInstall } from '../../core/package-hints.ts';
+import { readPasswordFile } from '../../core/password-file.ts';
 import { workDir } from '../../core/paths.ts';
 import { createScratchDir } from '../../core/scratch.ts';
 import { Semaphore } from '../../core/semaphore.ts';
@@ -101,7 +102,7 @@ async function passwordInput(
   if (known.has('ipmitool_path')) await requireProgram('ipmitool', 'ipmitool');
   if (device.passwordFile === undefined) return { lines: [] };
   const path = entryPath(spec, device.passwordFile);
-  const password = await readPassword(path);
+  const password = await readPasswordFile(path, 'the password of a fence device');
   ctx.redactor.add(password);
   if (known.has('snmp_version') || !known.has('password'))
     throw deviceError(device, 'cannot take a password in private', 'use powerOffCommand: docs/guides/fence.md');
@@ -110,17 +111,6 @@ async function passwordInput(
   const wrapper = join(scratch, 'ipmitool');
   await writeFile(wrapper, IPMITOOL, { mode: 0o700 });
   return { lines: [`ipmitool_path=${wrapper}`], env: { QUORATE_PASSWORD_FILE: path } };
-}
-
-async function readPassword(path: string): Promise<string> {
-  const unreadable = (why: string) =>
-    new QuorateError('CREDENTIALS_UNREADABLE', `cannot read the password of a fence device from ${path}: ${why}`);
-  const text = await readFile(path, 'utf8').catch((cause: NodeJS.ErrnoException) => {
-    throw unreadable(cause.code ?? messageOf(cause));
-  });
-  const [password = ''] = text.split(/[\r\n]/);
-  if (password === '') throw unreadable('its first line is empty');
-  return password;
 }
 
 async function requireProgram(name: string, debianPackage: string): Promise<string> {

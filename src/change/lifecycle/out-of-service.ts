@@ -1,5 +1,6 @@
 // Takes a machine out of service, and brings it back. All of it is idempotent. ADR 0023.
 
+import { abbreviateNames } from '../../cluster/health/condition.ts';
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import { CORDON_MARK, cordonNode, uncordonNode } from '../../cluster/kube/cordon.ts';
 import type { DrainOptions, DrainReport } from '../../cluster/kube/drain.ts';
@@ -14,7 +15,7 @@ import { findByName } from '../../core/per-object.ts';
 import { isPresent } from '../../core/reading.ts';
 import { sleep } from '../../core/wait.ts';
 import { withLeavingMachines } from '../../machines/fleet.ts';
-import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_REBOOT } from '../../node/node-labels.ts';
+import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_DRAIN, EXCLUDED_FOR_REBOOT } from '../../node/node-labels.ts';
 import { type ClusterSpec, controlPlanes, isNode, type MachineSpec, workloadMachines } from '../../spec/types.ts';
 import { emptyNode } from '../applications/empty-node.ts';
 import { throughGate } from '../applications/gate.ts';
@@ -23,6 +24,7 @@ import { awaitApplications } from '../applications/recovery.ts';
 import { returnToBalancers, takeOutOfBalancers } from '../machine/balancer-rotation.ts';
 import { awaitBalancer } from '../machine/external-balancer.ts';
 import { handOverLeadership, handOverLeases, handOverVirtualIp } from '../machine/hand-over.ts';
+import { withdrawRoutes } from '../machine/withdraw-routes.ts';
 import { type ChangeMode, rulesOf } from '../modes.ts';
 import type { Disruption, Toolbox } from '../toolbox.ts';
 import { cleanUpDrain } from './failed-drain.ts';
@@ -83,8 +85,10 @@ export async function takeOut(ctx: Context, tools: Toolbox, outage: Outage): Pro
     await handOverRoles(ctx, tools, outage);
     return drained ?? { evicted: [], left: [] };
   } catch (error) {
+    // The user's cordon stays, but a drain that is refused before it must give the routes back.
+    const hasOwnMarks = !outage.drain?.isUsers || tools.fleet.spec.services?.bgp !== undefined;
     // Under the cordon of an earlier attempt, the machine may be half changed.
-    await cleanUpDrain(ctx, tools, name, error, node?.schedulable && !outage.drain?.isUsers ? returnNode : undefined);
+    await cleanUpDrain(ctx, tools, name, error, node?.schedulable && hasOwnMarks ? returnNode : undefined);
     throw error;
   }
 }
@@ -118,7 +122,14 @@ async function movePods(ctx: Context, tools: Toolbox, outage: Outage, node?: Obs
     if (drain === undefined || node === undefined || !(node.ready || drain.isNeeded)) return { evicted: [], left: [] };
     tools.run.cordons.set(name, { cordoned: true });
     if (node.schedulable && !drain.isUsers) await cordonNode(await tools.kube(ctx), name, CORDON_MARK);
-    return emptyNode(ctx, tools, name, workloads, { ...drain, expectsHealth });
+    const withdrawal = { node: name, isReboot: outage.isOff === true, expectsHealth };
+    await withdrawRoutes(ctx, tools, withdrawal);
+    const report = await emptyNode(ctx, tools, name, workloads, { ...drain, expectsHealth });
+    // A node that had the only pod of a Service has kept its routes until here.
+    const dependents = await withdrawRoutes(ctx, tools, withdrawal);
+    if (dependents.length > 0)
+      ctx.emit('warning', { text: `no node but ${name} announces ${abbreviateNames(dependents)} by BGP` });
+    return report;
   };
   if (!expectsHealth) return leave([]);
   const isEvicted = (pod: V1Pod) =>
@@ -171,8 +182,11 @@ function leavesBalancers(tools: Toolbox, { machine, components = [], isCutOff = 
   return isBalanced(tools, machine) && (isCutOff || components.includes('kube-apiserver'));
 }
 
-export function isExcluded({ labels }: ObservedNode): boolean {
-  return labels[EXCLUDE_FROM_LOAD_BALANCERS] === EXCLUDED_FOR_REBOOT;
+/** True if the label is quorate's to remove. That of a drain stays under the user's cordon. */
+export function isExcluded({ labels, schedulable, cordonedFor }: ObservedNode): boolean {
+  const reason = labels[EXCLUDE_FROM_LOAD_BALANCERS];
+  if (reason === EXCLUDED_FOR_DRAIN) return schedulable || cordonedFor === CORDON_MARK;
+  return reason === EXCLUDED_FOR_REBOOT;
 }
 
 /** A cordon or label that the user has set stays. */

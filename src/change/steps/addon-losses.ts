@@ -40,6 +40,13 @@ const LOSSES: readonly Loss[] = [
     lose: 'lose their address; DNS records and clients may still have it',
     list: servicesOutside,
   },
+  {
+    kind: 'BGPPeer',
+    ifChanged: true,
+    who: 'BGP peers',
+    lose: 'lose their current sessions and routes, which resets connections',
+    list: async ({ names }) => names,
+  },
   { kind: 'GatewayClass', who: 'routes and Ingresses', lose: 'lose their gateway', list: servedRoutes },
   { kind: 'RuntimeClass', who: 'pods', lose: 'lose their runtime, and cannot start again', list: podsOfClasses },
 ];

@@ -19,6 +19,7 @@ import { waitFor } from '../../core/wait.ts';
 import type { Addon, ObjectName } from '../../node/addons/addon.ts';
 import { addonsOf, monitoring, networking } from '../../node/addons/catalogue.ts';
 import { addonObjects, removableObjects, type Stages, stagesOf } from '../../node/addons/index.ts';
+import { metallb } from '../../node/addons/metallb.ts';
 import { isUpstreamPatch, parseManifest, patchUpstream } from '../../node/addons/upstream.ts';
 import type { KubeObject } from '../../node/object.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -29,6 +30,7 @@ import { affected, volumeDetail } from '../volumes/affected.ts';
 import { machineOf } from '../volumes/removal.ts';
 import { explainLosses } from './addon-losses.ts';
 import { alertmanagerConfigSteps } from './alertmanager-config.ts';
+import { awaitBgpTakeover, withBgpPassword } from './bgp.ts';
 import { ciliumRolloutSteps } from './cilium-rollout.ts';
 import type { DnsWait } from './dns-first.ts';
 
@@ -47,7 +49,7 @@ export function objectSteps(
 ): { first: Step[]; afterCertificates: Step[] } {
   const first = stepsAfter(undefined, spec, observed, wait).flatMap(({ addon, steps }) => [
     ...(addon === monitoring ? alertmanagerConfigSteps(spec, observed) : []),
-    ...steps,
+    ...(addon === metallb ? withBgpPassword(spec, observed, steps) : steps),
     ...(addon === networking ? ciliumRolloutSteps(spec, observed, addon.step.lane) : []),
   ]);
   const later = stepsAfter('certificates', spec, observed, wait).flatMap(({ steps }) => steps);
@@ -217,6 +219,7 @@ async function explainRemoval(
 }
 
 async function retire(ctx: Context, tools: Toolbox, objects: ReadonlyMap<string, ObjectName>): Promise<void> {
+  await awaitBgpTakeover(ctx, tools, [...objects.values()]);
   const kube = await tools.kube(ctx);
   const keys: string[] = [];
   for (const [key, object] of objects) {

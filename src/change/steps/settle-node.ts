@@ -63,7 +63,7 @@ async function markNode(ctx: Context, tools: Toolbox, machine: MachineSpec): Pro
   await tools.kube(ctx);
   const node = await awaitNode(ctx, tools, machine.name);
   const kube = await tools.kube(ctx);
-  const unwanted = unwantedLabelsAndTaints(machine);
+  const unwanted = unwantedLabelsAndTaints(machine, node?.labels);
   const mark = () =>
     patchNode(kube, machine.name, {
       labels: { ...nodeLabels(machine), ...Object.fromEntries(unwanted.labels.map((key) => [key, null])) },

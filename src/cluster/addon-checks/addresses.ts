@@ -1,4 +1,4 @@
-// MetalLB gives each Service of type LoadBalancer an address, and one node announces it.
+// MetalLB gives each Service of type LoadBalancer an address, and nodes announce it.
 import { createHash } from 'node:crypto';
 import { count } from '../../core/terminal/format.ts';
 import { METALLB_NAMESPACE, metallb } from '../../node/addons/metallb.ts';
@@ -6,7 +6,8 @@ import { abbreviateNames } from '../health/condition.ts';
 import type { V1Service } from '../kube/api-types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { lastWarning } from '../kube/pod-trouble.ts';
-import { type NextStep, repairWith, repairWithUp } from '../next-step.ts';
+import { inspectWith, type NextStep, repairWith, repairWithUp } from '../next-step.ts';
+import { checkBgpSessions } from './bgp.ts';
 import {
   type AddonCheck,
   type AddonCheckInput,
@@ -54,7 +55,7 @@ export const announceAddresses: AddonCheck = {
   pods: { namespace: METALLB_NAMESPACE, names: ['controller', 'speaker'] },
   run: async (input) => {
     const { kube, observed, seen } = input;
-    const [services, states, ...statuses] = await Promise.all([
+    const [services, states, byArp, byBgp] = await Promise.all([
       readBalancedServices(kube),
       listMetallb(input, 'configurationstates'),
       listMetallb(input, 'servicel2statuses'),
@@ -67,12 +68,15 @@ export const announceAddresses: AddonCheck = {
         status?.result === 'Invalid' &&
         (metadata?.name === 'controller' || isLive(metadata?.name?.replace(/^speaker-/, ''))),
     );
-    if (invalid !== undefined) return { summary: '', problems: [invalidConfiguration(invalid)] };
+    if (invalid !== undefined) return { summary: '', problems: [invalidConfiguration(input, invalid)] };
     // A node that is cut off from the API goes on announcing. The condition `nodes-current` judges its rules.
     const mayAnnounce = (node = '') => isLive(node) || isCandidate(input, node);
-    const announced = statuses
-      .flat()
-      .flatMap(({ status }) => (mayAnnounce(status?.node) ? `${status?.serviceNamespace}/${status?.serviceName}` : []));
+    const servicesOf = (statuses: readonly Custom[]) =>
+      statuses.flatMap(({ status }) =>
+        mayAnnounce(status?.node) ? `${status?.serviceNamespace}/${status?.serviceName}` : [],
+      );
+    const onLink = servicesOf(byArp);
+    const announced = [...onLink, ...servicesOf(byBgp)];
     const due = services.filter((one) => !announced.includes(nameOf(one)) && isOverdue(observed, changedAt(one)));
     const { notes, problems } = await unassigned(
       input,
@@ -80,14 +84,25 @@ export const announceAddresses: AddonCheck = {
     );
     const silent = await unannounced(input, due.filter(addressOf));
     const summary = `${new Set(announced).size} of ${count(services.length, 'Service')}`;
-    return { summary, problems: [...problems, ...silent], notes };
+    if (!usesBgp(input)) return { summary, problems: [...problems, ...silent], notes };
+    const routed = services.filter((one) => !onLink.includes(nameOf(one)));
+    const bgp = await checkBgpSessions(input, new Map(routed.map((one) => [nameOf(one), addressOf(one)])));
+    return {
+      summary: `${summary}, ${bgp.summary}`,
+      problems: [...problems, ...silent, ...bgp.problems],
+      notes: [...(bgp.notes ?? []), ...notes],
+    };
   },
 };
 
-function invalidConfiguration({ status }: Custom): AddonProblem {
+function usesBgp({ fleet }: AddonCheckInput): boolean {
+  return fleet.spec.services?.bgp !== undefined;
+}
+
+function invalidConfiguration(input: AddonCheckInput, { status }: Custom): AddonProblem {
   return {
     found: `MetalLB rejects its configuration, so a speaker that restarts announces nothing: ${status?.errorSummary}`,
-    command: `${KUBECTL} get ipaddresspools,l2advertisements`,
+    command: `${KUBECTL} get ipaddresspools,${usesBgp(input) ? 'bgpadvertisements,bgppeers' : 'l2advertisements'}`,
     kind: 'inspect',
     does: 'lists the pools and advertisements; correct or delete the one that the message names',
     isCertain: true,
@@ -142,8 +157,9 @@ async function whyUnannounced(
   input: AddonCheckInput,
   service: V1Service,
 ): Promise<Omit<AddonProblem, 'found'> & { readonly why?: string }> {
-  const advertisements = await listMetallb(input, 'l2advertisements');
-  if (advertisements.length === 0) return { why: 'there is no L2Advertisement', ...repairWithUp('creates it again') };
+  const kind = usesBgp(input) ? 'BGPAdvertisement' : 'L2Advertisement';
+  const advertisements = await listMetallb(input, `${kind.toLowerCase()}s`);
+  if (advertisements.length === 0) return { why: `there is no ${kind}`, ...repairWithUp('creates it again') };
   const workers = input.seen.nodes.filter(({ ready, roles }) => ready && !roles.includes('control-plane'));
   if (workers.length > 0 && workers.every(({ labels }) => EXCLUDED_LABEL in labels))
     return {
@@ -152,6 +168,11 @@ async function whyUnannounced(
       kind: 'repair',
       does: 'removes the label',
     };
+  if (usesBgp(input))
+    return inspectWith(
+      `${KUBECTL} get bgpadvertisements,bgppeers -o yaml`,
+      'shows which nodes have a peer; with externalTrafficPolicy: Local, only nodes with its pods count',
+    );
   const isPlain = advertisements.every(
     ({ spec }) => !(spec?.nodeSelectors ?? spec?.serviceSelectors ?? spec?.preferredNodeSelectors),
   );

@@ -9,6 +9,7 @@ import { listAt } from '../kube/resources.ts';
 import type { ObservedKube } from '../kube/types.ts';
 import type { NextStep } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
+import type { Note } from '../policies/notes.ts';
 
 export interface AddonCheck {
   /** Of the health condition. */
@@ -35,15 +36,19 @@ export interface AddonCheckResult {
   /** What was seen, if there is no problem. */
   readonly summary: string;
   readonly problems: readonly AddonProblem[];
-  /** What fails because of the user's own objects. */
-  readonly notes?: readonly Pick<AddonProblem, 'found' | 'command'>[];
+  /** What fails because of the user's own objects or network. */
+  readonly notes?: readonly AddonNote[];
   /** The claims that `problems` and `notes` report, as namespace/name. */
   readonly claims?: readonly string[];
   /** Why there was nothing to judge yet. */
   readonly notApplicable?: string;
 }
 
+export type AddonNote = Pick<AddonProblem, 'found' | 'command'> & Partial<Pick<Note, 'id' | 'more'>>;
+
 export interface AddonProblem extends NextStep {
+  /** For diagnose, if the add-on itself may not be at fault. */
+  readonly title?: string;
   /** What does not work, and why. */
   readonly found: string;
   /** Waiting does not help, so it counts also while the add-on starts. */

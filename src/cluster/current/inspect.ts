@@ -44,7 +44,8 @@ export async function inspectCurrency(
   observed: Observation,
   kube: KubeClient,
 ): Promise<Currency> {
-  const readWanted = async () => wantedOf(await readObjects(kube), fleet.spec.networking);
+  const usesBgp = fleet.spec.services?.bgp !== undefined;
+  const readWanted = async () => wantedOf(await readObjects(kube, usesBgp), fleet.spec.networking);
   const wanted = await readWanted();
   const requests = requestsFor(fleet.spec, observed, wanted);
   const first = await mapLimit(requests, PROBE_CONCURRENCY, async ({ node, isReady, request }): Promise<Suspect> => {

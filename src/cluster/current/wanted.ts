@@ -50,7 +50,7 @@ export interface DnsPod {
   readonly address: string;
 }
 
-/** MetalLB's speaker on `node` answers ARP for the Service. */
+/** MetalLB's speaker on `node` announces the Service, by ARP or BGP. */
 export interface Announcement extends Dated {
   readonly node: string;
   readonly address: string;
@@ -68,11 +68,13 @@ export interface Wanted {
 }
 
 /** Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function readObjects(kube: KubeClient): Promise<Objects> {
+export async function readObjects(kube: KubeClient, usesBgp: boolean): Promise<Objects> {
   const [services, slices] = await Promise.all([kube.list('Service'), kube.list('EndpointSlice')]);
   const hasAddresses = services.items.some((service) => balancerAddresses(service).length > 0);
   const statuses = hasAddresses ? await unlessMissing(kube.list('ServiceL2Status')) : undefined;
-  return { services: services.items, slices: slices.items, announcements: statuses?.items ?? [] };
+  const routes = hasAddresses && usesBgp ? await unlessMissing(kube.list('ServiceBGPStatus')) : undefined;
+  const announcements = [...(statuses?.items ?? []), ...(routes?.items ?? [])];
+  return { services: services.items, slices: slices.items, announcements };
 }
 
 interface Served {

@@ -37,9 +37,9 @@ function resultsOf({ inspection }: Observation) {
 
 export const failingAddonChecks: SituationRule = (_spec, observed) =>
   resultsOf(observed).flatMap(({ check, problems }) =>
-    problems.map(({ found, isCertain, ...step }) => ({
+    problems.map(({ title, found, isCertain, ...step }) => ({
       id: 'addon-broken' as const,
-      title: `${check.name} runs, but does not do its job`,
+      title: title ?? `${check.name} runs, but does not do its job`,
       found: [found],
       explains: explainsAll([check.id]),
       // These ask every node.
@@ -58,12 +58,12 @@ const SHOWN = 5;
 
 export function unservedApplicationNotes(observed: Observation): readonly Note[] {
   return resultsOf(observed).flatMap(({ notes = [] }) =>
-    notes.slice(0, SHOWN).map(({ found, command }) => ({
-      id: 'application-unserved',
+    notes.slice(0, SHOWN).map(({ id, found, command, more }) => ({
+      id: id ?? 'application-unserved',
       text: found,
       fix: command,
       fixKind: 'inspect',
-      more: 'docs/guides/storage-and-ingress.md',
+      more: more ?? 'docs/guides/storage-and-ingress.md',
     })),
   );
 }

@@ -121,10 +121,10 @@ function heldAddresses({ node, holds, isCutOff }: NodeCurrency): readonly Findin
     {
       id: 'services-unreachable',
       title: `${node} still announces ${abbreviateNames(holds.services)}, with old Service rules`,
-      found: [`${node} gets no changes from the API, but its speaker still responds to the other speakers and to ARP`],
+      found: [`${node} gets no changes from the API, but its speaker still draws traffic to it`],
       on: [node],
       explains: explainsOn([node], ['nodes-current']),
-      // The speaker there does not see the label, and would go on answering ARP.
+      // The speaker there does not see the label, and would go on announcing.
       ...repairWith(`${command} && ${onMachine(node, 'kill', holds.speaker)}`, does),
     },
   ];

@@ -2,7 +2,7 @@
 
 import { findByName } from '../../core/per-object.ts';
 import { ifPresent } from '../../core/reading.ts';
-import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_REBOOT } from '../../node/node-labels.ts';
+import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_DRAIN, EXCLUDED_FOR_REBOOT } from '../../node/node-labels.ts';
 import { devicesOf } from '../../spec/fencing.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { confirmFenceCommand, fencedBootOf, isFenced } from '../kube/fence.ts';
@@ -24,7 +24,7 @@ export function maintenanceNotes(spec: ClusterSpec, observed: Observation): read
     if (node === undefined || machine === undefined) return [];
     const hasNoSwitch = ssh !== undefined && devicesOf(spec, name).length === 0 && spec.powerOffCommand === undefined;
     const needsPerson = hasNoSwitch || cover?.unfenceable.includes(name) === true;
-    return [...fenceNotes(node, machine, needsPerson), ...unfinishedReboot(node)];
+    return [...fenceNotes(node, machine, needsPerson), ...unfinishedReboot(node), ...withdrawnRoutes(node)];
   });
   return [...ofNodes, ...(cover ? failedChecks(cover) : []), ...requiredReboots(spec, observed)];
 }
@@ -55,6 +55,13 @@ function unfinishedReboot({ name, labels }: ObservedNode): readonly Note[] {
   if (labels[EXCLUDE_FROM_LOAD_BALANCERS] !== EXCLUDED_FOR_REBOOT) return [];
   const text = `${name} is out of service: its reboot is in progress, or was interrupted`;
   return [{ id: 'reboot-unfinished', machine: name, text, fix: `quorate machine reboot ${name}`, more: REBOOT_PAGE }];
+}
+
+/** kubectl uncordon leaves the label. */
+function withdrawnRoutes({ name, labels, schedulable }: ObservedNode): readonly Note[] {
+  if (!schedulable || labels[EXCLUDE_FROM_LOAD_BALANCERS] !== EXCLUDED_FOR_DRAIN) return [];
+  const text = `${name} takes pods, but has announced no address since its drain`;
+  return [{ id: 'bgp-withdrawn', text, fix: `quorate node uncordon ${name}`, more: 'docs/guides/bgp.md' }];
 }
 
 function fenceNotes(node: ObservedNode, { facts, state }: ObservedMachine, needsPerson: boolean): readonly Note[] {

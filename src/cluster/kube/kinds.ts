@@ -30,6 +30,10 @@ interface ServiceL2Status extends k8s.KubernetesObject {
   readonly status?: { readonly node?: string; readonly serviceName?: string; readonly serviceNamespace?: string };
 }
 
+interface ServiceBGPStatus extends k8s.KubernetesObject {
+  readonly status?: ServiceL2Status['status'] & { readonly peers?: readonly string[] };
+}
+
 export const RESOURCES = {
   ConfigMap: namespaced<k8s.V1ConfigMap>('v1', 'configmaps'),
   Event: namespaced<k8s.CoreV1Event>('v1', 'events'),
@@ -76,6 +80,7 @@ export const RESOURCES = {
   CiliumClusterwideNetworkPolicy: clusterWide<k8s.KubernetesObject>('cilium.io/v2', 'ciliumclusterwidenetworkpolicies'),
   CiliumNetworkPolicy: namespaced<k8s.KubernetesObject>('cilium.io/v2', 'ciliumnetworkpolicies'),
   CiliumNode: clusterWide<CiliumNode>('cilium.io/v2', 'ciliumnodes'),
+  ServiceBGPStatus: namespaced<ServiceBGPStatus>('metallb.io/v1beta1', 'servicebgpstatuses'),
   ServiceL2Status: namespaced<ServiceL2Status>('metallb.io/v1beta1', 'servicel2statuses'),
 };
 

@@ -57,7 +57,7 @@ export interface LabelTaintDrift {
  * Undefined if labels and taints are correct. Those set by others are kept, unless they contradict the machine's role.
  */
 export function labelTaintDrift(machine: MachineSpec, node: ObservedNode): LabelTaintDrift | undefined {
-  const { labels, taints } = unwantedLabelsAndTaints(machine);
+  const { labels, taints } = unwantedLabelsAndTaints(machine, node.labels);
   const missing = [
     ...Object.entries(nodeLabels(machine)).flatMap(([key, value]) => (node.labels[key] === value ? [] : [key])),
     ...(machine.providerID !== undefined && node.providerID === undefined ? ['providerID'] : []),

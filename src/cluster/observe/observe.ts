@@ -23,6 +23,7 @@ import { meshOf } from '../../spec/mesh.ts';
 import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec, type RegistriesSpec } from '../../spec/types.ts';
 import { clusterBackend } from '../backend.ts';
+import { observeBgpPassword } from '../bgp/password.ts';
 import { observeChartFiles, observeCharts } from '../charts/observe.ts';
 import { observeNamedCas } from '../company-ca/files.ts';
 import { lacksEtcdctl, readEtcd } from '../etcd/etcdctl.ts';
@@ -110,6 +111,7 @@ async function observeAll(ctx: Context, fleet: Fleet, options: ObserveOptions): 
     ...(alertmanagerConfig === undefined ? {} : { alertmanagerConfig }),
     ...(fleet.spec.addons && { chartFiles: await observeChartFiles(ctx, fleet.spec) }),
     ...(fleet.spec.hostFiles && { hostFiles: await readHostFiles(fleet.spec) }),
+    ...(await observeBgpPassword(ctx, fleet.spec)),
     vipHolders: vipHolders(fleet, machines),
   };
   const observed = { ...base, ...(await observeParts(ctx, fleet, machines, options)) };
@@ -121,7 +123,7 @@ async function observeAll(ctx: Context, fleet: Fleet, options: ObserveOptions): 
   return { ...observed, ...stored, ...(paths && { inspection: { paths } }) };
 }
 
-type ApiPart = Pick<Observation, 'apiServers' | 'endpoint' | 'kube' | 'charts'>;
+type ApiPart = Pick<Observation, 'apiServers' | 'endpoint' | 'kube' | 'charts' | 'bgpPassword'>;
 
 const NO_API_SERVER = unread(new QuorateError('API_UNREACHABLE', 'no API server is ready'));
 const NO_MEMBER = unread(new QuorateError('ETCD_UNAVAILABLE', 'no machine that answers has etcd data'));
@@ -327,15 +329,16 @@ async function observeKube(
   ctx: Context,
   fleet: Fleet,
   machines: Observation['machines'],
-): Promise<Pick<Observation, 'kube' | 'charts'>> {
+): Promise<Pick<Observation, 'kube' | 'charts' | 'bgpPassword'>> {
   for (let attempt = 1; ; attempt++) {
     try {
       const client = await connectKube(ctx, fleet);
-      const [kube, charts] = await Promise.all([
+      const [kube, charts, password] = await Promise.all([
         readKube(overFewConnections(client), fleet.spec),
         fleet.spec.addons && observeCharts(ctx, client, fleet.spec),
+        observeBgpPassword(ctx, fleet.spec, client),
       ]);
-      return { kube: withMachineNames(fleet.spec, kube, machines), ...(charts && { charts }) };
+      return { kube: withMachineNames(fleet.spec, kube, machines), ...(charts && { charts }), ...password };
     } catch (error) {
       const kube = unread(error);
       if (attempt >= KUBE_ATTEMPTS) return { kube };

@@ -10,6 +10,7 @@ import type { MachineFacts } from '../../node/facts.ts';
 import type { HardwareReport } from '../../node/hardware-report.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import { quorum } from '../../spec/voters.ts';
+import type { ObservedBgpPassword } from '../bgp/password.ts';
 import type { ChartFiles, InstalledCharts } from '../charts/observe.ts';
 import type { NamedCertificates } from '../company-ca/files.ts';
 import type { ObservedEtcd } from '../etcd/types.ts';
@@ -67,6 +68,7 @@ export interface Observation {
   readonly registryAccess?: RegistryAccess | FileProblem;
   /** The operator's alertmanager.yml; absent when it cannot be read. `problem`: why Alertmanager rejects it. */
   readonly alertmanagerConfig?: { readonly sha256: string; readonly problem?: string };
+  readonly bgpPassword?: ObservedBgpPassword;
   readonly meshCaFile?: MeshCaFile;
   readonly namedCas?: NamedCertificates;
   /** Required artifacts that are not in the cache of this host. */

@@ -21,6 +21,8 @@ export interface Note {
     | 'network-displaced'
     | 'pods-starting'
     | 'application-unserved'
+    | 'bgp-session'
+    | 'bgp-withdrawn'
     | 'policies-not-enforced'
     | 'pods-not-limited'
     | 'backups-not-copied'

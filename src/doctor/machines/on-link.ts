@@ -119,20 +119,28 @@ function virtualIpFix(
 /** Only a warning: the cluster itself works, and a router may forward the range to the nodes. */
 export const serviceAddressesCheck: MachineCheck = {
   id: 'machine-service-addresses',
-  title: 'every node is in the network of services.addresses',
+  title: 'services.addresses fit the networks of the nodes',
   find: (question) =>
     hostsOf(question).flatMap(({ machine, facts }): MachineProblem[] => {
+      const { services } = question.spec;
+      if (services?.bgp) return isNode(machine) ? unroutedAddresses(machine.name, facts, services.addresses) : [];
       // MetalLB announces on every interface.
-      const outside = (question.spec.services?.addresses ?? []).filter(
-        (range) => networksWith(facts, range).length === 0,
-      );
+      const outside = (services?.addresses ?? []).filter((range) => networksWith(facts, range).length === 0);
       if (!isNode(machine) || outside.length === 0) return [];
       const what = `is not in the network of ${outside.join(', ')}: clients may not reach a Service that it announces`;
       const fix =
-        "write free addresses of the nodes' network as spec.services.addresses, or route the range to the nodes";
+        "write free addresses of the nodes' network as spec.services.addresses, or route the range to the nodes, for example with services.bgp";
       return [{ machine: machine.name, state: 'warning', what, fix }];
     }),
 };
+
+/** Neighbours ask for such an address by ARP, and never use the router's route. */
+function unroutedAddresses(machine: string, facts: MachineFacts, addresses: readonly string[]): MachineProblem[] {
+  const inside = addresses.filter((range) => networksWith(facts, range).length > 0);
+  if (inside.length === 0) return [];
+  const what = `is in the network of ${inside.join(', ')}: with BGP, clients in that network do not reach Services`;
+  return [{ machine, state: 'warning', what, fix: 'write a range outside all subnets as spec.services.addresses' }];
+}
 
 /** Only a warning: cilium.config can leave the routes to something else. */
 export const nativeRoutingCheck: MachineCheck = {

@@ -94,6 +94,9 @@ export function missingPrerequisite(scenario: Scenario, spec: ClusterSpec): stri
     needs.setting === undefined || (needs.setting === 'gateway' ? spec.gateway : spec.services)
       ? undefined
       : `needs spec.${needs.setting} in cluster.yaml`,
+    needs.setting === 'services.addresses' && spec.services?.bgp
+      ? 'needs layer 2 mode, the cluster uses BGP'
+      : undefined,
     needs.quorumLoss ? lackOfLoss(scenario, spec) : undefined,
     needs.vip === undefined ? undefined : lackOfVip(needs.vip, spec),
     needs.balancer === undefined ? undefined : lackOfHaproxy(spec),

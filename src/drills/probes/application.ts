@@ -78,7 +78,8 @@ const gateway: Kind = {
     const [first] = nodes;
     if (first === undefined || nodes.length < 2) return `${nodes.length} of the gateway's replicas are ready`;
     const front = await readService(kube, { name: GATEWAY_NAME, namespace: GATEWAY_NAMESPACE });
-    if (spec.services === undefined) return { node: first, ...nodePortOn(spec, first, front) };
+    // With BGP, the router chooses the node, and may avoid the replica that the drill kills.
+    if (spec.services === undefined || spec.services.bgp) return { node: first, ...nodePortOn(spec, first, front) };
     const found = await announced(kube, front);
     // The announcing node prefers its own replica.
     return typeof found === 'string' || nodes.includes(found.node) ? found : { ...found, node: first };

@@ -1,4 +1,4 @@
-// MetalLB in layer 2 mode: one node answers ARP for each address of a Service of type LoadBalancer.
+// MetalLB announces the addresses of Services of type LoadBalancer: one node by ARP, or all nodes by BGP.
 import { ADDON_FILES } from '../../artifacts/catalog.ts';
 import { nodeEndpointEnv } from '../../spec/node-api.ts';
 import { MEMBERLIST_PORT, METALLB_METRICS_PORT } from '../../spec/ports.ts';
@@ -6,12 +6,22 @@ import { type ClusterSpec, workloadMachines } from '../../spec/types.ts';
 import { http2KeepaliveEnv } from '../failover.ts';
 import type { KubeObject } from '../object.ts';
 import { scaleTimeoutFor } from '../slow-machines.ts';
-import { type Addon, KINDS, seed, upstreamObjects } from './addon.ts';
+import {
+  type Addon,
+  type AddonInput,
+  KINDS,
+  NAME_ANNOTATION,
+  type ObjectName,
+  seed,
+  upstreamObjects,
+} from './addon.ts';
+import { BGP_SECRET_NAME, PEER_PREFIX, peerName, peerSpec } from './metallb-bgp.ts';
 import { configMap } from './rbac.ts';
 import { addonTolerations, PROMPT_PROBES, restartOn } from './replicated.ts';
 
 export const METALLB_NAMESPACE = 'metallb-system';
 const API = 'metallb.io/v1beta1';
+const PEER_API = 'metallb.io/v1beta2';
 export const METALLB_POOL = 'default';
 const DEFINITIONS = [
   ...['bfdprofiles', 'bgpadvertisements', 'bgppeers', 'communities', 'configurationstates'],
@@ -20,18 +30,20 @@ const DEFINITIONS = [
 
 export const metallb: Addon = {
   id: 'metallb',
-  about: 'MetalLB in layer 2 mode',
+  about: 'MetalLB in layer 2 or BGP mode',
   setting: 'services.addresses',
   part: 'addons',
   ...ADDON_FILES.metallb,
   objects,
   step: { id: 'metallb-objects', lane: 'metallb' },
   canWait: () => true,
-  removable: objects,
+  removable,
   whenRemoved: 'without MetalLB, no node answers for the addresses of Services of type LoadBalancer',
   customKinds: [
     [API, 'IPAddressPool'],
     [API, 'L2Advertisement'],
+    [API, 'BGPAdvertisement'],
+    [PEER_API, 'BGPPeer'],
   ],
   mayBeForeign: true,
   namespace: METALLB_NAMESPACE,
@@ -40,16 +52,34 @@ export const metallb: Addon = {
 
 const named = (name: string) => ({ name, namespace: METALLB_NAMESPACE });
 
+/** Without its data, which only the step that stores the password reads. */
+export const BGP_SECRET: KubeObject = {
+  apiVersion: 'v1',
+  kind: 'Secret',
+  metadata: named(BGP_SECRET_NAME),
+  type: 'kubernetes.io/basic-auth',
+};
+
+/** Once a BGPPeer exists, API servers would keep calling the absent webhook to cache its deprecated version. */
+const WITHOUT_CONVERSION = { spec: { conversion: { strategy: 'None', webhook: null } } };
+
 function objects(spec: ClusterSpec): readonly KubeObject[] {
+  const bgp = spec.services?.bgp;
   const upstream = upstreamObjects(spec, 'metallb-manifest');
   const addresses = (spec.services?.addresses ?? []).map((range) => (/[-/]/.test(range) ? range : `${range}/32`));
   const memberlist = JSON.stringify(memberlistConfig(spec), null, 1);
   return [
     upstream(KINDS.namespace, { name: METALLB_NAMESPACE }),
-    ...DEFINITIONS.map((name) => upstream(KINDS.definition, { name: `${name}.metallb.io` })),
+    ...DEFINITIONS.map((name) =>
+      upstream(KINDS.definition, { name: `${name}.metallb.io` }, bgp && name === 'bgppeers' ? WITHOUT_CONVERSION : {}),
+    ),
     upstream(KINDS.deployment, named('controller'), { spec: { template: { spec: controllerPod(spec) } } }),
     upstream(KINDS.daemonSet, named('speaker'), {
-      spec: { template: { metadata: restartOn(memberlist), spec: speakerPod(spec) } },
+      spec: {
+        template: { metadata: restartOn(memberlist), spec: speakerPod(spec) },
+        // A speaker is ready before its sessions are up.
+        ...(bgp && { minReadySeconds: scaleTimeoutFor(spec, 5) }),
+      },
     }),
     ...['controller', 'speaker'].flatMap((name) => [
       upstream(KINDS.serviceAccount, named(name)),
@@ -65,12 +95,34 @@ function objects(spec: ClusterSpec): readonly KubeObject[] {
     // The controller would create it too, but only once the pod network runs, and speakers cannot start without it.
     seed({ apiVersion: 'v1', kind: 'Secret', metadata: named('memberlist') }, { randomKey: 'secretkey' }),
     { apiVersion: API, kind: 'IPAddressPool', metadata: named(METALLB_POOL), spec: { addresses, avoidBuggyIPs: true } },
-    seed({
-      apiVersion: API,
-      kind: 'L2Advertisement',
-      metadata: named(METALLB_POOL),
-      spec: { ipAddressPools: [METALLB_POOL] },
-    }),
+    advertisement(bgp ? 'BGPAdvertisement' : 'L2Advertisement'),
+    ...peers(spec),
+  ];
+}
+
+function advertisement(kind: 'L2Advertisement' | 'BGPAdvertisement'): KubeObject {
+  return seed({ apiVersion: API, kind, metadata: named(METALLB_POOL), spec: { ipAddressPools: [METALLB_POOL] } });
+}
+
+function peers(spec: ClusterSpec): readonly KubeObject[] {
+  const bgp = spec.services?.bgp;
+  if (bgp === undefined) return [];
+  return bgp.peers.map((peer) => ({
+    apiVersion: PEER_API,
+    kind: 'BGPPeer',
+    metadata: { ...named(peerName(peer)), annotations: { [NAME_ANNOTATION]: peerName(peer) } },
+    spec: peerSpec(spec, bgp, peer),
+  }));
+}
+
+/** The Secret goes after the peers that name it. */
+function removable(spec: ClusterSpec, { applied = [] }: AddonInput): readonly ObjectName[] {
+  const bgp = spec.services?.bgp;
+  return [
+    ...objects(spec),
+    advertisement(bgp ? 'L2Advertisement' : 'BGPAdvertisement'),
+    ...applied.filter(({ kind, metadata }) => kind === 'BGPPeer' && metadata.name.startsWith(PEER_PREFIX)),
+    ...(bgp?.passwordFile === undefined ? [BGP_SECRET] : []),
   ];
 }
 
@@ -97,8 +149,10 @@ function speakerPod(spec: ClusterSpec): object {
   );
   const args = [`--port=${METALLB_METRICS_PORT}`, '--log-level=info', ...(isAlone ? ['--ignore-exclude-lb'] : [])];
   const env = [...nodeEndpointEnv(spec), ...http2KeepaliveEnv()];
+  // Without a share of the CPU, a busy node would delay keepalives beyond the hold time.
+  const share = spec.services?.bgp && { resources: { requests: { cpu: '50m' } } };
   return {
-    containers: [{ name: 'speaker', args, env, ...PROMPT_PROBES }],
+    containers: [{ name: 'speaker', args, env, ...PROMPT_PROBES, ...share }],
     priorityClassName: 'system-node-critical',
     tolerations: isAlone
       ? [{ operator: 'Exists' }]

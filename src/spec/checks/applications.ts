@@ -5,6 +5,7 @@ import { formatCidr, hasHostBits, nthAddress, parseCidr, parseIPv4 } from '../ci
 import { DEFAULTS } from '../defaults.ts';
 import { type Finding, invalid, type SpecPath, warning } from '../problem.ts';
 import { hasIPv6, IPV6_UNSUPPORTED, LABEL_NAME, LABEL_VALUE } from '../syntax.ts';
+import { checkBgp } from './bgp.ts';
 import { RESERVED } from './networks.ts';
 import type { SpecView } from './view.ts';
 
@@ -13,6 +14,7 @@ const RANGE_FIX = 'write FIRST-LAST, a network or one address, for example: 10.8
 
 export function* checkApplications(view: SpecView): Iterable<Finding> {
   yield* checkRanges(view);
+  yield* checkBgp(view);
   yield* checkGateway(view);
   yield* checkTraefik(view);
   yield* checkForwarding(view);
@@ -64,7 +66,7 @@ function* checkRanges(view: SpecView): Iterable<Finding> {
 }
 
 function* checkReachable(view: SpecView, path: SpecPath, text: string, range: AddressRange): Iterable<Finding> {
-  const network = view.machineNetwork;
+  const network = view.spec.services?.bgp ? undefined : view.machineNetwork;
   // MetalLB is told to skip addresses that end in .0 or .255.
   if (range.last - range.first < 2 && [range.first, range.last].every((one) => [0, 255].includes(one % 256))) {
     yield invalid(path, `range ${text} has only addresses that end in .0 or .255, which are never assigned`, RANGE_FIX);

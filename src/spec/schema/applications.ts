@@ -1,6 +1,7 @@
 // What applications need from the cluster: addresses, volumes, a gateway, DNS zones and container runtimes.
 import * as z from 'zod';
 import { RETENTION } from '../syntax.ts';
+import { bgp } from './bgp.ts';
 import { fieldDocs, patternString, text } from './field.ts';
 
 const GUIDE = 'See docs/guides/storage-and-ingress.md.';
@@ -9,10 +10,11 @@ const EXAMPLE_RANGE = '10.87.0.200-10.87.0.249';
 const services = z.strictObject({
   addresses: fieldDocs(
     z.array(fieldDocs(text(), 'FIRST-LAST, a network, or one address.', EXAMPLE_RANGE)).default([]),
-    "Free addresses of the nodes' network. If there are any, MetalLB assigns them to Services of type LoadBalancer and " +
-      `announces them by ARP. ${GUIDE}`,
+    'Free addresses. If there are any, MetalLB assigns them to Services of type LoadBalancer. Without bgp, it ' +
+      `announces them by ARP, so they must be in the nodes' network. ${GUIDE}`,
     [EXAMPLE_RANGE],
   ),
+  bgp,
 });
 
 const storage = z.strictObject({

@@ -39,6 +39,42 @@ describe('services.addresses', () => {
   });
 });
 
+describe('services.bgp', () => {
+  const peer = { address: '10.87.0.1', asn: 64500 };
+  const withBgp = (bgp: Fields, addresses = ['198.51.100.0/24']) => ({
+    services: { addresses, bgp: { localASN: 4_200_000_000, peers: [peer], ...bgp } },
+  });
+
+  it("takes a range outside the machines' network and a link-local peer, and survives an export", () => {
+    const fields = withBgp({
+      passwordFile: 'password',
+      holdSeconds: 3,
+      peers: [{ ...peer, address: '169.254.255.1' }],
+    });
+    expect(problems(fields)).toBe('');
+    expect(parseSpec(clusterFileText(parseSpec(fileOf(fields)).spec)).spec.services).toEqual(fields.services);
+  });
+
+  it.each([
+    [{ peers: [peer, peer] }, /^invalid: .*listed twice/],
+    [{ peers: [{ ...peer, address: 'fd00::1' }] }, /^invalid: .*IPv6/],
+    [{ peers: [{ ...peer, address: 'router.example.com' }] }, /^invalid: .*not an IPv4 address/],
+    [{ peers: [{ ...peer, address: '198.51.100.1' }] }, /^invalid: .*inside services.addresses/],
+    [{ peers: [{ ...peer, zones: ['z'] }] }, /warning: no machine is in zone z/],
+    [{ peers: [] }, /^invalid/],
+    [{ holdSeconds: 2 }, /^invalid/],
+    [{ localASN: 0 }, /^invalid/],
+  ])('reports %j', (bgp, text) => {
+    expect(problems(withBgp(bgp))).toMatch(text);
+  });
+
+  it('warns of nodes without a peer, and of peers without addresses', () => {
+    const elsewhere = withBgp({ peers: [{ ...peer, zones: ['z'] }] });
+    expect(problems({ ...elsewhere, allowSchedulingOnControlPlanes: true })).toContain('no peer covers cp1');
+    expect(problems(withBgp({}, []))).toContain('nothing to announce');
+  });
+});
+
 it('the gateway warns without addresses, and is refused with FIPS', () => {
   expect(problems({ gateway: true })).toMatch(/^warning: .*node ports/);
   expect(problems({ gateway: true, fips: true })).toMatch(/^invalid: .*FIPS/);

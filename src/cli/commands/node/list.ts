@@ -5,6 +5,7 @@ import { readNodes } from '../../../cluster/kube/read.ts';
 import type { ObservedNode } from '../../../cluster/kube/types.ts';
 import { renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
+import { ZONE_LABEL } from '../../../spec/applications.ts';
 import type { CommandDefinition, Result, Session } from '../../command.ts';
 
 export const command: CommandDefinition = {
@@ -17,9 +18,6 @@ export const command: CommandDefinition = {
   ],
   takes: ['cluster'],
 };
-
-/** Kubernetes' label for the failure zone of a node (kubernetes.io, "Well-Known Labels"). */
-const ZONE_LABEL = 'topology.kubernetes.io/zone';
 
 export interface NodeRow {
   readonly name: string;

@@ -1,5 +1,6 @@
 // What `quorate node cordon` and `uncordon` share.
 import { changeCluster } from '../../../change/change-cluster.ts';
+import { restoreRoutes } from '../../../change/machine/withdraw-routes.ts';
 import { openFleet } from '../../../change/open-fleet.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
@@ -26,7 +27,10 @@ export async function setScheduling(
   const nodes = await nodesNamed(kube, names);
   const change = verb === 'cordon' ? cordonNode : uncordonNode;
   await changeCluster(ctx, spec, { verb: `node ${verb}`, isMinor: true }, async () => {
-    for (const node of nodes) await change(kube, node);
+    for (const node of nodes) {
+      await change(kube, node);
+      if (verb === 'uncordon' && spec.services) await restoreRoutes(kube, node);
+    }
   });
   return { verb, nodes };
 }
