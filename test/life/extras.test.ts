@@ -2,9 +2,11 @@
 import { PRODUCTION } from './production.ts';
 import { runSteps } from './run-steps.ts';
 import { drills } from './steps/drills.ts';
+import { hostSettings } from './steps/host-settings.ts';
 import { https } from './steps/https.ts';
+import { nvidia } from './steps/nvidia.ts';
 import { oidc } from './steps/oidc.ts';
 import { powerCutUnwatched } from './steps/power-cut.ts';
 import { retryRules } from './steps/retry-rules.ts';
 
-runSteps('life/extras', PRODUCTION, [retryRules, https, oidc, drills, powerCutUnwatched]);
+runSteps('life/extras', PRODUCTION, [retryRules, hostSettings, nvidia, drills, powerCutUnwatched, https, oidc]);

@@ -13,7 +13,7 @@ export const restore: Step = {
   name: 'restore',
   title: "the database's volume has moved since the backup: it is named, and never mounted on two hosts",
   isOutage: true,
-  run: async ({ api, database }) => {
+  run: async ({ api, database, checkNow }) => {
     const from = await databaseNode();
     // A restore loses what is written to the API after the backup.
     await api.stop();
@@ -26,6 +26,7 @@ export const restore: Step = {
     const startMs = Date.now();
     const report = await withVolumeNews(json<RestoreReport>('restore', 'latest', '--confirm', CLUSTER));
     print(`the restore takes ${secondsSince(startMs)}; ${await san.describe(DATABASE)}`);
+    await checkNow();
     await api.start('restored');
     expect(await san.takeReports()).toEqual([]);
     expect(report.movedVolumes).toEqual([{ name: DATABASE, from: [from], to }]);
