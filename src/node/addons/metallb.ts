@@ -1,10 +1,11 @@
 // MetalLB announces the addresses of Services of type LoadBalancer: one node by ARP, or all nodes by BGP.
-import { ADDON_FILES } from '../../artifacts/catalog.ts';
+import { ADDON_FILES, imageReference } from '../../artifacts/catalog.ts';
 import { nodeEndpointEnv } from '../../spec/node-api.ts';
 import { MEMBERLIST_PORT, METALLB_METRICS_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, workloadMachines } from '../../spec/types.ts';
 import { http2KeepaliveEnv } from '../failover.ts';
 import type { KubeObject } from '../object.ts';
+import awaitService from '../scripts/await-service.sh';
 import { scaleTimeoutFor } from '../slow-machines.ts';
 import {
   type Addon,
@@ -23,6 +24,8 @@ export const METALLB_NAMESPACE = 'metallb-system';
 const API = 'metallb.io/v1beta1';
 const PEER_API = 'metallb.io/v1beta2';
 export const METALLB_POOL = 'default';
+/** After this, a speaker starts anyway: broken DNS must not take the addresses down too. */
+const POD_NETWORK_SECONDS = 120;
 const DEFINITIONS = [
   ...['bfdprofiles', 'bgpadvertisements', 'bgppeers', 'communities', 'configurationstates'],
   ...['ipaddresspools', 'l2advertisements', 'servicebgpstatuses', 'servicel2statuses'],
@@ -152,6 +155,7 @@ function speakerPod(spec: ClusterSpec): object {
   // Without a share of the CPU, a busy node would delay keepalives beyond the hold time.
   const share = spec.services?.bgp && { resources: { requests: { cpu: '50m' } } };
   return {
+    ...(spec.networking.cni === 'cilium' && { initContainers: [podNetworkGate(spec)] }),
     containers: [{ name: 'speaker', args, env, ...PROMPT_PROBES, ...share }],
     priorityClassName: 'system-node-critical',
     tolerations: isAlone
@@ -160,6 +164,20 @@ function speakerPod(spec: ClusterSpec): object {
           { operator: 'Exists', effect: 'NoSchedule' },
           ...[...new Set(keys)].sort().map((key) => ({ key, operator: 'Exists', effect: 'NoExecute' })),
         ],
+  };
+}
+
+/** A node that has booted is Ready long before Cilium forwards. Its speaker would attract traffic that it drops. */
+function podNetworkGate(spec: ClusterSpec): object {
+  const name = 'await-pod-network';
+  const seconds = scaleTimeoutFor(spec, POD_NETWORK_SECONDS);
+  return {
+    name,
+    // The speaker's image has no shell.
+    image: imageReference('cilium', spec.kubernetesVersion),
+    imagePullPolicy: 'IfNotPresent',
+    command: ['bash', '-c', awaitService, name, spec.networking.dnsServiceIP, '53', String(seconds)],
+    securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: ['ALL'] } },
   };
 }
 

@@ -90,6 +90,7 @@ describe('timeouts follow the time factor', () => {
         'src/drills/scripts/api-flood.sh': 'part of the load',
         'src/drills/scripts/ask.sh': 'drills judge outages by it',
         'src/node/scripts/await-flannel.sh': 'ends before the timeout of the kubelet, which tries again',
+        'src/node/scripts/await-service.sh': 'one attempt of many, whose total time is scaled',
         'src/node/scripts/check-nginx.sh': 'failover',
         'src/node/scripts/prefer-own-server.sh': 'failover',
       }),
