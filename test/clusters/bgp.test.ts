@@ -1,4 +1,5 @@
-// Three hosts in three subnets announce the gateway to BIRD: docs/guides/bgp.md. On a kept cluster, any case runs alone.
+// Three hosts in three subnets announce the gateway to BIRD: docs/guides/bgp.md.
+// On a kept cluster, any case runs alone.
 import { rename } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type CliResult, mustRun, quorate } from '../support/cli.ts';

@@ -8,7 +8,7 @@ import { openWorkspace } from './build.ts';
 const TOOLKIT = {
   path: 'github.com/NVIDIA/nvidia-container-toolkit',
   version: 'v1.20.2',
-  sum: 'SUM',
+  sum: 'h1:ndvx+2v4c8HmRf8A5aONf1+sE32jNDZ7qnIaBEAN5i8=',
 };
 
 /** Returns the path of the program. */

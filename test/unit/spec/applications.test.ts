@@ -52,7 +52,9 @@ describe('services.bgp', () => {
       peers: [{ ...peer, address: '169.254.255.1' }],
     });
     expect(problems(fields)).toBe('');
-    expect(parseSpec(clusterFileText(parseSpec(fileOf(fields)).spec)).spec.services).toEqual(fields.services);
+    expect(parseSpec(clusterFileText(parseSpec(JSON.stringify(fileOf(fields))).spec)).spec.services).toEqual(
+      fields.services,
+    );
   });
 
   it.each([
