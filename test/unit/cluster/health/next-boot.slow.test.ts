@@ -51,7 +51,7 @@ async function expectFixed(what: string, other: Partial<BootRiskInput> = {}): Pr
 }
 
 it('reads for how long logind waits for the kubelet', async () => {
-  expect((await read()).inhibitSeconds).toBe(70);
+  expect((await read()).inhibitSeconds).toBe(100);
   host.put('/bin/busctl', '#!/bin/sh\necho "a(ssssuu) 0"\n', 0o755);
   expect((await read()).inhibitSeconds).toBe(0);
 });
