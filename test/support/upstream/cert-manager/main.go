@@ -77,7 +77,10 @@ func awaitWebhook(ctx context.Context) error {
 }
 
 func runInjector(ctx context.Context) error {
-	manager := must(ctrl.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{}))
+	config := ctrl.GetConfigOrDie()
+	// The injector takes its field manager from this.
+	config.UserAgent = "cert-manager-cainjector"
+	manager := must(ctrl.NewManager(config, ctrl.Options{}))
 	setup := cainjector.SetupOptions{EnabledReconcilersFor: map[string]bool{
 		cainjector.MutatingWebhookConfigurationName:   true,
 		cainjector.ValidatingWebhookConfigurationName: true,
