@@ -116,7 +116,8 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   '`diagnose` on a bad disk or link': { ssh: FAULTS },
   'operations with an attached volume and an admission webhook': {
     ssh: LIFE,
-    never: "a CSI driver other than the tests' own; Kyverno, Gatekeeper",
+    never:
+      "a CSI driver other than the tests' own; Kyverno, Gatekeeper; an upgrade from a real older patch, for which the current one with an older version number stands in; the pinned Traefik, for which v3.7.1 does",
   },
   'etcd maintenance': { local: 'change/etcd', adopted: 'adopt/operate' },
   'external etcd and load balancers': {

@@ -82,12 +82,19 @@ async function untilRoutedTo(hosts: readonly Host[]): Promise<void> {
   await until(`the next hops are [${wanted}]`, isRouted, { deadlineMs: 180_000 });
 }
 
-const without = (host: Host): readonly Host[] => HOSTS.filter((other) => other !== host);
+const without = (host: Host, hosts: readonly Host[] = HOSTS): readonly Host[] =>
+  hosts.filter((other) => other !== host);
 
-async function workerWithGateway(): Promise<Host> {
+async function hostsWithGateway(): Promise<readonly Host[]> {
   await kubectl('-n traefik rollout status deployment/traefik --timeout=3m');
-  return (await kubectl('-n traefik get pods -o jsonpath={..nodeName}')).includes(W1.name) ? W1 : W2;
+  const nodes = await kubectl('-n traefik get pods -o jsonpath={..nodeName}');
+  return HOSTS.filter(({ name }) => nodes.includes(name));
 }
+
+const workerWithGateway = async (): Promise<Host> => ((await hostsWithGateway()).includes(W1) ? W1 : W2);
+
+const setPolicy = (policy: string): Promise<string> =>
+  kubectl(`-n traefik patch service traefik -p '{"spec": {"externalTrafficPolicy": "${policy}"}}'`);
 
 /** When its paths change, the router sends open connections to other nodes, which reset them. */
 function expectOnlyRehashing(what: string, requests: readonly Request[]): void {
@@ -144,13 +151,18 @@ it('names a dead peer, and is unhealthy once no session carries the address', as
   await untilRoutedTo(HOSTS);
 });
 
-it('serves again after a power cut', async () => {
+it.each(['Cluster', 'Local'])('serves again after a power cut, with externalTrafficPolicy %s', async (policy) => {
   const host = await workerWithGateway();
+  const announcing = policy === 'Local' ? await hostsWithGateway() : HOSTS;
+  await setPolicy(policy);
+  await untilRoutedTo(announcing);
   let cutMs = 0;
   const seconds = (ms: number): string => `${((ms - cutMs) / 1000).toFixed(1)} s`;
   const requests = await requestsDuring(URL, async () => {
     cutMs = Date.now();
-    const dropped = untilRoutedTo(without(host)).then(() => print(`the route went after ${seconds(Date.now())}`));
+    const dropped = untilRoutedTo(without(host, announcing)).then(() =>
+      print(`the route went after ${seconds(Date.now())}`),
+    );
     await Promise.all([host.rack.cutPower(host.name), dropped]);
     expect(await router.birdc(`show protocols ${host.name}`)).toContain('Hold timer expired');
     // Until then, other nodes still have its pods as endpoints.
@@ -159,14 +171,14 @@ it('serves again after a power cut', async () => {
   const failed = requests.filter(hasFailed).map(({ startMs }) => startMs);
   print(`power cut of ${host.name}: ${failed.length} of ${requests.length} requests failed`);
   print(`the last of them began after ${seconds(Math.max(...failed))}`);
+  for (const { startMs, result } of requests.filter(hasFailed)) print(`  ${seconds(startMs)}: ${result}`);
   expect(failed).not.toEqual([]);
+  await setPolicy('Cluster');
   await untilRoutedTo(HOSTS);
   await run('health', '--wait');
 });
 
 it('keeps a drained node out until it is uncordoned, with externalTrafficPolicy Local', async () => {
-  const setPolicy = (policy: string) =>
-    kubectl(`-n traefik patch service traefik -p '{"spec": {"externalTrafficPolicy": "${policy}"}}'`);
   const host = await workerWithGateway();
   await setPolicy('Local');
   const requests = await requestsDuring(URL, () => run('node', 'drain', host.name, '--yes'));
