@@ -37,7 +37,7 @@ down: node_modules/.ready ## remove the demo cluster and its data (root)
 status: node_modules/.ready ## show the demo cluster on one screen
 	@./quorate status --cluster demo
 
-check: node_modules/.ready ## types, lint and unit tests: no root, no network, two or three minutes
+check: node_modules/.ready ## types, lint and unit tests: no root, no network, a few minutes
 	@$(TEST) check
 
 test: setup-tests ## run check and the slow unit tests, then the dashboard in a browser, load balancer configuration, and a real cluster (root)
