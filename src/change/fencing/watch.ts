@@ -144,7 +144,9 @@ class Watcher {
     this.#state = 'watching';
     const switchable = nodes.filter(({ control }) => control !== 'none').length;
     const verb = this.#options.isDryRun ? 'would be' : 'is';
-    const message = `${switchable} of ${count(nodes.length, 'node')}; one that is unreachable for ${formatDuration(afterMs)} ${verb} fenced`;
+    const { offAfterMs } = this.#options;
+    const ifOff = offAfterMs === undefined ? '' : `, or after ${formatDuration(offAfterMs)} if it is off`;
+    const message = `${switchable} of ${count(nodes.length, 'node')}; one that is unreachable for ${formatDuration(afterMs)} ${verb} fenced${ifOff}`;
     this.#reporter.say({ event: 'Watching', message });
     if (typeof before === 'object' && nowMs - before.since.getTime() >= afterMs)
       await this.#reporter.history(kube, 'refused', `paused since ${before.since.toISOString()}: ${before.why}`);

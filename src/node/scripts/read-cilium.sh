@@ -1,5 +1,5 @@
 #!/bin/sh
-# Prints `endpoint STATE` for each endpoint of Cilium's agent, and `address CIDR IDENTITY POD` for each pod that it knows.
+# Prints `endpoint STATE` for each endpoint of Cilium's agent, and `address CIDR IDENTITY POD` for each known pod.
 set -eu
 
 api=http://localhost/v1
