@@ -1,6 +1,10 @@
 // Notes about nodes whose pods would not get their time in a shutdown.
+import { createHash } from 'node:crypto';
 import { findByName } from '../../core/per-object.ts';
 import { ifPresent } from '../../core/reading.ts';
+import { LOGIND_DROP_IN_PATH, logindSettings } from '../../node/components/kubelet.ts';
+import type { MachineFacts } from '../../node/facts.ts';
+import { WRITTEN_DIR } from '../../node/paths.ts';
 import { shutdownSeconds } from '../../spec/kubelet-values.ts';
 import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -22,7 +26,7 @@ export function shutdownNotes(spec: ClusterSpec, { machines, kube }: Observation
     .filter((machine) => (delayOf(machine.name) ?? Infinity) < shutdownSeconds(spec, machine))
     .map(({ name }) => name);
   const unlocked = names.filter((name) => delayOf(name) === 0);
-  const limited = names.filter((name) => delayOf(name) !== 0);
+  const limited = names.filter((name) => delayOf(name) !== 0 && !isAsWritten(machines[name]?.facts, delayOf(name)));
   const notes: Note[] = [];
   if (unlocked.length > 0) {
     const text = `${abbreviateNames(unlocked)}: the kubelet has no inhibitor lock, so a shutdown gives pods no time to stop`;
@@ -33,4 +37,10 @@ export function shutdownNotes(spec: ClusterSpec, { machines, kube }: Observation
     notes.push({ ...ABOUT, text, fix: 'quorate plan', fixKind: 'inspect' });
   }
   return notes;
+}
+
+/** Until `up` applies a longer period, the kubelet needs only the delay that was written with its configuration. */
+function isAsWritten(facts: MachineFacts | undefined, delaySeconds = 0): boolean {
+  const written = facts?.files[WRITTEN_DIR + LOGIND_DROP_IN_PATH];
+  return written?.sha256 === createHash('sha256').update(logindSettings(delaySeconds)).digest('hex');
 }

@@ -35,6 +35,7 @@ const RUNTIME_ENDPOINT = `unix://${CONTAINERD_SOCKET}`;
 const CONTROL_PLANE_RESTART_PERIOD = '5s';
 
 export const KUBELET_CONFIG_PATH = '/var/lib/kubelet/config.yaml';
+export const LOGIND_DROP_IN_PATH = '/etc/systemd/logind.conf.d/zz-quorate.conf';
 /** The user's own flags, as with kubeadm. quorate never writes this file. */
 export const KUBELET_DEFAULTS_PATH = '/etc/default/kubelet';
 
@@ -59,7 +60,7 @@ export const kubelet: Component = {
     rootFile(unitPath(UNIT), kubeletUnit),
     rootFile(`${unitPath(UNIT)}.d/10-kubeadm.conf`, kubeletDropIn, EFFECT),
     // The kubelet reloads logind when it starts.
-    textFile('/etc/systemd/logind.conf.d/zz-quorate.conf', logindDropIn, EFFECT),
+    textFile(LOGIND_DROP_IN_PATH, logindDropIn, EFFECT),
   ],
   units: [UNIT],
   programs: ['kubelet'],
@@ -180,7 +181,10 @@ const UNATTENDED_UPGRADES_DELAY_SECONDS = 30;
 /** The kubelet switches graceful node shutdown off if logind allows less time than the pods get. */
 function logindDropIn({ spec, machine }: NodeInput): string | undefined {
   const seconds = shutdownSeconds(spec, machine);
-  if (seconds <= UNATTENDED_UPGRADES_DELAY_SECONDS) return undefined;
+  return seconds <= UNATTENDED_UPGRADES_DELAY_SECONDS ? undefined : logindSettings(seconds);
+}
+
+export function logindSettings(seconds: number): string {
   return `# Written by quorate.\n[Login]\nInhibitDelayMaxSec=${seconds}\n`;
 }
 

@@ -17,3 +17,13 @@ it.each([
   const machines = { ...healthy.machines, w1: { name: 'w1', state: 'running', boot } as const };
   expect(shutdownNotes({ ...spec, kubelet }, { ...healthy, machines }).map(({ text }) => text)).toEqual(texts);
 });
+
+it.each([
+  [70, 0],
+  [30, 1],
+])('with the 70 s of an earlier release, a delay of %i s gives %i notes', async (seconds, notes) => {
+  const earlier = await healthyCluster({ ...spec, kubelet: { shutdownGracePeriod: '70s' } });
+  const boot = parseNextBoot(`boot\tinhibited\t${seconds * 1_000_000}\nboot\tcomplete`);
+  const w1 = { name: 'w1', state: 'running', facts: earlier.machines.w1?.facts, boot } as const;
+  expect(shutdownNotes(spec, { ...healthy, machines: { ...healthy.machines, w1 } })).toHaveLength(notes);
+});
