@@ -1,8 +1,9 @@
 // Components that a pod gets when it starts.
 import type { Observation } from '../../cluster/observe/observed.ts';
-import type { Component } from '../../node/component.ts';
-import { podRetry } from '../../node/components/pod-retry.ts';
+import { type Component, filesOf } from '../../node/component.ts';
+import { POD_RETRY_SCRIPT_PATH, podRetry } from '../../node/components/pod-retry.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import { hasOtherContent } from '../files/managed-files.ts';
 import { componentSteps, type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
 import type { Step } from '../step.ts';
 import { runsNodeOrMember } from './software.ts';
@@ -20,5 +21,9 @@ export function stepsForNewPods(input: FileGroupInput, component: Component, mea
 
 export function podRetrySteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec): readonly Step[] {
   const input = fileGroupInput(spec, observed, machine);
-  return input === undefined ? [] : stepsForNewPods(input, podRetry, 'do not get this change of the retry rules');
+  if (input === undefined) return [];
+  const changed = filesOf(podRetry, input).filter((file) => hasOtherContent(input.facts, file));
+  // That script is for the operator. No pod gets anything from it when it starts.
+  if (changed.length === 1 && changed[0]?.path === POD_RETRY_SCRIPT_PATH) return componentSteps(input, [podRetry]);
+  return stepsForNewPods(input, podRetry, 'do not get this change of the retry rules');
 }

@@ -8,6 +8,7 @@ import { silentContext } from '../../../src/core/context.ts';
 import { componentsOn } from '../../../src/node/catalogue.ts';
 import { filesOf } from '../../../src/node/component.ts';
 import { clusterKubeletConfiguration } from '../../../src/node/components/kubelet.ts';
+import { POD_RETRY_SCRIPT_PATH } from '../../../src/node/components/pod-retry.ts';
 import { serviceRetry } from '../../../src/node/components/service-retry.ts';
 import { retryRules } from '../../../src/node/retry-rules.ts';
 import { DEFAULTS } from '../../../src/spec/defaults.ts';
@@ -134,6 +135,16 @@ describe('the retry rules with Cilium', () => {
     expect(retries(short)).toEqual(['service-retry']);
     expect(retries(withCilium(true))).toEqual([]);
     expect(retries(slow)).toEqual([]);
+  });
+
+  it("need no new pods if only the operator's script is missing", async () => {
+    const before = withFacts(
+      await healthyCluster(fast),
+      'w1',
+      ({ files: { [POD_RETRY_SCRIPT_PATH]: _, ...files } }) => ({ files }),
+    );
+    const step = podRetrySteps(fast, before, machineOf(fast, 'w1'))[0] ?? expect.fail('no step');
+    expect((await step.explain?.(silentContext(), {} as Toolbox)) ?? []).toEqual([]);
   });
 
   it('reach a running cluster with a warning about its pods, and leave it again', async () => {
