@@ -5,9 +5,11 @@ import type { Context } from '../core/context.ts';
 import type { ChangePlan } from './change-cluster.ts';
 import { MOVE_PHASES } from './move/phases.ts';
 import type { OpenCluster } from './open-cluster.ts';
+import type { FleetOptions } from './open-fleet.ts';
 import { UP_PHASES } from './phases/index.ts';
 import { rebalanceOnRequest } from './phases/rebalance-workloads.ts';
 import { planRestore, type RestoreRequest } from './phases/restore-objects.ts';
+import { nodesWithUnbundledPlugins, withoutPluginSteps } from './unbundled-plugins.ts';
 
 /** What `up` does only on request. */
 export interface UpRequest {
@@ -24,17 +26,18 @@ export const MOVE_PLAN: ChangePlan = {
   incomplete: 'add-ons, the addresses of Services and other changes are planned after the move',
 };
 
-/** After a plan of mode `move`, observe the cluster and ask again. Throws what planRestore throws. */
+/** After a plan of mode `move`, observe the cluster and ask again. Throws like planRestore and openBundle. */
 export async function upPlan(
   ctx: Context,
   cluster: OpenCluster,
-  { restore, rebalance }: UpRequest = {},
+  { restore, rebalance, bundle }: UpRequest & Pick<FleetOptions, 'bundle'> = {},
 ): Promise<ChangePlan> {
   if (findMove(cluster.fleet.spec, cluster.observed) !== undefined) return MOVE_PLAN;
   const restoring = restore && (await planRestore(ctx, cluster, restore));
+  const rest = withoutPluginSteps(UP_PHASES.rest, await nodesWithUnbundledPlugins(ctx, cluster, bundle));
   return {
     phases: [...UP_PHASES.phases, ...(restoring ? [restoring.first] : [])],
     expected: (seen) => (restoring ? restoring.expected(UP_PHASES.expected(seen)) : UP_PHASES.expected(seen)),
-    rest: [...UP_PHASES.rest, ...(restoring ? [restoring.last] : []), ...(rebalance ? [rebalanceOnRequest] : [])],
+    rest: [...rest, ...(restoring ? [restoring.last] : []), ...(rebalance ? [rebalanceOnRequest] : [])],
   };
 }

@@ -128,12 +128,19 @@ export function missingTuning(spec: ClusterSpec, machine: MachineSpec, facts: Ma
 }
 
 /** Separate from missingBinaries, because no component of the cluster runs them, so they need no roll. */
+export function missingCniPlugins(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): BinaryArtifact[] {
+  const wanted = isNode(machine) ? withFips(extraCniPlugins(spec), spec.fips) : [];
+  return wanted.filter((plugin) => !isInstalled(facts, plugin));
+}
+
+export const cniPluginStepId = (machine: string): string => `${machine}/cni-plugins`;
+
 export function cniPluginSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec): readonly Step[] {
   const { facts } = clusterView(spec, observed).machine(machine.name);
-  if (facts === undefined || !isNode(machine)) return [];
-  const missing = withFips(extraCniPlugins(spec), spec.fips).filter((plugin) => !isInstalled(facts, plugin));
+  if (facts === undefined) return [];
+  const missing = missingCniPlugins(spec, machine, facts);
   return binarySteps(spec, machine, facts, missing).map((step) =>
-    ifAvailable(forArch(missing, facts.arch), { ...step, id: `${machine.name}/cni-plugins` }),
+    ifAvailable(forArch(missing, facts.arch), { ...step, id: cniPluginStepId(machine.name) }),
   );
 }
 

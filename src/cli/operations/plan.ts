@@ -5,6 +5,7 @@ import type { PlanReport } from '../../change/engine/plan.ts';
 import { ensureReleaseKnown } from '../../change/known-release.ts';
 import { openCluster } from '../../change/open-cluster.ts';
 import type { FleetOptions } from '../../change/open-fleet.ts';
+import { nodesWithUnbundledPlugins, unbundledPluginNotes } from '../../change/unbundled-plugins.ts';
 import { type UpRequest, upPlan } from '../../change/up-plan.ts';
 import { warnOfCas } from '../../cluster/company-ca/notes.ts';
 import { editNotes } from '../../cluster/edits/notes.ts';
@@ -45,7 +46,8 @@ export async function plan(ctx: Context, spec: ClusterSpec, options: PlanOptions
   const { planned, refusals } = await checkPlan(ctx, { fleet, observed }, options, phases);
   refusePlan(ctx, question, checks, refusals);
   const report = await describePlan(ctx, { fleet, observed }, phases, planned);
-  const notes = [...diagnosisFor(spec).planNotes(spec, observed), ...editNotes(inspected)];
+  const unbundled = unbundledPluginNotes(await nodesWithUnbundledPlugins(ctx, { fleet, observed }, options.bundle));
+  const notes = [...diagnosisFor(spec).planNotes(spec, observed), ...editNotes(inspected), ...unbundled];
   return { ...report, checks, notes };
 }
 

@@ -41,6 +41,7 @@ export interface Note {
     | 'next-boot'
     | 'graceful-shutdown'
     | 'pinned-version'
+    | 'plugins-not-bundled'
     | 'not-highly-available'
     | 'not-in-file'
     | 'stray-manifest'
