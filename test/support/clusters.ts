@@ -107,6 +107,8 @@ const CLUSTERS = {
   promote: ['10.170.0', { controlPlanes: 1 }],
   reb: ['10.159.0', {}, { gateway: true }],
   rotate: ['10.88.94', IS_SLOW_HOST ? SMALL : {}],
+  // The test replaces the file with that of a released `init`.
+  takeover: ['10.88.4', { ...NO_WORKERS, cni: 'cilium' }],
 
   // Over SSH.
   'e2e-bgp': [

@@ -3,7 +3,7 @@ import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { ROOT } from './cli.ts';
+import { mustRun, ROOT } from './cli.ts';
 
 /** Returns the directory, which the caller removes. */
 export async function checkOutRelease(commit: string): Promise<string> {
@@ -11,4 +11,9 @@ export async function checkOutRelease(commit: string): Promise<string> {
   await execa('git', ['archive', commit], { cwd: ROOT, buffer: { stdout: false } }).pipe('tar', ['-xC', checkout]);
   await execa('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], { cwd: checkout });
   return checkout;
+}
+
+/** Returns the standard output. Fails with all output unless the command exits with 0. */
+export async function runRelease(checkout: string, args: readonly string[]): Promise<string> {
+  return (await mustRun(args, { launcher: join(checkout, 'quorate') })).stdout;
 }

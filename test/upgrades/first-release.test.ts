@@ -1,18 +1,15 @@
 // The first release builds a cluster and saves a backup. This version takes both over while a client writes.
 import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ADDRESSES, CLUSTER, CONTROL_PLANES, mustRun } from '../support/cli.ts';
 import { expectHealthy } from '../support/health.ts';
-import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
 import { kubectl } from '../support/kubectl.ts';
 import { LIMITS } from '../support/limits.ts';
-import { underLoad } from '../support/load.ts';
 import { etcdOwner, secretFiles } from '../support/other-users.ts';
-import { checkOutRelease } from '../support/release.ts';
+import { checkOutRelease, runRelease } from '../support/release.ts';
 import { notPassed, securityCheck } from '../support/security.ts';
 import { variant } from '../support/variant.ts';
+import { upUnderLoad } from './up-under-load.ts';
 
 const FIRST_RELEASE = 'f44516843bbc0d4dc467ed3befcb7b432620f46a';
 /** The default of the first release. It stays when the other suites move to newer versions. */
@@ -34,21 +31,10 @@ const withLimits = await fileWith(LIMITS);
 let checkout = '';
 let archive = '';
 
-async function released(...args: readonly string[]): Promise<string> {
-  return (await execa(join(checkout, 'quorate'), [...args, '-f', asReleased], { stdin: 'ignore' })).stdout;
-}
+const released = (...args: readonly string[]): Promise<string> => runRelease(checkout, [...args, '-f', asReleased]);
 
 async function failedControls(file: string): Promise<readonly string[]> {
   return notPassed((await securityCheck(file)).report).map(({ cis }) => cis);
-}
-
-async function upUnderLoad(name: string, file: string): Promise<void> {
-  await underLoad(name, async () => void (await mustRun(['up', '--yes', '-f', file])));
-  const rolled = stepsOf(await lastRun(), 'roll').filter(({ machine = '' }) => machine.startsWith('cp'));
-  expect(rolled.map(({ machine }) => machine).sort()).toEqual([...CONTROL_PLANES]);
-  expectOneAfterAnother(rolled);
-  await expectHealthy(file);
-  expect((await mustRun(['up', '--yes', '-f', file])).stdout).toContain('nothing to do');
 }
 
 beforeAll(async () => {
