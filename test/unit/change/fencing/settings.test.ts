@@ -3,8 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { evidenceOf } from '../../../../src/assess/collect/own-cluster.ts';
 import { predictService } from '../../../../src/assess/model/index.ts';
 import { sharedDevices } from '../../../../src/change/fencing/agent.ts';
+import { deviceSwitches } from '../../../../src/change/fencing/devices.ts';
+import { readRecords } from '../../../../src/change/fencing/records.ts';
+import { trustedSwitches } from '../../../../src/change/fencing/trust.ts';
 import { renderStatus } from '../../../../src/cli/screens/status.ts';
 import { maintenanceNotes } from '../../../../src/cluster/health/maintenance.ts';
+import type { KubeClient } from '../../../../src/cluster/kube/client.ts';
 import { fenceWatcherIn } from '../../../../src/cluster/kube/fence-watcher.ts';
 import type { ObservedKube } from '../../../../src/cluster/kube/types.ts';
 import { statusReport } from '../../../../src/cluster/status.ts';
@@ -17,6 +21,7 @@ import { parseSpec } from '../../../../src/spec/load.ts';
 import { HOSTNAME, inDomain, threeZones } from '../../../helpers/assess/recordings.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
+import stored from '../../repo/released/stored-6e363fd0.json' with { type: 'json' };
 import { withDead } from '../phases/scenario.ts';
 
 function specWith(shared: object, ...own: readonly object[]) {
@@ -34,6 +39,19 @@ describe('a fence device', () => {
       worker1: { ...IPMI, options: { ip: '192.0.2.1', username: 'ops', lanplus: 'true' } },
       worker2: { agent: 'fence_virsh', options: { identity_file: '/key' } },
     });
+  });
+
+  it('keeps the trust that a watcher of 6e363fd0 has recorded', async () => {
+    const { fencing, configMap } = stored.trust;
+    const get = async (_kind: string, place: object) => {
+      expect(place).toEqual(configMap.metadata);
+      return configMap;
+    };
+    const { at, seenOnMs } = (await readRecords({ get } as unknown as KubeClient)).get('trust', 'cp1') ?? expect.fail();
+    const trusted = (device: object) =>
+      trustedSwitches(deviceSwitches(specWith({}, device), 'worker1'), seenOnMs, Date.parse(at));
+    expect(trusted(fencing)).toHaveLength(2);
+    expect(trusted({ ...fencing, options: { ip: '192.0.2.9' } })).toHaveLength(1);
   });
 
   it('changes nothing on machines, and adds no alert', () => {

@@ -12,6 +12,7 @@ import { recordingContext } from '../../../helpers/context.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { podOn, RebootingCluster } from '../../../helpers/rebooting-cluster.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
+import stored from '../../repo/released/stored-6e363fd0.json' with { type: 'json' };
 import { ledBy, withDead, withFacts } from '../phases/scenario.ts';
 
 // Pauses take no time, and move the clock.
@@ -284,4 +285,16 @@ it('warns that a single machine takes the API and all pods with it', async () =>
     { warning: 'cp1 is the only node: all pods stop until it has booted' },
   ]);
   await close();
+});
+
+it.each(stored.repairs)('finishes a repair that 6e363fd0 has left: $host, $record', async ({ record, host }) => {
+  const { at, repair } = JSON.parse(record) as { readonly at: string; readonly repair: string };
+  vi.setSystemTime(at);
+  const cluster = new RebootingCluster(spec);
+  cluster.progress = { data: { w1: record } };
+  Object.assign(cluster.host('w1'), host);
+  await reboot(cluster, { names: ['w1'], repair: true });
+  expect(linesOf(cluster, /discard/)).toHaveLength(repair === 'held' ? 1 : 0);
+  const { boots, heldAt } = cluster.host('w1');
+  expect([boots, heldAt, cluster.progress]).toEqual([1, undefined, undefined]);
 });

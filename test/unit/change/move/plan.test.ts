@@ -14,6 +14,7 @@ import { evaluateExamination } from '../../../../src/doctor/examine.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import type { MachineFacts } from '../../../../src/node/facts.ts';
 import { EMPTY_LAYOUT } from '../../../../src/node/layout.ts';
+import { ENDPOINT_PENDING_DIR } from '../../../../src/node/paths.ts';
 import { kubeletCertificates } from '../../../../src/pki/expected.ts';
 import { issueCertificates } from '../../../../src/pki/issue.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_SERVER_LINK } from '../../../../src/pki/names.ts';
@@ -22,6 +23,7 @@ import { recordingContext } from '../../../helpers/context.ts';
 import { API_DOWN, healthyCluster, healthyFleet } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { VERSION } from '../../../support/versions.ts';
+import stored from '../../repo/released/stored-6e363fd0.json' with { type: 'json' };
 
 const old = makeSpec();
 const away = makeSpec({ prefix: '10.99.0' });
@@ -177,6 +179,15 @@ describe('after an interruption', async () => {
     expect(machinesWith('stop', away, observed)).toEqual([]);
     expect(machinesWith('moved', away, observed)).toEqual(['cp1']);
     expect(machinesWith('stop', { ...away, kubelet: { maxPods: 50 } }, observed)).toEqual(['cp1']);
+  });
+
+  it.each(['stopped', 'started'] as const)('the move continues for a host that 6e363fd0 has %s', (stage) => {
+    expect(`${ENDPOINT_PENDING_DIR}/${MOVE_MARK}`).toBe(stored.move.path);
+    const pending = { [MOVE_MARK]: stored.move[stage].trim() };
+    const left = withFacts(observed, 'cp1', { endpoint: { ...endpoint, pending } });
+    expect(findMove(away, left)?.hosts).toMatchObject([{ former: ['10.88.0.11'], isStarted: stage === 'started' }]);
+    expect(machinesWith('start', away, left)).toEqual(stage === 'started' ? [] : ['cp1']);
+    expect(machinesWith('moved', away, left)).toEqual(['cp1']);
   });
 
   it('other changes wait', () => {
