@@ -80,7 +80,7 @@ it('lists all taints, admission plugins and anonymous paths', () => {
 
 it("the manual's tolerations and selector bring a pod to the control planes", () => {
   const [daemonSet, selector] = yamlBlocks(section(differences, 'DaemonSets on control planes'));
-  const values = yamlBlocks(page('docs/guides/own-prometheus.md')).at(-1)?.toJS()['prometheus-node-exporter'];
+  const values = yamlBlocks(page('docs/guides/monitoring.md')).at(-1)?.toJS()['prometheus-node-exporter'];
   for (const { tolerations } of [daemonSet?.toJS(), values] as { tolerations: readonly Partial<Taint>[] }[]) {
     const isTolerated = (taint: Taint) =>
       tolerations.some(({ key = taint.key, effect = taint.effect }) => key === taint.key && effect === taint.effect);

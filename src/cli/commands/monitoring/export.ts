@@ -8,7 +8,7 @@ import { writeOutputFile } from '../../output-file.ts';
 export const command: CommandDefinition = {
   kind: 'MonitoringExport',
   description:
-    'Renders alert rules, scrape targets or a dashboard from the cluster file; the cluster need not be running. prometheus: a file for rule_files. prometheus-scrape: a file for scrape_config_files. prometheus-operator: Services, ServiceMonitors, a PrometheusRule and the dashboard, for kube-prometheus-stack (docs/guides/own-prometheus.md says which of its own monitors to switch off). grafana: a dashboard to import.',
+    'Renders alert rules, scrape targets or a dashboard from the cluster file; the cluster need not be running. prometheus: a file for rule_files. prometheus-scrape: a file for scrape_config_files. prometheus-operator: Services, ServiceMonitors, a PrometheusRule and the dashboard, for kube-prometheus-stack (docs/guides/monitoring.md#your-own-prometheus says which of its own monitors to switch off). grafana: a dashboard to import.',
   examples: [
     ['quorate monitoring export --format prometheus > quorate-rules.yaml', ''],
     ['quorate monitoring export --format prometheus-operator | quorate kubectl -- apply -f -', 'into this cluster'],
