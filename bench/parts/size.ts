@@ -41,10 +41,9 @@ async function measureCommands(ctx: Context, fleet: Fleet, yaml: string): Promis
   const figures: Record<string, number> = {};
   const measure = async (title: string, args: readonly string[], exitCodes?: readonly number[]) => {
     const { exitCode, totalMs, cpuMs, peakBytes } = await runQuorate(ctx, args, exitCodes);
-    say(`  ${title} took ${formatDuration(totalMs)}`);
+    const usage = `own CPU time ${formatDuration(cpuMs)}, peak RSS ${Math.round(peakBytes / 1e6)} MB`;
+    say(`  ${title} took ${formatDuration(totalMs)} (${usage})`);
     figures[`${title}, s`] = totalMs / 1000;
-    figures[`${title}: own CPU time, s`] = cpuMs / 1000;
-    figures[`${title}: peak RSS, MB`] = peakBytes / 1e6;
     return exitCode;
   };
   writeClusterFile(yaml);
