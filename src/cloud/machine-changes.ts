@@ -82,7 +82,7 @@ export function withChanges(text: string, spec: ClusterSpec, changes: readonly T
   const indexOf = (name?: string) => spec.machines.findIndex((machine) => machine.name === name);
   const updates = changes.filter(({ change }) => change === 'update');
   const edits = updates.flatMap(({ machine, fields }): Edit[] =>
-    fields.map(({ field, to }) => ({
+    withAddress(fields, spec.machines[indexOf(machine)]).map(({ field, to }) => ({
       path: machine === undefined ? ['spec', field] : [...MACHINES, indexOf(machine), ...field.split('.')],
       value: to,
     })),
@@ -94,6 +94,13 @@ export function withChanges(text: string, spec: ClusterSpec, changes: readonly T
   return changes
     .filter(({ change }) => change === 'add')
     .reduce((rest, added) => withMachine(rest, spec, added), fewer);
+}
+
+/** An address that the file leaves out would follow ssh.host. */
+function withAddress(fields: readonly FieldChange[], machine: MachineSpec | undefined): readonly FieldChange[] {
+  const changes = (name: string): boolean => fields.some(({ field }) => field === name);
+  if (machine === undefined || !changes('ssh.host') || changes('address')) return fields;
+  return [...fields, { field: 'address', to: machine.address }];
 }
 
 /** Inserts a machine after the last machine of its role, and reuses that machine's SSH key. */

@@ -37,6 +37,7 @@ const ZONES = ['a', 'b', 'c'];
 /** The first and last address for Services in the machines' /24. */
 const SERVICE_OFFSETS = [200, 249] as const;
 const LOGIN_COMMENT = 'quorate logs in as `ssh HOST` does: set User in ~/.ssh/config, or add user: NAME beside host.';
+const ADDRESS_COMMENT = 'If host is a name, or the machines reach each other elsewhere, add address: IP beside role.';
 const EXAMPLE_NAME = 'api.example.com';
 const EXAMPLE_SUBNET = '192.0.2.0/24';
 
@@ -147,7 +148,7 @@ ${APPLICATION_FAILOVER_YAML}  # Prometheus and Alertmanager in the cluster, and 
 ${FENCING_YAML}${applicationLines(options, network)}${SECURITY_DEFAULTS_YAML}  # Control planes run only the cluster's own pods, unless this is true.
   allowSchedulingOnControlPlanes: ${options.workers === 0}
   # ${countComment(options)}
-${isLocal ? '' : `  # ${LOGIN_COMMENT}\n`}  machines:
+${isLocal ? '' : `  # ${LOGIN_COMMENT}\n  # ${ADDRESS_COMMENT}\n`}  machines:
 ${machineLines(options, network).join('\n')}
 `;
 }
@@ -199,8 +200,8 @@ function machineLines(options: InitOptions, network: ReturnType<typeof cidrOf>):
   const { controlPlanes = DEMO.controlPlanes, workers = DEMO.workers, loadBalancers = 0, driver = 'local' } = options;
   const line = (name: string, role: keyof typeof FIRST_MACHINE_OFFSET, index: number) => {
     const address = nthAddress(network, FIRST_MACHINE_OFFSET[role] + index) ?? '';
-    const where = driver === 'local' ? 'local: {}' : `ssh: { host: ${address} }`;
-    return `    - { name: ${name}, role: ${role}, zone: ${ZONES[index % ZONES.length]}, address: ${address}, ${where} }`;
+    const where = driver === 'local' ? `address: ${address}, local: {}` : `ssh: { host: ${address} }`;
+    return `    - { name: ${name}, role: ${role}, zone: ${ZONES[index % ZONES.length]}, ${where} }`;
   };
   return [
     ...Array.from({ length: controlPlanes }, (_, index) => line(`cp${index + 1}`, 'control-plane', index)),

@@ -17,7 +17,7 @@ vi.hoisted(() => vi.stubEnv('QUORATE_TEST_CLUSTER', 'patches'));
 const LATER = 'runc: v1.5.4, containerd: v2.4.3, etcd: v3.7.5';
 const file = join(mkdtempSync(join(tmpdir(), 'patches-')), 'cluster.yaml');
 const pin = (versions: string): void =>
-  writeFileSync(file, `${readFileSync(CLUSTER_FILE, 'utf8')}  versions: { ${versions} }\n`);
+  writeFileSync(file, readFileSync(CLUSTER_FILE, 'utf8').replace('runc: v1.5.2', versions));
 const onAll = (command: string): Promise<string[]> =>
   Promise.all(CONTROL_PLANES.map((name) => mustOnMachine(name, command)));
 
@@ -77,7 +77,7 @@ it('changes all three after a backup, and loses no write', async () => {
   expect((await run('upgrade')).stdout).toContain('v3.7.5 on cp1');
 });
 
-it('warns that a file without the pins would undo them', async () => {
+it('warns that the earlier file would undo the patches', async () => {
   expect((await quorate(['plan', '-f', CLUSTER_FILE])).stdout).toContain('this downgrades runc');
 });
 

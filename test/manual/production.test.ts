@@ -52,7 +52,9 @@ it('describes the cluster', async () => {
   for (const line of linesOf('2. Describe the cluster')) await type(line);
   const file = join(cwd, 'cluster.yaml');
   const document = parseDocument(await readFile(file, 'utf8'));
-  expect(document.toJS().spec.machines).toMatchObject(hosts.machines.map(({ address }) => ({ address })));
+  expect(document.toJS().spec.machines).toMatchObject(
+    hosts.machines.map(({ address }) => ({ ssh: { host: address } })),
+  );
   document.setIn(['spec', 'monitoring', 'enabled'], true);
   await writeFile(file, String(document));
 });

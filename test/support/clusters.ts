@@ -26,7 +26,9 @@ export interface Differences {
 
 /** Workers are named w1, w2 and so on. Later differences win. */
 export function fromInit(options: InitOptions, ...differences: readonly Differences[]): string {
-  const document = parseDocument(renderClusterYaml(options).replaceAll('{ name: worker', '{ name: w'));
+  // Tests read `address`, and some give ssh.host a name.
+  const text = renderClusterYaml(options).replace(/ssh: \{ host: (\S+)/g, 'address: $1, $&');
+  const document = parseDocument(text.replaceAll('{ name: worker', '{ name: w'));
   const merge = (path: readonly (string | number)[], value: unknown): void => {
     if (value === undefined) document.deleteIn(path);
     else if (typeof value === 'function') {
@@ -101,7 +103,7 @@ const CLUSTERS = {
   'mesh-east': ['10.181.0', { ...ALONE, cni: 'cilium' }],
   'mesh-west': ['10.182.0', { ...ALONE, cni: 'cilium' }],
   objects: ['10.171.0', { ...SMALL, kubernetesVersion: PREVIOUS_MINOR }],
-  patches: ['10.177.0', NO_WORKERS, { versions: undefined }],
+  patches: ['10.177.0', NO_WORKERS, { versions: { runc: 'v1.5.2' } }],
   policies: ['10.99.0', { controlPlanes: 1, cni: 'cilium' }],
   prediction: ['10.147.0'],
   promote: ['10.170.0', { controlPlanes: 1 }],

@@ -65,14 +65,15 @@ export async function run({ ctx }: Session, { options }: Invocation<Flags>): Pro
   const content = renderClusterYaml(choices.driver === 'ssh' ? choices : await besideLocalClusters(ctx, choices));
   const isPrinted = file === '-';
   if (!isPrinted) await writeNew(file, content, force);
-  const next = isPrinted || file === DEFAULT_FILE ? 'quorate up' : shellJoin(['quorate', 'up', '-f', file]);
+  const fileFlag = isPrinted || file === DEFAULT_FILE ? [] : ['-f', file];
+  const next = shellJoin(['quorate', 'up', ...fileFlag]);
+  const doctor = shellJoin(['quorate', 'doctor', ...fileFlag]);
   // The addresses of SSH hosts are only examples.
-  const validate = shellJoin(['quorate', 'validate', ...(file === DEFAULT_FILE ? [] : ['-f', file])]);
-  const first = choices.driver === 'ssh' ? `; enter your hosts, and check it with: ${validate}` : '';
+  const first = choices.driver === 'ssh' ? `enter your addresses, and check the hosts: ${doctor}\nthen: ` : '';
   return {
     data: { file: isPrinted ? null : file, content, next },
     text: ({ style, glyphs }) =>
-      isPrinted ? content : `${style.green(glyphs.ok)} wrote ${file}${first}\nnext: ${style.bold(next)}`,
+      isPrinted ? content : `${style.green(glyphs.ok)} wrote ${file}\nnext: ${first}${style.bold(next)}`,
   };
 }
 

@@ -1,10 +1,11 @@
 // `quorate init` on a host that has clusters.
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { withChanges } from '../../../../src/cloud/machine-changes.ts';
 import { writeClusterRecord } from '../../../../src/machines/local/records.ts';
-import { demoSpec } from '../../../../src/spec/init.ts';
+import { demoSpec, renderClusterYaml } from '../../../../src/spec/init.ts';
 import { parseSpec } from '../../../../src/spec/load.ts';
 import { cli } from '../harness.ts';
 
@@ -33,6 +34,22 @@ async function init(...args: readonly string[]): Promise<readonly unknown[]> {
 
 it('describes the demo on an empty host', async () => {
   expect(await init()).toEqual(['demo', '10.87.0.0/24', '']);
+});
+
+it('writes each address of an SSH host once, and points to doctor before up', async () => {
+  const file = join(dir, 'prod.yaml');
+  const { stdout } = await cli(['init', '--driver', 'ssh', '-f', file]);
+  expect(stdout).toContain(`quorate doctor -f ${file}\nthen: quorate up -f ${file}`);
+  const text = readFileSync(file, 'utf8');
+  const counts = parseSpec(text).spec.machines.map(({ address }) => text.split(`${address} `).length - 1);
+  expect(counts).toEqual([1, 1, 1, 1, 1]);
+});
+
+it('a machine keeps its address when Terraform changes only its ssh.host', () => {
+  const text = renderClusterYaml({ driver: 'ssh' });
+  const fields = [{ field: 'ssh.host', to: '203.0.113.11' }];
+  const changed = withChanges(text, parseSpec(text).spec, [{ change: 'update', machine: 'cp1', fields }]);
+  expect(parseSpec(changed).spec.machines[0]).toMatchObject({ address: '192.0.2.11', ssh: { host: '203.0.113.11' } });
 });
 
 it('chooses a free name with the free network', async () => {
