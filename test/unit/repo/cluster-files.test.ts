@@ -7,6 +7,9 @@ import { parse } from 'yaml';
 import { demoSpec } from '../../../src/spec/init.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import { SECURITY_DEFAULTS } from '../../../src/spec/security-defaults.ts';
+import { workloadMachines } from '../../../src/spec/types.ts';
+import { clusterYaml } from '../../support/clusters.ts';
+import { cli } from '../cli/harness.ts';
 import { ROOT } from './sources.ts';
 
 /** Tests also need files without the settings, such as those of the first release. Their help texts are ours. */
@@ -21,6 +24,7 @@ const filesIn = (places: readonly string[]) =>
 
 const paths = [...filesIn(PLACES), ...filesIn(HELP)];
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
+const EXAMPLE = /```yaml\n([\s\S]*?)```/.exec(read('README.md'))?.[1] ?? '';
 
 /** From `kind` to the end of a block of code. Of a template, what it prints in any case. */
 function documentsIn(text: string): readonly string[] {
@@ -35,10 +39,23 @@ describe('a complete cluster.yaml', () => {
   });
 
   it('in the README is valid, and is the cluster of init for five hosts', () => {
-    const { spec, warnings } = parseSpec(/```yaml\n([\s\S]*?)```/.exec(read('README.md'))?.[1] ?? '');
+    const { spec, warnings } = parseSpec(EXAMPLE);
     expect(warnings).toEqual([]);
-    expect(spec).toEqual(demoSpec({ driver: 'ssh', name: 'prod' }));
+    expect(spec).toEqual(demoSpec({ driver: 'ssh', name: 'prod', cni: 'cilium' }));
   });
+
+  it.each(['README.md', 'docs/get-started/production-cluster.md'])(
+    'in the README is what %s has init write',
+    async (path) => {
+      const args = /^quorate (init .*)/m.exec(read(path))?.[1]?.split(' ') ?? [];
+      const written = async (...more: string[]) => parseSpec((await cli([...args, ...more, '-f', '-'])).stdout).spec;
+      expect(await written()).toEqual(parseSpec(EXAMPLE).spec);
+      expect(read(path)).toContain('--workers 0');
+      const [three, life] = [await written('--workers', '0'), parseSpec(clusterYaml('life')).spec];
+      expect(workloadMachines(three)).toHaveLength(3);
+      expect(three.networking).toEqual(life.networking);
+    },
+  );
 
   it.each(paths.filter((path) => path.endsWith('.ts')))(
     'in %s takes the security settings from their source',
