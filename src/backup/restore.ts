@@ -9,6 +9,7 @@ import {
   changeCluster,
   MACHINES_ONLY,
 } from '../change/change-cluster.ts';
+import { withDefaultRunc } from '../change/default-runc.ts';
 import { openFleet } from '../change/open-fleet.ts';
 import { finishChange } from '../change/phases/finish-change.ts';
 import { formCluster } from '../change/phases/form-cluster.ts';
@@ -29,6 +30,7 @@ import { certificatesIn } from '../pki/inspect.ts';
 import { CA_COMMON_NAMES, CA_NAMES, certificatePath, chainPath, keyPath, SHARED_PATHS } from '../pki/names.ts';
 import { encryptionPrefix } from '../pki/rotation.ts';
 import { parseSharedMaterial, type SharedMaterial } from '../pki/shared.ts';
+import { valueAt } from '../spec/edit.ts';
 import { isOurs } from '../spec/owners.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { parseVersion } from '../spec/versions.ts';
@@ -85,7 +87,10 @@ export async function restoreBackup(
     return changeCluster(ctx, spec, { ...options, verb: 'restore' }, async ({ apply }) => {
       const observed = await observe(ctx, fleet, MACHINES_ONLY);
       const { plan, notes } = own ?? (await planKubeadmRestore(ctx, fleet, observed, backup, etcdToken, keys.bundle));
-      const { report, results } = await apply({ fleet, observed }, plan);
+      const archivedFile = Buffer.from(backup.files.get(CLUSTER_ENTRY) ?? new Uint8Array()).toString();
+      const archived = { runc: valueAt(archivedFile, ['spec', 'versions', 'runc']) };
+      const cluster = await withDefaultRunc(ctx, { fleet, observed }, { ...options, archived });
+      const { report, results } = await apply(cluster, plan);
       const restoredRevision = newRevision(backup, results);
       return {
         ...report,

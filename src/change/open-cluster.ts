@@ -13,6 +13,7 @@ import { sleep, throwIfAborted } from '../core/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { observeAfterBoot } from './await-boot.ts';
+import { withDefaultRunc } from './default-runc.ts';
 import { type FleetOptions, openFleet } from './open-fleet.ts';
 
 /** An API server that has just lost its etcd member is ready but cannot be read for some seconds. */
@@ -62,10 +63,10 @@ export async function openCluster(
   const observed = await observeWithRetries(ctx, fleet, inspections, options.nextBoot);
   const leaving = leavingMachines(spec, observed);
   const found = withPreviousNetwork(spec, observed);
-  if (leaving.length === 0 && found === spec) return { fleet, observed };
+  if (leaving.length === 0 && found === spec) return withDefaultRunc(ctx, { fleet, observed }, options);
   const whole = openFleet(ctx, found, { ...options, leaving });
-  if (leaving.length === 0) return { fleet: whole, observed };
-  return { fleet: whole, observed: await observeWithRetries(ctx, whole, inspections, options.nextBoot) };
+  const seen = leaving.length === 0 ? observed : await observeWithRetries(ctx, whole, inspections, options.nextBoot);
+  return withDefaultRunc(ctx, { fleet: whole, observed: seen }, options);
 }
 
 /** A machine of cluster.yaml. Throws MACHINE_NOT_FOUND. */

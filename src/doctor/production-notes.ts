@@ -5,7 +5,7 @@ import { cidrContains, cidrOf, formatCidr, parseIPv4 } from '../spec/cidr.ts';
 import { DEFAULTS } from '../spec/defaults.ts';
 import { nodeLossOf, secondsToEviction, UPSTREAM_NODE_TIMINGS } from '../spec/node-timings.ts';
 import { appliesIn, type OfPart } from '../spec/owners.ts';
-import { SECURITY_DEFAULTS } from '../spec/security-defaults.ts';
+import { FIXED_RUNC } from '../spec/security-defaults.ts';
 import { type ClusterSpec, loadBalancers, workloadMachines } from '../spec/types.ts';
 import { isOlder } from '../spec/versions.ts';
 import { isLocal } from './host/types.ts';
@@ -52,9 +52,10 @@ function virtualIpNote(spec: ClusterSpec): Note | undefined {
 
 function runcNote({ kubernetesVersion, versions }: ClusterSpec): Note | undefined {
   const { runc } = componentVersions(kubernetesVersion, versions);
-  const fixed = SECURITY_DEFAULTS.versions.runc;
-  if (!isOlder(runc, fixed)) return undefined;
-  const text = `runc ${runc} has known CVEs; set versions.runc to ${fixed}`;
+  if (!isOlder(runc, FIXED_RUNC)) return undefined;
+  const subject =
+    versions?.runc === undefined ? `an existing cluster may still run runc ${runc}, which` : `runc ${runc}`;
+  const text = `${subject} has known CVEs; set versions.runc to ${FIXED_RUNC}`;
   return { id: 'vulnerable-runc', text, more: 'docs/guides/upgrade-kubernetes.md' };
 }
 

@@ -2,10 +2,13 @@
 import { writeYaml } from '../core/yaml.ts';
 import type { ClusterSpec } from './types.ts';
 
+/** The runc of new clusters. If you raise it, change/default-runc.ts must leave clusters of this one alone. */
+export const FIXED_RUNC = 'v1.5.4';
+
 /** Fields of `spec`. */
 export const SECURITY_DEFAULTS = {
-  // The components of a listed release never change, so only a pin gives new clusters a later fix.
-  versions: { runc: 'v1.5.4' },
+  // With the pin, commands that contact no machine know the cluster's runc, and fetch no other.
+  versions: { runc: FIXED_RUNC },
   security: { podSecurity: { enforce: 'baseline' }, longLivedTokens: false },
   kubelet: { seccompDefault: true, podPidsLimit: 4096 },
 } as const satisfies Pick<ClusterSpec, 'versions' | 'security' | 'kubelet'>;

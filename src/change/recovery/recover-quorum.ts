@@ -13,6 +13,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../change-cluster.ts';
+import { withDefaultRunc } from '../default-runc.ts';
 import { openFleet } from '../open-fleet.ts';
 import { PHASES } from '../phases/index.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
@@ -50,15 +51,12 @@ export function recoverQuorum(ctx: Context, spec: ClusterSpec, options: RecoverO
       }
       return report;
     }
-    const { report } = await apply(
-      { fleet, observed },
-      {
-        phases: [recoveryPhase(members)],
-        rest: PHASES,
-        expected: (seen) => withoutLost(seen, fleet, members),
-        mode: 'recovery',
-      },
-    );
+    const { report } = await apply(await withDefaultRunc(ctx, { fleet, observed }, options), {
+      phases: [recoveryPhase(members)],
+      rest: PHASES,
+      expected: (seen) => withoutLost(seen, fleet, members),
+      mode: 'recovery',
+    });
     return report;
   });
 }

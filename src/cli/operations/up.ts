@@ -48,7 +48,8 @@ export function up(ctx: Context, spec: ClusterSpec, options: UpOptions, verb = '
     const key = await uncopiedKey(spec, cluster.observed);
     const { stock = prefetchArtifacts, bundle } = options;
     const mayBuild = report.changes > 0;
-    const components = isOurs(spec, 'kubelet') ? await stock(ctx, spec, { bundle, mayBuild }) : undefined;
+    const installed = { ...spec, versions: cluster.fleet.spec.versions };
+    const components = isOurs(spec, 'kubelet') ? await stock(ctx, installed, { bundle, mayBuild }) : undefined;
     return { ...report, components, ...(key === undefined ? {} : { backupKey: key }) };
   });
 }

@@ -205,7 +205,7 @@ function whyNoServer(spec: ClusterSpec, machine: ObservedMachine | undefined): s
   return hasServed ? `${missing} is missing` : 'not installed yet';
 }
 
-async function observeArtifacts(
+export async function observeArtifacts(
   fleet: Fleet,
   machines: Observation['machines'],
 ): Promise<Pick<Observation, 'missingArtifacts' | 'cachedEnvoy'>> {

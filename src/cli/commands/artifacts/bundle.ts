@@ -2,6 +2,7 @@ import { Argument, Option } from 'commander';
 import { checkBundle, openBundle } from '../../../artifacts/bundle/open.ts';
 import { readSigningKey } from '../../../artifacts/bundle/signature.ts';
 import { withRehearsalPrograms } from '../../../artifacts/catalog.ts';
+import { pullFixedRunc } from '../../../artifacts/fixed-runc.ts';
 import { pullArtifacts } from '../../../artifacts/pull.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { bytes, count } from '../../../core/terminal/format.ts';
@@ -58,8 +59,9 @@ export async function run(session: Session, { args: [dir], options }: Invocation
   const { artifacts, kubernetesVersion, registries } = await selectArtifacts(session, { args: [[]], options });
   const cached = await pullArtifacts(session.ctx, withRehearsalPrograms(artifacts, kubernetesVersion), { registries });
   const spec = await session.spec();
+  const runc = await pullFixedRunc(session.ctx, spec, artifacts);
   const charts = await pullCharts(session.ctx, spec);
-  const made = await makeBundle(session.ctx, dir, kubernetesVersion, cached, {
+  const made = await makeBundle(session.ctx, dir, kubernetesVersion, [...cached, ...runc], {
     systems: options.for,
     key,
     charts,

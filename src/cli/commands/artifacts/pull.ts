@@ -1,5 +1,6 @@
 import { Option } from 'commander';
 import { withRehearsalPrograms } from '../../../artifacts/catalog.ts';
+import { pullFixedRunc } from '../../../artifacts/fixed-runc.ts';
 import { pullArtifacts } from '../../../artifacts/pull.ts';
 import { makeBundle } from '../../bundle/assemble.ts';
 import { pullCharts } from '../../bundle/charts.ts';
@@ -48,10 +49,11 @@ export async function run(session: Session, call: Invocation<Flags, [string[]]>)
       replacesPacked: call.options.replacePacked,
     },
   );
+  const runc = await pullFixedRunc(session.ctx, await session.spec(), selection.artifacts, bundle);
   const charts = isWhole ? await pullCharts(session.ctx, await session.spec(), bundle) : undefined;
   if (toBundle !== undefined) {
     const hostPackages = isWhole ? (await session.spec()).hostPackages : undefined;
-    const { problems } = await makeBundle(session.ctx, toBundle, selection.kubernetesVersion, cached, {
+    const { problems } = await makeBundle(session.ctx, toBundle, selection.kubernetesVersion, [...cached, ...runc], {
       charts,
       hostPackages,
     });
