@@ -13,8 +13,10 @@ import { until } from '../support/wait.ts';
 import { print } from './step.ts';
 
 const SLOWLY = { everyMs: 2_000 };
+/** A power cut can leave the lock file empty, and PostgreSQL then refuses to start. */
 const START_POSTGRES = `[ -d /data/db ] || { rm -rf /data/new && initdb -A trust -D /data/new && mv /data/new /data/db && sync /data; }
 echo 'host all all all trust' > /data/db/pg_hba.conf
+rm -f /data/db/postmaster.pid
 exec postgres -D /data/db -c listen_addresses='*' -c unix_socket_directories=`;
 
 function workload(kind: string, name: string, replicas: number, container: object, more: object = {}): object {
@@ -24,11 +26,11 @@ function workload(kind: string, name: string, replicas: number, container: objec
   return { apiVersion: 'apps/v1', kind, metadata: { name }, spec };
 }
 
-/** It needs a volume named data. `prelude`: commands that run before the server. */
-export function postgresContainer(image: string, prelude = ''): object {
+/** It needs a volume named data. */
+export function postgresContainer(image: string): object {
   return {
     image,
-    command: ['bash', '-ec', `${prelude}\n${START_POSTGRES}`],
+    command: ['bash', '-ec', START_POSTGRES],
     volumeMounts: [{ name: 'data', mountPath: '/data' }],
     readinessProbe: { tcpSocket: { port: 5432 }, periodSeconds: 2 },
     // On SIGTERM, PostgreSQL would wait for its clients.

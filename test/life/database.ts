@@ -10,8 +10,7 @@ import { san } from './san.ts';
 export const DATABASE = 'db';
 
 export async function applyDatabase(): Promise<void> {
-  // A power cut can leave the lock file empty, and PostgreSQL then refuses to start.
-  const container = postgresContainer((await postgresImage()).reference, 'rm -f /data/db/postmaster.pid');
+  const container = postgresContainer((await postgresImage()).reference);
   const spec = podsOf(DATABASE, container, {
     volumes: [{ name: 'data', persistentVolumeClaim: { claimName: DATABASE } }],
   });
