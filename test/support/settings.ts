@@ -52,7 +52,11 @@ interface Node {
 }
 
 /** Asks what runs, and not what files say. */
-export async function expectSettings(file: string, planes: readonly string[] = CONTROL_PLANES): Promise<void> {
+export async function expectSettings(
+  file: string,
+  planes: readonly string[] = CONTROL_PLANES,
+  workers: readonly string[] = WORKERS,
+): Promise<void> {
   await provider.listen();
   for (const name of planes) {
     const running = await onMachineOf(
@@ -66,8 +70,8 @@ export async function expectSettings(file: string, planes: readonly string[] = C
   }
   const { items } = await get<List<Node>>('nodes');
   const pods = Object.fromEntries(items.map(({ metadata, status }) => [metadata.name, status.capacity.pods]));
-  expect(pods).toEqual({ ...Object.fromEntries(planes.map((name) => [name, '90'])), w1: '70', w2: '90' });
-  for (const name of WORKERS)
+  expect(pods).toEqual({ ...Object.fromEntries([...planes, ...workers].map((name) => [name, '90'])), w1: '70' });
+  for (const name of workers)
     expect(await onMachineOf(file, name, 'cat /etc/containerd/certs.d/docker.io/hosts.toml')).toContain(MIRROR);
   await expectSelector();
   await until('the API server knows a user of the OIDC provider', async () => {

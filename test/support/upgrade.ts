@@ -1,5 +1,7 @@
+import { expect } from 'vitest';
 import type { UpgradeReport } from '../../src/cli/commands/upgrade.ts';
 import { CLUSTER_FILE, mustRun } from './cli.ts';
+import { interrupt, type Place } from './interrupt.ts';
 
 /** What `quorate upgrade` shows without options. */
 export async function upgradeState(file: string = CLUSTER_FILE): Promise<UpgradeReport> {
@@ -25,4 +27,15 @@ export async function firstToRoll(file: string = CLUSTER_FILE): Promise<string> 
   const [first] = await rollOrder(file);
   if (first === undefined) throw new Error('no control plane would change');
   return first;
+}
+
+/** Starts `quorate up`, and kills it there. */
+export async function killUpAt(file: string, place: Place): Promise<void> {
+  const { signal, output } = await interrupt(['up', '--yes', '-f', file], place);
+  expect(signal, output.slice(-4_000)).toBe('SIGKILL');
+}
+
+/** The machine then has its new binaries, and no manifest of the API server. */
+export function whileApiServerStops(machine: string): Place {
+  return { phase: 'roll-control-planes', text: `kube-apiserver on ${machine} has stopped` };
 }

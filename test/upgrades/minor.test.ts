@@ -1,6 +1,5 @@
-// From one minor version to the next on a cluster of its own: the operator is killed in every phase, a kubelet does
-// not start, a machine dies during its own upgrade, and half-way everything goes back. etcd gets a new minor version
-// too. A client reads and writes all the while.
+// From one minor version of Kubernetes and etcd to the next, under load. In the first roll the operator is killed, the
+// last control plane fails, and all are rolled back. In the second, a machine dies during its own upgrade.
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import {
@@ -8,21 +7,26 @@ import {
   CONTROL_PLANES,
   mustOnMachine,
   mustRun,
+  onCluster,
   PREVIOUS_MINOR,
   quorate,
-  start,
   VERSION,
 } from '../support/cli.ts';
-import { interrupt, type Place } from '../support/interrupt.ts';
+import { startUntil } from '../support/interrupt.ts';
 import { loadEtcdImage, startLedger, withLedgerClients } from '../support/ledger.ts';
 import { underLoad } from '../support/load.ts';
 import { expectSettings, withSettings } from '../support/settings.ts';
-import { firstToRoll, rollOrder, runningVersions } from '../support/upgrade.ts';
+import { firstToRoll, killUpAt, rollOrder, runningVersions, whileApiServerStops } from '../support/upgrade.ts';
 import { variant } from '../support/variant.ts';
 
 const FROM = PREVIOUS_MINOR;
 const TO = VERSION;
-const original = await variant(withSettings);
+const NODES = [...CONTROL_PLANES, 'w1'] as const;
+const original = await variant((document) => {
+  withSettings(document);
+  // Without w2: upgrades/patch rolls two workers.
+  document.deleteIn(['spec', 'machines', NODES.length]);
+});
 const file = await variant(() => {});
 
 /** As people edit it, with a comment of theirs. */
@@ -43,20 +47,10 @@ async function etcdVersion(): Promise<string> {
   return member?.Status.storageVersion ?? '';
 }
 
-/** The kubelet refuses a flag from this file, which belongs to the owner of the machine. */
-const BREAK_KUBELET = `mkdir -p /etc/default && printf 'KUBELET_EXTRA_ARGS=--no-such-flag\\n' > /etc/default/kubelet`;
-const MEND_KUBELET = 'rm -f /etc/default/kubelet && systemctl restart kubelet';
-
-/** Starts `up` and kills it there. */
-async function killAt(place: Place): Promise<void> {
-  const run = await interrupt(['up', '--yes', '-f', file], place);
-  expect(run.signal, run.output).toBe('SIGKILL');
-}
-
 beforeAll(async () => {
-  for (const version of [FROM, TO]) await mustRun(['artifacts', 'pull', '--kubernetes-version', version]);
   await setVersion(FROM);
-  await on('down', '--yes');
+  for (const version of [FROM, TO]) await on('artifacts', 'pull', '--kubernetes-version', version);
+  await onCluster('down', '--yes');
   await on('up', '--yes');
 });
 
@@ -73,73 +67,50 @@ describe(`${FROM} to ${TO}`, () => {
   it('goes on after kill -9 while it is announced and prepared', async () => {
     await setVersion(TO);
     await underLoad('killed-early', async () => {
-      await killAt({ phase: 'announce-change' });
-      await killAt({ phase: 'prepare-machines', steps: 1 });
+      await killUpAt(file, { phase: 'announce-change' });
+      await killUpAt(file, { phase: 'prepare-machines', steps: 1 });
     });
     expect(await runningVersions(file)).toEqual([FROM]);
   });
 
-  it('puts a machine back whose kubelet does not start', async () => {
-    const victim = await firstToRoll(file);
-    await mustOnMachine(victim, BREAK_KUBELET);
-    await underLoad('kubelet-does-not-start', async () => {
-      const run = await quorate(['up', '--yes', '-f', file, '-o', 'plain']);
-      // The owner's file is still there, so the old kubelet may not start either. The run stops at this machine in
-      // any case.
-      expect(run.exitCode, run.stderr).toBe(7);
-      expect(run.stderr).toMatch(/ROLLED_BACK|NODE_NOT_GOOD/);
-      expect(run.stderr).toContain(victim);
-    });
-    await mustOnMachine(victim, MEND_KUBELET);
-    expect(await runningVersions(file)).toEqual([FROM]);
-  });
-
-  it('goes on after kill -9 in the middle of machines, and back again half-way; the quorum is never lost', async () => {
-    await underLoad('killed-and-back', async () => {
-      for (const commands of [5, 20, 40]) await killAt({ phase: 'roll-control-planes', steps: 1, commands });
-      await on('upgrade', '--rollback', '--yes');
-    });
-    expect(await runningVersions(file)).toEqual([FROM]);
-    expect(await readFile(file, 'utf8')).toContain(`kubernetesVersion: ${FROM} # the one that people edit`);
-  });
-
-  it('puts back the last control plane too, although all members of etcd had the new version', async () => {
-    await setVersion(TO);
-    const last = (await rollOrder(file)).at(-1) ?? '';
-    // pause is no API server: it ignores its arguments and serves nothing.
-    const image = `registry.k8s.io/kube-apiserver:${TO}`;
-    await mustOnMachine(last, `ctr -n k8s.io images tag --force registry.k8s.io/pause:3.10.2 ${image}`);
+  it('goes on after kill -9 in a machine, and rolls back the last one although all etcd members were new', async () => {
     await underLoad('last-one-back', async () => {
+      for (const commands of [5, 20, 40]) await killUpAt(file, { phase: 'roll-control-planes', steps: 1, commands });
+      const last = (await rollOrder(file)).at(-1) ?? expect.fail('no control plane would change');
+      // pause is no API server: it ignores its arguments and serves nothing.
+      const image = `registry.k8s.io/kube-apiserver:${TO}`;
+      await mustOnMachine(last, `ctr -n k8s.io images tag --force registry.k8s.io/pause:3.10.2 ${image}`);
       const run = await quorate(['up', '--yes', '-f', file, '-o', 'plain']);
+      await mustOnMachine(last, `ctr -n k8s.io images rm ${image}`);
       expect(run.exitCode, run.stderr).toBe(7);
       expect(run.stderr).toContain('code: ROLLED_BACK');
       expect(run.stderr).toContain(`${last} was rolled back`);
     });
-    await mustOnMachine(last, `ctr -n k8s.io images rm ${image}`);
     expect([...(await runningVersions(file))].sort()).toEqual([FROM, TO]);
     expect(await etcdVersion()).toBe('3.6.0');
+  });
+
+  it('rolls back the other two on request, and the version in the file', async () => {
     await underLoad('all-back', async () => void (await on('upgrade', '--rollback', '--yes')));
     expect(await runningVersions(file)).toEqual([FROM]);
+    expect(await readFile(file, 'utf8')).toContain(`kubernetesVersion: ${FROM} # the one that people edit`);
   });
 
   it('survives the death of a machine during its own upgrade: the same command finishes, and a database keeps its quorum', async () => {
     await setVersion(TO);
     const victim = await firstToRoll(file);
     const kubeconfig = (await on('kubeconfig')).stdout;
-    const ledger = { kubeconfig, version: FROM, nodes: ['cp3', 'w1', 'w2'], addresses: Object.values(ADDRESSES) };
-    await loadEtcdImage(file, FROM, ['w1', 'w2']);
+    const nodes = NODES.filter((name) => name !== victim);
+    const ledger = { kubeconfig, version: FROM, nodes, addresses: NODES.map((name) => ADDRESSES[name]) };
+    await loadEtcdImage(file, FROM, ['w1']);
     await startLedger(ledger);
     const upgrade = async () => {
-      const run = start(['up', '--yes', '-f', file, '-o', 'plain']);
-      let isSent = false;
-      run.all.on('data', (chunk: Buffer) => {
-        if (isSent || !chunk.toString().includes(`kube-apiserver on ${victim}`)) return;
-        isSent = true;
-        void quorate(['machine', 'kill', victim, '--yes', '-f', file]);
-      });
+      const { run, isAtPlace } = await startUntil(['up', '--yes', '-f', file], whileApiServerStops(victim));
+      if (isAtPlace) await on('machine', 'kill', victim, '--yes');
       const { exitCode, all } = await run;
-      expect(exitCode, all).not.toBe(0);
-      for (const phase of ['form-cluster', 'roll-workers', 'finish-change']) await killAt({ phase });
+      expect(isAtPlace, all.slice(-4_000)).toBe(true);
+      expect(exitCode, all.slice(-4_000)).not.toBe(0);
+      for (const phase of ['form-cluster', 'roll-workers', 'finish-change']) await killUpAt(file, { phase });
       await on('up', '--yes');
     };
     await withLedgerClients(ledger, async () => void (await underLoad('death-of-a-machine', upgrade)));
@@ -148,7 +119,7 @@ describe(`${FROM} to ${TO}`, () => {
     expect((await on('up', '--yes')).stdout).toContain('nothing to do');
   });
 
-  it('has kept the settings of all components', () => expectSettings(file));
+  it('has kept the settings of all components', () => expectSettings(file, CONTROL_PLANES, ['w1']));
 
   it('does not go back once every control plane runs the new minor version', async () => {
     const run = await quorate(['upgrade', '--rollback', '--yes', '-f', file]);

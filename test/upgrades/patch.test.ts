@@ -1,4 +1,4 @@
-// A cluster of the oldest supported minor version gets a patch release under load, first with a broken API server.
+// A cluster of the oldest supported minor version gets a patch release under load, after three attempts that fail.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { StoredArchive } from '../../src/backup-archive/store.ts';
 import { NODE_BALANCER_SOCKET } from '../../src/node/paths.ts';
@@ -7,7 +7,7 @@ import { ADDRESSES, CONTROL_PLANES, mustOnMachine, mustRun, quorate } from '../s
 import { expectHealthy } from '../support/health.ts';
 import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
 import { underLoad } from '../support/load.ts';
-import { firstToRoll, runningVersions, upgradeState } from '../support/upgrade.ts';
+import { firstToRoll, killUpAt, runningVersions, upgradeState, whileApiServerStops } from '../support/upgrade.ts';
 import { variant } from '../support/variant.ts';
 
 /** The oldest minor version that quorate builds, in two releases that it does not list. */
@@ -17,16 +17,20 @@ const LOADER = '/lib64/ld-linux-x86-64.so.2';
 /** conda-forge's programs need the loader, which packed images lack. */
 const WITH_LOADER = { extraVolumes: [{ name: 'loader', hostPath: LOADER, mountPath: LOADER, readOnly: true }] };
 /** Other tests use these pins too, which saves builds. */
-const fileWith = (kubernetesVersion: string, containerd: string) =>
+const fileWith = (kubernetesVersion: string) =>
   variant((document) => {
     document.setIn(['spec', 'kubernetesVersion'], kubernetesVersion);
-    document.setIn(['spec', 'versions', 'containerd'], containerd);
+    document.setIn(['spec', 'versions', 'containerd'], 'v2.4.2');
     document.setIn(['spec', 'versions', 'etcd'], 'v3.6.16');
     for (const component of ['apiServer', 'controllerManager', 'scheduler'])
       document.setIn(['spec', component], structuredClone(WITH_LOADER));
   });
-const former = await fileWith(BEFORE, 'v2.4.2');
-const file = await fileWith(AFTER, 'v2.4.3');
+const former = await fileWith(BEFORE);
+const file = await fileWith(AFTER);
+
+/** The kubelet refuses a flag from this file, which belongs to the owner of the machine. */
+const BREAK_KUBELET = `mkdir -p /etc/default && printf 'KUBELET_EXTRA_ARGS=--no-such-flag\\n' > /etc/default/kubelet`;
+const MEND_KUBELET = 'rm -f /etc/default/kubelet && systemctl restart kubelet';
 
 beforeAll(async () => {
   for (const version of [BEFORE, AFTER]) await takeFromConda(version);
@@ -36,6 +40,19 @@ beforeAll(async () => {
 });
 
 afterAll(() => mustRun(['down', '--yes', '-f', file]));
+
+describe('an upgrade that is killed in the middle of a machine', () => {
+  it('is rolled back on request, and clients go on', async () => {
+    // The rollback rewrites its file.
+    const copy = await fileWith(AFTER);
+    await underLoad('killed-and-back', async () => {
+      await killUpAt(copy, whileApiServerStops(await firstToRoll(copy)));
+      await mustRun(['upgrade', '--rollback', '--yes', '-f', copy]);
+    });
+    expect(await runningVersions(copy)).toEqual([BEFORE]);
+    expect(await upgradeState(copy)).toMatchObject({ version: BEFORE, wanted: BEFORE });
+  });
+});
 
 describe('an upgrade whose API server crashes', () => {
   it('rolls that machine back, stops, and loses nothing', async () => {
@@ -53,6 +70,23 @@ describe('an upgrade whose API server crashes', () => {
     expect(await upgradeState(file)).toMatchObject({ version: BEFORE, upgradingTo: AFTER });
     await expectHealthy(file);
     await mustOnMachine(victim, `ctr -n k8s.io images rm ${API_SERVER}`);
+  });
+});
+
+describe('an upgrade whose kubelet does not start', () => {
+  it('rolls that machine back, and stops', async () => {
+    const victim = await firstToRoll(file);
+    await mustOnMachine(victim, BREAK_KUBELET);
+    await underLoad('kubelet-does-not-start', async () => {
+      const run = await quorate(['up', '--yes', '-f', file, '-o', 'plain']);
+      // The owner's file is still there, so the old kubelet may not start either. The run stops at this machine in
+      // any case.
+      expect(run.exitCode, run.stderr).toBe(7);
+      expect(run.stderr).toMatch(/ROLLED_BACK|NODE_NOT_GOOD/);
+      expect(run.stderr).toContain(victim);
+    });
+    await mustOnMachine(victim, MEND_KUBELET);
+    expect(await runningVersions(file)).toEqual([BEFORE]);
   });
 });
 
