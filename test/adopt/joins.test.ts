@@ -1,9 +1,10 @@
-// Machines join and leave through kubeadm, in a cluster whose Secrets were encrypted by hand.
+// Machines join, reboot and leave in a cluster whose Secrets were encrypted by hand. Then kubeadm takes it back.
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { imageReference } from '../../src/artifacts/catalog.ts';
 import type { PlanReport } from '../../src/change/engine/plan.ts';
 import { interrupt } from '../support/interrupt.ts';
+import { startLedger, withLedgerClients } from '../support/ledger.ts';
 import { members } from './support/clients.ts';
 import { importsEncryption, secretOn } from './support/encryption.ts';
 import { awaitSettled } from './support/kubeadm.ts';
@@ -12,6 +13,7 @@ import { OWNERS_SECRET } from './support/shapes.ts';
 import { VERSIONS } from './support/software.ts';
 
 const PREFIX = '10.154.0';
+const ENDPOINT = `${PREFIX}.10:8443`;
 const API_IMAGE = imageReference('kube-apiserver', VERSIONS[0]);
 const SAVED_IMAGE = 'localhost/saved:api';
 const IMAGES = 'ctr -n k8s.io images';
@@ -62,7 +64,7 @@ describe('D: a single machine with plain files and its own data directory', () =
     await awaitSettled(hosts);
     await kubectl(`create secret generic ${OWNERS_SECRET.name} --from-literal value=${OWNERS_SECRET.value}`);
     expect((await cluster.adopt('--yes')).exitCode).toBe(0);
-    cluster.edit((document) => document.setIn(['spec', 'controlPlaneEndpoint'], `${PREFIX}.10:8443`));
+    cluster.edit((document) => document.setIn(['spec', 'controlPlaneEndpoint'], ENDPOINT));
     for (const name of ['cp2', 'cp3']) addMachine(cluster, name, 'control-plane');
     await importsEncryption(cluster, 'up');
   });
@@ -95,7 +97,7 @@ describe('D: a single machine with plain files and its own data directory', () =
     expect((JSON.parse(await cluster.run('plan', '-o', 'json')) as PlanReport).changes).toBe(0);
   });
 
-  it('joins a worker, replaces it, and removes it', async () => {
+  it('joins a worker, and replaces it', async () => {
     const uid = () => kubectl("get node w1 -o jsonpath='{.metadata.uid}'");
     await hosts.add('w1');
     addMachine(cluster, 'w1', 'worker');
@@ -103,8 +105,39 @@ describe('D: a single machine with plain files and its own data directory', () =
     const first = await uid();
     await cluster.run('machine', 'replace', 'w1', '--yes');
     expect(await uid()).not.toBe(first);
+  });
+
+  it('is rebooted, and a database keeps its quorum', async () => {
+    const kubeconfig = await cluster.run('kubeconfig');
+    const addresses = hosts.present.map((host) => hosts.address(host));
+    const ledger = { kubeconfig, version: VERSIONS[0], nodes: ['cp2', 'cp3', 'w1'], addresses };
+    await startLedger(ledger);
+    const writer = cluster.write();
+    writer.use(ENDPOINT);
+    await withLedgerClients(ledger, async () => {
+      const reboot = cluster.run('machine', 'reboot', '--yes');
+      await hosts.asFirmware(reboot);
+      await reboot;
+    });
+    expect((await writer.stop()).lost).toEqual([]);
+    await kubectl('delete namespace ledger');
+    await kubectl('delete persistentvolumes --all');
+  });
+
+  it('removes the worker', async () => {
     await cluster.run('reset', 'w1', '--yes');
     expect(await nodes(cluster)).not.toContain('w1');
     await expectNoTrace(cluster, 'w1');
+  });
+
+  it('can be upgraded by kubeadm alone after its release', async () => {
+    cluster.edit((document) => document.deleteIn(['spec', 'machines', 3]));
+    await cluster.run('release', '--yes');
+    const writer = cluster.write();
+    writer.use(ENDPOINT);
+    // There is no later release, and the check of the system fails in containers.
+    await hosts.run('cp2', `kubeadm upgrade apply ${VERSIONS[0]} --yes --ignore-preflight-errors SystemVerification`);
+    await awaitSettled(hosts, 0, 'cp2');
+    expect((await writer.stop()).lost).toEqual([]);
   });
 });

@@ -1,14 +1,12 @@
 // From kubeadm and back, under a client that writes: one control plane becomes three although the operator is killed,
-// the cluster is upgraded and rebooted, loses its first machine and is released, and kubeadm can still upgrade it.
+// the cluster is upgraded, loses its first machine and is released.
 import { describe, expect, it } from 'vitest';
 import { imageReference } from '../../src/artifacts/catalog.ts';
 import type { EndpointClients } from '../../src/change/endpoint/clients.ts';
 import type { Writer } from '../support/creating-client.ts';
 import { interrupt, type Place } from '../support/interrupt.ts';
-import { startLedger, withLedgerClients } from '../support/ledger.ts';
 import { until } from '../support/wait.ts';
 import { dnsNodes, planned, serverOf } from './support/clients.ts';
-import { awaitSettled } from './support/kubeadm.ts';
 import { type Cluster, useShape } from './support/owned-cluster.ts';
 import { OWNERS_ZONE } from './support/shapes.ts';
 import { VERSIONS } from './support/software.ts';
@@ -17,6 +15,8 @@ const PREFIX = '10.155.0';
 const ENDPOINT = `${PREFIX}.10:8443`;
 const FIRST = `${PREFIX}.11:6443`;
 const [NEW, OLD] = VERSIONS;
+/** Each write adds an object, which every API server loads at each start. */
+const WRITE_INTERVAL_MS = 500;
 
 async function killedAt({ env, file }: Cluster, place: Place): Promise<void> {
   const { signal, output } = await interrupt(['up', '--yes', '-f', file], place, 'SIGKILL', env);
@@ -57,7 +57,7 @@ describe('A: one control plane without an endpoint', () => {
   });
 
   it('gets an endpoint and three control planes, and its API server keeps running', async () => {
-    [writer, before] = [cluster.write(), await firstServer()];
+    [writer, before] = [cluster.write(WRITE_INTERVAL_MS), await firstServer()];
     await killedAt(cluster, { phase: 'serve-endpoint', steps: 1, commands: 4 });
     await killedAt(cluster, { phase: 'move-kubeconfigs', steps: 2, commands: 2 });
     writer.mark('the endpoint');
@@ -91,20 +91,6 @@ describe('A: one control plane without an endpoint', () => {
     expect(await kubectl('-n kube-system get configmap coredns -o yaml')).toContain(OWNERS_ZONE);
   });
 
-  it('is rebooted, and a database keeps its quorum', async () => {
-    const kubeconfig = await cluster.run('kubeconfig');
-    const addresses = hosts.present.map((host) => hosts.address(host));
-    const ledger = { kubeconfig, version: NEW, nodes: ['cp2', 'cp3', 'w1'], addresses };
-    await startLedger(ledger);
-    await withLedgerClients(ledger, async () => {
-      const reboot = cluster.run('machine', 'reboot', '--yes');
-      await hosts.asFirmware(reboot);
-      await reboot;
-    });
-    writer?.mark('the reboot');
-    await kubectl('delete namespace ledger');
-  });
-
   it('lets the first machine go once the pod network has moved', async () => {
     expect((await cluster.attempt('reset', 'cp1', '--yes')).stderr).toContain('code: ENDPOINT_IN_USE');
     await kubectl('-n kube-system delete daemonset cilium-helm');
@@ -123,13 +109,7 @@ describe('A: one control plane without an endpoint', () => {
     writer?.mark('the release');
     const left = 'ls -d /usr/local/lib/quorate /etc/quorate/adopted 2>/dev/null || true';
     expect(await onAll(left)).toEqual(hosts.present.map(() => ''));
-  });
-
-  it('can be upgraded by kubeadm alone', async () => {
-    // There is no later release, and the check of the system fails in containers.
-    await hosts.run('cp2', `kubeadm upgrade apply ${NEW} --yes --ignore-preflight-errors SystemVerification`);
-    await awaitSettled(hosts, 0, 'cp2');
-    writer?.mark("kubeadm's upgrade");
+    await writer?.awaitWrites(10);
     expect((await writer?.stop())?.lost).toEqual([]);
   });
 });

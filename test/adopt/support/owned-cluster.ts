@@ -79,7 +79,7 @@ export function useShape(letter: string, name: string, prefix: string, options: 
     /** Makes empty hosts, and adds them to cluster.yaml. */
     addControlPlanes: (...names: readonly string[]) => addControlPlanes(hosts, file, names),
     kubectl: (args: string, host = 'cp1', input = '') => kubectlOn(hosts, host, args, input),
-    write: (): Writer => startWriter(readFileSync(kubeconfig, 'utf8')),
+    write: (intervalMs?: number): Writer => startWriter(readFileSync(kubeconfig, 'utf8'), { intervalMs }),
     /** A line for each file and package of every host. */
     files: async (): Promise<readonly string[]> => {
       const list = async (host: string) => (await hosts.run(host, LIST_FILES)).replace(/^/gm, `${host} `).split('\n');

@@ -54,11 +54,15 @@ const PROGRAMS = [
   'kube-proxy',
 ];
 
+/** The hosts have Debian's. */
+const RUNTIME: readonly string[] = ['containerd', 'containerd-shim-runc-v2', 'ctr', 'runc'];
+
 const isOld = (version: string) => Object.values<string>(OLD_VERSIONS).includes(version);
 
 /** An old release borrows what is not Kubernetes from a cached one. Its etcd has the right minor version. */
 function wantedOf(version: string): readonly Artifact[] {
-  const of = (kubernetesVersion: string) => requiredArtifacts({ kubernetesVersion, networking: { cni: 'none' } });
+  const of = (kubernetesVersion: string) =>
+    requiredArtifacts({ kubernetesVersion, networking: { cni: 'none' } }).filter(({ name }) => !RUNTIME.includes(name));
   if (!isOld(version)) return of(version);
   const lenderOf = ({ name }: Artifact): string => {
     if (name.startsWith('etcd')) return isOnlyAdopted(version) ? version : VERSIONS[1];
