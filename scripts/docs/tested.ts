@@ -44,7 +44,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     local: NO,
     ssh: NO,
     vm: NO,
-    adopted: 'adopt/old adopt/oldest adopt/etcd-step',
+    adopted: 'adopt/old adopt/oldest',
     never: 'v1.31 to v1.32, the patch release of etcd with three members, drills, pkgs.k8s.io itself',
   },
   'blocked connections before a change': {
@@ -65,7 +65,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     never: 'workers, external etcd; adopted: `--runtime`',
   },
   'automatic rollback': { local: 'upgrades/minor', adopted: 'adopt/upgrade', never: 'adopted: of a control plane' },
-  '`upgrade --rollback`': { local: 'upgrades/minor' },
+  '`upgrade --rollback`': { local: 'upgrades/minor upgrades/patch' },
   'added and removed machines': {
     local: 'histories/walk',
     ssh: `${CHANGES} clusters/terraform`,
@@ -95,7 +95,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   '`machine reboot`': {
     local: 'clusters/reboot',
     ssh: `${LIFE} ${CHANGES} ${SSH}`,
-    adopted: 'adopt/life',
+    adopted: 'adopt/joins',
     never: 'a reboot into a new kernel',
   },
   '`machine reboot --repair`': { local: 'clusters/repair', ssh: CHANGES, never: 'with Cilium or a CSI driver' },

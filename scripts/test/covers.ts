@@ -23,7 +23,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/backup-archive': BACKUPS,
   'src/certificates': 'operations power clusters/rotate usage/expired adopt/restore adopt/adopt adopt/operate',
   'src/change': `${ROLLS} ${JOINS} adopt/life clusters/interrupted histories`,
-  'src/change/applications': 'clusters/failover clusters/reboot life operations upgrades/minor adopt/life',
+  'src/change/applications': 'clusters/failover clusters/reboot life operations upgrades/minor adopt/life adopt/joins',
   'src/change/by-hand': 'usage/changed-by-hand reports/kubelet-settings',
   'src/change/endpoint': 'change/endpoint clusters/node-local clusters/ssh adopt/life adopt/adopt adopt/tutorial',
   'src/change/engine': `${ROLLS} ${JOINS} adopt/life clusters/interrupted histories`,
@@ -31,8 +31,7 @@ export const COVERS: Readonly<Record<string, string>> = {
     'life operations contract/fence-agents contract/fence-memory contract/fence-watcher clusters/fence-watcher',
   'src/change/host': 'life',
   'src/change/kubeadm':
-    'adopt/life adopt/joins adopt/upgrade adopt/restore adopt/adopt adopt/old adopt/oldest adopt/tutorial ' +
-    'adopt/etcd-step',
+    'adopt/life adopt/joins adopt/upgrade adopt/restore adopt/adopt adopt/old adopt/oldest adopt/tutorial',
   'src/change/lifecycle': `${ROLLS} ${JOINS} clusters/reboot clusters/repair change/pod-network adopt/life adopt/joins adopt/upgrade`,
   'src/change/machine': `${ROLLS} ${JOINS} clusters/reboot clusters/repair clusters/ssh clusters/bgp change/pod-network`,
   'src/change/move': 'operations contract/move clusters/move reports/address',

@@ -81,7 +81,7 @@ export const PARTS: Readonly<Record<string, readonly string[]>> = {
   recovery: ['adopt/restore'],
   kubeadm: ['adopt/joins', 'adopt/upgrade'],
   tutorial: ['adopt/tutorial'],
-  patches: ['clusters/patches', 'adopt/etcd-step'],
+  patches: ['clusters/patches'],
   old: ['adopt/old'],
   objects: ['clusters/objects', 'clusters/volumes', 'clusters/deleted-namespace'],
 };

@@ -2,17 +2,23 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { imageReference } from '../../src/artifacts/catalog.ts';
+import { start } from '../support/cli.ts';
 import type { Writer } from '../support/creating-client.ts';
 import { interrupt } from '../support/interrupt.ts';
 import { until } from '../support/wait.ts';
 import { save } from './support/backups.ts';
 import { dnsNodes, planned } from './support/clients.ts';
+import { OLD_ETCD } from './support/old-etcd.ts';
 import { useShape } from './support/owned-cluster.ts';
 import { OLD_VERSIONS, VERSIONS } from './support/software.ts';
 
 const PREFIX = '10.167.0';
 const ENDPOINT = `${PREFIX}.10:8443`;
 const { 32: FIRST, 33: BETWEEN, 34: LAST } = OLD_VERSIONS;
+/** kubeadm v1.33 installs an etcd from which etcd's guide allows no upgrade to 3.6. */
+const ETCD_PATCH = '3.5.37';
+const ETCD_IMAGE = `registry.k8s.io/etcd:${ETCD_PATCH}-0`;
+const UPGRADE = ['upgrade', '--to', LAST, '--yes'];
 
 /** A pod whose volume is a directory of w1. */
 function notes(): string {
@@ -56,6 +62,9 @@ describe('L: one control plane and two workers, at v1.32', () => {
   const asPod = (command: string) =>
     hosts.run('w1', `for p in $(pgrep -x pause); do if cd /proc/$p/root/data 2> /dev/null; then ${command}; fi; done`);
   const podId = () => kubectl('get pod notes-0 -o jsonpath={.metadata.uid}');
+  const etcd = async () => /Version: (\S+)/.exec(await hosts.run('cp1', '/proc/$(pgrep -x etcd)/exe --version'))?.[1];
+  const manifest = () => hosts.run('cp1', 'cat /etc/kubernetes/manifests/etcd.yaml');
+  const kubelets = async () => (await kubectl("get nodes -o jsonpath='{..kubeletVersion}'")).split(' ');
   let writer: Writer | undefined;
 
   it('is adopted and revived when its certificates have expired', async () => {
@@ -80,17 +89,68 @@ describe('L: one control plane and two workers, at v1.32', () => {
     expect(await cluster.run('etcd', 'snapshot', 'rehearse', await save(cluster))).toContain(FIRST);
   });
 
-  it('climbs to v1.34, also if the operator is killed on the way', async () => {
+  it('starts its climb with v1.33, where the operator is killed', async () => {
     writer = cluster.write();
-    const args = ['upgrade', '--to', LAST, '--yes'];
     const place = { phase: 'kubeadm-upgrade-workers', steps: 1 };
-    const { signal, output } = await interrupt([...args, '-f', cluster.file], place, 'SIGKILL', cluster.env);
+    const { signal, output } = await interrupt([...UPGRADE, '-f', cluster.file], place, 'SIGKILL', cluster.env);
     expect(signal, output.slice(-4000)).toBe('SIGKILL');
-    await cluster.run(...args);
-    writer.mark('two upgrades of the only control plane');
-    expect(await kubectl("get nodes -o jsonpath='{..kubeletVersion}'")).toBe([LAST, LAST, LAST].join(' '));
-    expect(await hosts.run('cp1', '/proc/$(pgrep -x etcd)/exe --version')).toContain('etcd Version: 3.6');
+    expect([(await kubelets())[0], await etcd()]).toEqual([BETWEEN, OLD_ETCD]);
+  });
+
+  it('climbs on, and rolls back an etcd that does not start, also after a kill and without the API', async () => {
+    const tag = (from: string, to: string) => hosts.run('cp1', `ctr -n k8s.io images tag --force ${from} ${to}`);
+    const before = await manifest();
+    await tag(ETCD_IMAGE, `${ETCD_IMAGE}-kept`);
+    await tag(imageReference('pause', VERSIONS[0]), ETCD_IMAGE);
+    try {
+      const first = start([...UPGRADE, '-f', cluster.file], cluster.env);
+      const isGone = async () => (await hosts.run('cp1', 'pgrep -x etcd || true')) === '';
+      await until('etcd has stopped', async () => first.exitCode ?? (await isGone()));
+      first.kill('SIGKILL');
+      const { signal, all } = await first;
+      expect(signal, all).toBe('SIGKILL');
+      expect((await cluster.attempt(...UPGRADE)).stderr).toContain(`cp1 was rolled back to etcd ${OLD_ETCD}\n`);
+    } finally {
+      await tag(`${ETCD_IMAGE}-kept`, ETCD_IMAGE);
+    }
+    expect([await etcd(), await manifest()]).toEqual([OLD_ETCD, before]);
+    expect(await kubelets()).toEqual([BETWEEN, BETWEEN, BETWEEN]);
+  });
+
+  it("fails a rehearsal with a gate in a kubelet's file that v1.34 has dropped", async () => {
+    const edit = (script: string) => hosts.run('w1', `sed -i '${script}' /var/lib/kubelet/config.yaml`);
+    await edit('/^featureGates:/a\\  DevicePluginCDIDevices: true');
+    const { exitCode, stdout } = await cluster.attempt('upgrade', '--to', LAST, '--rehearse');
+    await edit('/DevicePluginCDIDevices/d');
+    expect(exitCode).toBe(8);
+    expect(stdout).toMatch(/configuration +kubelet: [^;]*unrecognized feature gate: DevicePluginCDIDevices \(w1\)\n/);
+    expect(stdout).toContain(`etcd first changes to ${ETCD_PATCH}`);
+    expect(stdout).not.toMatch(/not checked: (etcd|kube)/);
+  });
+
+  it('reaches v1.34, and etcd 3.6 through the patch release, and leaves kube-proxy off', async () => {
+    const { apiVersion, kind, spec } = JSON.parse(await kubectl('-n kube-system get daemonset kube-proxy -o json'));
+    const labels = { app: 'own-proxy' };
+    const own = { selector: { matchLabels: labels }, template: { ...spec.template, metadata: { labels } } };
+    const replacement = { apiVersion, kind, metadata: { name: 'own-proxy' }, spec: own };
+    const off = { spec: { template: { spec: { nodeSelector: { 'non-calico': 'true' } } } } };
+    await kubectl('-n kube-system patch daemonset kube-proxy -p "$(cat)"', 'cp1', JSON.stringify(off));
+    await kubectl('-n kube-system create -f -', 'cp1', JSON.stringify(replacement));
+    const seen = new Set([await etcd()]);
+    const timer = setInterval(() => etcd().then(seen.add.bind(seen), () => {}), 2000);
+    await cluster.run(...UPGRADE).finally(() => clearInterval(timer));
+    writer?.mark('the upgrades of the only control plane');
+    expect([...seen]).toEqual([OLD_ETCD, ETCD_PATCH, expect.stringMatching(/^3\.6\./)]);
+    expect(await kubelets()).toEqual([LAST, LAST, LAST]);
     expect(await asPod('cat note')).toBe('kept\n');
+    expect(await kubectl('-n kube-system get pods -l k8s-app=kube-proxy -o name')).toBe('');
+    expect(await kubectl('-n kube-system get configmap kubeadm-config -o yaml')).not.toContain('imageTag');
+    expect(await planned(cluster)).toBe(0);
+    // The move to the endpoint needs a kube-proxy that runs.
+    const on = { spec: { template: { spec: { nodeSelector: { 'non-calico': null } } } } };
+    await kubectl('-n kube-system delete --cascade=foreground daemonset own-proxy');
+    await kubectl('-n kube-system patch daemonset kube-proxy -p "$(cat)"', 'cp1', JSON.stringify(on));
+    await kubectl('-n kube-system rollout status daemonset/kube-proxy --timeout=300s');
   });
 
   it('makes its workers control planes, whose pods keep running', async () => {
