@@ -2,13 +2,13 @@
 .DEFAULT_GOAL := help
 # Suites that create their own clusters.
 SUITES = adopt aws assess contract systems install manual clusters look usage reports policies operations power change loss drills monitoring upgrades histories alerts
-.PHONY: help setup setup-tests setup-install setup-aws up down status check test test-life test-life-extras test-slow test-full test-status test-all list-tests test-vm test-arm64 test-conformance test-browser test-balancers test-binaries $(SUITES:%=test-%) bench bench-network bench-growth bench-assess bench-backup drills docs lock newer release record-release site pictures screenshots fmt clean
+.PHONY: help setup setup-tests setup-install setup-aws up down status check test test-life test-life-extras test-slow test-full test-status test-all list-tests require-proof test-vm test-arm64 test-conformance test-browser test-balancers test-binaries $(SUITES:%=test-%) bench bench-network bench-growth bench-assess bench-backup drills docs lock newer release record-release site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
 # Chooses among the tests of a target: docs/development/testing.md.
-export ONLY
+export ONLY MINUTES
 TEST = node scripts/run-ts.mjs scripts/test/main.ts
 # The setup target of a suite, unless ONLY names other suites.
-for-suite = $(if $(filter-out outdated failed,$(ONLY)),$(if $(filter $1 $1/%,$(ONLY)),setup-$1),setup-$1)
+for-suite = $(if $(filter-out all outdated failed,$(ONLY)),$(if $(filter $1 $1/%,$(ONLY)),setup-$1),setup-$1)
 
 help: ## list these targets
 	@echo 'quorate: highly available Kubernetes clusters. Targets:'
@@ -44,7 +44,7 @@ test: setup-tests ## run check and the slow unit tests, then the dashboard in a 
 	@$(TEST) check slow browser balancers binaries main
 
 test-life: setup-tests ## the production guide's cluster through the main operations; FROM=STEP starts there, ONLY="STEP..." runs those (root)
-	@QUORATE_TEST_STEPS='$(ONLY)' ONLY= $(TEST) life
+	@QUORATE_TEST_STEPS='$(if $(filter all,$(ONLY)),,$(ONLY))' ONLY= $(TEST) life
 
 test-life-extras: setup-tests
 	@ONLY=life/extras $(TEST) life
@@ -52,18 +52,22 @@ test-life-extras: setup-tests
 test-slow: node_modules/.ready ## the unit tests that check leaves out: no root, no network
 	@$(TEST) slow
 
-test-full: setup-tests ## every operation on real clusters; takes hours, and resumes; ONLY=outdated, failed, a part or a test (root)
+test-full: setup-tests ## prove a commit for a release; takes hours, and resumes; ONLY=all, failed or a test (root)
 	@$(TEST) --full
 
 test-status: node_modules/.ready ## show which cluster and VM tests never ran, failed, or are older than the code that they cover
 	@$(TEST) --status
 
-test-all: setup-tests $(call for-suite,install) $(call for-suite,aws) ## the tests that test-status names, which take many hours; ONLY=a suite or a test (root)
+test-all: setup-tests $(call for-suite,install) $(call for-suite,aws) ## the other cluster tests, oldest result first; MINUTES=60 limits the time; ONLY=a suite or a test (root)
 	@$(TEST) --all
 
 # For .github/workflows/nightly.yml.
-list-tests:
-	@echo test test-life test-life-extras $(SUITES:%=test-%)
+list-tests: node_modules/.ready
+	@$(TEST) --list
+
+# For .github/workflows/release.yml.
+require-proof: node_modules/.ready
+	@$(TEST) --proof
 
 test-vm: node_modules/.ready ## the quick start and SSH hosts in QEMU, with Debian's own kernel; run it alone; KVM=1 uses KVM (root)
 	@sh scripts/setup-host.sh vm

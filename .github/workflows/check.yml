@@ -19,7 +19,7 @@ jobs:
       matrix:
         node: [20, 22, 24]
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
         with:

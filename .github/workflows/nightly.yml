@@ -1,4 +1,4 @@
-# The suites of `make test-all`, each on a runner of its own.
+# `make test`, and each test of `make test-full` and `make test-all` on a runner of its own.
 name: nightly
 
 on:
@@ -14,21 +14,27 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
     outputs:
-      targets: ${{ steps.list.outputs.targets }}
+      tests: ${{ steps.list.outputs.tests }}
     steps:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
       - id: list
-        run: sh scripts/ci/list-suites.sh
+        run: sh scripts/ci/list-tests.sh
 
-  suite:
+  test:
     needs: list
-    name: ${{ matrix.target }}
+    name: ${{ matrix.test || 'make test' }}
     strategy:
       fail-fast: false
       matrix:
-        target: ${{ fromJSON(needs.list.outputs.targets) }}
+        target: [test-all]
+        test: ${{ fromJSON(needs.list.outputs.tests) }}
+        include:
+          - { target: test, test: "" }
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     # Local machines need a Debian host, and their overlays cannot be on the container's own.
@@ -45,6 +51,7 @@ jobs:
         shell: bash
     env:
       NO_COLOR: "1"
+      ONLY: ${{ matrix.test }}
       TARGET: ${{ matrix.target }}
     steps:
       - name: Install what the README asks for
@@ -58,6 +65,6 @@ jobs:
       - uses: actions/upload-artifact@v4
         if: always()
         with:
-          name: logs-${{ matrix.target }}
+          name: logs-${{ strategy.job-index }}
           path: coverage/logs
           if-no-files-found: ignore

@@ -12,7 +12,7 @@ concurrency: release-${{ github.ref }}
 jobs:
   build:
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
         with:
@@ -20,6 +20,9 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 24
+      - run: make require-proof
+      - name: Install the programs that unit tests need
+        run: sudo sh scripts/setup-host.sh check
       - run: make check
       - run: sh scripts/ci/build-release.sh
       - uses: actions/upload-artifact@v4

@@ -2,6 +2,7 @@
 import type { TestRecord } from '../test/record.ts';
 import { page, table } from './markdown.ts';
 import { FEATURES, NO, renderRecordPage } from './tested.ts';
+import { NETWORKS, type Network, networksOf } from './tested-networks.ts';
 
 /** The title of each row, and its key in FEATURES. */
 const ROWS: Readonly<Record<string, string>> = {
@@ -9,7 +10,11 @@ const ROWS: Readonly<Record<string, string>> = {
   'Add and remove machines': 'added and removed machines',
   'Replace a machine': '`machine replace`',
   'Upgrade Kubernetes by a minor version': 'minor upgrade',
-  'Roll back a failed upgrade': 'automatic rollback',
+  'Upgrade Kubernetes by a patch release': 'patch upgrade',
+  'Roll back a failed minor upgrade': 'automatic rollback of a minor upgrade',
+  'Roll back a failed patch upgrade': 'automatic rollback of a patch upgrade',
+  'Take over a cluster of an earlier quorate': 'a running cluster of an earlier quorate',
+  'Change the endpoint': 'a changed endpoint',
   'Reboot machines': '`machine reboot`',
   'Renew certificates': 'certificate renewal',
   'Restore a backup': '`restore`',
@@ -19,7 +24,10 @@ const ROWS: Readonly<Record<string, string>> = {
   'Fence a dead machine automatically': '`node fence --watch`',
   'Run drills': 'drills',
   'Monitor and alert': 'monitoring and alerts',
-  'Enforce network policies with Cilium': 'Cilium and network policies',
+  'Serve Service addresses and the gateway': 'addresses for Services, the gateway',
+  'Span several subnets': 'several subnets without a load balancer',
+  'Announce the gateway across subnets by BGP': 'the gateway across subnets',
+  'Enforce network policies, which needs Cilium': 'Cilium and network policies',
   'Run dual stack': 'dual stack',
   'Install offline': 'offline bundles',
 };
@@ -27,7 +35,8 @@ const ROWS: Readonly<Record<string, string>> = {
 const INTRO = `quorate has no production record. Its clusters have run on amd64, with components compiled from source.
 
 In this table, every machine is a Debian container, including the hosts over SSH and those of adopted kubeadm clusters.
-Clusters of one machine have also run in an emulated VM with Debian 13's own kernel.`;
+Clusters of one machine have also run in an emulated VM with Debian 13's own kernel. The adopted clusters have static
+routes as their pod network.`;
 
 const LEGEND = `"Yes" means that the latest recorded run passed, possibly with an earlier version of quorate. "No" means that no run is
 recorded, and "n/a" that the operation does not apply. "Failed" means that a run which includes the operation
@@ -41,13 +50,16 @@ const NEVER = `## Never run
 - quorate on macOS or Windows.
 - Upstream's release servers, and so their binaries, images and signatures.
 - A real cloud. The AWS module and the cloud controller manager have run against an emulator.
+- Over SSH, an upgrade from a real older patch release. The current one with an older version number stands in.
+- The gateway across subnets without BGP.
 - RKE2 itself.
 - NFS, Longhorn, Rook and the EBS driver. GPUs, gVisor and Kata.`;
 
-/** `names`: a cell of FEATURES. */
-export function answerOf(names: string | undefined, { tests }: TestRecord): string {
+/** `names`: a cell of FEATURES. With `network`, only its tests count. */
+export function answerOf(names: string | undefined, { tests }: TestRecord, network?: Network): string {
   if (names === NO) return NO;
-  const outcomes = names?.split(' ').map((name) => tests[name]?.outcome) ?? [];
+  const counted = names?.split(' ').filter((name) => network === undefined || networksOf(name).includes(network));
+  const outcomes = counted?.map((name) => tests[name]?.outcome) ?? [];
   if (outcomes.includes('failed')) return 'failed';
   return outcomes.includes('passed') ? 'yes' : 'no';
 }
@@ -56,9 +68,11 @@ function renderSummaryPage(record: TestRecord): string {
   const rows = Object.entries(ROWS).map(([title, key]) => {
     const feature = FEATURES[key];
     if (feature === undefined) throw new RangeError(`FEATURES in scripts/docs/tested.ts has no row "${key}"`);
-    return [title, ...[feature.local, feature.ssh, feature.adopted].map((names) => answerOf(names, record))];
+    const byNetwork = (names?: string) => NETWORKS.map((network) => answerOf(names, record, network));
+    return [title, ...byNetwork(feature.ssh), ...byNetwork(feature.local), answerOf(feature.adopted, record)];
   });
-  const header = ['operation', 'local machines', 'hosts over SSH', 'adopted clusters'];
+  const columns = ['SSH', 'local'].flatMap((transport) => NETWORKS.map((network) => `${transport}, ${network}`));
+  const header = ['operation', ...columns, 'adopted'];
   return page('What has been run', INTRO, [table(header, rows), LEGEND, NEVER]);
 }
 

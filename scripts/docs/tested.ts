@@ -1,6 +1,7 @@
 // docs/development/test-record.md: which tests run each feature, with their results from test/results.json.
 import { type TestRecord, UNKNOWN_COMMIT } from '../test/record.ts';
 import { page, table } from './markdown.ts';
+import { networksOf } from './tested-networks.ts';
 
 const ENVIRONMENTS = { local: 'local machines', ssh: 'over SSH', adopted: 'adopted', vm: 'stock kernel' } as const;
 type Environment = keyof typeof ENVIRONMENTS;
@@ -19,8 +20,8 @@ const FAULTS = 'operations/faults';
 
 export const FEATURES: Readonly<Record<string, Feature>> = {
   '`up`, `health`, `down`': {
-    local: 'main/main',
-    ssh: SSH,
+    local: 'main/main clusters/cilium',
+    ssh: `${SSH} clusters/ssh-cilium`,
     adopted: NO,
     vm: 'vm/laptop vm/control-plane',
     never: "physical servers; Ubuntu itself; Debian 12's own kernel; several control planes on a stock kernel",
@@ -48,7 +49,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     never: 'v1.31 to v1.32, the patch release of etcd with three members, drills, pkgs.k8s.io itself',
   },
   'blocked connections before a change': {
-    local: 'contract/connections clusters/promote',
+    local: 'clusters/promote',
     adopted: 'adopt/tutorial',
     never: 'firewalld, security groups',
   },
@@ -64,22 +65,33 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     local: 'clusters/patches',
     never: 'workers, external etcd; adopted: `--runtime`',
   },
-  'automatic rollback': { local: 'upgrades/minor', adopted: 'adopt/upgrade', never: 'adopted: of a control plane' },
+  'automatic rollback of a patch upgrade': { local: 'upgrades/patch' },
+  'automatic rollback of a minor upgrade': {
+    local: 'upgrades/minor',
+    adopted: 'adopt/upgrade',
+    never: 'adopted: of a control plane',
+  },
   '`upgrade --rollback`': { local: 'upgrades/minor upgrades/patch' },
+  'a running cluster of an earlier quorate': { local: 'upgrades/takeover upgrades/first-release upgrades/grown' },
   'added and removed machines': {
     local: 'histories/walk',
     ssh: `${CHANGES} clusters/terraform`,
     adopted: 'adopt/life adopt/joins',
     never: "adopted: cri-dockerd, joins with external etcd, copies of keepalived's static pod",
   },
-  '`machine replace`': { local: 'clusters/settings', ssh: `${LIFE} ${CHANGES}`, adopted: 'adopt/joins adopt/restore' },
+  '`machine replace`': {
+    local: 'clusters/settings',
+    ssh: `${LIFE} ${CHANGES} clusters/subnets`,
+    adopted: 'adopt/joins adopt/restore',
+  },
   'node-local load balancers': {
     local: 'clusters/node-local clusters/rotate upgrades/minor',
     ssh: `${CHANGES} clusters/subnets`,
     adopted: NO,
     never: 'more than five nodes; a node that was joined by hand',
   },
-  'several subnets without a load balancer': { local: NO, ssh: 'clusters/subnets', adopted: NO, never: 'the gateway' },
+  'several subnets without a load balancer': { local: NO, ssh: 'clusters/subnets', adopted: NO },
+  'the gateway across subnets': { local: NO, ssh: 'clusters/bgp', adopted: NO, never: 'without BGP' },
   'addresses by BGP': {
     local: NO,
     ssh: 'clusters/bgp',
@@ -110,7 +122,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   '`node drain`': { ssh: CHANGES },
   '`node fence`': { local: 'clusters/reboot', ssh: SSH, never: 'a real `powerOffCommand`' },
   '`machine stop` of a whole cluster': { ssh: `${LIFE} ${OUTAGES}`, never: 'a real UPS' },
-  'a move to another subnet': { ssh: `${OUTAGES} ${FAULTS}`, never: 'Cilium, or dual stack' },
+  'a move to another subnet': { ssh: `${OUTAGES} clusters/move`, never: 'Cilium, or dual stack' },
   '`node fence --watch`': { ssh: `${LIFE} ${OUTAGES} ${FAULTS}`, never: 'a real BMC, PDU or hypervisor' },
   'refusals with the API down, or a blocked etcd port': { ssh: CHANGES },
   '`diagnose` on a bad disk or link': { ssh: FAULTS },
@@ -138,7 +150,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   '`restore`': { local: 'main/main clusters/total-loss', ssh: `${LIFE} ${SSH}`, adopted: 'adopt/restore adopt/oldest' },
   '`backup restore`, `upgrade --rehearse`': {
     local: 'clusters/objects clusters/deleted-namespace',
-    adopted: 'adopt/upgrade adopt/settings',
+    adopted: 'adopt/upgrade',
     never: 'CSI volumes and snapshots, operators other than CloudNativePG, `--on`',
   },
   'deleted volumes, Velero': {
@@ -146,10 +158,11 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     never:
       "Velero's images and chart, for which v1.18.3 with newer Kubernetes libraries stands in; Amazon S3, Ceph and Backblaze, for which versitygw does; pods with `runAsNonRoot`; Longhorn, Rook",
   },
-  'host files and sysctls; drop-ins of containerd': {
-    ssh: `${LIFE} life/extras`,
+  'host files and sysctls': { ssh: `${LIFE} life/extras`, adopted: NO, never: 'loading a kernel module' },
+  'drop-ins of containerd': {
+    ssh: 'life/extras',
     adopted: NO,
-    never: "loading a kernel module; a drop-in from `hostFiles`; a GPU, and NVIDIA's operator",
+    never: "a drop-in from `hostFiles`; a GPU, and NVIDIA's operator",
   },
   'a lost zone, and two': { ssh: OUTAGES },
   'a lost quorum': { local: 'histories/walk', ssh: OUTAGES, adopted: 'adopt/restore' },
@@ -176,7 +189,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     never: "Cilium's kube-proxy replacement, router advertisements, an IPv6 uplink",
   },
   'addresses for Services, the gateway': {
-    local: 'main/main clusters/reboot',
+    local: 'manual/applications clusters/reboot',
     ssh: LIFE,
     adopted: NO,
     never: "upstream's images; on a single machine",
@@ -235,8 +248,11 @@ export function cellOf(names: string | undefined, { tests }: TestRecord): string
   const results = names.split(' ').map((name) => {
     const entry = tests[name];
     if (entry === undefined || entry.outcome === 'skipped') return `${name}: no record`;
-    const commit = entry.commit === UNKNOWN_COMMIT ? 'a commit that is not in the history' : `\`${entry.commit}\``;
-    return `${name}: **${entry.outcome}** at ${commit}`;
+    const commit = entry.commit === UNKNOWN_COMMIT ? 'an unknown commit' : `\`${entry.commit}\``;
+    const networks = networksOf(name).join(', ');
+    const title = networks === '' ? name : `${name} (${networks})`;
+    const gaps = entry.skipped === undefined ? '' : `, skipping ${entry.skipped} of its cases`;
+    return `${title}: **${entry.outcome}** at ${commit}${gaps}`;
   });
   return results.join('; ');
 }
@@ -252,9 +268,10 @@ built from source.
 - The **stock kernel** is Debian 13's, in [an emulated VM](../development/suites.md#virtual-machines) with systemd, cgroup v2, AppArmor
   and swap. Its clusters have one machine.
 
-Each cell names its tests, with the latest result in the [record of tests](../development/testing.md#the-record) and the
+Each cell names its tests and their pod networks, with the latest result in the
+[record of tests](../development/testing.md#the-record) and the
 commit that was checked out. **A result says nothing about later commits.** In a clone, \`make test-status\` shows which
-results are outdated. It compares the files, because a rebase has replaced some of these commits in the history.
+results are outdated.
 
 "No record" means that the test exists, but the record has no result for it. "Never" means that no test runs the feature
 there.`;

@@ -1,74 +1,98 @@
 // Runs tests, and ends with one line over all of them. A failure does not stop later tests.
-// [ONLY='WORD...'] node scripts/run-ts.mjs scripts/test/main.ts SUITE... | --full | --all | --status
+// [ONLY='WORD...'] node scripts/run-ts.mjs scripts/test/main.ts SUITE... | --full | --all | --status | --proof | --list
 import { writeFileSync } from 'node:fs';
 import { cpus, loadavg } from 'node:os';
 import { clusterFile } from '../../test/support/clusters.ts';
 import { renderTestedPages } from '../docs/tested-summary.ts';
-import { readRecord, writeRecord } from './record.ts';
-import { choose, type Runner, remaining, runTests } from './regression.ts';
+import { renderProof, unproven, whyUncommitted } from './proof.ts';
+import { RECORD_PATH, readRecord, writeRecord } from './record.ts';
+import { choose, namesIn, type Runner, runTests } from './recorded.ts';
 import { forgetResults, formatTime, Recorder, readResults } from './results.ts';
+import { parseBudget, renderWaiting, rotate } from './rotation.ts';
 import { readSources } from './sources.ts';
 import { pullArtifacts, run, stop, stoppedBy, vitest } from './stages.ts';
-import { renderParts, renderStatus } from './status.ts';
+import { renderStatus } from './status.ts';
 import { chooseSteps } from './steps.ts';
-import { allTests, SUITES, type Test, targetOf, testsOf } from './suites.ts';
+import { allTests, isNightly, PROOF, PULLS, SUITES, type Test, targetOf, testsOf } from './suites.ts';
 import { coalesceTimers } from './timer-slack.ts';
 import { UNRECORDED } from './unrecorded.ts';
+import { UNUSUAL_VARIABLES } from './variables.ts';
 
-/** With these, a result says nothing about this checkout or about the whole file. */
-const UNUSUAL = [
-  'QUORATE_TEST_LAUNCHER',
-  'QUORATE_TEST_LAB',
-  'QUORATE_TEST_SMALL',
-  'QUORATE_TEST_STEPS',
-  'FOCUS',
-  'FROM',
-  'STEPS',
-  'CASES',
-].filter((name) => process.env[name]);
-
+const UNUSUAL = UNUSUAL_VARIABLES.filter((name) => process.env[name]);
 const ONLY = (process.env.ONLY ?? '').split(/[\s,]+/).filter(Boolean);
 const TESTS = allTests('.');
+
+const pulled = new Set<string>();
+let hasRecorded = false;
 
 const runner: Runner = {
   run: ({ name, suite, path }, handsOver) => {
     const args = ['--project', suite, path, ...(SUITES[suite]?.bails ? ['--bail=1'] : [])];
     return vitest(name, args, handsOver ? { QUORATE_TEST_HAND_OVER: '1' } : {});
   },
+  skippedIn: ({ name }) => readResults().filter(({ suite, state }) => suite === name && state === 'skipped').length,
+  keepsClusters: process.env.QUORATE_TEST_KEEP !== undefined,
   removeCluster: async (name) => {
-    if (process.env.QUORATE_TEST_KEEP !== undefined || stoppedBy()) return;
+    if (runner.keepsClusters || stoppedBy()) return;
     await run(['sh', '-c', './quorate down --yes -f "$0" > /dev/null', clusterFile(name)]);
   },
-  save: ({ next, tests }) => {
+  save: ({ tests }) => {
     if (UNUSUAL.length > 0) return;
     const existing = Object.entries(tests).filter(([name]) => TESTS.some((test) => test.name === name));
-    writeRecord('.', { next, tests: Object.fromEntries(existing) });
+    writeRecord('.', { tests: Object.fromEntries(existing) });
     for (const [path, text] of Object.entries(renderTestedPages(readRecord('.')))) writeFileSync(path, text);
+    hasRecorded = true;
   },
 };
 
-async function runRecorded(tests: readonly Test[], isResumable = false): Promise<void> {
-  for (const suite of new Set(tests.map((test) => test.suite))) {
+async function pullFor(tests: readonly Test[]): Promise<void> {
+  for (const { name, suite } of tests) {
     const { pulls = [], cluster = 'e2e' } = SUITES[suite] ?? {};
-    for (const args of pulls) await pullArtifacts(cluster, args);
+    for (const args of [...pulls, ...(PULLS[name] ?? [])]) {
+      const key = `${cluster} ${args}`;
+      if (!pulled.has(key) && (await pullArtifacts(cluster, args))) pulled.add(key);
+    }
   }
+}
+
+async function runRecorded(tests: readonly Test[]): Promise<void> {
+  await pullFor(tests);
   if (tests.length === 0) console.log('No test is left to run.');
   if (UNUSUAL.length > 0) console.log(`${UNUSUAL.join(' and ')} is set, so no result is recorded.`);
   coalesceTimers();
-  await runTests('.', tests, runner, isResumable);
+  await runTests('.', tests, runner);
 }
 
-/** Without words, it resumes an unfinished run. */
-async function runFull(words: readonly string[]): Promise<void> {
-  const full = TESTS.filter(({ part }) => part !== undefined);
+/** Throws if one is missing. */
+const proofTests = (): readonly Test[] => choose('.', TESTS, PROOF);
+
+/** Returns whether the record proves this checkout. */
+function printProof(): boolean {
+  const [tests, record, sources] = [proofTests(), readRecord('.'), readSources('.')];
+  console.log(`\n${renderProof(tests, record, sources)}`);
+  return unproven(tests, record, sources).length === 0;
+}
+
+function requireProvable(): void {
+  const variables = [...UNUSUAL, ...(runner.keepsClusters ? ['QUORATE_TEST_KEEP'] : [])].join(' ');
+  if (variables !== '') throw new Error(`a run with ${variables} proves no release. Run: unset ${variables}`);
+  const reason = whyUncommitted(readSources('.'));
+  if (reason !== undefined) throw new Error(`the run would prove no commit, because ${reason}. See: git status`);
+}
+
+/** Resolves to false if the whole proof was wanted, and is not there. */
+async function runFull(words: readonly string[]): Promise<boolean> {
   const isWhole = words.every((word) => word === 'all');
-  const tests = isWhole ? (words.length === 0 ? remaining('.', full) : full) : choose('.', full, words);
-  const earlier = isWhole ? full.slice(0, -tests.length) : [];
-  if (earlier.length > 0) console.log(`Resuming at ${tests[0]?.name}. To start over: make test-full ONLY=all`);
-  for (const { name } of choose('.', earlier, ['failed']))
-    new Recorder().add({ suite: name, name: 'failed before the run was resumed', state: 'failed', durationMs: 0 });
-  await runRecorded(tests, isWhole);
-  if (stoppedBy() === undefined) console.log(`\n${renderParts(full, readRecord('.'))}`);
+  if (isWhole) requireProvable();
+  const all = proofTests();
+  const tests = words.length === 0 ? unproven(all, readRecord('.'), readSources('.')) : choose('.', all, words);
+  if (isWhole && tests.length < all.length)
+    console.log('Tests that have passed with these sources are left out. To repeat them: make test-full ONLY=all');
+  await runRecorded(tests);
+  const pulls = readResults().filter(({ suite }) => suite === 'artifacts');
+  const pullMs = pulls.reduce((sum, { durationMs }) => sum + durationMs, 0);
+  console.log(`\nDownloads and builds before the tests: ${formatTime(pullMs)}`);
+  return printProof() || !isWhole;
 }
 
 async function runSuites(suites: readonly string[]): Promise<void> {
@@ -84,30 +108,55 @@ function chooseOf(suite: string): readonly Test[] {
   return choose('.', TESTS, [...(chooseSteps(process.env)?.keys() ?? ['life/life'])]);
 }
 
-function runAll(words: readonly string[]): Promise<void> {
-  const tests = TESTS.filter((test) => targetOf(test) === 'test-all' || test.part !== undefined);
-  return runRecorded(choose('.', tests, words.length === 0 ? ['outdated'] : words));
+async function runAll(words: readonly string[]): Promise<void> {
+  const budgetSeconds = parseBudget(process.env.MINUTES);
+  const isNamed = namesIn(words).length > 0;
+  const candidates = TESTS.filter((test) => (isNamed ? isNightly(test) : targetOf(test) === 'test-all'));
+  const tests = choose('.', candidates, words);
+  if (isNamed && !Number.isFinite(budgetSeconds)) return runRecorded(tests);
+  const rotation = { tests, budgetSeconds, record: readRecord('.'), dateOf: readSources('.').dateOf };
+  const waiting = await rotate(rotation, async (group) => {
+    const startMs = Date.now();
+    await runRecorded(group);
+    return stoppedBy() ? undefined : (Date.now() - startMs) / 1000;
+  });
+  console.log(`\n${renderWaiting(waiting, rotation)}`);
+}
+
+function printCommitCommand(): void {
+  const paths = [RECORD_PATH, ...Object.keys(renderTestedPages(readRecord('.')))].join(' ');
+  console.log(`\nTo commit the results:\n  git commit -m 'Record the tests of ${readSources('.').commit}' ${paths}`);
 }
 
 async function main([mode = '', ...words]: readonly string[]): Promise<number> {
-  if (mode === '--status') {
-    console.log(renderStatus(TESTS, readRecord('.'), readSources('.')));
+  if (mode === '--proof') return printProof() ? 0 : 1;
+  if (mode === '--list') {
+    console.log(...TESTS.filter(isNightly).map(({ name }) => name));
     return 0;
   }
+  if (mode === '--status') {
+    console.log(renderStatus(TESTS, readRecord('.'), readSources('.')));
+    printProof();
+    return 0;
+  }
+  if (process.env.MINUTES && mode !== '--all')
+    throw new Error(`MINUTES limits only the rotation. Run: make test-all MINUTES=${process.env.MINUTES}`);
   forgetResults();
   const start = Date.now();
-  if (mode === '--full') await runFull(ONLY);
+  let isComplete = true;
+  if (mode === '--full') isComplete = await runFull(ONLY);
   else if (mode === '--all') await runAll(ONLY);
   else await runSuites([mode, ...words].filter(Boolean));
 
   const failures = readResults().filter(({ state }) => state === 'failed');
   if (failures.length > 0) console.log('\nfailed:');
   for (const { suite, name, reason } of failures) console.log(`  ${suite}: ${name}${reason ? `\n${reason}` : ''}`);
+  if (hasRecorded) printCommitCommand();
   const load = loadavg().map((value) => value.toFixed(1));
   console.log(`\n${formatTime(Date.now() - start)} on ${cpus().length} cores, load ${load.join(' ')}`);
   if (stoppedBy()) console.log(`stopped by ${stoppedBy()}; the tests that had not run are not counted`);
   console.log(new Recorder().summary());
-  return stoppedBy() || failures.length > 0 ? 1 : 0;
+  return stoppedBy() || failures.length > 0 || !isComplete ? 1 : 0;
 }
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => stop(signal));

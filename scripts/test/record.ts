@@ -13,11 +13,17 @@ export interface Entry {
   readonly seconds: number;
   /** A digest of the covered files as they were tested. Unlike the commit, it survives a rebase. */
   readonly sources: string;
+  /** When it ended. Without it, the date of the commit counts. */
+  readonly date?: string;
+  /** A digest of all sources. Only a run on a clean checkout and a new cluster has it, and counts for a release. */
+  readonly tree?: string;
+  /** Present if it follows a failure with the same `tree`. */
+  readonly attempt?: number;
+  /** How many cases did not run, if any. */
+  readonly skipped?: number;
 }
 
 export interface TestRecord {
-  /** Where an unfinished `make test-full` resumes. */
-  readonly next?: string | undefined;
   readonly tests: Readonly<Record<string, Entry>>;
 }
 
@@ -34,11 +40,10 @@ export function readRecord(root: string): TestRecord {
 }
 
 /** One line for each test, so that git merges the results of two people. */
-export function writeRecord(root: string, { next, tests }: TestRecord): void {
+export function writeRecord(root: string, { tests }: TestRecord): void {
   const fields = (entry: Entry) => Object.entries(entry).map(([key, value]) => `"${key}": ${JSON.stringify(value)}`);
   const lines = Object.entries(tests).map(([name, entry]) => `    "${name}": { ${fields(entry).join(', ')} }`);
   const path = join(root, RECORD_PATH);
-  const resume = next === undefined ? '' : `  "next": "${next}",\n`;
-  writeFileSync(`${path}.new`, `{\n${resume}  "tests": {\n${lines.sort().join(',\n')}\n  }\n}\n`);
+  writeFileSync(`${path}.new`, `{\n  "tests": {\n${lines.sort().join(',\n')}\n  }\n}\n`);
   renameSync(`${path}.new`, path);
 }

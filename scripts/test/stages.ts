@@ -18,7 +18,9 @@ export function stop(signal: NodeJS.Signals): void {
 /** Runs a program, those of node_modules first; resolves to its exit code. */
 export function run([program = '', ...args]: readonly string[], more: NodeJS.ProcessEnv = {}): Promise<number> {
   return new Promise((resolve, reject) => {
-    const env = { ...process.env, ...more, PATH: `${join('node_modules', '.bin')}:${process.env.PATH}` };
+    // A test may run make itself, which must not inherit this run's choice.
+    const choice = { ONLY: undefined, MINUTES: undefined, MAKEFLAGS: '--no-print-directory' };
+    const env = { ...process.env, ...choice, ...more, PATH: `${join('node_modules', '.bin')}:${process.env.PATH}` };
     const child = spawn(program, args, { env, stdio: ['ignore', 'inherit', 'inherit'] });
     children.add(child);
     child.once('error', reject);

@@ -1,4 +1,4 @@
-// What the record says about today's code: `make test-status`, and the table at the end of `make test-full`.
+// What the record says about today's code: `make test-status`.
 import type { Entry, TestRecord } from './record.ts';
 import { formatTime } from './results.ts';
 import type { Sources } from './sources.ts';
@@ -32,8 +32,7 @@ export function renderStatus(tests: readonly Test[], record: TestRecord, sources
       ...(passed === some.length ? [] : [`  To run these: make ${target} ONLY=outdated`]),
     ].join('\n');
   });
-  const unfinished = record.next === undefined ? [] : [`make test-full is unfinished, and resumes at ${record.next}.`];
-  return [...sections, ...unfinished].join('\n\n');
+  return sections.join('\n\n');
 }
 
 function bySuite(tests: readonly Test[]): readonly (readonly string[])[] {
@@ -41,26 +40,7 @@ function bySuite(tests: readonly Test[]): readonly (readonly string[])[] {
   return [...new Set(tests.map(({ suite }) => suite))].sort().map((suite) => [`${suite}/`, files(suite).join(' ')]);
 }
 
-/** A line for each part that has any of `tests`, from their latest results. */
-export function renderParts(tests: readonly Test[], record: TestRecord): string {
-  const row = (title: string, some: readonly Test[]) => {
-    const entries = some.flatMap(({ name }) => record.tests[name] ?? []);
-    const passed = entries.filter(({ outcome }) => outcome === 'passed').length;
-    return [
-      title,
-      `${passed} of ${some.length}`,
-      formatTime(entries.reduce((sum, one) => sum + one.seconds * 1000, 0)),
-    ];
-  };
-  const rows = [...new Set(tests.flatMap(({ part }) => part ?? []))].map((part) => {
-    const some = tests.filter((test) => test.part === part);
-    const failed = some.filter(({ name }) => record.tests[name]?.outcome === 'failed').map(({ name }) => name);
-    return [...row(part, some), failed.join(' ')];
-  });
-  return indented([['PART', 'PASSED', 'TIME', 'FAILED'], ...rows, row('total', tests)]).join('\n');
-}
-
-function indented(rows: readonly (readonly string[])[]): readonly string[] {
+export function indented(rows: readonly (readonly string[])[]): readonly string[] {
   const width = (column: number) => Math.max(...rows.map((row) => row[column]?.length ?? 0));
   return rows.map((row) => `  ${row.map((cell, column) => cell.padEnd(width(column))).join('  ')}`.trimEnd());
 }

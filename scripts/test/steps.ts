@@ -27,15 +27,13 @@ export function chooseSteps(env: NodeJS.ProcessEnv): ReadonlyMap<string, readonl
   const only = (env.QUORATE_TEST_STEPS ?? '').split(/[\s,]+/).filter(Boolean);
   if (from === '' && only.length === 0) return undefined;
   const known = [BUILD, ...Object.values(STEPS).flat()];
-  const named = [from, ...only.filter((name) => name !== 'all')].filter(Boolean);
+  const named = [from, ...only].filter(Boolean);
   const unknown = named.find((name) => !known.includes(name));
   if (unknown !== undefined) throw new Error(`there is no step ${unknown}. The steps: ${known.join(' ')}`);
 
   const restOfTest = Object.values(STEPS).find((names) => names.includes(from)) ?? [BUILD, ...STEPS['life/life']];
   const wanted = only.length === 0 ? restOfTest : only;
-  const chosen = known
-    .slice(known.indexOf(from || BUILD))
-    .filter((name) => wanted.includes('all') || wanted.includes(name));
+  const chosen = known.slice(known.indexOf(from || BUILD)).filter((name) => wanted.includes(name));
   if (chosen.join() === BUILD) return new Map([['life/life', chosen]]);
   const tests = Object.entries(STEPS).filter(([, names]) => names.some((name) => chosen.includes(name)));
   return new Map(tests.map(([test, names]) => [test, [BUILD, ...names].filter((name) => chosen.includes(name))]));

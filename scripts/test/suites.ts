@@ -3,7 +3,7 @@
 import { readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { ClusterName } from '../../test/support/clusters.ts';
-import { PREVIOUS_PATCH, VERSION } from '../../test/support/versions.ts';
+import { PREVIOUS_MINOR, PREVIOUS_PATCH, VERSION } from '../../test/support/versions.ts';
 
 export interface Suite {
   /** What test/support/cli.ts points to, if not the shared cluster. */
@@ -60,59 +60,54 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   vm: { isApart: true, bails: true, width: 2, pulls: [''] },
 };
 
-/** The parts of `make test-full`, in order. A test that removes the shared cluster is the last one on it. */
-export const PARTS: Readonly<Record<string, readonly string[]>> = {
-  basics: ['main/main', 'life/life'],
-  workers: ['operations/changes', 'operations/outages'],
-  access: ['look/access', 'look/kubeadm', 'change/etcd', 'change/endpoint'],
-  keys: ['clusters/rotate'],
-  repairs: ['usage/changed-by-hand'],
-  disasters: ['loss/backups', 'loss/snapshots', 'loss/cold-start', 'reports/split-brain'],
-  faults: ['drills/heal', 'monitoring/alerts'],
-  reboots: ['clusters/reboot', 'clusters/repair'],
-  failover: ['clusters/failover'],
-  settings: ['clusters/settings'],
-  layouts: ['clusters/total-loss', 'clusters/external'],
-  upgrade: ['upgrades/minor'],
-  network: ['change/pod-network'],
-  addons: ['contract/helm', 'clusters/addons', 'clusters/jobs'],
-  ssh: ['clusters/ssh', 'power/cuts'],
-  adoption: ['adopt/life'],
-  recovery: ['adopt/restore'],
-  kubeadm: ['adopt/joins', 'adopt/upgrade'],
-  tutorial: ['adopt/tutorial'],
-  patches: ['clusters/patches'],
-  old: ['adopt/old'],
-  objects: ['clusters/objects', 'clusters/volumes', 'clusters/deleted-namespace'],
+/** The tests of `make test-full`, in order. */
+export const PROOF: readonly string[] = [
+  'main/main',
+  'upgrades/takeover',
+  'life/life',
+  'adopt/life',
+  'upgrades/minor',
+  'power/cuts',
+];
+
+const BOTH_MINORS = [VERSION, PREVIOUS_MINOR].map((version) => `--kubernetes-version ${version}`);
+/** What a test needs besides the `pulls` of its suite. */
+export const PULLS: Readonly<Record<string, readonly string[]>> = {
+  'adopt/life': BOTH_MINORS,
+  'upgrades/minor': BOTH_MINORS,
 };
 
 export interface Test {
   readonly name: string;
   readonly suite: string;
   readonly path: string;
-  readonly part: string | undefined;
 }
 
 export function testsOf(root: string, suite: string): readonly Test[] {
   const own = readdirSync(join(root, 'test', suite)).filter((name) => name.endsWith('.test.ts'));
   const paths = [...own.sort().map((name) => `test/${suite}/${name}`), ...(SUITES[suite]?.borrows ?? [])];
-  return paths.map((path) => {
-    const name = `${suite}/${basename(path, '.test.ts')}`;
-    return { name, suite, path, part: Object.keys(PARTS).find((part) => PARTS[part]?.includes(name)) };
-  });
+  return paths.map((path) => ({ name: `${suite}/${basename(path, '.test.ts')}`, suite, path }));
 }
 
 /** Those of `make test-full` first, in their order. */
 export function allTests(root: string): readonly Test[] {
   const tests = Object.keys(SUITES).flatMap((suite) => testsOf(root, suite));
-  const full = Object.values(PARTS).flatMap((names) =>
-    names.flatMap((one) => tests.filter(({ name }) => name === one)),
-  );
-  return [...full, ...tests.filter(({ part }) => part === undefined)];
+  const proof = PROOF.flatMap((one) => tests.filter(({ name }) => name === one));
+  return [...proof, ...tests.filter((test) => !proof.includes(test))];
 }
 
 /** The first make target that runs a test. */
-export function targetOf({ suite, part }: Test): string {
-  if (part !== undefined) return 'test-full';
+export function targetOf({ name, suite }: Test): string {
+  if (PROOF.includes(name)) return 'test-full';
   return SUITES[suite]?.isApart ? `test-${suite}` : 'test-all';
+}
+
+/** Whether `make test-all` can run it by name, as the nightly workflow does. */
+export function isNightly({ suite }: Test): boolean {
+  return !SUITES[suite]?.isApart;
+}
+
+export function sharedClusterOf(test: Test | undefined): ClusterName | undefined {
+  const suite = SUITES[test?.suite ?? ''];
+  return suite?.isShared ? suite.cluster : undefined;
 }

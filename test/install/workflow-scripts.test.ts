@@ -1,4 +1,4 @@
-// The scripts of the workflows check, audit and nightly.
+// The scripts of the workflows check, audit and nightly, and the gate of a release.
 
 import { once } from 'node:events';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
@@ -21,12 +21,18 @@ it('installs the tools without which unit tests are skipped', async () => {
   expect(['age', 'jq', 'rclone', 'shellcheck', 'socat'].filter((name) => !isInstalled(name))).toEqual([]);
 });
 
-it('lists suites that make knows', async () => {
+it('lists tests, for which make sets the host up', async () => {
   const env = { GITHUB_OUTPUT: join(directory, 'output') };
-  await execa('sh', ['scripts/ci/list-suites.sh'], { cwd: ROOT, env });
-  const targets: string[] = JSON.parse((await readFile(env.GITHUB_OUTPUT, 'utf8')).replace(/^targets=/, ''));
-  const { stdout } = await execa('make', ['--dry-run', ...targets], { cwd: ROOT });
-  expect(stdout).toContain('scripts/test/main.ts install');
+  await execa('sh', ['scripts/ci/list-tests.sh'], { cwd: ROOT, env });
+  const tests: string[] = JSON.parse((await readFile(env.GITHUB_OUTPUT, 'utf8')).replace(/^tests=/, ''));
+  expect(tests).toEqual(expect.arrayContaining(['main/main', 'install/release']));
+  const { stdout } = await execa('make', ['--dry-run', 'test-all'], { cwd: ROOT, env: { ONLY: 'install/release' } });
+  expect(stdout).toContain('setup-host.sh install');
+});
+
+it('refuses to release sources whose commit it cannot read', async () => {
+  const gate = execa('make', ['require-proof'], { cwd: ROOT, env: { GIT_DIR: directory } });
+  await expect(gate).rejects.toThrow('Not proven: git cannot read a commit here');
 });
 
 it('runs a suite in the checkout of another user', async () => {

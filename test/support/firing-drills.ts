@@ -83,7 +83,7 @@ async function untilQuiet(file: string, alerts: readonly string[]): Promise<void
   await until('none of its alerts is active', isQuiet, { ...POLL, deadlineMs: LOOKBACK_MS + DEADLINE_MS });
 }
 
-/** Those of `make test-full`, in test/monitoring/alerts. test/alerts has the others. */
+/** Those of test/monitoring/alerts. test/alerts has the others. */
 export const COMMON_DRILLS: readonly string[] = ['haproxy-down', 'worker-power-off'];
 
 /** `fileOf` returns the cluster's file, with monitoring. */

@@ -10,7 +10,7 @@ it('every step belongs to one recorded test', () => {
   const names = Object.values(STEPS).flat();
   expect(names).toEqual([...new Set(names)]);
   const tests = allTests(ROOT).filter(({ suite }) => ['life', 'operations'].includes(suite));
-  expect(Object.keys(choose('all')).sort()).toEqual(tests.map(({ name }) => name).sort());
+  expect(Object.keys(choose(names.join(' '))).sort()).toEqual(tests.map(({ name }) => name).sort());
 });
 
 it.each([
@@ -19,7 +19,7 @@ it.each([
   ['build drills', '', { 'life/extras': ['build', 'drills'] }],
   ['', 'blackout', { 'life/life': ['blackout', 'upgrade'] }],
   ['', 'build', { 'life/life': ['build', ...STEPS['life/life']] }],
-  ['all', 'move-host', { 'operations/faults': ['move-host', 'restore-elsewhere'] }],
+  ['', 'move-host', { 'operations/faults': ['move-host', 'restore-elsewhere'] }],
 ])('ONLY="%s" FROM=%s', (only, from, expected) => {
   expect(choose(only, from)).toEqual(expected);
 });

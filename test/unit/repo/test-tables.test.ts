@@ -7,7 +7,7 @@ import { cellOf, FEATURES, testsIn } from '../../../scripts/docs/tested.ts';
 import { answerOf } from '../../../scripts/docs/tested-summary.ts';
 import { COVERS, folderOf } from '../../../scripts/test/covers.ts';
 import { type Entry, readRecord, UNKNOWN_COMMIT } from '../../../scripts/test/record.ts';
-import { allTests, PARTS, SUITES } from '../../../scripts/test/suites.ts';
+import { allTests, PROOF, PULLS, SUITES } from '../../../scripts/test/suites.ts';
 import { ROOT, sourcesBelow } from './sources.ts';
 
 const ALL = allTests(ROOT);
@@ -17,7 +17,7 @@ describe('the tables', () => {
   const named = Object.values(COVERS).flatMap((names) => names.split(' '));
 
   it('name only tests, suites and folders that exist', () => {
-    const tests = [...Object.values(PARTS).flat(), ...Object.values(FEATURES).flatMap(testsIn)];
+    const tests = [...PROOF, ...Object.keys(PULLS), ...Object.values(FEATURES).flatMap(testsIn)];
     expect([...tests, ...Object.keys(readRecord(ROOT).tests)].filter((name) => !NAMES.includes(name))).toEqual([]);
     expect(named.filter((name) => !NAMES.includes(name) && !(name in SUITES))).toEqual([]);
     expect(Object.keys(COVERS).filter((folder) => !existsSync(join(ROOT, folder)))).toEqual([]);
@@ -30,13 +30,11 @@ describe('the tables', () => {
     expect(idle.map(({ name }) => name)).toEqual([]);
   });
 
-  it('have each suite in the nightly list, unless it runs apart, and at most twelve test targets in the help', () => {
-    const make = (target: string) => execFileSync('make', ['--silent', target], { cwd: ROOT, encoding: 'utf8' });
-    const nightly = make('list-tests').trim().split(' ');
-    const unlisted = Object.entries(SUITES).filter(
-      ([name, { isApart }]) => !isApart && !nightly.includes(`test-${name}`),
-    );
-    expect(unlisted.map(([name]) => name)).toEqual(['main']);
+  it('have a make target for each suite, and at most twelve test targets in the help', () => {
+    const make = (...args: string[]) => execFileSync('make', ['--silent', ...args], { cwd: ROOT, encoding: 'utf8' });
+    const suites = Object.keys(SUITES).filter((name) => name !== 'main');
+    const commands = make('--dry-run', ...suites.map((name) => `test-${name}`));
+    expect(suites.filter((name) => !commands.includes(`main.ts ${name}\n`))).toEqual([]);
     expect(make('help').match(/^ {2}make (test|check)/gm)?.length).toBeLessThanOrEqual(12);
   });
 
@@ -44,8 +42,12 @@ describe('the tables', () => {
     const entry = (outcome: Entry['outcome'], commit = 'c1') => ({ outcome, commit, seconds: 0, sources: '' });
     const record = { tests: { a: entry('passed'), b: entry('failed', 'c2'), c: entry('skipped') } };
     const cells = ['a b', 'c d', undefined].map((names) => cellOf(names, record));
-    expect(cells).toEqual(['a: **passed** at `c1`; b: **failed** at `c2`', 'c: no record; d: no record', 'never']);
-    expect(cellOf('a', { tests: { a: entry('passed', UNKNOWN_COMMIT) } })).toContain('not in the history');
+    expect(cells).toEqual([
+      'a (flannel): **passed** at `c1`; b (flannel): **failed** at `c2`',
+      'c: no record; d: no record',
+      'never',
+    ]);
+    expect(cellOf('a', { tests: { a: entry('passed', UNKNOWN_COMMIT) } })).toContain('an unknown commit');
   });
 
   it('tell users yes only if a test has passed and none has failed', () => {
@@ -53,5 +55,6 @@ describe('the tables', () => {
     const record = { tests: { a: entry('passed'), b: entry('failed'), c: entry('skipped') } };
     const answers = ['a d', 'a b', 'c d', undefined, 'n/a'].map((names) => answerOf(names, record));
     expect(answers).toEqual(['yes', 'failed', 'no', 'no', 'n/a']);
+    expect([answerOf('a', record, 'flannel'), answerOf('a', record, 'Cilium')]).toEqual(['yes', 'no']);
   });
 });

@@ -3,10 +3,14 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { readRecord } from '../../../scripts/test/record.ts';
+import { allTests, isNightly } from '../../../scripts/test/suites.ts';
 import { page } from '../../helpers/pages.ts';
 import { ROOT, sourcesBelow } from './sources.ts';
 
 interface Job {
+  readonly needs?: string;
+  readonly 'timeout-minutes': number;
   readonly steps: readonly { readonly run?: string; readonly uses?: string }[];
 }
 
@@ -51,3 +55,31 @@ it.each(['./quorate validate', 'make check && true', 'make check\nmake lock', 'm
   'the rule refuses %j',
   (run) => expect(isTested(run)).toBe(false),
 );
+
+const jobNamed = (wanted: string): Job => JOBS.find(([name]) => name === wanted)?.[1] ?? expect.fail(wanted);
+
+describe('the limits', () => {
+  const { tests } = readRecord(ROOT);
+  const nightly = allTests(ROOT)
+    .filter(isNightly)
+    .map(({ name }) => name);
+
+  it("are within GitHub's: six hours for a job, and 256 jobs in a matrix", () => {
+    for (const [name, job] of JOBS) expect(job['timeout-minutes'], name).toBeLessThanOrEqual(360);
+    expect(nightly.length).toBeLessThan(256);
+  });
+
+  it.each([
+    { job: 'nightly.yml: test', names: nightly, setupMinutes: 60 },
+    { job: 'release.yml: build', names: ['install/release'], setupMinutes: 20 },
+  ])('give $job half as much again as the recorded time', ({ job, names, setupMinutes }) => {
+    const seconds = (jobNamed(job)['timeout-minutes'] - setupMinutes) * 60;
+    expect(names.filter((name) => (tests[name]?.seconds ?? 0) * 1.5 > seconds)).toEqual([]);
+  });
+});
+
+it('publishes nothing without the proof', () => {
+  expect(jobNamed('release.yml: build').steps).toContainEqual({ run: 'make require-proof' });
+  expect(jobNamed('release.yml: start').needs).toBe('build');
+  expect(jobNamed('release.yml: publish').needs).toBe('start');
+});

@@ -4,10 +4,11 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { renderProof, unproven } from '../../../scripts/test/proof.ts';
 import { type Entry, RECORD_PATH, readRecord, writeRecord } from '../../../scripts/test/record.ts';
-import { choose, remaining, runTests } from '../../../scripts/test/regression.ts';
+import { choose, type Runner, runTests } from '../../../scripts/test/recorded.ts';
 import { readSources } from '../../../scripts/test/sources.ts';
-import { renderParts, renderStatus, stateOf } from '../../../scripts/test/status.ts';
+import { renderStatus, stateOf } from '../../../scripts/test/status.ts';
 import { allTests, type Test } from '../../../scripts/test/suites.ts';
 import { hasProgram } from '../../helpers/programs.ts';
 import { ROOT } from './sources.ts';
@@ -33,9 +34,20 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
   };
   const states = () => TESTS.map((test) => stateOf(test, readRecord(root), readSources(root)));
   const chosen = (...words: string[]) => choose(root, TESTS, words).map(({ name }) => name);
+  const left = () => unproven(TESTS, readRecord(root), readSources(root));
+  const proof = () => renderProof(TESTS, readRecord(root), readSources(root));
+  const commit = (path: string) => {
+    write(path, 'two');
+    git('add', '.');
+    git('commit', '--quiet', '--message', path);
+  };
 
   /** Returns what happened. A test passes unless `outcomes` names it. */
-  async function run(outcomes: Record<string, () => Entry['outcome'] | undefined> = {}, only?: readonly Test[]) {
+  async function run(
+    outcomes: Record<string, () => Entry['outcome'] | undefined> = {},
+    only?: readonly Test[],
+    more: Partial<Runner> = {},
+  ) {
     const log: string[] = [];
     const runner = {
       run: async ({ name }: Test, handsOver: boolean) => {
@@ -44,13 +56,16 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
       },
       removeCluster: async () => void log.push('down'),
       save: writeRecord.bind(undefined, root),
+      skippedIn: () => 0,
+      keepsClusters: false,
+      ...more,
     };
-    await runTests(root, only ?? remaining(root, TESTS), runner, only === undefined);
+    await runTests(root, only ?? left(), runner);
     return log;
   }
 
   beforeEach(() => {
-    root = mkdtempSync(join(tmpdir(), 'quorate-regression-'));
+    root = mkdtempSync(join(tmpdir(), 'quorate-recorded-'));
     for (const path of [RESTORE, RECOVERY, ...TESTS.map((test) => test.path)]) write(path, 'one');
     git('init', '--quiet');
     git('add', '.');
@@ -63,23 +78,61 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
       ...['down', 'change/etcd, handing over', 'change/endpoint, handing over'],
       ...['down', 'reports/split-brain', 'adopt/restore'],
     ]);
-    expect([states(), readRecord(root).next]).toEqual([['passed', 'failed', 'passed', 'passed'], undefined]);
+    expect(states()).toEqual(['passed', 'failed', 'passed', 'passed']);
     expect(chosen('failed')).toEqual(['change/endpoint']);
-    expect(renderParts(TESTS, readRecord(root))).toMatch(/access +1 of 2 .* change\/endpoint\n.*total +3 of 4/s);
+    expect(proof()).toContain('Not proven: no full pass of change/endpoint');
+    expect(await run()).toEqual(['down', 'change/endpoint']);
+    expect(proof()).toMatch(/change\/endpoint +passed .* attempt 2\n.*Proven: all 4/s);
   });
 
-  it('resumes at the file where it stopped, after an edit, a rerun of another file, and in another clone', async () => {
+  it('resumes at the file where it stopped, after a commit of the manual, a rerun of another file, and in another clone', async () => {
     await run({ 'reports/split-brain': () => undefined });
     await run({}, [testNamed('change/etcd')]);
-    write(RECOVERY, 'two');
-    git('add', '.');
-    git('commit', '--quiet', '--message', 'second');
+    commit('docs/page.md');
+    commit('README.md');
     const first = root;
     git('clone', '--quiet', '.', `${first}-clone`);
     root = `${first}-clone`;
     rmSync(first, { recursive: true });
     expect(await run()).toEqual(['down', 'reports/split-brain', 'adopt/restore']);
-    expect(remaining(root, TESTS)).toEqual(TESTS);
+    expect(proof()).toContain('Proven: all 4');
+  });
+
+  it('starts over after a commit of any source, also one that no test covers', async () => {
+    await run();
+    commit('package.json');
+    expect(left()).toEqual(TESTS);
+    expect(proof()).toContain('the sources have changed since');
+  });
+
+  it('names several commits after a fix and a rerun', async () => {
+    await run({ 'adopt/restore': () => 'failed' });
+    commit(RESTORE);
+    await run({}, choose(root, TESTS, ['failed']));
+    expect(proof()).toContain('Not proven: all tests passed, but on 2 different commits');
+  });
+
+  it.each([RESTORE, 'src/new.ts'])('proves nothing with an uncommitted %s, even once that is gone', async (path) => {
+    write(path, 'two');
+    await run();
+    expect(proof()).toContain(`Not proven: there are uncommitted changes in ${path}`);
+    git('stash', '--quiet', '--include-untracked', '--', 'src');
+    expect(proof()).toContain('not all results count');
+  });
+
+  it.each([{ keepsClusters: true }, { skippedIn: () => 1 }])('proves nothing with %o', async (more) => {
+    await run({}, TESTS, more);
+    expect(left()).toEqual(TESTS);
+  });
+
+  it('reads entries without a date or a tree, and compares their time with the goal', () => {
+    const sources = readSources(root);
+    const entry = { outcome: 'passed', commit: sources.commit, seconds: 2400, sources: '' };
+    const tests = Object.fromEntries(TESTS.map(({ name }) => [name, entry]));
+    write(RECORD_PATH, JSON.stringify({ next: 'change/etcd', tests }));
+    expect(proof()).toContain('Total: 160 min, 10 min over the goal of 150 min.\nNot proven');
+    expect(sources.dateOf(sources.commit)).toMatch(/^\d{4}-/);
+    expect(sources.dateOf('unknown')).toBeUndefined();
   });
 
   it.each<[string, () => void]>([
@@ -113,12 +166,14 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
     };
     await run({ 'adopt/restore': editing });
     write(RESTORE, 'one');
+    expect(left()).toEqual([testNamed('adopt/restore')]);
     expect(chosen('outdated')).toEqual(['adopt/restore']);
   });
 
-  it('chooses by part, suite and test, and refuses other words', () => {
-    expect(chosen('recovery', 'change', 'change/etcd')).toEqual(['change/etcd', 'change/endpoint', 'adopt/restore']);
-    expect(() => chosen('chnage')).toThrow(/chnage .* access/);
+  it('chooses by suite and test, and refuses other words', () => {
+    expect(chosen('adopt', 'change', 'change/etcd')).toEqual(['change/etcd', 'change/endpoint', 'adopt/restore']);
+    expect(() => chosen('chnage')).toThrow(/chnage .* outdated/);
+    expect(chosen('all')).toHaveLength(TESTS.length);
   });
 
   it('keeps a damaged record as it is', async () => {

@@ -1,0 +1,16 @@
+// The environment variables that change what a test does.
+
+/** With these, a result says nothing about this checkout or about the file's own cases, so it is not recorded. */
+export const UNUSUAL_VARIABLES: readonly string[] = [
+  'CASES',
+  'FOCUS',
+  'FROM',
+  'QUORATE_TEST_BUILDER',
+  'QUORATE_TEST_DATABASE_MIB',
+  'QUORATE_TEST_LAB',
+  'QUORATE_TEST_LAUNCHER',
+  'QUORATE_TEST_SMALL',
+  'QUORATE_TEST_STEPS',
+  'SEED',
+  'STEPS',
+];
