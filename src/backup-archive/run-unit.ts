@@ -8,7 +8,8 @@ import { sleep, waitFor } from '../core/wait.ts';
 import type { Machine } from '../machines/machine.ts';
 import { BACKUP_DEADLINE_S, BACKUP_SERVICE } from '../node/backup-units.ts';
 import type { BackupState } from '../node/facts.ts';
-import { BACKUP_STATE_DIR } from '../node/paths.ts';
+import { renderScript } from '../node/script.ts';
+import backupStatusScript from '../node/scripts/backup-status.sh';
 import { type ClusterSpec, controlPlanes } from '../spec/types.ts';
 
 const DEADLINE_MS = (BACKUP_DEADLINE_S + 60) * 1000;
@@ -68,9 +69,8 @@ function isRunning({ unit }: UnitStatus): boolean {
 }
 
 async function readUnitStatus(ctx: Context, machine: Machine): Promise<UnitStatus> {
-  const script = `systemctl show ${BACKUP_SERVICE} --property=ActiveState --value
-cat ${BACKUP_STATE_DIR}/state.json 2> /dev/null || true`;
-  const { stdout } = await machine.exec(ctx, ['sh', '-c', script]);
+  const script = renderScript(backupStatusScript, { BACKUP_SERVICE });
+  const { stdout } = await machine.exec(ctx, ['sh', '-c', script, 'backup-status']);
   const [unit = '', ...json] = stdout.split('\n');
   try {
     return { unit, state: JSON.parse(json.join('\n')) as BackupState };

@@ -11,6 +11,7 @@ import { readArch } from '../machines/commands.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { Machine } from '../machines/machine.ts';
 import { KUBELET_CONFIG_PATH } from '../node/components/kubelet.ts';
+import { deleteCommand } from '../node/delete.ts';
 import { diskThreshold } from '../node/disk-thresholds.ts';
 import { REHEARSAL_DIR } from '../node/paths.ts';
 import { renderScript } from '../node/script.ts';
@@ -22,7 +23,6 @@ const MEMORY_KIB = 1024 * 1024;
 const KEPT_LOG_CHARACTERS = 8_000;
 /** The cluster's own etcd and API server come first for CPU and memory. */
 const YIELDING = ['nice', 'choom', '-n', '1000', '--'];
-const DELETE = renderScript('. lib/delete.sh\ndelete_trees "$REHEARSAL_DIR"');
 
 export interface RehearsalMachine {
   readonly machine: Machine;
@@ -89,7 +89,7 @@ export async function siteOnMachine(ctx: Context, machine: Machine, snapshotByte
     reach: async (port) => (await openTunnel(ctx, [machine], { host: LOOPBACK, port })).port,
     remove: async () => {
       // The holder deletes the directory too, but nothing would wait for it.
-      await machine.exec(ctx, ['sh', '-c', DELETE]).catch((error: unknown) => {
+      await machine.exec(ctx, deleteCommand(REHEARSAL_DIR)).catch((error: unknown) => {
         const text = `${machine.name} may still have the backup in ${REHEARSAL_DIR}: ${messageOf(error)}`;
         if (!ctx.signal.aborted) ctx.emit('warning', { text });
       });

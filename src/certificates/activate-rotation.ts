@@ -23,6 +23,7 @@ import { hostPort } from '../core/host-port.ts';
 import { lastLine } from '../core/text.ts';
 import { scaled } from '../core/time-factor.ts';
 import { waitFor } from '../core/wait.ts';
+import loadedEncryptionScript from '../node/scripts/loaded-encryption.sh';
 import { ENCRYPTION_CONFIG_PATH } from '../pki/names.ts';
 import { API_SERVER_PORT } from '../spec/ports.ts';
 import { controlPlanes, etcdMachines, type MachineSpec } from '../spec/types.ts';
@@ -135,8 +136,8 @@ export function awaitEncryptionConfig(content: string): Phase {
 /** The metrics of an API server contain the hash of the configuration that it uses. */
 async function awaitLoaded(ctx: Context, tools: Toolbox, { name, address }: MachineSpec, content: string) {
   const wanted = `sha256:${createHash('sha256').update(content).digest('hex')}`;
-  const metrics = `kubectl --kubeconfig=/etc/kubernetes/super-admin.conf --server=https://${hostPort(address, API_SERVER_PORT)} --request-timeout=${scaled(10)}s get --raw /metrics`;
-  const argv = ['sh', '-c', `${metrics} | grep ^apiserver_encryption_config_controller_last_config_info`];
+  const server = `https://${hostPort(address, API_SERVER_PORT)}`;
+  const argv = ['sh', '-c', loadedEncryptionScript, 'loaded-encryption', server, `${scaled(10)}s`];
   const condition = `the API server of ${name} uses the new ${ENCRYPTION_CONFIG_PATH}`;
   await waitFor(ctx, { condition, deadlineMs: RELOAD_DEADLINE_MS, intervalMs: 3_000 }, async () => {
     const options = { allowFailure: true, timeoutMs: 20_000 };

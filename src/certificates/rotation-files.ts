@@ -13,6 +13,7 @@ import { count } from '../core/terminal/format.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { MachineFacts } from '../node/facts.ts';
 import { renderScript } from '../node/script.ts';
+import endRotationScript from '../node/scripts/end-rotation.sh';
 import { newPrivateKey, publicKeyOf } from '../pki/certificate.ts';
 import {
   CA_NAMES,
@@ -189,20 +190,8 @@ const COMPLETE: Readonly<Partial<Record<RotationStage, RotationStage>>> = {
   back: 'back',
 };
 
-/** A self-signed CA keeps no chain file. */
-const FORGET_CHAINS = CA_NAMES.map(
-  (name) => `! cmp -s ${certificatePath(name)} ${chainPath(name)} || rm ${chainPath(name)}`,
-).join('\n');
-
-/** A rename ends the rotation at once; an interrupted removal never looks like a rotation. */
-const FORGET_SCRIPT = renderScript(`. lib/delete.sh
-set -e
-can_delete ${ROTATION_DIR}
-${FORGET_CHAINS}
-delete_trees ${ROTATION_DIR}.ended
-[ ! -d ${ROTATION_DIR} ] || mv -T ${ROTATION_DIR} ${ROTATION_DIR}.ended
-delete_trees ${ROTATION_DIR}.ended
-`);
+const CA_FILES = CA_NAMES.flatMap((name) => [certificatePath(name), chainPath(name)]);
+const FORGET_SCRIPT = renderScript(endRotationScript, { ROTATION_DIR });
 
 /** Records that a stage is complete; after the last one, removes the copies of the keys. */
 export function completeStage({ kind, stage }: RotationState): Phase {
@@ -220,7 +209,7 @@ export function completeStage({ kind, stage }: RotationState): Phase {
           why: `${kind}: ${stage}`,
           run: async (ctx, { fleet }) => {
             if (complete === undefined) {
-              await fleet.machine(name).exec(ctx, ['sh', '-c', FORGET_SCRIPT]);
+              await fleet.machine(name).exec(ctx, ['sh', '-c', FORGET_SCRIPT, 'end-rotation', ...CA_FILES]);
               return;
             }
             const content = formatRotationState({ kind, stage: complete });

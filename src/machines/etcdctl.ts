@@ -1,5 +1,5 @@
 // Runs etcdctl on hosts of adopted clusters, where its path, certificates and port have to be discovered.
-import { renderScript } from '../node/script.ts';
+import { libraryCall } from '../node/script.ts';
 import type { Machine } from './machine.ts';
 
 const PKI = '/etc/kubernetes/pki/etcd';
@@ -11,7 +11,7 @@ export const BUILT_ETCDCTL: readonly string[] = [
 ];
 export const BUILT_ENDPOINT = '--endpoints=https://127.0.0.1:2379';
 
-const RUN_ETCDCTL = renderScript('. lib/layout.sh\nrun_etcdctl "$@"\n');
+const RUN_ETCDCTL = libraryCall('layout', 'run_etcdctl');
 
 /** argv of etcdctl for any machine's own member. It is long: use it inside other commands only. */
 export const PORTABLE_ETCDCTL: readonly string[] = ['sh', '-c', RUN_ETCDCTL, 'etcdctl'];

@@ -8,7 +8,7 @@ import type { Context } from '../core/context.ts';
 import { packFiles } from '../core/tar.ts';
 import { scaled } from '../core/time-factor.ts';
 import { abortError } from '../core/wait.ts';
-import { renderScript } from '../node/script.ts';
+import { libraryCall, renderScript } from '../node/script.ts';
 import readFile from '../node/scripts/read-file.sh';
 import uploadFile from '../node/scripts/upload-file.sh';
 import writeFiles from '../node/scripts/write-files.sh';
@@ -32,7 +32,7 @@ const READ_SCRIPT = renderScript(readFile, { NO_SUCH_FILE });
 
 const UPLOAD_SCRIPT = renderScript(uploadFile, { TEMPORARY_PREFIX: PREFIX });
 
-const SYNC_SCRIPT = renderScript('. lib/sync-disks.sh\nsync_disks\n');
+const SYNC_SCRIPT = libraryCall('sync-disks', 'sync_disks');
 /** Pods may have gigabytes of unwritten data on the same disk. */
 const SYNC_DEADLINE_MS = 120_000;
 

@@ -1,8 +1,9 @@
-import { renderScript } from '../node/script.ts';
+import { libraryCall, renderScript } from '../node/script.ts';
+import checkShutdownScript from '../node/scripts/check-shutdown.sh';
 
 /** The command that prints properties of a unit, with times for `parseTimestamp`. */
 export function showUnit(unit: string, properties: readonly string[]): string[] {
-  return ['sh', '-c', renderScript('. lib/systemd.sh\nsystemd_show "$@"'), 'show', '-p', properties.join(), unit];
+  return ['sh', '-c', libraryCall('systemd', 'systemd_show'), 'show', '-p', properties.join(), unit];
 }
 
 /** Finds `Fri 2026-11-20 19:27:45.123456 UTC` in a text, as milliseconds since the Unix epoch; 0 if there is none. */
@@ -15,7 +16,4 @@ export function parseTimestamp(text = ''): number {
  * A shell snippet that prints `it is shutting down` during a shutdown. At first, logind waits for the kubelet
  * (systemd-inhibit(1), --mode=delay) while init still reports `running`; at the end only init responds.
  */
-export const SHUTDOWN_CHECK_SCRIPT: string =
-  renderScript(`manager='org.freedesktop.login1 /org/freedesktop/login1 org.freedesktop.login1.Manager'
-if [ "$(timeout $((3 * TIME_FACTOR)) busctl get-property $manager PreparingForShutdown 2>/dev/null)" = 'b true' ] ||
-  [ "$(systemctl is-system-running 2>/dev/null)" = stopping ]; then echo 'it is shutting down'; fi`);
+export const SHUTDOWN_CHECK_SCRIPT: string = renderScript(checkShutdownScript);

@@ -1,7 +1,7 @@
 // Commands that delete directories, on machines and on this host. They refuse while anything is mounted in them.
-import { renderScript } from './script.ts';
+import { libraryCall } from './script.ts';
 
-const DELETE_SCRIPT = renderScript('. lib/delete.sh\n"$@"\n');
+const DELETE_SCRIPT = libraryCall('delete');
 
 /** Deletes all of the absolute paths or none. Symlinks are not followed. */
 export function deleteCommand(...paths: readonly string[]): readonly string[] {

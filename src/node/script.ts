@@ -134,6 +134,11 @@ export function renderScript(
   return head + assignments.join('') + body;
 }
 
+/** A script that passes its arguments to a function of scripts/lib. Without `name`, the first argument names it. */
+export function libraryCall(file: string, name = ''): string {
+  return renderScript(`. lib/${file}.sh\n${name} "$@"\n`);
+}
+
 /** A plan renders the same scripts for every machine. */
 const parseScript = memoizeByText((text) => {
   const source = text.replace(/^ *# shellcheck .*\n/gm, '');

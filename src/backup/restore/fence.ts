@@ -9,6 +9,7 @@ import { QuorateError } from '../../core/errors.ts';
 import { RESTORED_PATH } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import fenceControlPlane from '../../node/scripts/fence-control-plane.sh';
+import resetKubeletIdentityScript from '../../node/scripts/reset-kubelet-identity.sh';
 import {
   BOOTSTRAP_KUBELET_CONF_PATH,
   CHAIN_PATHS,
@@ -127,10 +128,12 @@ function fenceSteps(spec: ClusterSpec, observed: Observation, machine: MachineSp
   ];
 }
 
-/** Resets the kubelet's identity, so that it joins again. */
-const FORGET_SCRIPT = `systemctl stop kubelet
-rm -f ${KUBELET_CONF_PATH} ${BOOTSTRAP_KUBELET_CONF_PATH} ${certificatePath('ca')} /var/lib/kubelet/pki/kubelet-*
-test -d ${KUBERNETES_DIR}`;
+const FORGET_SCRIPT = renderScript(resetKubeletIdentityScript, {
+  KUBELET_CONF_PATH,
+  BOOTSTRAP_KUBELET_CONF_PATH,
+  KUBERNETES_DIR,
+  CA_PATH: certificatePath('ca'),
+});
 
 function workerSteps(observed: Observation, { name }: MachineSpec, { material }: RestoreSource): Step[] {
   const facts = observed.machines[name]?.facts;

@@ -10,12 +10,12 @@ import { timeoutSignal } from '../../core/time-factor.ts';
 import { formatDuration } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { LOCK_STALE_SECONDS, renderScript } from '../../node/script.ts';
+import lockHolderScript from '../../node/scripts/lock-holder.sh';
 import lock from '../../node/scripts/operator-lock.sh';
 import { operatorName } from './history.ts';
 
 const LOCK_SCRIPT = renderScript(lock);
-const READ_HOLDER = renderScript(`beat=$(stat -c %Y "$OPERATOR_LOCK_PATH" 2>/dev/null) || exit 0
-[ $(($(date +%s) - beat)) -ge "$LOCK_STALE_SECONDS" ] || tail -n 1 "$OPERATOR_LOCK_PATH" || true`);
+const READ_HOLDER = renderScript(lockHolderScript);
 /** exit code of the script: another operator has the lock. */
 const TAKEN = 75;
 const BEAT_MS = 10_000;

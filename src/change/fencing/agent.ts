@@ -13,6 +13,7 @@ import { workDir } from '../../core/paths.ts';
 import { createScratchDir } from '../../core/scratch.ts';
 import { Semaphore } from '../../core/semaphore.ts';
 import { lastLine } from '../../core/text.ts';
+import ipmitoolScript from '../../node/scripts/ipmitool.sh';
 import { allFenceDevices, type FenceDevice } from '../../spec/fencing.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 
@@ -22,8 +23,6 @@ type Action = 'status' | 'off' | 'on';
 const DEADLINE_MS: Readonly<Record<Action, number>> = { status: 60_000, off: 600_000, on: 600_000 };
 /** Python's warnings would bury the agent's error. fence_virsh takes a translated "running" for "off". */
 const AGENT_ENV = { PYTHONWARNINGS: 'ignore', LC_ALL: 'C' };
-/** Given a password, fence_ipmilan would put it on the command line of ipmitool. */
-const IPMITOOL = '#!/bin/sh\nexec ipmitool "$@" -f "$QUORATE_PASSWORD_FILE"\n';
 const FALSE = /^(0|no|off|false)$/i;
 
 /** Throws FENCE_DEVICE_FAILED, CREDENTIALS_UNREADABLE, HOST_TOOL_MISSING. */
@@ -109,7 +108,7 @@ async function passwordInput(
   // Agents strip spaces, and one pair of quotes.
   if (!known.has('ipmitool_path')) return { lines: [`password="${password}"`] };
   const wrapper = join(scratch, 'ipmitool');
-  await writeFile(wrapper, IPMITOOL, { mode: 0o700 });
+  await writeFile(wrapper, ipmitoolScript, { mode: 0o700 });
   return { lines: [`ipmitool_path=${wrapper}`], env: { QUORATE_PASSWORD_FILE: path } };
 }
 

@@ -10,6 +10,7 @@ import { KUBEADM_STATE_DIR } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import aptScript from '../../node/scripts/kubeadm/apt.sh';
 import describeScript from '../../node/scripts/kubeadm/describe-software.sh';
+import reportAptExitScript from '../../node/scripts/kubeadm/report-apt-exit.sh';
 import { readFiles, runWithFiles, type TextFile } from './host.ts';
 
 /** The next version's kubeadm, which upgrades a machine before the packages change. */
@@ -78,7 +79,7 @@ export async function describeSoftware(
 const NOT_LISTED =
   /^E: (Version .* was not found|Unable to locate|Can't (find a source|select)|.* no installation cand)/m;
 /** Of a command that fails, runWithFiles keeps only the last lines. */
-const WITH_WHOLE_OUTPUT = ['sh', '-c', '"$@" || echo "apt exited with $?"', 'apt'];
+const WITH_WHOLE_OUTPUT = ['sh', '-c', reportAptExitScript, 'apt'];
 
 /** `lacks`: whether the output shows that something is not in the package lists. */
 async function runApt(

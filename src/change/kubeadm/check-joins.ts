@@ -13,6 +13,7 @@ import type { Machine } from '../../machines/machine.ts';
 import type { CgroupFacts } from '../../node/cgroup-facts.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { apiPortOf, flagOf } from '../../node/layout.ts';
+import joinObstaclesScript from '../../node/scripts/kubeadm/join-obstacles.sh';
 import { ETCD_CLIENT_PORT, ETCD_PEER_PORT, KUBELET_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
 import { isOlder, parseVersion } from '../../spec/versions.ts';
@@ -126,10 +127,6 @@ export function cgroupObstacles(
   return [{ text: `${name} cannot join: the kubelet does not start with cgroup v1`, hint }];
 }
 
-const HOST_SCRIPT = `[ "$(wc -l < /proc/swaps)" -le 1 ] || echo swap
-[ -z "$1" ] || [ ! -e "$1/member" ] || echo data
-ss -Hltn | awk '{ print "listens " $4 }'`;
-
 async function hostObstacles(
   ctx: Context,
   host: Machine,
@@ -139,7 +136,7 @@ async function hostObstacles(
   isNode: boolean,
 ): Promise<readonly Obstacle[]> {
   const member = role === 'control-plane' ? layout.member : undefined;
-  const { stdout } = await host.exec(ctx, ['sh', '-c', HOST_SCRIPT, 'check', member?.dataDir ?? '']);
+  const { stdout } = await host.exec(ctx, ['sh', '-c', joinObstaclesScript, 'check', member?.dataDir ?? '']);
   const lines = stdout.split('\n');
   const found: Obstacle[] = [];
   const add = (text: string, command: string, check?: string) =>

@@ -4,6 +4,7 @@ import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { flagOf } from '../../node/layout.ts';
+import describeRuntimeScript from '../../node/scripts/kubeadm/describe-runtime.sh';
 import { cidrContains, parseCidr, parseIPv4 } from '../../spec/cidr.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { isOlder } from '../../spec/versions.ts';
@@ -29,9 +30,6 @@ export function networkObstacles(spec: ClusterSpec, observed: Observed, { name, 
   return [{ text, hint: `write in cluster.yaml, for ${name}: address: ${better}` }];
 }
 
-const RUNTIME_SCRIPT =
-  'command -v containerd > /dev/null || exit 0; containerd --version; containerd config dump 2> /dev/null || true';
-
 /** A runtime that the host has already stays as it is, so it must suit the kubelet. */
 export async function runtimeObstacles(
   ctx: Context,
@@ -40,7 +38,7 @@ export async function runtimeObstacles(
   config: KubeadmConfig,
 ): Promise<Obstacle[]> {
   if (model.layout.runtime?.name !== 'containerd') return [];
-  const { stdout } = await host.exec(ctx, ['sh', '-c', RUNTIME_SCRIPT]);
+  const { stdout } = await host.exec(ctx, ['sh', '-c', describeRuntimeScript]);
   const driver = flagOf(model.layout.components.kubelet, 'cgroup-driver') ?? config.kubelet.cgroupDriver ?? 'cgroupfs';
   return containerdObstacles(host.name, stdout, String(driver), config.cluster.kubernetesVersion);
 }

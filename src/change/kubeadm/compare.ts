@@ -9,6 +9,7 @@ import { shellQuote } from '../../core/text.ts';
 import { writeYaml } from '../../core/yaml.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { MANIFESTS_DIR } from '../../node/paths.ts';
+import missingFilesScript from '../../node/scripts/kubeadm/missing-files.sh';
 import { isNode } from '../../spec/types.ts';
 import { parseVersion } from '../../spec/versions.ts';
 import { hideSecrets } from '../files/changed-lines.ts';
@@ -122,11 +123,10 @@ async function obstaclesOn(ctx: Context, node: NodeState, { cluster }: KubeadmCo
   else if (parseVersion(versionOf(node) ?? '') === undefined)
     add(`the image ${imageOf(node.running['kube-apiserver'])} names no version`, 'use an image with a version tag');
   const names = ['ca.key', 'front-proxy-ca.key', 'sa.key', ...(cluster.etcd?.external ? [] : ['etcd/ca.key'])];
-  const script = 'for path; do [ -s "$path" ] || echo "$path"; done';
   const { stdout } = await host.exec(ctx, [
     'sh',
     '-c',
-    script,
+    missingFilesScript,
     'keys',
     ...names.map((name) => `${layout.pkiDir}/${name}`),
   ]);

@@ -4,6 +4,7 @@ import { QuorateError } from '../../core/errors.ts';
 import { packFiles } from '../../core/tar.ts';
 import type { FileContent, Machine } from '../../machines/machine.ts';
 import { renderScript } from '../../node/script.ts';
+import awaitUnlockedScript from '../../node/scripts/kubeadm/await-unlocked.sh';
 import readScript from '../../node/scripts/kubeadm/read-files.sh';
 import withFiles from '../../node/scripts/kubeadm/with-files.sh';
 import { KUBERNETES_DIR } from '../../pki/names.ts';
@@ -80,7 +81,7 @@ function errorLines(output: string): string {
 
 /** Waits for a kubeadm that an interrupted run has left running. */
 export async function awaitKubeadm(ctx: Context, host: Machine): Promise<void> {
-  const argv = ['sh', '-c', '[ ! -d "$0" ] || flock "$0" true', KUBERNETES_DIR];
+  const argv = ['sh', '-c', awaitUnlockedScript, 'await-unlocked', KUBERNETES_DIR];
   await host.exec(ctx, argv, { timeoutMs: KUBEADM_DEADLINE_MS });
 }
 

@@ -8,7 +8,10 @@ import { shellQuote } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { Layout } from '../../node/layout.ts';
-import { JOINING_PATH, MANIFESTS_DIR } from '../../node/paths.ts';
+import { JOINING_PATH } from '../../node/paths.ts';
+import { renderScript } from '../../node/script.ts';
+import markJoiningScript from '../../node/scripts/kubeadm/mark-joining.sh';
+import recordCopiesScript from '../../node/scripts/kubeadm/record-copies.sh';
 import { KUBERNETES_DIR } from '../../pki/names.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import type { Json } from './config.ts';
@@ -98,8 +101,7 @@ export async function planFiles(ctx: Context, fleet: Fleet, machine: MachineSpec
  * Lists what the host has, so that a failed join removes only what came with it. A kubelet that starts without the
  * manifests' directory finds new files only every 20 s.
  */
-const MARK_SCRIPT = `set -eu; mkdir -p ${MANIFESTS_DIR} "\${1%/*}" "$2"
-{ find ${KUBERNETES_DIR}/ "$2/" ! -type d -printf 'had %p\\n'; echo "$3"; } > "$1.new"; sync -d "$1.new"; mv "$1.new" "$1"`;
+const MARK_SCRIPT = renderScript(markJoiningScript, { KUBERNETES_DIR });
 
 export async function markJoining(ctx: Context, host: Machine, { pkiDir }: Layout, isNode = false): Promise<void> {
   await host.exec(ctx, ['sh', '-c', MARK_SCRIPT, 'mark', JOINING_PATH, pkiDir, isNode ? WAS_NODE : '']);
@@ -111,8 +113,7 @@ export async function copyFiles(
   { files, directories }: Pick<JoinFiles, 'files' | 'directories'>,
 ): Promise<void> {
   const stdin = files.map(({ path }) => `wrote ${path}\n`).join('');
-  const script = 'cat >> "$0" && sync -d "$0" && { [ $# = 0 ] || mkdir -p "$@"; }';
-  await host.exec(ctx, ['sh', '-c', script, JOINING_PATH, ...directories], { stdin });
+  await host.exec(ctx, ['sh', '-c', recordCopiesScript, 'record-copies', JOINING_PATH, ...directories], { stdin });
   await writeFiles(ctx, host, files);
 }
 

@@ -12,6 +12,7 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import { JOINING_PATH } from '../../node/paths.ts';
+import addHostsLineScript from '../../node/scripts/kubeadm/add-hosts-line.sh';
 import { isOurs } from '../../spec/owners.ts';
 import { controlPlanes } from '../../spec/types.ts';
 import { waitUntilHealthy } from '../machine/await-node.ts';
@@ -38,7 +39,7 @@ export async function prepareHost(ctx: Context, tools: Toolbox, join: Join): Pro
   if ((node !== undefined && !isPromotion) || (member !== undefined && !member.isLearner)) return;
   if (isJoining(facts) && !isPromotion) await undoJoin(ctx, tools, machine, model);
   const line = await hostsLine(ctx, host, fleet.machine(model.machine.name), fleet.spec.endpoint.host);
-  if (line !== undefined) await host.exec(ctx, ['sh', '-c', 'printf "\\n%s\\n" "$0" >> /etc/hosts', line]);
+  if (line !== undefined) await host.exec(ctx, ['sh', '-c', addHostsLineScript, 'add-hosts-line', line]);
   const files = await planFiles(ctx, fleet, machine, model);
   for (const path of files.kept)
     ctx.emit('warning', { text: `${host.name} keeps its ${path}, which differs from that of ${model.machine.name}` });

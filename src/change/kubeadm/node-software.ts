@@ -13,6 +13,7 @@ import { UPLOAD_DEADLINE_MS } from '../../machines/remote-files.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { renderScript } from '../../node/script.ts';
 import startScript from '../../node/scripts/kubeadm/start-software.sh';
+import runInShellScript from '../../node/scripts/run-in-shell.sh';
 import {
   describeSoftware,
   type Group,
@@ -52,7 +53,9 @@ export async function programVersion(
     : path.endsWith('kubectl')
       ? ['version', '--client']
       : ['version', '-o', 'short'];
-  const { stdout } = await host.exec(ctx, ['sh', '-c', '"$@"', 'version', path, ...args], { allowFailure: true });
+  const { stdout } = await host.exec(ctx, ['sh', '-c', runInShellScript, 'version', path, ...args], {
+    allowFailure: true,
+  });
   return /v\d+\.\d+\.\d+\S*/.exec(stdout)?.[0];
 }
 

@@ -4,6 +4,7 @@ import { hostPort } from '../../core/host-port.ts';
 import { scaled } from '../../core/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { apiPortOf } from '../../node/layout.ts';
+import verifyBackendScript from '../../node/scripts/kubeadm/verify-backend.sh';
 import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { Model } from './machines.ts';
@@ -25,15 +26,6 @@ export function backendAdvice(
   return `the load balancer at ${spec.endpoint.authority} needs ${backends} as ${machines.length === 1 ? 'a backend' : 'backends'}, with a health check of /readyz`;
 }
 
-/** Each API server has a certificate of its own, which shows who answers behind the endpoint. */
-const VERIFY_SCRIPT = `own=$(openssl x509 -noout -fingerprint -in "$2") || exit 1
-for _ in $(seq "$3"); do
-  seen=$(timeout "$4" openssl s_client -connect "$1" < /dev/null 2> /dev/null | openssl x509 -noout -fingerprint)
-  [ "$seen" != "$own" ] || exit 0
-  sleep 0.3
-done
-exit 1`;
-
 /** Only warns: a balancer with standby servers sends all connections to one control plane. */
 export async function verifyBackend(
   ctx: Context,
@@ -46,7 +38,7 @@ export async function verifyBackend(
   const options = { allowFailure: true, timeoutMs: 120_000 };
   const { exitCode } = await fleet
     .machine(machine.name)
-    .exec(ctx, ['sh', '-c', VERIFY_SCRIPT, 'verify', ...args], options);
+    .exec(ctx, ['sh', '-c', verifyBackendScript, 'verify', ...args], options);
   const backend = hostPort(machine.address, apiPortOf(layout));
   if (exitCode === 0) ctx.emit('note', { text: `the load balancer at ${endpoint} sends connections to ${backend}` });
   else

@@ -7,6 +7,7 @@ import { lastLine } from '../../core/text.ts';
 import { waitFor } from '../../core/wait.ts';
 import { renderScript } from '../../node/script.ts';
 import approveScript from '../../node/scripts/approve-kubelet-serving-certificates.sh';
+import judgeRequestsScript from '../../node/scripts/kubeadm/judge-requests.sh';
 import type { MachineSpec } from '../../spec/types.ts';
 import { approveRequest } from '../steps/serving-certificates.ts';
 import type { Toolbox } from '../toolbox.ts';
@@ -38,7 +39,7 @@ export async function approveNewKubelet(
       if (items.length === 0) return problem;
       const texts = { approve: script, machines: `${name} ${address}\n`, requests: JSON.stringify({ items }) };
       const files = Object.entries(texts).map(([path, text]) => textFile(path, text));
-      const argv = ['sh', '-c', 'sh approve judge < requests'];
+      const argv = ['sh', '-c', judgeRequestsScript];
       const output = await runWithFiles(ctx, tools.fleet.machine(judge), 'check the requests', argv, files);
       const valid = items.filter(({ metadata }) => output.split('\n').includes(metadata?.name ?? '?'));
       for (const request of valid) {

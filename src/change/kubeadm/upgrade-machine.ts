@@ -5,6 +5,7 @@ import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import type { Layout } from '../../node/layout.ts';
+import restartKubeletScript from '../../node/scripts/kubeadm/restart-kubelet.sh';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { isOlder } from '../../spec/versions.ts';
 import type { Attempt, Change } from '../lifecycle/backend.ts';
@@ -132,7 +133,7 @@ async function upgrade(ctx: Context, tools: Toolbox, { machine, layout }: Host, 
     former.configMaps?.filter(({ name }) => name === 'coredns'),
   );
   await installVersion(ctx, host, layout, version, former.held);
-  await host.exec(ctx, ['sh', '-c', 'systemctl daemon-reload && systemctl restart kubelet.service']);
+  await host.exec(ctx, ['sh', '-c', restartKubeletScript, 'restart-kubelet']);
   await waitUntilHealthy(ctx, tools, healthyAt({ machine, layout }, version));
 }
 

@@ -8,6 +8,7 @@ import { readArch } from '../../machines/commands.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { InstalledProgram, Layout } from '../../node/layout.ts';
 import { KUBEADM_STATE_DIR } from '../../node/paths.ts';
+import replaceBinaryScript from '../../node/scripts/kubeadm/replace-binary.sh';
 import type { Toolbox } from '../toolbox.ts';
 import { describeSoftware, installWithApt, STAGED_KUBEADM, stageKubeadm, whyNotInstallable } from './apt.ts';
 import type { Obstacle } from './compare.ts';
@@ -113,7 +114,6 @@ export async function installVersion(
     await writeFiles(ctx, host, await newSources(ctx, host, layout, version));
     await installWithApt(ctx, host, packages, held);
   }
-  const replace = 'cp -p "$1" "$2.new" && sync -d "$2.new" && mv "$2.new" "$2"';
   for (const { name, path } of programs.filter((program) => program.package === undefined))
-    await host.exec(ctx, ['sh', '-c', replace, 'install', stagedPath(name), path]);
+    await host.exec(ctx, ['sh', '-c', replaceBinaryScript, 'install', stagedPath(name), path]);
 }

@@ -7,6 +7,7 @@ import { deleteCommand } from '../../node/delete.ts';
 import type { Layout } from '../../node/layout.ts';
 import { KUBEADM_STATE_DIR, MANIFESTS_DIR, UPGRADING_PATH } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
+import archiveFilesScript from '../../node/scripts/kubeadm/archive-files.sh';
 import restoreScript from '../../node/scripts/kubeadm/restore-node.sh';
 import { KUBERNETES_DIR } from '../../pki/names.ts';
 import { installCommand, installWithApt } from './apt.ts';
@@ -15,8 +16,6 @@ import { KUBELET_CONFIG_PATH, KUBELET_DIR, runWithFiles, type TextFile, writeFil
 import { outdatedSources, programsOf } from './upgrade-software.ts';
 
 const ARCHIVE = `${KUBEADM_STATE_DIR}/former.tar`;
-const SAVE_SCRIPT = `set -eu; archive=$1; shift; mkdir -p "\${archive%/*}"; umask 077
-for path; do [ ! -e "$path" ] || echo "\${path#/}"; done | tar -C / -cf "$archive" -T -; sync -d "$archive"`;
 const RESTORE_SCRIPT = renderScript(restoreScript);
 
 export interface FormerState {
@@ -62,7 +61,7 @@ export async function saveFormerState(
     `${KUBELET_DIR}/kubeadm-flags.env`,
     ...programs.map(({ path }) => path),
   ];
-  await host.exec(ctx, ['sh', '-c', SAVE_SCRIPT, 'save', ARCHIVE, ...paths], { timeoutMs: 300_000 });
+  await host.exec(ctx, ['sh', '-c', archiveFilesScript, 'save', ARCHIVE, ...paths], { timeoutMs: 300_000 });
   await host.writeFiles(ctx, [{ path: UPGRADING_PATH, content: JSON.stringify(state), mode: 0o600 }]);
   return state;
 }

@@ -9,6 +9,9 @@ import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { SHUTDOWN_CHECK_SCRIPT } from '../../machines/systemd.ts';
 import { renderScript } from '../../node/script.ts';
+import isOperatorHostScript from '../../node/scripts/is-operator-host.sh';
+import readBootScript from '../../node/scripts/read-boot.sh';
+import rebootOnceScript from '../../node/scripts/reboot-once.sh';
 import type { MachineSpec } from '../../spec/types.ts';
 
 /** Servers may test their memory for ten minutes. */
@@ -16,14 +19,8 @@ const BOOT_DEADLINE_MS = 900_000;
 /** Until then, a diagnosis would only find that the machine is down. */
 const USUAL_BOOT_MS = 600_000;
 const ASK_DEADLINE_MS = 15_000;
-const BOOT_ID = '"$(cat /proc/sys/kernel/random/boot_id)"';
 
-const READ_BOOT = renderScript(`. lib/reboot.sh
-printf '%s\\n' ${BOOT_ID} "$(reboot_reason)"
-${SHUTDOWN_CHECK_SCRIPT}`);
-
-/** The machine compares the boot ID itself, so a repeated request cannot reboot it twice. */
-const REBOOT = `[ ${BOOT_ID} != "$1" ] || exec systemctl reboot`;
+const READ_BOOT = renderScript(readBootScript) + SHUTDOWN_CHECK_SCRIPT;
 
 export interface Boot {
   readonly id: string;
@@ -44,7 +41,7 @@ export async function readBoot(ctx: Context, remote: Machine): Promise<Boot> {
 export async function isOperatorHost(ctx: Context, remote: Machine): Promise<boolean> {
   const { bootId, pidNamespace } = await processIdentity(process.pid);
   const constants = { OPERATOR_BOOT_ID: bootId, OPERATOR_PID_NAMESPACE: pidNamespace };
-  const script = renderScript('. lib/own-host.sh\nif is_operator_host; then echo yes; fi', constants);
+  const script = renderScript(isOperatorHostScript, constants);
   return (await remote.exec(ctx, ['sh', '-c', script, 'own-host'])).stdout !== '';
 }
 
@@ -64,7 +61,7 @@ export async function reboot(ctx: Context, fleet: Fleet, machine: MachineSpec, b
 
 /** False if it is unknown whether the request has arrived. Throws REBOOT_FAILED, MACHINE_UNREACHABLE. */
 export async function askToReboot(ctx: Context, remote: Machine, bootId: string): Promise<boolean> {
-  const argv = ['sh', '-c', REBOOT, 'reboot', bootId];
+  const argv = ['sh', '-c', rebootOnceScript, 'reboot', bootId];
   const { exitCode, stderr } = await remote.exec(ctx, argv, { allowFailure: true, timeoutMs: ASK_DEADLINE_MS });
   // Other codes mean that the shutdown has ended the command.
   if (exitCode === 1 && !(await readBoot(ctx, remote)).isShuttingDown)

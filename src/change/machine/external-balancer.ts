@@ -8,6 +8,7 @@ import { hasCode } from '../../core/errors.ts';
 import { sleep, waitFor } from '../../core/wait.ts';
 import { type Fleet, withLeavingMachines } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
+import terminateScript from '../../node/scripts/terminate.sh';
 import {
   externalDetectionSeconds,
   MIN_SHUTDOWN_DELAY_SECONDS,
@@ -102,7 +103,7 @@ export async function leaveBalancer(
 export async function terminateApiServer(ctx: Context, remote: Machine): Promise<void> {
   const server = await runningApiServer(ctx, remote);
   if (server === undefined) return;
-  await remote.exec(ctx, ['sh', '-c', 'kill -TERM "$1"', 'kill', server.pid], { allowFailure: true });
+  await remote.exec(ctx, ['sh', '-c', terminateScript, 'kill', server.pid], { allowFailure: true });
   if (server.delaySeconds === 0) return;
   ctx.emit('note', { text: `${remote.name}: its API server serves for another ${server.delaySeconds} s` });
   await sleep(server.delaySeconds * 1000, ctx);

@@ -2,7 +2,7 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/script.ts';
+import { libraryCall } from '../../node/script.ts';
 import script from '../../node/scripts/running-api-server.sh';
 import { SHUTDOWN_DELAY_FLAG } from '../../spec/balancer-timing.ts';
 import { durationMs } from '../../spec/upstream/kinds.ts';
@@ -22,11 +22,11 @@ export async function isRunning(ctx: Context, host: Machine, program: string): P
   return (await findPids(ctx, host, program)) !== '';
 }
 
-const STOP_SCRIPT = renderScript('. lib/stop-program.sh\nstop_program "$1" 0');
+const STOP_SCRIPT = libraryCall('stop-program', 'stop_program');
 
 /** True if the program ran and has exited. */
 export async function stopProgram(ctx: Context, host: Machine, program: string): Promise<boolean> {
-  const argv = ['sh', '-c', STOP_SCRIPT, 'stop-program', program.slice(0, 15)];
+  const argv = ['sh', '-c', STOP_SCRIPT, 'stop-program', program.slice(0, 15), '0'];
   return (await host.exec(ctx, argv, { timeoutMs: STOP_DEADLINE_MS })).stdout.trim() === 'stopped';
 }
 

@@ -10,12 +10,11 @@ import { scaled } from '../../core/time-factor.ts';
 import { sleep, throwIfAborted } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
+import probeKubeletPortScript from '../../node/scripts/probe-kubelet-port.sh';
 import { KUBELET_PORT } from '../../spec/ports.ts';
 
 const CONNECT_SECONDS = 3;
 const ASK_DEADLINE_MS = 10_000;
-/** The kubelet replies to plain HTTP with an error. */
-const KNOCK = String.raw`exec 3<> "/dev/tcp/$1/$2" || exit; echo connected; printf 'GET / HTTP/1.0\r\n\r\n' >&3; read -r <&3; exit 0`;
 
 export const RENEWS_LEASE = 'its kubelet renews its Lease';
 
@@ -113,7 +112,16 @@ async function loginSign(
 
 /** From a control plane, which no firewall keeps from the kubelet. A refusal shows a machine without a kubelet. */
 async function knock(ctx: Context, plane: Machine, address: string): Promise<'responds' | 'accepts' | undefined> {
-  const argv = ['timeout', String(scaled(CONNECT_SECONDS)), 'bash', '-c', KNOCK, 'connect', address, `${KUBELET_PORT}`];
+  const argv = [
+    'timeout',
+    String(scaled(CONNECT_SECONDS)),
+    'bash',
+    '-c',
+    probeKubeletPortScript,
+    'connect',
+    address,
+    `${KUBELET_PORT}`,
+  ];
   try {
     const options = { allowFailure: true, timeoutMs: ASK_DEADLINE_MS };
     const { exitCode, stdout, stderr } = await plane.exec(ctx, argv, options);

@@ -17,7 +17,7 @@ import { throwIfAborted, waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { peerURL } from '../../node/etcd.ts';
 import { ETCD_DATA_DIR } from '../../node/paths.ts';
-import { renderScript } from '../../node/script.ts';
+import { libraryCall, renderScript } from '../../node/script.ts';
 import copyMember from '../../node/scripts/copy-member.sh';
 import type { ExpectedCertificate } from '../../pki/expected.ts';
 import { certificatePath } from '../../pki/names.ts';
@@ -26,7 +26,7 @@ import { etcdMachines } from '../../spec/types.ts';
 import type { OpenCluster } from '../open-cluster.ts';
 
 export const COPY_PREFIX = `${ETCD_DATA_DIR}/before-move-`;
-const REDIRECTS = renderScript('. lib/moved-peers.sh\n"$@"');
+const REDIRECTS = libraryCall('moved-peers');
 
 /** The member must be stopped. A second call with the same `since` keeps the first copy. */
 export async function copyMemberData(ctx: Context, host: Machine, since: number): Promise<void> {

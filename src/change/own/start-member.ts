@@ -5,6 +5,7 @@ import { etcdService } from '../../node/components/etcd-service.ts';
 import { kubelet } from '../../node/components/kubelet.ts';
 import { staticPods } from '../../node/components/static-pods.ts';
 import { ETCD_MANIFEST } from '../../node/paths.ts';
+import startEtcdScript from '../../node/scripts/start-etcd.sh';
 import { applyFileGroupDiff, diffFileGroup } from '../files/managed-files.ts';
 import { type FileGroupInput, fileGroupOf } from '../files/node-groups.ts';
 import { writeManagedFiles } from '../files/written.ts';
@@ -21,11 +22,7 @@ export async function startMemberAlone(
     const work = diffFileGroup(input.facts, fileGroupOf(etcdService, input));
     if (work) await applyFileGroupDiff(ctx, remote, { ...work, idle: [], restarts: [] });
     // Without --no-block, systemd would wait for the member to join. The caller waits instead.
-    await remote.exec(ctx, [
-      'sh',
-      '-c',
-      'systemctl daemon-reload && systemctl enable etcd && systemctl start --no-block etcd',
-    ]);
+    await remote.exec(ctx, ['sh', '-c', startEtcdScript, 'start-etcd']);
     return;
   }
   await writeManagedFiles(

@@ -4,6 +4,8 @@ import { hasCode, QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
+import { renderScript } from '../../node/script.ts';
+import powerOffScript from '../../node/scripts/power-off.sh';
 import { shutdownSeconds } from '../../spec/kubelet-values.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import { readBoot } from '../machine/boot.ts';
@@ -12,8 +14,7 @@ const ASK_DEADLINE_MS = 30_000;
 /** systemd gives a unit 90 s to stop. */
 const UNITS_SECONDS = 120;
 const ASKED = 'asked';
-/** The word tells a connection that the shutdown has ended from one that never carried the request. */
-const POWER_OFF = `echo ${ASKED}; exec systemctl poweroff`;
+const POWER_OFF = renderScript(powerOffScript, { ASKED });
 
 /** Returns without waiting for the shutdown. Throws MACHINE_FAILED, MACHINE_UNREACHABLE. */
 export async function requestPowerOff(ctx: Context, remote: Machine): Promise<void> {

@@ -14,6 +14,7 @@ import { textFile } from '../../node/file.ts';
 import { TOOLS_DIR } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import copyTools from '../../node/scripts/copy-etcd-tools.sh';
+import missingCommandsScript from '../../node/scripts/missing-commands.sh';
 import { nearestRelease } from '../../spec/releases.ts';
 import { isFileOutdated } from '../files/managed-files.ts';
 import { hasUnfinishedUpgrade } from '../kubeadm/machines.ts';
@@ -41,8 +42,7 @@ function hasDpkg({ facts }: NodeInput): boolean {
 export async function requireCommands(ctx: Context, remote: Machine, input: NodeInput): Promise<void> {
   const needed = hasDpkg(input) ? [] : neededPackages(input);
   if (needed.length === 0) return;
-  const script = 'for name; do command -v "$name" >/dev/null || echo "$name"; done';
-  const missing = await linesOf(ctx, remote, ['sh', '-c', script, 'commands', ...needed]);
+  const missing = await linesOf(ctx, remote, ['sh', '-c', missingCommandsScript, 'commands', ...needed]);
   if (missing.length === 0) return;
   const text = `${remote.name} lacks ${missing.join(', ')}, and quorate installs no packages on ${input.facts.os.name}`;
   throw new QuorateError('HOST_PACKAGES_MISSING', text, {

@@ -10,6 +10,9 @@ import { count } from '../../core/terminal/format.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { UPLOAD_DEADLINE_MS } from '../../machines/remote-files.ts';
 import { type MachineFacts, PINNED_LABEL } from '../../node/facts.ts';
+import { renderScript } from '../../node/script.ts';
+import gunzipIntoScript from '../../node/scripts/gunzip-into.sh';
+import labelImagesScript from '../../node/scripts/label-images.sh';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
@@ -80,7 +83,7 @@ export function unpinSteps(spec: ClusterSpec, machine: MachineSpec, { pinnedImag
 
 /** An empty value removes the label. */
 async function label(ctx: Context, machine: Machine, value: string, references: readonly string[]): Promise<void> {
-  const script = `for image; do ${IMAGES.join(' ')} label "$image" ${PINNED_LABEL}=${value} || exit; done`;
+  const script = renderScript(labelImagesScript, { LABEL: `${PINNED_LABEL}=${value}` });
   await machine.exec(ctx, ['sh', '-c', script, 'label', ...references]);
 }
 
@@ -104,8 +107,9 @@ async function loadImages(
   const largestFirst = [...(await tools.artifacts(ctx, missing))].sort((a, b) => b.sizeBytes - a.sizeBytes);
   await mapLimit(largestFirst, atOnce, async (archive) => {
     const compressed = machine.isDistant ? await compressedArchive(ctx, archive) : undefined;
+    const argv = compressed === undefined ? IMPORT : ['sh', '-c', gunzipIntoScript, 'gunzip-into', ...IMPORT];
     // From standard input, so that the archive takes no space on the machine.
-    await machine.exec(ctx, compressed === undefined ? IMPORT : ['sh', '-c', `gzip -dc | ${IMPORT.join(' ')}`], {
+    await machine.exec(ctx, argv, {
       stdin: { file: compressed ?? archive.path },
       // The imports share the link.
       timeoutMs: atOnce * UPLOAD_DEADLINE_MS,

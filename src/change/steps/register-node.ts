@@ -9,6 +9,7 @@ import type { Context } from '../../core/context.ts';
 import { waitFor } from '../../core/wait.ts';
 import { type Fleet, pauseFor } from '../../machines/fleet.ts';
 import { podNetworkOf } from '../../node/cni.ts';
+import registerAgainScript from '../../node/scripts/register-again.sh';
 import { KUBELET_SERVER_LINK } from '../../pki/names.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
@@ -47,13 +48,7 @@ export function registerSteps({ kube, machines }: Observed, { name }: MachineSpe
 async function register(ctx: Context, tools: Toolbox, name: string): Promise<void> {
   const machine = tools.fleet.machine(name);
   const { agent } = podNetworkOf(tools.fleet.spec);
-  const restart = [
-    'sh',
-    '-c',
-    'rm -f "$@" && systemctl restart kubelet',
-    'register',
-    ...(agent ? [agent.conflist] : []),
-  ];
+  const restart = ['sh', '-c', registerAgainScript, 'register', ...(agent ? [agent.conflist] : [])];
   await machine.exec(ctx, restart, { timeoutMs: 60_000 });
   await awaitNode(ctx, tools, name);
   if (agent !== undefined) await machine.exec(ctx, ['pkill', '-TERM', '-x', agent.process], { allowFailure: true });

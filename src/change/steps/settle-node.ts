@@ -7,6 +7,7 @@ import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { findByName } from '../../core/per-object.ts';
 import { isSameTaint, nodeLabels, nodeTaints, unwantedLabelsAndTaints } from '../../node/node-labels.ts';
+import removeBootstrapConfigScript from '../../node/scripts/remove-bootstrap-config.sh';
 import { BOOTSTRAP_KUBELET_CONF_PATH, KUBELET_CONF_PATH } from '../../pki/names.ts';
 import type { MachineSpec, Taint } from '../../spec/types.ts';
 import { taintEvictionLines } from '../applications/explain-drain.ts';
@@ -100,8 +101,7 @@ function tokenSteps(machine: MachineSpec, observed: Observed): Step[] {
       title: 'remove the used bootstrap kubeconfig',
       why: 'the kubelet has a certificate of its own',
       run: async (ctx, { fleet }) => {
-        const script = 'test -e "$1" && rm -f "$2"';
-        const argv = ['sh', '-c', script, 'sh', KUBELET_CONF_PATH, BOOTSTRAP_KUBELET_CONF_PATH];
+        const argv = ['sh', '-c', removeBootstrapConfigScript, 'sh', KUBELET_CONF_PATH, BOOTSTRAP_KUBELET_CONF_PATH];
         await fleet.machine(machine.name).exec(ctx, argv);
       },
     },

@@ -5,6 +5,7 @@ import type { Context } from '../../core/context.ts';
 import { probeSignals } from '../../core/probe-limit.ts';
 import { parseJson } from '../../core/text.ts';
 import { scaled, scaledTimeout } from '../../core/time-factor.ts';
+import killOnDisconnectScript from '../../node/scripts/kill-on-disconnect.sh';
 import type { V1Status } from './api-types.ts';
 import type { KubeClient } from './client.ts';
 import { Refusal } from './client.ts';
@@ -31,14 +32,6 @@ export interface ExecExit {
   readonly stderr: string;
 }
 
-/** The kubelet does not kill a program when the client disconnects. This wrapper kills it when stdin closes. */
-export const KILL_ON_DISCONNECT = `exec 3<&0
-"$@" </dev/null & program=$!
-{ read -r _ <&3; kill $program; } >/dev/null 2>&1 & reader=$!
-wait $program; code=$?
-kill $reader 2>/dev/null
-exit $code`;
-
 /** The first byte of a message names its channel. Only v5, from Kubernetes 1.30, can close one. */
 const PROTOCOLS = ['v5.channel.k8s.io', 'v4.channel.k8s.io'];
 const [STDIN, STDOUT, STDERR, STATUS, CLOSE] = [0, 1, 2, 3, 255];
@@ -59,7 +52,8 @@ export function execInPod(
 ): Promise<ExecExit> {
   const { stdin, responseTimeoutMs } = streams;
   const query = new URLSearchParams({ container, stdin: 'true', stdout: 'true', stderr: 'true' });
-  for (const word of stdin ? argv : ['sh', '-c', KILL_ON_DISCONNECT, 'quorate', ...argv]) query.append('command', word);
+  for (const word of stdin ? argv : ['sh', '-c', killOnDisconnectScript, 'quorate', ...argv])
+    query.append('command', word);
   const path = `${objectPath(RESOURCES.Pod, { namespace, name: pod, subresource: 'exec' })}?${query}`;
   return kube.use(`run ${argv[0]} in pod ${namespace}/${pod}`, async (transport) => {
     const { WebSocket } = await import('ws');

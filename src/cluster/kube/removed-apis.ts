@@ -5,6 +5,7 @@ import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { parseJson } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { flagOf } from '../../node/layout.ts';
+import removedApiRequestsScript from '../../node/scripts/removed-api-requests.sh';
 import { apiServerPortOf } from '../../spec/owners.ts';
 import { isOlder } from '../../spec/versions.ts';
 import type { Observation } from '../observe/observed.ts';
@@ -50,9 +51,6 @@ interface AuditEvent {
   readonly objectRef?: { readonly apiGroup?: string; readonly apiVersion?: string; readonly resource?: string };
 }
 
-/** The path is the container's. */
-const AUDIT_SCRIPT = 'grep -hF k8s.io/removed-release "/proc/$1/root$2" | tail -n 500';
-
 export async function readRemovedApis(
   ctx: Context,
   fleet: Fleet,
@@ -69,8 +67,11 @@ export async function readRemovedApis(
     const log = flagOf(server, 'audit-log-path');
     if (!log?.startsWith('/') || removedApisIn(text, '', to).length === 0) return;
     audits.push(
-      (await machine.exec(ctx, ['sh', '-c', AUDIT_SCRIPT, 'audit', String(server?.pid), log], { allowFailure: true }))
-        .stdout,
+      (
+        await machine.exec(ctx, ['sh', '-c', removedApiRequestsScript, 'audit', String(server?.pid), log], {
+          allowFailure: true,
+        })
+      ).stdout,
     );
   };
   const running = fleet.controlPlanes.filter(

@@ -1,6 +1,7 @@
 // Cilium: every agent has a health endpoint in the pod network, and probes the endpoints of all other agents.
 
 import { renderScript } from '../../node/script.ts';
+import ciliumSuspectsScript from '../../node/scripts/cilium-suspects.sh';
 import { CILIUM_HEALTH_PORT, KUBELET_PORT } from '../../spec/ports.ts';
 import { withoutCluster } from '../hubble/flow.ts';
 import type { KubeClient } from '../kube/client.ts';
@@ -12,11 +13,8 @@ import type { TunnelCheckFactory } from './tunnels.ts';
 /** Most suspects that an agent reports per check. A few are enough to show that it reaches no other node. */
 const SUSPECTS_EACH = 8;
 
-/** Prints the nodes that the agent could not reach. Its results can be minutes old, so they only pick what to probe. */
-const ASK_AGENT =
-  renderScript(`curl -s --max-time $((3 * TIME_FACTOR)) --unix-socket /var/run/cilium/health.sock http://localhost/v1beta/status |
-  jq -r '.nodes[]? | select((."health-endpoint"."primary-address".http.status // "") != "") | "suspect\\t\\(.name)"' |
-  shuf -n ${SUSPECTS_EACH}`);
+/** The agent's results can be minutes old, so they only pick what to probe. */
+const ASK_AGENT = renderScript(ciliumSuspectsScript, { SUSPECTS_EACH });
 
 /** Throws the errors of KubeClient. */
 export async function ciliumChecks(kube: KubeClient): Promise<TunnelCheckFactory> {

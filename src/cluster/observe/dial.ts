@@ -4,6 +4,7 @@ import { hasCode } from '../../core/errors.ts';
 import { shellJoin } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { renderScript } from '../../node/script.ts';
+import dialFromPodsScript from '../../node/scripts/dial-from-pods.sh';
 import { KUBELET_PORT } from '../../spec/ports.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import { probeArgv } from '../failover/probe.ts';
@@ -38,7 +39,7 @@ export interface DialResults {
 export const UNENTERED = 'unentered';
 const DNS_PORT = 53;
 const CONNECT_MS = 5_000;
-const POD_NETWORKS = renderScript('. lib/pod-networks.sh\n');
+const DIAL_FROM_PODS = renderScript(dialFromPodsScript);
 
 /** Returns a result for every connection in the errand, `unchecked` if it was not probed. Throws ABORTED. */
 export async function dial(ctx: Context, fleet: Fleet, errand: DialRequest): Promise<DialResults> {
@@ -74,9 +75,8 @@ async function run(ctx: Context, fleet: Fleet, errand: DialRequest): Promise<Dia
   const ofMachine = [...(isFromPods ? [] : pods.map(podTarget)), ...targets, ...kubelets.map(kubeletTarget)];
   const machine = fleet.machine(from);
   const probe = (some: readonly string[]) => shellJoin(probeArgv(machine, some, { durationMs: CONNECT_MS }));
-  const fromPods = `${POD_NETWORKS}set -- ${probe(pods.map((pod) => `${podTarget(pod)} pod`))}
-in_first_pod "$@"
-case $result in '' | *silent* | *refused* | *rejected*) in_pods "$@"; ${probe(pods.map(podTarget))} ;; *) echo "$result" ;; esac`;
+  const inPod = probe(pods.map((pod) => `${podTarget(pod)} pod`));
+  const fromPods = `${DIAL_FROM_PODS}dial_from_pods ${inPod} || ${probe(pods.map(podTarget))}`;
   const together = [
     ...(ofMachine.length > 0 ? [`${probe(ofMachine)} &`] : []),
     ...(command ? [`${shellJoin(command)} &`] : []),

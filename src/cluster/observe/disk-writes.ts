@@ -12,11 +12,12 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { type DiskWrites, describeStall, stalledDisk } from '../../node/disk-writes.ts';
 import { type HardwareReport, parseHardwareReport } from '../../node/hardware-report.ts';
 import { renderScript } from '../../node/script.ts';
+import readHardwareReportScript from '../../node/scripts/read-hardware-report.sh';
 import { NODE_EXPORTER_PORT } from '../../spec/ports.ts';
 import { PROBE_CONCURRENCY } from './network.ts';
 import type { Observation, ObservedMachine } from './observed.ts';
 
-const READ_SCRIPT = renderScript('. lib/hardware-report.sh\nhardware_report || true\n');
+const READ_SCRIPT = renderScript(readHardwareReportScript);
 const COMMAND_MS = 20_000;
 const CONNECT_SECONDS = 1;
 const SCRAPE_SECONDS = 5;

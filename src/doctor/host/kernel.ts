@@ -1,6 +1,6 @@
 import { parseCgroupFacts } from '../../node/cgroup-facts.ts';
 import { MINIMUM_SYSCTLS } from '../../node/kernel-settings.ts';
-import { renderScript } from '../../node/script.ts';
+import { libraryCall } from '../../node/script.ts';
 import tryBpf from '../../node/scripts/try-bpf.sh';
 import { cgroupProblem } from '../cgroups.ts';
 import type { Host } from './host.ts';
@@ -91,7 +91,7 @@ async function hasFilesystem(host: Host, name: string): Promise<boolean> {
     .some((line) => line.trim().split(/\s+/).at(-1) === name);
 }
 
-export const CGROUP_SCRIPT: string = renderScript('. lib/cgroups.sh\ncgroup_facts\n');
+export const CGROUP_SCRIPT: string = libraryCall('cgroups', 'cgroup_facts');
 
 export const cgroupCheck: HostCheck = {
   id: 'cgroups',

@@ -3,12 +3,10 @@ import { fenceNode, unfenceNode } from '../../change/machine/fence-node.ts';
 import { fencedBootOf } from '../../cluster/kube/fence.ts';
 import { readNode } from '../../cluster/kube/read-node.ts';
 import { QuorateError } from '../../core/errors.ts';
+import killContainerScript from '../../node/scripts/kill-container.sh';
 import { gatewayReplicas } from '../probes/application.ts';
 import { type Fault, forEachTarget } from './fault.ts';
 import { powerOff } from './power.ts';
-
-/** By the container's cgroup: the user may run a program of the same name on the node. */
-const KILL_CONTAINER = 'kill -KILL $(grep -lsF -- "$1" /proc/[0-9]*/cgroup | cut -d/ -f3)';
 
 export const gatewayKill: Fault = {
   name: 'gateway-kill',
@@ -18,7 +16,7 @@ export const gatewayKill: Fault = {
       const pod = (await gatewayReplicas(await tools.kube(ctx))).find(({ spec }) => spec?.nodeName === name);
       const id = /[0-9a-f]{64}$/.exec(pod?.status?.containerStatuses?.[0]?.containerID ?? '')?.[0];
       if (id === undefined) throw new QuorateError('DRILL_FAULT_FAILED', `${name} has no ready gateway replica`);
-      await tools.fleet.machine(name).exec(ctx, ['sh', '-c', KILL_CONTAINER, 'kill-container', id]);
+      await tools.fleet.machine(name).exec(ctx, ['sh', '-c', killContainerScript, 'kill-container', id]);
     }),
   // The kubelet restarts the container.
   heal: async () => {},

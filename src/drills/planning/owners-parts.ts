@@ -5,6 +5,7 @@ import { memoizeByObject } from '../../core/per-object.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Layout, LayoutComponentName } from '../../node/layout.ts';
 import { MANIFESTS_DIR } from '../../node/paths.ts';
+import missingCommandsScript from '../../node/scripts/missing-commands.sh';
 import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
 import { API_SERVER_PORT, ETCD_PEER_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
@@ -78,9 +79,8 @@ const askedOf = memoizeByObject<Fleet, Map<string, readonly string[]>>(() => new
 async function missingBinaries(ctx: Context, fleet: Fleet, machine: string): Promise<readonly string[]> {
   const known = askedOf(fleet).get(machine);
   if (known !== undefined) return known;
-  const script = 'for name; do command -v "$name" >/dev/null || echo "$name"; done';
   const names = new Set([PROBE_BINARY, ...Object.values(BINARIES).flat()]);
-  const { stdout } = await fleet.machine(machine).exec(ctx, ['sh', '-c', script, 'binaries', ...names]);
+  const { stdout } = await fleet.machine(machine).exec(ctx, ['sh', '-c', missingCommandsScript, 'binaries', ...names]);
   const missing = stdout.split('\n');
   askedOf(fleet).set(machine, missing);
   return missing;

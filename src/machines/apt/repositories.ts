@@ -4,6 +4,8 @@ import { dirname } from 'node:path/posix';
 import type { Context } from '../../core/context.ts';
 import { aptInstall } from '../../core/package-hints.ts';
 import { shellJoin, shellQuote } from '../../core/text.ts';
+import readAptSourcesScript from '../../node/scripts/read-apt-sources.sh';
+import runInShellScript from '../../node/scripts/run-in-shell.sh';
 import { MINOR_RELEASES } from '../../spec/releases.ts';
 import type { Machine } from '../machine.ts';
 
@@ -54,10 +56,6 @@ export function repositoryFaults(output: string): readonly Fault[] {
   return [...faults.values()].sort((a, b) => rank(b) - rank(a));
 }
 
-const READ_SOURCES = `for file in /etc/apt/sources.list /etc/apt/sources.list.d/*.list /etc/apt/sources.list.d/*.sources; do
-  cat "$file"; echo; echo
-done 2> /dev/null`;
-
 /** Undefined if apt's output blames no repository. `planned`: sources that the host does not have yet. */
 export async function repositoryProblem(
   ctx: Context,
@@ -72,8 +70,9 @@ export async function repositoryProblem(
   const exec = `quorate machine exec ${host.name} --`;
   if (!first.isKey)
     return { text, hint: `make that repository available to ${host.name}, then run the same command again` };
-  const { stdout } = await host.exec(ctx, ['sh', '-c', READ_SOURCES, 'apt-sources']);
-  const hasGpg = (await host.exec(ctx, ['sh', '-c', 'command -v gpg'], { allowFailure: true })).exitCode === 0;
+  const { stdout } = await host.exec(ctx, ['sh', '-c', readAptSourcesScript, 'apt-sources']);
+  const findGpg = ['sh', '-c', runInShellScript, 'find-gpg', 'command', '-v', 'gpg'];
+  const hasGpg = (await host.exec(ctx, findGpg, { allowFailure: true })).exitCode === 0;
   return { text, isKey: true, hint: renewalHint(exec, first.url, [...planned, stdout].join('\n\n'), hasGpg) };
 }
 

@@ -148,6 +148,11 @@ const PROGRAMS: Readonly<Record<string, Program>> = {
   'carry-images': ({ args: [stage] }) =>
     stage === 'inspect' ? '@disk\n/dev/sda 80000000 8000000 72000000 10% /\n@complete\n' : '',
   'hardware-report': ({ host }) => host.read(paths.HARDWARE_REPORT_PATH),
+  'backup-status': ({ host }) => `inactive\n${host.read(BACKUP_STATE) ?? ''}`,
+  'restart-kubelet': ({ host }) => host.systemctl('restart', 'kubelet.service'),
+  'start-etcd': ({ host }) => {
+    for (const verb of ['enable', 'start']) host.systemctl(verb, 'etcd');
+  },
   uname: () => 'x86_64\n',
   pgrep: ({ host, args }) => {
     const { pid } = host.state.processes[host.programNamed(args.at(-1) ?? '') ?? ''] ?? {};
@@ -205,13 +210,6 @@ const PROGRAMS: Readonly<Record<string, Program>> = {
 
 /** Scripts without a name, by their text. */
 const UNNAMED: readonly (readonly [RegExp, Program])[] = [
-  [/^systemctl show quorate-backup/, ({ host }) => `inactive\n${host.read(BACKUP_STATE) ?? ''}`],
-  [
-    /^systemctl [^\n]* && systemctl /,
-    (call) => {
-      for (const command of call.script.split(' && ')) systemctl({ ...call, args: words(command).slice(1) });
-    },
-  ],
   [
     /^end_stand_ins/m,
     ({ cluster, host }) => {

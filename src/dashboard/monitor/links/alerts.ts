@@ -6,6 +6,7 @@ import type { Fleet } from '../../../machines/fleet.ts';
 import type { Machine } from '../../../machines/machine.ts';
 import { monitoringServiceIps, PROMETHEUS_PORT } from '../../../node/monitoring/names.ts';
 import { renderScript } from '../../../node/script.ts';
+import pollAlertsScript from '../../../node/scripts/poll-alerts.sh';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { Alert } from '../picture.ts';
 import { END_OF_RESPONSE, openPollStream, type PollStream } from './link.ts';
@@ -14,13 +15,7 @@ export function hasMonitoring(spec: ClusterSpec): boolean {
   return spec.monitoring.enabled;
 }
 
-/** Argument: the URL. Each response is one line of JSON, or empty. */
-const SCRIPT = renderScript(`while read -r _; do
-  echo
-  curl -s --max-time $((3 * TIME_FACTOR)) "$1" </dev/null && echo
-  echo ${END_OF_RESPONSE}
-done
-`);
+const SCRIPT = renderScript(pollAlertsScript, { END_OF_RESPONSE });
 
 /** Opens a stream that answers each line with Prometheus's alerts. Throws the errors of Machine.open. */
 export function openAlerts(ctx: Context, spec: ClusterSpec, machine: Machine) {

@@ -244,7 +244,11 @@ export class World {
       return change(`remove ${second}`, ({ marks }) => delete marks[second]);
     if (argv.includes(paths.LAST_GOOD_DIR) || argv.includes(paths.KUBEADM_STATE_DIR))
       return change('discard', (host) => Object.assign(host, { saved: undefined, marks: {} }));
-    if ((label === 'units' && second.includes('kubelet')) || /restart kubelet\.service$/.test(line))
+    if (
+      (label === 'units' && second.includes('kubelet')) ||
+      label === 'restart-kubelet' ||
+      /restart kubelet\.service$/.test(line)
+    )
       return change('restart the kubelet', () => this.startKubelet(name));
     return undefined;
   }

@@ -124,7 +124,10 @@ describe('machines that shut down', () => {
     const { tools, log } = toolsFor(spec, () => '7 30s');
     const apiServers = ['cp1', 'cp2', 'cp3'].map((machine) => ({ machine, ready: true }));
     const seconds = await secondsOf(() => leaveBalancer(ctx, tools.fleet, { apiServers }, machines));
-    return { seconds, signalled: log.flatMap((line) => /^(\w+): sh -c kill -TERM .* 7$/.exec(line)?.[1] ?? []) };
+    return {
+      seconds,
+      signalled: log.flatMap((line) => /^(\w+): sh -c .*kill -TERM .* kill 7$/s.exec(line)?.[1] ?? []),
+    };
   }
 
   it('let their API servers serve through the delay first', async () => {

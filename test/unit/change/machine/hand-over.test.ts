@@ -53,7 +53,7 @@ describe('a kubelet that restarts', () => {
       program === 'pgrep' && !log.includes(`cp1: rm -f ${API_SERVER_MANIFEST}`) ? '7' : '',
     );
     await applyChange(ctx, tools, input, { ...(machineChange(input) ?? expect.fail('a change')), binaries: [] });
-    const marks = /stop kubelet|stop-program etcd$|(?<=write .*)(etcd|kube-apiserver)\.yaml$|units \w+ kubelet/;
+    const marks = /stop kubelet|stop-program etcd(?= 0$)|(?<=write .*)(etcd|kube-apiserver)\.yaml$|units \w+ kubelet/;
     return log.flatMap((line) => marks.exec(line)?.[0] ?? []);
   }
 

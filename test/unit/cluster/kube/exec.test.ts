@@ -2,9 +2,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { KILL_ON_DISCONNECT } from '../../../../src/cluster/kube/exec.ts';
+import script from '../../../../src/node/scripts/kill-on-disconnect.sh';
 
-const run = (...argv: readonly string[]) => spawn('sh', ['-c', KILL_ON_DISCONNECT, 'quorate', ...argv]);
+const run = (...argv: readonly string[]) => spawn('sh', ['-c', script, 'quorate', ...argv]);
 
 describe('a program without standard input', () => {
   it('ends with the connection', async () => {

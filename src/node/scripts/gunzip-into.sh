@@ -1,0 +1,2 @@
+# Decompresses standard input for the command in its arguments.
+gzip -dc | "$@"

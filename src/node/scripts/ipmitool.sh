@@ -1,0 +1,3 @@
+#!/bin/sh
+# Gives ipmitool the password in a file, because fence_ipmilan would put it on the command line.
+exec ipmitool "$@" -f "$QUORATE_PASSWORD_FILE"

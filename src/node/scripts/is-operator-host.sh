@@ -1,0 +1,3 @@
+# Prints yes on the operator's host.
+. lib/own-host.sh
+if is_operator_host; then echo yes; fi

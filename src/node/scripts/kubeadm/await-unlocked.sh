@@ -1,0 +1,2 @@
+# Waits until no process locks the directory in its argument.
+[ ! -d "$1" ] || flock "$1" true

@@ -1,0 +1,2 @@
+# Prints the valid certificate requests. Both files are in the working directory.
+sh approve judge < requests

@@ -1,0 +1,2 @@
+# Runs its arguments, and prints a failure instead of returning it.
+"$@" || echo "apt exited with $?"

@@ -1,0 +1,2 @@
+# Restarts the kubelet, whose package may have changed its unit.
+systemctl daemon-reload && systemctl restart kubelet.service

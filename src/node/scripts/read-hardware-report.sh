@@ -1,0 +1,3 @@
+# Prints the report of the hardware probe, if there is one.
+. lib/hardware-report.sh
+hardware_report || true

@@ -1,0 +1,2 @@
+# Restarts the kubelet, which registers its node only at start. Arguments: files to remove first.
+rm -f "$@" && systemctl restart kubelet

@@ -1,0 +1,2 @@
+# Runs its arguments, which may name a builtin. A missing program is exit code 127.
+"$@"

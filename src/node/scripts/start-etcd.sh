@@ -1,0 +1,2 @@
+# Enables and starts the etcd unit.
+systemctl daemon-reload && systemctl enable etcd && systemctl start --no-block etcd

@@ -1,0 +1,2 @@
+# Sends SIGTERM to a process ID. The builtin needs no package.
+kill -TERM "$1"

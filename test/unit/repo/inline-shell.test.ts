@@ -1,0 +1,65 @@
+// ShellCheck reads only script files, so TypeScript strings hold no shell.
+import { expect, it } from 'vitest';
+import { sourcesBelow } from './sources.ts';
+
+const SHELL = [
+  /sh',\s*'-[a-z]*c',\s*['"`]/,
+  /\brenderScript\(\s*['"`]/,
+  /\b(?:\w*SCRIPT|script) =\s*['"`][a-z[]/,
+  /"\$[@\w(]|[<>] ?\/dev\/null|; (?:done|fi)\b|\/bin\/sh -c|#!\/bin\//,
+];
+
+function hasShell(source: string): boolean {
+  const code = source.replace(/^\s*(?:\/\/|\/?\*).*$/gm, '');
+  return SHELL.some((pattern) => pattern.test(code));
+}
+
+const EXCEPTIONS = [
+  // Printed for a person to run.
+  'backup-archive/openssl.ts',
+  'cli/completion/scripts.ts',
+  'cluster/health/current.ts',
+  'cluster/health/drop-ins.ts',
+  'cluster/health/next-boot.ts',
+  'cluster/health/owners-endpoint.ts',
+  'cluster/peers/firewall.ts',
+  'cluster/peers/resolvers.ts',
+  'doctor/machines/network.ts',
+  'doctor/machines/ufw.ts',
+  'machines/apt/repositories.ts',
+  // What students type on the machines of a lab.
+  'lab/exercises/restore-etcd.ts',
+  'lab/kubeadm/machine.ts',
+  'lab/kubeadm/phases.ts',
+  'lab/kubeadm/solution.ts',
+  // Lines of units and manifests. A change restarts components of running clusters.
+  'node/addons/cilium/agent.ts',
+  'node/addons/flannel-guests.ts',
+  'node/addons/flannel.ts',
+  'node/addons/local-path.ts',
+  'node/chained-plugin.ts',
+  'node/components/keepalived.ts',
+  'node/components/network.ts',
+  'node/components/node-balancer.ts',
+  'node/components/pod-network.ts',
+  'node/components/service-retry.ts',
+  // Wrappers that start other commands and scripts.
+  'machines/etcdctl.ts',
+  'machines/local/local-machine.ts',
+  'machines/ssh/remote-command.ts',
+  'node/script.ts',
+];
+
+it.each([
+  "exec(ctx, [\n  'sh',\n  '-c',\n  'a && b',\n])",
+  'renderScript(`. lib/lock.sh`)',
+  "const STOP_SCRIPT = 'a; b';",
+  'const copy = \'cp "$1" "$2"\';',
+])('recognises shell in %j', (source) => {
+  expect(hasShell(source)).toBe(true);
+});
+
+it('finds no shell in strings: use an argument list, or a file in src/node/scripts', () => {
+  const found = sourcesBelow('src').filter(({ text }) => hasShell(text));
+  expect(found.map(({ path }) => path.slice('src/'.length))).toEqual([...EXCEPTIONS].sort());
+});
