@@ -5,7 +5,7 @@ import { bytesOf, KUBELET_DIR, readFiles } from '../change/kubeadm/host.ts';
 import { KUBEADM_ETCD_FLAGS } from '../change/kubeadm/upgrade-etcd.ts';
 import type { Observation } from '../cluster/observe/observed.ts';
 import { runsEtcd } from '../cluster/view.ts';
-import { mapLimit } from '../core/concurrency.ts';
+import { MACHINES_AT_ONCE, mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode } from '../core/errors.ts';
 import type { Fleet } from '../machines/fleet.ts';
@@ -27,7 +27,6 @@ import {
   unknownFlags,
 } from './ask-components.ts';
 
-const MACHINES_AT_ONCE = 16;
 
 const EXTRA_FLAGS = {
   etcd: etcdExtraFlags,

@@ -9,7 +9,7 @@ import {
 import type { CheckedCondition } from '../cluster/health/condition.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import { readServingFacts } from '../cluster/observe/served.ts';
-import { mapLimit } from '../core/concurrency.ts';
+import { MACHINES_AT_ONCE, mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import type { Fleet } from '../machines/fleet.ts';
@@ -32,8 +32,6 @@ import { kubeadmLeaves } from './kubeadm.ts';
 import { surveyMesh } from './mesh.ts';
 import { discoveredPki } from './survey-kubeadm.ts';
 
-/** Limits parallelism: each machine needs one process on this host. */
-const MACHINES_AT_ONCE = 16;
 
 async function surveyCertificates(
   ctx: Context,

@@ -1,3 +1,6 @@
+/** The usual limit for commands on many machines: each needs a process on the operator's host. */
+export const MACHINES_AT_ONCE = 16;
+
 /**
  * Runs `work` over all items, at most `limit` at a time. After a failure it starts no more, waits for the running
  * ones, and throws the first failure.

@@ -24,7 +24,7 @@ export async function sharing<T>(ctx: Context, work: (ctx: Context) => Promise<T
 export const isSharing = ({ shared }: Context): boolean => shared?.().ctx.signal.aborted === false;
 
 /** Runs `make` once while sharing, and again after it has failed or its value is stale. */
-export async function once<T>(
+export async function sharedValue<T>(
   ctx: Context,
   key: string,
   make: (ctx: Context) => Promise<T>,
@@ -42,5 +42,5 @@ export async function once<T>(
   }
   if (!isStale?.(await known)) return known;
   forget(known);
-  return once(ctx, key, make);
+  return sharedValue(ctx, key, make);
 }

@@ -12,7 +12,7 @@ import {
 } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode } from '../core/errors.ts';
-import { isSharing, once } from '../core/sharing.ts';
+import { isSharing, sharedValue } from '../core/sharing.ts';
 import { scaled } from '../core/time-factor.ts';
 import { abortError, throwIfAborted } from '../core/wait.ts';
 import sessionScript from '../node/scripts/session.pl';
@@ -119,7 +119,7 @@ export function throughSession(machine: Pick<Machine, 'name' | 'address' | 'exec
   const isLost = (session?: Session) => session?.isClosed === true && (session.hasStarted || isUnreachable(session));
   return async (ctx, argv, options = {}) => {
     const startMs = Date.now();
-    const session = isSharing(ctx) && fitsSession(options) ? await once(ctx, key, open, isLost) : undefined;
+    const session = isSharing(ctx) && fitsSession(options) ? await sharedValue(ctx, key, open, isLost) : undefined;
     if (session === undefined) return machine.exec(ctx, argv, options);
     const timeoutMs = scaled(options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
     const output = await runIn(ctx, session, [...cleanEnvironment(options), ...argv], options, timeoutMs);

@@ -4,7 +4,7 @@ import { machineNamed } from '../change/open-cluster.ts';
 import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
 import { worstOf } from '../core/check.ts';
-import { mapLimit } from '../core/concurrency.ts';
+import { MACHINES_AT_ONCE, mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import type { Fleet } from '../machines/fleet.ts';
@@ -25,8 +25,6 @@ import { collectSecurityFacts, type ProgramName, type SecurityFacts } from './ma
 import { type ClusterObjects, readObjects } from './objects.ts';
 import { fixFor } from './owners-fixes.ts';
 
-/** Each machine needs one process on the operator's host. */
-const MACHINES_AT_ONCE = 16;
 
 /** yours: the cluster's owner has to decide. unknown: the evidence could not be read. */
 export const STATES = ['failed', 'unknown', 'yours', 'passed', 'not-applicable'] as const;

@@ -1,5 +1,5 @@
 // Finds manual changes to the files that quorate manages on machines.
-import { mapLimit } from '../../core/concurrency.ts';
+import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { CATALOGUE } from '../../node/catalogue.ts';
 import { filesOf } from '../../node/component.ts';
@@ -19,8 +19,6 @@ export interface ManualChange {
   readonly current: string;
 }
 
-/** How many machines are read in parallel. */
-const ASKED_AT_ONCE = 16;
 
 /** If an older quorate kept no copy of a file, the file is compared with its desired content. */
 export async function findManualChanges(
@@ -28,7 +26,7 @@ export async function findManualChanges(
   { fleet, observed }: OpenCluster,
   names: readonly string[],
 ): Promise<readonly ManualChange[]> {
-  const changes = await mapLimit(names, ASKED_AT_ONCE, async (machine) => {
+  const changes = await mapLimit(names, MACHINES_AT_ONCE, async (machine) => {
     const spec = fleet.spec.machines.find(({ name }) => name === machine);
     const input = spec && fileGroupInput(fleet.spec, observed, spec);
     if (input === undefined) return [];

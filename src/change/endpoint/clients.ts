@@ -4,7 +4,7 @@ import { containersOf, HOST_VARIABLE, PORT_VARIABLE } from '../../cluster/kube/a
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { paginate } from '../../cluster/kube/pages.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
-import { mapLimit } from '../../core/concurrency.ts';
+import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
@@ -39,7 +39,6 @@ export interface EndpointClients {
   readonly unchecked: readonly string[];
 }
 
-const MACHINES_AT_ONCE = 16;
 const PAGE = 250;
 
 /** Changes nothing, reads no Secret, and throws only ABORTED. */

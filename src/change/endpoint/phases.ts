@@ -2,7 +2,7 @@
 
 import { runProbe } from '../../cluster/failover/probe.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
-import { mapLimit } from '../../core/concurrency.ts';
+import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { checkAll } from '../../core/obstacles.ts';
@@ -37,7 +37,6 @@ import { objectSteps } from './objects.ts';
 
 /** keepalived needs two good checks and an election; an external load balancer may need much longer. */
 const ENDPOINT_DEADLINE_MS = 120_000;
-const MACHINES_AT_ONCE = 16;
 
 /** Only the API shows which endpoint the cluster has. */
 function phase(id: string, title: string, plan: ApiPhase['plan']): ApiPhase {

@@ -25,6 +25,7 @@ import type { ChangeMode } from '../modes.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { checkQuorumGate } from './gate.ts';
 import { API_DEADLINE_MS } from './observer.ts';
+import { once } from '../../core/concurrency.ts';
 
 export interface ToolboxOptions {
   /** Tried before downloading. */
@@ -133,16 +134,4 @@ function refuseNewKeys(fleet: Fleet, observed: Observation): void {
     'PKI_LOST',
     `${names}: part of a cluster, but the reachable machines do not have all of the cluster keys`,
   );
-}
-
-/** Makes a value on first use. After a failure the next call tries again. */
-function once<A extends unknown[], T>(make: (...args: A) => Promise<T>): (...args: A) => Promise<T> {
-  let value: Promise<T> | undefined;
-  return (...args) => {
-    value ??= make(...args).catch((error: unknown) => {
-      value = undefined;
-      throw error;
-    });
-    return value;
-  };
 }

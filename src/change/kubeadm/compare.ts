@@ -2,7 +2,7 @@
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { unlessMissing } from '../../cluster/kube/client.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
-import { mapLimit } from '../../core/concurrency.ts';
+import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { shellQuote } from '../../core/text.ts';
@@ -22,7 +22,6 @@ import { correctSettings } from './settings.ts';
 
 export type { Obstacle } from './comparison.ts';
 
-const MACHINES_AT_ONCE = 16;
 
 /** Changes nothing. Throws the errors of KubeClient, MACHINE_UNREACHABLE. */
 export async function compareWithKubeadm(

@@ -2,7 +2,7 @@
 
 import { parseClusterConfiguration } from '../../cluster/kube/cluster-configuration.ts';
 import { hasReadApi, type Observation, type Observed } from '../../cluster/observe/observed.ts';
-import { mapLimit } from '../../core/concurrency.ts';
+import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
@@ -29,7 +29,6 @@ import { pendingUpgrade, rescueStep } from './upgrade-machine.ts';
 import { softwareObstacles, stageSoftware } from './upgrade-software.ts';
 import { returningAddons } from './upgrade-without-phases.ts';
 
-const MACHINES_AT_ONCE = 16;
 
 interface Outdated extends MachineSpec {
   readonly layout: Layout;

@@ -4,7 +4,7 @@ import { runProbe } from '../../cluster/failover/probe.ts';
 import type { Move, MovingHost } from '../../cluster/moved-hosts.ts';
 import { readServingFacts } from '../../cluster/observe/served.ts';
 import { runsEtcd } from '../../cluster/view.ts';
-import { mapLimit } from '../../core/concurrency.ts';
+import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { hostPort } from '../../core/host-port.ts';
@@ -29,7 +29,6 @@ export interface Original extends OldAddress {
   readonly sign: string;
 }
 
-const HOSTS_AT_ONCE = 16;
 
 /** Probes from this host, from every control plane and member, and from each moved host. Throws COMMAND_FAILED. */
 export async function probeOldAddresses(
@@ -58,7 +57,7 @@ export async function probeOldAddresses(
       const { ready, status } = await probe(ctx, one.address);
       return ready || status !== undefined ? [{ ...one, sign: 'its API server responds to this host' }] : [];
     }),
-    mapLimit(unused, HOSTS_AT_ONCE, (one) => behindFirewall(ctx, fleet, one)).then((lists) => lists.flat()),
+    mapLimit(unused, MACHINES_AT_ONCE, (one) => behindFirewall(ctx, fleet, one)).then((lists) => lists.flat()),
   ]);
   return found.flat();
 }

@@ -3,7 +3,7 @@ import { addonKey } from '../../cluster/kube/addons.ts';
 import { deleteAddons } from '../../cluster/kube/delete-addons.ts';
 import { withoutPreviousNetwork } from '../../cluster/observe/former-network.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
-import { mapLimit } from '../../core/concurrency.ts';
+import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import { count } from '../../core/terminal/format.ts';
 import { refuseHttpRules } from '../../node/addons/cilium/refuse-http.ts';
 import { pathsOf } from '../../node/catalogue.ts';
@@ -21,7 +21,6 @@ import { networkObjectSteps } from './cluster-objects.ts';
 import { recordStep } from './record.ts';
 import { networkSteps } from './software.ts';
 
-const MACHINES_AT_ONCE = 16;
 
 /** Also cleans up what an interrupted run left on machines. */
 export function removeFormerNetwork(spec: ClusterSpec, observed: Observed): Step[] {

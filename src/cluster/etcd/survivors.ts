@@ -4,7 +4,7 @@ import type { ExecResult } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
 import { prefetchIfLate } from '../../core/late.ts';
-import { isSharing, once } from '../../core/sharing.ts';
+import { isSharing, sharedValue } from '../../core/sharing.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { peerURL } from '../../node/etcd.ts';
 import { renderScript } from '../../node/script.ts';
@@ -88,7 +88,7 @@ function ask(ctx: Context, machine: Machine, argv: readonly string[]): Promise<E
       return undefined;
     }
   };
-  return once(ctx, `member ${machine.name} ${argv.join(' ')}`, run, (result) => result?.exitCode === 0);
+  return sharedValue(ctx, `member ${machine.name} ${argv.join(' ')}`, run, (result) => result?.exitCode === 0);
 }
 
 function askStatus(ctx: Context, machine: Machine): Promise<ExecResult | undefined> {

@@ -1,7 +1,7 @@
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { hostPort } from '../../core/host-port.ts';
-import { once } from '../../core/sharing.ts';
+import { sharedValue } from '../../core/sharing.ts';
 import type { Timeout } from '../../core/time-factor.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -24,7 +24,7 @@ const POLL_MS = 500;
  */
 export function connectKube(ctx: Context, fleet: Fleet): Promise<KubeClient> {
   const connect = async (own: Context) => connectWith(own, fleet, await readOperatorKubeconfig(own, fleet));
-  return once(ctx, `client ${fleet.spec.name}`, connect, (client) => client.isBroken());
+  return sharedValue(ctx, `client ${fleet.spec.name}`, connect, (client) => client.isBroken());
 }
 
 /**

@@ -3,7 +3,7 @@
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { firstResponse } from '../../core/late.ts';
-import { once } from '../../core/sharing.ts';
+import { sharedValue } from '../../core/sharing.ts';
 import { isTimeout } from '../../core/timeout-error.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -17,7 +17,7 @@ import { clusterBackend } from '../backend.ts';
  * own. Throws API_UNREACHABLE with each machine's reason.
  */
 export function readOperatorKubeconfig(ctx: Context, fleet: Fleet, path?: string): Promise<string> {
-  return once(ctx, `kubeconfig ${fleet.spec.name} ${path}`, (own) => readFromAny(own, fleet, path));
+  return sharedValue(ctx, `kubeconfig ${fleet.spec.name} ${path}`, (own) => readFromAny(own, fleet, path));
 }
 
 async function readFromAny(ctx: Context, fleet: Fleet, path?: string): Promise<string> {

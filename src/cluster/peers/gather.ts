@@ -2,7 +2,7 @@
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
-import { once } from '../../core/sharing.ts';
+import { sharedValue } from '../../core/sharing.ts';
 import { firstLine } from '../../core/text.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -97,7 +97,7 @@ export async function readProfiles(
     return peers.length > 0 || isNode(machine) ? [machine, ...peers] : [];
   });
   const entries = await mapLimit([...new Set(wanted)], MACHINES_AT_ONCE, async (machine) => {
-    const profile = await once(ctx, `profile ${machine.name}`, (own) => readProfile(own, fleet, observed, machine));
+    const profile = await sharedValue(ctx, `profile ${machine.name}`, (own) => readProfile(own, fleet, observed, machine));
     return [machine.name, profile] as const;
   });
   return new Map(entries);
