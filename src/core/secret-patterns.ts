@@ -76,3 +76,27 @@ export function masked(text: string, ranges: readonly Range[]): string {
   }
   return result + text.slice(Math.max(done, 0));
 }
+
+const HIDDEN = '(hidden)';
+/** `auth_pass x`, `"password": "x"`, `--client-secret=x` */
+const NAMED_SECRET =
+  /((?:(?<!\bby)pass(?:word|wd|phrase)?|secret|token|credential|private|api[-_]?key)[\w-]*["']?\s*[:=\s]\s*)(\S.*)$/i;
+/** Values that are not secret: paths, numbers, booleans. */
+const PLAIN_VALUE = /^["']?(\/[\w./-]*|\d+\w{0,2}|true|false)["',]*$/;
+const LONG_WORD = /[A-Za-z0-9+/_-]{40,}={0,2}/g;
+
+/** True for a word that looks like a random secret, unlike flags, file names and cipher names. */
+function looksRandom(word: string): boolean {
+  return /^[0-9a-f]+$/.test(word) || [/[a-z]/, /[A-Z]/, /\d/].every((kind) => kind.test(word));
+}
+
+/** For one line of configuration. Hides more than secretRanges: the rest of the line, and long random words. */
+export function hideSecrets(line: string): string {
+  const named = line.replace(NAMED_SECRET, (whole, word: string, value: string) =>
+    PLAIN_VALUE.test(value) ? whole : `${word}${HIDDEN}`,
+  );
+  return named
+    .replace(/(\bBasic |"auth": ")[\w+/=-]+/g, `$1${HIDDEN}`)
+    .replace(/(\/\/[^\s/:@]+:)[^\s/@]+@/g, `$1${HIDDEN}@`)
+    .replace(LONG_WORD, (word) => (looksRandom(word) ? HIDDEN : word));
+}

@@ -1,6 +1,7 @@
 // Which lines a change adds and removes, without secrets.
 import { isUtf8 } from 'node:buffer';
 import type { Context } from '../../core/context.ts';
+import { hideSecrets } from '../../core/secret-patterns.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import type { RenderedFile } from '../../node/file.ts';
@@ -107,27 +108,4 @@ export function changedLines(before: string | undefined, after: string | undefin
   }
   // Hide the manifest's digest line, which changes with every edit.
   return lines.filter((line) => line.length > 2 && !line.includes(POD_DIGEST_ANNOTATION));
-}
-
-const HIDDEN = '(hidden)';
-/** `auth_pass x`, `"password": "x"`, `--client-secret=x` */
-const NAMED_SECRET =
-  /((?:pass(?:word|wd|phrase)?|secret|token|credential|private|api[-_]?key)[\w-]*["']?\s*[:=\s]\s*)(\S.*)$/i;
-/** Values that are not secret: paths, numbers, booleans. */
-const HARMLESS = /^["']?(\/[\w./-]*|\d+\w{0,2}|true|false)["',]*$/;
-const LONG_WORD = /[A-Za-z0-9+/_-]{40,}={0,2}/g;
-
-/** True for a word that looks like a random secret, unlike flags, file names and cipher names. */
-function looksRandom(word: string): boolean {
-  return /^[0-9a-f]+$/.test(word) || [/[a-z]/, /[A-Z]/, /\d/].every((kind) => kind.test(word));
-}
-
-export function hideSecrets(line: string): string {
-  const named = line.replace(NAMED_SECRET, (whole, word: string, value: string) =>
-    HARMLESS.test(value) ? whole : `${word}${HIDDEN}`,
-  );
-  return named
-    .replace(/(\bBasic |"auth": ")[\w+/=-]+/g, `$1${HIDDEN}`)
-    .replace(/(\/\/[^\s/:@]+:)[^\s/@]+@/g, `$1${HIDDEN}@`)
-    .replace(LONG_WORD, (word) => (looksRandom(word) ? HIDDEN : word));
 }

@@ -5,6 +5,7 @@ import type { Observed } from '../../cluster/observe/observed.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
+import { hideSecrets } from '../../core/secret-patterns.ts';
 import { shellQuote } from '../../core/text.ts';
 import { writeYaml } from '../../core/yaml.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -12,7 +13,6 @@ import { MANIFESTS_DIR } from '../../node/paths.ts';
 import missingFilesScript from '../../node/scripts/kubeadm/missing-files.sh';
 import { isNode } from '../../spec/types.ts';
 import { parseVersion } from '../../spec/versions.ts';
-import { hideSecrets } from '../files/changed-lines.ts';
 import type { Comparison, Difference, NodeChanges, Obstacle, Survey } from './comparison.ts';
 import { type Json, type KubeadmConfig, NAMESPACE, readConfigMapKey, readKubeadmConfig } from './config.ts';
 import { compareObjects, nameOf, splitImage, type Target } from './differences.ts';
@@ -21,7 +21,6 @@ import { imageOf, type NodeState, readNode, render, replaceCoreDns, versionOf } 
 import { correctSettings } from './settings.ts';
 
 export type { Obstacle } from './comparison.ts';
-
 
 /** Changes nothing. Throws the errors of KubeClient, MACHINE_UNREACHABLE. */
 export async function compareWithKubeadm(

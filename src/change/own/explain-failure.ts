@@ -1,11 +1,12 @@
 // Explains why a machine is unhealthy after a change: its components' fatal log lines, and the changed settings.
 import type { Context } from '../../core/context.ts';
+import { hideSecrets } from '../../core/secret-patterns.ts';
 import { FATAL } from '../../machines/last-error.ts';
 import { COMPONENTS, type LogComponent, logArguments, stripCriPrefix } from '../../machines/log.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { LAST_GOOD_DIR, MANIFESTS_DIR } from '../../node/paths.ts';
 import type { MachineSpec } from '../../spec/types.ts';
-import { changedLines, hideSecrets } from '../files/changed-lines.ts';
+import { changedLines } from '../files/changed-lines.ts';
 import type { MachineChange } from './machine-change.ts';
 import { parseFailureReason } from './try-api-server.ts';
 

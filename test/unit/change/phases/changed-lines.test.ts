@@ -1,7 +1,8 @@
 // The lines of a file that a plan shows, and what it hides in them.
 import { describe, expect, it } from 'vitest';
-import { changedLines, explainFiles, hideSecrets } from '../../../../src/change/files/changed-lines.ts';
+import { changedLines, explainFiles } from '../../../../src/change/files/changed-lines.ts';
 import { writtenCopyPath } from '../../../../src/change/files/written.ts';
+import { hideSecrets } from '../../../../src/core/secret-patterns.ts';
 import type { Machine } from '../../../../src/machines/machine.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { makeFacts } from '../../node/helpers.ts';
@@ -36,6 +37,7 @@ describe('secrets', () => {
     '--experimental-initial-corrupt-check-of-everything=true',
     '--tls-cipher-suites=TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256',
     '--event-ttl=2h',
+    '# This bypasses the proxy.',
   ])('are no flags: %s', (line) => {
     expect(hideSecrets(line)).toBe(line);
   });
