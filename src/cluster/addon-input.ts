@@ -14,13 +14,13 @@ import type { Observed } from './observe/observed.ts';
 export function inputOf(spec: ClusterSpec, observed: Observed): AddonInput {
   const path = certificatePath('ca');
   const pems = controlPlanes(spec).map(({ name }) => observed.machines[name]?.facts?.certificates[path]);
-  const guests = manuallyJoinedNodes(spec, observed).map(({ name }) => name);
+  const manualNodes = manuallyJoinedNodes(spec, observed).map(({ name }) => name);
   return {
     caCertificate: pems.find((pem) => pem !== undefined) ?? '',
     alertmanagerConfig: expectedConfig(spec, observed),
     meshCa: observed.kube?.meshCertificates?.[MESH_CA] ?? observed.meshCaFile?.certificate,
     hasEnvoy: hasEnvoy(spec, observed),
-    guests: guests.sort(),
+    manualNodes: manualNodes.sort(),
     applied: Object.keys(observed.kube?.addons ?? {}).map(objectOfKey),
   };
 }
@@ -32,8 +32,8 @@ function hasEnvoy({ machines: planned, networking: { cilium } }: ClusterSpec, ob
     const { state, facts } = observed.machines[name] ?? {};
     if (facts?.hasEnvoy !== undefined) return facts.hasEnvoy;
     // A node without an agent will get this host's cached image.
-    const answers = facts !== undefined || state === 'absent';
-    return answers && observed.cachedEnvoy === false ? false : undefined;
+    const hasNoAgent = facts !== undefined || state === 'absent';
+    return hasNoAgent && observed.cachedEnvoy === false ? false : undefined;
   });
   if (nodes.includes(false)) return false;
   return nodes.includes(undefined) ? undefined : true;

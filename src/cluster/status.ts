@@ -120,7 +120,7 @@ export interface EtcdRow {
 export function statusReport(spec: ClusterSpec, observed: Observation): StatusReport {
   const { quorum, members } = clusterView(spec, observed);
   const { survives, ...failover } = toleranceOf(spec, observed);
-  const guests = manuallyJoinedNodes(spec, observed).map(({ name, address }) => ({
+  const manualNodes = manuallyJoinedNodes(spec, observed).map(({ name, address }) => ({
     name,
     address,
     node: nodeState(observed, name),
@@ -151,7 +151,7 @@ export function statusReport(spec: ClusterSpec, observed: Observation): StatusRe
       }),
     ),
     machines: machineRows(spec, observed),
-    ...(guests.length === 0 ? {} : { joinedByHand: guests }),
+    ...(manualNodes.length === 0 ? {} : { joinedByHand: manualNodes }),
     peers: peerRows(spec, observed),
     fenceWatcher: fenceWatcherStatus(spec, observed),
     certificates: soonestCertificates(observed),

@@ -40,12 +40,12 @@ export interface DoctorOptions extends DriverOptions {
 
 /** Runs the host checks one by one, so that nothing disturbs the disk measurement, then checks machines in parallel. */
 export async function doctor(ctx: Context, spec: ClusterSpec, options: DoctorOptions = {}): Promise<DoctorReport> {
-  const question = { host: options.host ?? thisHost(), spec };
+  const input = { host: options.host ?? thisHost(), spec };
   const checks: HostResult[] = [];
   for (const check of options.checks ?? HOST_CHECKS) {
     const start = Date.now();
     ctx.emit('condition.changed', { condition: check.title, state: 'running', elapsedMs: 0 });
-    const result = await runHostCheck(ctx, check, question);
+    const result = await runHostCheck(ctx, check, input);
     const state = result.state === 'warning' ? 'ok' : result.state;
     const elapsedMs = Date.now() - start;
     ctx.emit('condition.changed', { condition: check.title, state, detail: result.evidence, elapsedMs });
@@ -77,8 +77,8 @@ async function checkMachines(
   const seen = reachableMachines({ spec, observed });
   if (seen.length === 0) return { checks: answers, machines: observed.machines };
   const uninspected = seen.flatMap(({ machine, inspection }) => (inspection === undefined ? [machine.name] : []));
-  const question = await withQueries(ctx, cluster.fleet, await probeMachines(ctx, cluster));
-  const results = [...answers, ...runMachineChecks(question)];
+  const input = await withQueries(ctx, cluster.fleet, await probeMachines(ctx, cluster));
+  const results = [...answers, ...runMachineChecks(input)];
   return {
     machines: observed.machines,
     checks: await withRefusals(ctx, cluster, results),

@@ -45,23 +45,23 @@ const isFailed = ({ state }: MachineResult): boolean => state === 'failed';
 const isUnreachable = ({ id }: MachineResult): boolean => id === reachabilityCheck.id;
 
 /** One error with all failed checks, if there is one. */
-export function unfitMachines(question: MachineCheckInput, results: readonly MachineResult[]): readonly QuorateError[] {
+export function unfitMachines(input: MachineCheckInput, results: readonly MachineResult[]): readonly QuorateError[] {
   const failures = results.filter(isFailed);
-  const isBlocked = growthOf(question).isPromoting && failures.every(isUnreachable);
-  return asError(isBlocked ? blockedJoinCode(question.spec) : 'MACHINE_UNFIT', failures);
+  const isBlocked = growthOf(input).isPromoting && failures.every(isUnreachable);
+  return asError(isBlocked ? blockedJoinCode(input.spec) : 'MACHINE_UNFIT', failures);
 }
 
 /** Throws what `plan` reports as an error, after the warnings. Other failed checks are part of the plan. */
 export function refusePlan(
   ctx: Context,
-  question: MachineCheckInput,
+  input: MachineCheckInput,
   results: readonly MachineResult[],
   refusals: readonly QuorateError[],
 ): void {
   // FOREIGN_MACHINE says the same.
   const failures = results.filter(isFailed).filter(({ id }) => id !== 'machine-foreign');
-  const isBlocked = growthOf(question).isJoining && failures.some(isUnreachable);
-  const code = isBlocked ? blockedJoinCode(question.spec) : 'MACHINE_UNFIT';
+  const isBlocked = growthOf(input).isJoining && failures.some(isUnreachable);
+  const code = isBlocked ? blockedJoinCode(input.spec) : 'MACHINE_UNFIT';
   if (refusals.length === 0 && code === 'MACHINE_UNFIT') return;
   emitWarnings(ctx, results);
   throwObstacles([...refusals, ...asError(code, failures)]);

@@ -47,9 +47,9 @@ export async function preflight(ctx: Context, cluster: OpenCluster, options: Too
   const seen = Object.values(observed.machines);
   await checkThisHost(ctx, spec, observed, options.bundle);
   refuseForeignMachines(spec, observed);
-  const question = await probeMachines(ctx, cluster);
-  const problems = machineProblems(question);
-  const unfit = unfitMachines(question, problems);
+  const input = await probeMachines(ctx, cluster);
+  const problems = machineProblems(input);
+  const unfit = unfitMachines(input, problems);
   if (unfit.length > 0) throwObstacles([...unfit, ...(await checkPlan(ctx, cluster, options)).refusals]);
   for (const { machine, inspection, isNew } of reachableMachines({ spec, observed }))
     if (isNew && inspection === undefined && machine.driver !== 'local')
@@ -57,7 +57,7 @@ export async function preflight(ctx: Context, cluster: OpenCluster, options: Too
   // Warn only about new machines: the first `up` already warned about joined machines.
   const newcomers = seen.flatMap(({ name, facts }) => (facts !== undefined && isNewMachine(facts) ? [name] : []));
   const isNews = ({ id, machines }: MachineResult) =>
-    machines.some((name) => newcomers.includes(name)) || (growthOf(question).isGrowing && OF_CONNECTIONS.includes(id));
+    machines.some((name) => newcomers.includes(name)) || (growthOf(input).isGrowing && OF_CONNECTIONS.includes(id));
   emitWarnings(ctx, problems.filter(isNews));
 }
 
@@ -67,11 +67,11 @@ async function checkThisHost(
   observed: Observation,
   bundle?: BundleOpener,
 ): Promise<void> {
-  const question = { host: thisHost(), spec, bundle };
+  const input = { host: thisHost(), spec, bundle };
   const createsMachines = Object.values(observed.machines).some(({ state }) => state === 'absent');
   const checks = createsMachines ? HOST_CHECKS.filter(({ id }) => !LEFT_TO_DOCTOR.includes(id)) : [fipsBackupsCheck];
   const results = await Promise.all(
-    checks.map(async (check) => relaxedIfBuilt(await runHostCheck(ctx, check, question), observed)),
+    checks.map(async (check) => relaxedIfBuilt(await runHostCheck(ctx, check, input), observed)),
   );
   const failures = results.filter(({ state }) => state === 'failed');
   const [first] = failures;

@@ -23,7 +23,7 @@ interface PodSelector {
 interface PodNetwork {
   readonly objects: (spec: ClusterSpec) => readonly KubeObject[];
   /** More objects for nodes that joined by hand, by their names. */
-  readonly guestObjects: (spec: ClusterSpec, nodes: readonly string[]) => readonly KubeObject[];
+  readonly manualNodeObjects: (spec: ClusterSpec, nodes: readonly string[]) => readonly KubeObject[];
   /** UDP ports of its tunnels: only machines of the cluster may use them. */
   readonly tunnelPorts: (spec: ClusterSpec) => readonly number[];
   /** TCP ports of its own for machines of the cluster and their pods. */
@@ -36,7 +36,7 @@ interface PodNetwork {
 const POD_NETWORKS: Readonly<Record<Networking['cni'], PodNetwork>> = {
   flannel: {
     objects: (spec) => [...flannelObjects(spec), ...flannelStandbyObjects(spec)],
-    guestObjects: unmanagedNodeFlannelObjects,
+    manualNodeObjects: unmanagedNodeFlannelObjects,
     tunnelPorts: ({ networking }) => [vxlanPortOf(networking)],
     kernelModules: ['vxlan'],
     agent: {
@@ -48,7 +48,7 @@ const POD_NETWORKS: Readonly<Record<Networking['cni'], PodNetwork>> = {
   cilium: {
     objects: ciliumObjects,
     // Its DaemonSet installs everything that a node needs.
-    guestObjects: () => [],
+    manualNodeObjects: () => [],
     tunnelPorts: ({ networking }) => [networking.cilium?.tunnelPort ?? vxlanPortOf(networking)],
     internalPorts: ({ monitoring }) => [
       CILIUM_HEALTH_PORT,
@@ -62,7 +62,7 @@ const POD_NETWORKS: Readonly<Record<Networking['cni'], PodNetwork>> = {
     },
   },
   // The user's CNI installs everything itself. Many CNIs put pods on a bridge, and so need br_netfilter.
-  none: { objects: () => [], guestObjects: () => [], tunnelPorts: () => [], kernelModules: ['br_netfilter'] },
+  none: { objects: () => [], manualNodeObjects: () => [], tunnelPorts: () => [], kernelModules: ['br_netfilter'] },
 };
 
 export const POD_NETWORK_MODULES: readonly string[] = Object.values(POD_NETWORKS).flatMap((one) => one.kernelModules);
@@ -79,7 +79,7 @@ export function podNetworkOf({ networking: { cni, former } }: ClusterSpec): PodN
 function bothOf(a: PodNetwork, b: PodNetwork): PodNetwork {
   return {
     objects: (spec) => [...a.objects(spec), ...b.objects(spec)],
-    guestObjects: (spec, nodes) => [...a.guestObjects(spec, nodes), ...b.guestObjects(spec, nodes)],
+    manualNodeObjects: (spec, nodes) => [...a.manualNodeObjects(spec, nodes), ...b.manualNodeObjects(spec, nodes)],
     tunnelPorts: (spec) => [...a.tunnelPorts(spec), ...b.tunnelPorts(spec)],
     internalPorts: (spec) => [a, b].flatMap(({ internalPorts }) => internalPorts?.(spec) ?? []),
     kernelModules: [...new Set([...a.kernelModules, ...b.kernelModules])],

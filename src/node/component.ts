@@ -18,7 +18,7 @@ export interface NodeInput {
    */
   readonly whole: ClusterSpec;
   /** Nodes that joined by hand. */
-  readonly guests?: readonly MachineSpec[];
+  readonly manualNodes?: readonly MachineSpec[];
   readonly machine: MachineSpec;
   readonly facts: MachineFacts;
   /** Absent where cluster.yaml names no registry, and when the operator's files cannot be read. */

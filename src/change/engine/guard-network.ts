@@ -43,16 +43,16 @@ function cniChanges(spec: ClusterSpec, observed: Observed): FieldChange[] {
         : 'every pod has an address and routes of the old network; build a new cluster, and move the workloads';
     return [{ field: `${FIELD}.cni`, was, is, why }];
   }
-  const guests = manuallyJoinedNodes(spec, observed).map(({ name }) => name);
+  const manualNodes = manuallyJoinedNodes(spec, observed).map(({ name }) => name);
   return [
-    ...(guests.length === 0
+    ...(manualNodes.length === 0
       ? []
       : [
           {
             field: `${FIELD}.cni`,
             was,
             is,
-            why: `quorate cannot change machines that were joined manually; remove them from the cluster first: ${guests.join(', ')}`,
+            why: `quorate cannot change machines that were joined manually; remove them from the cluster first: ${manualNodes.join(', ')}`,
           },
         ]),
     ...(cilium?.routing === 'native'

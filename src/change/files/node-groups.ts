@@ -38,12 +38,12 @@ function newInput(spec: ClusterSpec, observed: Observation, machine: MachineSpec
   const facts = clusterView(spec, observed).machine(machine.name).planningFacts;
   if (facts === undefined) return undefined;
   const { registryAccess } = observed;
-  const guests = manuallyJoinedNodes(spec, observed);
-  const whole = withLeavingMachines(spec, [...observed.leaving, ...guests]);
+  const manualNodes = manuallyJoinedNodes(spec, observed);
+  const whole = withLeavingMachines(spec, [...observed.leaving, ...manualNodes]);
   return {
     spec,
     whole,
-    guests,
+    manualNodes,
     observed,
     machine,
     facts,

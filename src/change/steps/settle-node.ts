@@ -40,14 +40,14 @@ function nodeSteps(machine: MachineSpec, observed: Observed): Step[] {
         ? {}
         : {
             explain: async (ctx, tools) =>
-              taintEvictionLines(await guests(await tools.kube(ctx), machine, node.taints)),
+              taintEvictionLines(await podsToEvict(await tools.kube(ctx), machine, node.taints)),
           }),
       run: (ctx, tools) => markNode(ctx, tools, machine),
     },
   ];
 }
 
-async function guests(
+async function podsToEvict(
   kube: KubeClient,
   machine: MachineSpec,
   present: ObservedNode['taints'],
@@ -72,7 +72,7 @@ async function markNode(ctx: Context, tools: Toolbox, machine: MachineSpec): Pro
       withoutTaints: unwanted.taints,
       ...(machine.providerID === undefined ? {} : { providerID: machine.providerID }),
     });
-  const pods = node === undefined ? [] : await guests(kube, machine, node.taints);
+  const pods = node === undefined ? [] : await podsToEvict(kube, machine, node.taints);
   if (node === undefined || pods.length === 0) return mark();
   // Evict the pods first: the taint would delete them at once, whereas evictions respect PodDisruptionBudgets.
   ctx.emit('note', { text: `${machine.name}: ${taintEvictionLines(pods).join('; ')}` });

@@ -255,12 +255,12 @@ const nodesReady: Condition = {
     const noNetwork = `no pod network on ${waiting.join(', ')}: install ${adviceFor(spec).podNetwork(spec)}`;
     const problems = [...(waiting.length === 0 ? [] : [{ text: noNetwork, machines: waiting }]), ...others];
     const cordoned = wanted.filter(({ name }) => findByName(kube.nodes, name)?.schedulable === false);
-    const guests = manuallyJoinedNodes(spec, observed).map(({ name }) =>
+    const manualNodes = manuallyJoinedNodes(spec, observed).map(({ name }) =>
       findByName(kube.nodes, name)?.ready ? name : `${name} (not Ready)`,
     );
     const aside = [
       ...(cordoned.length === 0 ? [] : [`; cordoned: ${cordoned.map(({ name }) => name).join(', ')}`]),
-      ...(guests.length === 0 ? [] : [`; joined by hand: ${guests.join(', ')}`]),
+      ...(manualNodes.length === 0 ? [] : [`; joined by hand: ${manualNodes.join(', ')}`]),
     ].join('');
     return expectNoProblems(problems, `${wanted.length} of ${wanted.length}${aside}`);
   },

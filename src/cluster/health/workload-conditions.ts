@@ -189,12 +189,12 @@ function pathWords({ from, to, what, answer }: ProbedConnection): string {
 }
 
 /** Nodes that joined by hand, which firewalls and the pod network do not know yet. */
-function newGuests(spec: ClusterSpec, observed: Observation): readonly string[] {
-  const guests = manuallyJoinedNodes(spec, observed);
-  const wanted = createHash('sha256').update(machineList(spec, guests)).digest('hex');
+function newManualNodes(spec: ClusterSpec, observed: Observation): readonly string[] {
+  const manualNodes = manuallyJoinedNodes(spec, observed);
+  const wanted = createHash('sha256').update(machineList(spec, manualNodes)).digest('hex');
   const lists = controlPlanes(spec).flatMap(({ name }) => observed.machines[name]?.facts?.files[MACHINES_PATH] ?? []);
   if (lists.every(({ sha256 }) => sha256 === wanted)) return [];
-  return guests.map(({ name, address }) => `${name} (${address}) is not in cluster.yaml`);
+  return manualNodes.map(({ name, address }) => `${name} (${address}) is not in cluster.yaml`);
 }
 
 function idleUnits(spec: ClusterSpec, observed: Observation): readonly Problem[] {
@@ -303,7 +303,7 @@ export const drift: SituationRule = (spec, observed) => {
     {
       part: 'firewall',
       title: 'nodes joined by hand',
-      found: newGuests(spec, observed),
+      found: newManualNodes(spec, observed),
       explains: [],
       does: 'opens the firewalls of all machines for them, and gives them the pod network and serving certificates',
     },

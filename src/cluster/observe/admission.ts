@@ -24,9 +24,9 @@ export function probeAdmission(
   };
   const { nodes = [], workloads = [] } = observed.kube ?? {};
   const election = electionWrites(Object.keys(staleLeases(observed)));
-  // Writes of nodes take longer to time out, so they share the first stage only if they could explain something.
-  const first = nodes.every(({ ready }) => ready)
+  // Node writes are slow to time out. They run with the Lease writes only if a node is NotReady.
+  const earlyStages = nodes.every(({ ready }) => ready)
     ? [election, nodeWrites(nodes)]
     : [[...election, ...nodeWrites(nodes)]];
-  return findBlockedWrites(ctx, kube, connectOne, [...first, podWrites(workloads)]);
+  return findBlockedWrites(ctx, kube, connectOne, [...earlyStages, podWrites(workloads)]);
 }

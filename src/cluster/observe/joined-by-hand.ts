@@ -20,10 +20,10 @@ type Membership = Pick<Observation, 'kube' | 'leaving' | 'machines'>;
 
 /** Cached, because every machine's files depend on these nodes. */
 const guestsOf = memoizeByObject((observed: Membership) =>
-  memoizeByObject((spec: ClusterSpec) => findGuests(spec, observed)),
+  memoizeByObject((spec: ClusterSpec) => findManualNodes(spec, observed)),
 );
 
-function findGuests(spec: ClusterSpec, { kube, leaving, machines }: Membership): readonly MachineSpec[] {
+function findManualNodes(spec: ClusterSpec, { kube, leaving, machines }: Membership): readonly MachineSpec[] {
   const recorded = isUnread(kube) ? [] : clusterBackend(spec).managedMachines(kube);
   if (kube === undefined || recorded === undefined) return [];
   const nodes = isUnread(kube) ? lastAdmitted(machines) : kube.nodes;

@@ -72,17 +72,17 @@ export interface HostResult extends Omit<HostFinding, 'state'>, Published<CheckS
 }
 
 /** A check that throws is unchecked, with the reason. */
-export async function runHostCheck(ctx: Context, check: HostCheck, question: HostCheckInput): Promise<HostResult> {
-  const { state, ...finding } = await answer(ctx, check, question);
+export async function runHostCheck(ctx: Context, check: HostCheck, input: HostCheckInput): Promise<HostResult> {
+  const { state, ...finding } = await answer(ctx, check, input);
   return { id: check.id, title: check.title, ...published(state), ...finding };
 }
 
-async function answer(ctx: Context, check: HostCheck, question: HostCheckInput): Promise<HostFinding> {
-  if (check.onlyLocal && !isLocal(question.spec)) return skipped('only for local machines');
-  if (check.onlyLinux && !question.host.hasProc && !isLocal(question.spec)) return skipped('only on Linux');
-  if (check.onlyOurs && !appliesIn(question.spec)(check.onlyOurs)) return skipped(check.onlyOurs.why);
+async function answer(ctx: Context, check: HostCheck, input: HostCheckInput): Promise<HostFinding> {
+  if (check.onlyLocal && !isLocal(input.spec)) return skipped('only for local machines');
+  if (check.onlyLinux && !input.host.hasProc && !isLocal(input.spec)) return skipped('only on Linux');
+  if (check.onlyOurs && !appliesIn(input.spec)(check.onlyOurs)) return skipped(check.onlyOurs.why);
   try {
-    return await check.run(ctx, question);
+    return await check.run(ctx, input);
   } catch (error) {
     throwIfAborted(ctx);
     return unchecked(`could not be checked: ${messageOf(error)}`);

@@ -86,16 +86,16 @@ export const localToolsCheck: HostCheck = {
   id: 'local-tools',
   title: 'the programs for local machines are installed',
   onlyLocal: true,
-  run: (_ctx, question) => findTools(question, HOST_TOOLS),
+  run: (_ctx, input) => findTools(input, HOST_TOOLS),
 };
 
 export const sshToolsCheck: HostCheck = {
   id: 'ssh-tools',
   title: 'OpenSSH is installed',
-  run: async (_ctx, question) => {
-    if (!question.spec.machines.some((machine) => machine.driver === 'ssh'))
+  run: async (_ctx, input) => {
+    if (!input.spec.machines.some((machine) => machine.driver === 'ssh'))
       return ok('no machine is reached over SSH');
-    return findTools(question, [{ tool: 'ssh', package: 'openssh-client' }]);
+    return findTools(input, [{ tool: 'ssh', package: 'openssh-client' }]);
   },
 };
 
@@ -103,10 +103,10 @@ export const sshToolsCheck: HostCheck = {
 export const backupToolsCheck: HostCheck = {
   id: 'backup-tools',
   title: 'the programs that decrypt backups are installed',
-  run: async (_ctx, question) => {
-    const bucket = question.spec.etcd.snapshots.s3 === undefined ? [] : [{ tool: 'rclone', package: 'rclone' }];
-    const { program } = CIPHER_FORMATS[cipherNameOf(question.spec)];
-    const { evidence, packages } = await findTools(question, [{ tool: program, package: program }, ...bucket]);
+  run: async (_ctx, input) => {
+    const bucket = input.spec.etcd.snapshots.s3 === undefined ? [] : [{ tool: 'rclone', package: 'rclone' }];
+    const { program } = CIPHER_FORMATS[cipherNameOf(input.spec)];
+    const { evidence, packages } = await findTools(input, [{ tool: program, package: program }, ...bucket]);
     if (packages === undefined) return ok(evidence);
     return missingToolsFinding('warning', `${evidence}; this host could not fetch and decrypt a backup`, packages);
   },

@@ -34,7 +34,7 @@ export interface HostCheck {
   readonly onlyLinux?: boolean;
   /** The check applies only where quorate owns this part. `why`: the evidence elsewhere. */
   readonly onlyOurs?: OfPart & { readonly why: string };
-  run(ctx: Context, question: HostCheckInput): Promise<HostFinding>;
+  run(ctx: Context, input: HostCheckInput): Promise<HostFinding>;
 }
 
 export function ok(evidence: string): HostFinding {

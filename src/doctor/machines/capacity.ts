@@ -39,16 +39,16 @@ type Wrong = Omit<MachineProblem, 'machine'>;
 export function eachHost(
   id: string,
   title: string,
-  judge: (seen: ReachableMachine, question: MachineCheckInput) => Wrong | undefined,
+  judge: (seen: ReachableMachine, input: MachineCheckInput) => Wrong | undefined,
 ): MachineCheck {
   return {
     id,
     title,
-    find: (question) =>
-      reachableMachines(question)
+    find: (input) =>
+      reachableMachines(input)
         .filter(({ machine }) => !differsIn('checks', machine))
         .flatMap((seen) => {
-          const wrong = judge(seen, question);
+          const wrong = judge(seen, input);
           return wrong === undefined ? [] : [{ machine: seen.machine.name, ...wrong }];
         }),
   };
@@ -59,13 +59,13 @@ const isHeavy = ({ role }: MachineSpec) => role === 'control-plane' || role === 
 export const machineCpuCheck = eachHost(
   'machine-cpu',
   'every machine has enough CPU cores for its role',
-  (seen, question) => {
+  (seen, input) => {
     const { machine, facts } = seen;
     if (!isHeavy(machine) || facts.cpus >= 2) return undefined;
     const what = `has ${count(facts.cpus, 'CPU core')}; a ${machine.role} machine needs 2`;
     const fix = `give ${machine.name} another core, or move its role to a larger host`;
     const isLarger = (other: ReachableMachine) => isNode(other.machine) && other.facts.cpus >= 2;
-    if (!isNode(machine) || !hasNoWorkers(question.spec) || reachableMachines(question).some(isLarger))
+    if (!isNode(machine) || !hasNoWorkers(input.spec) || reachableMachines(input).some(isLarger))
       return { state: 'warning', what, fix };
     return { state: unlessJoined(seen), what: `${what}: ${INSUFFICIENT_CPU_FOR_DNS}`, fix };
   },

@@ -14,24 +14,24 @@ import {
 export const machineCgroupCheck: MachineCheck = {
   id: 'machine-cgroups',
   title: 'every node has the cgroup controllers for pods',
-  find: (question) =>
-    reachableMachines(question).flatMap((seen): MachineProblem[] => {
+  find: (input) =>
+    reachableMachines(input).flatMap((seen): MachineProblem[] => {
       const { machine, facts, isNew } = seen;
       if (!isNode(machine) || differsIn('checks', machine)) return [];
       const problem = cgroupProblem(facts, isNew ? undefined : `run here: quorate machine reboot ${machine.name}`);
       if (problem === undefined) return [];
-      const state = isNew && !hasReadyPeer(question, seen) ? 'failed' : 'warning';
+      const state = isNew && !hasReadyPeer(input, seen) ? 'failed' : 'warning';
       return [{ machine: machine.name, state, what: `has ${problem.what}`, fix: { action: problem.fix } }];
     }),
 };
 
 /** A cluster that runs on such hosts must be able to replace one. */
-function hasReadyPeer(question: MachineCheckInput, { facts }: ReachableMachine): boolean {
-  return reachableMachines(question).some(
+function hasReadyPeer(input: MachineCheckInput, { facts }: ReachableMachine): boolean {
+  return reachableMachines(input).some(
     (other) =>
       !other.isNew &&
       other.facts.cgroup === facts.cgroup &&
       facts.missingCgroups?.controllers.every((name) => other.facts.missingCgroups?.controllers.includes(name)) &&
-      findByName(ifPresent(question.observed.kube)?.nodes, other.machine.name)?.ready,
+      findByName(ifPresent(input.observed.kube)?.nodes, other.machine.name)?.ready,
   );
 }

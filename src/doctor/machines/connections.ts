@@ -47,8 +47,8 @@ function usedUdpPorts({ spec, observed }: MachineCheckInput): readonly number[] 
 }
 
 /** False for the tunnel port that this cluster does not use. */
-export function isPortUsed(question: MachineCheckInput, port: string): boolean {
-  return !port.endsWith('/udp') || usedUdpPorts(question).includes(Number.parseInt(port, 10));
+export function isPortUsed(input: MachineCheckInput, port: string): boolean {
+  return !port.endsWith('/udp') || usedUdpPorts(input).includes(Number.parseInt(port, 10));
 }
 
 /** Ports of the cluster on a machine: `6443/tcp`. */
@@ -103,14 +103,14 @@ function inspectedConnections(spec: ClusterSpec, from: MachineSpec): readonly Co
 }
 
 /** requiredConnections with the ports that the cluster really uses. */
-export const connectionsOf: (question: MachineCheckInput) => ReturnType<typeof requiredConnections> = memoizeByObject(
-  (question) => {
-    const { spec } = question;
+export const connectionsOf: (input: MachineCheckInput) => ReturnType<typeof requiredConnections> = memoizeByObject(
+  (input) => {
+    const { spec } = input;
     const isRouted = spec.networking.cilium?.routing === 'native';
-    const own = isRouted ? addonPorts(spec, 'udp') : usedUdpPorts(question);
-    const udp = isOurs(spec, 'pod-network') ? own : reachableMachines(question).flatMap(ownersTunnelPorts);
+    const own = isRouted ? addonPorts(spec, 'udp') : usedUdpPorts(input);
+    const udp = isOurs(spec, 'pod-network') ? own : reachableMachines(input).flatMap(ownersTunnelPorts);
     const between = requiredConnections(spec, [...new Set(udp)]);
-    return (from, to) => between(from, to).filter((one) => !hasOtherEtcdPort(question.observed, one));
+    return (from, to) => between(from, to).filter((one) => !hasOtherEtcdPort(input.observed, one));
   },
 );
 
@@ -126,15 +126,15 @@ export function hasItsAddress({ facts }: ReachableMachine): boolean {
 }
 
 /** The connections that were tried, by target machine. */
-export function attemptsByMachine(question: MachineCheckInput): ReadonlyMap<string, readonly ConnectionProbe[]> {
-  const seen = reachableMachines(question);
-  const { isAdded, isMasked } = growthOf(question);
+export function attemptsByMachine(input: MachineCheckInput): ReadonlyMap<string, readonly ConnectionProbe[]> {
+  const seen = reachableMachines(input);
+  const { isAdded, isMasked } = growthOf(input);
   const attempts = new Map(seen.filter(hasItsAddress).map(({ machine }) => [machine.name, [] as ConnectionProbe[]]));
-  for (const probe of question.probes ?? []) attempts.get(probe.to.name)?.push(probe);
+  for (const probe of input.probes ?? []) attempts.get(probe.to.name)?.push(probe);
   for (const { machine, inspection } of seen) {
     if (inspection === undefined) continue;
-    for (const one of inspectedConnections(question.spec, machine)) {
-      if (isMasked(one) || (question.probes && isAdded(one)) || hasOtherEtcdPort(question.observed, one)) continue;
+    for (const one of inspectedConnections(input.spec, machine)) {
+      if (isMasked(one) || (input.probes && isAdded(one)) || hasOtherEtcdPort(input.observed, one)) continue;
       // A refused connection is fine: the port is reachable, but nothing listens yet.
       const isOpen = [undefined, 'refused'].includes(inspection.connectFailures[targetOf(one)]);
       attempts.get(one.to.name)?.push({ ...one, state: isOpen ? 'open' : 'blocked' });

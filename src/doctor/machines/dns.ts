@@ -29,14 +29,14 @@ export function dnsServersToQuery(seen: ReachableMachine): readonly string[] {
 export const dnsServerCheck: MachineCheck = {
   id: 'machine-name-servers',
   title: 'every node reaches DNS servers that pods can use',
-  find: (question) =>
-    reachableMachines(question).flatMap((seen): MachineProblem[] => {
+  find: (input) =>
+    reachableMachines(input).flatMap((seen): MachineProblem[] => {
       if (seen.inspection === undefined || !isNode(seen.machine)) return [];
       const where =
         resolvConfOf(seen) === RESOLVED_PATH
           ? 'DNS= in /etc/systemd/resolved.conf, then: systemctl restart systemd-resolved'
           : '/etc/resolv.conf';
-      const unusable = unusableServers(question.spec, seen);
+      const unusable = unusableServers(input.spec, seen);
       if (unusable === undefined) return unreachableServers(seen, where);
       const fix = { action: `add a DNS server that pods can reach to ${where}` };
       return [{ machine: seen.machine.name, fix, ...unusable }];

@@ -24,13 +24,13 @@ interface Growth {
   stateOf(blocked: readonly Connection[]): MachineProblem['state'];
 }
 
-export const growthOf: (question: MachineCheckInput) => Growth = memoizeByObject((question): Growth => {
-  const { spec, observed } = question;
-  const seen = reachableMachines(question);
+export const growthOf: (input: MachineCheckInput) => Growth = memoizeByObject((input): Growth => {
+  const { spec, observed } = input;
+  const seen = reachableMachines(input);
   const read = { ...observed, kube: ifPresent(observed.kube) };
   const fresh = new Set(seen.flatMap(({ machine, isNew }) => (isNew ? machine.name : [])));
   const promoted = new Set(seen.flatMap(({ machine }) => (isWorkerToPromote(spec, read, machine) ? machine.name : [])));
-  const isEndpointNew = changesEndpoint(question);
+  const isEndpointNew = changesEndpoint(input);
   const isAdded = ({ kind, from, to }: Connection): boolean => {
     if (fresh.has(from.name) || fresh.has(to.name)) return true;
     if (isEndpointNew && (kind === 'endpoint' || kind === 'vrrp')) return true;
@@ -50,7 +50,7 @@ export const growthOf: (question: MachineCheckInput) => Growth = memoizeByObject
       (kind === 'vrrp' ||
         (kind === 'etcd' && promoted.has(from.name)) ||
         (kind !== 'api' && kind !== 'endpoint' && fresh.has(from.name))),
-    stateOf: (blocked) => (blocked.some(isAdded) && !needsRepair(question) ? 'failed' : 'warning'),
+    stateOf: (blocked) => (blocked.some(isAdded) && !needsRepair(input) ? 'failed' : 'warning'),
   };
 });
 
@@ -73,9 +73,9 @@ export function needsRepair({ spec, observed }: MachineCheckInput): boolean {
 }
 
 /** No load balancer serves it yet, and no kubeconfig has it. */
-function changesEndpoint(question: MachineCheckInput): boolean {
-  const inUse = reachableMachines(question).flatMap(({ facts: { endpoint } }) =>
+function changesEndpoint(input: MachineCheckInput): boolean {
+  const inUse = reachableMachines(input).flatMap(({ facts: { endpoint } }) =>
     endpoint ? [...endpoint.served, ...Object.values(endpoint.servers).map(addressOfUrl)] : [],
   );
-  return inUse.length > 0 && !inUse.some((address) => isCurrent(question.spec, address));
+  return inUse.length > 0 && !inUse.some((address) => isCurrent(input.spec, address));
 }

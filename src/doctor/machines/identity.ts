@@ -12,8 +12,8 @@ import { type MachineCheck, type MachineProblem, type ReachableMachine, reachabl
 export const identityCheck: MachineCheck = {
   id: 'machine-identity',
   title: 'every machine is a separate host',
-  find: (question) => {
-    const seen = reachableMachines(question);
+  find: (input) => {
+    const seen = reachableMachines(input);
     return seen.flatMap((one, index) => {
       const twin = seen.slice(0, index).find((other) => sharesIdentity(one, other));
       return twin === undefined ? [] : [describeTwins(one, twin)];
@@ -49,12 +49,12 @@ function describeTwins({ machine, facts }: ReachableMachine, twin: ReachableMach
 export const addressCheck: MachineCheck = {
   id: 'machine-address',
   title: 'every machine has its address on an interface',
-  find: (question) =>
-    reachableMachines(question).flatMap(({ machine, facts, isNew }) => {
-      const others = otherAddresses(question.spec, facts);
+  find: (input) =>
+    reachableMachines(input).flatMap(({ machine, facts, isNew }) => {
+      const others = otherAddresses(input.spec, facts);
       if (others === undefined) return address6Problems(machine, facts);
       // The default address of a local machine changes with its role.
-      const known = findByName(ifPresent(question.observed.kube)?.nodes, machine.name)?.address;
+      const known = findByName(ifPresent(input.observed.kube)?.nodes, machine.name)?.address;
       const isEdited = known !== undefined && others.includes(known);
       return [
         {
@@ -64,7 +64,7 @@ export const addressCheck: MachineCheck = {
           fix:
             isNew || isEdited
               ? `set the address that the other machines use to reach it: { name: ${machine.name}, address: ${(isEdited ? known : others[0]) ?? 'ADDRESS'}, … }`
-              : addressFix(question.spec, machine, others),
+              : addressFix(input.spec, machine, others),
         },
       ];
     }),
@@ -82,15 +82,15 @@ function address6Problems({ name, address6 }: MachineSpec, facts: MachineFacts):
 export const foreignClusterCheck: MachineCheck = {
   id: 'machine-foreign',
   title: 'no machine is part of another cluster',
-  find: (question) =>
-    reachableMachines(question).flatMap(({ machine: { name }, facts }) => {
-      const isOther = facts.cluster !== undefined && facts.cluster !== question.spec.name;
-      if (question.observed.wipeForeign?.includes(name) || (!isOther && facts.foreign === undefined)) return [];
+  find: (input) =>
+    reachableMachines(input).flatMap(({ machine: { name }, facts }) => {
+      const isOther = facts.cluster !== undefined && facts.cluster !== input.spec.name;
+      if (input.observed.wipeForeign?.includes(name) || (!isOther && facts.foreign === undefined)) return [];
       const what = isOther
         ? `is part of cluster ${facts.cluster}`
         : `has data of ${describeForeign(facts.foreign ?? [])}`;
       const wipe = `to delete that cluster's data there: quorate up --wipe-foreign ${name}`;
-      const fix = `use another host; ${adviceFor(question.spec).foreignHosts([facts], wipe)}`;
+      const fix = `use another host; ${adviceFor(input.spec).foreignHosts([facts], wipe)}`;
       return [{ machine: name, state: 'failed', what, fix }];
     }),
 };

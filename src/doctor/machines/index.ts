@@ -69,20 +69,20 @@ export interface MachineResult extends HostResult {
 }
 
 /** Merges identical problems of several machines into one result. */
-export function machineProblems(question: MachineCheckInput): readonly MachineResult[] {
+export function machineProblems(input: MachineCheckInput): readonly MachineResult[] {
   return MACHINE_CHECKS.flatMap(({ id, title, find }) =>
-    groupAlike(find(question)).map((group) => resultOf(id, title, group)),
+    groupAlike(find(input)).map((group) => resultOf(id, title, group)),
   );
 }
 
 /** Like machineProblems, but includes the checks that passed or could not be run. */
-export function runMachineChecks(question: MachineCheckInput): readonly MachineResult[] {
-  const problems = machineProblems(question);
+export function runMachineChecks(input: MachineCheckInput): readonly MachineResult[] {
+  const problems = machineProblems(input);
   return MACHINE_CHECKS.flatMap((check): readonly MachineResult[] => {
     const { id, title } = check;
     const found = problems.filter((problem) => problem.id === id);
-    const missing = uncheckedMachines(id, question);
-    if (missing.size === 0) return found.length > 0 ? found : [passedOrSkipped(check, question)];
+    const missing = uncheckedMachines(id, input);
+    if (missing.size === 0) return found.length > 0 ? found : [passedOrSkipped(check, input)];
     const machines = [...missing.keys()];
     const evidence = [...new Set(missing.values())]
       .map((reason) => `${machines.filter((name) => missing.get(name) === reason).join(', ')}: ${reason}`)
@@ -91,13 +91,13 @@ export function runMachineChecks(question: MachineCheckInput): readonly MachineR
   });
 }
 
-function passedOrSkipped({ id, title, caveat }: MachineCheck, question: MachineCheckInput): MachineResult {
-  const seen = reachableMachines(question);
-  const reasons = seen.map((one) => whyLeftOut(id, one, question.spec));
+function passedOrSkipped({ id, title, caveat }: MachineCheck, input: MachineCheckInput): MachineResult {
+  const seen = reachableMachines(input);
+  const reasons = seen.map((one) => whyLeftOut(id, one, input.spec));
   const machines = seen.flatMap(({ machine }, index) => (reasons[index] === undefined ? machine.name : []));
   if (machines.length === 0)
     return { id, title, ...published('not-applicable'), evidence: [...new Set(reasons)].join('; '), machines };
-  const note = caveat?.(question);
+  const note = caveat?.(input);
   return { id, title, state: 'ok', evidence: `${machines.join(', ')}${note ? ` (${note})` : ''}`, machines };
 }
 

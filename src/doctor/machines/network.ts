@@ -26,11 +26,11 @@ import {
 export const portsCheck: MachineCheck = {
   id: 'machine-ports',
   title: "the cluster's ports are free on every machine",
-  find: (question) =>
-    reachableMachines(question).flatMap(({ machine: { name }, facts, inspection, isNew }) =>
+  find: (input) =>
+    reachableMachines(input).flatMap(({ machine: { name }, facts, inspection, isNew }) =>
       // Only new machines: joined machines use these ports themselves, and `machine-foreign` reports other clusters.
       Object.entries((isNew && !facts.foreign && inspection?.listeners) || {})
-        .filter(([port]) => isPortUsed(question, port))
+        .filter(([port]) => isPortUsed(input, port))
         .map(([port, owner]) => ({
           machine: name,
           // Without these ports, the cluster only lacks metrics.
@@ -46,21 +46,21 @@ const METRICS_PORTS = [`${NODE_EXPORTER_PORT}/tcp`, `${HAPROXY_METRICS_PORT}/tcp
 export const reachabilityCheck: MachineCheck = {
   id: 'machine-reachability',
   title: 'the machines reach each other',
-  caveat: (question) => {
-    const seen = reachableMachines(question);
+  caveat: (input) => {
+    const seen = reachableMachines(input);
     if (seen.every(({ isNew }) => isNew)) return undefined;
     const ports = seen.some(({ isNew }) => isNew) ? "the TCP ports that quorate's firewall admits" : 'TCP ports';
     return `of joined machines, only ${ports}; for tunnels and VRRP: quorate health`;
   },
-  find: (question) => {
-    const attempts = attemptsByMachine(question);
-    return reachableMachines(question).flatMap((seen) => {
+  find: (input) => {
+    const attempts = attemptsByMachine(input);
+    return reachableMachines(input).flatMap((seen) => {
       const tried = attempts.get(seen.machine.name) ?? [];
       return [
-        droppedInput(question, seen),
-        blockedInput(question, seen, tried),
-        unprobedInput(question, seen, tried),
-        blockedEndpoint(question, seen),
+        droppedInput(input, seen),
+        blockedInput(input, seen, tried),
+        unprobedInput(input, seen, tried),
+        blockedEndpoint(input, seen),
       ].flatMap((problem) => problem ?? []);
     });
   },
@@ -76,7 +76,7 @@ function describeSources(connections: readonly Connection[]): string {
 }
 
 function blockedInput(
-  question: MachineCheckInput,
+  input: MachineCheckInput,
   seen: ReachableMachine,
   tried: readonly ConnectionProbe[],
 ): MachineProblem | undefined {
@@ -85,7 +85,7 @@ function blockedInput(
   const cause = blocked.every((one) => isTrustedByUfw(seen, one)) ? undefined : firewallOf(seen.inspection, 'input');
   const ports = listOf(blocked.map(portName)).replace('VRRP', 'VRRP (IP protocol 112)');
   const ends = `from ${listOf(blocked.map(({ from }) => from.address))}`;
-  const { stateOf, isEndpointNew } = growthOf(question);
+  const { stateOf, isEndpointNew } = growthOf(input);
   return {
     machine: seen.machine.name,
     // The probe dials the machine, and a firewall may admit the endpoint's port only at the virtual IP.
@@ -94,12 +94,12 @@ function blockedInput(
     fix:
       cause === undefined
         ? { action: `allow ${ports} ${ends}, also in security groups and in the senders' firewalls` }
-        : letIn(question, cause),
+        : letIn(input, cause),
   };
 }
 
 function unprobedInput(
-  question: MachineCheckInput,
+  input: MachineCheckInput,
   { machine, inspection, ufwRules }: ReachableMachine,
   tried: readonly ConnectionProbe[],
 ): MachineProblem | undefined {
@@ -112,15 +112,15 @@ function unprobedInput(
   const cause = firewallOf(inspection, 'input');
   if (cause === undefined || tried.length > 0 || ufwRules !== undefined) return undefined;
   // No other machine probed this one, so its firewall rules may be correct.
-  return { ...about, what: `has a firewall that drops packets by default (${cause})`, fix: letIn(question, cause) };
+  return { ...about, what: `has a firewall that drops packets by default (${cause})`, fix: letIn(input, cause) };
 }
 
-function blockedEndpoint(question: MachineCheckInput, { machine }: ReachableMachine): MachineProblem | undefined {
-  if (!question.withoutEndpoint?.includes(machine.name)) return undefined;
-  const { authority, port } = question.spec.endpoint;
+function blockedEndpoint(input: MachineCheckInput, { machine }: ReachableMachine): MachineProblem | undefined {
+  if (!input.withoutEndpoint?.includes(machine.name)) return undefined;
+  const { authority, port } = input.spec.endpoint;
   return {
     machine: machine.name,
-    state: needsRepair(question) ? 'warning' : 'failed',
+    state: needsRepair(input) ? 'warning' : 'failed',
     what: `does not reach the endpoint ${authority}`,
     fix: `allow ${port}/tcp from the new machines in the firewall of your load balancer`,
   };
@@ -129,14 +129,14 @@ function blockedEndpoint(question: MachineCheckInput, { machine }: ReachableMach
 export const forwardingCheck: MachineCheck = {
   id: 'machine-forwarding',
   title: 'every machine forwards pod traffic',
-  find: (question) =>
-    reachableMachines(question).flatMap((seen): MachineProblem[] => {
+  find: (input) =>
+    reachableMachines(input).flatMap((seen): MachineProblem[] => {
       const { machine, inspection, ufwRules } = seen;
       if (!isNode(machine)) return [];
-      if (ufwRules !== undefined) return [droppedForwarding(question, seen) ?? []].flat();
+      if (ufwRules !== undefined) return [droppedForwarding(input, seen) ?? []].flat();
       const cause = firewallOf(inspection, 'forward');
       if (cause === undefined) return [];
-      const fix = cause === 'ufw' ? ufwForwardingFix(question.spec) : { command: 'sudo iptables -P FORWARD ACCEPT' };
+      const fix = cause === 'ufw' ? ufwForwardingFix(input.spec) : { command: 'sudo iptables -P FORWARD ACCEPT' };
       const what = `drops forwarded packets (${cause}): pods may not reach other machines`;
       return [{ machine: machine.name, state: 'warning', what, fix }];
     }),

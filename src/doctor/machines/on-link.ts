@@ -18,8 +18,8 @@ import {
 } from './types.ts';
 
 /** `validate` checks the network of local machines, and `machine-address` reports a machine without its address. */
-function hostsOf(question: MachineCheckInput): readonly ReachableMachine[] {
-  return reachableMachines(question).filter(
+function hostsOf(input: MachineCheckInput): readonly ReachableMachine[] {
+  return reachableMachines(input).filter(
     ({ machine, facts }) => !differsIn('checks', machine) && facts.interface !== '' && facts.networks !== undefined,
   );
 }
@@ -45,16 +45,16 @@ const ownNetworks = (facts: MachineFacts): readonly string[] =>
 export const virtualIpNetworkCheck: MachineCheck = {
   id: 'machine-virtual-ip-network',
   title: 'every load balancer is in the network of the virtual IP',
-  find: (question) => {
-    const { spec } = question;
+  find: (input) => {
+    const { spec } = input;
     const { vip } = spec.endpoint;
     if (vip === undefined) return [];
     const names = loadBalancers(spec).map(({ name }) => name);
-    const balancers = hostsOf(question).filter(({ machine }) => names.includes(machine.name));
+    const balancers = hostsOf(input).filter(({ machine }) => names.includes(machine.name));
     return balancers.flatMap((seen): MachineProblem[] => {
       const what = whyUnusable(seen.facts, vip);
       if (what === undefined) return [];
-      const state = isEstablished(question, seen, vip) ? 'warning' : 'failed';
+      const state = isEstablished(input, seen, vip) ? 'warning' : 'failed';
       const fix = virtualIpFix(spec, balancers, seen, vip);
       return [{ machine: seen.machine.name, state, what, fix }];
     });
@@ -76,7 +76,7 @@ function whyUnusable(facts: MachineFacts, vip: string): string | undefined {
   return `cannot hold the virtual IP ${vip}: it is the broadcast address of ${first.cidr}`;
 }
 
-/** A router can make such an address work. A cluster that relies on that stays manageable, and can be repaired. */
+/** Whether the cluster already relies on this off-link virtual IP, as it can behind a router. Then we only warn. */
 function isEstablished({ observed }: MachineCheckInput, seen: ReachableMachine, vip: string): boolean {
   const all = Object.values(observed.machines).flatMap(({ name, facts }) =>
     facts === undefined || observed.wipeForeign?.includes(name) ? [] : [facts],
@@ -86,9 +86,13 @@ function isEstablished({ observed }: MachineCheckInput, seen: ReachableMachine, 
   const hasClient = all.some(({ endpoint }) =>
     Object.values(endpoint?.servers ?? {}).some((url) => isVip(addressOfUrl(url))),
   );
-  if (serving.length === 0 && !hasClient) return false;
-  if (serving.some((facts) => whyUnusable(facts, vip) !== undefined)) return true;
-  if (!seen.isNew) return seen.facts.files[KEEPALIVED_CONFIG_PATH] !== undefined;
+  const isInUse = serving.length > 0 || hasClient;
+  if (!isInUse) return false;
+  const isServedOffLink = serving.some((facts) => whyUnusable(facts, vip) !== undefined);
+  if (isServedOffLink) return true;
+  const isBalancerAlready = seen.facts.files[KEEPALIVED_CONFIG_PATH] !== undefined;
+  if (!seen.isNew) return isBalancerAlready;
+  // A new host passes only as a repair: no load balancer is left, or it replaces a node.
   const isReinstalled =
     ifPresent(observed.kube)?.nodes.some(({ address }) => address === seen.machine.address) === true;
   return serving.length === 0 || isReinstalled;
@@ -120,9 +124,9 @@ function virtualIpFix(
 export const serviceAddressesCheck: MachineCheck = {
   id: 'machine-service-addresses',
   title: 'services.addresses fit the networks of the nodes',
-  find: (question) =>
-    hostsOf(question).flatMap(({ machine, facts }): MachineProblem[] => {
-      const { services } = question.spec;
+  find: (input) =>
+    hostsOf(input).flatMap(({ machine, facts }): MachineProblem[] => {
+      const { services } = input.spec;
       if (services?.bgp) return isNode(machine) ? unroutedAddresses(machine.name, facts, services.addresses) : [];
       // MetalLB announces on every interface.
       const outside = (services?.addresses ?? []).filter((range) => networksWith(facts, range).length === 0);
@@ -146,9 +150,9 @@ function unroutedAddresses(machine: string, facts: MachineFacts, addresses: read
 export const nativeRoutingCheck: MachineCheck = {
   id: 'machine-native-routing',
   title: 'the nodes share a network, if pod traffic has no tunnel',
-  find: (question) => {
-    const { cni, cilium } = question.spec.networking;
-    const [first, ...others] = hostsOf(question).filter(({ machine }) => isNode(machine));
+  find: (input) => {
+    const { cni, cilium } = input.spec.networking;
+    const [first, ...others] = hostsOf(input).filter(({ machine }) => isNode(machine));
     if (cni !== 'cilium' || cilium?.routing !== 'native' || first === undefined) return [];
     return others
       .filter(({ facts }) => networksWith(facts, first.machine.address).length === 0)

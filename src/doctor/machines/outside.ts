@@ -43,9 +43,9 @@ const WHY: Readonly<Record<ConnectFailure, string>> = {
 export const egressCheck: MachineCheck = {
   id: 'machine-outside',
   title: 'every machine reaches its proxies and registries',
-  find: (question) =>
-    reachableMachines(question).flatMap(({ machine, inspection }): MachineProblem[] =>
-      egressTargets(question.spec, machine).flatMap(({ kind, target }) => {
+  find: (input) =>
+    reachableMachines(input).flatMap(({ machine, inspection }): MachineProblem[] =>
+      egressTargets(input.spec, machine).flatMap(({ kind, target }) => {
         const failure = inspection?.connectFailures[target];
         if (failure === undefined) return [];
         const where = kind === 'proxy' ? 'spec.proxy' : 'spec.registries';

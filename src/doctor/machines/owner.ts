@@ -61,11 +61,11 @@ export function virtualIpToQuery(
 export const virtualIpCheck: MachineCheck = {
   id: 'machine-virtual-ip',
   title: 'the virtual IP is free',
-  find: (question) => {
-    const { vip } = question.spec.endpoint;
-    if (vip === undefined || question.spec.loadBalancer.type === 'external') return [];
+  find: (input) => {
+    const { vip } = input.spec.endpoint;
+    if (vip === undefined || input.spec.loadBalancer.type === 'external') return [];
     const fix = 'choose a free address of the same network for spec.controlPlaneEndpoint in cluster.yaml';
-    return reachableMachines(question).flatMap(({ machine, facts, isNew, queries }): MachineProblem[] => {
+    return reachableMachines(input).flatMap(({ machine, facts, isNew, queries }): MachineProblem[] => {
       if (isNew && facts.addresses.includes(vip))
         return [{ machine: machine.name, state: 'failed', what: `already has the virtual IP ${vip}`, fix }];
       if (queries?.arp[vip] !== 'responds') return [];

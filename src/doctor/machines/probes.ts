@@ -19,24 +19,24 @@ const MAX_UDP_SENDERS = 16;
 
 /** The input of the machine checks. A change that adds no connection runs no command. Throws only ABORTED. */
 export async function probeMachines(ctx: Context, { fleet, observed }: OpenCluster): Promise<MachineCheckInput> {
-  const question = { spec: fleet.spec, observed };
-  if (!growthOf(question).isGrowing) return question;
+  const input = { spec: fleet.spec, observed };
+  if (!growthOf(input).isGrowing) return input;
   const [probes, withoutEndpoint] = await Promise.all([
-    probeConnections(ctx, fleet, connectionsToProbe(question)),
-    probeEndpoint(ctx, fleet, question),
+    probeConnections(ctx, fleet, connectionsToProbe(input)),
+    probeEndpoint(ctx, fleet, input),
   ]);
-  return { ...question, probes, withoutEndpoint };
+  return { ...input, probes, withoutEndpoint };
 }
 
-function connectionsToProbe(question: MachineCheckInput): readonly Connection[] {
-  const { isAdded, isMasked } = growthOf(question);
-  const seen = reachableMachines(question).filter(hasItsAddress);
-  const balancers = loadBalancers(question.spec).map(({ name }) => name);
+function connectionsToProbe(input: MachineCheckInput): readonly Connection[] {
+  const { isAdded, isMasked } = growthOf(input);
+  const seen = reachableMachines(input).filter(hasItsAddress);
+  const balancers = loadBalancers(input.spec).map(({ name }) => name);
   // Always the same direction of a pair: a stateful firewall would admit the other one as a reply.
   const receivers = chooseProbePairs(balancers, () => 0);
   return seen.flatMap((target, index) =>
     [...seen.slice(index + 1), ...seen.slice(0, index)].flatMap((source, distance) =>
-      connectionsOf(question)(source.machine, target.machine).filter((one) => {
+      connectionsOf(input)(source.machine, target.machine).filter((one) => {
         // The rules have decided it, also where they admit the endpoint's port only at the virtual IP.
         if (!isAdded(one) || isMasked(one) || isDroppedByUfw(target, one)) return false;
         if (one.protocol === 'vrrp') return receivers.get(one.from.name)?.includes(one.to.name);
@@ -48,12 +48,12 @@ function connectionsToProbe(question: MachineCheckInput): readonly Connection[] 
 }
 
 /** The new nodes that do not reach the owner's load balancer, although a node of the cluster does. */
-async function probeEndpoint(ctx: Context, fleet: Fleet, question: MachineCheckInput): Promise<readonly string[]> {
-  const { endpoint } = question.spec;
-  const nodes = reachableMachines(question).filter(({ machine }) => isNode(machine));
+async function probeEndpoint(ctx: Context, fleet: Fleet, input: MachineCheckInput): Promise<readonly string[]> {
+  const { endpoint } = input.spec;
+  const nodes = reachableMachines(input).filter(({ machine }) => isNode(machine));
   const fresh = nodes.flatMap(({ machine, isNew }) => (isNew ? machine.name : []));
   const member = nodes.findLast(({ isNew }) => !isNew);
-  if (member === undefined || fresh.length === 0 || endpoint.isDirect || loadBalancers(question.spec).length > 0)
+  if (member === undefined || fresh.length === 0 || endpoint.isDirect || loadBalancers(input.spec).length > 0)
     return [];
   // A join adds the name to /etc/hosts.
   const [address = endpoint.vip] = member.facts.endpoint?.resolved?.[endpoint.host] ?? [];

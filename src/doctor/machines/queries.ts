@@ -16,17 +16,17 @@ import { type MachineCheckInput, type QueryResults, reachableMachines } from './
 export async function withQueries(
   ctx: Context,
   fleet: Pick<Fleet, 'machine'>,
-  question: MachineCheckInput,
+  input: MachineCheckInput,
 ): Promise<MachineCheckInput> {
-  const entries = await mapLimit(reachableMachines(question), PROBE_CONCURRENCY, async (seen) => {
+  const entries = await mapLimit(reachableMachines(input), PROBE_CONCURRENCY, async (seen) => {
     const machine = fleet.machine(seen.machine.name);
     const [dns, arp] = await Promise.all([
       query(ctx, machine, queryDns, dnsServersToQuery(seen)),
-      query(ctx, machine, queryArp, virtualIpToQuery(question, seen)),
+      query(ctx, machine, queryArp, virtualIpToQuery(input, seen)),
     ]);
     return [seen.machine.name, { dns, arp }] as const;
   });
-  return { ...question, queries: Object.fromEntries(entries) };
+  return { ...input, queries: Object.fromEntries(entries) };
 }
 
 async function query(

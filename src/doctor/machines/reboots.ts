@@ -6,8 +6,8 @@ const SWITCH_OFF = `echo 'Unattended-Upgrade::Automatic-Reboot "false";' > /etc/
 export const unattendedRebootCheck: MachineCheck = {
   id: 'machine-unattended-reboot',
   title: 'no machine reboots by itself after updates',
-  find: (question) =>
-    reachableMachines(question)
+  find: (input) =>
+    reachableMachines(input)
       .filter(({ boot }) => boot?.rebootsUnattended)
       .map(({ machine }) => ({
         machine: machine.name,

@@ -41,9 +41,9 @@ export interface MachineCheck {
   /** kebab-case, and different from those of this host's checks. Scripts depend on it. */
   readonly id: string;
   readonly title: string;
-  find(question: MachineCheckInput): readonly MachineProblem[];
+  find(input: MachineCheckInput): readonly MachineProblem[];
   /** What a pass does not show, although the title suggests it. */
-  caveat?(question: MachineCheckInput): string | undefined;
+  caveat?(input: MachineCheckInput): string | undefined;
 }
 
 /** A machine that answered. */

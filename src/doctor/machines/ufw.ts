@@ -63,14 +63,14 @@ export function isTrustedByUfw({ ufwRules = [] }: ReachableMachine, { from }: Co
 }
 
 /** Connections of machines and pods that ufw drops. */
-export function droppedInput(question: MachineCheckInput, seen: ReachableMachine): MachineProblem | undefined {
-  const { spec } = question;
+export function droppedInput(input: MachineCheckInput, seen: ReachableMachine): MachineProblem | undefined {
+  const { spec } = input;
   const { machine, ufwRules } = seen;
   if (ufwRules === undefined) return undefined;
-  const { isAdded, stateOf } = growthOf(question);
-  const blocked = reachableMachines(question)
+  const { isAdded, stateOf } = growthOf(input);
+  const blocked = reachableMachines(input)
     .flatMap((peer, index) =>
-      connectionsOf(question)(peer.machine, machine).filter(
+      connectionsOf(input)(peer.machine, machine).filter(
         (one) => index < MAX_PEERS || (isAdded(one) && (one.kind !== 'nodes' || !seen.isNew)),
       ),
     )
@@ -85,7 +85,7 @@ export function droppedInput(question: MachineCheckInput, seen: ReachableMachine
   const ports = new Set([...blocked, ...ofPods].map(portName));
   return {
     machine: machine.name,
-    state: seen.isNew && !needsRepair(question) ? 'failed' : stateOf(blocked),
+    state: seen.isNew && !needsRepair(input) ? 'failed' : stateOf(blocked),
     what: `is unreachable from ${sources.join(', ')}: ufw drops ${[...ports].join(', ')}`,
     fix: { command: ufwCommand(spec) },
   };
@@ -97,8 +97,8 @@ export function ufwForwardingFix(spec: ClusterSpec): MachineProblem['fix'] {
   return "write the pods' range as networking.podSubnet in cluster.yaml; then this prints the rule: quorate doctor";
 }
 
-export function droppedForwarding(question: MachineCheckInput, seen: ReachableMachine): MachineProblem | undefined {
-  const { spec } = question;
+export function droppedForwarding(input: MachineCheckInput, seen: ReachableMachine): MachineProblem | undefined {
+  const { spec } = input;
   const { machine, ufwRules } = seen;
   if (ufwRules === undefined) return undefined;
   const pods = within(spec.networking.podSubnet);
@@ -106,7 +106,7 @@ export function droppedForwarding(question: MachineCheckInput, seen: ReachableMa
   return {
     machine: machine.name,
     // Other pod networks may add rules of their own when they start.
-    state: FLANNEL_NODES.has(spec, machine) && !needsRepair(question) ? unlessJoined(seen) : 'warning',
+    state: FLANNEL_NODES.has(spec, machine) && !needsRepair(input) ? unlessJoined(seen) : 'warning',
     what: 'drops the forwarded packets of pods (ufw)',
     fix: ufwForwardingFix(spec),
   };
@@ -116,15 +116,15 @@ export function droppedForwarding(question: MachineCheckInput, seen: ReachableMa
 export const ufwClientsCheck: MachineCheck = {
   id: 'machine-clients',
   title: 'ufw does not lock out all clients',
-  find: (question) => {
-    const { spec } = question;
+  find: (input) => {
+    const { spec } = input;
     const { podSubnet } = spec.networking;
     const inside = [podSubnet, ...spec.machines.map(({ address }) => `${address}/32`)].flatMap(
       (text) => parseCidr(text) ?? [],
     );
     const isFrom = (network: Cidr): Match =>
       inside.some((own) => cidrsOverlap(own, network) && own.prefixLength <= network.prefixLength) ? false : undefined;
-    return reachableMachines(question).flatMap(({ machine, ufwRules }): MachineProblem[] => {
+    return reachableMachines(input).flatMap(({ machine, ufwRules }): MachineProblem[] => {
       if (ufwRules === undefined) return [];
       const drops = dropTestOf(ufwRules);
       const warning = (what: string, rule: string): MachineProblem => ({

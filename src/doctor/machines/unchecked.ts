@@ -7,14 +7,14 @@ import { whyLeftOut } from './scope.ts';
 import { type MachineCheckInput, type ReachableMachine, reachableMachines } from './types.ts';
 
 /** Returns what is missing, or false. */
-type Need = (seen: ReachableMachine, question: MachineCheckInput) => string | false;
+type Need = (seen: ReachableMachine, input: MachineCheckInput) => string | false;
 
 export const NOT_INSPECTED = 'the inspection did not finish; it needs perl';
 
 const inspected: Need = ({ inspection }) => inspection === undefined && NOT_INSPECTED;
 const addresses: Need = ({ facts }) => facts.addresses.length === 0 && '`ip` lists no address';
-const networks: Need = (seen, question) =>
-  addresses(seen, question) ||
+const networks: Need = (seen, input) =>
+  addresses(seen, input) ||
   (seen.facts.interface === '' && 'no interface has its address') ||
   (seen.facts.networks === undefined && '`ip` lists no network');
 const rules: Need = ({ facts }) => facts.tables === undefined && '`nft` cannot list rules';
@@ -28,8 +28,8 @@ const modules: Need = ({ inspection }) =>
   `/lib/modules does not say whether the kernel has ${inspection.unlistedModules.join(', ')}`;
 const dnsQueries: Need = (seen) =>
   dnsServersToQuery(seen).some((address) => !seen.queries?.dns[address]) && 'the DNS query did not run; it needs bash';
-const arpQuery: Need = (seen, question) =>
-  virtualIpToQuery(question, seen).some((vip) => !seen.queries?.arp[vip]) && 'the virtual IP cannot be probed with ARP';
+const arpQuery: Need = (seen, input) =>
+  virtualIpToQuery(input, seen).some((vip) => !seen.queries?.arp[vip]) && 'the virtual IP cannot be probed with ARP';
 
 /** By the id of the check. */
 const NEEDS: Readonly<Record<string, readonly Need[]>> = {
@@ -57,16 +57,16 @@ const NEEDS: Readonly<Record<string, readonly Need[]>> = {
 };
 
 /** Why a check could not run, by machine name. A machine that does not exist yet has nothing to check. */
-export function uncheckedMachines(id: string, question: MachineCheckInput): ReadonlyMap<string, string> {
-  const { spec, observed } = question;
-  const seen = new Map(reachableMachines(question).map((each) => [each.machine.name, each]));
+export function uncheckedMachines(id: string, input: MachineCheckInput): ReadonlyMap<string, string> {
+  const { spec, observed } = input;
+  const seen = new Map(reachableMachines(input).map((each) => [each.machine.name, each]));
   return new Map(
     spec.machines.flatMap(({ name }): [string, string][] => {
       const machine = seen.get(name);
       const state = observed.machines[name]?.state ?? 'unreachable';
       if (machine === undefined) return state === 'absent' ? [] : [[name, state]];
       if (whyLeftOut(id, machine, spec) !== undefined) return [];
-      const reason = NEEDS[id]?.map((need) => need(machine, question)).find((missing) => missing !== false);
+      const reason = NEEDS[id]?.map((need) => need(machine, input)).find((missing) => missing !== false);
       return reason === undefined ? [] : [[name, reason]];
     }),
   );

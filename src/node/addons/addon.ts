@@ -19,7 +19,7 @@ export interface AddonInput {
   /** false: some Cilium agents lack Envoy. Absent: unknown. */
   readonly hasEnvoy?: boolean;
   /** Names of the nodes that were joined by hand, sorted. */
-  readonly guests?: readonly string[];
+  readonly manualNodes?: readonly string[];
   /** The add-on objects that the cluster has. */
   readonly applied?: readonly ObjectName[];
 }

@@ -34,16 +34,16 @@ export const networking: Addon = {
   setting: 'networking.cni',
   part: 'pod-network',
   images: [ADDON_FILES['kube-proxy'], ADDON_FILES.flannel, ADDON_FILES.cilium].flatMap(({ images }) => images),
-  objects: (spec, { hasEnvoy, guests = [] }) => [
+  objects: (spec, { hasEnvoy, manualNodes = [] }) => [
     ...(ADDON_FILES['kube-proxy'].isWanted(spec) ? kubeProxyObjects(spec) : []),
     ...podNetworkOf(spec).objects(spec),
     ...(hasEnvoy === false ? refuseHttpRules() : []),
-    ...(guests.length === 0 ? [] : podNetworkOf(spec).guestObjects(spec, guests)),
+    ...(manualNodes.length === 0 ? [] : podNetworkOf(spec).manualNodeObjects(spec, manualNodes)),
   ],
   step: { id: 'network-objects', lane: 'network' },
   canWait: ({ metadata }) => metadata.name === FLANNEL_STANDBY,
   removable: (spec, { hasEnvoy }) => [
-    ...podNetworkOf(spec).guestObjects(spec, []),
+    ...podNetworkOf(spec).manualNodeObjects(spec, []),
     ...(hasEnvoy ? refuseHttpRules() : []),
   ],
   kinds: [
@@ -58,7 +58,7 @@ const forwarder: Addon = {
   setting: 'loadBalancer.nodeLocal',
   part: 'pod-network',
   isWanted: (spec) => spec.loadBalancer.nodeLocal === true,
-  objects: (spec, { guests = [] }) => (guests.length === 0 ? [] : [apiForwarder(spec, guests)]),
+  objects: (spec, { manualNodes = [] }) => (manualNodes.length === 0 ? [] : [apiForwarder(spec, manualNodes)]),
   step: { id: 'forwarder-objects', lane: 'network', after: 'node-balancers' },
   removable: (spec) => [apiForwarder(spec, [])],
 };

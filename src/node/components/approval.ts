@@ -13,9 +13,9 @@ import approve from '../scripts/approve-kubelet-serving-certificates.sh';
 export const APPROVE_PATH = `${SCRIPTS_DIR}/approve-kubelet-serving-certificates`;
 
 /** One `name address` line per machine. With a cloud controller manager, the node's public address is appended. */
-export function machineList({ machines, cloud }: ClusterSpec, guests: readonly MachineSpec[] = []): string {
+export function machineList({ machines, cloud }: ClusterSpec, manualNodes: readonly MachineSpec[] = []): string {
   const hasPublic = cloud?.provider === 'external';
-  const lines = [...machines, ...guests].map(({ name, address, address6, ssh }) => {
+  const lines = [...machines, ...manualNodes].map(({ name, address, address6, ssh }) => {
     const others = [ssh?.host ?? ''].filter((host) => hasPublic && host !== address && parseIPv4(host) !== undefined);
     // As OpenSSL prints it.
     if (address6 !== undefined) others.push(groupsOf(address6).join(':').toUpperCase());
@@ -62,7 +62,7 @@ export const csrApproval: Component = {
     'Approves the serving certificates that kubelets request, if the names and addresses belong to the node. Denies a request that has only other addresses.',
   runsOn: PLACEMENTS.controlPlanes,
   files: [
-    textFile(MACHINES_PATH, ({ spec, guests }) => machineList(spec, guests)),
+    textFile(MACHINES_PATH, ({ spec, manualNodes }) => machineList(spec, manualNodes)),
     // admin.conf has the endpoint, on which a cluster with node-local load balancers must not depend.
     scriptFile(APPROVE_PATH, ({ spec }) =>
       renderScript(approve, spec.loadBalancer.nodeLocal ? { API_SERVER: NODE_BALANCER.url } : {}),

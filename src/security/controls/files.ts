@@ -17,7 +17,7 @@ import {
 } from '../control.ts';
 import type { FileFacts, SecurityFacts } from '../machine.ts';
 
-interface FileQuestion {
+interface FileDefinition {
   readonly id: string;
   readonly cis: string;
   /** The start of the control's title: `manifest of the API server`. */
@@ -33,7 +33,7 @@ interface FileQuestion {
 const ROOT = 'root:root';
 
 /** `most` is the most permissive mode that the benchmark accepts. */
-function modeControl({ id, cis, what, on, paths, needed, isDirectory }: FileQuestion, most = 0o600): MachineControl {
+function modeControl({ id, cis, what, on, paths, needed, isDirectory }: FileDefinition, most = 0o600): MachineControl {
   const wanted = most.toString(8).padStart(4, '0');
   return fileControl({ id: `${id}-mode`, cis, on, paths, needed }, `${what}: mode`, {
     expects: `${wanted} or stricter`,
@@ -44,7 +44,7 @@ function modeControl({ id, cis, what, on, paths, needed, isDirectory }: FileQues
   });
 }
 
-function ownerControl({ id, cis, what, on, paths, needed }: FileQuestion, wanted = ROOT): MachineControl {
+function ownerControl({ id, cis, what, on, paths, needed }: FileDefinition, wanted = ROOT): MachineControl {
   return fileControl({ id: `${id}-owner`, cis, on, paths, needed }, `${what}: owner`, {
     expects: wanted,
     concerns: () => true,
@@ -66,7 +66,7 @@ interface FileRule {
 }
 
 function fileControl(
-  { id, cis, on, paths, needed = on }: Omit<FileQuestion, 'what'>,
+  { id, cis, on, paths, needed = on }: Omit<FileDefinition, 'what'>,
   title: string,
   { expects, concerns, isCompliant, shown, repair, user }: FileRule,
 ): MachineControl {
@@ -108,7 +108,7 @@ const exactly = (...paths: readonly string[]): RegExp =>
   new RegExp(`^(${paths.map((path) => path.replaceAll('.', '\\.')).join('|')})$`);
 
 /** Each entry yields two controls: mode, then owner. */
-const PAIRS: readonly (readonly [modeCis: string, ownerCis: string, question: Omit<FileQuestion, 'cis'>])[] = [
+const PAIRS: readonly (readonly [modeCis: string, ownerCis: string, definition: Omit<FileDefinition, 'cis'>])[] = [
   ['1.1.1', '1.1.2', manifest('kube-apiserver', 'the API server')],
   ['1.1.3', '1.1.4', manifest('kube-controller-manager', 'the controller manager')],
   ['1.1.5', '1.1.6', manifest('kube-scheduler', 'the scheduler')],
@@ -202,7 +202,7 @@ const PAIRS: readonly (readonly [modeCis: string, ownerCis: string, question: Om
   ],
 ];
 
-function manifest(program: string, what: string): Omit<FileQuestion, 'cis'> {
+function manifest(program: string, what: string): Omit<FileDefinition, 'cis'> {
   const paths = exactly(`${MANIFESTS_DIR}/${program}.yaml`);
   return { id: `${program}-manifest`, what: `manifest of ${what}`, on: CONTROL_PLANES, paths };
 }
@@ -219,9 +219,9 @@ const SERVERS: MachineSelector = (machine, spec) => CONTROL_PLANES(machine, spec
 const below = (ending: string) => new RegExp(`^${PKI_DIR}/.*${ending}$`);
 
 export const FILE_CONTROLS: readonly MachineControl[] = [
-  ...PAIRS.flatMap(([modeCis, ownerCis, question]) => [
-    modeControl({ ...question, cis: modeCis }),
-    ownerControl({ ...question, cis: ownerCis }),
+  ...PAIRS.flatMap(([modeCis, ownerCis, definition]) => [
+    modeControl({ ...definition, cis: modeCis }),
+    ownerControl({ ...definition, cis: ownerCis }),
   ]),
   modeControl({ ...DATA, cis: '1.1.11' }, 0o700),
   ownerControl({ ...DATA, cis: '1.1.12' }, 'etcd:etcd'),

@@ -26,7 +26,7 @@ export const PROGRAM_MACHINES: Readonly<Record<ProgramName, MachineSelector>> = 
 
 export type ControlHeader = readonly [cis: string, id: string, title: string];
 
-interface ProgramQuestion {
+interface ProgramDefinition {
   readonly expects: string;
   /** Default: quorate. */
   readonly owner?: 'you';
@@ -41,7 +41,7 @@ interface ProgramQuestion {
 export function programControl(
   [cis, id, title]: ControlHeader,
   name: ProgramName,
-  { expects, owner, fix = FIX_RUN_UP, adoptedFix, reads, check }: ProgramQuestion,
+  { expects, owner, fix = FIX_RUN_UP, adoptedFix, reads, check }: ProgramDefinition,
 ): MachineControl {
   return {
     id,
@@ -111,7 +111,7 @@ export function pendingRestartFinding({ files }: Program, flag: string, fix: str
     : undefined;
 }
 
-interface FlagQuestion {
+interface FlagDefinition {
   readonly expects: string;
   readonly owner?: 'you';
   readonly fix?: string;
@@ -121,15 +121,15 @@ interface FlagQuestion {
 }
 
 /** A control of flags that `extraArgs` can change. */
-export function flagControl(head: ControlHeader, name: FlaggedProgram, question: FlagQuestion): MachineControl {
-  const { flags, isCompliant, ...described } = question;
+export function flagControl(head: ControlHeader, name: FlaggedProgram, definition: FlagDefinition): MachineControl {
+  const { flags, isCompliant, ...described } = definition;
   return programControl(head, name, {
     ...described,
     check: (program, _machine, spec) => {
       const found = flags.map((flag) => formatFlag(program, flag)).join(', ');
       const fixes = flags.flatMap((flag) => fixOf(spec, name, flag) ?? []);
       // The control's own fix takes precedence.
-      return toFinding(isCompliant(program), found, question.fix === undefined ? fixes[0] : undefined);
+      return toFinding(isCompliant(program), found, definition.fix === undefined ? fixes[0] : undefined);
     },
   });
 }

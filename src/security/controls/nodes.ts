@@ -25,7 +25,7 @@ function settingOf(program: Program, { field, flag }: Setting): string | undefin
   return value === undefined || value === null ? undefined : String(value);
 }
 
-interface KubeletQuestion {
+interface KubeletDefinition {
   readonly expects: string;
   readonly owner?: 'you';
   readonly fix?: string;
@@ -34,16 +34,16 @@ interface KubeletQuestion {
 }
 
 /** A control on the kubelet's active configuration. */
-function kubeletControl(head: ControlHeader, question: KubeletQuestion): MachineControl {
+function kubeletControl(head: ControlHeader, definition: KubeletDefinition): MachineControl {
   return programControl(head, 'kubelet', {
-    ...question,
+    ...definition,
     reads: 'config',
     check: (program, machine, spec) => {
       const file = program.files.config;
       if (file === undefined) return { state: 'unknown', found: 'the kubelet has no configuration file' };
       const restart = `quorate machine exec ${machine.name} -- systemctl restart kubelet`;
       const pending = pendingRestartFinding(program, 'config', restart);
-      return pending ? { ...pending, adoptedFix: restart } : question.check(program, machine, spec);
+      return pending ? { ...pending, adoptedFix: restart } : definition.check(program, machine, spec);
     },
   });
 }
@@ -58,15 +58,15 @@ function fixOf(spec: ClusterSpec, { name }: SecurityFacts, field: string): strin
 function settingControl(
   head: ControlHeader,
   setting: Setting,
-  question: Omit<KubeletQuestion, 'check'> & { readonly isCompliant: (value: string | undefined) => boolean },
+  definition: Omit<KubeletDefinition, 'check'> & { readonly isCompliant: (value: string | undefined) => boolean },
 ): MachineControl {
-  const { isCompliant, ...described } = question;
+  const { isCompliant, ...described } = definition;
   return kubeletControl(head, {
     ...described,
     check: (program, machine, spec) => {
       const value = settingOf(program, setting);
       // The control's own fix takes precedence.
-      const fix = question.fix === undefined ? fixOf(spec, machine, setting.field) : undefined;
+      const fix = definition.fix === undefined ? fixOf(spec, machine, setting.field) : undefined;
       return toFinding(isCompliant(value), `${setting.field}: ${value ?? "upstream's default"}`, fix);
     },
   });

@@ -39,12 +39,12 @@ function signIn(head: ControlHeader, instead: string): MachineControl {
   });
 }
 
-interface AuditQuestion extends AuditedRequest {
+interface AuditDefinition extends AuditedRequest {
   /** Logging the body would leak secrets. */
   readonly isSecret?: true;
 }
 
-const QUESTIONS: readonly AuditQuestion[] = [
+const QUESTIONS: readonly AuditDefinition[] = [
   { verb: 'get', group: '', resource: 'secrets', isSecret: true },
   { verb: 'get', group: '', resource: 'configmaps', isSecret: true },
   { verb: 'create', group: 'authentication.k8s.io', resource: 'tokenreviews', isSecret: true },

@@ -7,7 +7,7 @@ import { type Pod, userPods } from '../objects.ts';
 import { type Permission, subjectsBoundTo, subjectsWithPermission, wildcardRoles } from '../permissions.ts';
 import type { ControlHeader } from './flags.ts';
 
-interface ClusterQuestion {
+interface ClusterDefinition {
   readonly expects: string;
   readonly fix: string;
   readonly adoptedFix?: string;
@@ -20,7 +20,7 @@ interface ClusterQuestion {
 /** A control that passes if nothing is found. */
 export function expectNoneControl(
   [cis, id, title]: ControlHeader,
-  { expects, fix, adoptedFix, none, find }: ClusterQuestion,
+  { expects, fix, adoptedFix, none, find }: ClusterDefinition,
 ): ClusterControl {
   return {
     id,

@@ -79,8 +79,8 @@ function fixOf({ component, minor, args }: FlagSet, name: string, value: unknown
   return meant === undefined ? `remove it; see ${component} --help` : `did you mean ${meant}?`;
 }
 
-export function* checkArgument(component: string, value: unknown, name: string, path: SpecPath): Iterable<Finding> {
-  const isList = name === 'list' || name === 'any';
+export function* checkArgument(component: string, value: unknown, type: string, path: SpecPath): Iterable<Finding> {
+  const isList = type === 'list' || type === 'any';
   if (isMap(value)) {
     const text = Object.entries(value).map(
       ([key, entry]) => `${key}=${isScalar(entry) ? entry : assignment([], entry)}`,
@@ -94,7 +94,7 @@ export function* checkArgument(component: string, value: unknown, name: string, 
     yield invalid(path, message, withDroppedFields(`write: ${assignment(path, value.at(-1) ?? '')}`, lost));
     return;
   }
-  const kind = kindNamed(name);
+  const kind = kindNamed(type);
   for (const item of Array.isArray(value) ? value : [value]) {
     if (isScalar(item) && (kind === undefined || kind.pattern.test(String(item)))) continue;
     const meant = isScalar(item) ? kind?.repair?.(String(item)) : undefined;
