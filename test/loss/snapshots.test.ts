@@ -1,7 +1,6 @@
 // Backups on request: saved, found, fetched, opened, and restored beside the cluster to prove them. The unit tests
 // damage them.
 import { chmod, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
@@ -16,6 +15,7 @@ import { useSharedCluster } from '../support/health.ts';
 import { apply, kubectl } from '../support/kubectl.ts';
 import { variant } from '../support/variant.ts';
 import { until } from '../support/wait.ts';
+import { freePort } from '../helpers/free-port.ts';
 
 useSharedCluster();
 
@@ -243,10 +243,3 @@ describe('a bucket', () => {
   }
 });
 
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const address = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  return typeof address === 'object' && address !== null ? address.port : 0;
-}

@@ -1,12 +1,11 @@
 // OpenIPMI's simulator as the BMC of one machine.
-import { createSocket } from 'node:dgram';
-import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { execa } from 'execa';
 import { until } from './wait.ts';
+import { freePort } from '../helpers/free-port.ts';
 
 /** The simulator takes 16 bytes. */
 export const BMC_PASSWORD = 's3cr$t-of-16-byt';
@@ -49,16 +48,9 @@ set_working_mc 0x20
 `;
 const COMMANDS = 'mc_setbmc 0x20\nmc_add 0x20 0 no-device-sdrs 0x23 9 8 0x9f 0x1291 0xf02\nmc_enable 0x20\n';
 
-async function freePort(address: string): Promise<number> {
-  const socket = createSocket('udp4').bind(0, address);
-  await once(socket, 'listening');
-  const { port } = socket.address();
-  await once(socket.close(), 'close');
-  return port;
-}
 
 export async function startBmc(chassis: Chassis, address = '127.0.0.1'): Promise<Bmc> {
-  const [directory, port] = [mkdtempSync(join(tmpdir(), 'quorate-bmc-')), await freePort(address)];
+  const [directory, port] = [mkdtempSync(join(tmpdir(), 'quorate-bmc-')), await freePort(address, 'udp')];
   const at = (name: string) => join(directory, name);
   const files = {
     control: CONTROL,
