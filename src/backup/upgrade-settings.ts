@@ -27,7 +27,6 @@ import {
   unknownFlags,
 } from './ask-components.ts';
 
-
 const EXTRA_FLAGS = {
   etcd: etcdExtraFlags,
   'kube-apiserver': apiServerExtraFlags,

@@ -32,7 +32,6 @@ import { kubeadmLeaves } from './kubeadm.ts';
 import { surveyMesh } from './mesh.ts';
 import { discoveredPki } from './survey-kubeadm.ts';
 
-
 async function surveyCertificates(
   ctx: Context,
   spec: ClusterSpec,

@@ -25,7 +25,6 @@ import { collectSecurityFacts, type ProgramName, type SecurityFacts } from './ma
 import { type ClusterObjects, readObjects } from './objects.ts';
 import { fixFor } from './owners-fixes.ts';
 
-
 /** yours: the cluster's owner has to decide. unknown: the evidence could not be read. */
 export const STATES = ['failed', 'unknown', 'yours', 'passed', 'not-applicable'] as const;
 export type State = (typeof STATES)[number];

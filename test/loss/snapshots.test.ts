@@ -8,6 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openArchive } from '../../src/backup-archive/open.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { type AgeKey, contents, encryptArchive, newAgeKey } from '../helpers/archive.ts';
+import { freePort } from '../helpers/free-port.ts';
 import { artifactPath } from '../support/artifacts.ts';
 import { CLUSTER, CLUSTER_FILE, CONTROL_PLANES, json, mustOnMachine, mustRun, quorate, start } from '../support/cli.ts';
 import { expectError } from '../support/errors.ts';
@@ -15,7 +16,6 @@ import { useSharedCluster } from '../support/health.ts';
 import { apply, kubectl } from '../support/kubectl.ts';
 import { variant } from '../support/variant.ts';
 import { until } from '../support/wait.ts';
-import { freePort } from '../helpers/free-port.ts';
 
 useSharedCluster();
 
@@ -242,4 +242,3 @@ describe('a bucket', () => {
     }
   }
 });
-

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { execa } from 'execa';
-import { until } from './wait.ts';
 import { freePort } from '../helpers/free-port.ts';
+import { until } from './wait.ts';
 
 /** The simulator takes 16 bytes. */
 export const BMC_PASSWORD = 's3cr$t-of-16-byt';
@@ -47,7 +47,6 @@ set_working_mc 0x20
   user 2 true "admin" "${BMC_PASSWORD}" admin 10 md5
 `;
 const COMMANDS = 'mc_setbmc 0x20\nmc_add 0x20 0 no-device-sdrs 0x23 9 8 0x9f 0x1291 0xf02\nmc_enable 0x20\n';
-
 
 export async function startBmc(chassis: Chassis, address = '127.0.0.1'): Promise<Bmc> {
   const [directory, port] = [mkdtempSync(join(tmpdir(), 'quorate-bmc-')), await freePort(address, 'udp')];

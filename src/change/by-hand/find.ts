@@ -19,7 +19,6 @@ export interface ManualChange {
   readonly current: string;
 }
 
-
 /** If an older quorate kept no copy of a file, the file is compared with its desired content. */
 export async function findManualChanges(
   ctx: Context,

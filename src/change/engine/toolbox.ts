@@ -6,6 +6,7 @@ import { awaitKube } from '../../cluster/kube/connect.ts';
 import { probeApiServer } from '../../cluster/kube/probe.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
+import { once } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -25,7 +26,6 @@ import type { ChangeMode } from '../modes.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { checkQuorumGate } from './gate.ts';
 import { API_DEADLINE_MS } from './observer.ts';
-import { once } from '../../core/concurrency.ts';
 
 export interface ToolboxOptions {
   /** Tried before downloading. */

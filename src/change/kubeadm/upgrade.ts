@@ -29,7 +29,6 @@ import { pendingUpgrade, rescueStep } from './upgrade-machine.ts';
 import { softwareObstacles, stageSoftware } from './upgrade-software.ts';
 import { returningAddons } from './upgrade-without-phases.ts';
 
-
 interface Outdated extends MachineSpec {
   readonly layout: Layout;
 }

@@ -29,7 +29,6 @@ export interface Original extends OldAddress {
   readonly sign: string;
 }
 
-
 /** Probes from this host, from every control plane and member, and from each moved host. Throws COMMAND_FAILED. */
 export async function probeOldAddresses(
   ctx: Context,

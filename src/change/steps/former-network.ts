@@ -21,7 +21,6 @@ import { networkObjectSteps } from './cluster-objects.ts';
 import { recordStep } from './record.ts';
 import { networkSteps } from './software.ts';
 
-
 /** Also cleans up what an interrupted run left on machines. */
 export function removeFormerNetwork(spec: ClusterSpec, observed: Observed): Step[] {
   const { former } = spec.networking;

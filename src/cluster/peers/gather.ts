@@ -97,7 +97,9 @@ export async function readProfiles(
     return peers.length > 0 || isNode(machine) ? [machine, ...peers] : [];
   });
   const entries = await mapLimit([...new Set(wanted)], MACHINES_AT_ONCE, async (machine) => {
-    const profile = await sharedValue(ctx, `profile ${machine.name}`, (own) => readProfile(own, fleet, observed, machine));
+    const profile = await sharedValue(ctx, `profile ${machine.name}`, (own) =>
+      readProfile(own, fleet, observed, machine),
+    );
     return [machine.name, profile] as const;
   });
   return new Map(entries);

@@ -93,8 +93,7 @@ export const sshToolsCheck: HostCheck = {
   id: 'ssh-tools',
   title: 'OpenSSH is installed',
   run: async (_ctx, input) => {
-    if (!input.spec.machines.some((machine) => machine.driver === 'ssh'))
-      return ok('no machine is reached over SSH');
+    if (!input.spec.machines.some((machine) => machine.driver === 'ssh')) return ok('no machine is reached over SSH');
     return findTools(input, [{ tool: 'ssh', package: 'openssh-client' }]);
   },
 };

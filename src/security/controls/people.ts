@@ -44,7 +44,7 @@ interface AuditDefinition extends AuditedRequest {
   readonly isSecret?: true;
 }
 
-const QUESTIONS: readonly AuditDefinition[] = [
+const DEFINITIONS: readonly AuditDefinition[] = [
   { verb: 'get', group: '', resource: 'secrets', isSecret: true },
   { verb: 'get', group: '', resource: 'configmaps', isSecret: true },
   { verb: 'create', group: 'authentication.k8s.io', resource: 'tokenreviews', isSecret: true },
@@ -66,7 +66,7 @@ const auditPolicy = programControl(
     check: (program) => {
       const policy = program.files['audit-policy-file']?.content;
       if (policy === undefined) return toFinding(false, 'there is no audit policy');
-      const wrong = QUESTIONS.flatMap(({ isSecret, ...request }) => {
+      const wrong = DEFINITIONS.flatMap(({ isSecret, ...request }) => {
         const level = auditLevelFor(policy, request);
         const isCompliant = isSecret ? level === 'Metadata' : level !== 'None';
         return isCompliant ? [] : [`${request.verb} ${request.resource}: ${level}`];

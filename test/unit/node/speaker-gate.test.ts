@@ -8,7 +8,6 @@ import { freePort } from '../../helpers/free-port.ts';
 
 const ADDRESS = '127.0.0.1';
 
-
 const gate = (port: number, seconds: number) => execa('bash', ['-c', script, 'gate', ADDRESS, `${port}`, `${seconds}`]);
 
 it('waits until the Service accepts a connection', async () => {

@@ -80,7 +80,9 @@ describe('a running cluster', () => {
 
   it('forwards to the endpoint only on nodes that were joined by hand', () => {
     const forwarders = (spec: ClusterSpec, manualNodes: string[]) =>
-      addonObjects(spec, { caCertificate: '', manualNodes }).filter(({ metadata }) => metadata.name === 'api-forwarder');
+      addonObjects(spec, { caCertificate: '', manualNodes }).filter(
+        ({ metadata }) => metadata.name === 'api-forwarder',
+      );
     expect(JSON.stringify(forwarders(on, ['extra']))).toMatch(new RegExp(`"extra".*${LOCAL}.*${VIP}`));
     expect([...forwarders(on, []), ...forwarders(off, ['extra'])]).toEqual([]);
   });
