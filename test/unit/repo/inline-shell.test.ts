@@ -6,7 +6,9 @@ const SHELL = [
   /sh',\s*'-[a-z]*c',\s*['"`]/,
   /\brenderScript\(\s*['"`]/,
   /\b(?:\w*SCRIPT|script) =\s*['"`][a-z[]/,
-  /"\$[@\w(]|[<>] ?\/dev\/null|; (?:done|fi)\b|\/bin\/sh -c|#!\/bin\//,
+  // "$1" after a comma is a group of a regular expression, as in PromQL.
+  /"\$[@a-zA-Z(]|\w "\$\d/,
+  /[<>] ?\/dev\/null|; (?:done|fi)\b|\/bin\/sh -c|#!\/bin\//,
 ];
 
 function hasShell(source: string): boolean {
