@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type CliResult, mustRun, quorate } from '../support/cli.ts';
 import { AGNHOST } from '../support/image.ts';
 import { until } from '../support/wait.ts';
-import { hasFailed, requestsDuring } from './bgp/client.ts';
+import { hasFailed, isLate, requestsDuring } from './bgp/client.ts';
 import type { Request } from './bgp/client-main.ts';
 import {
   AS_OPERATOR,
@@ -38,10 +38,16 @@ spec:
   template:
     metadata: { labels: { app: web } }
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm: { topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app: web } } }
       containers:
         - name: web
           image: ${AGNHOST}
           args: [netexec]
+          resources: { requests: { cpu: 100m } }
           readinessProbe: { httpGet: { path: /healthz, port: 8080 }, periodSeconds: 2, timeoutSeconds: 5 }
           lifecycle: { preStop: { sleep: { seconds: 5 } } }
 ---
@@ -96,10 +102,23 @@ const workerWithGateway = async (): Promise<Host> => ((await hostsWithGateway())
 const setPolicy = (policy: string): Promise<string> =>
   kubectl(`-n traefik patch service traefik -p '{"spec": {"externalTrafficPolicy": "${policy}"}}'`);
 
+/** Earlier cases move the pods, and the delay after a power cut depends on how many the host had. */
+async function deployOnePodPerNode(): Promise<void> {
+  await kubectl('delete deployment web --ignore-not-found --cascade=foreground');
+  await kubectl('apply -f -', WEB);
+  await kubectl('rollout status deployment/web --timeout=3m');
+  print(`web runs on ${await kubectl('get pods -l app=web -o jsonpath={..nodeName}')}`);
+}
+
+function printCounts(what: string, requests: readonly Request[]): void {
+  const [failed, late] = [requests.filter(hasFailed), requests.filter(isLate)];
+  print(`${what}: of ${requests.length} requests, ${failed.length} failed and ${late.length} took more than 3 s`);
+}
+
 /** When its paths change, the router sends open connections to other nodes, which reset them. */
 function expectOnlyRehashing(what: string, requests: readonly Request[]): void {
   const failed = requests.filter(hasFailed);
-  print(`${what}: ${failed.length} of ${requests.length} requests failed ${JSON.stringify(failed)}`);
+  printCounts(what, requests);
   expect(failed.filter(({ result }) => result !== 'ECONNRESET')).toEqual([]);
   // Requests that one change resets were open together. The route goes once, and returns once.
   const moments = failed.filter((one, index) => failed.slice(0, index).every(({ endMs }) => endMs < one.startMs));
@@ -114,8 +133,7 @@ it('builds a cluster whose nodes announce the gateway to the router of their zon
   expect(await sh(W1, `ip route get ${W2.address}`)).toContain(`via ${W1.gateway}`);
   print(await run('up', '--yes'));
   await importAgnhost();
-  await kubectl('apply -f -', WEB);
-  await kubectl('rollout status deployment/web --timeout=3m');
+  await deployOnePodPerNode();
   await untilRoutedTo(HOSTS);
   expect(await router.birdc('show protocols all w1')).toMatch(/Hold timer:\s+[\d.]+\/6\n/);
   // API servers cache this version too, and cannot without a conversion.
@@ -152,6 +170,7 @@ it('names a dead peer, and is unhealthy once no session carries the address', as
 });
 
 it.each(['Cluster', 'Local'])('serves again after a power cut, with externalTrafficPolicy %s', async (policy) => {
+  await deployOnePodPerNode();
   const host = await workerWithGateway();
   const announcing = policy === 'Local' ? await hostsWithGateway() : HOSTS;
   await setPolicy(policy);
@@ -168,11 +187,10 @@ it.each(['Cluster', 'Local'])('serves again after a power cut, with externalTraf
     // Until then, other nodes still have its pods as endpoints.
     await kubectl(`wait node/${host.name} --for=condition=Ready=Unknown --timeout=3m`);
   }).finally(() => host.rack.switchOn(host.name));
-  const failed = requests.filter(hasFailed).map(({ startMs }) => startMs);
-  print(`power cut of ${host.name}: ${failed.length} of ${requests.length} requests failed`);
-  print(`the last of them began after ${seconds(Math.max(...failed))}`);
-  for (const { startMs, result } of requests.filter(hasFailed)) print(`  ${seconds(startMs)}: ${result}`);
-  expect(failed).not.toEqual([]);
+  printCounts(`power cut of ${host.name}`, requests);
+  const affected = requests.filter((request) => hasFailed(request) || isLate(request));
+  for (const { startMs, endMs, result } of affected) print(`  ${seconds(startMs)} to ${seconds(endMs)}: ${result}`);
+  expect(affected).not.toEqual([]);
   await setPolicy('Cluster');
   await untilRoutedTo(HOSTS);
   await run('health', '--wait');

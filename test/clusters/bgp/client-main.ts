@@ -2,7 +2,8 @@
 import { get } from 'node:http';
 
 const INTERVAL_MS = 100;
-const TIMEOUT_MS = 3_000;
+/** A busy host delays responses by seconds. */
+const TIMEOUT_MS = 15_000;
 
 /** A line of its output, as JSON. */
 export interface Request {

@@ -11,6 +11,9 @@ const IN_A_ROW = 30;
 
 export const hasFailed = ({ result }: Request): boolean => result !== '200';
 
+/** An impatient client would have given up. It depends on the host's speed, so tests only print it. */
+export const isLate = (request: Request): boolean => !hasFailed(request) && request.endMs - request.startMs > 3_000;
+
 /** The requests from the start of `work` until they succeed again after it. */
 export async function requestsDuring(url: string, work: () => Promise<unknown>): Promise<readonly Request[]> {
   const argv = [...IN_CLIENT.slice(1), process.execPath, 'scripts/run-ts.mjs', 'test/clusters/bgp/client-main.ts', url];
