@@ -6,7 +6,16 @@ export const BUILD = 'build';
 /** In order. test/life/run-steps.ts compares them with the steps of each test. */
 export const STEPS = {
   'life/life': ['reboot', 'power-cut', 'replace', 'restore', 'shutdown', 'blackout', 'upgrade'],
-  'life/extras': ['retry-rules', 'host-settings', 'nvidia', 'drills', 'power-cut-unwatched', 'https', 'oidc'],
+  'life/extras': [
+    'retry-rules',
+    'host-settings',
+    'drop-in',
+    'nvidia',
+    'drills',
+    'power-cut-unwatched',
+    'https',
+    'oidc',
+  ],
   'operations/changes': [
     ...['drain', 'setting', 'machines', 'worker', 'replace-holder'],
     ...['certificates', 'reboot-leader', 'repair', 'forbidden-edit'],

@@ -2,6 +2,7 @@
 import { PRODUCTION } from './production.ts';
 import { runSteps } from './run-steps.ts';
 import { drills } from './steps/drills.ts';
+import { dropIn } from './steps/drop-in.ts';
 import { hostSettings } from './steps/host-settings.ts';
 import { https } from './steps/https.ts';
 import { nvidia } from './steps/nvidia.ts';
@@ -9,4 +10,4 @@ import { oidc } from './steps/oidc.ts';
 import { powerCutUnwatched } from './steps/power-cut.ts';
 import { retryRules } from './steps/retry-rules.ts';
 
-runSteps('life/extras', PRODUCTION, [retryRules, hostSettings, nvidia, drills, powerCutUnwatched, https, oidc]);
+runSteps('life/extras', PRODUCTION, [retryRules, hostSettings, dropIn, nvidia, drills, powerCutUnwatched, https, oidc]);
