@@ -13,7 +13,8 @@ import { editFile, type Step } from '../step.ts';
 const settings = section(page('docs/guides/settings.md'), 'Sign in with an OIDC provider');
 const access = section(page('docs/guides/access.md'), 'A kubeconfig for OIDC users');
 const AUTHENTICATION = ['spec', 'apiServer', 'authentication'];
-const BROWSER = '#!/bin/sh\nexec curl --location --output /dev/null "$1"\n';
+/** curl would prefer a CURL_CA_BUNDLE of this host. */
+const BROWSER = '#!/bin/sh\nexec curl --cacert "$SSL_CERT_FILE" --location --output /dev/null "$1"\n';
 const UNBIND = 'kubectl delete clusterrolebinding oidc-admins --ignore-not-found';
 /** API servers read their file once a minute. */
 const RELOAD = { everyMs: 3_000, deadlineMs: 180_000 };
