@@ -29,7 +29,10 @@ export async function withDefaultRunc(ctx: Context, cluster: Cluster, options: R
   const { spec, leaving } = cluster.fleet;
   if (spec.versions?.runc !== undefined || !(await takesFixedRunc(ctx, cluster, options))) return cluster;
   const fleet = openFleet(ctx, { ...spec, versions: { runc: FIXED_RUNC, ...spec.versions } }, { ...options, leaving });
-  return { fleet, observed: { ...cluster.observed, ...(await observeArtifacts(fleet, cluster.observed.machines)) } };
+  // Both observations depend on the pin.
+  const artifacts = await observeArtifacts(fleet, cluster.observed.machines);
+  const hostPrepared = (await fleet.provider?.isHostPrepared(ctx, fleet.spec)) ?? cluster.observed.hostPrepared;
+  return { fleet, observed: { ...cluster.observed, ...artifacts, hostPrepared } };
 }
 
 async function takesFixedRunc(ctx: Context, { fleet, observed }: Cluster, options: RuncOptions): Promise<boolean> {

@@ -7,7 +7,9 @@ import { pullArtifacts } from '../../../src/artifacts/pull.ts';
 import { type RuncOptions, withDefaultRunc } from '../../../src/change/default-runc.ts';
 import { makePlan } from '../../../src/change/engine/plan.ts';
 import { openFleet } from '../../../src/change/open-fleet.ts';
+import { createDrivers } from '../../../src/machines/drivers.ts';
 import { writeClusterRecord } from '../../../src/machines/local/records.ts';
+import type { MachineDriver } from '../../../src/machines/machine.ts';
 import { KUBERNETES_VERSIONS } from '../../../src/spec/releases.ts';
 import { FIXED_RUNC } from '../../../src/spec/security-defaults.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
@@ -25,6 +27,14 @@ afterEach(() => vi.unstubAllEnvs());
 
 function bundleWith(...versions: readonly string[]): BundleOpener {
   return async () => ({ dir: sandbox.dir, sums: new Map(versions.map((one) => [`runc/${one}/runc`, ''])) });
+}
+
+/** A host is prepared for one specification, with its pins. */
+function preparedFor(built: ClusterSpec): MachineDriver {
+  const driver = createDrivers({ nodeImage: () => expect.fail('no image is needed') })('local');
+  const provider = driver.provider ?? expect.fail('the local driver creates machines');
+  const isHostPrepared = async (_: unknown, spec: ClusterSpec) => spec.versions?.runc === built.versions?.runc;
+  return { ...driver, provider: { ...provider, isHostPrepared } };
 }
 
 async function open(observed: Seen, options: RuncOptions = {}, file: ClusterSpec = SPEC) {
@@ -65,7 +75,8 @@ describe.each([
   [FIXED_RUNC, { ...SPEC, versions: { runc: FIXED_RUNC } }],
 ])('a cluster with runc %s', (runc, built: ClusterSpec) => {
   it('has nothing to do', async () => {
-    const { spec, observed } = await open(await healthyCluster(built));
+    const seen = { ...(await healthyCluster(built)), hostPrepared: built === SPEC };
+    const { spec, observed } = await open(seen, { drivers: () => preparedFor(built) });
     expect(spec).toEqual(built);
     expect(makePlan(spec, observed)).toEqual([]);
   });
