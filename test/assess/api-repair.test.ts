@@ -220,6 +220,7 @@ describe('shipped objects', () => {
 describe('admission', () => {
   const apiVersion = 'admissionregistration.k8s.io/v1';
   const hanging = { clientConfig: { url: 'https://127.0.0.1:8443' } };
+  const ignored = { ...hanging, failurePolicy: 'Ignore' };
   const gone = { clientConfig: { service: { namespace: 'default', name: 'gone' } } };
   const policy = (kind: string, resource: string, rules: object, binding: object = {}): readonly KubeObject[] => {
     const resourceRules = [
@@ -255,13 +256,14 @@ describe('admission', () => {
     return findBlockedWrites(ctx, kube, async () => kube, stages);
   }
 
-  it.each([
-    ['the Lease of kube-scheduler', [webhookFor('Validating', 'a', ['*'], { ...hanging, failurePolicy: 'Ignore' })]],
-    ['the Lease of kube-scheduler', [webhookFor('Mutating', 'b', ['leases'], { ...hanging, failurePolicy: 'Ignore' })]],
-    ['the status of node w1', [webhookFor('Mutating', 'c', ['nodes/status'], hanging)]],
+  it.each<[string, readonly KubeObject[], string?]>([
+    ['the Lease of kube-scheduler', [webhookFor('Validating', 'a', ['*'], ignored)], 'hangs'],
+    ['the Lease of kube-scheduler', [webhookFor('Mutating', 'b', ['leases'], ignored)], 'hangs'],
+    ['the status of node w1', [webhookFor('Mutating', 'c', ['nodes/status'], hanging)], 'hangs'],
     [
       'new pods of speaker',
       [webhookFor('Validating', 'd', ['pods'], gone), webhookFor('Mutating', 'e', ['pods'], gone)],
+      'gone',
     ],
     [
       'updates of node w1',
@@ -276,14 +278,19 @@ describe('admission', () => {
       'the Lease of kube-scheduler',
       policy('MutatingAdmissionPolicy', 'leases', { mutations, reinvocationPolicy: 'Never', failurePolicy: 'Fail' }),
     ],
-  ])('names what blocks %s (%#)', async (what, objects) => {
+  ])('names what blocks %s (%#)', async (what, objects, failure = undefined) => {
     for (const object of objects) await applyObject(kube, object);
     const blockers = objects.filter(({ kind }) => !kind.endsWith('Policy'));
     try {
       const { by } = await until('the write is blocked', async () =>
         (await blocked()).find((one) => one.what === what),
       );
-      expect(by).toEqual(blockers.map(({ kind, metadata }) => ({ resource: kind.toLowerCase(), name: metadata.name })));
+      const expected = blockers.map(({ kind, metadata: { name } }) => ({
+        resource: kind.toLowerCase(),
+        name,
+        ...(failure === undefined ? { policy: name } : { webhook: `${name}.example.com`, failure }),
+      }));
+      expect(by).toEqual(expected);
     } finally {
       for (const object of blockers) await requestObject(kube, 'delete', object, { method: 'DELETE' });
     }
