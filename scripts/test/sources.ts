@@ -22,7 +22,7 @@ export interface Sources {
 
 const digest = (content: Buffer | string) => createHash('sha256').update(content).digest('hex');
 
-const MANUAL = /^(docs|site)\/|^(deploy\/.*|[^/]*)\.md$/;
+const MANUAL = /^(docs|site|scripts\/docs)\/|^(deploy\/.*|[^/]*)\.md$/;
 const isSource = (path: string): boolean => path !== RECORD_PATH && !MANUAL.test(path);
 
 /** Undefined if git fails, as it does outside a clone. */

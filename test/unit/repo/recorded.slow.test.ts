@@ -89,6 +89,7 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
     await run({ 'reports/split-brain': () => undefined });
     await run({}, [testNamed('change/etcd')]);
     commit('docs/page.md');
+    commit('scripts/docs/page.ts');
     commit('README.md');
     const first = root;
     git('clone', '--quiet', '.', `${first}-clone`);
