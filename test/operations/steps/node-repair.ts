@@ -5,14 +5,15 @@ import type { Diagnosis } from '../../../src/cli/commands/diagnose.ts';
 import type { Situation } from '../../../src/cluster/health/situations.ts';
 import { untilReadyOn } from '../../life/applications.ts';
 import { print, type Step, secondsSince } from '../../life/step.ts';
-import { ADDRESSES, CLUSTER, CLUSTER_FILE, ENDPOINT, mustOnMachine, quorate } from '../../support/cli.ts';
+import { ADDRESSES, CLUSTER_FILE, ENDPOINT, mustOnMachine, quorate } from '../../support/cli.ts';
 import { kubectl } from '../../support/kubectl.ts';
 import { takeWayOut } from '../../support/recover.ts';
 import { rack } from '../../support/site.ts';
 import { until } from '../../support/wait.ts';
 
 const VIP = new URL(ENDPOINT).hostname;
-const DEVICE = `${CLUSTER}-other`;
+/** A link's name has at most 15 characters. */
+const DEVICE = 'quorate-other';
 const MAC = '02:00:00:00:77:02';
 const PLUGIN = '/opt/cni/bin/bandwidth';
 const PROXY_ON_W2 = ['-n', 'kube-system', 'pod', '-l', 'k8s-app=kube-proxy', '--field-selector', 'spec.nodeName=w2'];
