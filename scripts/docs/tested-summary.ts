@@ -50,7 +50,6 @@ const NEVER = `## Never run
 - quorate on macOS or Windows.
 - Upstream's release servers, and so their binaries, images and signatures.
 - A real cloud. The AWS module and the cloud controller manager have run against an emulator.
-- Over SSH, an upgrade from a real older patch release. The current one with an older version number stands in.
 - The gateway across subnets without BGP.
 - RKE2 itself.
 - NFS, Longhorn, Rook and the EBS driver. GPUs, gVisor and Kata.`;

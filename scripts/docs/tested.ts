@@ -128,8 +128,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   '`diagnose` on a bad disk or link': { ssh: FAULTS },
   'operations with an attached volume and an admission webhook': {
     ssh: LIFE,
-    never:
-      "a CSI driver other than the tests' own; Kyverno, Gatekeeper; an upgrade from a real older patch, for which the current one with an older version number stands in; the pinned Traefik, for which v3.7.1 does",
+    never: "a CSI driver other than the tests' own; Kyverno, Gatekeeper",
   },
   'etcd maintenance': { local: 'change/etcd', adopted: 'adopt/operate' },
   'external etcd and load balancers': {
@@ -162,7 +161,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   'drop-ins of containerd': {
     ssh: 'life/extras',
     adopted: NO,
-    never: "a drop-in from `hostFiles`; a GPU, and NVIDIA's operator",
+    never: "a GPU, and NVIDIA's operator",
   },
   'a lost zone, and two': { ssh: OUTAGES },
   'a lost quorum': { local: 'histories/walk', ssh: OUTAGES, adopted: 'adopt/restore' },
