@@ -18,6 +18,8 @@ export interface ChildOptions extends Pick<SpawnOptions, 'cwd' | 'stdio'> {
 }
 
 const KILL_AFTER_MS = 5_000;
+/** Long enough for a remote command to get its own SIGKILL. */
+const ABANDON_AFTER_MS = 2 * KILL_AFTER_MS;
 const children = new Set<ChildProcess>();
 
 function endChildren(): void {
@@ -36,7 +38,17 @@ function watchExit(method: 'on' | 'off'): void {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process[method](signal, onSignal);
 }
 
-/** At the deadline or an abort, the process gets SIGTERM, and SIGKILL 5 s later. `ended` waits for its output too. */
+/** A process that waits for a hung disk survives SIGKILL, and ssh's ControlMaster keeps the pipes of a killed ssh. */
+function abandon(child: ChildProcess): Pick<Ended, 'exitCode' | 'signal'> {
+  for (const stream of child.stdio) stream?.destroy();
+  child.unref();
+  return child.exitCode === null ? { signal: child.signalCode ?? 'SIGKILL' } : { exitCode: child.exitCode };
+}
+
+/**
+ * At the deadline or an abort, the process gets SIGTERM, and SIGKILL 5 s later. `ended` waits for its output too, but
+ * for at most 10 s after the SIGTERM.
+ */
 export function startChild(
   [program = '', ...args]: readonly string[],
   { env, timeoutMs, signal, ...options }: ChildOptions,
@@ -47,18 +59,24 @@ export function startChild(
   // A process may exit without reading its input.
   child.stdin?.on('error', () => {});
   const timers: NodeJS.Timeout[] = [];
-  const stop = () => child.kill() && timers.push(setTimeout(() => child.kill('SIGKILL'), KILL_AFTER_MS));
   let timedOut = false;
+  let end: (ended: Ended) => void = () => {};
+  const ended = new Promise<Ended>((resolve) => {
+    end = resolve;
+  });
+  const stop = () => {
+    child.kill();
+    timers.push(setTimeout(() => child.kill('SIGKILL'), KILL_AFTER_MS));
+    timers.push(setTimeout(() => end({ ...abandon(child), timedOut }), ABANDON_AFTER_MS));
+  };
   const expire = () => {
     timedOut = true;
     stop();
   };
   if (timeoutMs > 0) timers.push(setTimeout(expire, timeoutMs));
   signal.addEventListener('abort', stop);
-  const ended = new Promise<Ended>((resolve) => {
-    child.on('error', (error) => child.pid === undefined && resolve({ timedOut, error }));
-    child.once('close', (code, by) => resolve({ exitCode: code ?? undefined, signal: by ?? undefined, timedOut }));
-  });
+  child.on('error', (error) => child.pid === undefined && end({ timedOut, error }));
+  child.once('close', (code, by) => end({ exitCode: code ?? undefined, signal: by ?? undefined, timedOut }));
   const forget = (): void => {
     for (const timer of timers) clearTimeout(timer);
     signal.removeEventListener('abort', stop);

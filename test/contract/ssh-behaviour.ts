@@ -143,6 +143,13 @@ export function sshBehaviour(lab: SshLab, spec: ClusterSpec): void {
     await waitForCount(marker, 0);
   });
 
+  it('keeps the deadline of a command that no signal ends, as on a hung disk', async () => {
+    // The shared connection keeps the pipes of ssh open for as long as this process has its output.
+    const running = reach().exec(ctx, ['sh', '-c', 'setsid sleep 4716 & wait'], { timeoutMs: 2_000 });
+    await expect(running).rejects.toMatchObject({ code: 'COMMAND_TIMED_OUT' });
+    await inside().exec(ctx, ['pkill', '-fx', 'sleep 4716'], { allowFailure: true });
+  });
+
   it('leaves nothing of a command whose connection is cut, and reports the machine', async () => {
     const running = reach().exec(ctx, ['sleep', '4713']);
     const ended = expect(running).rejects.toMatchObject({ code: 'MACHINE_UNREACHABLE' });

@@ -1,7 +1,7 @@
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type ExecOptions, runCommand } from '../../../src/core/command.ts';
 import { recordingContext } from '../../helpers/context.ts';
 
@@ -54,6 +54,25 @@ describe('a command', () => {
     const running = sh('exec sleep 60', {}, ctx);
     ctx.abort.abort();
     await expect(running).rejects.toMatchObject({ code: 'ABORTED' });
+  });
+
+  it.each([
+    ['its deadline', 'COMMAND_TIMED_OUT', 'exec sleep 600'],
+    ['its deadline, after its own exit', 'COMMAND_TIMED_OUT', 'exit 0'],
+    ['an abort', 'ABORTED', 'exec sleep 600'],
+  ])('ends at %s, although another process keeps its output open', async (_, code, rest) => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const ctx = recordingContext();
+    let running: Promise<unknown> | undefined;
+    const holder = await new Promise<string>((onOutput) => {
+      const timeoutMs = code === 'ABORTED' ? 0 : 100;
+      running = sh(`sleep 600 & echo $!; ${rest}`, { timeoutMs, onOutput }, ctx).catch((error: unknown) => error);
+    });
+    onTestFinished(() => void process.kill(Number(holder)));
+    if (code === 'ABORTED') ctx.abort.abort();
+    await vi.runAllTimersAsync();
+    expect(await running).toMatchObject({ code });
   });
 
   it('streams its output while it runs', async () => {
