@@ -9,12 +9,14 @@ import { scriptFile, textFile } from '../file.ts';
 import { HARDWARE_REPORT_PATH, KEPT_METRICS_DIR, MACHINE_METRICS_DIR, SCRIPTS_DIR } from '../paths.ts';
 import { sandbox } from '../sandbox.ts';
 import { renderScript } from '../script.ts';
+import keepInMemory from '../scripts/keep-in-memory.pl';
 import machineMetrics from '../scripts/machine-metrics.sh';
 
 const NODE_EXPORTER_UNIT = 'quorate-node-exporter.service';
 const MACHINE_METRICS_TIMER = 'quorate-machine-metrics.timer';
 const MACHINE_METRICS_SERVICE = 'quorate-machine-metrics.service';
 const MACHINE_METRICS_PATH = `${SCRIPTS_DIR}/machine-metrics`;
+const KEEP_IN_MEMORY_PATH = `${SCRIPTS_DIR}/keep-in-memory`;
 
 /** Only what rules and dashboards use: each collector costs time. */
 const COLLECTORS = [
@@ -41,6 +43,7 @@ export const exporter: Component = {
     scriptFile(MACHINE_METRICS_PATH, () => renderScript(machineMetrics)),
     textFile(unitPath(MACHINE_METRICS_SERVICE), metricsUnit),
     textFile(unitPath(MACHINE_METRICS_TIMER), metricsTimer),
+    scriptFile(KEEP_IN_MEMORY_PATH, () => keepInMemory, { restarts: NODE_EXPORTER_UNIT }),
     textFile(unitPath(NODE_EXPORTER_UNIT), exporterUnit),
   ],
   units: [NODE_EXPORTER_UNIT, MACHINE_METRICS_TIMER],
@@ -109,6 +112,9 @@ Group=nogroup
 NoNewPrivileges=yes
 ExecStart=${installPath} \\
   ${flags.join(' \\\n  ')}
+# The exporter and the hardware probe report a dead disk, so they must not need to read their code from it.
+ExecStartPost=-${KEEP_IN_MEMORY_PATH} ${installPath} /bin/bash
+AmbientCapabilities=CAP_IPC_LOCK
 Restart=always
 RestartSec=2
 TimeoutStopSec=3
