@@ -1,7 +1,7 @@
 // The disk probe on real file systems. The fence watcher cuts the power of a machine whose disk it reports as hung.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
@@ -10,8 +10,10 @@ import { hardwareProbeScript } from '../../src/node/components/hardware-probe.ts
 import type { DiskWrites } from '../../src/node/disk-writes.ts';
 import { parseHardwareReport } from '../../src/node/hardware-report.ts';
 import { withFixedTimeouts } from '../../src/node/script.ts';
+import keepInMemory from '../../src/node/scripts/keep-in-memory.pl';
+import { artifactPath } from '../support/artifacts.ts';
 import { LoopDisk } from '../support/loop-disk.ts';
-import { until } from '../support/wait.ts';
+import { DEADLINE_MS, until } from '../support/wait.ts';
 
 let directory: string;
 let disk: LoopDisk;
@@ -43,13 +45,18 @@ async function mount(type: 'btrfs' | 'tmpfs'): Promise<string> {
 
 /** `isDelayed`: its write never starts. A write is late after 2 s. */
 function startProbe(path: string, isDelayed = false): void {
-  const settings = { HARDWARE_REPORT_PATH: join(directory, 'report'), ROUND_SECONDS: 0.2, REPORT_SECONDS: 0.2 };
+  const settings = { HARDWARE_REPORT_PATH: join(directory, 'report.prom'), ROUND_SECONDS: 0.2, REPORT_SECONDS: 0.2 };
   const script = withFixedTimeouts(hardwareProbeScript({ ...settings, PROBED_DIRECTORIES: path }), () => 2);
   const programs = `ip() { :; }\n${isDelayed ? 'rm() { exec sleep 3600; }\n' : ''}`;
-  const probe = spawn('bash', ['-c', programs + script], { detached: true, stdio: 'ignore' });
+  startShell(programs + script);
+}
+
+/** Runs until the test ends, with its children. */
+function startShell(script: string, ...args: readonly string[]): void {
+  const shell = spawn('bash', ['-c', script, ...args], { cwd: directory, detached: true, stdio: 'ignore' });
   cleanups.push(async () => {
-    process.kill(-Number(probe.pid), 'SIGKILL');
-    await once(probe, 'exit');
+    process.kill(-Number(shell.pid), 'SIGKILL');
+    await once(shell, 'exit');
   });
 }
 
@@ -60,7 +67,7 @@ async function untilStalled(): Promise<string> {
 
 function untilDisk(what: string, holds: (disk: DiskWrites) => boolean): Promise<DiskWrites> {
   return until(what, async () => {
-    const report = await readFile(join(directory, 'report'), 'utf8');
+    const report = await readFile(join(directory, 'report.prom'), 'utf8');
     return parseHardwareReport(`${report}node_time_seconds 0\n`).diskWrites?.find(holds);
   });
 }
@@ -97,4 +104,23 @@ it('sees that Btrfs takes other writes while its own is late', async () => {
 it.each(['tmpfs', 'ext4'] as const)('takes no late write on an idle %s for a hang', async (type) => {
   startProbe(type === 'ext4' ? disk.path : await mount(type), true);
   expect(await untilStalled()).toBe('waiting');
+});
+
+it('has its report served by a node exporter whose program is on the hung disk', async () => {
+  const exporter = join(disk.path, 'node_exporter');
+  await copyFile(await artifactPath('node_exporter'), exporter);
+  const flags =
+    '--web.listen-address=127.0.0.1:0 --collector.disable-defaults --collector.{time,textfile{,.directory=.}}';
+  startShell(`perl -e "$1" "$0" && exec "$0" ${flags} 2>log`, exporter, keepInMemory);
+  const readAddress = async () =>
+    /"Listening on" address=(\S+)/.exec(await readFile(join(directory, 'log'), 'utf8'))?.[1];
+  const address = await until('the exporter listens', readAddress);
+  startProbe(disk.path);
+  await untilOk();
+  // As memory pressure does, this evicts the code that the exporter has not run yet.
+  await execa('sh', ['-ec', 'sync "$0"; dd if="$0" iflag=nocache count=0', exporter]);
+  await disk.hang();
+  await untilStalled();
+  const response = await fetch(`http://${address}/metrics`, { signal: AbortSignal.timeout(DEADLINE_MS / 10) });
+  expect(parseHardwareReport(await response.text()).diskWrites).toMatchObject([{ state: 'hung' }]);
 });
