@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { wipeMachine } from '../../src/change/own/wipe-machine.ts';
 import { inspectMachine, readMachineFacts } from '../../src/cluster/observe/machine-facts.ts';
 import { silentContext } from '../../src/core/context.ts';
@@ -143,11 +143,23 @@ export function sshBehaviour(lab: SshLab, spec: ClusterSpec): void {
     await waitForCount(marker, 0);
   });
 
-  it('keeps the deadline of a command that no signal ends, as on a hung disk', async () => {
-    // The shared connection keeps the pipes of ssh open for as long as this process has its output.
-    const running = reach().exec(ctx, ['sh', '-c', 'setsid sleep 4716 & wait'], { timeoutMs: 2_000 });
-    await expect(running).rejects.toMatchObject({ code: 'COMMAND_TIMED_OUT' });
-    await inside().exec(ctx, ['pkill', '-fx', 'sleep 4716'], { allowFailure: true });
+  it('keeps its deadline if the login shell hangs, as it does on a hung disk', async () => {
+    const machine = reach();
+    await machine.exec(ctx, ['true']);
+    // The shared connection keeps the pipes of a killed ssh open for as long as the remote shell runs.
+    await inside().exec(ctx, [
+      'sh',
+      '-c',
+      'echo sleep 4716 | cat - /root/.bashrc > /root/slow; mv -b /root/slow /root/.bashrc',
+    ]);
+    onTestFinished(async () => {
+      await inside().exec(ctx, ['sh', '-c', 'mv /root/.bashrc~ /root/.bashrc; pkill -fx "sleep 4716"']);
+    });
+    // On a slow host, the check of the connection meets the hang first.
+    await expect(machine.exec(ctx, ['true'], { timeoutMs: 2_000 })).rejects.toMatchObject({
+      code: expect.stringMatching(/COMMAND_TIMED_OUT|MACHINE_UNREACHABLE/),
+    });
+    expect((await inside().exec(ctx, ['pgrep', '-fx', 'sleep 4716'])).stdout).not.toBe('');
   });
 
   it('leaves nothing of a command whose connection is cut, and reports the machine', async () => {
