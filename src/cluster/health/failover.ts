@@ -48,9 +48,11 @@ export const failoverWorks: Condition = {
 export const blockedFailoverPaths: SituationRule = (spec, observed) => {
   const tolerance = toleranceOf(spec, observed);
   const blocked = tolerance.paths.filter(({ state }) => state === 'blocked');
-  const ends = blocked.flatMap(({ from, to }) => [to, from]).filter((name) => observed.machines[name]?.facts);
+  const ends = blocked.flatMap(({ from, to }) => [to, from]);
   const share = (name: string) => ends.filter((end) => end === name).length;
-  const names = [...new Set(ends)].sort((a, b) => share(b) - share(a));
+  const all = [...new Set(ends)].sort((a, b) => share(b) - share(a));
+  // The command needs a login.
+  const names = all.filter((name) => observed.machines[name]?.facts);
   if (names.length === 0) return [];
   const ports = new Set(
     blocked.map(({ port }) => (port === undefined ? 'VRRP (IP protocol 112)' : `TCP port ${port}`)),
@@ -61,7 +63,7 @@ export const blockedFailoverPaths: SituationRule = (spec, observed) => {
     {
       id: 'node-cut-off',
       kind: 'inspect',
-      title: `${what} ${ports.size === 1 ? 'is' : 'are'} blocked between ${names.toSorted().join(' and ')}`,
+      title: `${what} ${ports.size === 1 ? 'is' : 'are'} blocked between ${all.toSorted().join(' and ')}`,
       found: problemsOf(tolerance).map(({ text }) => text),
       explains: [...explainsAll(['failover']), ...(isVrrpBlocked ? explainsOn(names, ['vip']) : [])],
       machines: names,

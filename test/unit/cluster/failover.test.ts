@@ -8,7 +8,7 @@ import { checkQuorumGate } from '../../../src/change/engine/gate.ts';
 import { failoverRefusal } from '../../../src/change/engine/gate-failover.ts';
 import { PROBE_PATHS_SCRIPT, probeFailoverPaths } from '../../../src/cluster/failover/probe.ts';
 import { toleranceOf } from '../../../src/cluster/failover/tolerance.ts';
-import { failoverWorks } from '../../../src/cluster/health/failover.ts';
+import { blockedFailoverPaths, failoverWorks } from '../../../src/cluster/health/failover.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { buildClusterState } from '../../../src/dashboard/monitor/compose.ts';
 import { verdictOf } from '../../../src/dashboard/ui/model/verdict.ts';
@@ -69,6 +69,20 @@ const refused = (spec: ClusterSpec, seen: Seen, isOff = true) =>
     .filter((machine) => failoverRefusal(spec, seen, 'reboot', { machine, kind: 'restart', isOff }));
 
 describe('a blocked path', () => {
+  it('is not reported between the two machines that fail to reach a third one without a login', async () => {
+    const seen = await probed(STACKED, /cp[23] cp1 2380/);
+    const machines = Object.values(seen.machines).map((one) => [
+      one.name,
+      one.name === 'cp1' ? { ...one, facts: undefined } : one,
+    ]);
+    expect(blockedFailoverPaths(STACKED, { ...seen, machines: Object.fromEntries(machines) })).toMatchObject([
+      {
+        title: 'TCP port 2380 is blocked between cp1 and cp2 and cp3',
+        command: 'quorate machine exec cp2,cp3 -- nft list ruleset',
+      },
+    ]);
+  });
+
   it.each<[string, ClusterSpec, RegExp, readonly string[]]>([
     ['between followers', STACKED, FOLLOWERS, ['cp1 writes']],
     ['between followers, one way', STACKED, /cp2 cp3 2380/, []],
