@@ -20,6 +20,7 @@ import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { checkAll } from '../../core/obstacles.ts';
 import { recordObject } from '../../node/cluster-record.ts';
+import { csrApproval } from '../../node/components/approval.ts';
 import { expectedCertificates } from '../../pki/expected.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import { isCurrent, recordedEndpoint } from '../endpoint/addresses.ts';
@@ -28,7 +29,7 @@ import { clearPending, markPending } from '../endpoint/marks.ts';
 import { restartKubeProxy } from '../endpoint/objects.ts';
 import { refuseUnfinishedRecovery } from '../engine/guard.ts';
 import { diffFileGroup } from '../files/managed-files.ts';
-import { fileGroupInput, startupFileGroup } from '../files/node-groups.ts';
+import { componentSteps, fileGroupInput, startupFileGroup } from '../files/node-groups.ts';
 import { refuseNewNames } from '../phases/company-cas.ts';
 import { nodeBalancerSteps } from '../phases/node-balancers.ts';
 import { type RepairPhase, SERIAL_LANE, type Step } from '../step.ts';
@@ -166,7 +167,8 @@ function admitSteps({ spec, observed, move }: Scene): readonly Step[] {
   return move.others.flatMap(({ machine }) => {
     const input = fileGroupInput(spec, observed, machine);
     return [
-      ...(input === undefined ? [] : networkSteps(input)),
+      // A kubelet may ask for its Node's former address, and a certificate for that would look like another move.
+      ...(input === undefined ? [] : [...networkSteps(input), ...componentSteps(input, [csrApproval])]),
       ...nodeBalancerSteps(spec, observed, [machine]),
       ...balancerSteps(spec, observed, machine, SERIAL_LANE),
     ];

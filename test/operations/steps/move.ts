@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import { expect } from 'vitest';
 import type { V1Pod } from '../../../src/cluster/kube/api-types.ts';
 import { silentContext } from '../../../src/core/context.ts';
+import { APPROVE_PATH } from '../../../src/node/components/approval.ts';
 import { print, type Step, secondsSince, status } from '../../life/step.ts';
 import {
   ADDRESSES,
@@ -27,6 +28,7 @@ type Name = keyof typeof ADDRESSES;
 
 const ALL: readonly Name[] = [...CONTROL_PLANES, ...WORKERS];
 const UP = ['up', '--yes', '-f', CLUSTER_FILE];
+const APPROVER = 'frequent-approver';
 const SLOWLY = { everyMs: 2_000 };
 
 const onConsole = async (name: Name, script: string): Promise<string> =>
@@ -113,7 +115,12 @@ export const moveHost: Step = {
     siteAddresses.moveHost(CLUSTER_FILE, 12);
     await carry(['cp2']);
     const startMs = Date.now();
-    await onCluster('up', '--yes');
+    // The timer would only sometimes meet the kubelet's request for its former address.
+    await mustOnMachine(
+      'cp1',
+      `systemd-run --collect --unit ${APPROVER} -p Restart=always -p RestartSec=2 -p StartLimitIntervalSec=0 ${APPROVE_PATH}`,
+    );
+    await onCluster('up', '--yes').finally(() => mustOnMachine('cp1', `systemctl stop ${APPROVER}`));
     print(`up took ${secondsSince(startMs)}`);
     await expectNewAddressesInApi();
     expect(await identities()).toEqual(before);

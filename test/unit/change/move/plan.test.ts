@@ -230,6 +230,14 @@ describe('two hosts have swapped their addresses', () => {
   });
 });
 
+it.each(['cp2', 'w1'])('the approvers of kubelet certificates learn the new address before %s starts', (name) => {
+  const spec = edited(old, { [name]: '10.88.0.99' });
+  const ids = steps(spec, at(spec)).map(({ id }) => id);
+  const before = ids.slice(0, ids.indexOf(`${name}/start`));
+  const others = ['cp1', 'cp2', 'cp3'].filter((one) => one !== name);
+  expect(before.filter((id) => id.endsWith('/approval'))).toEqual(others.map((one) => `${one}/approval`));
+});
+
 describe('a restore', () => {
   const replaced = (spec: ClusterSpec, observed: Observation) =>
     withObserved(replaceOldAddresses, observed)
