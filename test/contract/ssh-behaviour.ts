@@ -147,13 +147,9 @@ export function sshBehaviour(lab: SshLab, spec: ClusterSpec): void {
     const machine = reach();
     await machine.exec(ctx, ['true']);
     // The shared connection keeps the pipes of a killed ssh open for as long as the remote shell runs.
-    await inside().exec(ctx, [
-      'sh',
-      '-c',
-      'echo sleep 4716 | cat - /root/.bashrc > /root/slow; mv -b /root/slow /root/.bashrc',
-    ]);
+    await inside().writeFiles(ctx, [{ path: '/root/.bashrc', content: 'sleep 4716\n', mode: 0o644 }]);
     onTestFinished(async () => {
-      await inside().exec(ctx, ['sh', '-c', 'mv /root/.bashrc~ /root/.bashrc; pkill -fx "sleep 4716"']);
+      await inside().exec(ctx, ['sh', '-c', 'rm /root/.bashrc; pkill -fx "sleep 4716"']);
     });
     // On a slow host, the check of the connection meets the hang first.
     await expect(machine.exec(ctx, ['true'], { timeoutMs: 2_000 })).rejects.toMatchObject({
