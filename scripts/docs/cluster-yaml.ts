@@ -6,6 +6,9 @@ import { ownedTable } from './owned.ts';
 const TEXT = `The file is YAML 1.2, in UTF-8 or UTF-16.
 
 - Quote strings that look like numbers: \`rack: "007"\`, \`kubernetes: "1.30"\`. \`on\`, \`yes\` and \`no\` are strings.
+- Helm and Kubernetes read \`no\` as false and \`0644\` as octal. In chart values and component settings, \`validate\`, \`plan\` and \`up\`
+  warn of each such difference. Write \`false\` and \`420\`, or quote the text.
+- Variables such as \`\${NAME}\` are not substituted, and get a warning. If you mean that text, write \`!!str \${NAME}\`.
 - An empty label is \`""\`: \`node-role.kubernetes.io/worker: ""\`.
 - Machines can share fields through YAML anchors. quorate ignores top-level fields that begin with \`x-\`, so you can define them there:
   \`x-large: &large { role: worker, local: { memory: 8GiB } }\`, then \`{ name: worker1, <<: *large }\`.

@@ -1,24 +1,17 @@
 // Kubernetes objects in YAML: the user's manifests, and what Helm has rendered.
 import { LineCounter, parseAllDocuments, type ScalarTag } from 'yaml';
 import type { ObjectRef } from '../cluster/charts/record.ts';
+import { readAsKubernetes } from '../core/kubernetes-yaml.ts';
 import type { KubeObject } from '../node/object.ts';
 
-/** Kubernetes and Helm read YAML 1.1, where `0644` is octal and `yes` is true. */
-const YAML_1_1: readonly ScalarTag[] = [
-  {
-    tag: 'tag:yaml.org,2002:bool',
-    default: true,
-    test: /^(?:[yYnN]|[Yy]es|YES|[Nn]o|NO|[Oo]n|ON|[Oo]ff|OFF)$/,
-    resolve: (text) => /^(?:y|yes|on)$/i.test(text),
-  },
-  { tag: 'tag:yaml.org,2002:int', default: true, test: /^[-+]?0[0-7]+$/, resolve: (text) => Number.parseInt(text, 8) },
-];
+/** Decides the type of every value without quotes or a tag. `<<` is left to the tag for merges. */
+const PLAIN: ScalarTag = { tag: '!plain', default: true, test: /^(?!<<$)/, resolve: readAsKubernetes };
 
 /** The documents that are not empty. Throws an Error with the line, and never with its text. */
 export function parseDocuments(text: string): readonly unknown[] {
   const lineCounter = new LineCounter();
   const options = { merge: true, uniqueKeys: false, prettyErrors: false, logLevel: 'silent', lineCounter } as const;
-  return parseAllDocuments(text, { ...options, customTags: (tags) => [...YAML_1_1, ...tags] }).flatMap((document) => {
+  return parseAllDocuments(text, { ...options, customTags: (tags) => [PLAIN, ...tags] }).flatMap((document) => {
     const [error] = document.errors;
     const lineOf = (offset: number) => `line ${lineCounter.linePos(offset).line}`;
     if (error)

@@ -203,7 +203,8 @@ async function readSpec(
   defaultTimeFactor(spec.timeFactor);
   const { http: HTTP_PROXY, https: HTTPS_PROXY } = spec.proxy ?? {};
   for (const password of proxyPasswords({ HTTP_PROXY, HTTPS_PROXY })) ctx.redactor.add(password);
-  for (const { path, message } of showWarnings ? warnings : []) ctx.emit('warning', { text: `${path}: ${message}` });
+  for (const { path, message, fix } of showWarnings ? warnings : [])
+    ctx.emit('warning', { text: `${message.startsWith(path) ? '' : `${path}: `}${message}; fix: ${fix}` });
   if (warnIfLab && options.cluster && (await (await import('../lab/record-path.ts')).isLab(spec.name))) {
     const text = `${spec.name} is a lab built with kubeadm, so this command may report faults that it does not have; use: quorate lab check`;
     ctx.emit('warning', { text });

@@ -1,13 +1,11 @@
 // Reports invisible and lookalike characters in cluster.yaml, instead of the errors that they cause.
 import { hiddenCharacter, normalizeCharacters, suspiciousCharacters } from '../core/yaml-characters.ts';
-import { type Finding, type Problem, type SpecPath, warning } from './problem.ts';
+import { type Finding, mayBeSecret, type Problem, type SpecPath, warning } from './problem.ts';
 import { formatValue } from './shape.ts';
 
 /** Warns of invisible characters in values that may have them, such as paths. */
 export function* checkCharacters(value: unknown, path: SpecPath = []): Iterable<Finding> {
-  // The warning quotes the value, and a chart's values and a file's content may be passwords.
-  if (path[1] === 'addons' && path[3] === 'values') return;
-  if (path[1] === 'hostFiles' && path[3] === 'content') return;
+  if (mayBeSecret(path)) return;
   if (typeof value === 'string') {
     const hidden = hiddenCharacter(value);
     if (hidden) yield warning(path, `${formatValue(value)} has ${hidden.what}`, `${hidden.fix}, unless it is intended`);

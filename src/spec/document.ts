@@ -11,10 +11,11 @@ import {
 } from 'yaml';
 import { messageOf } from '../core/errors.ts';
 import { stripTrailingDocumentMarker } from '../core/yaml.ts';
-import { brokenAlias, coercedNumericKeys, nodeAt, pathOfPair, plainTextAt } from './nodes.ts';
+import { brokenAlias, nodeAt, pathOfPair, plainTextAt } from './nodes.ts';
 import { extraDocumentsHint } from './other-tools.ts';
 import { formatPath, type SpecPath } from './problem.ts';
 import { hasIPv6, IPV6_UNSUPPORTED } from './syntax.ts';
+import { type Written, writtenValues } from './written.ts';
 
 /** Line and column start at 1. */
 interface Place {
@@ -44,8 +45,8 @@ export interface SpecDocument {
   has(path: SpecPath): boolean;
   /** A value without quotes as it was written: 1.30, 007. */
   written(path: SpecPath): string | undefined;
-  /** Keys that YAML parses as a different number than written: 1.30 becomes 1.3. */
-  readonly respeltKeys: readonly { readonly path: SpecPath; readonly written: string }[];
+  /** Only for a document that has a value. */
+  writtenValues(): readonly Written[];
 }
 
 /** Never throws: errors are in the result. */
@@ -78,7 +79,7 @@ export function readDocument(text: string): SpecDocument {
     },
     has: (path) => find(path).depth === path.length,
     written: (path) => plainTextAt(document, path),
-    respeltKeys: coercedNumericKeys(document),
+    writtenValues: () => writtenValues(document),
     place: (path, at = 'value') => {
       const found = find(path);
       // For a missing path, the key of its parent is the best place.

@@ -16,6 +16,7 @@ export interface JsonSchema {
   readonly const?: string;
   readonly pattern?: string;
   readonly minLength?: number;
+  readonly anyOf?: readonly JsonSchema[];
   readonly default?: unknown;
   readonly examples?: readonly unknown[];
 }

@@ -10,8 +10,9 @@ import { checkSemantics } from './checks/index.ts';
 import { readDocument, type SpecDocument } from './document.ts';
 import { withValues } from './edit.ts';
 import { clusterFileText } from './export.ts';
+import { checkMisreadings } from './misreadings.ts';
 import { detectOtherToolFile } from './other-tools.ts';
-import { type Finding, formatPath, formatReport, type Problem, warning } from './problem.ts';
+import { type Finding, formatPath, formatReport, type Problem } from './problem.ts';
 import { isoDate } from './releases.ts';
 import { resolveSpec } from './resolve.ts';
 import type { ClusterFile } from './schema.ts';
@@ -96,7 +97,8 @@ function check(text: string, options: ParseOptions): { readonly problems: readon
   if (document.value === undefined) return { problems: syntaxProblems(document) };
   const { findings, draft, file } = checkSchema(document);
   const meaning = checkSemantics(draft, options.today);
-  const all = [...findings, ...meaning, ...checkKeys(document), ...checkCharacters(file)];
+  const found = [...findings, ...meaning, ...checkCharacters(file)];
+  const all = [...found, ...unlessReported([...checkMisreadings(document.writtenValues())], found)];
   const problems = placed(
     document,
     all.map((finding) => soften(finding, options)),
@@ -104,11 +106,10 @@ function check(text: string, options: ParseOptions): { readonly problems: readon
   return { problems: [...syntaxProblems(document), ...problems], ...(file === undefined ? {} : { file }) };
 }
 
-function checkKeys({ respeltKeys }: SpecDocument): readonly Finding[] {
-  return respeltKeys.map(({ path, written }) => {
-    const message = `${written} without quotes is the number ${path.at(-1)}`;
-    return warning(path, message, `put it in quotes: "${written}"`, { at: 'key' });
-  });
+/** One mistake gets one message: a guess about a value is left out if another check has refused the value. */
+function unlessReported(guesses: readonly Finding[], found: readonly Finding[]): readonly Finding[] {
+  const refused = found.filter(({ kind }) => kind !== 'warning').map(({ path }) => formatPath(path));
+  return guesses.filter(({ path }) => !refused.includes(formatPath(path)));
 }
 
 function soften(finding: Finding, options: ParseOptions): Finding {

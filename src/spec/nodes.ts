@@ -48,17 +48,22 @@ function pairIn(document: Document.Parsed, map: YAMLMap, key: string): Pair | un
   if (own !== undefined) return own;
   return map.items
     .filter((item) => isMergeKey(item.key))
-    .map(({ value }) => resolved(document, value))
-    .flatMap((source) => (isSeq(source) ? source.items.map((item) => resolved(document, item)) : [source]))
-    .map((source) => (isMap(source) ? pairIn(document, source, key) : undefined))
+    .flatMap((pair) => mergedMaps(document, pair))
+    .map((source) => pairIn(document, source, key))
     .find((pair) => pair !== undefined);
 }
 
-function resolved(document: Document.Parsed, node: unknown): unknown {
+/** The maps that a `<<` names. */
+export function mergedMaps(document: Document.Parsed, { value }: Pair): readonly YAMLMap[] {
+  const source = resolved(document, value);
+  return (isSeq(source) ? source.items.map((item) => resolved(document, item)) : [source]).filter(isMap);
+}
+
+export function resolved(document: Document.Parsed, node: unknown): unknown {
   return isAlias(node) ? node.resolve(document) : node;
 }
 
-function isMergeKey(key: unknown): boolean {
+export function isMergeKey(key: unknown): boolean {
   return isScalar(key) && typeof key.value === 'symbol';
 }
 
@@ -73,21 +78,6 @@ export function pathOfPair(pair: Pair, ancestors: readonly unknown[]): SpecPath 
 
 function isKeyed(entry: unknown): entry is { key: { value: unknown } } {
   return isScalar((entry as { key?: unknown } | null)?.key);
-}
-
-/** Keys that YAML parses as a different number than written: 1.30 becomes 1.3. */
-export function coercedNumericKeys(
-  document: Document.Parsed,
-): readonly { readonly path: SpecPath; readonly written: string }[] {
-  const keys: { path: SpecPath; written: string }[] = [];
-  visit(document, {
-    Pair(_, pair, ancestors) {
-      const key = pair.key;
-      if (!isScalar(key) || typeof key.value !== 'number' || key.source === String(key.value)) return;
-      keys.push({ path: pathOfPair(pair, ancestors), written: key.source ?? '' });
-    },
-  });
-  return keys;
 }
 
 /** The first alias without an anchor, or the first merged value that is not a map. */

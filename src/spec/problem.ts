@@ -58,6 +58,25 @@ export function formatPath(path: SpecPath): string {
   return text;
 }
 
+interface Field {
+  readonly depth: number;
+  /** True for the paths below the field. */
+  contains(path: SpecPath): boolean;
+}
+
+/** A field as the reference names it: `spec.addons[].values`, with `*` for any key. */
+export function fieldOf(name: string): Field {
+  const steps = name.replaceAll('[]', '.*').split('.');
+  const contains = (path: SpecPath) =>
+    path.length > steps.length && steps.every((step, index) => step === '*' || step === path[index]);
+  return { depth: steps.length, contains };
+}
+
+/** Messages do not quote these values. */
+export function mayBeSecret([, field, , part]: SpecPath): boolean {
+  return (field === 'addons' && part === 'values') || (field === 'hostFiles' && part === 'content');
+}
+
 /** Longer lines are cut around the caret. */
 const MAX_EXCERPT = 110;
 
@@ -75,10 +94,10 @@ export function formatProblem(file: string, text: string, problem: Problem): str
   return [`${file}:${line}:${column}: ${label}${message}`, ...shown, `  fix: ${fix}`].join('\n');
 }
 
-/** The content of a host file can be secret. A syntax error has no path, so any later line may be such content. */
+/** Host files and values can be secret. A syntax error has no path, so any later line may be such content. */
 function mayShowContent(text: string, { path, line }: Problem): boolean {
   const isAfter = text.split('\n', line).some((earlier) => /^[^#]*\bhostFiles\b/.test(earlier));
-  return path.startsWith('spec.hostFiles') || (path === '' && isAfter);
+  return /^spec\.(?:hostFiles|addons\[\d+\]\.values\b)/.test(path) || (path === '' && isAfter);
 }
 
 function excerpt(text: string, { line, column, length }: Problem): readonly string[] {

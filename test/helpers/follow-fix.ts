@@ -1,6 +1,7 @@
 // Does to a cluster.yaml what the fixes of `quorate validate` say, word for word.
 import { parse } from 'yaml';
 import { QuorateError } from '../../src/core/errors.ts';
+import { writeYaml } from '../../src/core/yaml.ts';
 import { parseSpec } from '../../src/spec/load.ts';
 import type { Problem } from '../../src/spec/problem.ts';
 import { deepMerge, type Fields, isMap, ownValue } from '../../src/spec/values.ts';
@@ -93,4 +94,9 @@ function follow(file: Fields, path: Path, fix: string): void {
   const [, text = '', more = ''] = pattern?.exec(fix) ?? [];
   if (act === undefined) throw new Error(`cannot follow "${fix}" for ${JSON.stringify(ownValue(file, path))}`);
   act(text, more);
+}
+
+/** The file of `clusterWith` as text, with more lines of spec at its end. */
+export function clusterText(lines: string): string {
+  return `${writeYaml(clusterWith({}), { flowFrom: /^machines$/ })}${lines.replace(/^(?=.)/gm, '  ')}\n`;
 }
