@@ -57,6 +57,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/cluster/startup': 'main life operations',
   'src/core': 'main contract install',
   'src/dashboard': 'monitoring/alerts monitoring/large',
+  'src/diagnosis': DIAGNOSES,
   'src/doctor': 'adopt/tutorial contract/connections contract/preflight contract/host-errors clusters/ssh vm',
   'src/drills': `${DRILLS} contract/porcupine`,
   'src/lab': 'clusters/labs',

@@ -1,11 +1,13 @@
 // What `quorate diagnose` finds in a cluster, as findings of its adoption.
+
 import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
-import { type Situation, situationsOf } from '../cluster/health/situations.ts';
+import type { Situation } from '../cluster/health/finding.ts';
 import { inspectCluster } from '../cluster/observe/inspect-cluster.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import { hasReadApi, type Observation } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { ifPresent, isPresent } from '../core/reading.ts';
+import { situationsOf } from '../diagnosis/rules/situations.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { blocker, type Finding, fault } from './finding.ts';
 

@@ -1,5 +1,5 @@
 // What `quorate diagnose` finds, reduced to the one cause that a stalled wait shows.
-import type { Situation } from '../cluster/health/situations.ts';
+import type { Situation } from '../cluster/health/finding.ts';
 import { STEP_LABELS } from '../cluster/next-step.ts';
 import type { StallCause } from '../core/events.ts';
 import type { Diagnosis } from './commands/diagnose.ts';

@@ -18,7 +18,6 @@ import { ifPresent } from '../core/reading.ts';
 import { packFiles } from '../core/tar.ts';
 import { count } from '../core/terminal/format.ts';
 import { firstLine } from '../core/text.ts';
-import { examineMachines } from '../doctor/examine.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import { type CleanFiles, Collection, type Unread } from './collection.ts';
 import { API_SECRETS, collectFromApi, learnFromApi } from './from-api.ts';
@@ -33,6 +32,8 @@ export interface SupportOptions {
   readonly lines: number;
   /** quorate's version and platform. */
   readonly version: object;
+  /** Gives the content of recover.yaml. */
+  readonly diagnose: (observed: Observation) => Promise<object>;
 }
 
 export interface SupportReport {
@@ -62,7 +63,7 @@ export async function writeSupportBundle(ctx: Context, fleet: Fleet, options: Su
   await learnFromHost(collection, spec);
   await collectFromHost(collection, spec);
   const observed = await collection.attempt('status.yaml', () => inspect(ctx, fleet, { skipPins: false }));
-  if (observed !== undefined) await collectStatus(ctx, collection, fleet, observed);
+  if (observed !== undefined) await collectStatus(collection, fleet, observed, options);
   const machines = options.machines ?? defaultMachines(fleet, observed);
   await mapLimit(machines, MACHINES_AT_ONCE, async (name) => {
     const { state = 'running', facts, error } = observed?.machines[name] ?? {};
@@ -84,11 +85,16 @@ export async function writeSupportBundle(ctx: Context, fleet: Fleet, options: Su
   return { cluster: spec.name, path, sizeBytes, files: [...files.keys()], machines, searchedSecrets, unread };
 }
 
-async function collectStatus(ctx: Context, collection: Collection, fleet: Fleet, observed: Observation): Promise<void> {
+async function collectStatus(
+  collection: Collection,
+  fleet: Fleet,
+  observed: Observation,
+  { diagnose }: SupportOptions,
+): Promise<void> {
   const parts: Readonly<Record<string, () => object | Promise<object>>> = {
     'status.yaml': () => statusReport(fleet.spec, observed),
     'health.yaml': () => evaluate(HEALTH_CONDITIONS, fleet.spec, observed),
-    'recover.yaml': () => examineMachines(ctx, fleet, observed),
+    'recover.yaml': () => diagnose(observed),
     'releases.yaml': () => observed.charts?.revisions ?? [],
   };
   for (const [name, read] of Object.entries(parts))

@@ -1,8 +1,9 @@
 // An operator who runs commands, and does what `quorate diagnose` says afterwards.
+
 import { expect } from 'vitest';
 import { splitCommandLine } from '../../src/change/by-hand/translate.ts';
 import type { Diagnosis } from '../../src/cli/commands/diagnose.ts';
-import type { Situation } from '../../src/cluster/health/situations.ts';
+import type { Situation } from '../../src/cluster/health/finding.ts';
 import type { Writer } from '../support/creating-client.ts';
 import { interrupt } from '../support/interrupt.ts';
 import { losePermanently } from '../support/loss.ts';

@@ -1,9 +1,10 @@
 // What `quorate diagnose` says, and its way out typed as it stands.
+
 import { execa } from 'execa';
 import { expect } from 'vitest';
 import type { Diagnosis } from '../../src/cli/commands/diagnose.ts';
 import type { HealthReport } from '../../src/cli/commands/health.ts';
-import type { Situation } from '../../src/cluster/health/situations.ts';
+import type { Situation } from '../../src/cluster/health/finding.ts';
 import { CLUSTER_FILE, mustRun, quorate } from './cli.ts';
 import { until } from './wait.ts';
 

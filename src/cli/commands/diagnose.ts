@@ -11,12 +11,10 @@ import {
   findProblems,
 } from '../../cluster/health/condition.ts';
 import { isLostQuorum } from '../../cluster/health/etcd-conditions.ts';
+import type { Situation } from '../../cluster/health/finding.ts';
+import { machinesOf } from '../../cluster/health/finding.ts';
 import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
-import { machinesOf } from '../../cluster/health/layers/fold.ts';
 import { healthNotes } from '../../cluster/health/notes.ts';
-import { totalLoss } from '../../cluster/health/quorum-situations.ts';
-import { type Situation, situationsOf } from '../../cluster/health/situations.ts';
-import { remainingProblems, unexplainedProblems } from '../../cluster/health/unexplained.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { pendingClaimNotes } from '../../cluster/kube/pending-claims.ts';
 import { withStrandedVolumes } from '../../cluster/kube/stranded-volumes.ts';
@@ -26,8 +24,6 @@ import { inspect } from '../../cluster/observe/inspect-cluster.ts';
 import { probeLinks } from '../../cluster/observe/links.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import type { InspectionProgress } from '../../cluster/observe/progress.ts';
-import { readProfiles } from '../../cluster/peers/gather.ts';
-import { hazardNotes } from '../../cluster/peers/notes.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
@@ -40,9 +36,7 @@ import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { firstLine } from '../../core/text.ts';
 import { throwIfAborted } from '../../core/wait.ts';
-import { findSymptoms, type MachineExamination } from '../../doctor/examine.ts';
-import { hostsOf } from '../../doctor/host-causes.ts';
-import { withAdvice } from '../../doctor/node-faults.ts';
+import { withAdvice } from '../../diagnosis/advice/node-faults.ts';
 import {
   examineSuspects,
   machinesToCompare,
@@ -50,12 +44,19 @@ import {
   prefetchProfiles,
   type SuspectReport,
   suspectNames,
-} from '../../doctor/suspects.ts';
-import { readReboots, withoutRebootNotes, withUnfinishedRuns } from '../../doctor/unfinished-runs.ts';
+} from '../../diagnosis/advice/suspects.ts';
+import { hostsOf } from '../../diagnosis/causes/host-settings.ts';
+import { readReboots, withoutRebootNotes, withUnfinishedRuns } from '../../diagnosis/causes/unfinished-runs.ts';
+import { withLastErrors } from '../../diagnosis/gather/logs.ts';
+import { readProfiles } from '../../diagnosis/peers/gather.ts';
+import { hazardNotes } from '../../diagnosis/peers/notes.ts';
+import { findSymptoms, type MachineExamination } from '../../diagnosis/rules/examination.ts';
+import { totalLoss } from '../../diagnosis/rules/quorum-situations.ts';
+import { situationsOf } from '../../diagnosis/rules/situations.ts';
+import { remainingProblems, unexplainedProblems } from '../../diagnosis/unexplained.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { groupBy } from '../../spec/checks/view.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { withLastErrors } from '../../support/last-errors.ts';
 import type { CommandDefinition, Result, Session } from '../command.ts';
 import { exitCodeOf, type PartialLook, renderPartialLook, untilTimeout } from '../operations/until-timeout.ts';
 import { noteLines } from '../render/notes.ts';

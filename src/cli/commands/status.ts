@@ -12,7 +12,7 @@ import { type StatusReport, statusReport } from '../../cluster/status.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { sharing } from '../../core/sharing.ts';
-import { examineMachines } from '../../doctor/examine.ts';
+import { examineMachines } from '../../diagnosis/rules/examination.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { type PartialLook, renderPartialLook, renderUnread, untilTimeout } from '../operations/until-timeout.ts';

@@ -5,6 +5,7 @@ import { QuorateError } from '../../core/errors.ts';
 import { bytes, count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { shellQuote } from '../../core/text.ts';
+import { examineMachines } from '../../diagnosis/rules/examination.ts';
 import { DEFAULT_WORKERS, type SupportReport, writeSupportBundle } from '../../support/support-bundle.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { COMMIT, VERSION } from '../version.ts';
@@ -48,10 +49,12 @@ export async function run(
 ): Promise<Result> {
   const spec = await session.spec();
   const time = new Date().toISOString().replace(/[-:]|\.\d+/g, '');
-  const report = await writeSupportBundle(session.ctx, openFleet(session.ctx, spec), {
+  const fleet = openFleet(session.ctx, spec);
+  const report = await writeSupportBundle(session.ctx, fleet, {
     path: options.out ?? `quorate-support-${spec.name}-${time}.tar.gz`,
     machines: names.length === 0 ? undefined : [...new Set(names)],
     lines: options.lines,
+    diagnose: (observed) => examineMachines(session.ctx, fleet, observed),
     version: {
       quorate: VERSION,
       commit: COMMIT,

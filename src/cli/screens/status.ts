@@ -5,7 +5,7 @@ import type { AssessmentSummary } from '../../assess/summary.ts';
 import type { UncopiedKey } from '../../backup-archive/keys.ts';
 import { toleranceCaveats } from '../../cluster/failover/describe.ts';
 import type { CheckedCondition } from '../../cluster/health/condition.ts';
-import type { Situation } from '../../cluster/health/situations.ts';
+import type { Situation } from '../../cluster/health/finding.ts';
 import { STEP_LABELS } from '../../cluster/next-step.ts';
 import { describePendingJoins } from '../../cluster/pending-joins.ts';
 import { poweredOffText } from '../../cluster/powered-off.ts';

@@ -2,7 +2,7 @@
 import { abbreviateNames } from '../../cluster/health/condition.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
-import type { SuspectReport } from '../../doctor/suspects.ts';
+import type { SuspectReport } from '../../diagnosis/advice/suspects.ts';
 import { groupBy } from '../../spec/checks/view.ts';
 
 const LABELS = {

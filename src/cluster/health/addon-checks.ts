@@ -1,4 +1,5 @@
 // What health, status and recover say of the checks of add-ons.
+
 import { ifPresent, isUnread } from '../../core/reading.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { firstLine } from '../../core/text.ts';
@@ -8,7 +9,7 @@ import type { Observation } from '../observe/observed.ts';
 import type { Note } from '../policies/notes.ts';
 import { type Condition, clusterProblem, expectNoProblems, notApplicable, unchecked, unknown } from './condition.ts';
 import { explainsAll } from './explains.ts';
-import type { SituationRule } from './situations.ts';
+import type { SituationRule } from './finding.ts';
 
 export const ADDON_CONDITIONS: readonly Condition[] = ADDON_CHECKS.map((check) => ({
   id: check.id,

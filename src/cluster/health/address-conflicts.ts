@@ -1,4 +1,5 @@
 // An address of the cluster that has a second owner: one of its own machines, or another device.
+
 import { count } from '../../core/terminal/format.ts';
 import { METALLB_NAMESPACE } from '../../node/addons/metallb.ts';
 import { type ClusterSpec, loadBalancers } from '../../spec/types.ts';
@@ -7,7 +8,7 @@ import { type ClusterAddress, fixedAddresses, type SharedAddress } from '../obse
 import type { Observation } from '../observe/observed.ts';
 import { type Condition, failedWith, notApplicable, ok, unchecked, unknown } from './condition.ts';
 import { type Explanation, explainsAll, explainsOn, NEEDS_MACHINE } from './explains.ts';
-import type { Situation, SituationRule } from './situations.ts';
+import type { Situation, SituationRule } from './finding.ts';
 
 interface Conflict extends SharedAddress {
   /** Machines that have the address on an interface, and should not. */

@@ -12,7 +12,7 @@ import { describeMoved, findMove, swappedHosts } from '../moved-hosts.ts';
 import { inspectWith, type NextStep, repairWithUp } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
 import { explainsAll, explainsOn, NEEDS_MACHINE, NEEDS_MEMBER, NEEDS_QUORUM } from './explains.ts';
-import type { Situation, SituationRule } from './situations.ts';
+import type { Situation, SituationRule } from './finding.ts';
 
 /** The addresses that a machine has instead of its address in cluster.yaml; undefined if that address is present. */
 export function otherAddresses({ endpoint, networking }: ClusterSpec, facts: MachineFacts): string[] | undefined {

@@ -1,4 +1,5 @@
 // What health and diagnose say of nodes that respond, but serve an old state of the cluster.
+
 import { count } from '../../core/terminal/format.ts';
 import { groupBy } from '../../spec/checks/view.ts';
 import { isNode } from '../../spec/types.ts';
@@ -17,8 +18,8 @@ import {
   unknownIfUnchecked,
 } from './condition.ts';
 import { explainsOn } from './explains.ts';
-import { type Finding, problemOf } from './layers/fold.ts';
-import type { SituationRule } from './situations.ts';
+import type { Finding, SituationRule } from './finding.ts';
+import { problemOf } from './finding.ts';
 
 const KUBECTL = 'quorate kubectl -n kube-system';
 const SHOWN = 3;

@@ -1,4 +1,5 @@
 // Voters whose machine is gone. `status` and `diagnose` give the same account of them.
+
 import { count } from '../../core/terminal/format.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { ifManaged } from '../advice.ts';
@@ -8,7 +9,7 @@ import type { Observation } from '../observe/observed.ts';
 import { quorum } from '../quorum.ts';
 import { clusterView, type MemberView } from '../view.ts';
 import { explainsAll } from './explains.ts';
-import type { Situation } from './situations.ts';
+import type { Situation } from './finding.ts';
 
 export interface Voter {
   readonly name: string;

@@ -1,4 +1,5 @@
 // What is looked for in a cluster that quorate built, and in one of kubeadm.
+
 import { inactiveUnitsOn } from '../../node/catalogue.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { ETCD_MANIFEST } from '../../node/paths.ts';
@@ -10,8 +11,8 @@ import { unreadHostFiles } from '../policies/host-files.ts';
 import { type Note, unsetPodRestrictions } from '../policies/notes.ts';
 import { adoptedNotes } from './adopted-notes.ts';
 import { overridingDropIns } from './drop-ins.ts';
+import type { SituationRule } from './finding.ts';
 import { foreignHosts, ownersDrift, ownersUnits, startOwnersMembers, startUnits } from './owners-parts.ts';
-import type { SituationRule } from './situations.ts';
 
 interface Diagnosis {
   readonly foreignHosts: SituationRule;

@@ -8,8 +8,8 @@ import { type Tolerance, toleranceOf } from '../failover/tolerance.ts';
 import { canProbe, topologyOf } from '../failover/topology.ts';
 import { type Condition, failedWith, notApplicable, ok, type Problem, unchecked, unknown } from './condition.ts';
 import { explainsAll, explainsOn } from './explains.ts';
-import { problemOf } from './layers/fold.ts';
-import type { SituationRule } from './situations.ts';
+import type { SituationRule } from './finding.ts';
+import { problemOf } from './finding.ts';
 import { faultyStandbys } from './standbys.ts';
 
 /** Other conditions report an outage that has begun. */

@@ -1,4 +1,5 @@
 // Kubelets whose port is open, and for which `kubectl logs` fails all the same.
+
 import { ifPresent } from '../../core/reading.ts';
 import { shellJoin } from '../../core/text.ts';
 import { floatingAddresses } from '../../node/endpoint-facts.ts';
@@ -8,7 +9,8 @@ import { inspectWith, onMachine, repairWith, repairWithUp } from '../next-step.t
 import type { Observation } from '../observe/observed.ts';
 import { type Condition, failedWith, unchecked } from './condition.ts';
 import { explainsOn } from './explains.ts';
-import { type Finding, problemOf } from './layers/fold.ts';
+import type { Finding } from './finding.ts';
+import { problemOf } from './finding.ts';
 import { kubeletsReachable } from './paths.ts';
 
 /** The API server then asks another kubelet, which responds, and does not know the pod. */

@@ -1,4 +1,5 @@
 // The paths to the API that need no shared load balancer: each node's own, and DNS records for other clients.
+
 import { NODE_BALANCER_UNIT } from '../../node/components/node-balancer.ts';
 import { groupBy } from '../../spec/checks/view.ts';
 import { NODE_BALANCER } from '../../spec/node-api.ts';
@@ -16,7 +17,7 @@ import {
   unknown,
 } from './condition.ts';
 import { explainsAll, explainsOn } from './explains.ts';
-import type { Finding } from './layers/fold.ts';
+import type { Finding } from './finding.ts';
 
 interface Fault {
   /** Reads after "the load balancer on w1". */

@@ -1,4 +1,5 @@
 // Health and diagnosis of what serves the endpoint of an adopted cluster.
+
 import { floatingAddresses } from '../../node/endpoint-facts.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { controlPlanes } from '../../spec/types.ts';
@@ -8,8 +9,7 @@ import { toleranceOf } from '../failover/tolerance.ts';
 import { inspectWith, onMachine, repairWith } from '../next-step.ts';
 import { type Condition, expectNoProblems, notApplicable, type Problem, requireAllMachines } from './condition.ts';
 import { explainsAll, explainsOn } from './explains.ts';
-import type { Finding } from './layers/fold.ts';
-import type { SituationRule } from './situations.ts';
+import type { Finding, SituationRule } from './finding.ts';
 import { isRecent } from './starting.ts';
 
 const id = 'load-balancer-trouble';

@@ -8,7 +8,7 @@ import { isNode } from '../../spec/types.ts';
 import { allOf, inspectWith, type NextStep } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
 import { explainsOn, NEEDS_KUBELET, NEEDS_MACHINE } from './explains.ts';
-import type { Situation, SituationRule } from './situations.ts';
+import type { Situation, SituationRule } from './finding.ts';
 
 /** The owner's units that should run on a machine, in starting order. */
 export function ownersUnits({ layout, units, files }: MachineFacts): readonly string[] {

@@ -18,7 +18,7 @@ import {
   unknownIfUnchecked,
 } from './condition.ts';
 import { explainsOn, NEEDS_MEMBER } from './explains.ts';
-import type { Situation } from './situations.ts';
+import type { Situation } from './finding.ts';
 import { hasJustStarted } from './starting.ts';
 
 /** A machine that is cut off, and the connections that failed because of it. */

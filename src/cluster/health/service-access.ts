@@ -19,9 +19,8 @@ import {
   unknownIfUnchecked,
 } from './condition.ts';
 import { explainsOn } from './explains.ts';
-import type { Finding } from './layers/fold.ts';
+import type { Finding, SituationRule } from './finding.ts';
 import { missingObjects, wrongAddresses } from './objects.ts';
-import type { SituationRule } from './situations.ts';
 import { hasJustStarted } from './starting.ts';
 
 /** no-source: neither a pod nor the machine has a route to try. doubtful: it failed, and a policy may intend that. */

@@ -1,4 +1,5 @@
 // A load balancer whose services run, but whose keepalived would not take the virtual IP.
+
 import { haproxy } from '../../node/components/haproxy.ts';
 import { keepalived } from '../../node/components/keepalived.ts';
 import { nginx } from '../../node/components/nginx.ts';
@@ -6,8 +7,8 @@ import { loadBalancers } from '../../spec/types.ts';
 import { ownBalancer } from '../failover/topology.ts';
 import { type NextStep, onMachine, repairWith } from '../next-step.ts';
 import { explainsAll, explainsOn } from './explains.ts';
+import type { SituationRule } from './finding.ts';
 import { damageTo, type MachineInput, onEachMachine, RESTORE_FILES, showJournal } from './layers/machine.ts';
-import type { SituationRule } from './situations.ts';
 
 export const faultyStandbys: SituationRule = onEachMachine((input) => {
   const { spec, machine, facts } = input;

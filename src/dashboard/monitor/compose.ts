@@ -1,8 +1,8 @@
 // Composes the picture that the dashboard shows.
 
-import { situationsOf } from '../../cluster/health/situations.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { statusReport } from '../../cluster/status.ts';
+import { situationsOf } from '../../diagnosis/rules/situations.ts';
 import { type ClusterSpec, loadBalancers } from '../../spec/types.ts';
 import type { Alert, ClusterState } from './picture.ts';
 

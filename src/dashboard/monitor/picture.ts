@@ -2,7 +2,7 @@
 
 import type { AssessmentSummary } from '../../assess/summary.ts';
 import type { RunSummary } from '../../change/engine/run-report.ts';
-import type { Situation } from '../../cluster/health/situations.ts';
+import type { Situation } from '../../cluster/health/finding.ts';
 import type { StatusReport } from '../../cluster/status.ts';
 
 /** The cluster as last seen. Times are milliseconds since the epoch. */

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Prints the settings that cluster/peers/ compares between machines: `@NAME`, a tool's output, `@exit CODE`.
+# Prints the settings that diagnosis/peers/ compares between machines: `@NAME`, a tool's output, `@exit CODE`.
 # It writes no file, because any disk may be full. Configuration files can hold secrets: never log the output.
 
 # section NAME SCRIPT. A dead mount or a stuck systemd must not cost the other sections.

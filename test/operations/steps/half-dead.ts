@@ -1,8 +1,9 @@
 // A machine half works: `diagnose` names its disk or link first, and the printed command takes it out of service.
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import type { Diagnosis } from '../../../src/cli/commands/diagnose.ts';
-import type { Situation } from '../../../src/cluster/health/situations.ts';
+import type { Situation } from '../../../src/cluster/health/finding.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { putWebPodsOnW1, untilReadyOn } from '../../life/applications.ts';
 import { print, type Step, secondsSince } from '../../life/step.ts';

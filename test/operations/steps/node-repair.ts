@@ -1,8 +1,9 @@
 // A damaged image, and two addresses with a second owner, all at once.
+
 import { execa } from 'execa';
 import { expect } from 'vitest';
 import type { Diagnosis } from '../../../src/cli/commands/diagnose.ts';
-import type { Situation } from '../../../src/cluster/health/situations.ts';
+import type { Situation } from '../../../src/cluster/health/finding.ts';
 import { untilReadyOn } from '../../life/applications.ts';
 import { print, type Step, secondsSince } from '../../life/step.ts';
 import { ADDRESSES, CLUSTER_FILE, ENDPOINT, mustOnMachine, quorate } from '../../support/cli.ts';

@@ -1,8 +1,9 @@
 // When a wait is diagnosed, and where its cause appears.
+
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { causeOfStall } from '../../../src/cli/stall-cause.ts';
 import { type FindCause, watchStalledWaits, withStallCause } from '../../../src/cli/stalled-waits.ts';
-import type { Situation } from '../../../src/cluster/health/situations.ts';
+import type { Situation } from '../../../src/cluster/health/finding.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { plainLines } from '../../../src/core/terminal/progress/lines.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';

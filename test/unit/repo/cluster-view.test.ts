@@ -33,6 +33,7 @@ const RULES: readonly {
       'src/spec/',
       'src/node/monitoring/',
       'src/doctor/',
+      'src/diagnosis/rules/',
       'src/cli/commands/validate.ts',
       'src/drills/planning/',
       'src/change/recovery/stand-ins.ts',

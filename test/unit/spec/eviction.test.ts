@@ -1,7 +1,7 @@
 // The rules for evictions as plans, health and `assess` see them. test/assess/eviction.test.ts shows their effect.
 import { describe, expect, it } from 'vitest';
 import { objectsPresent } from '../../../src/cluster/health/objects.ts';
-import { drift } from '../../../src/cluster/health/workload-conditions.ts';
+import { drift } from '../../../src/diagnosis/rules/workload-conditions.ts';
 import { labSpec } from '../../../src/lab/scene.ts';
 import { recordAfterChange, recordBeforeChange } from '../../../src/node/cluster-record.ts';
 import { controllerManagerExtraFlags } from '../../../src/node/leader-elected.ts';

@@ -29,7 +29,12 @@ it('the support bundle of a cluster that is gone is private, says what it lacks,
     kind,
     machine,
   }));
-  const options = { path: join(directory, 'bundle.tar.gz'), lines: 10, version: { quorate: 'test' } };
+  const options = {
+    path: join(directory, 'bundle.tar.gz'),
+    lines: 10,
+    diagnose: async () => ({ situations: [] }),
+    version: { quorate: 'test' },
+  };
   const { files, unread } = await writeSupportBundle(silentContext(), fleet, options);
   expect(files).toEqual(expect.arrayContaining(['cluster.yaml', 'health.yaml', 'status.yaml', 'version.yaml']));
   expect(unread).toContainEqual({ what: 'machines/w1', why: 'no route to host' });

@@ -1,4 +1,5 @@
 // Disks that take no writes, or take them slowly.
+
 import { formatDuration } from '../../../core/terminal/format.ts';
 import { type DiskWrites, describeStall, isFrozenForSnapshot, stalledDisk } from '../../../node/disk-writes.ts';
 import type { MachineSpec } from '../../../spec/types.ts';
@@ -15,7 +16,7 @@ import {
   unknown,
 } from '../condition.ts';
 import { explainsOn, NEEDS_MACHINE, NEEDS_MEMBER } from '../explains.ts';
-import type { Situation, SituationRule } from '../situations.ts';
+import type { Situation, SituationRule } from '../finding.ts';
 import { AWAIT_THAW, CHECK_SHARED_STORAGE, cutPower, takeOutOfService } from './advice.ts';
 
 /** 25 times what etcd asks of a disk, and beyond the seek times of a busy hard disk. */

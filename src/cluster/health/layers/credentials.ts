@@ -1,10 +1,11 @@
 // Certificates and keys that are gone from a machine. Components miss them only at their next start.
+
 import { leafCertificatesOf } from '../../../pki/expected.ts';
 import { tryParseCertificate } from '../../../pki/inspect.ts';
 import { sharedPathsOf } from '../../../pki/shared.ts';
 import { isOurs } from '../../../spec/owners.ts';
 import { repairWithUp } from '../../next-step.ts';
-import type { SituationRule } from '../situations.ts';
+import type { SituationRule } from '../finding.ts';
 import { type MachineFinding, type MachineInput, onEachMachine } from './machine.ts';
 
 /** Paths of what `up` issues or copies again. */

@@ -1,4 +1,5 @@
 // A kubelet that runs, and whose node takes no pods.
+
 import { containerd } from '../../../node/components/containerd.ts';
 import { kubelet } from '../../../node/components/kubelet.ts';
 import { CONFLIST_PATH } from '../../../node/paths.ts';
@@ -10,7 +11,7 @@ import { oneLine } from '../../kube/pod-trouble.ts';
 import { awaitsNetwork, lacksNetwork } from '../../kube/without-network.ts';
 import { inspectWith, type NextStep, onMachine } from '../../next-step.ts';
 import { explainsOn, NEEDS_KUBELET } from '../explains.ts';
-import type { SituationRule } from '../situations.ts';
+import type { SituationRule } from '../finding.ts';
 import { hasJustStarted, isRecent } from '../starting.ts';
 import {
   damageTo,

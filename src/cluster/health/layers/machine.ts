@@ -1,4 +1,5 @@
 // What the rules for one machine share.
+
 import { componentsOn, pathsOf } from '../../../node/catalogue.ts';
 import type { Component } from '../../../node/component.ts';
 import { damagedBinaries, type MachineFacts } from '../../../node/facts.ts';
@@ -8,8 +9,7 @@ import type { ObservedNode } from '../../kube/types.ts';
 import { inspectWith, type NextStep, onMachine, repairWithUp } from '../../next-step.ts';
 import type { Observation } from '../../observe/observed.ts';
 import { clusterView } from '../../view.ts';
-import type { SituationRule } from '../situations.ts';
-import type { Finding } from './fold.ts';
+import type { Finding, SituationRule } from '../finding.ts';
 
 export interface MachineInput {
   readonly spec: ClusterSpec;

@@ -1,4 +1,5 @@
 // Nodes whose pods get no sandbox, no address or no routes. `up` plans its repairs from the same functions.
+
 import { basename } from 'node:path/posix';
 import { ifPresent } from '../../../core/reading.ts';
 import { runsThere } from '../../../node/component.ts';
@@ -11,7 +12,7 @@ import { inspectWith, repairWithUp } from '../../next-step.ts';
 import { abbreviateNames } from '../condition.ts';
 import { isUnrunnable } from '../error-places.ts';
 import { explainsOn, NEEDS_POD_NETWORK } from '../explains.ts';
-import type { SituationRule } from '../situations.ts';
+import type { SituationRule } from '../finding.ts';
 import { isRecent } from '../starting.ts';
 import {
   damageTo,

@@ -1,4 +1,5 @@
 // systemd services that do not run: the runtime, the kubelet, and every other service in the catalogue.
+
 import { componentsOn, expectedUnitsOn } from '../../../node/catalogue.ts';
 import { containerd } from '../../../node/components/containerd.ts';
 import { kubelet } from '../../../node/components/kubelet.ts';
@@ -9,7 +10,7 @@ import { onMachine, repairWith } from '../../next-step.ts';
 import type { ConditionId } from '../condition.ts';
 import { diagnosisFor } from '../diagnosis.ts';
 import { explainsOn, NEEDS_KUBELET, NEEDS_MEMBER } from '../explains.ts';
-import type { SituationRule } from '../situations.ts';
+import type { SituationRule } from '../finding.ts';
 import { isRecent } from '../starting.ts';
 import { missingCredentials } from './kubelet.ts';
 import {

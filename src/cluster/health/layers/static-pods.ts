@@ -1,4 +1,5 @@
 // Control plane components that do not run, or not as their manifests say.
+
 import { ifPresent } from '../../../core/reading.ts';
 import { STATIC_PODS } from '../../../machines/log.ts';
 import { pathsOf } from '../../../node/catalogue.ts';
@@ -8,7 +9,7 @@ import { isOurs } from '../../../spec/owners.ts';
 import { inspectWith, type NextStep, onMachine, repairWith } from '../../next-step.ts';
 import { clusterView } from '../../view.ts';
 import { type Explanation, explainsOn, NEEDS_API_SERVER, NEEDS_MEMBER } from '../explains.ts';
-import type { SituationRule } from '../situations.ts';
+import type { SituationRule } from '../finding.ts';
 import { hasJustStarted, isRecent } from '../starting.ts';
 import { missingPki } from './credentials.ts';
 import {

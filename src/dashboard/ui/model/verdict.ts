@@ -1,6 +1,7 @@
 // The answer to the main question: does this cluster survive the next failure?
+
 import { toleranceCaveats } from '../../../cluster/failover/describe.ts';
-import type { Situation } from '../../../cluster/health/situations.ts';
+import type { Situation } from '../../../cluster/health/finding.ts';
 import { describePendingJoins } from '../../../cluster/pending-joins.ts';
 import { poweredOffText } from '../../../cluster/powered-off.ts';
 import { count } from '../../../core/terminal/format.ts';

@@ -10,7 +10,7 @@ import { MOVE_PLAN, upPlan } from '../../../../src/change/up-plan.ts';
 import { changedAddressHint } from '../../../../src/cluster/health/address.ts';
 import { addressDigest, findMove, MOVE_MARK } from '../../../../src/cluster/moved-hosts.ts';
 import type { Observation } from '../../../../src/cluster/observe/observed.ts';
-import { evaluateExamination } from '../../../../src/doctor/examine.ts';
+import { evaluateExamination } from '../../../../src/diagnosis/rules/examination.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import type { MachineFacts } from '../../../../src/node/facts.ts';
 import { EMPTY_LAYOUT } from '../../../../src/node/layout.ts';

@@ -5,7 +5,7 @@ import { makePlan } from '../../../../src/change/engine/plan.ts';
 import { chosenSide } from '../../../../src/change/recovery/recover-split.ts';
 import { findSplitSides, splitSides } from '../../../../src/cluster/etcd/split.ts';
 import type { SplitSide } from '../../../../src/cluster/etcd/types.ts';
-import { situationsOf } from '../../../../src/cluster/health/situations.ts';
+import { situationsOf } from '../../../../src/diagnosis/rules/situations.ts';
 import { controlPlanes } from '../../../../src/spec/types.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { addressesUnique } from '../../../../src/cluster/health/address-conflicts.ts';
-import { situationsOf } from '../../../../src/cluster/health/situations.ts';
-import { unexplainedProblems } from '../../../../src/cluster/health/unexplained.ts';
 import { fixedAddresses, sharedAddresses } from '../../../../src/cluster/observe/address-owners.ts';
 import { shellQuote } from '../../../../src/core/text.ts';
+import { situationsOf } from '../../../../src/diagnosis/rules/situations.ts';
+import { unexplainedProblems } from '../../../../src/diagnosis/unexplained.ts';
 import askByArp from '../../../../src/node/scripts/ask-by-arp.pl';
 import { inNamespaces } from '../../../helpers/namespaces.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';

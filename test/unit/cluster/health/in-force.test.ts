@@ -3,7 +3,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { evaluate } from '../../../../src/cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../../src/cluster/health/health.ts';
-import { situationsOf } from '../../../../src/cluster/health/situations.ts';
+import { situationsOf } from '../../../../src/diagnosis/rules/situations.ts';
 import { rootDisk } from '../../../helpers/disks.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { situationsOf } from '../../../../src/cluster/health/situations.ts';
 import { type BlockedWrite, findBlockedWrites } from '../../../../src/cluster/kube/blocked-writes.ts';
 import { electionWrites, podWrites } from '../../../../src/cluster/kube/vital-writes.ts';
 import { silentContext } from '../../../../src/core/context.ts';
+import { situationsOf } from '../../../../src/diagnosis/rules/situations.ts';
 import { type ApiAnswer, HANG_UP, startApi } from '../../../helpers/kube-server.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';

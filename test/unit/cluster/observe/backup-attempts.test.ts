@@ -1,10 +1,10 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { renderStatus } from '../../../../src/cli/screens/status.ts';
 import { backupsRecent } from '../../../../src/cluster/health/health.ts';
-import { situationsOf } from '../../../../src/cluster/health/situations.ts';
 import { clusterBackups } from '../../../../src/cluster/observe/backup-attempts.ts';
 import { statusReport } from '../../../../src/cluster/status.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
+import { situationsOf } from '../../../../src/diagnosis/rules/situations.ts';
 import { BACKUP_SERVICE } from '../../../../src/node/backup-units.ts';
 import type { BackupState, MachineFacts, RehearsalState } from '../../../../src/node/facts.ts';
 import { RECIPIENTS_PATH } from '../../../../src/node/paths.ts';

@@ -1,0 +1,56 @@
+// Errors in a component's log that name their cause, and so have a repair.
+
+import { evidenceOf, isDamagedDatabase } from '../../cluster/evidence.ts';
+import type { Situation } from '../../cluster/health/finding.ts';
+import { nodeRepair } from '../../cluster/health/node-repair.ts';
+import { type NextStep, onMachine, repairWith } from '../../cluster/next-step.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import { damagedMember } from '../rules/member-situations.ts';
+
+const UNIT = 'containerd.service';
+/** The kubelet's CPU manager, memory manager and pod allocations all end their error so. */
+const DAMAGED_CHECKPOINT = /checkpoint file \\?"(\/[\w./-]+_state)\\?" before restarting Kubelet/;
+
+/** `log`: the log that `lastError` is from. */
+export function withKnownError(spec: ClusterSpec, observed: Observation, situation: Situation, log: string): Situation {
+  const { machine: name, kind, id, lastError, found } = situation;
+  const machine = spec.machines.find((one) => one.name === name);
+  if (machine === undefined || kind === 'repair') return situation;
+  if (id === 'etcd-member-lost' && lastError?.component === 'etcd') {
+    const evidence = evidenceOf(spec, observed, { what: 'member', machine: machine.name, error: lastError.text });
+    return evidence === undefined ? situation : { ...situation, ...damagedMember(spec, observed, machine, evidence) };
+  }
+  if (id !== 'node-broken') return situation;
+  const checkpoint = DAMAGED_CHECKPOINT.exec(lastError?.text ?? '')?.[1];
+  if (checkpoint !== undefined) return { ...situation, ...checkpointRepair(machine.name, checkpoint) };
+  const isLogged = situation.log !== undefined && 'unit' in situation.log && situation.log.unit === UNIT;
+  const unit = observed.machines[machine.name]?.facts?.units[UNIT];
+  const run = isLogged ? lastRun(log, !unit?.active || unit.crashes !== undefined) : '';
+  // The first goroutine is the one that crashed.
+  const [, crash = ''] = run.split(/: goroutine \d+ .*\[/);
+  const errors = [...run.split('\n'), ...(situation.layer === 'runtime' ? found : [])].filter(isDamagedDatabase);
+  if (errors.length === 0 && !crash.includes('go.etcd.io/bbolt')) return situation;
+  const file = /snapshots\/storage|prepare snapshot|create snapshot/.test([errors[0], crash].join())
+    ? "the snapshotter's metadata.db"
+    : 'io.containerd.metadata.v1.bolt/meta.db';
+  return {
+    ...situation,
+    title: `the database of containerd is damaged on ${name}`,
+    found: [`${file} in containerd's root directory cannot be read`, ...found],
+    ...nodeRepair(machine.name),
+  };
+}
+
+function checkpointRepair(machine: string, path: string): NextStep {
+  return repairWith(
+    onMachine(machine, 'mv', path, `${path}.damaged`),
+    'moves the checkpoint aside, so that the kubelet starts. Then replace pods that have pinned CPUs or memory',
+  );
+}
+
+/** Earlier runs may have failed for a reason that is repaired. */
+function lastRun(journal: string, hasExited: boolean): string {
+  const runs = journal.split(/^.* systemd\[1\]: .*(?:Failed with result|Deactivated succ).*$/m);
+  return runs.at(hasExited ? -2 : -1) ?? '';
+}

@@ -1,0 +1,226 @@
+// Causes that lie in the API's objects. Their symptoms show on machines and in add-ons, so they come before those.
+
+import { ADDON_CHECKS } from '../../cluster/addon-checks/index.ts';
+import { describeEdit, type ObjectEdit, restoreCommand } from '../../cluster/edits/edit.ts';
+import { abbreviateNames, type ConditionId, type Problem } from '../../cluster/health/condition.ts';
+import { type Explanation, explainsAll, NEEDS_POD_NETWORK } from '../../cluster/health/explains.ts';
+import type { Situation } from '../../cluster/health/finding.ts';
+import { isAbsent } from '../../cluster/health/objects.ts';
+import { addonKey, objectOfKey } from '../../cluster/kube/addons.ts';
+import { admissionFix } from '../../cluster/kube/admission-fix.ts';
+import type { BlockedWrite } from '../../cluster/kube/blocked-writes.ts';
+import { lacksReadyReplicas, workloadKey } from '../../cluster/kube/pod-trouble.ts';
+import { isDamagedImage } from '../../cluster/kube/sandbox-failures.ts';
+import { repairWithUp } from '../../cluster/next-step.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
+import { ifPresent } from '../../core/reading.ts';
+import { addonGroups } from '../../node/addons/index.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import { NETWORK_AGENT } from '../rules/workload-conditions.ts';
+import { unexplainedProblems } from '../unexplained.ts';
+import { withConsequences } from './layers.ts';
+
+type Situations = readonly Situation[];
+
+export function withApiCauses(spec: ClusterSpec, observed: Observation, situations: Situations): Situations {
+  return withEdits(spec, observed, withMissingObjects(spec, observed, withBlockedWrites(observed, situations)));
+}
+
+/** Puts `cause` before the first situation that may follow from it, and lists `symptoms` as its consequences. */
+function insert(
+  all: Situations,
+  cause: Situation,
+  symptoms: Situations,
+  mayFollow: (one: Situation) => boolean,
+): Situations {
+  const first = all.findIndex((one) => symptoms.includes(one) || mayFollow(one));
+  return all
+    .toSpliced(first < 0 ? all.length : first, 0, withConsequences(cause, symptoms))
+    .filter((one) => !symptoms.includes(one));
+}
+
+/** True for what fails on a sound node while the agent of the pod network is missing. */
+function needsPodNetwork({ id, layer }: Situation): boolean {
+  if (id === 'changed-by-hand') return false;
+  return id === 'addon-broken' || layer === 'pod-network' || layer === 'add-ons';
+}
+
+function covers(explanations: readonly Explanation[], condition: ConditionId, subject?: string): boolean {
+  return explanations.some((one) => one.conditions.includes(condition) && (one.subject ?? subject) === subject);
+}
+
+/** True if the situation only shows more about a problem that the explanations cover. */
+function onlyInspects({ kind, explains: [main] }: Situation, explanations: readonly Explanation[]): boolean {
+  return kind === 'inspect' && main?.conditions.some((one) => covers(explanations, one, main.subject)) === true;
+}
+
+/** True unless the situation has found a cause on a machine. */
+function isAboveMachines({ id, layer, kind, explains }: Situation): boolean {
+  if (id === 'addon-broken' || id === 'services-unreachable') return true;
+  if (id === 'node-broken' && kind === 'inspect' && layer !== 'machine' && !covers(explains, 'nodes')) return true;
+  return layer === 'pod-network' && id !== 'changed-by-hand';
+}
+
+const BLOCKED_TITLES: Readonly<Record<BlockedWrite['purpose'], string>> = {
+  election: 'leader election',
+  nodes: 'updates of nodes',
+  pods: 'the pods of add-ons',
+};
+
+function explainedByBlock({ purpose, subject }: BlockedWrite): readonly Explanation[] {
+  if (purpose === 'nodes') return [];
+  return explainsAll(purpose === 'election' ? ['leases', 'control-plane-pods'] : ['addons', 'monitoring'], subject);
+}
+
+function lacksNetworkAgent({ kube }: Observation): boolean {
+  return (ifPresent(kube)?.workloads ?? []).some((one) => NETWORK_AGENT.test(one.name) && lacksReadyReplicas(one));
+}
+
+function withBlockedWrites(observed: Observation, situations: Situations): Situations {
+  const { inspection } = observed;
+  const blocked = inspection?.blockedWrites ?? [];
+  const [first] = blocked;
+  if (first === undefined) return situations;
+  const blockers = blocked.flatMap(({ by }) => by);
+  const names = [...new Set(blockers.map(({ resource, name }) => `${resource}/${name}`))];
+  const workloads = blocked.flatMap(({ purpose, subject = '' }) => (purpose === 'pods' ? [subject.split(/[ /]/)] : []));
+  const stopsNetwork = workloads.some(([, , name = '']) => NETWORK_AGENT.test(name)) && lacksNetworkAgent(observed);
+  const explains = [
+    ...blocked.flatMap(explainedByBlock),
+    ...(stopsNetwork ? explainsAll([...NEEDS_POD_NETWORK, 'pod-starts', 'nodes-current', 'dns-spread']) : []),
+  ];
+  const cause: Situation = {
+    id: first.purpose === 'pods' ? 'pods-refused' : 'writes-blocked',
+    title: `${names.join(' and ')} ${names.length === 1 ? 'blocks' : 'block'} ${first.isOfWebhook ? "the webhook's own pods" : BLOCKED_TITLES[first.purpose]}`,
+    found: [
+      ...new Set(blocked.map(({ reason }) => reason)),
+      `blocked: ${abbreviateNames(blocked.map(({ what }) => what))}`,
+    ],
+    explains,
+    place: 'users-objects',
+    ...admissionFix(blockers, {
+      namespaces: workloads.map(([, namespace = '']) => namespace),
+      isDeadlock: stopsNetwork || blocked.some(({ isOfWebhook }) => isOfWebhook),
+    }),
+  };
+  const refusedBy = inspection?.refusal?.by;
+  const isSymptom = (one: Situation) => {
+    if (one.id === 'pods-refused')
+      return names.includes(`${refusedBy?.resource}/${refusedBy?.name}`) || inspection?.refusal?.isTimeout === true;
+    if (stopsNetwork && needsPodNetwork(one)) return true;
+    return one.explains[0]?.subject !== undefined && onlyInspects(one, explains);
+  };
+  const mayFollow = (one: Situation) =>
+    one.layer === 'kubelet' || one.layer === 'static-pods' || one.id === 'changed-by-hand' || isAboveMachines(one);
+  // Whether a node is NotReady for another reason shows only once it can report again.
+  const blocksNodes = blocked.some(({ purpose }) => purpose === 'nodes');
+  const isUnreported = ({ kind, layer, explains: [main] }: Situation) =>
+    kind === 'inspect' && layer === 'kubelet' && main?.conditions.includes('nodes');
+  const symptoms = situations.filter((one) => isSymptom(one) || (blocksNodes && isUnreported(one)));
+  return insert(situations, cause, symptoms, mayFollow);
+}
+
+/** By add-on: what can fail with it, besides its pods and its own check. */
+const NEEDS_ADDON: Readonly<Record<string, readonly ConditionId[]>> = {
+  networking: ['pod-network', 'pod-starts', 'service-access', 'nodes-current'],
+  dns: ['service-access', 'nodes-current'],
+  access: ['kubelets'],
+  policies: ['pod-network', 'service-access', 'addons', 'monitoring'],
+};
+
+function explainedByEdit(
+  spec: ClusterSpec,
+  observed: Observation,
+  { key, addon }: Pick<ObjectEdit, 'key' | 'addon'>,
+): readonly Explanation[] {
+  const object = objectOfKey(key);
+  // An object that has lost its label counts as missing.
+  const missing = ifPresent(observed.kube)?.addons[key] === undefined ? explainsAll(['objects']) : [];
+  if (object.kind === 'PodDisruptionBudget') return missing;
+  const affected =
+    object.apiVersion === 'apps/v1' ? [object] : (addonGroups(spec, { caCertificate: '' })[addon] ?? []).flat();
+  const pods = affected.flatMap(({ kind, metadata: { name, namespace = '' } }) =>
+    kind === 'Deployment' || kind === 'DaemonSet'
+      ? explainsAll(['addons', 'monitoring'], workloadKey({ kind, namespace, name }))
+      : [],
+  );
+  const checks = ADDON_CHECKS.flatMap((check) => (check.addon === addon ? check.id : []));
+  const spread = addon === 'dns' && object.kind === 'Deployment' ? explainsAll(['dns-spread']) : [];
+  return [...missing, ...pods, ...spread, ...explainsAll([...checks, ...(NEEDS_ADDON[addon] ?? [])])];
+}
+
+/** A deleted object breaks what an edit of it can break. */
+function withMissingObjects(spec: ClusterSpec, observed: Observation, situations: Situations): Situations {
+  const finding = situations.find(({ place }) => place === 'missing-objects');
+  const kube = ifPresent(observed.kube);
+  if (finding === undefined || kube === undefined) return situations;
+  const isGone = (key: string) => isAbsent(kube, key) || kube.misplaced?.some((one) => one.key === key) === true;
+  const gone = Object.entries(addonGroups(spec, { caCertificate: '' })).flatMap(([addon, stages]) =>
+    stages
+      .flat()
+      .map(addonKey)
+      .filter(isGone)
+      .map((key) => ({ key, addon })),
+  );
+  const explains = gone.flatMap((one) => explainedByEdit(spec, observed, one));
+  const isNetwork = gone.some(({ addon }) => addon === 'networking');
+  const others = situations.filter((one) => one !== finding);
+  const symptoms = others.filter(
+    (one) =>
+      (isNetwork && needsPodNetwork(one) && one.kind === 'inspect') ||
+      (isAboveMachines(one) && onlyInspects(one, explains)),
+  );
+  const cause = { ...finding, explains: [...finding.explains, ...explains] };
+  const later = situations.slice(situations.indexOf(finding));
+  return insert(others, cause, symptoms, (one) => later.includes(one) || isAboveMachines(one));
+}
+
+function withEdits(spec: ClusterSpec, observed: Observation, situations: Situations): Situations {
+  const edits = observed.inspection?.edits?.edits ?? [];
+  if (edits.length === 0) return situations;
+  const causes = situations.filter((one) => !isAboveMachines(one));
+  const open = unexplainedProblems(spec, observed, causes);
+  const problemsOf = (explanations: readonly Explanation[]) =>
+    open.filter(({ condition, subject }) => covers(explanations, condition, subject));
+  const possible = edits.filter((edit) => problemsOf(explainedByEdit(spec, observed, edit)).length > 0);
+  // Added fields are the user's, so they are suspected only if no shipped field has changed.
+  const changed = possible.filter((edit) => edit.changed.length > 0);
+  const suspects = changed.length > 0 ? changed : possible;
+  if (suspects.length === 0) return situations;
+  const explains = suspects.flatMap((edit) => explainedByEdit(spec, observed, edit));
+  const cause: Situation = {
+    id: 'addon-broken',
+    title: `${suspects.length === 1 ? 'an object that quorate ships was' : 'objects that quorate ships were'} edited`,
+    // The edit is only a suspect, so every problem is printed.
+    found: [
+      ...suspects.map(describeEdit),
+      ...problemsOf(explains).map(({ title, text }) => `failed: ${title}: ${text}`),
+    ],
+    explains,
+    place: 'edited-objects',
+    ...repairWithUp('undoes these edits; to keep an edit, correct it with quorate kubectl edit instead'),
+    command: restoreCommand(suspects),
+  };
+  // A damaged image keeps its finding, because it has a repair of its own.
+  const isLikely = !isOfOneMachine(problemsOf(explains));
+  const symptoms = situations.filter(
+    (one) =>
+      (one.id === 'addon-broken' || (isLikely && isAboveMachines(one))) &&
+      onlyInspects(one, explains) &&
+      !one.found.some(isDamagedImage),
+  );
+  // A plain `up` would wait for the broken add-on in vain.
+  return insert(
+    situations,
+    cause,
+    symptoms,
+    (one) => isLikely && (isAboveMachines(one) || one.id === 'changed-by-hand'),
+  );
+}
+
+/** An edit affects all nodes alike, unless its rollout has stopped at the first pod. */
+function isOfOneMachine(problems: readonly Problem[]): boolean {
+  const isOnly = (name: string) =>
+    problems.every(({ machines, subject }) => subject === undefined && machines.length <= 2 && machines.includes(name));
+  return problems[0]?.machines.some(isOnly) === true;
+}

@@ -1,0 +1,55 @@
+// A bad disk or link makes components look broken. It is reported first, with those findings as its consequences.
+import type { Situation, SituationId, SituationRule } from '../../cluster/health/finding.ts';
+import { machinesOf } from '../../cluster/health/finding.ts';
+import { slowDisks, stalledDisks } from '../../cluster/health/hardware/disks.ts';
+import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
+import { faultyLinks } from '../rules/links.ts';
+
+const CAUSES: readonly SituationId[] = ['disk-stalled', 'link-faulty', 'disk-slow'];
+const SYMPTOMS: readonly SituationId[] = [
+  'control-plane-lost',
+  'machine-down',
+  'node-broken',
+  'node-cut-off',
+  'services-unreachable',
+  'api-server-trouble',
+  'load-balancer-trouble',
+];
+
+export const hardwareFaults: SituationRule = (spec, observed) =>
+  [stalledDisks, faultyLinks, slowDisks].flatMap((rule) => rule(spec, observed));
+
+export const isHardwareFault = ({ id }: Situation): boolean => CAUSES.includes(id);
+
+function follows(spec: ClusterSpec, situation: Situation, { id, machine }: Situation): boolean {
+  const isOnlyThere = (names: readonly string[] = []) => names.length > 0 && names.every((name) => name === machine);
+  const machines = machinesOf(situation);
+  // A read-only file system is also reported as one without space.
+  if (situation.id === 'disk-nearly-full') return id === 'disk-stalled' && isOnlyThere(machines);
+  if (!SYMPTOMS.includes(situation.id)) return false;
+  const isOverLink = id === 'link-faulty' && situation.id === 'node-cut-off' && machines.some((one) => one === machine);
+  // A slow etcd member, above all the leader, makes the readiness of every API server flap.
+  const isThroughEtcd =
+    situation.id === 'load-balancer-trouble' &&
+    situation.targets !== undefined &&
+    etcdMachines(spec).some(({ name }) => name === machine);
+  return isOverLink || isThroughEtcd || isOnlyThere(machines) || isOnlyThere(situation.targets);
+}
+
+/** Folds what the layers leave: findings about the machine as a whole, and about the paths to it. */
+export function foldUnderHardware(spec: ClusterSpec, situations: readonly Situation[]): readonly Situation[] {
+  const causes = situations.filter(isHardwareFault);
+  const causeOf = (situation: Situation) => causes.find((cause) => follows(spec, situation, cause));
+  return situations
+    .filter((situation) => causeOf(situation) === undefined)
+    .map((situation) => {
+      const folded = situations.filter((one) => causeOf(one) === situation);
+      if (folded.length === 0) return situation;
+      const titles = folded.flatMap(({ title, consequences = [] }) => [title, ...consequences]);
+      return {
+        ...situation,
+        explains: [situation, ...folded].flatMap(({ explains }) => explains),
+        consequences: [...new Set([...titles, ...(situation.consequences ?? [])])],
+      };
+    });
+}

@@ -1,0 +1,172 @@
+// Turns a setting of machines that explains symptoms into one finding, with one fix for all machines that have it.
+
+import { abbreviateNames, type ConditionId, type ConditionProblem } from '../../cluster/health/condition.ts';
+import { explainsAll, explainsOn } from '../../cluster/health/explains.ts';
+import type { Situation } from '../../cluster/health/finding.ts';
+import { machinesOf } from '../../cluster/health/finding.ts';
+import { onMachines, repairWith } from '../../cluster/next-step.ts';
+import { groupBy } from '../../spec/checks/view.ts';
+import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import { isSymptom, symptomsOf } from '../advice/suspects.ts';
+import { type HostCause, hostCauses, podStoppers } from '../peers/causes.ts';
+import type { Profile } from '../peers/compare.ts';
+import { isProfile, type ProfileReading, peersOf } from '../peers/gather.ts';
+import { remainingProblems } from '../unexplained.ts';
+import { withConsequences } from './layers.ts';
+
+export interface FoundCause extends HostCause {
+  readonly machine: string;
+}
+
+/** What the settings of the machines say. */
+export interface Hosts {
+  /** The most likely first. */
+  causesOf(symptom: Situation): readonly FoundCause[];
+  /** The machines that have the same fault, also those that show no symptom. */
+  sharing(cause: FoundCause, symptom: Situation): readonly string[];
+  readonly podStoppers: readonly FoundCause[];
+}
+
+export const NO_HOSTS: Hosts = { causesOf: () => [], sharing: () => [], podStoppers: [] };
+
+const fixOf = ({ fix }: HostCause): string => fix?.argv.join('\0') ?? '';
+
+/** Pure. */
+export function hostsOf(
+  spec: ClusterSpec,
+  profiles: ReadonlyMap<string, ProfileReading>,
+  healthy: readonly MachineSpec[],
+): Hosts {
+  const on = (names: readonly string[], find: (own: Profile, peers: readonly Profile[]) => readonly HostCause[]) =>
+    spec.machines.flatMap((machine): readonly FoundCause[] => {
+      const own = names.includes(machine.name) ? profiles.get(machine.name) : undefined;
+      if (!isProfile(own)) return [];
+      const peers = peersOf(machine, healthy).map(({ name }) => profiles.get(name));
+      return find(own, peers.filter(isProfile)).map((cause) => ({ ...cause, machine: machine.name }));
+    });
+  const all = [...profiles.keys()];
+  const causesOn = (names: readonly string[], symptom: Situation) =>
+    on(names, (own, peers) => hostCauses(own, peers, symptomsOf([symptom])));
+  return {
+    causesOf: (symptom) => {
+      const names = machinesOf(symptom);
+      if (names.length === 0) return causesOn(all, symptom).filter(({ isFault, isNamed }) => isFault && isNamed);
+      return causesOn(names, symptom).toSorted((a, b) => Number(b.isNamed) - Number(a.isNamed));
+    },
+    sharing: (cause, symptom) =>
+      causesOn(cause.isFault ? all : machinesOf(symptom), symptom).flatMap((one) =>
+        fixOf(one) === fixOf(cause) ? one.machine : [],
+      ),
+    podStoppers: on(all, podStoppers),
+  };
+}
+
+interface Explained {
+  readonly situation: Situation;
+  readonly cause?: FoundCause;
+}
+
+interface Result {
+  readonly situations: readonly Situation[];
+  readonly unexplained: readonly ConditionProblem[];
+  /** Those that have become findings. */
+  readonly causes: readonly FoundCause[];
+}
+
+/** Pure. */
+export function withHostCauses(
+  cases: readonly Explained[],
+  problems: readonly ConditionProblem[],
+  hosts: Hosts,
+): Result {
+  const fixable = [...cases, ...ofProblems(problems, hosts)].filter(({ cause }) => cause?.fix !== undefined);
+  const unseen = hosts.podStoppers.filter(
+    (one) => !cases.some(({ cause }) => cause?.machine === one.machine && cause.text === one.text),
+  );
+  const explained = [...fixable, ...unseen.map((cause) => ({ situation: stoppedPods(cause), cause }))];
+  const groups = [...groupBy(explained as Required<Explained>[], ({ cause }) => fixOf(cause) || cause.text).values()];
+  const findings = groups.map((group) => findingOf(group, hosts));
+  const all = cases.map(({ situation }) => situation);
+  const isOpen = (one: Situation) => isSymptom(one) || fixable.some(({ situation }) => situation === one);
+  const rest = all.filter((one) => !fixable.some(({ situation }) => situation === one));
+  const causeFor = (one: Situation) =>
+    isSymptom(one) ? findings.find((finding) => explains(finding, one)) : undefined;
+  const whole = findings.map((finding) =>
+    withConsequences(
+      finding,
+      rest.filter((one) => causeFor(one) === finding),
+    ),
+  );
+  // Graver findings keep their rank. No symptom, and no repair without a cause, comes before a known cause.
+  const first = all.findIndex((one) => isOpen(one) || one.remedy !== undefined);
+  const before = first < 0 ? all : all.slice(0, first);
+  return {
+    situations: [...before, ...whole, ...rest.filter((one) => !before.includes(one) && causeFor(one) === undefined)],
+    unexplained: remainingProblems(problems, whole),
+    causes: findings.flatMap((finding, at) =>
+      machinesOf(finding).map((machine) => ({ ...(groups[at]?.[0]?.cause as FoundCause), machine })),
+    ),
+  };
+}
+
+const OF_NETWORK: readonly ConditionId[] = [
+  'kubelets',
+  'pod-network',
+  'service-access',
+  'failover',
+  'backends',
+  'node-balancers',
+  'endpoint',
+];
+
+/** Problems that no rule explains, on a machine with a setting that does. */
+function ofProblems(problems: readonly ConditionProblem[], hosts: Hosts): readonly Explained[] {
+  return problems.flatMap(({ condition, title, text, machines }) => {
+    const isNetwork = OF_NETWORK.includes(condition);
+    const situation: Situation = {
+      ...INSPECT,
+      id: isNetwork ? 'node-cut-off' : 'node-broken',
+      title: `the check "${title}" fails`,
+      found: [text],
+      machines,
+      explains: explainsOn(machines, [condition]),
+    };
+    const cause = machines.length > 0 ? hosts.causesOf(situation)[0] : undefined;
+    return cause && (cause.isNamed || isNetwork) ? { situation, cause } : [];
+  });
+}
+
+const INSPECT = { kind: 'inspect', command: 'quorate doctor', does: 'shows what the machine needs' } as const;
+
+function stoppedPods({ machine }: FoundCause): Situation {
+  const found = ['running pods are not affected'];
+  const explains = explainsOn([machine], ['pod-starts']);
+  return { ...INSPECT, id: 'node-broken', title: `${machine} cannot start pods`, found, machine, explains };
+}
+
+function findingOf(group: readonly Required<Explained>[], hosts: Hosts): Situation {
+  const [{ situation, cause }, ...more] = group as [Required<Explained>, ...Required<Explained>[]];
+  const machines = [...new Set([...hosts.sharing(cause, situation), ...group.map((one) => one.cause.machine)])];
+  const { machine: _machine, machines: _machines, ...symptom } = situation;
+  const isSame = machines.length === 1 && machinesOf(situation).join() === cause.machine;
+  const where = isSame ? '' : `on ${abbreviateNames(machines)}, `;
+  const finding: Situation = {
+    ...symptom,
+    ...(machines.length === 1 ? { machine: cause.machine } : { machines }),
+    title: `${situation.title}: ${where}${cause.text}`,
+    place: cause.place,
+    ...(cause.fix && repairWith(onMachines(machines, ...cause.fix.argv), cause.fix.does)),
+  };
+  // Each node has pods that others use, such as CoreDNS.
+  const reach = symptomsOf([situation]).isNetwork ? explainsAll(['service-access']) : [];
+  return withConsequences(
+    { ...finding, explains: [...finding.explains, ...reach] },
+    more.map((one) => one.situation),
+  );
+}
+
+function explains(finding: Situation, symptom: Situation): boolean {
+  const [own, others] = [machinesOf(finding), machinesOf(symptom)];
+  if (others.length > 0 && others.every((name) => own.includes(name))) return true;
+  return finding.id === 'node-cut-off' && symptom.layer === 'add-ons';
+}

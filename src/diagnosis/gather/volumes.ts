@@ -1,0 +1,95 @@
+// For `quorate status` and `diagnose`: claims whose local volume is gone.
+
+import { findKept } from '../../change/volumes/kept.ts';
+import { missingVolumes } from '../../change/volumes/missing.ts';
+import type { Situation } from '../../cluster/health/finding.ts';
+import { connectKube } from '../../cluster/kube/connect.ts';
+import { type ClaimedVolume, claimsOf, isOnNode, readVolumes } from '../../cluster/kube/volumes.ts';
+import { hasReadApi, type Observation, type Observed } from '../../cluster/observe/observed.ts';
+import { mapLimit } from '../../core/concurrency.ts';
+import type { Context } from '../../core/context.ts';
+import { findByName } from '../../core/per-object.ts';
+import { escapeControlCharacters } from '../../core/terminal/escape.ts';
+import { shellJoin } from '../../core/text.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import { localPath } from '../../node/addons/local-path.ts';
+
+const PARALLEL = 16;
+
+/** Throws API_UNREACHABLE, KUBE_FAILED, COMMAND_FAILED. */
+export async function lostVolumes(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Situation[]> {
+  if (!hasReadApi(observed) || observed.kube === undefined) return [];
+  const kube = await connectKube(ctx, fleet);
+  const local = (await readVolumes(kube)).filter(({ pins, path }) => pins.length > 0 && path !== undefined);
+  const pending = local.length === 0 ? [] : (await kube.list('Pod', { fieldSelector: 'status.phase=Pending' })).items;
+  const podsOf = ({ claim }: ClaimedVolume): readonly string[] =>
+    pending.filter((pod) => claimsOf(pod).includes(claim)).map(({ metadata }) => metadata?.name ?? '');
+  // The directory of another kind of volume may only be created for its first pod.
+  const expected = local.filter(
+    (one) => podsOf(one).length > 0 || (one.phase === 'Bound' && one.provisioner === localPath.provisioner),
+  );
+  const reached = observed.kube.nodes.filter(({ name }) => observed.machines[name]?.facts !== undefined);
+  const missing = await mapLimit(reached, PARALLEL, async (node) => {
+    const own = expected.filter((volume) => isOnNode(volume, node.name, node));
+    return own.length === 0 ? [] : await missingVolumes(ctx, fleet.machine(node.name), own, 'check');
+  });
+  const situations: Situation[] = [];
+  for (const volume of expected) {
+    const cause = await causeOf(ctx, fleet, observed, volume, missing.flat().includes(volume));
+    if (cause !== undefined) situations.push(situationOf(volume, podsOf(volume), cause));
+  }
+  return escapeControlCharacters(situations);
+}
+
+interface Cause {
+  readonly machine: string;
+  readonly text: string;
+  /** How the pods get their own data back. */
+  readonly keep: string;
+}
+
+/** A machine that is only down, or that has yet to join, is another situation. */
+async function causeOf(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observed,
+  volume: ClaimedVolume,
+  isMissing: boolean,
+): Promise<Cause | undefined> {
+  const { pins, path } = volume;
+  const nodes = observed.kube?.nodes ?? [];
+  const node = nodes.find((one) => isOnNode(volume, one.name, one));
+  const machine = node?.name ?? pins[0] ?? '';
+  if (node === undefined) {
+    // A pin may also be a zone or another label.
+    const isPlaced = nodes.some(({ labels }) => pins.every((pin) => Object.values(labels).includes(pin)));
+    const keep = `if its disk still has ${path}, add ${machine} to cluster.yaml and run quorate up`;
+    const isKnown = isPlaced || findByName(fleet.spec.machines, machine) !== undefined;
+    return isKnown ? undefined : { machine, text: `${machine} has left the cluster`, keep };
+  }
+  if (!isMissing) return undefined;
+  const kept = fleet.spec.storage && (await findKept(ctx, fleet.machine(machine), volume));
+  const keep = kept
+    ? `its data is kept in ${kept.keptPath}; move that back before it expires, and the pods start`
+    : `if you have a copy, put it in that directory on ${machine}, and the pods start`;
+  return { machine, text: `${machine} does not have the directory ${path}`, keep };
+}
+
+function situationOf(
+  { claim, size }: ClaimedVolume,
+  pods: readonly string[],
+  { machine, text, keep }: Cause,
+): Situation {
+  const [namespace = '', name] = claim.split('/');
+  const objects = [`pvc/${name}`, ...pods.map((pod) => `pod/${pod}`)];
+  const waiting = pods.length === 0 ? [] : [`Pending, so as not to start on an empty volume: ${pods.join(', ')}`];
+  return {
+    id: 'volume-lost',
+    title: `the volume of claim ${claim} (${size} on ${machine}) is missing`,
+    found: [text, ...waiting, keep],
+    explains: [],
+    command: shellJoin(['quorate', 'kubectl', 'delete', '-n', namespace, ...objects, '--wait=false']),
+    kind: 'repair',
+    does: 'gives the data up. A StatefulSet gets a new, empty claim; for another workload, create the claim again',
+  };
+}

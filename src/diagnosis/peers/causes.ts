@@ -1,0 +1,80 @@
+// Which settings of a machine can explain its symptoms, and what undoes them. Pure.
+
+import type { Place } from '../../cluster/remedies.ts';
+import { secretRanges } from '../../core/secret-patterns.ts';
+import { escapeControlCharacters } from '../../core/terminal/escape.ts';
+import { describe, type Group, groupsOf, type Profile, SOURCES, type Symptoms, undoOf } from './compare.ts';
+import { type Deviation, isHazard } from './deviation.ts';
+import { inTurn } from './trait.ts';
+
+export interface HostCause {
+  readonly area: string;
+  readonly text: string;
+  readonly place: Place;
+  /** The error points to it. Otherwise it only fits the kind of symptom. */
+  readonly isNamed: boolean;
+  /** It is wrong on any machine, whatever the peers have. */
+  readonly isFault: boolean;
+  readonly fix?: { readonly argv: readonly string[]; readonly does: string };
+}
+
+/** Such a difference seldom leaves a node working. */
+const HEAVY = 8;
+
+/** The most likely first. */
+export function hostCauses(own: Profile, peers: readonly Profile[], symptoms: Symptoms): readonly HostCause[] {
+  const groups = [...faultsOf(own, peers), ...SOURCES.flatMap((source) => groupsOf(source, own, peers))];
+  const causes = groups.flatMap((group) => {
+    const named = group.deviations.filter(({ trait }) => trait.signs?.test(symptoms.text));
+    const evidence = named.length > 0 ? named : group.deviations.filter((one) => fits(group, one, symptoms));
+    const weight = evidence[0]?.trait.weight;
+    return weight === undefined ? [] : { weight, cause: causeOf(own, group, evidence, named.length > 0) };
+  });
+  return causes
+    .sort((a, b) => Number(b.cause.isNamed) - Number(a.cause.isNamed) || b.weight - a.weight)
+    .map(({ cause }) => cause);
+}
+
+/** Faults that fail every new pod. They show no symptom until a pod is created. */
+export function podStoppers(own: Profile, peers: readonly Profile[]): readonly HostCause[] {
+  return faultsOf(own, peers)
+    .filter(({ deviations }) => deviations[0]?.trait.fault?.stopsPods)
+    .map((group) => causeOf(own, group, group.deviations, true));
+}
+
+function faultsOf(own: Profile, peers: readonly Profile[]): readonly Group[] {
+  return SOURCES.flatMap((source) =>
+    [...(own.traits.get(source.area)?.values() ?? [])].flatMap((trait): Group[] => {
+      if (trait.fault === undefined) return [];
+      const sound = peers.map(({ traits }) => traits.get(source.area)?.get(trait.key)).find((one) => one && !one.fault);
+      return [{ source, name: trait.text, deviations: [{ kind: 'extra', trait, expected: sound?.value ?? '' }] }];
+    }),
+  );
+}
+
+function fits({ source }: Group, deviation: Deviation, { isNetwork, isUnresponsive }: Symptoms): boolean {
+  const { breaks = source.isNetwork ? 'network' : 'node', weight, fault } = deviation.trait;
+  const isOfKind = { anything: true, nothing: false, node: !isNetwork, network: isNetwork || isUnresponsive === true }[
+    breaks
+  ];
+  return isOfKind && (fault !== undefined || isHazard(deviation) || weight >= HEAVY);
+}
+
+function causeOf(own: Profile, group: Group, evidence: readonly Deviation[], isNamed: boolean): HostCause {
+  const { source, name, deviations } = group;
+  const [{ trait }] = evidence as [Deviation];
+  const whole = deviations.find((one) => one.trait.partOf === undefined);
+  // Removing the guilty lines is less than removing their table or file.
+  const undos = (whole && !evidence.every(undoOf) ? [whole] : evidence).map(undoOf);
+  const commands = undos.filter((one) => one !== undefined);
+  const argv = commands.length === undos.length ? inTurn(...commands) : undefined;
+  const does = trait.undoes ?? 'undoes this difference; if somebody intended it, correct it instead';
+  return escapeControlCharacters({
+    area: source.area,
+    text: trait.fault?.text ?? describe(own.machine.name, name, deviations).text,
+    place: trait.place ?? source.place,
+    isNamed,
+    isFault: trait.fault !== undefined,
+    ...(argv && secretRanges(argv.join(' ')).length === 0 && { fix: { argv, does } }),
+  });
+}

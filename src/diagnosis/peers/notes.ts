@@ -1,0 +1,46 @@
+// Notes on machines that pass every check, and have something that could cut them off or stop them.
+
+import { abbreviateNames } from '../../cluster/health/condition.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Note } from '../../cluster/policies/notes.ts';
+import type { Context } from '../../core/context.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import { groupBy } from '../../spec/checks/view.ts';
+import type { MachineSpec } from '../../spec/types.ts';
+import { type Difference, hazards, unreadAreas } from './compare.ts';
+import { isProfile, type ProfileReading, peersOf, readProfiles, whyUncompared } from './gather.ts';
+
+/** What cannot be read is a warning. Throws only ABORTED. */
+export async function hazardNotes(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observation,
+  healthy: readonly MachineSpec[],
+  /** Machines whose fault is a finding. */
+  except: readonly string[] = [],
+): Promise<readonly Note[]> {
+  const profiles = await readProfiles(ctx, fleet, observed, healthy, healthy);
+  for (const [gap, machines] of groupBy([...profiles], ([, profile]) => gapOf(profile))) {
+    const names = abbreviateNames(machines.map(([name]) => name));
+    if (gap !== '') ctx.emit('warning', { text: `the comparison with peers is incomplete for ${names}: ${gap}` });
+  }
+  return healthy.flatMap((machine) => {
+    const own = except.includes(machine.name) ? undefined : profiles.get(machine.name);
+    const peers = peersOf(machine, healthy).map(({ name }) => profiles.get(name));
+    return isProfile(own) ? hazards(own, peers.filter(isProfile)).map((hazard) => noteOf(machine, hazard)) : [];
+  });
+}
+
+/** Empty if everything was read. */
+function gapOf(profile: ProfileReading): string {
+  return isProfile(profile) ? whyUncompared(unreadAreas(profile)).join() : profile;
+}
+
+function noteOf({ name }: MachineSpec, { area, text, undo }: Difference): Note {
+  return {
+    id: 'differs-from-peers',
+    text: `${name} differs from its peers in its ${area}, which could cut it off or stop it: ${text}`,
+    ...(undo !== undefined && { fix: undo }),
+    more: 'docs/runbooks/README.md#differences-between-machines',
+  };
+}

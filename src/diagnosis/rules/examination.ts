@@ -1,0 +1,182 @@
+// Diagnoses a cluster, including the checks of `doctor` and `plan`. `status`, `health` and `diagnose` show the result.
+
+import { refuseImpossibleChanges } from '../../change/engine/guard.ts';
+import { refusePkiConflicts } from '../../change/steps/certificates.ts';
+import { explainsOn, NEEDS_MEMBER } from '../../cluster/health/explains.ts';
+import type { Situation } from '../../cluster/health/finding.ts';
+import { brokenPaths } from '../../cluster/health/paths.ts';
+import { inspectWith } from '../../cluster/next-step.ts';
+import { findDamagedMembers } from '../../cluster/observe/damaged-members.ts';
+import { observe } from '../../cluster/observe/observe.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
+import { type PathFault, probePathFaults } from '../../cluster/observe/path-faults.ts';
+import { clusterView } from '../../cluster/view.ts';
+import type { Context } from '../../core/context.ts';
+import { messageOf, QuorateError } from '../../core/errors.ts';
+import { firstLine } from '../../core/text.ts';
+import { throwIfAborted } from '../../core/wait.ts';
+import { attemptsByMachine } from '../../doctor/machines/connections.ts';
+import { inspectionRequests, type MachineResult, machineProblems } from '../../doctor/machines/index.ts';
+import type { MachineCheckInput } from '../../doctor/machines/types.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import { isOurs } from '../../spec/owners.ts';
+import { ETCD_PEER_PORT } from '../../spec/ports.ts';
+import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
+import { readReboots, withUnfinishedRuns } from '../causes/unfinished-runs.ts';
+import { lostVolumes } from '../gather/volumes.ts';
+import { situationsOf } from './situations.ts';
+
+export interface MachineExamination {
+  /** The most serious first. */
+  readonly situations: readonly Situation[];
+  /** Problems of machines, as in `quorate plan`. */
+  readonly checks: readonly MachineResult[];
+}
+
+/** `suspects`: more machines whose paths to the control plane are probed. Throws only ABORTED. */
+export async function examineMachines(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observation,
+  suspects: readonly string[] = [],
+): Promise<MachineExamination> {
+  const { situations, checks } = await findSymptoms(ctx, fleet, observed, suspects);
+  // A run that has left no trace needs no advice, and is not worth a request.
+  if (situations.length === 0) return { situations, checks };
+  const reboots = await readReboots(ctx, fleet, observed);
+  return { situations: withUnfinishedRuns(fleet.spec, observed, reboots, situations), checks };
+}
+
+/** As examineMachines, but what an unfinished run has left behind is still listed one by one. */
+export async function findSymptoms(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observation,
+  suspects: readonly string[],
+): Promise<MachineExamination> {
+  const hasLeader = clusterView(fleet.spec, observed).leader !== undefined;
+  const [probed, faults, damagedMembers, volumes] = await Promise.all([
+    probePeers(ctx, fleet, observed),
+    probePathFaults(ctx, fleet, observed, [...cutOffMembers(fleet.spec, observed), ...suspects]),
+    hasLeader ? [] : findDamagedMembers(ctx, fleet, observed),
+    checkVolumes(ctx, fleet, observed),
+  ]);
+  const { situations, checks } = evaluateExamination(fleet.spec, { ...observed, damagedMembers }, probed, faults);
+  return { situations: [...situations, ...volumes], checks };
+}
+
+function checkVolumes(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Situation[]> {
+  return lostVolumes(ctx, fleet, observed).catch((error: unknown) => {
+    throwIfAborted(ctx);
+    ctx.emit('warning', { text: `local volumes were not checked: ${firstLine(messageOf(error))}`, isLeftUndone: true });
+    return [];
+  });
+}
+
+/** Probes connections between etcd machines if a member has no leader. */
+async function probePeers(ctx: Context, fleet: Fleet, observed: Observation): Promise<Observation> {
+  const { spec } = fleet;
+  if (cutOffMembers(spec, observed).length === 0) return observed;
+  const requests = Object.entries(inspectionRequests(spec, { onlyNew: false, diskMs: 0 }));
+  const inspections = Object.fromEntries(
+    requests.filter(([name]) => etcdMachines(spec).some((one) => one.name === name)),
+  );
+  // A machine that has not responded would cost its timeout again.
+  const reached = spec.machines.filter(({ name, role }) => role !== 'worker' && observed.machines[name]?.facts);
+  const probed = await observe(ctx, { ...fleet, machines: reached }, { parts: [], inspections, skipPins: true });
+  return { ...observed, machines: { ...observed.machines, ...probed.machines } };
+}
+
+/** `probed`: the same machines, with the results of their probes. Pure. */
+export function evaluateExamination(
+  spec: ClusterSpec,
+  observed: Observation,
+  probed: MachineCheckInput['observed'],
+  faults: readonly PathFault[] = [],
+): MachineExamination {
+  if (clusterView(spec, observed).life === 'new') return { situations: [], checks: [] };
+  const checks = machineProblems({ spec, observed: probed });
+  const blocked = blockedMembers(spec, observed, probed, checks);
+  const others = faults.filter(({ from, to }) => !blocked.some(({ machine }) => machine === from || machine === to));
+  const found = situationsOf(spec, observed, [...blocked, ...brokenPaths(observed, others)]);
+  // These have situations of their own.
+  const isKnown = ({ id }: MachineResult) =>
+    id === 'machine-manifests' || (id === 'machine-address' && found.some((one) => one.id === 'address-changed'));
+  const unfit = checks.filter((check) => check.state === 'failed' && !isKnown(check)).map(unfitMachine);
+  const refused = refusal(spec, observed, found);
+  // The other repairs would treat data as lost when its disk is just not mounted.
+  if (refused.length > 0 && Object.values(observed.machines).some(({ facts }) => facts?.isEtcdDiskAway))
+    return { situations: refused, checks };
+  const firstUp = found.findIndex(({ needsUp }) => needsUp);
+  const at = firstUp < 0 ? found.length : firstUp;
+  return { situations: [...refused, ...found.slice(0, at), ...unfit, ...found.slice(at)], checks };
+}
+
+/** Machines whose etcd member runs with its data, and follows no leader. */
+function cutOffMembers(spec: ClusterSpec, observed: Observation): readonly string[] {
+  return etcdMachines(spec).flatMap(({ name }) => {
+    const { facts, member } = clusterView(spec, observed).machine(name);
+    return facts?.hasEtcdData && facts.running.includes('etcd') && member?.follows === undefined ? [name] : [];
+  });
+}
+
+/** Members behind a firewall. Replacing one would discard intact data, and the new member could not join. */
+function blockedMembers(
+  spec: ClusterSpec,
+  observed: Observation,
+  probed: MachineCheckInput['observed'],
+  checks: readonly MachineResult[],
+): readonly Situation[] {
+  const blocked = [...attemptsByMachine({ spec, observed: probed }).values()]
+    .flat()
+    .filter(({ state, port }) => state === 'blocked' && port === ETCD_PEER_PORT)
+    .map(({ from, to }) => ({ from: from.name, to: to.name }));
+  return cutOffMembers(spec, observed).flatMap((name): Situation[] => {
+    const own = blocked.filter(({ from, to }) => from === name || to === name);
+    if (own.length === 0) return [];
+    const check = checks.find(({ id, machines }) => id === 'machine-reachability' && machines.includes(name));
+    const ends = [...new Set(own.flatMap(({ from, to }) => [from, to]))];
+    const [other, ...more] = ends.filter((end) => end !== name);
+    return [
+      {
+        id: 'node-cut-off',
+        title: `the etcd member of ${name} is cut off from ${more.length === 0 ? other : 'the others'}`,
+        found: own.map(({ from, to }) => `${from} does not reach port ${ETCD_PEER_PORT} of ${to}`),
+        explains: explainsOn([name], NEEDS_MEMBER),
+        kind: 'inspect',
+        does: `shows its firewall; ${check?.fix ?? 'open the port between the machines'}`,
+        command: `quorate machine exec ${name} -- nft list ruleset`,
+        machine: name,
+        ...(more.length === 0 && { machines: ends }),
+      },
+    ];
+  });
+}
+
+function unfitMachine({ title, evidence, fix = '' }: MachineResult): Situation {
+  const does = `shows all machine checks; to fix this failure: ${fix}`;
+  return {
+    id: 'up-refused',
+    title: evidence,
+    found: [`check failed: ${title}`],
+    explains: [],
+    ...inspectWith('quorate doctor', does),
+  };
+}
+
+/** What would stop every repair, such as a rejected SSH key or an unsupported change to cluster.yaml. */
+function refusal(spec: ClusterSpec, observed: Observation, found: readonly Situation[]): readonly Situation[] {
+  try {
+    if (found.length > 0) refuseImpossibleChanges(spec, observed);
+    // With different keys, one API server rejects the tokens of another.
+    if (isOurs(spec, 'pki')) refusePkiConflicts(spec, observed);
+    return [];
+  } catch (error) {
+    if (!(error instanceof QuorateError)) throw error;
+    if (found.some(({ id }) => id === 'etcd-split' || (id === 'address-changed' && error.code === 'IMMUTABLE_CHANGE')))
+      return [];
+    const [title = '', ...lines] = error.message.split('\n').map((line) => line.trim());
+    const does = `shows whether the refusal (${error.code}) is gone; first: ${error.hint}`;
+    return [{ id: 'up-refused', title, found: lines, explains: [], ...inspectWith('quorate plan', does) }];
+  }
+}

@@ -1,0 +1,50 @@
+// Links that flap or lose packets.
+
+import { explainsOn, NEEDS_MACHINE } from '../../cluster/health/explains.ts';
+import type { Situation, SituationRule } from '../../cluster/health/finding.ts';
+import { CHECK_SWITCH, takeOutOfService } from '../../cluster/health/hardware/advice.ts';
+import type { PingResult } from '../../cluster/observe/links.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
+import { CARRIER_WINDOW_SECONDS, FLAPPING_LOSSES } from '../../node/hardware-report.ts';
+
+type Evidence = Pick<Situation, 'title' | 'found'>;
+
+/** A full queue drops one run of packets. A bad link drops them here and there. */
+const isLossy = ({ gaps }: PingResult): boolean => gaps >= 3;
+
+export const faultyLinks: SituationRule = (spec, observed) =>
+  spec.machines.flatMap((machine): readonly Situation[] => {
+    const { name } = machine;
+    const flaps = flapping(observed, name);
+    const evidence = flaps ?? packetLoss(observed, name);
+    if (evidence === undefined) return [];
+    const explains = explainsOn([name], ['failover', 'node-balancers', 'nodes-current', ...NEEDS_MACHINE]);
+    const isShared = flaps && spec.machines.some((other) => other !== machine && flapping(observed, other.name));
+    const step = isShared ? CHECK_SWITCH : takeOutOfService(spec, observed, machine, flaps ? 'flapping' : 'lossy');
+    return [{ id: 'link-faulty', machine: name, ...evidence, explains, ...step }];
+  });
+
+function flapping({ machines }: Observation, name: string): Evidence | undefined {
+  const losses = (machines[name]?.facts ?? machines[name])?.carrierLosses ?? 0;
+  if (losses < FLAPPING_LOSSES) return undefined;
+  return {
+    title: `the link of ${name} flaps: it went down ${losses} times within ${CARRIER_WINDOW_SECONDS / 60} minutes`,
+    found: ['its network interface keeps losing the carrier'],
+  };
+}
+
+/** A witness counts only if it reaches another machine without loss. Otherwise its own link may be the bad one. */
+function packetLoss({ pings = [] }: Observation, name: string): Evidence | undefined {
+  const sound = new Set(pings.filter(({ lost }) => lost === 0).map(({ from }) => from));
+  const results = pings.filter(({ from, to }) => to === name && sound.has(from));
+  if (results.length < 2 || !results.every(isLossy)) return undefined;
+  const total = (field: 'sent' | 'lost') => results.reduce((sum, result) => sum + result[field], 0);
+  const percent = Math.round((100 * total('lost')) / total('sent'));
+  return {
+    title: `the link of ${name} loses packets: ${percent} % of pings get no reply`,
+    found: [
+      ...results.map(({ from, sent, lost }) => `${from} lost ${lost} of ${sent} pings to ${name}`),
+      'they reach other machines without loss',
+    ],
+  };
+}

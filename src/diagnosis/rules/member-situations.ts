@@ -1,0 +1,158 @@
+// Situations of a single etcd member while the others have a leader.
+
+import { adviceFor, ifManaged } from '../../cluster/advice.ts';
+import { evidenceOf, FIND_MACHINE, ifProven } from '../../cluster/evidence.ts';
+import { diagnosisFor } from '../../cluster/health/diagnosis.ts';
+import { explainsAll, explainsOn, NEEDS_MEMBER } from '../../cluster/health/explains.ts';
+import type { Finding, Situation, SituationRule } from '../../cluster/health/finding.ts';
+import { hasJustStarted, isRecent } from '../../cluster/health/starting.ts';
+import { inspectWith, onMachine, repairWith } from '../../cluster/next-step.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
+import { clusterView } from '../../cluster/view.ts';
+import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
+
+/** A member that is down while its machine is up, or whose data differs from the others. */
+export const lostMembers: SituationRule = (spec, observed) =>
+  etcdMachines(spec).flatMap((machine): readonly Finding[] => {
+    const { name, role } = machine;
+    const { facts, member } = clusterView(spec, observed).machine(name);
+    if (facts === undefined || member === undefined || member.isLearner) return [];
+    // `up` starts the member for the first time.
+    if (!facts.hasEtcdData && member.clientURLs.length === 0) return [stoppedMember(spec, observed, name)];
+    const evidence = evidenceOf(spec, observed, { what: 'member', machine: name });
+    // It has no layer: lost data is no consequence of a stopped service.
+    if (evidence !== undefined) return [damagedMember(spec, observed, machine, evidence)];
+    if (member.status !== undefined) return [];
+    if (diagnosisFor(spec).isMemberStopped(spec, machine, facts)) return [stoppedMember(spec, observed, name)];
+    if (hasJustStarted(observed, name, role === 'etcd' ? 'quorate-network.service' : undefined)) return [];
+    return [silentMember(observed, machine)];
+  });
+
+/** `evidence`: of evidenceOf. */
+export function damagedMember(
+  spec: ClusterSpec,
+  observed: Observation,
+  { name, role }: MachineSpec,
+  evidence: string,
+): Situation {
+  const { facts, member } = clusterView(spec, observed).machine(name);
+  return {
+    id: 'etcd-member-lost',
+    title: `the etcd member of ${name} is lost`,
+    found: [
+      `member ${member?.id} of ${name} ${evidence}`,
+      ...(facts?.hasEtcdData ? [] : ['if its disk is just not mounted, mount it instead']),
+    ],
+    explains: [
+      ...explainsOn([name], NEEDS_MEMBER),
+      ...(member?.alarms.includes('CORRUPT') ? explainsAll(['etcd-members'], 'CORRUPT') : []),
+    ],
+    ...ifManaged(spec, role, adviceFor(spec).replaceMember(name)),
+    machine: name,
+  };
+}
+
+/** Damaged data makes etcd exit, and its log says so. A member that stays up may be waiting for its disk. */
+function silentMember(observed: Observation, machine: MachineSpec): Finding {
+  const { name } = machine;
+  const facts = observed.machines[name]?.facts;
+  const [startedMs, pid] = [facts?.startedMs?.etcd, facts?.layout.components.etcd?.pid];
+  const about = {
+    id: 'etcd-member-lost',
+    layer: 'static-pods',
+    explains: explainsOn([name], NEEDS_MEMBER),
+    ...memberLog(observed, machine),
+  } as const;
+  if (startedMs === undefined || isRecent(observed, startedMs)) {
+    const log =
+      about.log && 'unit' in about.log
+        ? onMachine(name, 'journalctl', '-u', about.log.unit, '-n', '50', '--no-pager')
+        : `quorate machine logs ${name} --component etcd`;
+    return {
+      ...about,
+      title: `the etcd member of ${name} is down`,
+      found: ['it has its data, and does not respond'],
+      ...inspectWith(log, 'shows why; quorate diagnose advises a new member only if this log shows damaged data'),
+    };
+  }
+  const restart = pid === undefined ? '' : `; to restart it: ${onMachine(name, 'kill', '-KILL', String(pid))}`;
+  return {
+    ...about,
+    // Behind a broken path it only seems to hang.
+    isEvidence: true,
+    title: `etcd hangs on ${name}`,
+    found: ['its process runs and has its data, but does not respond'],
+    ...inspectWith(
+      onMachine(name, 'ps', '-C', 'etcd', '-o', 'pid,stat,pcpu,rss,etime'),
+      `shows whether it is busy, waits for its disk (D) or is stopped (T)${restart}`,
+    ),
+  };
+}
+
+export function memberLog(
+  { machines }: Observation,
+  { name }: Pick<MachineSpec, 'name'>,
+): Pick<Situation, 'machine' | 'log'> {
+  const unit = machines[name]?.facts?.layout.components.etcd?.unit;
+  return { machine: name, log: unit === undefined ? { pod: 'etcd' } : { unit } };
+}
+
+function stoppedMember(spec: ClusterSpec, observed: Observation, name: string): Situation {
+  return {
+    id: 'etcd-member-lost',
+    title: `the etcd member of ${name} is stopped`,
+    layer: 'static-pods',
+    found: [`nothing on ${name} starts etcd`],
+    explains: explainsOn([name], NEEDS_MEMBER),
+    ...diagnosisFor(spec).startMembers(observed, [name]),
+    machine: name,
+  };
+}
+
+/** A member that was removed by hand. Its machine no longer serves. */
+export const removedMembers: SituationRule = (spec, observed) =>
+  etcdMachines(spec).flatMap((machine) => {
+    const { facts, member } = clusterView(spec, observed).machine(machine.name);
+    if (facts?.hasEtcdData !== true || member !== undefined) return [];
+    return [
+      {
+        id: 'etcd-member-lost',
+        title: `${machine.name} is not an etcd member`,
+        found: [`${machine.name} has etcd data, but was removed from the member list`],
+        explains: explainsOn([machine.name], NEEDS_MEMBER),
+        ...ifManaged(spec, machine.role, adviceFor(spec).rejoinMember(machine.name)),
+      },
+    ];
+  });
+
+export const stuckLearners: SituationRule = (spec, observed) =>
+  clusterView(spec, observed)
+    .members.filter(({ isLearner }) => isLearner)
+    .map(({ machine, ...member }) => {
+      const who = member.name;
+      const remove = repairWith(
+        `quorate etcd member remove ${member.id}`,
+        'removes the learner: it belongs to no machine in cluster.yaml',
+      );
+      const step = machine
+        ? ifProven(
+            spec,
+            observed,
+            [{ what: 'member', machine: machine.name }],
+            adviceFor(spec).replaceMember(machine.name),
+            FIND_MACHINE,
+          )
+        : remove;
+      return {
+        id: 'etcd-stuck-learner',
+        title: `${who} is a learner that has not been promoted`,
+        found: [
+          `member ${member.id} (${member.peerURLs.join(', ')}) replicates data but has no vote`,
+          'a run in progress promotes the learner by itself',
+        ],
+        explains: machine ? explainsOn([machine.name], NEEDS_MEMBER) : explainsAll(['etcd-members'], who),
+        // A broken path or a full disk would stop the next learner too.
+        ...(machine && { machine: machine.name }),
+        ...(step.kind === 'repair' ? ifManaged(spec, machine?.role ?? 'etcd', step) : step),
+      };
+    });
