@@ -1,4 +1,5 @@
 // The parsed values and manifests of an entry.
+import { relative } from 'node:path';
 import { type EntryFile, readEntryFiles } from '../cluster/charts/files.ts';
 import { type AddonRecord, describeObject, packObjects } from '../cluster/charts/record.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
@@ -44,6 +45,28 @@ export async function readContent(spec: ClusterSpec, entry: AddonEntry): Promise
   } catch (error) {
     throw invalidEntry(entry, messageOf(error));
   }
+}
+
+/** Parses one path of an entry. Throws an Error that names the file. */
+export async function checkEntryFile(field: 'chart' | 'manifests' | 'valuesFiles', path: string): Promise<void> {
+  const files = await readEntryFiles({}, { name: '', [field]: field === 'chart' ? path : [path] });
+  for (const file of files.manifests) parsed(file, parseObjects);
+  for (const file of files.values) parsed(file, parseValues);
+  for (const file of files.chart) {
+    const name = relative(path, file.path);
+    if (name === 'Chart.yaml' || name === 'values.yaml') parsed(file, parseDocuments);
+    if (name === '' && !file.content.subarray(0, GZIP.length).equals(GZIP))
+      throw new Error(`${path} is not a .tgz file`);
+  }
+}
+
+const GZIP = Buffer.from([0x1f, 0x8b]);
+
+/** Checks all manifests of an entry together. Throws an Error. */
+export async function checkEntryObjects(manifests: readonly string[], namespace?: string): Promise<void> {
+  const entry = { name: '', namespace, manifests };
+  const objects = (await readEntryFiles({}, entry)).manifests.flatMap((file) => parsed(file, parseObjects));
+  checkObjects(objects, namespaceOf(entry));
 }
 
 export function invalidEntry(entry: AddonEntry, problem: string): QuorateError {

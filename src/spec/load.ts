@@ -16,7 +16,7 @@ import { type Finding, formatPath, formatReport, type Problem } from './problem.
 import { isoDate } from './releases.ts';
 import { resolveSpec } from './resolve.ts';
 import type { ClusterFile } from './schema.ts';
-import { checkSchema } from './shape.ts';
+import { type ClusterDraft, checkSchema } from './shape.ts';
 import type { ClusterSpec } from './types.ts';
 
 export interface ParseOptions {
@@ -24,6 +24,13 @@ export interface ParseOptions {
   readonly today?: string;
   /** allow: unsupported features become warnings, for tools that only read a file. Default: refuse. */
   readonly unsupported?: 'refuse' | 'allow';
+  /** The results of checks outside the file. */
+  readonly findings?: readonly Finding[];
+}
+
+interface LoadOptions extends ParseOptions {
+  /** Checks more than the file. It also gets the usable part of an invalid file. */
+  readonly inspect?: (draft: ClusterDraft) => Promise<readonly Finding[]>;
 }
 
 export interface LoadedSpec {
@@ -32,10 +39,11 @@ export interface LoadedSpec {
 }
 
 /** Throws SPEC_NOT_FOUND, SPEC_INVALID, and SPEC_UNSUPPORTED if a valid file uses an unsupported feature. */
-export async function loadSpec(path: string, options: ParseOptions = {}): Promise<LoadedSpec> {
+export async function loadSpec(path: string, { inspect, ...options }: LoadOptions = {}): Promise<LoadedSpec> {
   const text = await readSpecFile(path);
   if (text.includes('waitFor')) await loadCel();
-  const { spec, warnings } = parseSpec(text, path, { today: isoDate(), ...options });
+  const findings = await inspect?.(checkSchema(readDocument(text)).draft);
+  const { spec, warnings } = parseSpec(text, path, { today: isoDate(), findings, ...options });
   return { spec: Object.freeze({ ...spec, file: resolve(path) }), warnings };
 }
 
@@ -98,7 +106,9 @@ function check(text: string, options: ParseOptions): { readonly problems: readon
   const { findings, draft, file } = checkSchema(document);
   const meaning = checkSemantics(draft, options.today);
   const found = [...findings, ...meaning, ...checkCharacters(file)];
-  const all = [...found, ...unlessReported([...checkMisreadings(document.writtenValues())], found)];
+  const refused = found.filter(({ kind }) => kind !== 'warning');
+  const own = [...found, ...unlessReported([...checkMisreadings(document.writtenValues())], refused)];
+  const all = [...own, ...unlessReported(options.findings ?? [], own)];
   const problems = placed(
     document,
     all.map((finding) => soften(finding, options)),
@@ -106,10 +116,10 @@ function check(text: string, options: ParseOptions): { readonly problems: readon
   return { problems: [...syntaxProblems(document), ...problems], ...(file === undefined ? {} : { file }) };
 }
 
-/** One mistake gets one message: a guess about a value is left out if another check has refused the value. */
-function unlessReported(guesses: readonly Finding[], found: readonly Finding[]): readonly Finding[] {
-  const refused = found.filter(({ kind }) => kind !== 'warning').map(({ path }) => formatPath(path));
-  return guesses.filter(({ path }) => !refused.includes(formatPath(path)));
+/** One mistake gets one message. */
+function unlessReported(findings: readonly Finding[], reported: readonly Finding[]): readonly Finding[] {
+  const paths = new Set(reported.map(({ path }) => formatPath(path)));
+  return findings.filter(({ path }) => !paths.has(formatPath(path)));
 }
 
 function soften(finding: Finding, options: ParseOptions): Finding {

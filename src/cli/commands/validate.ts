@@ -3,7 +3,9 @@ import { checkNamedCas } from '../../cluster/company-ca/notes.ts';
 import { readHostFiles } from '../../cluster/observe/host-files.ts';
 import { unreadHostFiles } from '../../cluster/policies/host-files.ts';
 import { specPolicyNotes } from '../../cluster/policies/notes.ts';
+import { FAMILIES } from '../../core/error-codes.ts';
 import { count } from '../../core/terminal/format.ts';
+import { checkNamedFiles } from '../../doctor/named-files/check.ts';
 import { productionNotes } from '../../doctor/production-notes.ts';
 import { loadSpec } from '../../spec/load.ts';
 import { controlPlanes, etcdMachines, machinesOf } from '../../spec/types.ts';
@@ -14,19 +16,26 @@ import { DEFAULT_FILE } from '../global-options.ts';
 export const command: CommandDefinition = {
   kind: 'Validation',
   description:
-    'Reports every problem of a cluster file with its line, its column and a fix. For hosts over SSH, also says if runc has known CVEs, evictions take six minutes, backups stay on the control planes or monitoring is off. Checks the CAs of spec.pki if their files are on this host. Contacts no machine. The exit code is 0 if there are only warnings.',
+    'Reports every problem of a cluster file with its line, its column and a fix. For hosts over SSH, also says if runc has known CVEs, evictions take six minutes, backups stay on the control planes or monitoring is off. Warns of each file that it names and that is missing or broken on this host. Checks the CAs of spec.pki. Contacts no machine. The exit code is 0 if there are only warnings.',
   examples: [
     ['quorate validate', 'checks ./cluster.yaml'],
     ['quorate validate prod.yaml', 'another file'],
     ['quorate validate prod.yaml -o json', 'problems as JSON, for an editor or CI'],
   ],
   arguments: [new Argument('[file]', `the cluster file (default: ./${DEFAULT_FILE})`)],
-  options: [new Option('-f, --file <file>', 'the cluster file, as an alternative to the argument')],
+  options: [
+    new Option('-f, --file <file>', 'the cluster file, as an alternative to the argument'),
+    new Option('--strict', `exit with ${FAMILIES.config} if there are warnings`),
+  ],
 };
 
-export async function run(session: Session, { args }: Invocation<object, [string | undefined]>): Promise<Result> {
+export async function run(
+  session: Session,
+  { args, options }: Invocation<{ readonly strict?: boolean }, [string | undefined]>,
+): Promise<Result> {
   const file = args[0] ?? session.options.file ?? DEFAULT_FILE;
-  const { spec, warnings } = await loadSpec(file);
+  const { spec, warnings } = await loadSpec(file, { inspect: (draft) => checkNamedFiles(session.ctx, file, draft) });
+  const sources = await readHostFiles(spec);
   const voters = etcdMachines(spec).length;
   const data = {
     valid: true,
@@ -43,12 +52,19 @@ export async function run(session: Session, { args }: Invocation<object, [string
       ...specPolicyNotes(spec),
       ...productionNotes(spec),
       ...(await checkNamedCas(spec)),
-      ...unreadHostFiles(spec, await readHostFiles(spec)),
+      ...unreadHostFiles(spec, sources),
     ],
   };
   const machines = `${count(data.controlPlanes, 'control plane')}, ${count(data.workers, 'worker')}`;
+  // A file that cannot be read has its warning. Scripts still get its note.
+  const omitted = new Map([...sources].filter(([index]) => spec.hostFiles?.[index]?.source === undefined));
+  const notes = [
+    ...data.notes.filter(({ id }) => id !== 'ca-unchecked' && id !== 'host-file-unread'),
+    ...unreadHostFiles(spec, omitted),
+  ];
   return {
     data,
+    exitCode: options.strict && warnings.length > 0 ? FAMILIES.config : 0,
     text: ({ style, glyphs }) =>
       [
         `${style.green(glyphs.ok)} ${file} is valid: cluster ${spec.name}, Kubernetes ${spec.kubernetesVersion}, ${machines}`,
@@ -57,7 +73,7 @@ export async function run(session: Session, { args }: Invocation<object, [string
           const warning = `${glyphs.warning} ${file}:${line}:${column}: ${message}`;
           return `${style.yellow(warning)}\n    fix: ${fix}`;
         }),
-        ...data.notes.map(({ text, more }) => `  ${text}: ${more}`),
+        ...notes.map(({ text, more }) => `  ${text}: ${more}`),
       ].join('\n'),
   };
 }

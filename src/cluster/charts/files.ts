@@ -15,6 +15,8 @@ export interface EntryFile {
 }
 
 export interface EntryFiles {
+  /** Of a chart on this host. */
+  readonly chart: readonly EntryFile[];
   readonly values: readonly EntryFile[];
   readonly manifests: readonly EntryFile[];
   /** Of everything that decides what is installed. It is the same on every operator's host. */
@@ -36,7 +38,7 @@ export function entryDigest(entry: AddonEntry): string {
 }
 
 /** Throws an Error that names the file. */
-export async function readEntryFiles(spec: ClusterSpec, entry: AddonEntry): Promise<EntryFiles> {
+export async function readEntryFiles(spec: Pick<ClusterSpec, 'file'>, entry: AddonEntry): Promise<EntryFiles> {
   if (entry.valuesOmitted) throw new Error('this copy of cluster.yaml omits its values');
   const hash = createHash('sha256').update(entryDigest(entry));
   const read = async (written: readonly string[], list: (path: string) => Promise<readonly string[]>) => {
@@ -51,10 +53,10 @@ export async function readEntryFiles(spec: ClusterSpec, entry: AddonEntry): Prom
     }
     return files;
   };
-  if (entry.chart !== undefined && remoteChartOf(entry) === undefined) await read([entry.chart], chartFiles);
+  const chart = entry.chart === undefined || remoteChartOf(entry) ? [] : await read([entry.chart], chartFiles);
   const values = await read(entry.valuesFiles ?? [], async () => ['']);
   const manifests = await read(entry.manifests ?? [], manifestFiles);
-  return { values, manifests, digest: hash.digest('hex') };
+  return { chart, values, manifests, digest: hash.digest('hex') };
 }
 
 function unreadable(path: string): (error: NodeJS.ErrnoException) => never {

@@ -34,7 +34,7 @@ export function parseProfiles(text: string): ReadonlyMap<string, Values> {
  * in all output. Throws CREDENTIALS_UNREADABLE, which says what the file lacks.
  */
 export async function readCredentials(
-  { credentialsFile: path, profile }: S3Spec,
+  { credentialsFile: path, profile }: Pick<S3Spec, 'credentialsFile' | 'profile'>,
   ctx?: Pick<Context, 'redactor'>,
 ): Promise<string> {
   const text = await readText(path);

@@ -19,7 +19,10 @@ export async function readHostFiles(spec: ClusterSpec): Promise<HostFileContents
 async function readContent(spec: ClusterSpec, { content, source }: HostFile): Promise<HostFileContent> {
   if (content !== undefined) return withDigest(Buffer.from(content));
   if (source === undefined) return { problem: 'this copy of cluster.yaml omits the content' };
-  const path = entryPath(spec, source);
+  return readHostFileSource(entryPath(spec, source));
+}
+
+export async function readHostFileSource(path: string): Promise<HostFileContent> {
   try {
     const info = await stat(path);
     if (!info.isFile()) return { problem: `${path} is not a regular file` };

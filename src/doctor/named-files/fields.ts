@@ -1,0 +1,104 @@
+// The fields of cluster.yaml that name a file on the operator's host, each with the reader that other commands use.
+import { constants } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { readRegistryAccess } from '../../artifacts/download/registry-access.ts';
+import { checkEntryFile } from '../../charts/content.ts';
+import { readBgpPassword } from '../../cluster/bgp/password.ts';
+import { readCaFile } from '../../cluster/mesh/ca.ts';
+import { readAlertmanagerFile } from '../../cluster/observe/alertmanager-config.ts';
+import { readCredentials } from '../../cluster/observe/bucket-credentials.ts';
+import { readHostFileSource } from '../../cluster/observe/host-files.ts';
+import type { Context } from '../../core/context.ts';
+import { exists } from '../../core/file.ts';
+import { readPasswordFile } from '../../core/password-file.ts';
+import { readCertificates } from '../../core/pem.ts';
+import type { SpecPath } from '../../spec/problem.ts';
+import type { Fields } from '../../spec/values.ts';
+
+export interface FileField {
+  /** Where a relative path starts. */
+  readonly from: 'cluster.yaml' | 'working directory';
+  readonly allowsDirectory?: boolean;
+  /** quorate creates the file if it is missing. */
+  readonly isCreated?: boolean;
+  /** A name without a slash is searched in PATH. */
+  readonly isProgram?: boolean;
+  /** False if the value is no path here. `parent` is the nearest map above it. */
+  readonly isPath?: (value: string, parent: Fields, field: SpecPath) => boolean;
+  /** Throws if the content is of no use. `path` is absolute. */
+  readonly read?: (path: string, parent: Fields, ctx: Context) => Promise<unknown>;
+}
+
+const beside = (read?: FileField['read']): FileField => ({ from: 'cluster.yaml', read });
+const here = (read?: FileField['read']): FileField => ({ from: 'working directory', read });
+
+async function readCa(path: string): Promise<void> {
+  const bytes = await readFile(path);
+  try {
+    readCertificates(bytes);
+  } catch {
+    throw new Error(`${path} has no certificate`);
+  }
+}
+
+const readAuth = (credentialsFile: string) => readRegistryAccess({ credentialsFile });
+
+async function readAlertmanager(path: string): Promise<void> {
+  const { problem } = await readAlertmanagerFile(path);
+  if (problem !== undefined) throw new Error(`${path}: ${problem}`);
+}
+
+async function readSource(path: string): Promise<void> {
+  const content = await readHostFileSource(path);
+  if ('problem' in content) throw new Error(content.problem);
+}
+
+async function requireExecutable(path: string): Promise<void> {
+  if (!(await exists(path, constants.X_OK))) throw new Error(`${path} is not executable`);
+}
+
+const fenceDevice = (field: string): Readonly<Record<string, FileField>> => ({
+  [`${field}.passwordFile`]: beside((path) => readPasswordFile(path, 'the password of a fence device')),
+  [`${field}.options.identity_file`]: here(),
+  [`${field}.options.identity-file`]: here(),
+});
+
+/** `validate` checks their content together, and refuses a CA that the cluster cannot use. */
+const companyCa = (field: string): Readonly<Record<string, FileField>> => ({
+  [`${field}.certFile`]: beside(),
+  [`${field}.keyFile`]: beside(),
+});
+
+export const FILE_FIELDS: Readonly<Record<string, FileField>> = {
+  'spec.addons[].chart': {
+    ...beside((path) => checkEntryFile('chart', path)),
+    allowsDirectory: true,
+    isPath: (chart, { repository }) => repository === undefined && !chart.includes('://'),
+  },
+  'spec.addons[].manifests[]': { ...beside((path) => checkEntryFile('manifests', path)), allowsDirectory: true },
+  'spec.addons[].valuesFiles[]': beside((path) => checkEntryFile('valuesFiles', path)),
+  'spec.addons[].credentialsFile': beside(readAuth),
+  'spec.addons[].caFile': beside(readCa),
+  'spec.etcd.snapshots.s3.credentialsFile': here((credentialsFile, { profile }) =>
+    readCredentials({ credentialsFile, profile: typeof profile === 'string' ? profile : undefined }),
+  ),
+  'spec.etcd.snapshots.s3.caFile': here(readCa),
+  'spec.hostFiles[].source': beside(readSource),
+  'spec.machines[].ssh.keyPath': here(),
+  'spec.monitoring.alertmanagerConfig': here(readAlertmanager),
+  'spec.networking.cilium.mesh.caFile': { ...here(readCaFile), isCreated: true },
+  'spec.powerOffCommand[]': {
+    ...beside(requireExecutable),
+    isProgram: true,
+    isPath: (_word, _parent, field) => field.at(-1) === 0,
+  },
+  'spec.registries.credentialsFile': here(readAuth),
+  'spec.registries.caFiles.*': here(readCa),
+  'spec.services.bgp.passwordFile': beside((path, _parent, ctx) => readBgpPassword(ctx, path)),
+  ...fenceDevice('spec.fencing'),
+  ...fenceDevice('spec.machines[].fencing'),
+  ...fenceDevice('spec.machines[].fencing.fallback'),
+  ...companyCa('spec.pki.ca'),
+  ...companyCa('spec.pki.etcdCA'),
+  ...companyCa('spec.pki.frontProxyCA'),
+};
