@@ -70,6 +70,8 @@ interface PhaseOf<T, O> {
   readonly isRepeat?: true;
   /** The phase is skipped for a new cluster. */
   readonly needsRunningCluster?: true;
+  /** The cluster as its steps leave it, for the plan of later phases. A run observes the cluster instead. Pure. */
+  readonly expected?: (spec: ClusterSpec, observed: Observation) => Observation;
   /** Read-only checks that need queries, before the confirmation of a plan with steps of this phase. Throws. */
   readonly precheck?: (ctx: Context, tools: Toolbox, observed: O) => Promise<void>;
   /**

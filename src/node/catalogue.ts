@@ -12,7 +12,7 @@ import { etcdFiles } from './components/etcd-files.ts';
 import { etcdService } from './components/etcd-service.ts';
 import { haproxy } from './components/haproxy.ts';
 import { hardwareProbe } from './components/hardware-probe.ts';
-import { hostKernel } from './components/host-kernel.ts';
+import { hostKernel, lateSysctls } from './components/host-kernel.ts';
 import { keepalived } from './components/keepalived.ts';
 import { kubelet } from './components/kubelet.ts';
 import { machineFiles } from './components/machine-files.ts';
@@ -41,6 +41,7 @@ export const CATALOGUE: readonly Component[] = [
   adoption,
   network,
   hostKernel,
+  lateSysctls,
   podNetwork,
   tcpTimeouts,
   podRetry,

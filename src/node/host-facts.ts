@@ -10,6 +10,7 @@ export interface HostPath {
   /** Both by ID and by name. */
   readonly user: readonly string[];
   readonly group: readonly string[];
+  readonly mode?: number;
 }
 
 export interface HostFacts {
@@ -55,7 +56,13 @@ export function parseHostFacts(records: readonly (readonly string[])[]): { reado
     Object.fromEntries(of(kind).map(([path = '', ...words]) => [swapSeparators(path), sysctlValue(words.join(' '))]));
   const paths = of('path').map(([path = '', directory = '', type = '', ...owner]): [string, HostPath] => [
     path,
-    { type, directory, user: owner.slice(0, 2), group: owner.slice(2) },
+    {
+      type,
+      directory,
+      user: owner.slice(0, 2),
+      group: owner.slice(2, 4),
+      ...(owner[4] && { mode: Number.parseInt(owner[4], 8) }),
+    },
   ]);
   return {
     host: {

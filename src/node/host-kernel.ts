@@ -2,11 +2,17 @@
 import { hostSysctlsOn, isNamespaced } from '../spec/host-settings.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import type { MachineFacts } from './facts.ts';
+import type { HostFacts } from './host-facts.ts';
 import { reservedSysctls, sysctlFloors } from './kernel-settings.ts';
 
 /** Leaves out the keys that the cluster sets anyway: removing them from cluster.yaml must not undo them. */
 export function listedSysctls(spec: ClusterSpec, machine: MachineSpec): readonly (readonly [string, string])[] {
   return [...hostSysctlsOn(spec, machine)].filter(([key]) => !reservedSysctls(spec, machine).has(key));
+}
+
+/** An interface such as cni0 comes only with a node's first pod. Until then, its keys have nothing to apply to. */
+export function hasDrifted({ sysctls }: HostFacts, key: string, value: string): boolean {
+  return key in sysctls ? sysctls[key] !== value : !/^net\.ipv[46]\.(conf|neigh)\./.test(key);
 }
 
 /** A sentence for each listed value that the cluster would overwrite, or that would change another machine. */

@@ -1,4 +1,4 @@
-// Compares the TOML that quorate writes with the same file after another program has saved it.
+// Reads the TOML of containerd's configuration, also after another program has saved it.
 
 const TOKEN = /#.*|'[^']*'|"(?:[^"\\]|\\.)*"|[\w+-]+|\S/g;
 const HEADER = /^\[ ([\w-]+|"[^"]*")( \. ([\w-]+|"[^"]*"))* \]$/;
@@ -6,6 +6,15 @@ const HEADER = /^\[ ([\w-]+|"[^"]*")( \. ([\w-]+|"[^"]*"))* \]$/;
 /** Ignores comments, order, indentation, quoting and empty tables. Syntax that quorate does not write differs. */
 export function haveSameSettings(written: string, current: string): boolean {
   return settingsOf(written).join('\n') === settingsOf(current).join('\n');
+}
+
+/** The string at a path of keys, in the output of `containerd config dump`. */
+export function stringSetting(text: string, ...path: readonly string[]): string | undefined {
+  const keys = path.map((key) => (/^[\w-]+$/.test(key) ? key : JSON.stringify(key)));
+  const start = `[ ${keys.slice(0, -1).join(' . ')} ] ${keys.at(-1)} = "`;
+  return settingsOf(text)
+    .find((setting) => setting.startsWith(start))
+    ?.slice(start.length, -1);
 }
 
 function settingsOf(text: string): readonly string[] {

@@ -34,10 +34,15 @@ export function makePlan(
   refuseImpossibleChanges(wanted, observed, [...earlier, ...phases]);
   const spec = withPreviousNetwork(wanted, observed);
   const isNew = clusterView(spec, observed).life === 'new';
-  return phases
-    .filter((phase) => !phase.isRepeat && isPhaseDue(phase, spec, isNew))
-    .map((phase) => ({ phase, steps: withObserved(phase, observed)?.plan(spec) ?? [] }))
-    .filter(({ steps }) => steps.length > 0);
+  const planned: PlannedPhase[] = [];
+  let seen = observed;
+  for (const phase of phases.filter((one) => !one.isRepeat && isPhaseDue(one, spec, isNew))) {
+    const steps = withObserved(phase, seen)?.plan(spec) ?? [];
+    if (steps.length === 0) continue;
+    planned.push({ phase, steps });
+    seen = phase.expected?.(spec, seen) ?? seen;
+  }
+  return planned;
 }
 
 /** The phases that makePlan has to omit, and why. */

@@ -2,7 +2,9 @@
 import { dirname } from 'node:path/posix';
 import type { HostFileContent } from '../../cluster/observe/host-files.ts';
 import { isContainerdDropIn } from '../../node/components/containerd.ts';
+import { registries } from '../../node/components/registries.ts';
 import { isUnitUnread, type MachineFacts } from '../../node/facts.ts';
+import type { HostPath } from '../../node/host-facts.ts';
 import { CONTAINERD_CONFIG_PATH } from '../../node/paths.ts';
 import { type HostFile, hostFilesOn } from '../../spec/host-settings.ts';
 import type { FileGroupInput } from '../files/node-groups.ts';
@@ -19,6 +21,8 @@ export interface HostFileChange {
   /** Absent: the original returns. */
   readonly wanted?: { readonly entry: HostFile; readonly content: Content };
   readonly isChangedByHand?: boolean;
+  /** It replaces a file that everyone can read by one that only its owner can. */
+  readonly hidesOriginal?: boolean;
 }
 
 /** Removals come first, because a new file may need the path of an old one as its directory. */
@@ -41,7 +45,14 @@ export function isRolled({ units, files }: MachineFacts, { path }: HostFileChang
 }
 
 /** Why the file cannot be written. */
-export function obstacleTo({ host }: MachineFacts, { path }: HostFileChange): string | undefined {
+export function obstacleTo({ spec, facts }: FileGroupInput, { path, wanted }: HostFileChange): string | undefined {
+  const { host, files } = facts;
+  if (wanted && registries.chosen?.files(spec).some((file) => file.path === path))
+    return 'quorate writes it for spec.registries';
+  const isOfRegistry = registries.chosen?.places.some((place) => path.startsWith(place));
+  // quorate's file would be kept as the original, with its credentials.
+  if (isOfRegistry && writtenCopyPath(path) in files && host?.originals[path] === undefined)
+    return 'quorate has written it for spec.registries; first run quorate up without this entry, which deletes the file';
   const seen = host?.paths[path];
   if (seen === undefined) return undefined;
   if (seen.directory !== dirname(path))
@@ -55,18 +66,33 @@ function changeOf(input: FileGroupInput, entry: HostFile): HostFileChange | unde
   const content = contentOf(input, entry);
   const change = { path, wanted: { entry, content } };
   const [seen, written] = [files[path], files[writtenCopyPath(path)]];
-  if (written === undefined || host?.originals[path] === undefined)
-    return { ...change, why: host?.paths[path]?.type ? 'replaces a file; the original is kept' : 'not present yet' };
+  const present = host?.paths[path];
+  const permissions = present?.type ? permissionChanges(present, entry) : [];
+  const why = (...reasons: readonly string[]) => [...reasons, ...permissions].join('; ');
+  if (written === undefined || host?.originals[path] === undefined) {
+    if (!present?.type) return { ...change, why: 'not present yet' };
+    const hidesOriginal = ((present.mode ?? 0) & 0o004) !== 0 && (Number.parseInt(entry.mode, 8) & 0o044) === 0;
+    return { ...change, why: why('replaces a file; the original is kept'), hidesOriginal };
+  }
   const sha256 = 'sha256' in content ? content.sha256 : undefined;
   if (seen === undefined || ![written.sha256, sha256].includes(seen.sha256))
-    return { ...change, why: 'changed by hand, and reverted', isChangedByHand: true };
-  if (written.sha256 !== sha256) return { ...change, why: 'has new content' };
-  if (seen.mode !== Number.parseInt(entry.mode, 8))
-    return { ...change, why: `mode ${seen.mode.toString(8).padStart(4, '0')} instead of ${entry.mode}` };
-  const [wantedUser = '', wantedGroup = ''] = entry.owner.split(':');
-  const owner = host.paths[path];
-  if (owner?.user.includes(wantedUser) && owner.group.includes(wantedGroup)) return undefined;
-  return { ...change, why: `owner ${owner?.user.at(-1)}:${owner?.group.at(-1)} instead of ${entry.owner}` };
+    return { ...change, why: why('changed by hand, and reverted'), isChangedByHand: true };
+  if (written.sha256 !== sha256) return { ...change, why: why('has new content') };
+  return permissions.length === 0 ? undefined : { ...change, why: why() };
+}
+
+function permissionChanges(present: HostPath, entry: HostFile): readonly string[] {
+  const octal = (mode = 0) => mode.toString(8).padStart(4, '0');
+  const [mode, owner] = [Number.parseInt(entry.mode, 8), `${present.user.at(-1)}:${present.group.at(-1)}`];
+  return [
+    ...(present.mode === mode ? [] : [`mode changes from ${octal(present.mode)} to ${octal(mode)}`]),
+    ...(hasOwner(present, entry) ? [] : [`owner changes from ${owner} to ${entry.owner}`]),
+  ];
+}
+
+export function hasOwner({ user, group }: HostPath, { owner }: HostFile): boolean {
+  const [wantedUser = '', wantedGroup = ''] = owner.split(':');
+  return user.includes(wantedUser) && group.includes(wantedGroup);
 }
 
 /** Without the content, a machine keeps its own. A new one gets that of the entry's other machines, if they agree. */

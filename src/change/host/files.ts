@@ -15,6 +15,7 @@ import {
   type Content,
   contentOf,
   type HostFileChange,
+  hasOwner,
   hostFileChanges,
   isRolled,
   type MachineInCluster,
@@ -33,19 +34,36 @@ export function requireHostFileContents(input: MachineInCluster): void {
 }
 
 /**
- * apt's files come before `packages`, which may need them. The others come after, because packages create their owners
- * and their originals. Throws HOST_SETTING_REFUSED.
+ * A new file comes after `packages`, because packages create its owner and its original. What packages may need, or
+ * may have failed on, comes before them. Throws HOST_SETTING_REFUSED.
  */
 export function withHostFileSteps(input: FileGroupInput, packages: readonly Step[]): readonly Step[] {
   const { machine, facts } = input;
   const changes = hostFileChanges(input);
   for (const change of changes) {
-    const obstacle = obstacleTo(facts, change);
+    const obstacle = obstacleTo(input, change);
     if (obstacle !== undefined) throw refused(machine.name, `write ${change.path}`, obstacle);
   }
-  const ofApt = changes.filter(({ path }) => path.startsWith('/etc/apt/'));
-  const others = changes.filter((change) => !ofApt.includes(change) && !isRolled(facts, change));
-  return [...stepsFor(machine.name, 'apt-files', ofApt), ...packages, ...stepsFor(machine.name, 'host-files', others)];
+  const due = changes.filter((change) => !isRolled(facts, change));
+  const isEarly = (change: HostFileChange) =>
+    packages.length > 0 && (isReadByApt(input, change.path) || isCorrection(input, change));
+  const [early, late] = [due.filter(isEarly), due.filter((change) => !isEarly(change))];
+  return [...stepsFor(machine.name, 'apt-files', early), ...packages, ...stepsFor(machine.name, 'host-files', late)];
+}
+
+/** apt's own files, the usual places of keys, and any file that one of apt's files names, such as a key or a CA. */
+function isReadByApt(input: FileGroupInput, path: string): boolean {
+  if (/^\/etc\/(apt\/|dpkg\/|hosts$|resolv\.conf$)|\/keyrings\//.test(path)) return true;
+  return hostFilesOn(input.spec, input.machine).some((entry) => {
+    const content = entry.path.startsWith('/etc/apt/') ? contentOf(input, entry) : undefined;
+    return content !== undefined && 'bytes' in content && Buffer.from(content.bytes).includes(path);
+  });
+}
+
+/** A removal, or a change of a file that an earlier run has written. A new owner may need its package first. */
+function isCorrection({ facts: { host } }: FileGroupInput, { path, wanted }: HostFileChange): boolean {
+  const present = host?.paths[path];
+  return wanted === undefined || (path in (host?.originals ?? {}) && !!present && hasOwner(present, wanted.entry));
 }
 
 function stepsFor(name: string, id: string, changes: readonly HostFileChange[]): readonly Step[] {
@@ -58,14 +76,22 @@ function stepsFor(name: string, id: string, changes: readonly HostFileChange[]):
       title: `change ${count(changes.length, 'host file')}`,
       why: 'differs from spec.hostFiles',
       details: changes.filter(({ isChangedByHand }) => !isChangedByHand).map(describeChange),
-      explain: async () =>
-        changes.filter((one) => one.isChangedByHand).map((one) => ({ text: describeChange(one), reverts: one.path })),
+      explain: async () => [
+        ...changes
+          .filter((one) => one.isChangedByHand)
+          .map((one) => ({ text: describeChange(one), reverts: one.path })),
+        ...changes.filter((one) => one.hidesOriginal).map((one) => ({ warning: hidingWarning(one) })),
+      ],
       run: async (ctx, { fleet }) => {
         await validateDropIns(ctx, fleet, name, changes);
         await applyHostFiles(ctx, fleet, name, changes);
       },
     },
   ];
+}
+
+function hidingWarning({ path }: HostFileChange): string {
+  return `every user can read ${path}, and afterwards only its owner can; unless it holds a secret, set mode: "0644"`;
 }
 
 export function describeChange({ path, why, wanted }: HostFileChange): string {
@@ -108,6 +134,9 @@ export async function applyHostFiles(
     await remote.writeFiles(ctx, [rootFile(STAGED_HOST_FILE, await bytesOf(ctx, fleet, name, path, wanted.content))]);
     await changeHost(ctx, remote, `write ${path}`, ['write_file', path, wanted.entry.mode, wanted.entry.owner]);
   }
+  // A unit that keeps crashing would go on with the drop-in that has just been corrected.
+  if (changes.some(({ path }) => path.includes('/systemd/system/')))
+    await remote.exec(ctx, ['systemctl', 'daemon-reload'], { timeoutMs: 120_000 });
 }
 
 async function bytesOf(ctx: Context, fleet: Fleet, name: string, path: string, content: Content): Promise<Uint8Array> {

@@ -1,22 +1,41 @@
 // Applies spec.hostModules and spec.hostSysctls to the running kernel and to the next boot.
 import { count } from '../../core/terminal/format.ts';
 import { pathsOf } from '../../node/catalogue.ts';
-import { hostKernel } from '../../node/components/host-kernel.ts';
+import { hostKernel, lateSysctls } from '../../node/components/host-kernel.ts';
 import { NO_HOST_FACTS, swapSeparators } from '../../node/host-facts.ts';
-import { listedSysctls, sysctlConflicts } from '../../node/host-kernel.ts';
+import { hasDrifted, listedSysctls, sysctlConflicts } from '../../node/host-kernel.ts';
 import { reservedSysctls } from '../../node/kernel-settings.ts';
 import { hostModulesOn, hostSysctlsOn } from '../../spec/host-settings.ts';
 import { managedFilesStep } from '../files/managed-files.ts';
-import { type FileGroupInput, fileGroupOf } from '../files/node-groups.ts';
+import { componentSteps, type FileGroupInput, fileGroupOf } from '../files/node-groups.ts';
 import { writtenCopyPath } from '../files/written.ts';
 import type { Step } from '../step.ts';
 import { changeHost, refused } from './run.ts';
 
-/** The next boot gets only what the running kernel has accepted. Throws HOST_SETTING_REFUSED. */
-export function hostKernelSteps(input: FileGroupInput): readonly Step[] {
+/**
+ * The kernel's settings follow `others`: packages bring modules, and a removed key must return to a value that suits
+ * the cluster. Later changes come first, because `others` may have failed on the old value. The next boot gets only
+ * what the running kernel has accepted. Throws HOST_SETTING_REFUSED.
+ */
+export function withHostKernelSteps(input: FileGroupInput, others: readonly Step[]): readonly Step[] {
   const conflicts = sysctlConflicts(input.spec, input.machine, input.facts);
   if (conflicts.length > 0) throw refused(input.machine.name, 'apply spec.hostSysctls', conflicts.join('; '));
-  return [...moduleSteps(input), ...sysctlSteps(input), ...bootSteps(input), ...restoreSteps(input)];
+  const { sysctls, formerSysctls } = input.facts.host ?? NO_HOST_FACTS;
+  const modules = moduleSteps(input);
+  const lacksNothing = modules.length === 0 && dueSysctls(input).every(([key]) => key in sysctls);
+  const steps = [
+    ...modules,
+    ...sysctlSteps(input),
+    ...bootSteps(input),
+    ...componentSteps(input, [lateSysctls]),
+    ...restoreSteps(input),
+  ];
+  return lacksNothing && Object.keys(formerSysctls).length > 0 ? [...steps, ...others] : [...others, ...steps];
+}
+
+function dueSysctls({ spec, machine, facts }: FileGroupInput): ReturnType<typeof listedSysctls> {
+  const host = facts.host ?? NO_HOST_FACTS;
+  return listedSysctls(spec, machine).filter((pair) => !(pair[0] in host.formerSysctls) || hasDrifted(host, ...pair));
 }
 
 function moduleSteps({ spec, machine, facts }: FileGroupInput): readonly Step[] {
@@ -38,9 +57,10 @@ function moduleSteps({ spec, machine, facts }: FileGroupInput): readonly Step[] 
   ];
 }
 
-function sysctlSteps({ spec, machine, facts }: FileGroupInput): readonly Step[] {
-  const { sysctls, formerSysctls } = facts.host ?? NO_HOST_FACTS;
-  const due = listedSysctls(spec, machine).filter(([key, value]) => sysctls[key] !== value || !(key in formerSysctls));
+function sysctlSteps(input: FileGroupInput): readonly Step[] {
+  const { machine, facts } = input;
+  const { sysctls } = facts.host ?? NO_HOST_FACTS;
+  const due = dueSysctls(input);
   if (due.length === 0) return [];
   const { name } = machine;
   return [

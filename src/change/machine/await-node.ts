@@ -5,7 +5,7 @@ import type { KubeClient } from '../../cluster/kube/client.ts';
 import { whyNotReady } from '../../cluster/kube/probe.ts';
 import { readNodeHeartbeat, readNodeState } from '../../cluster/kube/read.ts';
 import type { KubeState } from '../../cluster/kube/types.ts';
-import { awaitsNetwork } from '../../cluster/kube/without-network.ts';
+import { awaitsNetwork, lacksNetwork } from '../../cluster/kube/without-network.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { scaled } from '../../core/time-factor.ts';
@@ -38,6 +38,7 @@ export interface HealthyState {
   /** Digests of its static pods by name: `kube-apiserver`. */
   readonly pods?: Readonly<Record<string, string>>;
   readonly kubelet?: string;
+  readonly mayLackNetwork?: true;
 }
 
 /** Throws WAIT_TIMED_OUT, or NODE_NOT_GOOD when a component keeps crashing. */
@@ -86,7 +87,7 @@ interface KubeletState {
   readonly restarts: number;
 }
 
-async function readKubeletState(ctx: Context, remote: Machine): Promise<KubeletState> {
+export async function readKubeletState(ctx: Context, remote: Machine): Promise<KubeletState> {
   const properties = ['ActiveState', 'ActiveEnterTimestamp', 'NRestarts'];
   const { stdout } = await remote.exec(ctx, showUnit('kubelet.service', properties));
   return {
@@ -117,7 +118,7 @@ async function kubeletProblem(
 
 function missing(
   spec: ClusterSpec,
-  { machine, pods = {}, kubelet }: HealthyState,
+  { machine, pods = {}, kubelet, mayLackNetwork }: HealthyState,
   state: Pick<KubeState, 'nodes' | 'staticPods'>,
 ): string | undefined {
   for (const [name, digest] of Object.entries(pods)) {
@@ -129,7 +130,7 @@ function missing(
   if (kubelet === undefined) return undefined;
   const node = state.nodes.find(({ name }) => name === machine);
   if (node?.version !== kubelet) return `its kubelet reports ${node?.version ?? 'no version'}, not ${kubelet}`;
-  return node.ready || awaitsNetwork(spec, node)
+  return node.ready || awaitsNetwork(spec, node) || (mayLackNetwork && lacksNetwork(node))
     ? undefined
     : `its node is not Ready: ${node.reason ?? 'no reason given'}`;
 }

@@ -8,7 +8,7 @@ import type { Context } from '../../core/context.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { filesOf } from '../../node/component.ts';
-import { containerd, isContainerdDropIn } from '../../node/components/containerd.ts';
+import { containerd } from '../../node/components/containerd.ts';
 import { etcdService } from '../../node/components/etcd-service.ts';
 import { kubelet } from '../../node/components/kubelet.ts';
 import { staticPods } from '../../node/components/static-pods.ts';
@@ -24,9 +24,10 @@ import { letFinish } from '../machine/external-balancer.ts';
 import { awaitStopped, findPids, isRunning, stopProgram } from '../machine/processes.ts';
 import { installBinaries } from '../steps/software.ts';
 import type { Toolbox } from '../toolbox.ts';
+import { startWithCri } from './check-cri.ts';
 import { removeKubeletState } from './kubelet-state.ts';
 import { type MachineChange, withRestart } from './machine-change.ts';
-import { requireCriPlugin, requireWorkingRuntime } from './try-runtime.ts';
+import { requireWorkingRuntime } from './try-runtime.ts';
 
 /** Applies a change. The caller rolls back on failure. */
 export async function applyChange(
@@ -45,24 +46,18 @@ export async function applyChange(
   const restartsKubelet = isKubeletRestarted(parts);
   for (const { component, work } of parts) {
     if (component === staticPods) await changeStaticPods(ctx, tools, input, work, restartsKubelet);
-    else if (component === containerd && (isResumed || binaries.length > 0)) {
+    else if (component === containerd) {
       // containerd asks runc about running containers when it starts, so a broken runc must be found before that.
       const hasNewRunc = isResumed || binaries.some(({ name }) => name === 'runc');
       if (hasNewRunc && (await isRunning(ctx, remote, 'containerd')))
         await requireWorkingRuntime(ctx, remote, input.spec);
-      await applyFileGroupDiff(ctx, remote, work);
-      await requireWorkingRuntime(ctx, remote, input.spec);
+      await startWithCri(ctx, remote, input, () => applyFileGroupDiff(ctx, remote, work));
+      if (isResumed || binaries.length > 0) await requireWorkingRuntime(ctx, remote, input.spec);
     } else if (component === kubelet && staleState.length > 0) {
       await removeKubeletState(ctx, remote, staleState);
       await applyFileGroupDiff(ctx, remote, withRestart(work, kubelet.units ?? []));
     } else await applyFileGroupDiff(ctx, remote, work);
   }
-  if (restartsWithDropIns(input, change)) await requireCriPlugin(ctx, remote);
-}
-
-function restartsWithDropIns({ facts }: FileGroupInput, { parts, dropIns = [] }: MachineChange): boolean {
-  const isRestarted = parts.some(({ component }) => component === containerd);
-  return isRestarted && (dropIns.length > 0 || Object.keys(facts.files).some(isContainerdDropIn));
 }
 
 function isKubeletRestarted(parts: MachineChange['parts']): boolean {

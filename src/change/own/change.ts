@@ -1,6 +1,7 @@
 // Changes a running machine of a cluster that quorate built, by writing its files.
 
 import { componentVersions } from '../../artifacts/catalog.ts';
+import { lacksNetwork } from '../../cluster/kube/without-network.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { hasReadApi } from '../../cluster/observe/observed.ts';
 import { componentStates } from '../../cluster/pinnable-versions.ts';
@@ -43,7 +44,7 @@ export function pendingChange(spec: ClusterSpec, observed: Observation, machine:
 }
 
 /** An interrupted change may be why a component is down, and then only its rollback brings the component back. */
-function takesChanges({ spec, observed, machine, facts }: FileGroupInput): boolean {
+export function takesChanges({ spec, observed, machine, facts }: FileGroupInput): boolean {
   if (machine.role === 'worker') return hasReadApi(observed) && hasJoined(observed, machine);
   const { stage } = clusterView(spec, observed).machine(machine.name);
   // Without a quorum, a member that runs may be the last one that can vote.
@@ -208,10 +209,12 @@ function wantedState(spec: ClusterSpec, machine: MachineSpec, input: FileGroupIn
       : {}),
     ...(pods ? { pods } : {}),
     ...(isNode(machine) ? { kubelet: spec.kubernetesVersion } : {}),
+    ...networkState(input),
   };
 }
 
-function formerState({ spec, observed, machine }: FileGroupInput): HealthyState {
+function formerState(input: FileGroupInput): HealthyState {
+  const { spec, observed, machine } = input;
   const etcd = clusterView(spec, observed).machine(machine.name).member?.status?.version;
   // A rollback cannot wait for an API that was down before the change.
   if (!isPresent(observed.kube)) return { machine: machine.name, etcd };
@@ -224,7 +227,14 @@ function formerState({ spec, observed, machine }: FileGroupInput): HealthyState 
     etcd,
     ...(pods.length === 0 ? {} : { pods: Object.fromEntries(pods) }),
     kubelet,
+    ...networkState(input),
   };
+}
+
+/** A later phase installs or repairs the pod network, so a roll cannot wait for one that the node never had. */
+function networkState({ spec, observed, machine }: FileGroupInput): Pick<HealthyState, 'mayLackNetwork'> {
+  const { node } = clusterView(spec, observed).machine(machine.name);
+  return hasReadApi(observed) && (node === undefined || lacksNetwork(node)) ? { mayLackNetwork: true } : {};
 }
 
 /** Does nothing unless etcd's minor version changes, in an upgrade or a rollback. */

@@ -44,7 +44,7 @@ export async function explainFailure(
   return lines.map((line) => ctx.redactor.redact(line));
 }
 
-async function lastWords(
+export async function lastWords(
   ctx: Context,
   remote: Machine,
   machine: MachineSpec,

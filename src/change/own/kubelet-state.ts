@@ -61,14 +61,23 @@ interface KubeletOnMachine {
   readonly states: Readonly<Record<string, string | undefined>>;
 }
 
-/** Reads the machine, because files and flags may have been changed by hand. */
 export async function findKubeletReset(
   ctx: Context,
   remote: Machine,
-  { spec, machine, facts }: FileGroupInput,
+  input: FileGroupInput,
   { parts, isResumed }: MachineChange,
 ): Promise<KubeletReset> {
   if (!parts.some(({ component }) => component === kubelet)) return { fields: [], files: [] };
+  return await readKubeletReset(ctx, remote, input, isResumed);
+}
+
+/** Reads the machine, because files and flags may have been changed by hand. */
+export async function readKubeletReset(
+  ctx: Context,
+  remote: Machine,
+  { spec, machine, facts }: FileGroupInput,
+  isResumed: boolean,
+): Promise<KubeletReset> {
   const read = async (path: string) => {
     const content = await remote.readFile(ctx, path);
     return content === undefined ? undefined : (textOf(content) ?? '');

@@ -21,11 +21,3 @@ export async function requireWorkingRuntime(ctx: Context, remote: Machine, spec:
   const why = timedOut || exitCode === 124 ? 'ctr timed out' : said || `ctr exited with ${exitCode}`;
   throw new QuorateError('NODE_NOT_GOOD', `${remote.name} cannot start a container: ${why}`);
 }
-
-/** containerd also runs without a plugin whose settings are invalid, and the node stays Ready for a while. */
-export async function requireCriPlugin(ctx: Context, remote: Machine): Promise<void> {
-  const { stdout } = await remote.exec(ctx, ['ctr', 'plugins', 'ls'], { timeoutMs: 60_000 });
-  if (/^io\.containerd\.grpc\.v1\s+cri\s.*\sok\s*$/m.test(stdout)) return;
-  const text = `containerd on ${remote.name} has not loaded its CRI plugin; check its drop-ins and its journal`;
-  throw new QuorateError('NODE_NOT_GOOD', text);
-}

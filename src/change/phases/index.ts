@@ -27,6 +27,7 @@ import { rollWorkers } from './roll-workers.ts';
 import { shareMachineFiles } from './share-files.ts';
 import { startControlPlane } from './start-control-plane.ts';
 import { startMachines } from './start-machines.ts';
+import { startOver } from './start-over.ts';
 import { wipeForeign, withoutForeign } from './wipe-foreign.ts';
 
 /** The phases run only in clusters where `owner` owns `part`, and that have `level`. */
@@ -76,6 +77,7 @@ export const PHASES: readonly Phase[] = [
   // Upgrades
   ...throughKubeadm(...UPGRADE_PHASES),
 
+  ...ours('kubelet', startOver),
   ...ours('pki', prepareMachines),
   // Before the rolls, which wait for Ready nodes and evict pods.
   ...ours('pod-network', repairPodNetwork),

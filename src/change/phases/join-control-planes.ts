@@ -18,6 +18,7 @@ import { awaitHealthyEtcd } from '../machine/healthy-member.ts';
 import { allowFirstStart, initialClusterValue } from '../own/first-start.ts';
 import { startMemberAlone } from '../own/start-member.ts';
 import { stopEtcdMember } from '../own/stop-member.ts';
+import { requireLastingKubelet } from '../own/try-kubelet.ts';
 import type { Phase } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 
@@ -57,6 +58,7 @@ async function join(ctx: Context, tools: Toolbox, input: FileGroupInput): Promis
     await allowFirstStart(ctx, tools.fleet, input, { initialClusterState: 'existing', initialCluster });
   await startMemberAlone(ctx, tools, input);
   try {
+    await requireLastingKubelet(ctx, tools.fleet.machine(machine.name), input);
     await catchUp(ctx, via, machine);
   } catch (error) {
     if (ctx.signal.aborted) throw error;

@@ -2,7 +2,7 @@ import type { Observation } from '../../cluster/observe/observed.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { fileGroupInput } from '../files/node-groups.ts';
 import { requireHostFileContents, withHostFileSteps } from '../host/files.ts';
-import { hostKernelSteps } from '../host/kernel.ts';
+import { withHostKernelSteps } from '../host/kernel.ts';
 import type { RepairPhase, Step } from '../step.ts';
 import { certificateSteps, refusePkiConflicts } from '../steps/certificates.ts';
 import { containerdImportSteps } from '../steps/containerd-imports.ts';
@@ -34,10 +34,10 @@ function machineSteps(spec: ClusterSpec, observed: Observation, machine: Machine
   if (input === undefined) return [];
   return [
     ...permissionSteps(input),
-    ...withHostFileSteps(input, packageSteps(spec, observed, machine)),
-    ...softwareSteps(spec, observed, machine),
-    // After quorate's own settings, so that a removed key returns to a value that suits the cluster.
-    ...hostKernelSteps(input),
+    ...withHostKernelSteps(input, [
+      ...withHostFileSteps(input, packageSteps(spec, observed, machine)),
+      ...softwareSteps(spec, observed, machine),
+    ]),
     ...containerdImportSteps(input),
     ...cniPluginSteps(spec, observed, machine),
     ...tcpTimeoutSteps(spec, observed, machine),

@@ -6,6 +6,7 @@ import { type ClusterSpec, controlPlanes, loadBalancers, type MachineSpec } from
 import { managedFilesStep } from '../files/managed-files.ts';
 import { type FileGroupInput, fileGroupInput, startupFileGroup } from '../files/node-groups.ts';
 import { firstStartStep } from '../own/first-start.ts';
+import { withKubeletCheck } from '../own/try-kubelet.ts';
 import type { Phase, Step } from '../step.ts';
 import { pendingControllers } from '../steps/controllers.ts';
 import { balancerSteps, isLoadBalancerReady } from '../steps/load-balancers.ts';
@@ -69,7 +70,8 @@ function startSteps(input: FileGroupInput): Step[] {
   const group = startupFileGroup(input);
   const later = pendingControllers(input);
   const files = group.files.filter(({ path }) => !later.includes(path));
-  return [...(isFirst ? [firstStartStep(input)] : []), ...managedFilesStep(machine, facts, { ...group, files })];
+  const steps = managedFilesStep(machine, facts, { ...group, files }).map((step) => withKubeletCheck(input, step));
+  return [...(isFirst ? [firstStartStep(input)] : []), ...steps];
 }
 
 function balancersAlone(spec: ClusterSpec): readonly MachineSpec[] {

@@ -9,6 +9,7 @@ import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../p
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { renderKubeletConf } from '../files/kubelet-conf.ts';
 import { componentSteps, type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
+import { withKubeletCheck } from '../own/try-kubelet.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { issueLeafCertificates } from './certificates.ts';
@@ -29,13 +30,13 @@ function startSteps(input: FileGroupInput): readonly Step[] {
   return [
     // A crashing kubelet is updated only now, because none may be newer than an API server.
     ...(runsNodeOrMember(facts) ? binarySteps(spec, machine, facts) : []),
-    ...componentSteps(input, [kubelet]),
+    ...componentSteps(input, [kubelet]).map((step) => withKubeletCheck(input, step)),
   ];
 }
 
 export function hasJoined(observed: Observed, { name }: Pick<MachineSpec, 'name'>): boolean {
-  const isRunning = observed.machines[name]?.facts?.units['kubelet.service']?.active === true;
-  return isRunning && findByName(observed.kube?.nodes, name) !== undefined;
+  const { active, crashes } = observed.machines[name]?.facts?.units['kubelet.service'] ?? {};
+  return active === true && crashes === undefined && findByName(observed.kube?.nodes, name) !== undefined;
 }
 
 function identitySteps(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts, nowMs: number): Step[] {

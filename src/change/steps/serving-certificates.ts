@@ -3,6 +3,7 @@ import type { KubeClient } from '../../cluster/kube/client.ts';
 import { isOpen, readServingRequests } from '../../cluster/observe/kubelets.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
+import { QuorateError } from '../../core/errors.ts';
 import { lastLine } from '../../core/text.ts';
 import { waitFor } from '../../core/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -48,6 +49,7 @@ async function approveAll(
   // Nothing signs before that, and the wait below would count as stalled.
   await tools.kube(ctx);
   await waitFor(ctx, { condition, ...registrationWait(tools.fleet) }, async () => {
+    if (tools.run.hasFailed) throw new QuorateError('ABORTED', 'stopped waiting for kubelets: another step failed');
     const kube = await tools.startingKube(ctx);
     const requests = await readServingRequests(kube);
     const refusal = requests.some(isOpen)

@@ -5,6 +5,7 @@ import { alteredFiles } from '../../cluster/health/layers/machine.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
+import { hasCode } from '../../core/errors.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { pathsOf } from '../../node/catalogue.ts';
 import { runsThere } from '../../node/component.ts';
@@ -20,6 +21,7 @@ import { BINARIES_STAMP, damagedBinaries, isUnitUnread, type MachineFacts } from
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { isNode } from '../../spec/types.ts';
 import { componentSteps, type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
+import { startWithCri } from '../own/check-cri.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { imageSteps, missingImages } from './images.ts';
@@ -50,12 +52,31 @@ export function softwareSteps(spec: ClusterSpec, observed: Observation, machine:
           ...componentSteps(input, SHUTDOWN, { id: 'shutdown', what: 'shutdown settings' }),
           ...volumeExpirySteps(input),
         ]
-      : componentSteps(input, [network, podNetwork, serviceRetry, etcdFiles, containerd, ...SHUTDOWN, volumeExpiry], {
+      : runtimeSteps(input, [network, podNetwork, serviceRetry, etcdFiles, containerd, ...SHUTDOWN, volumeExpiry], {
           id: 'runtime',
           what: 'network and containerd configuration',
         })),
     ...(isNew ? [] : imageSteps(spec, machine, facts)),
   ];
+}
+
+/** componentSteps, for components among which is containerd. */
+function runtimeSteps(...args: Parameters<typeof componentSteps>): readonly Step[] {
+  const [input] = args;
+  const steps = componentSteps(...args);
+  if (componentSteps(input, [containerd]).length === 0) return steps;
+  return steps.map((step) => ({
+    ...step,
+    run: async (ctx, tools) => {
+      const remote = tools.fleet.machine(input.machine.name);
+      await startWithCri(ctx, remote, input, () => step.run(ctx, tools)).catch(async (error: unknown) => {
+        // The next run would take a running containerd for a working one.
+        if (hasCode(error, 'NODE_NOT_GOOD'))
+          await remote.exec(ctx, ['systemctl', 'stop', 'containerd.service'], { timeoutMs: 120_000 });
+        throw error;
+      });
+    },
+  }));
 }
 
 /** A node without a working runtime cannot be drained, so this cannot wait for the roll. Containers keep running. */
@@ -72,7 +93,7 @@ function runtimeRepairSteps(input: FileGroupInput): readonly Step[] {
     facts.units['kubelet.service']?.crashes !== undefined ||
     clusterView(spec, observed).machine(machine.name).node?.ready === false;
   const isDown = isNode(machine) && !isUnitUnread(unit) && (!unit?.active || (isEdited && isNodeDown));
-  return [...binarySteps(spec, machine, facts, damaged), ...(isDown ? componentSteps(input, [containerd]) : [])];
+  return [...binarySteps(spec, machine, facts, damaged), ...(isDown ? runtimeSteps(input, [containerd]) : [])];
 }
 
 export function networkSteps(input: FileGroupInput, lane?: string): readonly Step[] {

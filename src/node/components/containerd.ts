@@ -11,6 +11,7 @@ import type { MachineFacts } from '../facts.ts';
 import { rootFile, textFile } from '../file.ts';
 import { CONTAINERD_CONFIG_PATH, CONTAINERD_SOCKET, PROXY_PATH } from '../paths.ts';
 import { envAssignments, proxyVariables } from '../proxy.ts';
+import { stringSetting } from '../toml-settings.ts';
 
 const RUNTIME = "plugins.'io.containerd.cri.v1.runtime'";
 const IMAGES = "plugins.'io.containerd.cri.v1.images'";
@@ -47,6 +48,17 @@ export const containerd: Component = {
 
 export function isContainerdDropIn(path: string): boolean {
   return dirname(path) === DROP_IN_DIR && path.endsWith('.toml');
+}
+
+/** The shim of the default runtime, and its OCI runtime if it names one. `dump`: from `containerd config dump`. */
+export function defaultRuntimePrograms(dump: string): readonly string[] {
+  const setting = (...keys: string[]) =>
+    stringSetting(dump, 'plugins', 'io.containerd.cri.v1.runtime', 'containerd', ...keys);
+  const runtime = ['runtimes', setting('default_runtime_name') ?? ''];
+  const type = setting(...runtime, 'runtime_type');
+  const shim =
+    setting(...runtime, 'runtime_path') || type?.replace(/^[^/]*\.([^./]+)\.([^./]+)$/, 'containerd-shim-$1-$2');
+  return [shim, type === RUNC_SHIM ? setting(...runtime, 'options', 'BinaryName') : ''].flatMap((one) => one || []);
 }
 
 /** True if the machine's configuration is right but for the import, and that would import nothing. */

@@ -1,11 +1,14 @@
 // The files from which systemd applies spec.hostSysctls and spec.hostModules at boot.
 import { hostModulesOn } from '../../spec/host-settings.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { type Component, type NodeInput, PLACEMENTS } from '../component.ts';
+import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
 import type { MachineFacts } from '../facts.ts';
-import { textFile } from '../file.ts';
-import { NO_HOST_FACTS } from '../host-facts.ts';
-import { listedSysctls } from '../host-kernel.ts';
+import { scriptFile, textFile } from '../file.ts';
+import { type HostFacts, NO_HOST_FACTS } from '../host-facts.ts';
+import { hasDrifted, listedSysctls } from '../host-kernel.ts';
+import { SCRIPTS_DIR } from '../paths.ts';
+import { renderScript } from '../script.ts';
+import lateScript from '../scripts/late-sysctls.sh';
 
 /** The last file wins, and many hosts have a 99-sysctl.conf. */
 const SYSCTLS_PATH = '/etc/sysctl.d/99-zz-quorate-host.conf';
@@ -28,6 +31,41 @@ export const hostKernel: Component = {
   change: 'in place',
 };
 
+const LATE_UNIT = 'quorate-host-sysctls.service';
+const LATE_SCRIPT_PATH = `${SCRIPTS_DIR}/host-sysctls`;
+
+/** No sandbox: which capabilities a key needs is up to the kernel. */
+const LATE_SERVICE = `[Unit]
+Description=quorate: apply hostSysctls again after the boot
+
+[Service]
+ExecStart=${LATE_SCRIPT_PATH}
+RemainAfterExit=yes
+MemoryMax=32M
+
+[Install]
+WantedBy=multi-user.target
+`;
+
+export const lateSysctls: Component = {
+  id: 'late-sysctls',
+  part: 'host',
+  what: 'the service that applies sysctls after a boot',
+  about: 'Sets the sysctls of cluster.yaml that a service has overwritten during the boot, or that appear only later.',
+  runsOn: {
+    name: `${PLACEMENTS.all.name} that hostSysctls selects`,
+    has: (spec, machine) => listedSysctls(spec, machine).length > 0,
+  },
+  files: [
+    scriptFile(LATE_SCRIPT_PATH, () => renderScript(lateScript, { SYSCTLS_PATH }), { restarts: LATE_UNIT }),
+    textFile(unitPath(LATE_UNIT), () => LATE_SERVICE),
+  ],
+  units: [LATE_UNIT],
+  change: 'in place',
+  retires: true,
+  isAuxiliary: true,
+};
+
 function sysctlsFile({ spec, machine }: NodeInput): string | undefined {
   const lines = listedSysctls(spec, machine).map(([key, value]) => `${key} = ${value}`);
   return fileOf('hostSysctls', lines);
@@ -37,13 +75,23 @@ function fileOf(field: string, lines: readonly string[]): string | undefined {
   return lines.length === 0 ? undefined : `# Written by quorate from ${field} in cluster.yaml.\n${lines.join('\n')}\n`;
 }
 
+const OF_APPORT = ['fs.suid_dumpable', 'kernel.core_pattern', 'kernel.core_pipe_limit'];
+
+function causeOf(key: string, sysctls: HostFacts['sysctls']): string {
+  if (!(key in sysctls)) return ' (its kernel module is not loaded: list that in spec.hostModules)';
+  return OF_APPORT.includes(key) ? ' (apport, if it is installed, sets it whenever it starts)' : '';
+}
+
 /** Settings that `up` has never applied are no fault of the machine. */
 function drift(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): readonly string[] {
-  const { sysctls, formerSysctls, loadedModules } = facts.host ?? NO_HOST_FACTS;
-  const changed = listedSysctls(spec, machine).filter(([key, value]) => key in formerSysctls && sysctls[key] !== value);
+  const host = facts.host ?? NO_HOST_FACTS;
+  const { sysctls, formerSysctls, loadedModules } = host;
+  const changed = listedSysctls(spec, machine).filter((pair) => pair[0] in formerSysctls && hasDrifted(host, ...pair));
   const modules = MODULES_PATH in facts.files ? hostModulesOn(spec, machine) : [];
   return [
-    ...changed.map(([key, value]) => `${key} is ${sysctls[key] ?? 'missing'} instead of ${value}`),
+    ...changed.map(
+      ([key, value]) => `${key} is ${sysctls[key] ?? 'missing'} instead of ${value}${causeOf(key, sysctls)}`,
+    ),
     ...modules.filter((name) => !loadedModules.includes(name)).map((name) => `kernel module ${name} is not loaded`),
   ];
 }

@@ -37,6 +37,9 @@ write_file() {
 # set_sysctl PATH VALUE
 set_sysctl() {
   file=$PROC_SYS/$1
+  case $1 in net/ipv[46]/conf/* | net/ipv[46]/neigh/*)
+    [ -d "${file%/*}" ] || host_error 'the kernel has no such setting, because the interface does not exist yet; new interfaces inherit the keys of "default"' ;;
+  esac
   [ -f "$file" ] || host_error 'the kernel has no such setting; if a module provides it, list that in spec.hostModules'
   before=$(cat "$file")
   if [ ! -e "$ORIGINALS_DIR/sysctls/$1" ]; then

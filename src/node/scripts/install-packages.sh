@@ -35,14 +35,25 @@ fi
 owners=
 ! systemctl is-active --quiet haproxy.service || owners=haproxy
 begin_apt
+# dpkg would retry a package whose script fails in every later installation. Only what this run has added is removed.
+packages_in() { dpkg-query -W -f='${db:Status-Status} ${binary:Package}\n' | sed -En "s/^($1) //p"; }
+install_or_undo() {
+  before=$(packages_in 'installed|half-[a-z]+|unpacked|triggers-[a-z]+')
+  apt "$@" && return
+  failure=$?
+  broken=$(packages_in 'half-installed|half-configured|unpacked' | grep -vxF "$before") || exit $failure
+  # shellcheck disable=SC2086 # a list
+  if dpkg --remove $broken > /dev/null 2>&1; then echo 'removed again:' $broken >&2; fi
+  exit $failure
+}
 # shellcheck disable=SC2086 # a list
 if [ "$mode" = fetch ]; then
   # shellcheck disable=SC2119 # It has no options here.
   try_update
   apt $options --download-only install $packages || exit 45
-  apt $options --no-download install $packages
+  install_or_undo $options --no-download install $packages
 else
-  apt $options --reinstall install "$@"
+  install_or_undo $options --reinstall install "$@"
   rm -f -- "$@"
 fi
 # quorate enables the services after it has configured them.

@@ -25,7 +25,24 @@ keep_programs() {
   sync -d "$dir/programs"
 }
 
+# A resumed change may write host files that the killed run did not know.
+keep_more_files() {
+  # shellcheck disable=SC2086 # a list
+  [ -f "$dir/paths" ] && printf '%s\n' $KEPT_PATHS | grep -vxFf "$dir/paths" > "$dir/more" || return 0
+  while IFS= read -r path; do [ ! -f "$path" ] || echo "$path"; done < "$dir/more" > "$dir/present"
+  cp "$dir/files.tar" "$dir/files.tar.new"
+  tar -rf "$dir/files.tar.new" -T "$dir/present"
+  sync -d "$dir/files.tar.new"
+  mv "$dir/files.tar.new" "$dir/files.tar"
+  sync_directories "$dir"
+  cat "$dir/present" >> "$dir/list"
+  sync -d "$dir/list"
+  cat "$dir/more" >> "$dir/paths"
+  sync -d "$dir/paths"
+}
+
 if [ -e "$LAST_GOOD_MARK" ]; then
+  keep_more_files
   keep_programs "$@"
 else
   delete_trees "$dir"

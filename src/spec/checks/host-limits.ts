@@ -14,11 +14,7 @@ const PATHS: readonly (readonly [pattern: string, why: string, fix: string])[] =
   ['.*/sysctl\\.d|/etc/sysctl\\.conf', 'its values would be neither checked nor applied', 'use spec.hostSysctls'],
   ['.*/modules-load\\.d|/etc/modules', 'its modules would not be loaded', 'use spec.hostModules'],
   ['/etc/containerd/config\\.toml', OURS, 'write a drop-in: /etc/containerd/conf.d/NAME.toml'],
-  [
-    '/etc/containerd/certs\\.d/[^/]+/(hosts\\.toml|ca\\.crt)|/var/lib/kubelet/config\\.json',
-    OURS,
-    'use spec.registries',
-  ],
+  ['/var/lib/kubelet/config\\.json', OURS, 'use spec.registries'],
   ['/etc/containerd(/conf\\.d|/certs\\.d)?$|/(etc|opt)/cni(/bin)?$', 'the cluster needs a directory there', ELSEWHERE],
   ['/etc/default/kubelet', "it overrides the kubelet's settings", 'use spec.kubelet'],
   ['/etc/kubernetes', 'quorate owns /etc/kubernetes', ELSEWHERE],
@@ -38,7 +34,17 @@ const PATHS: readonly (readonly [pattern: string, why: string, fix: string])[] =
   ['/etc/sudoers', 'a mistake would lock quorate out', 'use /etc/sudoers.d'],
 ];
 
-export function refusalOfPath(path: string): Refusal | undefined {
+interface NamedRegistries {
+  readonly mirrors?: object | null;
+  readonly caFiles?: object | null;
+}
+
+/** The plan refuses the files that follow from registries.default. */
+export function refusalOfPath(path: string, registries?: NamedRegistries | null): Refusal | undefined {
+  const [, registry = '', file] = /^\/etc\/containerd\/certs\.d\/([^/]+)\/(hosts\.toml|ca\.crt)$/.exec(path) ?? [];
+  const field = file === 'ca.crt' ? 'caFiles' : 'mirrors';
+  if (Object.hasOwn(registries?.[field] ?? {}, registry))
+    return { why: OURS, fix: `remove this entry, or ${registry} from spec.registries.${field}` };
   const found = PATHS.find(([pattern]) => new RegExp(`^(${pattern})(/|$)`).test(path));
   return found && { why: found[1], fix: found[2] };
 }

@@ -8,6 +8,7 @@ import {
 } from '../host-settings.ts';
 import { type Finding, formatPath, invalid, type SpecPath, warning } from '../problem.ts';
 import type { Draft } from '../shape.ts';
+import { modeRisk } from './host-file-modes.ts';
 import { portRisk, refusalOfPath, whyHarmful } from './host-limits.ts';
 import type { CheckedMachine, SpecView } from './view.ts';
 
@@ -52,8 +53,10 @@ function* checkFiles({ spec }: SpecView): Iterable<Finding> {
     if (!entry?.path) continue;
     const { path, content, source, contentOmitted } = entry;
     const place = ['spec', 'hostFiles', index, 'path'];
-    const refusal = refusalOfPath(path);
+    const refusal = refusalOfPath(path, spec.registries);
     if (refusal !== undefined) yield invalid(place, `${path} cannot be a host file: ${refusal.why}`, refusal.fix);
+    const risk = refusal === undefined ? modeRisk({ ...entry, path }) : undefined;
+    if (risk !== undefined) yield warning(place, `${path}: ${risk.why}`, risk.fix);
     const given = [content, source, contentOmitted || undefined].filter((one) => one !== undefined);
     if (given.length === 0) yield invalid(place, `${path} has no content`, 'add content or source');
     if (given.length > 1)

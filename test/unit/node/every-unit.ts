@@ -11,7 +11,7 @@ const fromInit = (cni: 'flannel' | 'cilium') => parseSpec(renderClusterYaml({ cn
 const reference = fromInit('flannel');
 
 const SPECS: readonly ClusterSpec[] = [
-  { ...reference, monitoring: { enabled: true } },
+  { ...reference, monitoring: { enabled: true }, hostSysctls: [{ values: { 'net.core.somaxconn': 8192 } }] },
   fromInit('cilium'),
   makeSpec({ etcdMachines: 3, loadBalancers: 2, overrides: { loadBalancer: { type: 'nginx' } } }),
   makeSpec({ overrides: { loadBalancer: { type: 'external', preferLocal: true } } }),

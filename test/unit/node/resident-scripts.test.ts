@@ -8,8 +8,8 @@ import { makeSpec } from '../../helpers/spec.ts';
 import { SERVICES, textsOf, valuesOf } from './every-unit.ts';
 import { fileOf, filesOn, machineOf } from './helpers.ts';
 
-/** They run only after a change. */
-const UNCONFINED = ['flannel-cni.service', 'quorate-etcd-files.service'];
+/** They run only after a change or a boot. */
+const UNCONFINED = ['flannel-cni.service', 'quorate-etcd-files.service', 'quorate-host-sysctls.service'];
 
 it('the other services that run a script have a sandbox and a memory limit', () => {
   const lacking = (key: string) =>

@@ -8,7 +8,9 @@ host_fact() { printf 'host\t%s\t%s\t%s\n' "$1" "$2" "$3"; }
 host_facts() {
   [ ! -d "$ORIGINALS_DIR" ] || original_facts
   for path in ${LISTED_FILES-}; do
-    found=$(find "$path" -maxdepth 0 -printf '%y\t%U\t%u\t%G\t%g' 2>/dev/null)
+    # Readers of a link get the owner and the mode of its target.
+    found=$(find "$path" -maxdepth 0 -printf '%y\t' 2>/dev/null &&
+      find -L "$path" -maxdepth 0 -printf '%U\t%u\t%G\t%g\t%m' 2>/dev/null)
     printf 'host\tpath\t%s\t%s\t%s\n' "$path" "$(realpath -m -- "${path%/*}")" "$found"
   done
   for path in ${LISTED_SYSCTLS-}; do

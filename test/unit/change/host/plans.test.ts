@@ -47,7 +47,7 @@ it('selected machines get files around their packages, then modules and sysctls,
     hostModules: [{ names: ['rbd'], machines }],
   };
   const ids = ['apt-files', 'host-packages', 'host-files', 'host-modules', 'host-sysctls', 'host-kernel'];
-  expect(await idsOn('w1', settings)).toEqual(ids);
+  expect(await idsOn('w1', settings)).toEqual([...ids, 'late-sysctls']);
   expect(await idsOn('w2', settings)).toEqual(['host-packages']);
 });
 

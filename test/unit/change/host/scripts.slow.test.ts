@@ -7,7 +7,7 @@ import { type FileGroupInput, fileGroupInput } from '../../../../src/change/file
 import { writeManagedFiles, writtenCopyPath } from '../../../../src/change/files/written.ts';
 import { hostFileChanges } from '../../../../src/change/host/file-changes.ts';
 import { affectedPaths, withHostFileSteps } from '../../../../src/change/host/files.ts';
-import { hostKernelSteps } from '../../../../src/change/host/kernel.ts';
+import { withHostKernelSteps } from '../../../../src/change/host/kernel.ts';
 import { restoreRollbackState, saveRollbackState } from '../../../../src/change/own/rollback-state.ts';
 import { wipeMachine } from '../../../../src/change/own/wipe-machine.ts';
 import type { Step } from '../../../../src/change/step.ts';
@@ -70,7 +70,7 @@ async function observe(settings: HostSettings): Promise<FileGroupInput> {
 
 async function plan(settings: HostSettings): Promise<readonly Step[]> {
   const input = await observe(settings);
-  return [...withHostFileSteps(input, []), ...hostKernelSteps(input), ...containerdImportSteps(input)];
+  return [...withHostKernelSteps(input, withHostFileSteps(input, [])), ...containerdImportSteps(input)];
 }
 
 /** Returns the plan as text. */
@@ -108,7 +108,7 @@ describe.runIf(canChroot())('on a machine', () => {
     const second = await up(file({ content: undefined, contentOmitted: true }));
     expect(second).toContain(`"reverts":"${PATH}"`);
     expect(host.get(PATH)).toBe(SECRET);
-    expect(await up(file({ mode: '0400' }))).toContain('mode 0640 instead of 0400');
+    expect(await up(file({ mode: '0400' }))).toContain('mode changes from 0640 to 0400');
     expect(await up(file({ content: '' }))).toContain('has new content');
     const digest = createHash('sha256').update(SECRET).digest('hex').slice(0, 8);
     expect(first + second + JSON.stringify(ctx.events)).not.toMatch(new RegExp(`${SECRET}|${digest}`));
