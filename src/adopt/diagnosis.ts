@@ -7,7 +7,7 @@ import { observe } from '../cluster/observe/observe.ts';
 import { hasReadApi, type Observation } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { ifPresent, isPresent } from '../core/reading.ts';
-import { situationsOf } from '../diagnosis/rules/situations.ts';
+import { judge } from '../diagnosis/judge.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { blocker, type Finding, fault } from './finding.ts';
 
@@ -28,8 +28,8 @@ export function findingsOfDiagnosis(spec: ClusterSpec, observed: Observation): r
   if (!isPresent(observed.etcd) && hasReadApi(observed)) return [];
   // The survey names the machines that cannot be used. What `up` repairs comes with the adoption.
   const isUsable = (name: string) => observed.machines[name]?.facts && !observed.machines[name].facts.foreign;
-  return situationsOf(spec, observed)
-    .filter(({ machine, needsUp }) => !needsUp && (!machine || isUsable(machine)))
+  return judge(spec, { observed })
+    .situations.filter(({ machine, needsUp }) => !needsUp && (!machine || isUsable(machine)))
     .map((situation) => {
       const { id, title, found, command, does, kind } = situation;
       // The API then reads, and takes no writes.

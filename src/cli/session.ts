@@ -154,7 +154,7 @@ function diagnosisOf(cluster: () => ClusterSpec | undefined, { machines, isRun }
     const spec = cluster();
     if (spec === undefined) return undefined;
     const [{ diagnose }, { causeOfStall }] = await Promise.all([
-      import('./commands/diagnose.ts'),
+      import('../diagnosis/diagnose.ts'),
       import('./stall-cause.ts'),
     ]);
     return causeOfStall(await diagnose(ctx, spec, { isOfRun: isRun() }), machines());

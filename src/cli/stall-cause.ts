@@ -1,8 +1,9 @@
 // What `quorate diagnose` finds, reduced to the one cause that a stalled wait shows.
+
 import type { Situation } from '../cluster/health/finding.ts';
 import { STEP_LABELS } from '../cluster/next-step.ts';
 import type { StallCause } from '../core/events.ts';
-import type { Diagnosis } from './commands/diagnose.ts';
+import type { Diagnosis } from '../diagnosis/diagnose.ts';
 
 /** A cluster that is being built does not exist yet, and no wait depends on an earlier backup. */
 const NO_CAUSES: readonly Situation['id'][] = ['no-cluster', 'backups-failing'];

@@ -1,10 +1,11 @@
 // A home lab whose control planes serve their own endpoint. A script stands in for kube-vip.
+
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { AdoptionReport } from '../../src/adopt/report.ts';
-import type { Diagnosis } from '../../src/cli/commands/diagnose.ts';
 import type { HealthReport } from '../../src/cli/commands/health.ts';
 import { FAMILIES } from '../../src/core/error-codes.ts';
+import type { Diagnosis } from '../../src/diagnosis/diagnose.ts';
 import { until } from '../support/wait.ts';
 import { json, save } from './support/backups.ts';
 import { planned } from './support/clients.ts';

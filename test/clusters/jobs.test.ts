@@ -1,13 +1,14 @@
 // Each built-in add-on is broken in two ways from its issue tracker, while its pods stay ready.
+
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, it, vi } from 'vitest';
-import type { Diagnosis } from '../../src/cli/commands/diagnose.ts';
 import type { HealthReport } from '../../src/cli/commands/health.ts';
 import type { V1Service } from '../../src/cluster/kube/api-types.ts';
+import type { Diagnosis } from '../../src/diagnosis/diagnose.ts';
 import { LOCAL_VOLUMES_DIR } from '../../src/node/paths.ts';
 import { PAUSE } from '../support/charts.ts';
 import { CLUSTER_FILE, mustOnMachine, quorate } from '../support/cli.ts';

@@ -1,14 +1,15 @@
 // Applications through reboots and failures: all machines reboot under load, a worker is patched, another is fenced,
 // the drills for applications run, and a worker with volumes is replaced. Times are printed, not asserted.
+
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { beforeAll, expect, it, vi } from 'vitest';
 import type { ChangeReport } from '../../src/change/change-cluster.ts';
-import type { Diagnosis } from '../../src/cli/commands/diagnose.ts';
 import type { RebootReport } from '../../src/cli/commands/machine/reboot.ts';
 import type { V1Node, V1Pod, V1Service } from '../../src/cluster/kube/api-types.ts';
 import { isReady } from '../../src/cluster/kube/pods.ts';
 import type { StatusReport } from '../../src/cluster/status.ts';
+import type { Diagnosis } from '../../src/diagnosis/diagnose.ts';
 import type { DrillReport } from '../../src/drills/judging/report-model.ts';
 import { workloadPod } from '../../src/drills/probes/workload.ts';
 import { loadSpec } from '../../src/spec/load.ts';

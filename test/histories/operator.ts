@@ -2,8 +2,8 @@
 
 import { expect } from 'vitest';
 import { splitCommandLine } from '../../src/change/by-hand/translate.ts';
-import type { Diagnosis } from '../../src/cli/commands/diagnose.ts';
 import type { Situation } from '../../src/cluster/health/finding.ts';
+import type { Diagnosis } from '../../src/diagnosis/diagnose.ts';
 import type { Writer } from '../support/creating-client.ts';
 import { interrupt } from '../support/interrupt.ts';
 import { losePermanently } from '../support/loss.ts';

@@ -1,6 +1,7 @@
 // A firewall on a machine: its node stays Ready, but other nodes do not reach it.
+
 import { afterEach, expect, it } from 'vitest';
-import type { Diagnosis } from '../../src/cli/commands/diagnose.ts';
+import type { Diagnosis } from '../../src/diagnosis/diagnose.ts';
 import { ADDRESSES, CLUSTER_FILE, mustOnMachine, onMachine, quorate } from '../support/cli.ts';
 import { expectHealthy, useSharedCluster } from '../support/health.ts';
 import { untilFailing, untilSituation } from '../support/recover.ts';

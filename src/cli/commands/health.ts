@@ -20,7 +20,8 @@ import { count } from '../../core/terminal/format.ts';
 import { describeCause } from '../../core/terminal/progress/words.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { scaled, unscaled } from '../../core/time-factor.ts';
-import { examineMachines } from '../../diagnosis/rules/examination.ts';
+import { gatherQuickly } from '../../diagnosis/gather/gather.ts';
+import { judge } from '../../diagnosis/judge.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
@@ -113,15 +114,16 @@ async function reportOf(
   const { spec } = fleet;
   const { conditions, observed } = checked;
   const healthy = isHealthy(checked);
-  const [examined, retries] = await Promise.all([
-    healthy ? examineMachines(ctx, fleet, observed) : undefined,
+  const [evidence, retries] = await Promise.all([
+    healthy ? gatherQuickly(ctx, fleet, observed) : undefined,
     podRetryNotes(ctx, fleet, observed),
   ]);
+  const situations = evidence ? judge(spec, evidence).situations : [];
   return {
     cluster: spec.name,
     healthy,
     conditions,
-    notes: [...(examined?.situations ?? []).map(noteOf), ...healthNotes(spec, observed), ...retries, ...more],
+    notes: [...situations.map(noteOf), ...healthNotes(spec, observed), ...retries, ...more],
   };
 }
 

@@ -12,7 +12,8 @@ import { type StatusReport, statusReport } from '../../cluster/status.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { sharing } from '../../core/sharing.ts';
-import { examineMachines } from '../../diagnosis/rules/examination.ts';
+import { gatherQuickly } from '../../diagnosis/gather/gather.ts';
+import { judge } from '../../diagnosis/judge.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { type PartialLook, renderPartialLook, renderUnread, untilTimeout } from '../operations/until-timeout.ts';
@@ -63,7 +64,7 @@ async function readStatus(ctx: Context, spec: ClusterSpec, options: StatusOption
   const observed = await observing;
   refuseForeignCluster(spec, observed);
   const key = await uncopiedKey(spec, observed);
-  const { situations } = await examineMachines(ctx, fleet, observed);
+  const { situations } = judge(spec, await gatherQuickly(ctx, fleet, observed));
   const assessment = await assessing;
   const report = statusReport(spec, observed);
   const conditions = report.warnings.length > 0 ? [] : evaluate(HEALTH_CONDITIONS, spec, observed);

@@ -5,7 +5,8 @@ import { QuorateError } from '../../core/errors.ts';
 import { bytes, count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { shellQuote } from '../../core/text.ts';
-import { examineMachines } from '../../diagnosis/rules/examination.ts';
+import { gatherQuickly } from '../../diagnosis/gather/gather.ts';
+import { judge } from '../../diagnosis/judge.ts';
 import { DEFAULT_WORKERS, type SupportReport, writeSupportBundle } from '../../support/support-bundle.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { COMMIT, VERSION } from '../version.ts';
@@ -54,7 +55,7 @@ export async function run(
     path: options.out ?? `quorate-support-${spec.name}-${time}.tar.gz`,
     machines: names.length === 0 ? undefined : [...new Set(names)],
     lines: options.lines,
-    diagnose: (observed) => examineMachines(session.ctx, fleet, observed),
+    diagnose: async (observed) => judge(spec, await gatherQuickly(session.ctx, fleet, observed)),
     version: {
       quorate: VERSION,
       commit: COMMIT,

@@ -2,7 +2,7 @@
 
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { statusReport } from '../../cluster/status.ts';
-import { situationsOf } from '../../diagnosis/rules/situations.ts';
+import { judge } from '../../diagnosis/judge.ts';
 import { type ClusterSpec, loadBalancers } from '../../spec/types.ts';
 import type { Alert, ClusterState } from './picture.ts';
 
@@ -12,7 +12,7 @@ export function buildClusterState(spec: ClusterSpec, observed: Observation, aler
     takenAtMs: observed.takenAtMs,
     status: statusReport(spec, observed),
     balancers: loadBalancers(spec).map(({ name }) => name),
-    situations: situationsOf(spec, observed),
+    situations: judge(spec, { observed }).situations,
     ...(alerts === undefined ? {} : { alerts }),
   };
 }

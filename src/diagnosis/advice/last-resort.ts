@@ -4,16 +4,13 @@ import { backendOf } from '../../change/backends.ts';
 import { isDeleted } from '../../change/volumes/removal.ts';
 import { abbreviateNames } from '../../cluster/health/condition.ts';
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
-import { connectKube } from '../../cluster/kube/connect.ts';
-import { drainActionFor, podName, podsOnNode } from '../../cluster/kube/pods.ts';
-import { type ClaimedVolume, isOnNode, readVolumes } from '../../cluster/kube/volumes.ts';
+import { drainActionFor, podName } from '../../cluster/kube/pods.ts';
+import type { ClaimedVolume } from '../../cluster/kube/volumes.ts';
 import { onMachine } from '../../cluster/next-step.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
-import type { Context } from '../../core/context.ts';
 import { isPresent } from '../../core/reading.ts';
 import { count } from '../../core/terminal/format.ts';
-import { throwIfAborted } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { hasLevel } from '../../spec/owners.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
@@ -29,26 +26,6 @@ export interface LastResort {
 export interface Holdings {
   readonly pods: readonly V1Pod[];
   readonly volumes: readonly ClaimedVolume[];
-}
-
-/** Undefined if the API does not tell. Throws only ABORTED. */
-export async function readHoldings(
-  ctx: Context,
-  fleet: Fleet,
-  observed: Observation,
-  machine: MachineSpec,
-): Promise<Holdings | undefined> {
-  if (!isNode(machine)) return { pods: [], volumes: [] };
-  if (!isPresent(observed.kube)) return undefined;
-  const { node } = clusterView(fleet.spec, observed).machine(machine.name);
-  try {
-    const kube = await connectKube(ctx, fleet);
-    const [pods, volumes] = await Promise.all([podsOnNode(kube, machine.name), readVolumes(kube)]);
-    return { pods, volumes: volumes.filter((volume) => isOnNode(volume, machine.name, node)) };
-  } catch {
-    throwIfAborted(ctx);
-    return undefined;
-  }
 }
 
 /** True if the quorum gate would refuse to restart the machine. Pure. */

@@ -16,7 +16,9 @@ import { podNetwork } from '../../node/components/pod-network.ts';
 import { podRetry } from '../../node/components/pod-retry.ts';
 import { tcpTimeouts } from '../../node/components/tcp-timeouts.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { type FoundCause, type Hosts, NO_HOSTS, withHostCauses } from '../causes/host-settings.ts';
+import { type FoundCause, type Hosts, hostSettings, NO_HOSTS } from '../causes/host-settings.ts';
+import { fold } from '../fold.ts';
+import { remainingProblems } from '../unexplained.ts';
 import { isVoteNeeded, type LastResort } from './last-resort.ts';
 import { errorsOf, isSymptom, type SuspectReport } from './suspects.ts';
 
@@ -58,9 +60,14 @@ export function withAdvice<T extends Findings>(
     situation: advise(one, isShared, findings.suspects ?? []),
     cause: one.evidence?.cause,
   }));
-  const { situations, unexplained, causes } = withHostCauses(advised, findings.unexplained ?? [], hosts);
+  const causes = hostSettings(advised, findings.unexplained ?? [], hosts);
+  const situations = fold(
+    advised.map(({ situation }) => situation),
+    causes,
+  );
+  const unexplained = remainingProblems(findings.unexplained ?? [], fold([], causes));
   const suspects = findings.suspects?.map((suspect): SuspectReport => {
-    const cause = causes.find(({ machine }) => machine === suspect.machine);
+    const cause = causes.find(({ finding }) => machinesOf(finding).includes(suspect.machine))?.setting;
     if (cause !== undefined)
       return { ...suspect, cause: { text: cause.text, isCertain: cause.isNamed || cause.isFault }, lastResorts: [] };
     const input = inputs.find(({ machine }) => machine.name === suspect.machine);
@@ -134,7 +141,7 @@ function canRepair({ spec, observed, machine, facts, node }: MachineInput): bool
   return node !== undefined && !whyNotRepairable(machine, facts) && !isVoteNeeded(spec, observed, machine.name);
 }
 
-/** A setting with a fix of its own gets that fix in withHostCauses. */
+/** A setting with a fix of its own gets that fix in hostSettings. */
 function advise(
   { situation, input, evidence }: Case,
   isShared: boolean,

@@ -1,19 +1,15 @@
 // Machines that are broken for a reason that no rule knows: how they differ from their peers, and the last resorts.
 
-import { evidenceOf } from '../../cluster/evidence.ts';
 import type { Problem } from '../../cluster/health/condition.ts';
 import type { Situation, SituationId } from '../../cluster/health/finding.ts';
 import { machinesOf } from '../../cluster/health/finding.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { isInApi } from '../../cluster/remedies.ts';
 import { clusterView } from '../../cluster/view.ts';
-import type { Context } from '../../core/context.ts';
-import { escapeControlCharacters } from '../../core/terminal/escape.ts';
-import type { Fleet } from '../../machines/fleet.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
 import type { Symptoms } from '../peers/compare.ts';
-import { type Comparison, compareWithPeers, NO_PEERS, readProfiles } from '../peers/gather.ts';
-import { type LastResort, readHoldings, reboot, rebuild } from './last-resort.ts';
+import type { Comparison } from '../peers/gather.ts';
+import type { LastResort } from './last-resort.ts';
 
 export interface SuspectReport extends Comparison {
   /** The cheaper one first. Empty if the fault may be elsewhere. */
@@ -78,46 +74,6 @@ export function machinesToCompare(
   };
 }
 
-/** Reads settings while probes wait. Nobody waits for a machine that the probes then take out of the comparison. */
-export function prefetchProfiles(
-  ctx: Context,
-  fleet: Fleet,
-  observed: Observation,
-  { broken, healthy }: ComparedMachines,
-): void {
-  void Promise.allSettled([readProfiles(ctx, fleet, observed, [...broken, ...healthy], healthy)]);
-}
-
-/** Throws only ABORTED. */
-export async function examineSuspects(
-  ctx: Context,
-  fleet: Fleet,
-  observed: Observation,
-  situations: readonly Situation[],
-  unexplained: readonly Problem[],
-): Promise<readonly SuspectReport[]> {
-  const { spec } = fleet;
-  const { broken, healthy } = machinesToCompare(spec, observed, situations, unexplained);
-  const about = ({ name }: MachineSpec) => situations.filter((one) => isSymptom(one) && machinesOf(one).includes(name));
-  const suspects = broken.map((machine) => ({ machine, ...symptomsOf(about(machine)) }));
-  const comparisons = await compareWithPeers(ctx, fleet, observed, suspects, healthy);
-  const reports = await Promise.all(
-    suspects.map(async ({ machine }, at): Promise<SuspectReport> => {
-      const own = about(machine).filter((one) => machinesOf(one).length === 1);
-      const comparison = comparisons[at] as Comparison;
-      if (own.length === 0) return { ...comparison, lastResorts: [] };
-      const held = await readHoldings(ctx, fleet, observed, machine);
-      // If no other machine works, a new one would fail too.
-      const isBroken = comparison.peers.length > 0 && own.some((one) => blames(spec, observed, one, machine.name));
-      const lastResorts = [reboot, ...(isBroken ? [rebuild] : [])].map((one) => one(fleet, observed, machine, held));
-      return { ...comparison, lastResorts: escapeControlCharacters(lastResorts) };
-    }),
-  );
-  // What fails on all machines alike follows from the cause in the API.
-  const hasApiCause = situations.some(({ place }) => isInApi(place));
-  return reports.filter(({ unchecked }) => !hasApiCause || !unchecked.includes(NO_PEERS));
-}
-
 export const errorsOf = ({ found, lastError }: Situation): string => [...found, lastError?.text ?? ''].join('\n');
 
 const LOST_CONNECTION = /dial (tcp|udp)|i\/o timeout|Client\.Timeout|no route to host/;
@@ -128,12 +84,4 @@ export function symptomsOf(situations: readonly Situation[]): Symptoms {
   const text = situations.map(errorsOf).join('\n');
   const isNetwork = situations.some(({ id }) => OF_NETWORK.includes(id)) || LOST_CONNECTION.test(text);
   return { text, isNetwork, isUnresponsive: NO_RESPONSE.test(text) };
-}
-
-function blames(spec: ClusterSpec, observed: Observation, situation: Situation, machine: string): boolean {
-  const { id, layer, lastError } = situation;
-  // A kubelet that is cut off logs all kinds of errors. Pressure comes from pods.
-  const error = layer === 'kubelet' ? errorsOf(situation) : (lastError?.text ?? errorsOf(situation));
-  const isOwn = id === 'node-broken' && (layer !== 'machine' || lastError !== undefined);
-  return isOwn && evidenceOf(spec, observed, { what: 'machine', machine, error }) !== undefined;
 }

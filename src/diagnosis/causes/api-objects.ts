@@ -16,27 +16,15 @@ import type { Observation } from '../../cluster/observe/observed.ts';
 import { ifPresent } from '../../core/reading.ts';
 import { addonGroups } from '../../node/addons/index.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
+import type { Cause } from '../fold.ts';
 import { NETWORK_AGENT } from '../rules/workload-conditions.ts';
 import { unexplainedProblems } from '../unexplained.ts';
-import { withConsequences } from './layers.ts';
 
 type Situations = readonly Situation[];
 
-export function withApiCauses(spec: ClusterSpec, observed: Observation, situations: Situations): Situations {
-  return withEdits(spec, observed, withMissingObjects(spec, observed, withBlockedWrites(observed, situations)));
-}
-
-/** Puts `cause` before the first situation that may follow from it, and lists `symptoms` as its consequences. */
-function insert(
-  all: Situations,
-  cause: Situation,
-  symptoms: Situations,
-  mayFollow: (one: Situation) => boolean,
-): Situations {
-  const first = all.findIndex((one) => symptoms.includes(one) || mayFollow(one));
-  return all
-    .toSpliced(first < 0 ? all.length : first, 0, withConsequences(cause, symptoms))
-    .filter((one) => !symptoms.includes(one));
+/** It comes before its symptoms, and before what else may follow from it. */
+function causing(finding: Situation, symptoms: Situations, mayFollow: (one: Situation) => boolean): Cause {
+  return { finding, symptoms, precedes: (one) => symptoms.includes(one) || mayFollow(one) };
 }
 
 /** True for what fails on a sound node while the agent of the pod network is missing. */
@@ -76,11 +64,11 @@ function lacksNetworkAgent({ kube }: Observation): boolean {
   return (ifPresent(kube)?.workloads ?? []).some((one) => NETWORK_AGENT.test(one.name) && lacksReadyReplicas(one));
 }
 
-function withBlockedWrites(observed: Observation, situations: Situations): Situations {
+export function blockedWrites(observed: Observation, situations: Situations): readonly Cause[] {
   const { inspection } = observed;
   const blocked = inspection?.blockedWrites ?? [];
   const [first] = blocked;
-  if (first === undefined) return situations;
+  if (first === undefined) return [];
   const blockers = blocked.flatMap(({ by }) => by);
   const names = [...new Set(blockers.map(({ resource, name }) => `${resource}/${name}`))];
   const workloads = blocked.flatMap(({ purpose, subject = '' }) => (purpose === 'pods' ? [subject.split(/[ /]/)] : []));
@@ -117,7 +105,7 @@ function withBlockedWrites(observed: Observation, situations: Situations): Situa
   const isUnreported = ({ kind, layer, explains: [main] }: Situation) =>
     kind === 'inspect' && layer === 'kubelet' && main?.conditions.includes('nodes');
   const symptoms = situations.filter((one) => isSymptom(one) || (blocksNodes && isUnreported(one)));
-  return insert(situations, cause, symptoms, mayFollow);
+  return [causing(cause, symptoms, mayFollow)];
 }
 
 /** By add-on: what can fail with it, besides its pods and its own check. */
@@ -150,10 +138,10 @@ function explainedByEdit(
 }
 
 /** A deleted object breaks what an edit of it can break. */
-function withMissingObjects(spec: ClusterSpec, observed: Observation, situations: Situations): Situations {
+export function deletedObjects(spec: ClusterSpec, observed: Observation, situations: Situations): readonly Cause[] {
   const finding = situations.find(({ place }) => place === 'missing-objects');
   const kube = ifPresent(observed.kube);
-  if (finding === undefined || kube === undefined) return situations;
+  if (finding === undefined || kube === undefined) return [];
   const isGone = (key: string) => isAbsent(kube, key) || kube.misplaced?.some((one) => one.key === key) === true;
   const gone = Object.entries(addonGroups(spec, { caCertificate: '' })).flatMap(([addon, stages]) =>
     stages
@@ -171,13 +159,12 @@ function withMissingObjects(spec: ClusterSpec, observed: Observation, situations
       (isAboveMachines(one) && onlyInspects(one, explains)),
   );
   const cause = { ...finding, explains: [...finding.explains, ...explains] };
-  const later = situations.slice(situations.indexOf(finding));
-  return insert(others, cause, symptoms, (one) => later.includes(one) || isAboveMachines(one));
+  return [{ ...causing(cause, symptoms, isAboveMachines), replaces: [finding] }];
 }
 
-function withEdits(spec: ClusterSpec, observed: Observation, situations: Situations): Situations {
+export function editedObjects(spec: ClusterSpec, observed: Observation, situations: Situations): readonly Cause[] {
   const edits = observed.inspection?.edits?.edits ?? [];
-  if (edits.length === 0) return situations;
+  if (edits.length === 0) return [];
   const causes = situations.filter((one) => !isAboveMachines(one));
   const open = unexplainedProblems(spec, observed, causes);
   const problemsOf = (explanations: readonly Explanation[]) =>
@@ -186,7 +173,7 @@ function withEdits(spec: ClusterSpec, observed: Observation, situations: Situati
   // Added fields are the user's, so they are suspected only if no shipped field has changed.
   const changed = possible.filter((edit) => edit.changed.length > 0);
   const suspects = changed.length > 0 ? changed : possible;
-  if (suspects.length === 0) return situations;
+  if (suspects.length === 0) return [];
   const explains = suspects.flatMap((edit) => explainedByEdit(spec, observed, edit));
   const cause: Situation = {
     id: 'addon-broken',
@@ -210,12 +197,7 @@ function withEdits(spec: ClusterSpec, observed: Observation, situations: Situati
       !one.found.some(isDamagedImage),
   );
   // A plain `up` would wait for the broken add-on in vain.
-  return insert(
-    situations,
-    cause,
-    symptoms,
-    (one) => isLikely && (isAboveMachines(one) || one.id === 'changed-by-hand'),
-  );
+  return [causing(cause, symptoms, (one) => isLikely && (isAboveMachines(one) || one.id === 'changed-by-hand'))];
 }
 
 /** An edit affects all nodes alike, unless its rollout has stopped at the first pod. */

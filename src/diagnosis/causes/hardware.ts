@@ -1,8 +1,11 @@
 // A bad disk or link makes components look broken. It is reported first, with those findings as its consequences.
+
 import type { Situation, SituationId, SituationRule } from '../../cluster/health/finding.ts';
 import { machinesOf } from '../../cluster/health/finding.ts';
 import { slowDisks, stalledDisks } from '../../cluster/health/hardware/disks.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
+import type { Cause } from '../fold.ts';
+import { titlesOf } from '../fold.ts';
 import { faultyLinks } from '../rules/links.ts';
 
 const CAUSES: readonly SituationId[] = ['disk-stalled', 'link-faulty', 'disk-slow'];
@@ -36,20 +39,13 @@ function follows(spec: ClusterSpec, situation: Situation, { id, machine }: Situa
   return isOverLink || isThroughEtcd || isOnlyThere(machines) || isOnlyThere(situation.targets);
 }
 
-/** Folds what the layers leave: findings about the machine as a whole, and about the paths to it. */
-export function foldUnderHardware(spec: ClusterSpec, situations: readonly Situation[]): readonly Situation[] {
-  const causes = situations.filter(isHardwareFault);
-  const causeOf = (situation: Situation) => causes.find((cause) => follows(spec, situation, cause));
-  return situations
-    .filter((situation) => causeOf(situation) === undefined)
-    .map((situation) => {
-      const folded = situations.filter((one) => causeOf(one) === situation);
-      if (folded.length === 0) return situation;
-      const titles = folded.flatMap(({ title, consequences = [] }) => [title, ...consequences]);
-      return {
-        ...situation,
-        explains: [situation, ...folded].flatMap(({ explains }) => explains),
-        consequences: [...new Set([...titles, ...(situation.consequences ?? [])])],
-      };
-    });
+/** For what the layers leave: findings about the machine as a whole, and about the paths to it. */
+export function hardwareCauses(spec: ClusterSpec, situations: readonly Situation[]): readonly Cause[] {
+  const faults = situations.filter(isHardwareFault);
+  return faults.map((fault) => {
+    const symptoms = situations.filter((one) => faults.find((cause) => follows(spec, one, cause)) === fault);
+    // They lie below what the layers have folded, so they are listed first.
+    const consequences = [...titlesOf(symptoms), ...(fault.consequences ?? [])];
+    return { finding: { ...fault, ...(symptoms.length > 0 && { consequences }) }, replaces: [fault], symptoms };
+  });
 }

@@ -8,11 +8,10 @@ import { onMachines, repairWith } from '../../cluster/next-step.ts';
 import { groupBy } from '../../spec/checks/view.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { isSymptom, symptomsOf } from '../advice/suspects.ts';
+import type { Cause } from '../fold.ts';
 import { type HostCause, hostCauses, podStoppers } from '../peers/causes.ts';
 import type { Profile } from '../peers/compare.ts';
 import { isProfile, type ProfileReading, peersOf } from '../peers/gather.ts';
-import { remainingProblems } from '../unexplained.ts';
-import { withConsequences } from './layers.ts';
 
 export interface FoundCause extends HostCause {
   readonly machine: string;
@@ -66,47 +65,34 @@ interface Explained {
   readonly cause?: FoundCause;
 }
 
-interface Result {
-  readonly situations: readonly Situation[];
-  readonly unexplained: readonly ConditionProblem[];
-  /** Those that have become findings. */
-  readonly causes: readonly FoundCause[];
+export interface SettingCause extends Cause {
+  readonly setting: FoundCause;
 }
 
 /** Pure. */
-export function withHostCauses(
+export function hostSettings(
   cases: readonly Explained[],
   problems: readonly ConditionProblem[],
   hosts: Hosts,
-): Result {
+): readonly SettingCause[] {
   const fixable = [...cases, ...ofProblems(problems, hosts)].filter(({ cause }) => cause?.fix !== undefined);
   const unseen = hosts.podStoppers.filter(
     (one) => !cases.some(({ cause }) => cause?.machine === one.machine && cause.text === one.text),
   );
   const explained = [...fixable, ...unseen.map((cause) => ({ situation: stoppedPods(cause), cause }))];
   const groups = [...groupBy(explained as Required<Explained>[], ({ cause }) => fixOf(cause) || cause.text).values()];
-  const findings = groups.map((group) => findingOf(group, hosts));
-  const all = cases.map(({ situation }) => situation);
-  const isOpen = (one: Situation) => isSymptom(one) || fixable.some(({ situation }) => situation === one);
-  const rest = all.filter((one) => !fixable.some(({ situation }) => situation === one));
-  const causeFor = (one: Situation) =>
-    isSymptom(one) ? findings.find((finding) => explains(finding, one)) : undefined;
-  const whole = findings.map((finding) =>
-    withConsequences(
-      finding,
-      rest.filter((one) => causeFor(one) === finding),
-    ),
-  );
-  // Graver findings keep their rank. No symptom, and no repair without a cause, comes before a known cause.
-  const first = all.findIndex((one) => isOpen(one) || one.remedy !== undefined);
-  const before = first < 0 ? all : all.slice(0, first);
-  return {
-    situations: [...before, ...whole, ...rest.filter((one) => !before.includes(one) && causeFor(one) === undefined)],
-    unexplained: remainingProblems(problems, whole),
-    causes: findings.flatMap((finding, at) =>
-      machinesOf(finding).map((machine) => ({ ...(groups[at]?.[0]?.cause as FoundCause), machine })),
-    ),
-  };
+  const own = groups.map((group) => causeOf(group, hosts));
+  const restated = fixable.map(({ situation }) => situation);
+  const open = cases.map(({ situation }) => situation).filter((one) => isSymptom(one) && !restated.includes(one));
+  return own.map((cause) => ({
+    ...cause,
+    symptoms: [
+      ...(cause.symptoms ?? []),
+      ...open.filter((one) => own.find(({ finding }) => explains(finding, one)) === cause),
+    ],
+    // Graver findings keep their rank. No symptom, and no repair without a cause, comes before a known cause.
+    precedes: (one) => isSymptom(one) || restated.includes(one) || one.remedy !== undefined,
+  }));
 }
 
 const OF_NETWORK: readonly ConditionId[] = [
@@ -144,7 +130,7 @@ function stoppedPods({ machine }: FoundCause): Situation {
   return { ...INSPECT, id: 'node-broken', title: `${machine} cannot start pods`, found, machine, explains };
 }
 
-function findingOf(group: readonly Required<Explained>[], hosts: Hosts): Situation {
+function causeOf(group: readonly Required<Explained>[], hosts: Hosts): SettingCause {
   const [{ situation, cause }, ...more] = group as [Required<Explained>, ...Required<Explained>[]];
   const machines = [...new Set([...hosts.sharing(cause, situation), ...group.map((one) => one.cause.machine)])];
   const { machine: _machine, machines: _machines, ...symptom } = situation;
@@ -159,10 +145,12 @@ function findingOf(group: readonly Required<Explained>[], hosts: Hosts): Situati
   };
   // Each node has pods that others use, such as CoreDNS.
   const reach = symptomsOf([situation]).isNetwork ? explainsAll(['service-access']) : [];
-  return withConsequences(
-    { ...finding, explains: [...finding.explains, ...reach] },
-    more.map((one) => one.situation),
-  );
+  return {
+    finding: { ...finding, explains: [...finding.explains, ...reach] },
+    replaces: [situation],
+    symptoms: more.map((one) => one.situation),
+    setting: cause,
+  };
 }
 
 function explains(finding: Situation, symptom: Situation): boolean {

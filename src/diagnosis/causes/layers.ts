@@ -1,7 +1,9 @@
 // Keeps the lowest broken layer of each machine, and lists what is broken above it as its consequences.
 
-import type { Finding, Situation } from '../../cluster/health/finding.ts';
+import type { Finding } from '../../cluster/health/finding.ts';
 import { LAYERS, machinesOf } from '../../cluster/health/finding.ts';
+import type { Cause } from '../fold.ts';
+import { isHardwareFault } from './hardware.ts';
 
 const rankOf = ({ layer = 'machine' }: Finding): number => LAYERS.indexOf(layer);
 
@@ -12,7 +14,7 @@ function brokenFor(own: readonly string[], lowest: ReadonlyMap<string, Finding>)
 }
 
 /** Within a layer, the earlier finding is the cause. The order of the others is kept. */
-export function foldByLayer(findings: readonly Finding[]): readonly Situation[] {
+export function lowestLayers(findings: readonly Finding[]): readonly Cause[] {
   const lowest = new Map<string, Finding>();
   const causesOf = new Map<Finding, readonly Finding[]>();
   for (const finding of findings.filter(({ layer }) => layer).sort((a, b) => rankOf(a) - rankOf(b))) {
@@ -24,24 +26,18 @@ export function foldByLayer(findings: readonly Finding[]): readonly Situation[] 
     else if (!isContained && layer !== 'add-ons')
       for (const name of names) lowest.set(name, lowest.get(name) ?? finding);
   }
-  return findings
-    .filter((finding) => !causesOf.has(finding))
-    .map((finding) => {
-      const { on: _on, isContained: _contained, isLocal: _local, isEvidence: _evidence, ...situation } = finding;
-      const folded = [...causesOf].flatMap(([one, causes]) => (causes.includes(finding) ? one : []));
-      const titles = folded.flatMap(({ title, isEvidence }) => (isEvidence ? [] : title));
-      return {
-        ...situation,
-        explains: [finding, ...folded].flatMap(({ explains }) => explains),
-        ...(titles.length > 0 && { consequences: [...new Set(titles)] }),
-      };
-    });
+  return [...new Set([...causesOf.values()].flat())].map((finding) => ({
+    finding,
+    symptoms: [...causesOf].flatMap(([one, causes]) => (causes.includes(finding) ? one : [])),
+  }));
 }
 
-/** `finding` lists `symptoms`, and accounts for their problems. */
-export function withConsequences(finding: Situation, symptoms: readonly Situation[]): Situation {
-  const titles = symptoms.flatMap(({ title, consequences = [] }) => [title, ...consequences]);
-  const consequences = [...new Set([...(finding.consequences ?? []), ...titles])];
-  const explains = [finding, ...symptoms].flatMap((one) => one.explains);
-  return { ...finding, explains, ...(consequences.length > 0 && { consequences }) };
+/** What has no layer cannot be repaired on a machine with a known fault. Hardware faults list it instead. */
+export function knownFaults(faults: readonly Finding[], others: readonly Finding[]): readonly Cause[] {
+  return faults
+    .filter((fault) => fault.machine !== undefined && !isHardwareFault(fault))
+    .map((finding) => ({
+      finding,
+      replaces: others.filter(({ machine, layer }) => layer === undefined && machine === finding.machine),
+    }));
 }

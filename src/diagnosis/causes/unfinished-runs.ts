@@ -1,44 +1,19 @@
 // A run that has begun with a machine leaves it half broken. The one next command is the one that finishes the run.
 
-import { REBOOTS, type RebootProgress } from '../../change/lifecycle/reboot-progress.ts';
-import { findHeldServers } from '../../change/phases/restart-held-node.ts';
+import type { RebootProgress } from '../../change/lifecycle/reboot-progress.ts';
 import { abbreviateNames } from '../../cluster/health/condition.ts';
 import { explainsAll, explainsOn, NEEDS_MACHINE } from '../../cluster/health/explains.ts';
 import type { Situation } from '../../cluster/health/finding.ts';
 import { machinesOf } from '../../cluster/health/finding.ts';
 import { hasJustStarted } from '../../cluster/health/starting.ts';
-import { connectKube } from '../../cluster/kube/connect.ts';
 import { CORDON_MARK } from '../../cluster/kube/cordon.ts';
 import { repairWith, repairWithUp } from '../../cluster/next-step.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
 import { clusterView } from '../../cluster/view.ts';
-import type { Context } from '../../core/context.ts';
-import { messageOf } from '../../core/errors.ts';
-import { isPresent } from '../../core/reading.ts';
-import { firstLine } from '../../core/text.ts';
-import { throwIfAborted } from '../../core/wait.ts';
-import type { Fleet } from '../../machines/fleet.ts';
 import { HOLD_CONFLIST_PATH, LAST_GOOD_MARK } from '../../node/paths.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { withConsequences } from './layers.ts';
-
-/** A record that cannot be read is a warning. Throws only ABORTED. */
-export async function readReboots(ctx: Context, fleet: Fleet, observed: Observation): Promise<RebootProgress> {
-  const isDisabled = Object.values(observed.machines).some(
-    ({ facts }) => facts?.units['kubelet.service']?.enabled === false,
-  );
-  try {
-    if (isPresent(observed.kube)) return await REBOOTS.read(await connectKube(ctx, fleet));
-    // A repair that has stopped the API has its stage on the machine.
-    const held = isDisabled ? await findHeldServers(ctx, fleet, observed) : [];
-    return new Map(held.map(({ name }) => [name, { stage: 'started', at: '', repair: 'held' }]));
-  } catch (error) {
-    throwIfAborted(ctx);
-    ctx.emit('warning', { text: `cannot check for an unfinished reboot: ${firstLine(messageOf(error))}` });
-    return new Map();
-  }
-}
+import { fold } from '../fold.ts';
 
 function unfinishedRuns(spec: ClusterSpec, observed: Observation, reboots: RebootProgress): readonly Situation[] {
   const names = spec.machines.map(({ name }) => name);
@@ -96,10 +71,8 @@ export function withUnfinishedRuns(
           explains: [...obstacle.explains, ...run.explains],
         }
       : { ...run, found: [...run.found, ...unsolved.flatMap(({ found }) => found)], ...(lastError && { lastError }) };
-    const first = all.findIndex((one) => one === obstacle || traces.includes(one) || one.kind === 'inspect');
-    const others = (some: readonly Situation[]) => some.filter((one) => one !== obstacle && !traces.includes(one));
-    const at = first < 0 ? all.length : first;
-    return [...others(all.slice(0, at)), withConsequences(finding, traces), ...others(all.slice(at))];
+    const precedes = (one: Situation) => traces.includes(one) || one.kind === 'inspect';
+    return fold(all, [{ finding, symptoms: traces, replaces: obstacle && [obstacle], precedes }]);
   }, situations);
 }
 

@@ -1,4 +1,6 @@
-// Quotes each broken component's last error. Logs pass through the same redaction as those of a support bundle.
+// Reads the logs that findings point to. They pass through the same redaction as those of a support bundle.
+
+import { isDeepStrictEqual } from 'node:util';
 import type { Situation } from '../../cluster/health/finding.ts';
 import { apiOf } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
@@ -7,40 +9,32 @@ import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { isPresent } from '../../core/reading.ts';
 import { masked } from '../../core/secret-patterns.ts';
-import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import {
-  type LogSource,
-  lastErrorAbout,
-  lastErrorOfPod,
-  lastErrorOfUnit,
-  shortenError,
-  unitLogArguments,
-} from '../../machines/last-error.ts';
+import { type LogSource, unitLogArguments } from '../../machines/last-error.ts';
 import { podLogArguments } from '../../machines/log.ts';
-import type { MachineFacts } from '../../node/facts.ts';
 import { Collection } from '../../support/collection.ts';
 import { API_SECRETS, learnFromApi } from '../../support/from-api.ts';
 import { learnFromHost } from '../../support/from-host.ts';
 import { hostFileModes, learnFromMachine } from '../../support/from-machine.ts';
-import { withKnownError } from '../advice/known-errors.ts';
+import { quotesApi } from '../advice/last-errors.ts';
+import type { Logs } from '../evidence.ts';
 
 /** A component that rejects a flag prints several hundred lines of usage. */
 const LINES = 1_000;
 const MACHINES_AT_ONCE = 8;
 
 /** A log that cannot be read is a warning. Throws only ABORTED. */
-export async function withLastErrors(
+export async function readLogs(
   ctx: Context,
   fleet: Fleet,
   observed: Observation,
   situations: readonly Situation[],
-): Promise<readonly Situation[]> {
+): Promise<Logs> {
   const logs = situations.flatMap(({ machine = '', log }, index) => {
     const facts = observed.machines[machine]?.facts;
     return log && facts ? { index, machine, log, facts } : [];
   });
-  if (logs.length === 0 && !situations.some(quotesApi)) return situations;
+  if (logs.length === 0 && !situations.some(quotesApi)) return { read: () => '', mask: (text) => text };
   const collection = new Collection(ctx);
   await learnFromHost(collection, fleet.spec);
   await mapLimit(logs, MACHINES_AT_ONCE, ({ index, machine, log, facts }) =>
@@ -59,20 +53,14 @@ export async function withLastErrors(
     );
   const { files, unread } = collection.clean();
   for (const { what, why } of unread) ctx.emit('warning', { text: `cannot read ${what}: ${why}` });
-  return situations.map((situation, index) => {
-    const own = logs.find((one) => one.index === index);
-    const lastError =
-      own && quote(own.log, own.facts, observed.takenAtMs, (name) => files.get(`${index}/${name}.log`) ?? '');
-    const found = situation.found.map((text) =>
-      quotesApi(situation) ? masked(text, collection.secrets.find(text)) : text,
-    );
-    const whole = { ...situation, found, ...(lastError && { lastError }) };
-    return withKnownError(fleet.spec, observed, whole, files.get(`${index}/journal.log`) ?? '');
-  });
+  return {
+    read: (machine, log, part) => {
+      const own = logs.find((one) => one.machine === machine && isDeepStrictEqual(one.log, log));
+      return files.get(`${own?.index}/${part}.log`) ?? '';
+    },
+    mask: (text) => masked(text, collection.secrets.find(text)),
+  };
 }
-
-/** Their evidence has messages of events and pods. */
-const quotesApi = ({ id }: Situation): boolean => id === 'addon-broken' || id === 'node-broken';
 
 function commandsFor(log: LogSource): Readonly<Record<string, readonly string[]>> {
   if ('unit' in log) return { journal: unitLogArguments(log.unit, LINES) };
@@ -81,23 +69,4 @@ function commandsFor(log: LogSource): Readonly<Record<string, readonly string[]>
     // The kubelet repeats an error that still holds.
     journal: [...unitLogArguments('kubelet.service', LINES), '--since=-150s'],
   };
-}
-
-function quote(
-  log: LogSource,
-  { units }: MachineFacts,
-  nowMs: number,
-  read: (name: string) => string,
-): Situation['lastError'] {
-  if ('unit' in log) {
-    const hasExited = !units[log.unit]?.active || units[log.unit]?.crashes !== undefined;
-    return quoted(log.unit.replace(/\.service$/, ''), lastErrorOfUnit(read('journal'), hasExited));
-  }
-  return (
-    quoted('kubelet', lastErrorAbout(read('journal'), log.pod)) ?? quoted(log.pod, lastErrorOfPod(read('pod'), nowMs))
-  );
-}
-
-function quoted(component: string, text: string | undefined): Situation['lastError'] {
-  return text === undefined ? undefined : { component, text: escapeControlCharacters(shortenError(text, 600)) };
 }

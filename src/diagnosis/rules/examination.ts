@@ -1,4 +1,4 @@
-// Diagnoses a cluster, including the checks of `doctor` and `plan`. `status`, `health` and `diagnose` show the result.
+// Adds what the checks of `doctor` and `plan` find, and what probes between machines show. Pure.
 
 import { refuseImpossibleChanges } from '../../change/engine/guard.ts';
 import { refusePkiConflicts } from '../../change/steps/certificates.ts';
@@ -6,24 +6,16 @@ import { explainsOn, NEEDS_MEMBER } from '../../cluster/health/explains.ts';
 import type { Situation } from '../../cluster/health/finding.ts';
 import { brokenPaths } from '../../cluster/health/paths.ts';
 import { inspectWith } from '../../cluster/next-step.ts';
-import { findDamagedMembers } from '../../cluster/observe/damaged-members.ts';
-import { observe } from '../../cluster/observe/observe.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
-import { type PathFault, probePathFaults } from '../../cluster/observe/path-faults.ts';
+import type { PathFault } from '../../cluster/observe/path-faults.ts';
 import { clusterView } from '../../cluster/view.ts';
-import type { Context } from '../../core/context.ts';
-import { messageOf, QuorateError } from '../../core/errors.ts';
-import { firstLine } from '../../core/text.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { QuorateError } from '../../core/errors.ts';
 import { attemptsByMachine } from '../../doctor/machines/connections.ts';
-import { inspectionRequests, type MachineResult, machineProblems } from '../../doctor/machines/index.ts';
+import { type MachineResult, machineProblems } from '../../doctor/machines/index.ts';
 import type { MachineCheckInput } from '../../doctor/machines/types.ts';
-import type { Fleet } from '../../machines/fleet.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { ETCD_PEER_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
-import { readReboots, withUnfinishedRuns } from '../causes/unfinished-runs.ts';
-import { lostVolumes } from '../gather/volumes.ts';
 import { situationsOf } from './situations.ts';
 
 export interface MachineExamination {
@@ -31,60 +23,6 @@ export interface MachineExamination {
   readonly situations: readonly Situation[];
   /** Problems of machines, as in `quorate plan`. */
   readonly checks: readonly MachineResult[];
-}
-
-/** `suspects`: more machines whose paths to the control plane are probed. Throws only ABORTED. */
-export async function examineMachines(
-  ctx: Context,
-  fleet: Fleet,
-  observed: Observation,
-  suspects: readonly string[] = [],
-): Promise<MachineExamination> {
-  const { situations, checks } = await findSymptoms(ctx, fleet, observed, suspects);
-  // A run that has left no trace needs no advice, and is not worth a request.
-  if (situations.length === 0) return { situations, checks };
-  const reboots = await readReboots(ctx, fleet, observed);
-  return { situations: withUnfinishedRuns(fleet.spec, observed, reboots, situations), checks };
-}
-
-/** As examineMachines, but what an unfinished run has left behind is still listed one by one. */
-export async function findSymptoms(
-  ctx: Context,
-  fleet: Fleet,
-  observed: Observation,
-  suspects: readonly string[],
-): Promise<MachineExamination> {
-  const hasLeader = clusterView(fleet.spec, observed).leader !== undefined;
-  const [probed, faults, damagedMembers, volumes] = await Promise.all([
-    probePeers(ctx, fleet, observed),
-    probePathFaults(ctx, fleet, observed, [...cutOffMembers(fleet.spec, observed), ...suspects]),
-    hasLeader ? [] : findDamagedMembers(ctx, fleet, observed),
-    checkVolumes(ctx, fleet, observed),
-  ]);
-  const { situations, checks } = evaluateExamination(fleet.spec, { ...observed, damagedMembers }, probed, faults);
-  return { situations: [...situations, ...volumes], checks };
-}
-
-function checkVolumes(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Situation[]> {
-  return lostVolumes(ctx, fleet, observed).catch((error: unknown) => {
-    throwIfAborted(ctx);
-    ctx.emit('warning', { text: `local volumes were not checked: ${firstLine(messageOf(error))}`, isLeftUndone: true });
-    return [];
-  });
-}
-
-/** Probes connections between etcd machines if a member has no leader. */
-async function probePeers(ctx: Context, fleet: Fleet, observed: Observation): Promise<Observation> {
-  const { spec } = fleet;
-  if (cutOffMembers(spec, observed).length === 0) return observed;
-  const requests = Object.entries(inspectionRequests(spec, { onlyNew: false, diskMs: 0 }));
-  const inspections = Object.fromEntries(
-    requests.filter(([name]) => etcdMachines(spec).some((one) => one.name === name)),
-  );
-  // A machine that has not responded would cost its timeout again.
-  const reached = spec.machines.filter(({ name, role }) => role !== 'worker' && observed.machines[name]?.facts);
-  const probed = await observe(ctx, { ...fleet, machines: reached }, { parts: [], inspections, skipPins: true });
-  return { ...observed, machines: { ...observed.machines, ...probed.machines } };
 }
 
 /** `probed`: the same machines, with the results of their probes. Pure. */
@@ -113,7 +51,7 @@ export function evaluateExamination(
 }
 
 /** Machines whose etcd member runs with its data, and follows no leader. */
-function cutOffMembers(spec: ClusterSpec, observed: Observation): readonly string[] {
+export function cutOffMembers(spec: ClusterSpec, observed: Observation): readonly string[] {
   return etcdMachines(spec).flatMap(({ name }) => {
     const { facts, member } = clusterView(spec, observed).machine(name);
     return facts?.hasEtcdData && facts.running.includes('etcd') && member?.follows === undefined ? [name] : [];

@@ -29,9 +29,11 @@ import { findByName } from '../../core/per-object.ts';
 import { ifPresent } from '../../core/reading.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from '../../spec/types.ts';
-import { withApiCauses } from '../causes/api-objects.ts';
-import { foldUnderHardware, hardwareFaults, isHardwareFault } from '../causes/hardware.ts';
-import { foldByLayer } from '../causes/layers.ts';
+import { blockedWrites, deletedObjects, editedObjects } from '../causes/api-objects.ts';
+import { hardwareCauses, hardwareFaults } from '../causes/hardware.ts';
+import { knownFaults, lowestLayers } from '../causes/layers.ts';
+import type { Cause } from '../fold.ts';
+import { fold } from '../fold.ts';
 import { lostMembers, memberLog, removedMembers, stuckLearners } from './member-situations.ts';
 import { lostQuorum, splitEtcd, unfinishedRecovery } from './quorum-situations.ts';
 import {
@@ -55,7 +57,20 @@ export function situationsOf(
   observed: Observation,
   known: readonly Situation[] = [],
 ): readonly Situation[] {
-  return withApiCauses(spec, observed, foldUnderHardware(spec, foldByLayer(findSituations(spec, observed, known))));
+  const found = findSituations(spec, observed, known);
+  const causes: readonly ((situations: readonly Situation[]) => readonly Cause[])[] = [
+    (all) => hardwareCauses(spec, all),
+    (all) => blockedWrites(observed, all),
+    (all) => deletedObjects(spec, observed, all),
+    (all) => editedObjects(spec, observed, all),
+  ];
+  const lowest: readonly Situation[] = fold(found, lowestLayers(found)).map(withoutLayerHints);
+  return causes.reduce((all, causesIn) => fold(all, causesIn(all)), lowest);
+}
+
+function withoutLayerHints(finding: Finding): Situation {
+  const { on: _on, isContained: _contained, isLocal: _local, isEvidence: _evidence, ...situation } = finding;
+  return situation;
 }
 
 function findSituations(spec: ClusterSpec, observed: Observation, known: readonly Situation[]): readonly Finding[] {
@@ -108,13 +123,8 @@ function findSituations(spec: ClusterSpec, observed: Observation, known: readonl
     failingAddonChecks,
     failedBackups,
   ];
-  return [...causes, ...apply(rules).filter((situation) => !isHidden(situation, causes))];
-}
-
-/** Hardware faults list their symptoms instead. */
-function isHidden({ machine, layer }: Situation, causes: readonly Finding[]): boolean {
-  if (layer !== undefined || machine === undefined) return false;
-  return causes.some((one) => one.machine === machine && !isHardwareFault(one));
+  const others = apply(rules);
+  return fold([...causes, ...others], knownFaults(causes, others));
 }
 
 function withoutLeader(spec: ClusterSpec, observed: Observation, causes: readonly Finding[]): readonly Finding[] {

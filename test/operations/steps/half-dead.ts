@@ -2,9 +2,9 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
-import type { Diagnosis } from '../../../src/cli/commands/diagnose.ts';
 import type { Situation } from '../../../src/cluster/health/finding.ts';
 import { silentContext } from '../../../src/core/context.ts';
+import type { Diagnosis } from '../../../src/diagnosis/diagnose.ts';
 import { putWebPodsOnW1, untilReadyOn } from '../../life/applications.ts';
 import { print, type Step, secondsSince } from '../../life/step.ts';
 import { CLUSTER_FILE, onCluster, quorate } from '../../support/cli.ts';

@@ -2,8 +2,8 @@
 
 import { execa } from 'execa';
 import { expect } from 'vitest';
-import type { Diagnosis } from '../../../src/cli/commands/diagnose.ts';
 import type { Situation } from '../../../src/cluster/health/finding.ts';
+import type { Diagnosis } from '../../../src/diagnosis/diagnose.ts';
 import { untilReadyOn } from '../../life/applications.ts';
 import { print, type Step, secondsSince } from '../../life/step.ts';
 import { ADDRESSES, CLUSTER_FILE, ENDPOINT, mustOnMachine, quorate } from '../../support/cli.ts';

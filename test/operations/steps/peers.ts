@@ -1,6 +1,7 @@
 // A firewall rule that fails no health check.
+
 import { expect } from 'vitest';
-import type { Diagnosis } from '../../../src/cli/commands/diagnose.ts';
+import type { Diagnosis } from '../../../src/diagnosis/diagnose.ts';
 import type { Step } from '../../life/step.ts';
 import { CLUSTER_FILE, mustOnMachine, quorate } from '../../support/cli.ts';
 

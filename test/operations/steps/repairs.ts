@@ -1,8 +1,8 @@
 // People break things, and quorate finds the way back.
 
 import { expect } from 'vitest';
-import type { Diagnosis } from '../../../src/cli/commands/diagnose.ts';
 import type { Situation } from '../../../src/cluster/health/finding.ts';
+import type { Diagnosis } from '../../../src/diagnosis/diagnose.ts';
 import type { Step } from '../../life/step.ts';
 import { CLUSTER_FILE, CONTROL_PLANES, mustOnMachine, onCluster, PREVIOUS_MINOR, quorate } from '../../support/cli.ts';
 import { expectHealthy, untilStatus } from '../../support/health.ts';

@@ -1,12 +1,13 @@
 // `diagnose` waits once for a peer that does not respond, and for all such peers at the same time.
+
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { diagnose } from '../../../src/cli/commands/diagnose.ts';
 import { probeApiServer } from '../../../src/cluster/kube/probe.ts';
 import { inspectMachine } from '../../../src/cluster/observe/machine-facts.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { EventBus } from '../../../src/core/events.ts';
 import { sleep } from '../../../src/core/wait.ts';
+import { diagnose } from '../../../src/diagnosis/diagnose.ts';
 import type { Machine, MachineDriver } from '../../../src/machines/machine.ts';
 import { machineFromExec } from '../../../src/machines/remote-files.ts';
 import { useDirectory } from '../../helpers/directory.ts';

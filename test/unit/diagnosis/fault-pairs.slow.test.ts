@@ -1,7 +1,8 @@
 // One fault never hides another: `diagnose` explains or prints every problem.
+
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { renderDiagnosis } from '../../../src/cli/commands/diagnose.ts';
+import { renderDiagnosis } from '../../../src/cli/screens/diagnosis.ts';
 import { type ConditionProblem, evaluate, findProblems } from '../../../src/cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../src/cluster/health/health.ts';
 import type { ObservedKube } from '../../../src/cluster/kube/types.ts';

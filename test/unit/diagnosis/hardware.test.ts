@@ -4,7 +4,8 @@ import type { Situation } from '../../../src/cluster/health/finding.ts';
 import { disksTakeWrites } from '../../../src/cluster/health/hardware/disks.ts';
 import { parsePings } from '../../../src/cluster/observe/links.ts';
 import type { Observation } from '../../../src/cluster/observe/observed.ts';
-import { foldUnderHardware } from '../../../src/diagnosis/causes/hardware.ts';
+import { hardwareCauses } from '../../../src/diagnosis/causes/hardware.ts';
+import { fold } from '../../../src/diagnosis/fold.ts';
 import { situationsOf } from '../../../src/diagnosis/rules/situations.ts';
 import { withLatency, withLoss, withStall } from '../../helpers/hardware.ts';
 import { API_DOWN, healthyCluster } from '../../helpers/observed.ts';
@@ -91,7 +92,7 @@ describe('a link', () => {
   ])('of %s explains failed checks of another API server only if etcd uses it', (name, ids) => {
     const link = situationsOf(spec, withLoss(healthy, name))[0] ?? expect.fail('no finding');
     const checks: Situation = { ...link, id: 'load-balancer-trouble', machine: 'w2', explains: [], targets: ['cp3'] };
-    expect(foldUnderHardware(spec, [link, checks]).map(({ id }) => id)).toEqual(ids);
+    expect(fold([link, checks], hardwareCauses(spec, [link, checks])).map(({ id }) => id)).toEqual(ids);
   });
 
   it('is not blamed for loss on all paths', () => {

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { renderDiagnosis } from '../../../src/cli/commands/diagnose.ts';
+import { renderDiagnosis } from '../../../src/cli/screens/diagnosis.ts';
 import type { Situation } from '../../../src/cluster/health/finding.ts';
 import { memoizeByObject, memoizeByText } from '../../../src/core/per-object.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';

@@ -7,8 +7,10 @@ import type { KubeClient } from '../../../src/cluster/kube/client.ts';
 import { readSandboxFailures } from '../../../src/cluster/kube/sandbox-failures.ts';
 import { parseMachineFacts } from '../../../src/cluster/observe/machine-facts.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { foldByLayer } from '../../../src/diagnosis/causes/layers.ts';
-import { withLastErrors } from '../../../src/diagnosis/gather/logs.ts';
+import { lowestLayers } from '../../../src/diagnosis/causes/layers.ts';
+import { fold } from '../../../src/diagnosis/fold.ts';
+import { readLogs } from '../../../src/diagnosis/gather/logs.ts';
+import { judge } from '../../../src/diagnosis/judge.ts';
 import { situationsOf } from '../../../src/diagnosis/rules/situations.ts';
 import { createFleet } from '../../../src/machines/fleet.ts';
 import { lastErrorOfPod, lastErrorOfUnit } from '../../../src/machines/last-error.ts';
@@ -180,7 +182,8 @@ describe('the last error', () => {
         { when: ['journalctl'], answer: { stdout: own('Error: rejected correct-horse \u001b[2J') + EXIT } },
       ];
       const fleet = createFleet(spec, () => createFakeDriver({ power: 'running', rules }));
-      return (await withLastErrors(silentContext(), fleet, seen, situationsOf(spec, seen)))[0]?.lastError?.text;
+      const logs = await readLogs(silentContext(), fleet, seen, situationsOf(spec, seen));
+      return judge(spec, { observed: seen, logs }).situations[0]?.lastError?.text;
     };
     expect(await quoteWith(`${btoa('/etc/a')}\t${btoa('password: correct-horse')}\n${btoa('end')}\t`)).toBe(
       'Error: rejected [redacted] \\u{1b}[2J',
@@ -192,11 +195,11 @@ describe('the last error', () => {
 it("blames a node's failing DNS on its own fault first, and never on another that only cannot start pods", () => {
   const fault = (machine: string, more: object = {}) => ({ title: machine, layer: 'runtime', machine, ...more });
   const dns = { title: 'DNS', layer: 'add-ons', on: 'any', machines: ['w2'] };
-  const fold = (...faults: object[]) =>
-    foldByLayer([...faults, dns] as Finding[]).map(({ title, consequences = [] }) =>
-      [title, ...consequences].join('>'),
-    );
-  expect(fold(fault('w1'))).toEqual(['w1>DNS']);
-  expect(fold(fault('w1'), fault('w2'))).toEqual(['w1', 'w2>DNS']);
-  expect(fold(fault('w1', { isLocal: true }))).toEqual(['w1', 'DNS']);
+  const folded = (...faults: object[]) => {
+    const all = [...faults, dns] as Finding[];
+    return fold(all, lowestLayers(all)).map(({ title, consequences = [] }) => [title, ...consequences].join('>'));
+  };
+  expect(folded(fault('w1'))).toEqual(['w1>DNS']);
+  expect(folded(fault('w1'), fault('w2'))).toEqual(['w1', 'w2>DNS']);
+  expect(folded(fault('w1', { isLocal: true }))).toEqual(['w1', 'DNS']);
 });

@@ -1,7 +1,7 @@
 // What people do to a cluster whose etcd is well: health sees it, and recover names the command.
 
 import { beforeAll, describe, expect, it } from 'vitest';
-import { renderDiagnosis } from '../../../src/cli/commands/diagnose.ts';
+import { renderDiagnosis } from '../../../src/cli/screens/diagnosis.ts';
 import { evaluate } from '../../../src/cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../src/cluster/health/health.ts';
 import { isolatedMachines } from '../../../src/cluster/health/paths.ts';

@@ -1,12 +1,14 @@
 // After a power cut, `diagnose` names damaged members, and `recover quorum` accepts the command that it prints.
+
 import { expect, it, vi } from 'vitest';
 import type { DriverOptions } from '../../../../src/change/open-fleet.ts';
 import { recoverQuorum } from '../../../../src/change/recovery/recover-quorum.ts';
-import { diagnose, renderDiagnosis } from '../../../../src/cli/commands/diagnose.ts';
+import { renderDiagnosis } from '../../../../src/cli/screens/diagnosis.ts';
 import { inspect } from '../../../../src/cluster/observe/inspect-cluster.ts';
 import { observe } from '../../../../src/cluster/observe/observe.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
+import { diagnose } from '../../../../src/diagnosis/diagnose.ts';
 import { useDirectory } from '../../../helpers/directory.ts';
 import { rootDisk } from '../../../helpers/disks.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';

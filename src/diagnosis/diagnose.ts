@@ -1,0 +1,175 @@
+// The whole diagnosis of a cluster, for `quorate diagnose` and stalled waits.
+
+import { BUCKET, listArchives } from '../backup-archive/store.ts';
+import type { DriverOptions } from '../change/open-fleet.ts';
+import { openFleet } from '../change/open-fleet.ts';
+import { isOverdue, nameOf } from '../cluster/addon-checks/check.ts';
+import { reportedClaims } from '../cluster/health/addon-checks.ts';
+import { displacedNetworkNotes, podRetryNotes } from '../cluster/health/chained-plugins.ts';
+import type { CheckedCondition, ConditionProblem } from '../cluster/health/condition.ts';
+import { abbreviateNames, evaluate, findProblems } from '../cluster/health/condition.ts';
+import type { Situation } from '../cluster/health/finding.ts';
+import { machinesOf } from '../cluster/health/finding.ts';
+import { HEALTH_CONDITIONS } from '../cluster/health/health.ts';
+import { healthNotes } from '../cluster/health/notes.ts';
+import { connectKube } from '../cluster/kube/connect.ts';
+import { pendingClaimNotes } from '../cluster/kube/pending-claims.ts';
+import { withStrandedVolumes } from '../cluster/kube/stranded-volumes.ts';
+import { refuseForeignCluster } from '../cluster/observe/foreign.ts';
+import { inspect } from '../cluster/observe/inspect-cluster.ts';
+import { probeLinks } from '../cluster/observe/links.ts';
+import type { Observation } from '../cluster/observe/observed.ts';
+import type { InspectionProgress } from '../cluster/observe/progress.ts';
+import type { Note } from '../cluster/policies/notes.ts';
+import { clusterView } from '../cluster/view.ts';
+import type { Context } from '../core/context.ts';
+import { messageOf, QuorateError } from '../core/errors.ts';
+import { isPresent } from '../core/reading.ts';
+import { sharing } from '../core/sharing.ts';
+import type { Stages } from '../core/stages.ts';
+import { withStages } from '../core/stages.ts';
+import { count } from '../core/terminal/format.ts';
+import { firstLine } from '../core/text.ts';
+import { throwIfAborted } from '../core/wait.ts';
+import type { Fleet } from '../machines/fleet.ts';
+import type { ClusterSpec } from '../spec/types.ts';
+import type { SuspectReport } from './advice/suspects.ts';
+import { withoutRebootNotes } from './causes/unfinished-runs.ts';
+import { gatherAll } from './gather/gather.ts';
+import { judge } from './judge.ts';
+import { hazardNotes } from './peers/notes.ts';
+import type { MachineExamination } from './rules/examination.ts';
+import { totalLoss } from './rules/quorum-situations.ts';
+
+export interface Diagnosis extends MachineExamination {
+  readonly cluster: string;
+  /** Failed health conditions, whether a situation explains them or not. */
+  readonly problems: readonly CheckedCondition[];
+  /** The problems of those conditions that no situation explains. */
+  readonly unexplained: readonly ConditionProblem[];
+  /** If none has failed: the conditions that could not be decided. */
+  readonly undecided?: readonly CheckedCondition[];
+  /** Broken machines for which no repair is known. */
+  readonly suspects?: readonly SuspectReport[];
+  /** Hazardous differences between healthy machines, then the notes of `quorate health`. */
+  readonly notes?: readonly Note[];
+}
+
+interface DiagnoseOptions extends DriverOptions {
+  /** Gets what has been read, as it arrives. */
+  readonly progress?: InspectionProgress;
+  /** The caller is the run that has machines out of service, and wants to know what stalls it. */
+  readonly isOfRun?: boolean;
+}
+
+/** Throws STORE_UNREACHABLE if the machines are empty and the bucket cannot be read. */
+export async function diagnose(ctx: Context, spec: ClusterSpec, options: DiagnoseOptions = {}): Promise<Diagnosis> {
+  const fleet = openFleet(ctx, spec, options);
+  return sharing(ctx, (own) => withStages(own, (stages) => diagnoseFleet(own, fleet, stages, options)));
+}
+
+async function inspectInStages(
+  ctx: Context,
+  fleet: Fleet,
+  stages: Stages,
+  { progress }: DiagnoseOptions,
+): Promise<Observation> {
+  const pending = new Set(fleet.machines.map(({ name }) => name));
+  stages.begin('machines are inspected');
+  const observed = await inspect(ctx, fleet, {
+    progress,
+    onMachine: ({ name }) => {
+      pending.delete(name);
+      if (pending.size > 0) stages.update(`no response yet from ${abbreviateNames([...pending])}`);
+      else stages.begin('etcd and the API are queried');
+    },
+    onObserved: () => stages.begin('the network and add-ons are probed'),
+  });
+  if (clusterView(fleet.spec, observed).life === 'new') return observed;
+  const troubled = findProblems(HEALTH_CONDITIONS, fleet.spec, observed).flatMap(({ machines }) => machines);
+  return probeLinks(ctx, fleet, observed, troubled);
+}
+
+async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options: DiagnoseOptions): Promise<Diagnosis> {
+  const { spec } = fleet;
+  const observed = await inspectInStages(ctx, fleet, stages, options);
+  refuseForeignCluster(spec, observed);
+  if (clusterView(spec, observed).life === 'new')
+    return {
+      cluster: spec.name,
+      situations: [await lostCluster(ctx, fleet)],
+      checks: [],
+      problems: [],
+      unexplained: [],
+    };
+  const conditions = evaluate(HEALTH_CONDITIONS, spec, observed);
+  const problems = conditions.filter(({ state }) => state === 'failed');
+  const undecided = problems.length > 0 ? [] : conditions.filter(({ unchecked }) => unchecked);
+  stages.begin('paths, logs and host settings are examined');
+  const [evidence, notes, displaced, retries] = await Promise.all([
+    gatherAll(ctx, fleet, observed),
+    notesWithClaims(ctx, fleet, observed),
+    displacedNetworkNotes(ctx, fleet, observed),
+    podRetryNotes(ctx, fleet, observed),
+  ]);
+  const { situations, checks, unexplained, suspects } = judge(spec, { ...evidence, isOfRun: options.isOfRun });
+  const hazards = await hazardNotes(ctx, fleet, observed, evidence.healthy, situations.flatMap(machinesOf));
+  return {
+    cluster: spec.name,
+    situations,
+    checks,
+    problems,
+    unexplained,
+    ...(undecided.length === 0 ? {} : { undecided }),
+    ...(suspects.length === 0 ? {} : { suspects }),
+    notes: withoutRebootNotes(evidence.reboots, [...hazards, ...notes, ...displaced, ...retries]),
+  };
+}
+
+async function notesWithClaims(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Note[]> {
+  const notes = healthNotes(fleet.spec, observed);
+  if (!isPresent(observed.kube)) return notes;
+  const reported = new Set(reportedClaims(observed));
+  try {
+    const kube = await connectKube(ctx, fleet);
+    const pending = await pendingClaimNotes(
+      kube,
+      (one) => isOverdue(observed, one.metadata?.creationTimestamp) && !reported.has(nameOf(one)),
+    );
+    return [...(await withStrandedVolumes(kube, notes)), ...pending];
+  } catch (error) {
+    throwIfAborted(ctx);
+    ctx.emit('warning', { text: `claims were not checked: ${firstLine(messageOf(error))}`, isLeftUndone: true });
+    return notes;
+  }
+}
+
+/** Backups in the bucket show that empty machines once had a cluster. */
+async function lostCluster(ctx: Context, fleet: Fleet): Promise<Situation> {
+  if (fleet.spec.etcd.snapshots.s3 === undefined) return noCluster(fleet.spec);
+  const { archives, problems } = await listArchives(ctx, fleet);
+  const [newest] = archives;
+  if (newest !== undefined) {
+    const backups = `the bucket has ${count(archives.length, 'backup')}, the newest from ${newest.label.takenAt}`;
+    return totalLoss(fleet.spec, ['no machine is part of a cluster', backups]);
+  }
+  const unread = problems.find(({ place }) => place === BUCKET);
+  if (unread === undefined) return noCluster(fleet.spec);
+  throw new QuorateError(
+    'STORE_UNREACHABLE',
+    `no machine is part of a cluster, and the bucket cannot be checked for backups: ${unread.problem}`,
+    unread.hint === undefined ? {} : { hint: unread.hint },
+  );
+}
+
+function noCluster({ name }: ClusterSpec): Situation {
+  return {
+    id: 'no-cluster',
+    title: `cluster ${name} does not exist`,
+    found: ['no machine is part of a cluster'],
+    explains: [],
+    kind: 'repair',
+    does: 'creates a new, empty cluster; to restore an earlier cluster: quorate restore FILE',
+    command: 'quorate up',
+  };
+}

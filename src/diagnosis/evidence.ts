@@ -1,0 +1,42 @@
+// All that a diagnosis is made from. Commands differ only in how much of it they gather.
+
+import type { RebootProgress } from '../change/lifecycle/reboot-progress.ts';
+import type { Situation } from '../cluster/health/finding.ts';
+import type { Observation } from '../cluster/observe/observed.ts';
+import type { PathFault } from '../cluster/observe/path-faults.ts';
+import type { LogSource } from '../machines/last-error.ts';
+import type { SuspectReport } from './advice/suspects.ts';
+import type { Hosts } from './causes/host-settings.ts';
+
+export interface Evidence {
+  readonly observed: Observation;
+  readonly probes?: Probes;
+  readonly reboots?: RebootProgress;
+  readonly logs?: Logs;
+  /** A repair is advised only with these, because a setting of the host can be the cause of any symptom. */
+  readonly comparisons?: Comparisons;
+  /** The caller is the run that has machines out of service, and wants to know what stalls it. */
+  readonly isOfRun?: boolean;
+}
+
+export interface Probes {
+  /** The same machines, with the results of their probes. */
+  readonly probed: Observation;
+  readonly faults: readonly PathFault[];
+  readonly damagedMembers: readonly string[];
+  readonly volumes: readonly Situation[];
+}
+
+export type LogPart = 'journal' | 'pod';
+
+export interface Logs {
+  /** Masked. Empty if it was not read. */
+  read(machine: string, log: LogSource, part: LogPart): string;
+  /** Hides the secrets of the cluster in another text. */
+  mask(text: string): string;
+}
+
+export interface Comparisons {
+  readonly suspects: readonly SuspectReport[];
+  readonly hosts: Hosts;
+}

@@ -1,0 +1,49 @@
+// Gathers evidence. What has been judged so far decides what is read next.
+
+import type { RebootProgress } from '../../change/lifecycle/reboot-progress.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Context } from '../../core/context.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import type { MachineSpec } from '../../spec/types.ts';
+import { machinesToCompare, pathSuspects, suspectNames } from '../advice/suspects.ts';
+import { hostsOf } from '../causes/host-settings.ts';
+import type { Evidence } from '../evidence.ts';
+import { judge } from '../judge.ts';
+import { readProfiles } from '../peers/gather.ts';
+import { readLogs } from './logs.ts';
+import { probe } from './probes.ts';
+import { readReboots } from './reboots.ts';
+import { examineSuspects, prefetchProfiles } from './suspects.ts';
+
+/** For `status`, `health` and the support bundle. Throws only ABORTED. */
+export async function gatherQuickly(ctx: Context, fleet: Fleet, observed: Observation): Promise<Evidence> {
+  const evidence = { observed, probes: await probe(ctx, fleet, observed, []) };
+  // A run that has left no trace needs no advice, and is not worth a request.
+  if (judge(fleet.spec, evidence).situations.length === 0) return evidence;
+  return { ...evidence, reboots: await readReboots(ctx, fleet, observed) };
+}
+
+export interface FullEvidence extends Evidence {
+  readonly reboots: RebootProgress;
+  /** The machines that the others were compared with. */
+  readonly healthy: readonly MachineSpec[];
+}
+
+/** For `diagnose` and stalled waits: also paths, logs and host settings. Throws only ABORTED. */
+export async function gatherAll(ctx: Context, fleet: Fleet, observed: Observation): Promise<FullEvidence> {
+  const { spec } = fleet;
+  const first = judge(spec, { observed });
+  prefetchProfiles(ctx, fleet, observed, machinesToCompare(spec, observed, first.situations, first.unexplained));
+  const [probes, reboots] = await Promise.all([
+    probe(ctx, fleet, observed, pathSuspects(spec, first.situations, first.unexplained)),
+    readReboots(ctx, fleet, observed),
+  ]);
+  const logs = await readLogs(ctx, fleet, observed, judge(spec, { observed, probes }).situations);
+  const { situations, unexplained } = judge(spec, { observed, probes, logs });
+  const suspects = await examineSuspects(ctx, fleet, observed, situations, unexplained);
+  const { healthy } = machinesToCompare(spec, observed, situations, unexplained);
+  const names = suspectNames(situations, unexplained);
+  const read = [...spec.machines.filter(({ name }) => names.includes(name)), ...healthy];
+  const hosts = hostsOf(spec, await readProfiles(ctx, fleet, observed, read, healthy), healthy);
+  return { observed, probes, reboots, logs, comparisons: { suspects, hosts }, healthy };
+}

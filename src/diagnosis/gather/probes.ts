@@ -1,0 +1,57 @@
+// Probes between machines, and of what only a machine can tell: damaged etcd data and missing volumes.
+
+import type { Situation } from '../../cluster/health/finding.ts';
+import { findDamagedMembers } from '../../cluster/observe/damaged-members.ts';
+import { observe } from '../../cluster/observe/observe.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
+import { probePathFaults } from '../../cluster/observe/path-faults.ts';
+import { clusterView } from '../../cluster/view.ts';
+import type { Context } from '../../core/context.ts';
+import { messageOf } from '../../core/errors.ts';
+import { firstLine } from '../../core/text.ts';
+import { throwIfAborted } from '../../core/wait.ts';
+import { inspectionRequests } from '../../doctor/machines/connections.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import { etcdMachines } from '../../spec/types.ts';
+import type { Probes } from '../evidence.ts';
+import { cutOffMembers } from '../rules/examination.ts';
+import { lostVolumes } from './volumes.ts';
+
+/** `suspects`: more machines whose paths to the control plane are probed. Throws only ABORTED. */
+export async function probe(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observation,
+  suspects: readonly string[],
+): Promise<Probes> {
+  const hasLeader = clusterView(fleet.spec, observed).leader !== undefined;
+  const [probed, faults, damagedMembers, volumes] = await Promise.all([
+    probePeers(ctx, fleet, observed),
+    probePathFaults(ctx, fleet, observed, [...cutOffMembers(fleet.spec, observed), ...suspects]),
+    hasLeader ? [] : findDamagedMembers(ctx, fleet, observed),
+    checkVolumes(ctx, fleet, observed),
+  ]);
+  return { probed, faults, damagedMembers, volumes };
+}
+
+function checkVolumes(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Situation[]> {
+  return lostVolumes(ctx, fleet, observed).catch((error: unknown) => {
+    throwIfAborted(ctx);
+    ctx.emit('warning', { text: `local volumes were not checked: ${firstLine(messageOf(error))}`, isLeftUndone: true });
+    return [];
+  });
+}
+
+/** Probes connections between etcd machines if a member has no leader. */
+async function probePeers(ctx: Context, fleet: Fleet, observed: Observation): Promise<Observation> {
+  const { spec } = fleet;
+  if (cutOffMembers(spec, observed).length === 0) return observed;
+  const requests = Object.entries(inspectionRequests(spec, { onlyNew: false, diskMs: 0 }));
+  const inspections = Object.fromEntries(
+    requests.filter(([name]) => etcdMachines(spec).some((one) => one.name === name)),
+  );
+  // A machine that has not responded would cost its timeout again.
+  const reached = spec.machines.filter(({ name, role }) => role !== 'worker' && observed.machines[name]?.facts);
+  const probed = await observe(ctx, { ...fleet, machines: reached }, { parts: [], inspections, skipPins: true });
+  return { ...observed, machines: { ...observed.machines, ...probed.machines } };
+}
