@@ -146,7 +146,11 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     vm: 'vm/control-plane',
     never: "the manual's systemd units for rehearsals",
   },
-  '`restore`': { local: 'main/main clusters/total-loss', ssh: `${LIFE} ${SSH}`, adopted: 'adopt/restore adopt/oldest' },
+  '`restore`': {
+    local: 'main/main clusters/total-loss',
+    ssh: `${LIFE} ${SSH} clusters/second-writer`,
+    adopted: 'adopt/restore adopt/oldest adopt/second-writer',
+  },
   '`backup restore`, `upgrade --rehearse`': {
     local: 'clusters/objects clusters/deleted-namespace',
     adopted: 'adopt/upgrade',
@@ -164,7 +168,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     never: "a GPU, and NVIDIA's operator",
   },
   'a lost zone, and two': { ssh: OUTAGES },
-  'a lost quorum': { local: 'histories/walk', ssh: OUTAGES, adopted: 'adopt/restore' },
+  'a lost quorum': { local: 'histories/walk', ssh: `${OUTAGES} clusters/second-writer`, adopted: 'adopt/restore' },
   'a split etcd': { local: 'reports/split-brain' },
   drills: {
     local: 'drills/heal monitoring/alerts',

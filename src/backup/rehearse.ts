@@ -8,6 +8,7 @@ import {
   resourceName,
 } from '../backup-archive/content.ts';
 import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
+import { DEFAULT_ETCD_PREFIX } from '../change/rewind/older-api.ts';
 import { type HashKV, hashKVArguments, parseHashKV } from '../cluster/etcd/hash-kv.ts';
 import type { CheckedCondition } from '../cluster/health/condition.ts';
 import type { Context } from '../core/context.ts';
@@ -22,7 +23,7 @@ import { findBackup, type OpenBackup, type OpenBackupOptions, withOpenBackup } f
 import { type AvailablePrograms, programsFor } from './programs.ts';
 import { chooseRehearsalMachine, openSite } from './rehearsal-machine.ts';
 import type { RehearsalSite } from './rehearsal-site.ts';
-import { checkSavedMachines, DEFAULT_ETCD_PREFIX, etcdPrefixOf, usesKms } from './saved-machines.ts';
+import { checkSavedMachines, etcdPrefixOf, usesKms } from './saved-machines.ts';
 import {
   apiGet,
   countObjects,

@@ -19,6 +19,7 @@ import { prepareMachines } from '../change/phases/prepare-machines.ts';
 import { returnMachines } from '../change/phases/return-nodes.ts';
 import { rollWorkers } from '../change/phases/roll-workers.ts';
 import { startMachines } from '../change/phases/start-machines.ts';
+import { type RewindReport, rewindReportOf } from '../change/rewind/phases.ts';
 import { readNamedCas } from '../cluster/company-ca/files.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import { createFile } from '../core/atomic-file.ts';
@@ -32,15 +33,14 @@ import { encryptionPrefix } from '../pki/rotation.ts';
 import { parseSharedMaterial, type SharedMaterial } from '../pki/shared.ts';
 import { valueAt } from '../spec/edit.ts';
 import { isOurs } from '../spec/owners.ts';
-import type { ClusterSpec } from '../spec/types.ts';
+import { type ClusterSpec, etcdMachines } from '../spec/types.ts';
 import { parseVersion } from '../spec/versions.ts';
 import { findBackup, type OpenBackup, type OpenBackupOptions, withOpenBackup } from './open-backup.ts';
 import { replaceOldAddresses, restartMovedPods } from './restore/addresses.ts';
 import { compareData, restoreMembers } from './restore/etcd.ts';
 import { fenceControlPlanes, newRevision } from './restore/fence.ts';
-import type { MovedVolume } from './restore/moved-volumes.ts';
+import { rewindPhases } from './restore/rewind.ts';
 import { apiReadyTime, resumeNodes, startApiServers, verifyRestore } from './restore/start.ts';
-import { movedVolumesIn, returnMovedVolumes, unmountMovedVolumes } from './restore/volumes.ts';
 import { planKubeadmRestore } from './restore-kubeadm/plan.ts';
 
 export interface RestoreOptions extends ChangeOptions {
@@ -49,7 +49,7 @@ export interface RestoreOptions extends ChangeOptions {
   readonly startedMs?: number;
 }
 
-export interface RestoreReport extends ChangeReport {
+export interface RestoreReport extends ChangeReport, RewindReport {
   /** When the snapshot was taken. Later changes are lost. */
   readonly takenAt: string;
   /** From the start of the command until the endpoint answered. */
@@ -61,8 +61,6 @@ export interface RestoreReport extends ChangeReport {
   readonly bump: number;
   readonly keys: number;
   readonly contentHash: string;
-  /** Attached volumes that were on another node than in the backup. */
-  readonly movedVolumes: readonly MovedVolume[];
   /** Only for a kubeadm cluster: where the replaced data is, and what is left to its owner. */
   readonly notes?: readonly string[];
 }
@@ -101,7 +99,7 @@ export async function restoreBackup(
         bump: restoredRevision - meta.revision,
         keys: meta.keys,
         contentHash: meta.contentHash,
-        movedVolumes: movedVolumesIn(results),
+        ...rewindReportOf(results),
         ...(notes === undefined ? {} : { notes }),
       };
     });
@@ -119,6 +117,10 @@ async function ownPlan(
   const material = await archivedKeys(ctx, spec, backup);
   requireApprovedSecrets(spec, material);
   const source = { meta, snapshotPath, material, etcdToken };
+  const rewind = rewindPhases(
+    backup,
+    etcdMachines(spec).map(({ name }) => name),
+  );
   const phases = [
     prepareHost,
     startMachines,
@@ -128,13 +130,21 @@ async function ownPlan(
     { ...prepareMachines, needs: undefined },
     restoreMembers(source),
     compareData(source),
-    ...unmountMovedVolumes(meta),
+    rewind.beforeApi,
     startApiServers(source),
     checkRestoredVolumes(meta.takenAt),
     resumeNodes(source),
-    ...returnMovedVolumes(meta),
+    ...rewind.afterNodes,
   ];
-  const rest = [formCluster, restartMovedPods, returnMachines, rollWorkers, finishChange, verifyRestore(source)];
+  const rest = [
+    formCluster,
+    restartMovedPods,
+    returnMachines,
+    rollWorkers,
+    finishChange,
+    ...rewind.atEnd,
+    verifyRestore(source),
+  ];
   return { plan: { phases, rest, mode: 'recovery' } };
 }
 

@@ -2,17 +2,16 @@
 import { parse } from 'yaml';
 import { type SavedMachine, savedFile } from '../backup-archive/machine-files.ts';
 import type { OpenArchive } from '../backup-archive/open.ts';
+import { etcdPrefixIn } from '../change/rewind/older-api.ts';
 import type { V1Pod } from '../cluster/kube/api-types.ts';
 import { QuorateError } from '../core/errors.ts';
 import { count } from '../core/terminal/format.ts';
 import { machinesWithOwnFiles } from '../node/components/machine-files.ts';
-import { flagOf } from '../node/layout.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 type Backup = Pick<OpenArchive, 'meta' | 'machines'>;
 
 export const API_SERVER_MANIFEST = 'etc/kubernetes/manifests/kube-apiserver.yaml';
-export const DEFAULT_ETCD_PREFIX = '/registry';
 
 /** The control plane that made the backup: its files are as old as the snapshot. Throws ARCHIVE_DAMAGED. */
 export function makerOf({ meta, machines = [] }: Backup): SavedMachine {
@@ -22,8 +21,7 @@ export function makerOf({ meta, machines = [] }: Backup): SavedMachine {
 }
 
 export function etcdPrefixOf(backup: Backup): string {
-  const prefix = backup.machines && flagOf(makerOf(backup).layout.components['kube-apiserver'], 'etcd-prefix');
-  return prefix === undefined ? DEFAULT_ETCD_PREFIX : `/${prefix.replace(/^\/|\/$/g, '')}`;
+  return etcdPrefixIn(backup.machines && makerOf(backup).layout.components['kube-apiserver']);
 }
 
 /** The flags of the backup's API server that decide which kinds and fields it has. */

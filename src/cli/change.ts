@@ -44,9 +44,10 @@ export function skippedLines(skipped: ChangeReport['skipped'], { style, glyphs }
 }
 
 /** How a change ended, and the commands to type next. */
-function renderChange(
+export function renderChange(
   report: ChangeReport & { readonly backupKey?: UncopiedKey; readonly components?: ComponentOrigins },
   theme: Theme,
+  details: readonly string[] = [],
 ): string {
   const { style, glyphs } = theme;
   const { cluster, changes, conditions, skipped, backupKey, components } = report;
@@ -72,6 +73,7 @@ function renderChange(
   ];
   return [
     `${failed.length === 0 ? style.green(glyphs.ok) : style.yellow(glyphs.warning)} ${done}`,
+    ...details,
     ...skippedLines(skipped, theme),
     ...failed.map(({ title, detail }) => style.yellow(`${glyphs.warning} failed: ${title} (${detail})`)),
     ...(failed.length === 0 ? [] : [`find the cause: ${style.bold('quorate diagnose')}`]),

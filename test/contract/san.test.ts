@@ -18,7 +18,7 @@ async function sh(host: string, script: string): Promise<string> {
 async function call(host: string, method: 'NodeStageVolume' | 'NodeUnstageVolume'): Promise<void> {
   const boot = (await rack.bootOf(host)) ?? expect.fail(`${host} is off`);
   const methods = methodsOf({ boot, machine: rack.console(host), volumes, report: (text) => reports.push(text) });
-  await methods[method]?.((field) => (field === 1 ? VOLUME : '/mnt'));
+  await methods[method]?.((field) => (field === 1 ? VOLUME : '/mnt'), Buffer.alloc(0));
 }
 
 beforeAll(async () => {

@@ -26,11 +26,11 @@ function workload(kind: string, name: string, replicas: number, container: objec
   return { apiVersion: 'apps/v1', kind, metadata: { name }, spec };
 }
 
-/** It needs a volume named data. */
-export function postgresContainer(image: string): object {
+/** It needs a volume named data. `first`: a script that runs before PostgreSQL. */
+export function postgresContainer(image: string, first = ''): object {
   return {
     image,
-    command: ['bash', '-ec', START_POSTGRES],
+    command: ['bash', '-ec', first + START_POSTGRES],
     volumeMounts: [{ name: 'data', mountPath: '/data' }],
     readinessProbe: { tcpSocket: { port: 5432 }, periodSeconds: 2 },
     // On SIGTERM, PostgreSQL would wait for its clients.
@@ -111,8 +111,8 @@ export class DatabaseClient {
   #longestGapMs = 0;
   #lastMs: number | undefined;
 
-  constructor(address: string) {
-    this.connectTo(address);
+  constructor(address: string, port?: number) {
+    this.connectTo(address, port);
     this.#running = this.#run();
   }
 
@@ -122,8 +122,9 @@ export class DatabaseClient {
   }
 
   /** For the next connection. */
-  connectTo(address: string): void {
-    this.#psql = ['-XqAt', '-v', 'ON_ERROR_STOP=1', `host=${address} user=postgres sslmode=disable connect_timeout=2`];
+  connectTo(address: string, port = 5432): void {
+    const connection = `host=${address} port=${port} user=postgres sslmode=disable connect_timeout=2`;
+    this.#psql = ['-XqAt', '-v', 'ON_ERROR_STOP=1', connection];
   }
 
   async #run(): Promise<void> {

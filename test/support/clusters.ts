@@ -131,6 +131,7 @@ const CLUSTERS = {
   'e2e-fence': ['10.93.42', { ...SSH, controlPlanes: 1 }],
   'e2e-move': ['10.93.31', { ...SSH, workers: 1 }],
   'e2e-offline': ['10.93.2', { ...SSH, ...SMALL, kubernetesVersion: PREVIOUS_MINOR }, { storage: { local: true } }],
+  'e2e-rewind': ['10.93.43', SSH, { storage: { local: true } }],
   'e2e-ssh': ['10.93.0', { ...SSH, workers: 1 }],
   'e2e-subnets': [
     '10.93.21',

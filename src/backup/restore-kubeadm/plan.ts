@@ -15,8 +15,8 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import type { OpenBackup } from '../open-backup.ts';
 import { canRead, type Etcdutl, nearestEtcdutl } from '../programs.ts';
 import { compareData } from '../restore/etcd.ts';
+import { rewindPhases } from '../restore/rewind.ts';
 import { resumeNodes } from '../restore/start.ts';
-import { returnMovedVolumes, unmountMovedVolumes } from '../restore/volumes.ts';
 import { requireFitHosts, requireOthersOff } from './hosts.ts';
 import { fencePhase, filesPhase, type KubeadmSource, membersPhase, startPhase } from './phases.ts';
 import { chooseTargets } from './targets.ts';
@@ -51,18 +51,20 @@ export async function planKubeadmRestore(
       layout.member?.dataDir ? [[name, layout.member.dataDir] as const] : [],
     ),
   );
+  const rewind = rewindPhases(backup, [...dataDirs.keys()]);
   const phases = [
     markMachines,
     fencePhase(source),
     filesPhase(source),
     membersPhase(source),
     compareData(source, dataDirs),
-    ...unmountMovedVolumes(meta),
+    rewind.beforeApi,
     startPhase(source),
     checkRestoredVolumes(meta.takenAt),
     resumeNodes(source),
-    ...returnMovedVolumes(meta),
+    ...rewind.afterNodes,
     ...ADOPTION_PHASES.map((phase) => ({ ...phase, isRepeat: true as const })),
+    ...rewind.atEnd,
     verifyPhase(source),
   ];
   const places = [...new Set(dataDirs.values())].map((dataDir) => `${dataDir}/before-restore-*`);

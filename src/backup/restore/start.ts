@@ -4,6 +4,7 @@ import { isCurrent } from '../../change/endpoint/addresses.ts';
 import { managedFilesStep } from '../../change/files/managed-files.ts';
 import { fileGroupInput, startupFileGroup } from '../../change/files/node-groups.ts';
 import { nodeBalancerSteps } from '../../change/phases/node-balancers.ts';
+import { forgetRevisionsSteps } from '../../change/rewind/phases.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../../change/step.ts';
 import { balancerSteps } from '../../change/steps/load-balancers.ts';
 import type { Toolbox } from '../../change/toolbox.ts';
@@ -27,7 +28,6 @@ import { findByName } from '../../core/per-object.ts';
 import { waitFor } from '../../core/wait.ts';
 import { recordAfterChange, recordObject } from '../../node/cluster-record.ts';
 import { renderScript } from '../../node/script.ts';
-import forgetRevisions from '../../node/scripts/forget-revisions.sh';
 import podSandboxes from '../../node/scripts/pod-sandboxes.sh';
 import { isOurs } from '../../spec/owners.ts';
 import { API_SERVER_PORT } from '../../spec/ports.ts';
@@ -83,8 +83,6 @@ export function startApiServers({ meta, material }: RestoreSource): Phase {
   };
 }
 
-const FORGET_SCRIPT = renderScript(forgetRevisions);
-
 const REMOVE_OLD_NODES: Step = {
   id: 'stale-nodes',
   lane: SERIAL_LANE,
@@ -99,31 +97,7 @@ export function resumeNodes(source: Pick<RestoreSource, 'meta'>): Phase {
     title: 'Restart the node components',
     plan: (spec, observed, results = []) => [
       ...(isOurs(spec, 'host') ? [REMOVE_OLD_NODES] : []),
-      ...spec.machines
-        .filter(isNode)
-        .filter(({ name }) => observed.machines[name]?.facts !== undefined)
-        .map(
-          ({ name, role }): Step => ({
-            id: `${name}/forget-revisions`,
-            lane: name,
-            machine: name,
-            title: 'restart its kubelet, kube-proxy and pod network',
-            why: 'their caches date from before the restore',
-            run: (ctx, { fleet }) => {
-              const stamp = JSON.stringify({ revision: newRevision(source, results) });
-              // The kubelets of control planes have just started.
-              const argv = [
-                'sh',
-                '-c',
-                FORGET_SCRIPT,
-                'forget-revisions',
-                stamp,
-                role === 'worker' ? 'restart' : 'keep',
-              ];
-              return fleet.machine(name).exec(ctx, argv, { timeoutMs: 120_000 });
-            },
-          }),
-        ),
+      ...forgetRevisionsSteps(spec, observed, JSON.stringify({ revision: newRevision(source, results) })),
     ],
   };
 }
@@ -149,7 +123,7 @@ async function removeOldNodes(ctx: Context, { fleet, ...tools }: Toolbox): Promi
   return { movedMachines: moved.map(({ name }) => name), hasNewEndpoint };
 }
 
-/** Kubelets look for orphaned pods every two seconds, and give each its grace period (30 s by default). */
+/** Kubelets remove the sandboxes of stopped pods, and start the restored ones. */
 const PODS_DEADLINE_MS = 240_000;
 /**
  * API servers drop stale endpoints of other API servers after 15 s (k8s.io/kubernetes pkg/controlplane/reconcilers).

@@ -1,4 +1,4 @@
-// Storage stops after its clients, in a drain and in a shutdown. Pure.
+// Storage stops after its clients, in a drain, a shutdown and a restore. Pure.
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 
 /** Each tier may need the later ones to flush, unmount and detach its volumes. */
@@ -16,11 +16,6 @@ function isAttacher({ spec }: V1Pod): boolean {
   return spec?.containers?.some(({ image }) => image?.includes('csi-attacher')) ?? false;
 }
 
-function servesStorage({ spec }: V1Pod): boolean {
-  const ports = spec?.containers?.flatMap((container) => container.ports ?? []) ?? [];
-  return ports.some(({ containerPort }) => STORAGE_PORTS.includes(containerPort));
-}
-
 export function hasClaim({ spec }: V1Pod): boolean {
   return spec?.volumes?.some((source) => source.persistentVolumeClaim ?? source.ephemeral) ?? false;
 }
@@ -31,11 +26,23 @@ export function besideDrivers(pods: readonly V1Pod[]): (pod: V1Pod) => boolean {
   return (pod) => namespaces.has(pod.metadata?.namespace) || isAttacher(pod);
 }
 
+interface StorageRole {
+  readonly isBesideDriver: boolean;
+  readonly hasClaim: boolean;
+  readonly ports: readonly number[];
+}
+
+export function tierOf({ isBesideDriver, hasClaim: isClient, ports }: StorageRole): Tier {
+  if (!isBesideDriver) return ports.some((port) => STORAGE_PORTS.includes(port)) ? 'server' : 'application';
+  // With a claim, it may be the driver's client too.
+  return isClient ? 'server' : 'driver';
+}
+
 export function tiersAmong(pods: readonly V1Pod[]): (pod: V1Pod) => Tier {
   const isBesideDriver = besideDrivers(pods);
   return (pod) => {
-    if (!isBesideDriver(pod)) return servesStorage(pod) ? 'server' : 'application';
-    // With a claim, it may be the driver's client too.
-    return hasClaim(pod) ? 'server' : 'driver';
+    const ports = pod.spec?.containers?.flatMap((container) => container.ports ?? []) ?? [];
+    const numbers = ports.map(({ containerPort }) => containerPort);
+    return tierOf({ isBesideDriver: isBesideDriver(pod), hasClaim: hasClaim(pod), ports: numbers });
   };
 }

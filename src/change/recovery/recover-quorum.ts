@@ -16,11 +16,14 @@ import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } f
 import { withDefaultRunc } from '../default-runc.ts';
 import { openFleet } from '../open-fleet.ts';
 import { PHASES } from '../phases/index.ts';
+import { stopAllPods } from '../rewind/newer-pods.ts';
+import { type RewindReport, rewindReportOf } from '../rewind/phases.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import { fenceFor } from './fence.ts';
 import { rejoinAdvice } from './fence-kubeadm.ts';
+import { holdApi } from './hold-api.ts';
 import { kubeadmStandInSource, type StandInSource } from './stand-in-source.ts';
-import { recoverWithStandIns } from './stand-ins.ts';
+import { endStandIns, recoverWithStandIns } from './stand-ins.ts';
 
 export interface RecoverOptions extends ChangeOptions {
   /** The machine whose member has the newest data. */
@@ -29,35 +32,48 @@ export interface RecoverOptions extends ChangeOptions {
   readonly lost: readonly string[];
 }
 
+export const SURVIVOR_SOURCE = "the survivor's data";
+
 /**
  * Throws USAGE for wrong machines, ETCD_UNAVAILABLE when the survivor does not answer, ETCD_QUORUM_AT_RISK when the
  * quorum is not lost, and changeCluster's errors.
  */
-export function recoverQuorum(ctx: Context, spec: ClusterSpec, options: RecoverOptions): Promise<ChangeReport> {
+export function recoverQuorum(
+  ctx: Context,
+  spec: ClusterSpec,
+  options: RecoverOptions,
+): Promise<ChangeReport & RewindReport> {
   return changeCluster(ctx, spec, { ...options, verb: 'recover quorum' }, async ({ apply }) => {
     const fleet = openFleet(ctx, spec, options);
     const observed = await observe(ctx, fleet, MACHINES_ONLY);
     const members = await sortMembers(ctx, fleet, observed, options);
+    const lost = members.lost.map(({ name }) => name);
+    const api = holdApi({ source: SURVIVOR_SOURCE, members: [members.survivor.name], without: lost }, observed, lost);
+    const phasesWith = (source?: StandInSource): readonly Phase[] => [
+      { id: 'stop-api-servers', title: 'Stop the API servers', plan: api.stopSteps },
+      recoveryPhase(members, source),
+      ...api.rewind,
+      ...api.afterNodes,
+      removalPhase(members),
+    ];
     if (!isOurs(spec, 'control-plane')) {
       const source = await kubeadmStandInSource(ctx, fleet, observed, members.survivor);
-      const { report } = await apply(
-        { fleet, observed },
-        { phases: [recoveryPhase(members, source)], mode: 'recovery' },
-      );
+      const phases = [...phasesWith(source), api.atEnd];
+      const { report, results } = await apply({ fleet, observed }, { phases, mode: 'recovery' });
       for (const machine of members.lost) {
         const isOff = observed.machines[machine.name]?.facts === undefined;
         const caution = isOff ? '; if it still has its etcd data, reset it before it returns to the network' : '';
         ctx.emit('warning', { text: rejoinAdvice(spec, machine) + caution });
       }
-      return report;
+      return { ...report, ...rewindReportOf(results) };
     }
-    const { report } = await apply(await withDefaultRunc(ctx, { fleet, observed }, options), {
-      phases: [recoveryPhase(members)],
-      rest: PHASES,
+    const { report, results } = await apply(await withDefaultRunc(ctx, { fleet, observed }, options), {
+      phases: phasesWith(),
+      rest: [...PHASES, api.atEnd],
       expected: (seen) => withoutLost(seen, fleet, members),
       mode: 'recovery',
     });
-    return report;
+    return { ...report, ...rewindReportOf(results) };
   });
 }
 
@@ -143,17 +159,19 @@ async function refuseAnswering(ctx: Context, fleet: Fleet, lost: readonly string
   });
 }
 
+const step = (id: string, title: string, why: string, run: Step['run'], machine?: MachineSpec): Step => ({
+  id,
+  lane: SERIAL_LANE,
+  title,
+  why,
+  run,
+  ...(machine === undefined ? {} : { machine: machine.name }),
+});
+
+const listed = (machines: readonly MachineSpec[]): string => machines.map(({ name }) => name).join(', ') || 'none';
+
 /** `source`: only for a kubeadm cluster. */
 function recoveryPhase({ survivor, survivors, lost }: Members, source?: StandInSource): Phase {
-  const step = (id: string, title: string, why: string, run: Step['run'], machine?: MachineSpec): Step => ({
-    id,
-    lane: SERIAL_LANE,
-    title,
-    why,
-    run,
-    ...(machine === undefined ? {} : { machine: machine.name }),
-  });
-  const names = lost.map(({ name }) => name).join(', ') || 'none';
   return {
     id: 'recover-quorum',
     issuesCertificates: true,
@@ -162,14 +180,34 @@ function recoveryPhase({ survivor, survivors, lost }: Members, source?: StandInS
       ...lost.flatMap((machine) => fenceSteps(spec, observed, machine)),
       step(
         `${survivor.name}/stand-in`,
-        `regain quorum with temporary stand-ins for the lost members (${names}), then remove the lost members`,
+        `regain quorum with temporary stand-ins for the lost members (${listed(lost)}), then remove the lost members`,
         'this keeps every write that the survivor has',
         (ctx, tools) => recoverWithStandIns(ctx, tools, survivor, survivors, source),
         survivor,
       ),
+    ],
+  };
+}
+
+function removalPhase({ survivor, lost }: Members): Phase {
+  return {
+    id: 'remove-lost-nodes',
+    title: 'Remove the lost nodes',
+    plan: (_spec, observed) => [
+      ...lost
+        .filter((machine) => isNode(machine) && observed.machines[machine.name]?.facts)
+        .map((machine) =>
+          step(
+            `${machine.name}/pods`,
+            'stop the pods that are left there, and unmount their volumes',
+            'their replacements start on other nodes',
+            (ctx, { fleet }) => stopAllPods(ctx, fleet, observed, machine.name),
+            machine,
+          ),
+        ),
       step(
         'lost-nodes',
-        `remove the nodes of ${names} from Kubernetes`,
+        `remove the nodes of ${listed(lost)} from Kubernetes`,
         'the machines rejoin as new nodes',
         async (ctx, tools) => {
           const kube = await tools.kube(ctx);
@@ -178,6 +216,13 @@ function recoveryPhase({ survivor, survivors, lost }: Members, source?: StandInS
             await deleteNode(kube, name);
           }
         },
+      ),
+      step(
+        `${survivor.name}/end-stand-ins`,
+        'remove the stand-ins',
+        'the recovery is complete',
+        (ctx, { fleet }) => endStandIns(ctx, fleet.machine(survivor.name)),
+        survivor,
       ),
     ],
   };

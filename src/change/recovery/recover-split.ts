@@ -1,28 +1,57 @@
 // `quorate recover split`: stops one side of a split etcd and sets its data aside.
-import { describeSide, isRebootstrapped, splitSides } from '../../cluster/etcd/split.ts';
+import { describeSide, isRebootstrapped, servingSide, splitSides } from '../../cluster/etcd/split.ts';
 import type { SplitSide } from '../../cluster/etcd/types.ts';
 import { observe } from '../../cluster/observe/observe.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../change-cluster.ts';
 import { openFleet } from '../open-fleet.ts';
-import type { Phase } from '../step.ts';
+import { type RewindReport, rewindReportOf } from '../rewind/phases.ts';
+import type { Phase, RepairPhase } from '../step.ts';
 import { fenceFor } from './fence.ts';
+import { holdApi } from './hold-api.ts';
 
 export interface SplitOptions extends ChangeOptions {
   /** Machines whose etcd data is given up. */
   readonly discard: readonly string[];
 }
 
+export const KEPT_SIDE_SOURCE = 'the remaining side';
+
 /** Throws USAGE unless `discard` is one side of a split, and changeCluster's errors. */
-export function recoverSplit(ctx: Context, spec: ClusterSpec, options: SplitOptions): Promise<ChangeReport> {
+export function recoverSplit(
+  ctx: Context,
+  spec: ClusterSpec,
+  options: SplitOptions,
+): Promise<ChangeReport & RewindReport> {
   return changeCluster(ctx, spec, { ...options, verb: 'recover split' }, async ({ apply }) => {
     const fleet = openFleet(ctx, spec, options);
-    const side = chosenSide(splitSides(await observe(ctx, fleet)), options.discard);
+    const sides = splitSides(await observe(ctx, fleet));
+    const side = chosenSide(sides, options.discard);
     const observed = await observe(ctx, fleet, MACHINES_ONLY);
-    return (await apply({ fleet, observed }, { phases: [discardPhase(side)], mode: 'recovery' })).report;
+    const phases = phasesOf(ctx, side, sides ?? [], observed);
+    const { report, results } = await apply({ fleet, observed }, { phases, mode: 'recovery' });
+    return { ...report, ...rewindReportOf(results) };
   });
+}
+
+/** Kubelets that have used the discarded side get an API without its writes. */
+function phasesOf(ctx: Context, side: SplitSide, sides: readonly SplitSide[], observed: Observation): readonly Phase[] {
+  const discard = discardPhase(side);
+  // An etcd without the cluster's data has no workloads, so the other side's API stays up.
+  if (isRebootstrapped(side)) return [discard];
+  const kept = servingSide(sides, side);
+  if (kept === undefined) {
+    const text = `no other side has a leader, so pods that only ${side.machines.join(', ')} knew are not stopped. Reboot their nodes before the API returns`;
+    ctx.emit('warning', { text, isLeftUndone: true });
+    return [discard];
+  }
+  const api = holdApi({ source: KEPT_SIDE_SOURCE, members: kept.machines }, observed, side.machines);
+  // In one phase, so that no kubelet fails over from one side to the other.
+  const plan = (spec: ClusterSpec, seen: Observation) => [...discard.plan(spec, seen), ...api.stopSteps(spec, seen)];
+  return [{ ...discard, plan }, ...api.rewind, ...api.afterNodes, api.atEnd];
 }
 
 /** Throws USAGE. */
@@ -39,7 +68,7 @@ export function chosenSide(sides: readonly SplitSide[] | undefined, discard: rea
   throw new QuorateError('USAGE', `${side.machines.join(', ')}: no other side has the cluster's data`, { hint });
 }
 
-function discardPhase(side: SplitSide): Phase {
+function discardPhase(side: SplitSide): RepairPhase {
   return {
     id: 'discard-side',
     title: 'Stop one side of the split',

@@ -59,7 +59,6 @@ export async function recoverWithStandIns(
   await takeLeadership(ctx, tools, survivor, survivors);
   const stoodFor = standIns.map(({ member }) => member);
   for (const member of removalOrder(members, lost, stoodFor)) await removeLost(ctx, remote, member);
-  await endStandIns(ctx, remote);
 }
 
 /** Only as many as quorum needs: stand-ins must never be a majority by themselves. */
@@ -255,6 +254,7 @@ async function removeLost(ctx: Context, remote: Machine, { id, name }: Surviving
   });
 }
 
-async function endStandIns(ctx: Context, remote: Machine): Promise<void> {
+/** Until then, other commands know that the recovery is unfinished. */
+export async function endStandIns(ctx: Context, remote: Machine): Promise<void> {
   await remote.exec(ctx, ['sh', '-c', renderScript(endScript)], { timeoutMs: 60_000 });
 }

@@ -1,18 +1,19 @@
 import { Option } from 'commander';
-import { describeMove } from '../../backup/restore/moved-volumes.ts';
+import { BACKUP_SOURCE } from '../../backup/restore/rewind.ts';
 import { type RestoreReport, restoreBackup, writeArchivedSpec } from '../../backup/restore.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { formatDuration } from '../../core/wait.ts';
 import { planSummary } from '../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { planVolumes } from '../screens/plan-screen.ts';
+import { rewindLines } from '../screens/rewind.ts';
 import { volumeClause, volumeResults } from '../screens/volumes.ts';
 import { ARCHIVE_ARGUMENT, OPEN_BACKUP_OPTIONS, type OpenBackupFlags, openBackupOptions } from './backup/shared.ts';
 
 export const command: CommandDefinition = {
   kind: 'Restore',
   description:
-    'Replaces the state of the cluster with a backup. Use it when the cluster is lost, or when its data is damaged. Everything written since the backup is lost. Checks the backup before it changes anything. Machines may be new or have other addresses; those of an adopted cluster may be empty, but keep their names and addresses. Data that is replaced is kept on the machines. Asks for the name of the cluster.',
+    'Replaces the state of the cluster with a backup. Use it when the cluster is lost, or when its data is damaged. Everything written since the backup is lost. Pods that the backup lacks stop first, and the plan names them. Checks the backup before it changes anything. Machines may be new or have other addresses; those of an adopted cluster may be empty, but keep their names and addresses. Data that is replaced is kept on the machines. Asks for the name of the cluster.',
   examples: [
     ['quorate restore latest', 'the newest backup, from a control plane or the bucket'],
     ['quorate restore ./demo-20261121T060000Z-cp1.tar.age --identity key.txt', 'a file on this host'],
@@ -67,7 +68,7 @@ function render(report: RestoreReport, theme: Theme): string {
     `  ${keys} keys with content hash ${contentHash.slice(0, 16)}${glyphs.ellipsis}, as in the backup`,
     `  revision ${revision} continues at ${restoredRevision}, higher than any revision that clients have seen`,
     ...notes.map((note) => `  ${style.dim(note)}`),
-    ...report.movedVolumes.map((volume) => `  ${describeMove(volume)}`),
+    ...rewindLines(report, BACKUP_SOURCE),
     ...volumeResults(report.volumes, theme),
   ].join('\n');
 }

@@ -170,6 +170,11 @@ export function isRebootstrapped({ recorded }: SplitSide): boolean {
   return recorded?.length === 0;
 }
 
+/** The other side that has the cluster's data and accepts writes. */
+export function servingSide(sides: readonly SplitSide[], discarded: SplitSide): SplitSide | undefined {
+  return sides.find((side) => side !== discarded && side.leaderId !== undefined && !isRebootstrapped(side));
+}
+
 /** `cp1: members cp1; accepts writes, revision 212; started without the cluster's data` */
 export function describeSide(side: SplitSide): string {
   const { machines, members, leaderId, revision } = side;

@@ -16,7 +16,7 @@ export interface Tunnel {
   readonly failure: () => string | undefined;
 }
 
-const socatTo = ({ host, port }: Address): readonly string[] => [
+export const socatTo = ({ host, port }: Address): readonly string[] => [
   'socat',
   '-',
   `TCP:${hostPort(host, port)},nodelay,connect-timeout=${scaled(5)}`,

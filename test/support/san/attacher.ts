@@ -29,7 +29,7 @@ async function sync(api: Transport, volumes: Volumes, { metadata, spec, status }
   } else if (!status?.attached) {
     if (!finalizers.includes(FINALIZER)) await setFinalizers([...finalizers, FINALIZER]);
     const result = await volumes.attach(volume, spec.nodeName).then(
-      () => ({ attached: true, attachError: null }),
+      (slot) => ({ attached: true, attachmentMetadata: { slot }, attachError: null }),
       (error: unknown) => ({ attachError: { message: messageOf(error) } }),
     );
     await send(api, `${path}/status`, mergePatch({ status: result }));

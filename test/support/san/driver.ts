@@ -63,7 +63,7 @@ export class San {
     return this.#rack.volumes.mountedOn(volume);
   }
 
-  /** Since the last call: volumes that two running hosts had mounted, and planned stops with a mounted volume. */
+  /** Since the last call: double mounts, wrong disks, and planned stops with a mounted volume. */
   async takeReports(): Promise<readonly string[]> {
     return [...this.#reports.splice(0), ...(await this.#rack.volumes.takeEarlyStops())];
   }

@@ -1,21 +1,15 @@
 // Unary gRPC on a Unix socket, for messages of strings and of other messages.
 import { once } from 'node:events';
 import { createServer, type Http2ServerRequest, type Http2ServerResponse, type Http2Session } from 'node:http2';
-import { protobufFields } from '../../../src/cluster/etcd/config-map.ts';
 import { messageOf } from '../../../src/core/errors.ts';
+import { protobufText } from '../../../src/core/protobuf.ts';
 
 /** A flag for compression, and the length of the message. */
 const PREFIX_BYTES = 5;
 const STATUS = { ok: 0, unimplemented: 12, internal: 13 } as const;
 
-/** `text` reads a field of the request by its number. Returns the fields of the response. */
-export type Method = (text: (field: number) => string) => Promise<readonly Buffer[]>;
-
-export function field(number: number, value: string | Buffer): Buffer {
-  const bytes = Buffer.from(value);
-  if (bytes.length > 127) throw new Error('the length of a field must fit into one byte');
-  return Buffer.concat([Buffer.from([number * 8 + 2, bytes.length]), bytes]);
-}
+/** `text` reads a field of the request by its path of numbers. Returns the fields of the response. */
+export type Method = (text: (...path: readonly number[]) => string, request: Buffer) => Promise<readonly Buffer[]>;
 
 /** Returns the function that stops the server. */
 export async function serveGrpc(socket: string, methods: Readonly<Record<string, Method>>): Promise<() => void> {
@@ -44,7 +38,7 @@ async function respond(
   response.setHeader('content-type', 'application/grpc');
   try {
     if (method === undefined) throw new Error(`there is no method ${request.url}`);
-    const fields = await method((number) => protobufFields(message, number).join(''));
+    const fields = await method((...path) => protobufText(message, ...path), message);
     const frame = Buffer.concat([Buffer.alloc(PREFIX_BYTES), ...fields]);
     frame.writeUInt32BE(frame.length - PREFIX_BYTES, 1);
     response.addTrailers({ 'grpc-status': STATUS.ok });

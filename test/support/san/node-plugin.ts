@@ -2,9 +2,10 @@
 import { rm, symlink } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { silentContext } from '../../../src/core/context.ts';
+import { protobufField as field } from '../../../src/core/protobuf.ts';
 import type { Machine } from '../../../src/machines/machine.ts';
 import { DEADLINE_MS } from '../wait.ts';
-import { field, type Method, serveGrpc } from './grpc.ts';
+import { type Method, serveGrpc } from './grpc.ts';
 import script from './mount.sh';
 import { type Boot, shutdownMark, type Volumes } from './volumes.ts';
 
@@ -15,7 +16,7 @@ const REGISTRATION = '/var/lib/kubelet/plugins_registry/san.sock';
 /** As for a large flush, so that an operation that does not wait for it is caught. */
 const UNSTAGE_MS = 5_000;
 /** NodeServiceCapability.RPC with the type STAGE_UNSTAGE_VOLUME. */
-const STAGES = Buffer.from([8, 1]);
+const STAGES = field(1, 1);
 
 export interface PluginHost {
   readonly boot: Boot;
@@ -53,8 +54,10 @@ export function methodsOf({ boot, machine, volumes, report }: PluginHost): Reado
     NodeGetInfo: async () => [field(1, boot.host)],
     NodeGetCapabilities: async () => [field(1, field(1, STAGES))],
     NodeStageVolume: async (text) => {
-      const volume = text(1);
-      const before = await volumes.mountedOn(volume);
+      // The slot is the only value of publish_context. Like Azure's driver, this one trusts it.
+      const volume = (await volumes.inSlot(boot.host, text(2, 2))) ?? text(1);
+      if (volume !== text(1)) report(`${boot.host} has mounted volume ${volume} instead of ${text(1)}`);
+      const before = await volumes.heldOn(volume);
       await volumes.requireAccess(volume, boot.host);
       await run('stage', text(3), await volumes.device(volume), shutdownMark(boot.id));
       await volumes.markStaged(volume, boot);

@@ -53,9 +53,23 @@ export class Volumes {
     return readTextOrUndefined(this.#attachment(volume));
   }
 
-  async attach(volume: string, host: string): Promise<void> {
+  /** Returns the slot. It is the host's first free one, as with the LUNs of Azure's disks. */
+  async attach(volume: string, host: string): Promise<string> {
     if ((await this.attachedTo(volume)) !== undefined) await this.requireAccess(volume, host);
+    const own = (await this.attachedTo(volume)) === host ? await readTextOrUndefined(this.#slot(volume)) : undefined;
+    if (own !== undefined) return own;
+    let slot = 0;
+    while ((await this.inSlot(host, `${slot}`)) !== undefined) slot++;
+    await writeFile(this.#slot(volume), `${slot}`);
     await writeFile(this.#attachment(volume), host);
+    return `${slot}`;
+  }
+
+  async inSlot(host: string, slot: string): Promise<string | undefined> {
+    for (const volume of await this.#names())
+      if ((await this.attachedTo(volume)) === host && (await readTextOrUndefined(this.#slot(volume))) === slot)
+        return volume;
+    return undefined;
   }
 
   async detach(volume: string, host: string): Promise<void> {
@@ -74,6 +88,17 @@ export class Volumes {
     const device = await this.device(volume);
     const hosts: string[] = [];
     for (const boot of await this.#hosts.running()) if (await mountPoint(boot, device)) hosts.push(boot.host);
+    return hosts;
+  }
+
+  /** The hosts with a process that has the volume in its mount namespace. */
+  async heldOn(volume: string): Promise<readonly string[]> {
+    const device = await this.device(volume);
+    const hosts: string[] = [];
+    for (const { host, pid } of await this.#hosts.running()) {
+      const script = 'grep -lsE "^[^ ]+ [^ ]+ $0 " "/proc/$1/root/proc"/[0-9]*/mountinfo';
+      if ((await execa('sh', ['-c', script, device, `${pid}`], { reject: false })).stdout !== '') hosts.push(host);
+    }
     return hosts;
   }
 
@@ -132,6 +157,10 @@ export class Volumes {
 
   #attachment(volume: string): string {
     return join(this.#directory, `${volume}.host`);
+  }
+
+  #slot(volume: string): string {
+    return join(this.#directory, `${volume}.slot`);
   }
 
   #mark(volume: string, { host, id }: Pick<Boot, 'host' | 'id'>): string {

@@ -63,6 +63,7 @@ vi.mock(import('../../../src/backup/open-backup.ts'), async (original) => ({
   findBackup: async () => ({ name: 'backup', path: file }) as never,
   withOpenBackup: (_ctx, _fleet, _found, _keys, use) => use(backup),
 }));
+vi.mock('../../../src/backup-archive/snapshot-keys.ts', () => ({ readSnapshotKeys: async () => new Map() }));
 // These checks follow the last step, and only report.
 vi.mock(import('../../../src/cluster/health/await-healthy.ts'), async (original) => ({
   ...(await original()),

@@ -32,10 +32,12 @@ describe('house rules', () => {
   it('the Kubernetes API has one client, and every other user of HTTP has a reason', () => {
     const reasons = {
       'src/artifacts/download/connect.ts': 'downloads',
+      'src/change/rewind/runtime-pods.ts': "a pod's preStop hook",
       'src/cluster/kube/exec.ts': 'a WebSocket on a connection of the client',
       'src/cluster/kube/transport.ts': 'the client',
       'src/drills/probes/http2.ts': 'measures outages, so it must not retry',
       'src/drills/watched/probes.ts': "the user's applications",
+      'src/machines/cri.ts': 'gRPC to the container runtime',
     };
     const http = /^(?!import type ).*(from |import\()'((node:)?http[s2]?|node-fetch|undici|ws)'|(?<![.\w])fetch\(/m;
     const users = sourcesBelow('src').filter(

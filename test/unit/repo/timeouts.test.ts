@@ -40,7 +40,9 @@ const IN_SHELL =
 
 describe('timeouts follow the time factor', () => {
   it('in abort signals and sockets', () => {
-    expect(check(CODE, /AbortSignal\.timeout\(|\.setTimeout\(/, {})).toEqual([]);
+    expect(
+      check(CODE, /AbortSignal\.timeout\(|\.setTimeout\(/, { 'src/machines/cri.ts': 'scaled in another line' }),
+    ).toEqual([]);
   });
 
   it('in deadlines that code compares with the clock', () => {
@@ -50,6 +52,7 @@ describe('timeouts follow the time factor', () => {
         'src/certificates/await-renewed.ts': 'the age of a lease',
         'src/change/fencing/situation.ts': 'bootTime, which the user sets',
         'src/change/fencing/watch.ts': 'a pause between two checks',
+        'src/change/rewind/runtime-pods.ts': "a pod's grace period",
         'src/cluster/health/await-healthy.ts': 'the interval between full checks',
         'src/cluster/hubble/observe.ts': 'when to report the state of a stream',
         'src/cluster/kube/tokens.ts': 'the lifetime of a token',
@@ -66,6 +69,7 @@ describe('timeouts follow the time factor', () => {
   it('in timers', () => {
     expect(
       check(CODE, /(?<![.\w])setTimeout\(/, {
+        'src/change/rewind/runtime-pods.ts': "a pod's grace period",
         'src/cli/commands/machine/logs.ts': 'a pause',
         'src/cli/session.ts': 'the user typed --timeout',
         'src/cluster/kube/api-route.ts': 'a pause',

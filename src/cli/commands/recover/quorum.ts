@@ -1,13 +1,14 @@
 import { Option } from 'commander';
-import { recoverQuorum } from '../../../change/recovery/recover-quorum.ts';
+import { recoverQuorum, SURVIVOR_SOURCE } from '../../../change/recovery/recover-quorum.ts';
 import { adviceFor } from '../../../cluster/advice.ts';
-import { changeResult, planSummary, skippedLines } from '../../change.ts';
+import { changeResult, planSummary, renderChange, skippedLines } from '../../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { rewindLines } from '../../screens/rewind.ts';
 
 export const command: CommandDefinition = {
   kind: 'QuorumRecovery',
   description:
-    "For etcd members that are permanently lost, or that keep exiting on damaged data. Removes what is left of them, and keeps every write on the disk of the survivor: temporary empty members on the survivor's machine restore the quorum until the lost members are removed from etcd. Then new members join, as in cluster.yaml; in an adopted cluster, nothing is deleted and you join them afterwards. Asks for the name of the cluster first.",
+    "For etcd members that are permanently lost, or that keep exiting on damaged data. Removes what is left of them, and keeps every write on the disk of the survivor: temporary empty members on the survivor's machine restore the quorum until the lost members are removed from etcd. The API servers restart, after the pods that the survivor's data lacks have stopped. Then new members join, as in cluster.yaml; in an adopted cluster, nothing is deleted and you join them afterwards. Asks for the name of the cluster first.",
   examples: [
     ['quorate recover quorum --survivor cp1 --lost cp2,cp3', ''],
     ['quorate recover quorum --survivor cp1 --lost cp2,cp3 --confirm demo', 'skip the confirmation'],
@@ -41,8 +42,9 @@ export async function run(session: Session, { options }: Invocation<QuorumFlags>
     },
   });
   const text = advice.quorumRecovered?.(spec.name, names);
-  if (text === undefined) return changeResult(report);
+  const stopped = rewindLines(report, SURVIVOR_SOURCE);
+  if (text === undefined) return changeResult(report, (_report, theme) => renderChange(report, theme, stopped));
   return changeResult(report, ({ skipped }, theme) =>
-    [`${theme.style.green(theme.glyphs.ok)} ${text}`, ...skippedLines(skipped, theme)].join('\n'),
+    [`${theme.style.green(theme.glyphs.ok)} ${text}`, ...stopped, ...skippedLines(skipped, theme)].join('\n'),
   );
 }

@@ -1,12 +1,13 @@
 import { Option } from 'commander';
-import { recoverSplit } from '../../../change/recovery/recover-split.ts';
+import { KEPT_SIDE_SOURCE, recoverSplit } from '../../../change/recovery/recover-split.ts';
 import { planSummary } from '../../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { rewindLines } from '../../screens/rewind.ts';
 
 export const command: CommandDefinition = {
   kind: 'SplitRecovery',
   description:
-    'For etcd members that disagree about who is in the cluster. Stops the API servers and etcd members of one side, and moves their data to /var/lib/etcd/removed-…. Writes that only this side accepted are not in the cluster afterwards. Asks for the name of the cluster first.',
+    "For etcd members that disagree about who is in the cluster. Stops the API servers and etcd members of one side, and moves their data to /var/lib/etcd/removed-…. Writes that only this side accepted are not in the cluster afterwards. If that side has the cluster's data, the other API servers restart too, after the pods that only it knew have stopped. Asks for the name of the cluster first.",
   examples: [
     ['quorate recover split --discard cp1', ''],
     ['quorate recover split --discard cp1 --confirm demo', 'skip the confirmation'],
@@ -38,6 +39,10 @@ export async function run(session: Session, { options }: Invocation<SplitFlags>)
   return {
     data: report,
     text: ({ style, glyphs }) =>
-      `${style.green(glyphs.ok)} etcd is stopped on ${names}, and its data is set aside\nnext: ${style.cyan('quorate diagnose')}`,
+      [
+        `${style.green(glyphs.ok)} etcd is stopped on ${names}, and its data is set aside`,
+        ...rewindLines(report, KEPT_SIDE_SOURCE),
+        `next: ${style.cyan('quorate diagnose')}`,
+      ].join('\n'),
   };
 }

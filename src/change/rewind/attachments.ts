@@ -1,9 +1,15 @@
-// Makes the storage agree with the restored VolumeAttachments. Each write is a request to the driver's attacher.
-import { attachmentName } from '../../change/volumes/held.ts';
+// Makes the storage agree with the older API's VolumeAttachments. Each write is a request to the driver's attacher.
+import { etcdctl, queryAnyMember } from '../../cluster/etcd/etcdctl.ts';
+import { storedMessage, withStoredMessage } from '../../cluster/etcd/stored-object.ts';
 import type { V1PersistentVolume, V1VolumeAttachment } from '../../cluster/kube/api-types.ts';
 import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
-import { mergePatch } from '../../cluster/kube/resources.ts';
+import { mapLimit } from '../../core/concurrency.ts';
+import type { Context } from '../../core/context.ts';
+import { protobufField, withProtobufField } from '../../core/protobuf.ts';
+import type { Machine } from '../../machines/machine.ts';
+import { attachmentName } from '../volumes/held.ts';
 import type { NodeVolume } from './node-volumes.ts';
+import type { StoredAttachment } from './older-api.ts';
 
 const ATTACHER_FINALIZER = 'external-attacher/';
 /** On a VolumeAttachment that exists only to be deleted. */
@@ -34,7 +40,7 @@ export function persistentVolumeOf({ volumes }: Storage, { record }: NodeVolume)
 }
 
 /**
- * An attacher detaches only when an object with its finalizer is deleted, and the backup has none for this node. Throws
+ * An attacher detaches only when an object with its finalizer is deleted, and the API has none for this node. Throws
  * API_UNREACHABLE, KUBE_FAILED.
  */
 export async function detach(kube: KubeClient, storage: Storage, volume: NodeVolume, nodeName: string): Promise<void> {
@@ -58,12 +64,26 @@ export async function detach(kube: KubeClient, storage: Storage, volume: NodeVol
   await unlessMissing(kube.delete(what, 'VolumeAttachment', { name }));
 }
 
+/** status, and its field `attached` (generated.proto of storage/v1). */
+const [STATUS, ATTACHED] = [3, 1];
+const WRITES_AT_ONCE = 8;
+
 /**
- * An attacher skips an object that says "attached". Unlike a deletion, this cannot take a volume from a node that has
- * just mounted it. Throws API_UNREACHABLE, KUBE_FAILED.
+ * A kubelet mounts whatever the metadata of an "attached" object points to, and an attacher skips such an object. So
+ * each loses its status in etcd, before an API server runs. Throws ETCD_UNAVAILABLE.
  */
-export async function attachAgain(kube: KubeClient, { metadata, spec }: V1VolumeAttachment): Promise<void> {
-  const what = `attach volume ${spec.source.persistentVolumeName} to ${spec.nodeName}`;
-  const place = { name: metadata?.name ?? '', subresource: 'status' };
-  await unlessMissing(kube.patch(what, 'VolumeAttachment', place, mergePatch({ status: { attached: false } })));
+export async function resetAttachments(
+  ctx: Context,
+  members: readonly Machine[],
+  attachments: readonly StoredAttachment[],
+): Promise<void> {
+  await mapLimit(attachments, WRITES_AT_ONCE, ({ key, value }) =>
+    queryAnyMember(ctx, members, (member) => {
+      const message = storedMessage(value);
+      // An encrypted object cannot be edited. The attach-detach controller creates it again.
+      if (message === undefined) return member.exec(ctx, etcdctl('del', key));
+      const stdin = withStoredMessage(value, withProtobufField(message, STATUS, protobufField(ATTACHED, 0)));
+      return member.exec(ctx, etcdctl('put', key), { stdin });
+    }),
+  );
 }

@@ -1,0 +1,38 @@
+// A restore's part in the rule for an API that goes back in time (src/change/rewind).
+import { readFromSnapshot } from '../../change/rewind/older-api.ts';
+import { confirmAttachments, detachMovedPhase, stopNewerPodsPhase } from '../../change/rewind/phases.ts';
+import type { Phase } from '../../change/step.ts';
+import { once } from '../../core/concurrency.ts';
+import type { OpenBackup } from '../open-backup.ts';
+import { etcdPrefixOf } from '../saved-machines.ts';
+
+export const BACKUP_SOURCE = 'the backup';
+
+const LONGHORN_PAGE =
+  'https://longhorn.io/docs/1.11.0/advanced-resources/system-backup-restore/restore-to-a-cluster-contains-data-using-rancher-snapshot/';
+const LONGHORN_WARNING = `Longhorn's records return to the time of the backup, and its disks do not: it forgets newer volumes and replicas, and may take a stale replica for healthy. Read this first: ${LONGHORN_PAGE}`;
+
+interface RewindPhases {
+  readonly beforeApi: Phase;
+  /** The other two are empty for a backup without attached volumes. */
+  readonly afterNodes: readonly Phase[];
+  readonly atEnd: readonly Phase[];
+}
+
+/** `members`: the machines with a restored etcd member. */
+export function rewindPhases(backup: OpenBackup, members: readonly string[]): RewindPhases {
+  const { objects } = backup.meta;
+  const prefix = etcdPrefixOf(backup);
+  // The counts cover only the default prefix.
+  const mayAttach = Boolean(objects.volumeattachments) || !objects.minions;
+  return {
+    beforeApi: stopNewerPodsPhase({
+      source: BACKUP_SOURCE,
+      members,
+      read: once(() => readFromSnapshot(backup.snapshotPath, prefix)),
+      warnings: objects['longhorn.io/volumes'] ? [LONGHORN_WARNING] : [],
+    }),
+    afterNodes: mayAttach ? [detachMovedPhase()] : [],
+    atEnd: mayAttach ? [confirmAttachments] : [],
+  };
+}

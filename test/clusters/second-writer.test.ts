@@ -1,0 +1,53 @@
+// No two pods write one volume when the API goes back in time. Each test needs the one before it.
+import { writeFile } from 'node:fs/promises';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { mustRun, quorate } from '../support/cli.ts';
+import { clusterFile } from '../support/clusters.ts';
+import { Databases } from '../support/second-writer.ts';
+import { useSshHosts } from '../support/ssh-hosts.ts';
+
+const CLUSTER = 'e2e-rewind';
+const FILE = clusterFile(CLUSTER);
+const hosts = useSshHosts('rewind-hosts', '10.93.43', { controlPlanes: 3, workers: 2, installedFor: CLUSTER });
+const must = (...args: readonly string[]) => mustRun(['-f', FILE, ...args]);
+
+/** On cp3 until that is lost. */
+let admin = 'cp3';
+const databases = new Databases(hosts.rack, async (args, stdin) => {
+  const argv = ['kubectl', '--kubeconfig', '/etc/kubernetes/admin.conf', ...args];
+  return (await hosts.exec(admin, argv, { stdin, timeoutMs: 120_000 })).stdout;
+});
+
+async function rewind(...args: readonly string[]): Promise<number> {
+  const { exitCode, stdout, stderr } = await quorate(['-f', FILE, ...args, '--confirm', CLUSTER, '-o', 'json']);
+  process.stdout.write(`$ quorate ${args.join(' ')}\n${stderr}\n`);
+  expect(stdout).toContain('stoppedPods');
+  await databases.expectRewound(JSON.parse(stdout), stderr);
+  return exitCode;
+}
+
+beforeAll(async () => {
+  await writeFile(FILE, hosts.clusterYaml(CLUSTER));
+  await must('up', '--yes');
+  await databases.deploy();
+});
+afterAll(() => databases.stop());
+
+it('restore stops the newer pods before the restored ones start, and leaves the others running', async () => {
+  await databases.remember();
+  await must('backup', 'save');
+  await databases.recreate();
+  expect(await rewind('restore', 'latest')).toBe(0);
+});
+
+it('so does a quorum recovery whose survivor has missed the new pods', async () => {
+  await databases.remember();
+  await hosts.rack.sync('cp1');
+  await hosts.cutPower('cp1');
+  await databases.recreate();
+  await hosts.rack.cutPower('cp2', 'cp3');
+  await hosts.switchOn('cp1');
+  admin = 'cp1';
+  // 12: the lost machines were skipped.
+  expect(await rewind('recover', 'quorum', '--survivor', 'cp1', '--lost', 'cp2,cp3')).toBe(12);
+});
