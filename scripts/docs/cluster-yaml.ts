@@ -9,6 +9,9 @@ const TEXT = `The file is YAML 1.2, in UTF-8 or UTF-16.
 - Helm and Kubernetes read \`no\` as false and \`0644\` as octal. In chart values and component settings, \`validate\`, \`plan\` and \`up\`
   warn of each such difference. Write \`false\` and \`420\`, or quote the text.
 - Variables such as \`\${NAME}\` are not substituted, and get a warning. If you mean that text, write \`!!str \${NAME}\`.
+- In braces, a comma ends a value. Quote such values: \`{ ports: "80,443" }\`.
+- After a syntax error, the rest of the file is not checked. Correct it, and run \`validate\` again.
+- \`validate\` warns of each file that cluster.yaml names and that is missing or broken. In CI, use \`validate --strict\`.
 - An empty label is \`""\`: \`node-role.kubernetes.io/worker: ""\`.
 - Machines can share fields through YAML anchors. quorate ignores top-level fields that begin with \`x-\`, so you can define them there:
   \`x-large: &large { role: worker, local: { memory: 8GiB } }\`, then \`{ name: worker1, <<: *large }\`.

@@ -18,23 +18,24 @@ export function* checkCharacters(value: unknown, path: SpecPath = []): Iterable<
 
 const MAX_SHOWN = 20;
 
-/** `check` finds the problems of another text. */
+/** Undefined if no character is to blame. `check` finds the problems of another text. */
 export function attributeToBadCharacters(
   text: string,
   problems: readonly Problem[],
   check: (text: string) => readonly Problem[],
-): readonly Problem[] {
+): readonly Problem[] | undefined {
   const errors = problems.filter(isError);
-  if (errors.length === 0) return problems;
+  if (errors.length === 0) return undefined;
   // A syntax error has no path, and any line may have caused it.
   const isBroken = errors.some(({ path }) => path === '');
   const wrong = suspiciousCharacters(text).filter(
     ({ line }) => isBroken || errors.some((error) => error.line === line),
   );
-  if (wrong.length === 0) return problems;
+  if (wrong.length === 0) return undefined;
   const problemsAsMeant = check(normalizeCharacters(text));
   const isBetter = problemsAsMeant.filter(isError).length < errors.length;
   const blamed = isBetter ? wrong : wrong.filter(({ isUnreadable }) => isUnreadable);
+  if (blamed.length === 0) return undefined;
   // Saving the file as UTF-8 fixes all undecodable characters at once.
   const shown = blamed.filter((each) => !each.isUnreadable || each === blamed.find(({ isUnreadable }) => isUnreadable));
   const others = isBetter ? problemsAsMeant : problems;

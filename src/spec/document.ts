@@ -2,7 +2,9 @@
 import {
   type Document,
   isCollection,
+  isMap,
   isScalar,
+  isSeq,
   LineCounter,
   type Pair,
   parseDocument,
@@ -110,20 +112,17 @@ function aliasProblem(document: Document.Parsed, error: unknown, text: string, l
   return { ...placeOf(range, text, lines), message, fix };
 }
 
-/** One syntax error causes others: keeps the first error, drops follow-up token errors, and keeps one per line. */
+/** Errors after the first are mostly its effects. A tab makes the parser stumble before it names the tab. */
 function withoutFollowUps(errors: readonly YAMLError[], lines: LineCounter): readonly YAMLError[] {
-  const isSyntax = ({ code }: YAMLError) => code !== 'DUPLICATE_KEY';
   const lineOf = ({ pos }: YAMLError) => lines.linePos(pos[0]).line;
-  const first = errors.findIndex(isSyntax);
-  return errors
-    .filter(({ code }, index) => index <= first || first < 0 || code !== 'UNEXPECTED_TOKEN')
-    .filter(
-      (error, index, all) => !all.slice(0, index).some((other) => isSyntax(other) && lineOf(other) === lineOf(error)),
-    )
-    .slice(0, MAX_SYNTAX);
+  const syntax = errors.filter(({ code }) => code !== 'DUPLICATE_KEY').sort((a, b) => a.pos[0] - b.pos[0]);
+  const end = syntax[0] === undefined ? Number.POSITIVE_INFINITY : lineOf(syntax[0]);
+  const cause = syntax.find((error) => error.code === 'TAB_AS_INDENT' && lineOf(error) <= end + 1) ?? syntax[0];
+  const duplicates = errors.filter((error) => error.code === 'DUPLICATE_KEY' && lineOf(error) < end);
+  return [...duplicates.slice(0, MAX_DUPLICATES), ...(cause === undefined ? [] : [cause])];
 }
 
-const MAX_SYNTAX = 20;
+const MAX_DUPLICATES = 20;
 
 function placeOf(range: readonly number[] | null | undefined, text: string, lines: LineCounter): Place {
   const start = range?.[0] ?? 0;
@@ -141,13 +140,7 @@ const FIXES: Readonly<Record<string, string>> = {
 
 function syntaxProblem(error: YAMLError, document: Document.Parsed, text: string, lines: LineCounter): SyntaxProblem {
   const [start, end] = error.pos;
-  const path = pathOfKey(document, start);
-  if (error.code === 'DUPLICATE_KEY') {
-    const place = placeOf(keyRangeAt(document, start) ?? [start, end], text, lines);
-    const message = `${formatPath(path)} is written twice`;
-    const fix = isCollection(nodeAt(document, path).node) ? 'merge the two into one' : 'remove one of the two';
-    return { ...place, path: formatPath(path), message, fix, breaksStructure: false };
-  }
+  if (error.code === 'DUPLICATE_KEY') return duplicateProblem(error, document, text, lines);
   // Without quotes, [2001:db8::10]:6443 is a list.
   const address = /\[[0-9a-f:.%]+\]:[0-9]+/i.exec(text.split('\n')[lines.linePos(start).line - 1] ?? '')?.[0];
   if (address !== undefined && hasIPv6(address)) {
@@ -167,32 +160,39 @@ function syntaxProblem(error: YAMLError, document: Document.Parsed, text: string
   };
 }
 
-function pathOfKey(document: Document.Parsed, offset: number): SpecPath {
-  let result: SpecPath = [];
+/** Only the second value is read. So if one of them is a map or a list, part of the file is not. */
+function duplicateProblem(
+  { pos }: YAMLError,
+  document: Document.Parsed,
+  text: string,
+  lines: LineCounter,
+): SyntaxProblem {
+  const { path = [], pairs = [] } = duplicateAt(document, pos[0]) ?? {};
+  const [first, second] = [pairs[0], pairs.at(-1)];
+  const placeOfKey = (pair?: Pair) => placeOf(isScalar(pair?.key) ? pair.key.range : pos, text, lines);
+  const { line } = placeOfKey(first);
+  const breaksStructure = pairs.some(({ value }) => isCollection(value));
+  const isMerged = isCollection(first?.value) && isCollection(second?.value);
+  const merge = `move its ${isSeq(second?.value) ? 'items' : 'fields'} into the ${path.at(-1)} of line ${line}`;
+  const message = `${formatPath(path)} is written twice`;
+  const fix = isMerged ? merge : 'remove one of the two';
+  return { ...placeOfKey(second), path: formatPath(path), message, fix, breaksStructure };
+}
+
+/** The key at `offset`, and the pairs of its map with that key, up to its own. */
+function duplicateAt(document: Document.Parsed, offset: number): { path: SpecPath; pairs: Pair[] } | undefined {
+  let found: ReturnType<typeof duplicateAt>;
   visit(document, {
-    Pair(_, pair, ancestors) {
-      if (startOf(pair) !== offset) return undefined;
-      result = pathOfPair(pair, ancestors as readonly unknown[]);
+    Pair(index, pair, ancestors) {
+      const [{ key }, map] = [pair, ancestors.at(-1)];
+      if (!isScalar(key) || key.range?.[0] !== offset || !isMap(map)) return undefined;
+      const before = map.items.slice(0, Number(index) + 1);
+      const pairs = before.filter((other) => isScalar(other.key) && other.key.value === key.value);
+      found = { path: pathOfPair(pair, ancestors), pairs };
       return visit.BREAK;
     },
   });
-  return result;
-}
-
-function startOf(pair: Pair): number | undefined {
-  return isScalar(pair.key) ? pair.key.range?.[0] : undefined;
-}
-
-function keyRangeAt(document: Document.Parsed, offset: number): readonly number[] | undefined {
-  let range: readonly number[] | undefined;
-  visit(document, {
-    Pair(_, pair) {
-      if (startOf(pair) !== offset || !isScalar(pair.key)) return undefined;
-      range = pair.key.range ?? undefined;
-      return visit.BREAK;
-    },
-  });
-  return range;
+  return found;
 }
 
 function lowerFirst(text: string): string {

@@ -2,6 +2,7 @@
 import { writeYaml } from '../core/yaml.ts';
 import { DUAL_STACK_PATTERN, IPV4_PATTERN, splitFamilies } from './cidr.ts';
 import { type JsonSchema, schemaAt } from './json-schema.ts';
+import { decimalMode, meantValue } from './meant.ts';
 import type { SpecPath } from './problem.ts';
 import { testedRelease } from './releases.ts';
 import {
@@ -26,16 +27,20 @@ import { isMap } from './values.ts';
 /** `written` is a value without quotes as in the file: YAML reads 1.30 as 1.3. */
 export function typeFix(path: SpecPath, value: unknown, written?: string): string {
   const schema = schemaAt(path);
-  if (schema?.type === 'string') {
-    if (value === null) return accepts(schema, '') ? `write: ${assignment(path, '')}` : exampleFix(path);
+  if (value === null)
+    return schema?.type === 'string' && accepts(schema, '') ? `write: ${assignment(path, '')}` : exampleFix(path);
+  if (schema?.type === 'string' && typeof value !== 'object') {
     const text = written ?? String(value);
-    if (typeof value === 'object') return exampleFix(path);
-    return accepts(schema, text) ? `put it in quotes: ${assignment(path, text)}` : formatFix(path, text);
+    const isSame = accepts(schema, text) && meantValue(path, text) === text;
+    return isSame ? `put it in quotes: ${assignment(path, text)}` : formatFix(path, text);
   }
+  // The map is not repeated, because it can hold a password.
+  if (schema?.type === 'array' && isMap(value) && schema.items?.type === 'object')
+    return 'make it the first item of a list: put "- " before its first field, and indent the others to match';
   const pairs = schema?.type === 'object' ? parseKeyValuePairs(value) : undefined;
-  if (pairs !== undefined) return mapFix(path, pairs);
-  const meant = typeof value === 'string' ? readAs(schema, value.trim()) : undefined;
-  return meant === undefined ? exampleFix(path) : `write: ${assignment(path, meant)}`;
+  const meant = (typeof value === 'string' ? listOf(schema, value) : undefined) ?? meantValue(path, value, written);
+  if (meant !== undefined) return `write: ${assignment(path, meant)}`;
+  return pairs === undefined ? formFix(path, value) : mapFix(path, pairs);
 }
 
 type Pairs = readonly (readonly [name: string, value: unknown])[];
@@ -92,7 +97,7 @@ export function removalFix(value: unknown): string {
 export function formatFix(path: SpecPath, value: unknown): string {
   const schema = schemaAt(path);
   const text = typeof value === 'string' ? corrected(schema, value) : undefined;
-  if (!text) return exampleFix(path);
+  if (!text) return guessedFix(path, value);
   const picksOne = [IPV4_PATTERN.source, DUAL_STACK_PATTERN.source].includes(schema?.pattern ?? '');
   const parts = picksOne ? String(value).split(/[\s,]+/) : [];
   const others = parts.filter(
@@ -128,7 +133,38 @@ const CORRECTIONS: ReadonlyMap<string, (text: string) => string | undefined> = n
   [NO_PROXY.source, toNoProxy],
 ]);
 
-/** The fallback if the intended value cannot be guessed. */
+function guessedFix(path: SpecPath, value: unknown): string {
+  const meant = meantValue(path, value);
+  if (meant !== undefined && meant !== value) {
+    const why = path.at(-1) === 'mode' && decimalMode(String(value)) ? `; this is the decimal ${value} in octal` : '';
+    return `write: ${assignment(path, meant)}${why}`;
+  }
+  // Nobody means 8192 GiB, or 8 MiB.
+  const units = ['s', 'd', ...(Number(value) < 512 ? ['GiB', 'Gi'] : ['MiB', 'Mi'])];
+  const schema = schemaAt(path) ?? {};
+  const isBare = /^[0-9]+$/.test(String(value)) && /^[0-9]+[a-zA-Z]+$/.test(String(schema.examples?.[0]));
+  const unit = isBare ? units.find((one) => accepts(schema, `${value}${one}`)) : undefined;
+  return unit === undefined
+    ? formFix(path, value)
+    : `add its unit, for example: ${assignment(path, `${value}${unit}`)}`;
+}
+
+/** If the intended value cannot be guessed. The example shows the form, and must not pass for the author's value. */
+export function formFix(path: SpecPath, value: unknown): string {
+  const schema = schemaAt(path) ?? {};
+  const { type, minimum, exclusiveMinimum, maximum = Number.MAX_SAFE_INTEGER, examples = [] } = schema;
+  if (schema.enum !== undefined) return `write one of: ${schema.enum.join(', ')}`;
+  if (type === 'boolean') return 'write true or false';
+  if (type === 'integer' || type === 'number') {
+    const from = minimum === undefined ? `above ${exclusiveMinimum ?? 0}` : `from ${minimum}`;
+    const to = maximum === Number.MAX_SAFE_INTEGER ? '' : ` ${minimum === undefined ? 'and up to' : 'to'} ${maximum}`;
+    return `write a ${type === 'integer' ? 'whole ' : ''}number ${from}${to}`;
+  }
+  if (examples.length === 0 || value === '') return exampleFix(path);
+  return `write your value in this form: ${assignment(path, examples[0])}`;
+}
+
+/** For a value that is missing or empty. */
 export function exampleFix(path: SpecPath): string {
   const example = schemaAt(path)?.examples?.[0];
   return example === undefined
@@ -147,18 +183,11 @@ function accepts({ pattern, minLength = 0 }: JsonSchema, text: string): boolean 
   return text.length >= minLength && (pattern === undefined ? text !== '' : new RegExp(pattern).test(text));
 }
 
-/** Reads `no` or "2222" as the boolean or number that was meant, and `a,b` as a list. */
-function readAs(schema: JsonSchema | undefined, text: string): boolean | number | readonly string[] | undefined {
+/** Reads `a,b` as a list. */
+function listOf(schema: JsonSchema | undefined, text: string): readonly string[] | undefined {
   const { type, items } = schema ?? {};
-  if (type === 'array' && items?.type === 'string') {
-    const parts = text.split(/[\s,]+/).filter((part) => part !== '');
-    const meant = parts.flatMap((part) => (accepts(items, part) ? part : (corrected(items, part) ?? [])));
-    return meant.length === parts.length && parts.length > 0 ? meant : undefined;
-  }
-  if (type === 'boolean') {
-    if (/^(?:true|yes|on|y)$/i.test(text)) return true;
-    return /^(?:false|no|off|n)$/i.test(text) ? false : undefined;
-  }
-  const isNumber = type === 'integer' ? /^[0-9]+$/.test(text) : type === 'number' && /^[0-9]+(?:\.[0-9]+)?$/.test(text);
-  return isNumber ? Number(text) : undefined;
+  if (type !== 'array' || items?.type !== 'string' || items.enum !== undefined) return undefined;
+  const parts = text.split(/[\s,]+/).filter((part) => part !== '');
+  const meant = parts.flatMap((part) => (accepts(items, part) ? part : (corrected(items, part) ?? [])));
+  return meant.length === parts.length && parts.length > 0 ? meant : undefined;
 }

@@ -16,6 +16,9 @@ export interface JsonSchema {
   readonly const?: string;
   readonly pattern?: string;
   readonly minLength?: number;
+  readonly minimum?: number;
+  readonly exclusiveMinimum?: number;
+  readonly maximum?: number;
   readonly anyOf?: readonly JsonSchema[];
   readonly default?: unknown;
   readonly examples?: readonly unknown[];

@@ -7,6 +7,7 @@ import { decodeText, withUnixLines } from '../core/user-text.ts';
 import { loadCel } from './cel.ts';
 import { attributeToBadCharacters, checkCharacters } from './characters.ts';
 import { checkSemantics } from './checks/index.ts';
+import { attributeToCommas } from './commas.ts';
 import { readDocument, type SpecDocument } from './document.ts';
 import { withValues } from './edit.ts';
 import { clusterFileText } from './export.ts';
@@ -16,7 +17,8 @@ import { type Finding, formatPath, formatReport, type Problem } from './problem.
 import { isoDate } from './releases.ts';
 import { resolveSpec } from './resolve.ts';
 import type { ClusterFile } from './schema.ts';
-import { type ClusterDraft, checkSchema } from './shape.ts';
+import { type ClusterDraft, checkSchema, type ShapeFinding } from './shape.ts';
+import { attributeToSlip, type Checked } from './slips.ts';
 import type { ClusterSpec } from './types.ts';
 
 export interface ParseOptions {
@@ -75,9 +77,9 @@ async function readSpecFile(path: string): Promise<string> {
 /** `file` is only for messages. The thrown error has the report as message, and the list as `data.problems`. */
 export function parseSpec(text: string, file = 'cluster.yaml', options: ParseOptions = {}): LoadedSpec {
   const found = check(text, options);
-  const problems = sortProblems(
-    attributeToBadCharacters(text, found.problems, (meant) => check(meant, options).problems),
-  );
+  const recheck = (meant: string) => check(meant, options);
+  const explained = attributeToBadCharacters(text, found.problems, (meant) => recheck(meant).problems);
+  const problems = sortProblems(explained ?? attributeToSlip(text, found, recheck) ?? found.problems);
   const errors = problems.filter(({ kind }) => kind !== 'warning');
   const warnings = problems.filter(({ kind }) => kind === 'warning');
   if (errors.length === 0 && found.file !== undefined) return { spec: resolveSpec(found.file), warnings };
@@ -100,20 +102,35 @@ function refuseOtherFile(text: string, file: string): void {
   throw new QuorateError('SPEC_INVALID', message, { hint: other.hint, data: { file, problems } });
 }
 
-function check(text: string, options: ParseOptions): { readonly problems: readonly Problem[]; file?: ClusterFile } {
+function check(text: string, options: ParseOptions): Checked & { readonly file?: ClusterFile } {
   const document = readDocument(text);
-  if (document.value === undefined) return { problems: syntaxProblems(document) };
+  const syntax = syntaxProblems(document);
+  const suspects = document.syntax.filter(({ isUnsupported }) => !isUnsupported).map(({ line }) => line);
+  const { value } = document;
+  if (value === undefined) return { value, problems: syntax, isBroken: true, suspects };
   const { findings, draft, file } = checkSchema(document);
-  const meaning = checkSemantics(draft, options.today);
-  const found = [...findings, ...meaning, ...checkCharacters(file)];
+  const breaks = document.syntax.filter(({ breaksStructure }) => breaksStructure).map(({ line }) => line);
+  if (breaks.length > 0) {
+    const problems = [...syntax, ...aboveLine(Math.min(...breaks), document, findings)];
+    return { value, problems, isBroken: true, suspects: suspects.toReversed() };
+  }
+  const written = document.writtenValues();
+  const found = attributeToCommas(written, [
+    ...findings,
+    ...checkSemantics(draft, options.today),
+    ...checkCharacters(file),
+  ]);
   const refused = found.filter(({ kind }) => kind !== 'warning');
-  const own = [...found, ...unlessReported([...checkMisreadings(document.writtenValues())], refused)];
+  const own = [...found, ...unlessReported([...checkMisreadings(written)], refused)];
   const all = [...own, ...unlessReported(options.findings ?? [], own)];
-  const problems = placed(
-    document,
-    all.map((finding) => soften(finding, options)),
-  );
-  return { problems: [...syntaxProblems(document), ...problems], ...(file === undefined ? {} : { file }) };
+  const misplaced = findings.filter(({ isLayout }) => isLayout).map((one) => problemOf(document, one).line);
+  return {
+    value,
+    problems: [...syntax, ...all.map((finding) => problemOf(document, soften(finding, options)))],
+    isBroken: false,
+    suspects: [...new Set([...suspects, ...misplaced.sort((a, b) => a - b)])],
+    ...(file === undefined ? {} : { file }),
+  };
 }
 
 /** One mistake gets one message. */
@@ -134,14 +151,11 @@ function syntaxProblems(document: SpecDocument): readonly Problem[] {
   );
 }
 
-/** Adds line and column. After a syntax error, only findings about values before the error are kept. */
-function placed(document: SpecDocument, findings: readonly Finding[]): readonly Problem[] {
-  const broken = document.syntax.filter(({ breaksStructure }) => breaksStructure).map(({ line }) => line);
-  const trusted = Math.min(...broken, Number.POSITIVE_INFINITY);
+/** A syntax error can cut off a map or a list above it, or change the last value. Other values can be trusted. */
+function aboveLine(line: number, document: SpecDocument, findings: readonly ShapeFinding[]): readonly Problem[] {
   return findings
-    .filter(({ path }) => broken.length === 0 || (document.has(path) && document.lastLine(path) < trusted))
-    .map((finding) => problemOf(document, finding))
-    .filter((problem) => problem.line < trusted && !(broken.length > 0 && problem.kind === 'warning'));
+    .filter(({ path, isLayout }) => !isLayout && document.has(path) && document.lastLine(path) < line)
+    .map((finding) => problemOf(document, finding));
 }
 
 function problemOf(document: SpecDocument, finding: Finding): Problem {

@@ -1,6 +1,7 @@
 // Warns of valid YAML that does not mean what it seems to. The values stay as YAML 1.2 reads them.
 import { isCollection, isScalar, type Node, Scalar } from 'yaml';
 import { readAsKubernetes } from '../core/kubernetes-yaml.ts';
+import { decimalMode } from './meant.ts';
 import { type Finding, formatPath, mayBeSecret, type SpecPath, warning } from './problem.ts';
 import { type Reader, readerOf } from './readers.ts';
 import type { Written } from './written.ts';
@@ -66,7 +67,15 @@ function checkScalar(path: SpecPath, scalar: Scalar, reader?: Reader): Finding |
   if (scalar.tag !== undefined) return undefined;
   const isPlain = reader !== undefined && scalar.type === Scalar.PLAIN;
   const found = isPlain ? (checkDialect(path, scalar, reader) ?? checkSpelling(path, scalar, reader)) : undefined;
-  return found ?? checkVariable(path, scalar.value);
+  return found ?? checkMode(path, scalar.value) ?? checkVariable(path, scalar.value);
+}
+
+function checkMode(path: SpecPath, value: unknown): Finding | undefined {
+  const isMode = path[1] === 'hostFiles' && path[3] === 'mode' && typeof value === 'string';
+  const meant = isMode ? decimalMode(value) : undefined;
+  if (meant === undefined) return undefined;
+  const message = `${formatPath(path)} is octal, but ${value} looks like the decimal for ${meant}`;
+  return warning(path, message, `write "${meant}", or "0${value}" to keep this mode`);
 }
 
 const isShown = (path: SpecPath, source: string): boolean => source.length <= LONGEST_SHOWN || !mayBeSecret(path);

@@ -96,7 +96,7 @@ export function formatProblem(file: string, text: string, problem: Problem): str
 
 /** Host files and values can be secret. A syntax error has no path, so any later line may be such content. */
 function mayShowContent(text: string, { path, line }: Problem): boolean {
-  const isAfter = text.split('\n', line).some((earlier) => /^[^#]*\bhostFiles\b/.test(earlier));
+  const isAfter = text.split('\n', line).some((earlier) => /^[^#]*\b(?:hostFiles|values)\b/.test(earlier));
   return /^spec\.(?:hostFiles|addons\[\d+\]\.values\b)/.test(path) || (path === '' && isAfter);
 }
 

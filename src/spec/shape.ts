@@ -2,9 +2,10 @@
 import type * as z from 'zod';
 import { DUAL_STACK_PATTERN } from './cidr.ts';
 import type { SpecDocument } from './document.ts';
-import { assignment, exampleFix, formatFix, removalFix, typeFix } from './fixes.ts';
+import { assignment, formatFix, formFix, removalFix, typeFix } from './fixes.ts';
 import { findFieldPaths, schemaAt } from './json-schema.ts';
-import { type Finding, formatPath, invalid, type SpecPath, unsupported } from './problem.ts';
+import { meantValue } from './meant.ts';
+import { type Finding, formatPath, invalid, mayBeSecret, type SpecPath, unsupported } from './problem.ts';
 import { adoptedSchema, type ClusterFile, type ClusterInput, clusterSchema } from './schema.ts';
 import { didYouMean } from './suggest.ts';
 import { ADDRESS_PATTERNS, hasIPv6, IPV6_UNSUPPORTED } from './syntax.ts';
@@ -20,7 +21,7 @@ export type Draft<T> = T extends readonly (infer Item)[]
 export type ClusterDraft = Draft<ClusterInput>;
 
 interface Shape {
-  readonly findings: readonly Finding[];
+  readonly findings: readonly ShapeFinding[];
   /** The usable part of the file. */
   readonly draft: ClusterDraft;
   /** Only if the shape is right. */
@@ -39,32 +40,33 @@ export function checkSchema(source: Source): Shape {
   if (result.success) return { findings: [], draft: value as ClusterDraft, file: result.data };
   const { issues } = result.error;
   const findings = issues.flatMap((issue) => findingsOf(issue, source));
-  const misspelt = new Set(findings.flatMap(({ meant }) => (meant === undefined ? [] : [meant])));
+  const meant = findings.flatMap((finding) => (finding.meant === undefined ? [] : [finding.meant]));
+  const misspelt = new Set(meant.map(formatPath));
   return {
     findings: findings.filter(({ isMissing, path }) => !isMissing || !misspelt.has(formatPath(path))),
-    draft: prune(value, issues) as ClusterDraft,
+    draft: prune(value, issues, meant) as ClusterDraft,
   };
 }
 
 type Issue = z.core.$ZodIssue;
 
-interface ShapeFinding extends Finding {
+export interface ShapeFinding extends Finding {
+  /** A key in the wrong place, or a map or list where none belongs, or the reverse. */
+  readonly isLayout?: boolean;
   readonly isMissing?: boolean;
   /** The intended path of a misspelt key, so that the key is not also reported as missing. */
-  readonly meant?: string;
+  readonly meant?: SpecPath;
 }
 
-/** Replaces reported values by null, so that other checks need not look at types. */
-function prune(value: unknown, issues: readonly Issue[]): unknown {
+/** Replaces reported values by null, so that other checks need not look at types, and miss no misspelt key. */
+function prune(value: unknown, issues: readonly Issue[], meant: readonly SpecPath[]): unknown {
   const root: { value: unknown } = { value: structuredClone(value) };
-  for (const issue of issues) {
-    if (issue.code === 'unrecognized_keys') continue;
-    const path = ['value', ...(issue.path as SpecPath)];
-    const parent = ownValue(root, path.slice(0, -1));
-    const key = path.at(-1) ?? 'value';
-    if (typeof parent === 'object' && parent !== null && Object.hasOwn(parent, key)) {
-      (parent as Record<string | number, unknown>)[key] = null;
-    }
+  const wrong = issues.filter(({ code }) => code !== 'unrecognized_keys').map(({ path }) => path as SpecPath);
+  const isWritten = (path: SpecPath) => ownValue(value, path) !== undefined;
+  for (const path of [...wrong.filter(isWritten), ...meant.filter((one) => !isWritten(one))]) {
+    const parent = ownValue(root, ['value', ...path].slice(0, -1));
+    if (typeof parent === 'object' && parent !== null)
+      (parent as Record<string | number, unknown>)[path.at(-1) ?? 'value'] = null;
   }
   return root.value;
 }
@@ -72,13 +74,18 @@ function prune(value: unknown, issues: readonly Issue[]): unknown {
 function findingsOf(issue: Issue, source: Source): ShapeFinding[] {
   const path = issue.path as SpecPath;
   const root = source.value;
-  if (issue.code === 'unrecognized_keys') return issue.keys.map((key) => unknownKey([...path, key], root));
+  if (issue.code === 'unrecognized_keys')
+    return issue.keys.map((key) => ({ ...unknownKey([...path, key], root), isLayout: true }));
   const value = ownValue(root, path);
   if (value === undefined) return [missing(path)];
   const name = path.length === 0 ? 'the document' : formatPath(path);
   // The messages below quote the value, which can be secret.
   if (path[1] === 'hostFiles' && path[3] === 'content')
     return [invalid(path, `${name} must be a string`, 'put it in quotes, or indent it below content: |')];
+  if (mayBeSecret(path) && typeof value === 'string')
+    return [
+      invalid(path, `${name} must be a map, not text`, 'remove the | or the quotes, or name a file in valuesFiles'),
+    ];
   if (ADDRESS_PATTERNS.has(schemaAt(path)?.pattern ?? '') && hasIPv6(String(value))) {
     return [
       unsupported(path, `${name} ${formatValue(value)} is IPv6, ${IPV6_UNSUPPORTED}`, formatFix(path, String(value))),
@@ -98,9 +105,9 @@ function findingsOf(issue: Issue, source: Source): ShapeFinding[] {
       return [invalid(path, `${name} ${what}, not ${describeValue(value)}`, choiceFix(path, value, values))];
     }
     case 'too_small':
-      return [invalid(path, `${name} ${formatValue(value)} is ${tooSmall(issue)}`, exampleFix(path))];
+      return [invalid(path, `${name} ${formatValue(value)} is ${tooSmall(issue)}`, formFix(path, value))];
     case 'too_big':
-      return [invalid(path, `${name} ${formatValue(value)} is more than ${issue.maximum}`, exampleFix(path))];
+      return [invalid(path, `${name} ${formatValue(value)} is more than ${issue.maximum}`, formFix(path, value))];
     default:
       return [invalid(path, `${name} ${formatValue(value)} ${issue.message}`, formatFix(path, value))];
   }
@@ -109,8 +116,8 @@ function findingsOf(issue: Issue, source: Source): ShapeFinding[] {
 /** Suggesting the first allowed value is unsafe: it could be the Pod Security level `privileged`. */
 function choiceFix(path: SpecPath, value: unknown, values: readonly string[]): string {
   const isOnly = values.length === 1 || path.at(-1) === 'cni';
-  const meant = didYouMean(String(value), values) ?? (isOnly ? values[0] : undefined);
-  return meant === undefined ? exampleFix(path) : `write: ${assignment(path, meant)}`;
+  const meant = meantValue(path, value) ?? didYouMean(String(value), values) ?? (isOnly ? values[0] : undefined);
+  return meant === undefined ? formFix(path, value) : `write: ${assignment(path, meant)}`;
 }
 
 function tooSmall(issue: Extract<Issue, { code: 'too_small' }>): string {
@@ -137,7 +144,7 @@ function unknownKey(path: SpecPath, root: unknown): ShapeFinding {
   const fix =
     meant === undefined ? `${removalFix(value)}; ${where} accepts: ${known.join(', ')}` : `did you mean ${meant}?`;
   const finding = invalid(path, message, fix, { at: 'key' });
-  return meant === undefined ? finding : { ...finding, meant: formatPath([...parent, meant]) };
+  return meant === undefined ? finding : { ...finding, meant: [...parent, meant] };
 }
 
 /** For a field at the wrong depth, as after a slip in the indentation, or kubeadm's etcd.local.extraArgs. */
@@ -158,10 +165,12 @@ function missing(path: SpecPath): ShapeFinding {
   return { ...invalid(path, `${formatPath(path)} is missing`, fix), isMissing: true };
 }
 
-function typeProblem(path: SpecPath, name: string, expected: string, value: unknown, written?: string): Finding {
+function typeProblem(path: SpecPath, name: string, expected: string, value: unknown, written?: string): ShapeFinding {
   const isPlain = typeof value === 'number' || typeof value === 'boolean';
   const found = isPlain ? `the ${typeof value} ${written ?? value}` : describeValue(value);
-  return invalid(path, `${name} must be ${article(expected)}, not ${found}`, typeFix(path, value, written));
+  const isLayout = typeof value === 'object' || ['object', 'record', 'array'].includes(expected);
+  const message = `${name} must be ${article(expected)}, not ${found}`;
+  return { ...invalid(path, message, typeFix(path, value, written)), isLayout };
 }
 
 const ARTICLES: Readonly<Record<string, string>> = {

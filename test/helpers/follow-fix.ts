@@ -2,6 +2,7 @@
 import { parse } from 'yaml';
 import { QuorateError } from '../../src/core/errors.ts';
 import { writeYaml } from '../../src/core/yaml.ts';
+import { schemaAt } from '../../src/spec/json-schema.ts';
 import { parseSpec } from '../../src/spec/load.ts';
 import type { Problem } from '../../src/spec/problem.ts';
 import { deepMerge, type Fields, isMap, ownValue } from '../../src/spec/values.ts';
@@ -81,7 +82,11 @@ function follow(file: Fields, path: Path, fix: string): void {
     [/^add to (\w+): (.*)/, (section, text) => addTo(mapAt(file, ['spec', section]), fields(text))],
     [/^add(?: a cgroup that exists)?(?:, for example)?: (.*)/, (text) => addTo(parent, fields(text))],
     [/^write its fields here: (.*)/, (text) => Object.assign(mapAt(file, above.slice(0, -1)), fields(text))],
-    [/^(?:write(?:, for example)?|put it in quotes): (.*)/, (text) => Object.assign(parent, fields(text))],
+    [
+      /^(?:write(?:, for example| your value in this form)?|put it in quotes): (.*)/,
+      (text) => Object.assign(parent, fields(text)),
+    ],
+    [/^write one of: /, () => Object.assign(parent, { [key]: schemaAt(path)?.examples?.[0] })],
     [/^write (?:instead|it without dashes): (.*)/, (text) => instead(above, fields(text))],
     [/^write (\w+: \{.*\})$/, (text) => instead(['spec'], fields(text))],
     [/^did you mean ([\w.-]+)\?$/, (name) => instead(above, { [name]: value })],

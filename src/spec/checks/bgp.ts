@@ -11,7 +11,7 @@ const BGP: SpecPath = ['spec', 'services', 'bgp'];
 export function* checkBgp(view: SpecView): Iterable<Finding> {
   const { services } = view.spec;
   if (!services?.bgp) return;
-  if ((services.addresses ?? []).length === 0) {
+  if (services.addresses !== null && (services.addresses ?? []).length === 0) {
     const fix = 'add a free range to services.addresses, for example: 198.51.100.0/24';
     yield warning(BGP, 'without services.addresses, there is nothing to announce', fix);
   }

@@ -41,7 +41,7 @@ function* checkSelectors(view: SpecView): Iterable<Finding> {
       const unknown = (entry?.machines ?? []).filter((name) => name && !names.includes(name));
       if (unknown.length > 0)
         yield warning([...path, 'machines'], `there is no machine ${unknown.join(', ')}`, 'correct or remove the name');
-      else if (selected(view, entry).length === 0)
+      else if (names.length > 0 && selected(view, entry).length === 0)
         yield warning(path, `${formatPath(path)} selects no machine`, 'correct its roles, machines or nodeSelector');
     }
   }

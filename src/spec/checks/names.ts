@@ -47,24 +47,36 @@ function freeName(name: string, taken: ReadonlySet<unknown>): string {
   return `${stem}${number}`;
 }
 
+/** api.example.com for https://API.example.com.:6443/ */
+const bareHost = (text: string): string => text.toLowerCase().replace(/^https?:\/\/|^\.|\.?(?::\d+)?\/?$/g, '');
+
 export function* checkDnsNames({ spec, endpoint }: SpecView): Iterable<Finding> {
   for (const [index, name] of (spec.certSANs ?? []).entries()) {
     if (typeof name !== 'string' || isCertSAN(name)) continue;
     yield invalid(
       ['spec', 'certSANs', index],
       `"${name}" in spec.certSANs is neither a DNS name in lower case nor an IP address`,
-      'write for example api.example.com or 192.0.2.10, without scheme and port',
+      isCertSAN(bareHost(name))
+        ? `write: ${bareHost(name)}`
+        : 'write for example api.example.com or 192.0.2.10, without scheme and port',
     );
   }
   const domain = spec.networking?.dnsDomain;
   if (typeof domain === 'string' && !isSubdomain(domain)) {
     const message = `spec.networking.dnsDomain "${domain}" is not a DNS name in lower case`;
-    yield invalid(['spec', 'networking', 'dnsDomain'], message, 'write, for example: dnsDomain: cluster.local');
+    const meant = isSubdomain(bareHost(domain))
+      ? `: dnsDomain: ${bareHost(domain)}`
+      : ', for example: dnsDomain: cluster.local';
+    yield invalid(['spec', 'networking', 'dnsDomain'], message, `write${meant}`);
   }
   if (endpoint === undefined || parseIPv4(endpoint.host) !== undefined) return;
   if (!isHostName(endpoint.host)) {
     const message = `spec.controlPlaneEndpoint "${endpoint.host}" is neither an IPv4 address nor a DNS name in lower case`;
-    yield invalid(ENDPOINT_FIELD, message, 'write, for example: controlPlaneEndpoint: 10.87.0.10:6443');
+    const meant = bareHost(endpoint.host);
+    const fix = isHostName(meant)
+      ? `write: controlPlaneEndpoint: ${spec.controlPlaneEndpoint?.replace(endpoint.host, meant)}`
+      : 'write, for example: controlPlaneEndpoint: 10.87.0.10:6443';
+    yield invalid(ENDPOINT_FIELD, message, fix);
   }
 }
 

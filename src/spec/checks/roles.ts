@@ -61,7 +61,8 @@ function evenMessage(count: number): string {
 /** Control planes have taints, unless they may run workloads. */
 export function* checkWorkers(view: SpecView): Iterable<Finding> {
   if (!view.areRolesKnown || view.machines.length === 0 || view.machines.some(({ role }) => role === 'worker')) return;
-  if (view.spec.allowSchedulingOnControlPlanes === true) return;
+  const isAllowed = view.spec.allowSchedulingOnControlPlanes;
+  if (isAllowed === true || isAllowed === null) return;
   const message = 'there is no worker: the taints of control planes keep ordinary pods away, so workloads stay Pending';
   const fix =
     'write: allowSchedulingOnControlPlanes: true (below spec), or add a machine: { name: worker1, role: worker, local: {} }';

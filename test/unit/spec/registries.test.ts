@@ -41,7 +41,7 @@ describe('registries', () => {
     ['mirrors: { "*": [https://m.example.com] }', 'write, for example: docker.io'],
     [
       'mirrors: { docker.io: { endpoint: [https://m.example.com] } }',
-      'write, for example: docker.io: [ https://mirror.example.com ]',
+      'write your value in this form: docker.io: [ https://mirror.example.com ]',
     ],
     ['caFiles: { "https://registry.example.com:5000": ca.crt }', 'write: registry.example.com:5000: ca.crt'],
     ['credentialFile: ~/.docker/config.json', 'did you mean credentialsFile?'],
@@ -79,7 +79,7 @@ describe('proxies', () => {
     ['https: http://proxy:3128/path, http: http://proxy:3128', ['write: https: http://proxy:3128']],
     [
       'https: "socks5://proxy:1080", http: http://proxy:3128',
-      ['write, for example: https: http://proxy.example.com:3128'],
+      ['write your value in this form: https: http://proxy.example.com:3128'],
     ],
     ['http: http://proxy:3128', ['add the same URL as https']],
     ['noProxy: [.example.com]', ['add, for example: https: http://proxy.example.com:3128']],
@@ -89,7 +89,7 @@ describe('proxies', () => {
     ],
     [`${both}, noProxy: [registry.example.com:5000]`, ['write: registry.example.com']],
     [`${both}, noProxy: [https://registry.example.com]`, ['write: registry.example.com']],
-    [`${both}, noProxy: ["*"]`, ['write, for example: .example.com']],
+    [`${both}, noProxy: ["*"]`, ['write your value in this form: .example.com']],
   ])('%s: %s', (field, expected) => {
     expect(fixes(`proxy: { ${field} }`)).toEqual(expected);
   });

@@ -137,7 +137,7 @@ describe('a fix', () => {
       'keep one document in this file: move the fields of KubeletConfiguration to spec.kubelet, and other documents to files of their own',
     ]);
     const twice = file.replace('"machines"', '"kubelet": { "maxPods": 9 }, "kubelet": { "eventBurst": 9 }, "machines"');
-    expect(problemsOf(twice).map(({ fix }) => fix)).toEqual(['merge the two into one']);
+    expect(problemsOf(twice).map(({ fix }) => fix)).toEqual(['move its fields into the kubelet of line 1']);
   });
 });
 
