@@ -30,7 +30,7 @@ export function healthyMachines(spec: ClusterSpec, observed: Observation): reado
     .filter(canSave);
 }
 
-/** Joins a backup that is already in progress. Throws BACKUP_FAILED, WAIT_TIMED_OUT. */
+/** Joins a backup that is already in progress, unless it is a retry. Throws BACKUP_FAILED, WAIT_TIMED_OUT. */
 export async function runBackupUnit(
   ctx: Context,
   machine: Machine,
@@ -49,6 +49,8 @@ export async function runBackupUnit(
   });
   // The state of an earlier backup means that the unit failed before it could write its own.
   const isNew = isRunning(before) || state?.lastAttempt !== before.state?.lastAttempt;
+  // A retry may only have uploaded an older snapshot.
+  if (isNew && state?.isRetry) return runBackupUnit(ctx, machine, deadlineMs);
   if (state?.outcome === 'ok' && state.archive !== undefined && isNew) return state;
   const why = state?.error ?? 'no reason was recorded; is the unit installed?';
   throw new QuorateError('BACKUP_FAILED', `the backup on ${machine.name} failed: ${why}`, {

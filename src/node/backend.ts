@@ -17,6 +17,8 @@ import ownFiles from './scripts/lib/backup-files.sh';
 import kubeadmFiles from './scripts/lib/backup-files-kubeadm.sh';
 import ownMember from './scripts/lib/defragment-member.sh';
 import kubeadmMember from './scripts/lib/defragment-member-kubeadm.sh';
+import ownJobEtcd from './scripts/lib/job-etcd.sh';
+import kubeadmJobEtcd from './scripts/lib/job-etcd-kubeadm.sh';
 import ownSite from './scripts/lib/renewal-site.sh';
 import kubeadmSite from './scripts/lib/renewal-site-kubeadm.sh';
 
@@ -24,7 +26,9 @@ type ScriptValues = (spec: ClusterSpec, machine: MachineSpec) => Readonly<Record
 
 interface NodeBackend {
   /** The files of scripts/lib/ that the timers' scripts include by these names. */
-  readonly library: Readonly<Record<'backup-etcd' | 'backup-files' | 'defragment-member' | 'renewal-site', string>>;
+  readonly library: Readonly<
+    Record<'backup-etcd' | 'backup-files' | 'defragment-member' | 'job-etcd' | 'renewal-site', string>
+  >;
   readonly checkHaproxyPath: string;
   /** The HTTP statuses of /readyz that HAProxy accepts. */
   readonly readyStatuses: string;
@@ -37,6 +41,7 @@ interface NodeBackend {
   /** What quorate tells its scripts. On kubeadm's hosts they discover it. */
   readonly backupPaths?: ScriptValues;
   readonly renewalConstants?: ScriptValues;
+  readonly jobConstants?: ScriptValues;
 }
 
 const own: NodeBackend = {
@@ -44,6 +49,7 @@ const own: NodeBackend = {
     'backup-etcd': ownEtcd,
     'backup-files': ownFiles,
     'defragment-member': ownMember,
+    'job-etcd': ownJobEtcd,
     'renewal-site': ownSite,
   },
   checkHaproxyPath: `${SCRIPTS_DIR}/check-haproxy`,
@@ -58,6 +64,8 @@ const own: NodeBackend = {
   }),
   ports: servingPorts,
   backupPaths: ownBackupPaths,
+  jobConstants: (spec, machine) =>
+    Object.fromEntries(Object.entries(etcdAccess(spec, machine)).map(([name, value]) => [name.toUpperCase(), value])),
   renewalConstants: (spec, machine) => {
     // Kubelets renew their own certificates.
     const renewed = expectedCertificates(spec, machine).filter(({ kind }) => kind !== 'kubelet');
@@ -70,6 +78,7 @@ const kubeadm: NodeBackend = {
     'backup-etcd': kubeadmEtcd,
     'backup-files': kubeadmFiles,
     'defragment-member': kubeadmMember,
+    'job-etcd': kubeadmJobEtcd,
     'renewal-site': kubeadmSite,
   },
   // The load balancer outlasts `quorate release`, so it needs none of quorate's directories.
@@ -90,17 +99,23 @@ export const nodeBackend = byBackend({ own, kubeadm });
 /** A component lists every path that it can have. */
 export const CHECK_HAPROXY_PATHS: readonly string[] = [own.checkHaproxyPath, kubeadm.checkHaproxyPath];
 
-function ownBackupPaths(spec: ClusterSpec, machine: MachineSpec): Readonly<Record<string, string>> {
-  const isExternal = spec.etcd.topology === 'external';
-  // With external etcd, any member is used, with the API server's client certificate.
+function etcdAccess(spec: ClusterSpec, machine: MachineSpec): Readonly<Record<string, string>> {
+  const isExternal = !etcdMachines(spec).some(({ name }) => name === machine.name);
+  // A machine without a member uses any member, with the API server's client certificate.
   const hosts = isExternal ? etcdMachines(spec).map(({ address }) => address) : ['127.0.0.1'];
   const client = isExternal ? 'apiserver-etcd-client' : 'etcd/healthcheck-client';
   return {
-    etcd_image: etcdImage(spec),
     etcd_endpoints: hosts.map((host) => `https://${hostPort(host, ETCD_CLIENT_PORT)}`).join(' '),
     etcd_cacert: certificatePath('etcd/ca'),
     etcd_cert: certificatePath(client),
     etcd_key: keyPath(client),
+  };
+}
+
+function ownBackupPaths(spec: ClusterSpec, machine: MachineSpec): Readonly<Record<string, string>> {
+  return {
+    etcd_image: etcdImage(spec),
+    ...etcdAccess(spec, machine),
     // Relative to the root directory, as in the archive.
     shared_files: sharedPathsOf(spec, machine)
       .map((path) => path.slice(1))

@@ -1,6 +1,7 @@
 // The backup schedule: cron's fields as systemd's calendar, with a slot for each control plane.
 import { type CronTimes, cronTimes } from '../spec/cron.ts';
 import { timerUnit } from './component.ts';
+import { jobCommands } from './jobs.ts';
 import { PROXY_PATH, SCRIPTS_DIR } from './paths.ts';
 
 export const BACKUP_PATH = `${SCRIPTS_DIR}/backup`;
@@ -65,7 +66,7 @@ After=network-online.target
 
 [Service]
 Type=oneshot
-${hasProxy ? `EnvironmentFile=-${PROXY_PATH}\n` : ''}ExecStart=${BACKUP_PATH} run
+${hasProxy ? `EnvironmentFile=-${PROXY_PATH}\n` : ''}${jobCommands('backup', `${BACKUP_PATH} run`, `${BACKUP_PATH} await`)}
 ExecStopPost=${BACKUP_PATH} record
 TimeoutStartSec=${BACKUP_DEADLINE_S}
 TimeoutStopSec=15

@@ -13,6 +13,7 @@ import { etcdService } from './components/etcd-service.ts';
 import { haproxy } from './components/haproxy.ts';
 import { hardwareProbe } from './components/hardware-probe.ts';
 import { hostKernel, lateSysctls } from './components/host-kernel.ts';
+import { jobRetries } from './components/job-retries.ts';
 import { keepalived } from './components/keepalived.ts';
 import { kubelet } from './components/kubelet.ts';
 import { machineFiles } from './components/machine-files.ts';
@@ -52,6 +53,7 @@ export const CATALOGUE: readonly Component[] = [
   containerShutdown,
   csrApproval,
   shellProfile,
+  jobRetries,
   certificateRenewal,
   backup,
   machineFiles,

@@ -3,6 +3,7 @@ import type { CgroupFacts } from './cgroup-facts.ts';
 import type { EndpointFacts } from './endpoint-facts.ts';
 import type { HardwareReport } from './hardware-report.ts';
 import type { HostFacts } from './host-facts.ts';
+import type { JobName, JobRecord } from './jobs.ts';
 import type { AdoptedMark, Layout } from './layout.ts';
 
 /** Installed programs by path, as JSON. */
@@ -52,7 +53,10 @@ export interface BackupState {
   readonly archive?: string;
   /** Size of that archive. */
   readonly sizeBytes?: number;
+  /** While a retry runs, that of the attempt before it. */
   readonly error?: string;
+  /** The attempt is an automatic retry, which may only upload an earlier snapshot. */
+  readonly isRetry?: boolean;
 }
 
 /** A backup that a control plane has made. */
@@ -78,7 +82,7 @@ export interface RehearsalState {
 /** The last renewal of certificates, written by scripts/renew-certificates.sh. Times are ISO 8601. */
 export interface RenewalState {
   readonly lastAttempt: string;
-  /** postponed: the cluster was unhealthy or being changed. The timer tries again the next day. */
+  /** postponed: the cluster was unhealthy or being changed. It is retried. */
   readonly outcome: 'ok' | 'failed' | 'postponed';
   /** kubeadm's names. */
   readonly renewed: readonly string[];
@@ -228,6 +232,8 @@ export interface MachineFacts extends CgroupFacts, HardwareReport {
   readonly backupCopy?: SuccessfulBackup;
   readonly rehearsal?: RehearsalState;
   readonly renewal?: RenewalState;
+  /** The scheduled jobs that are running or have failed. */
+  readonly jobs?: Readonly<Partial<Record<JobName, JobRecord>>>;
 }
 
 /** Paths of installed programs that were deleted or changed. */

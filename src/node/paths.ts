@@ -119,6 +119,10 @@ export const BACKUP_STATE_DIR = '/var/lib/quorate/backup';
 export const PLAIN_SNAPSHOTS = '/var/lib/quorate/snapshots/before-v*.db* /var/lib/quorate/restore/snapshot.db';
 /** RenewalState as JSON. */
 export const RENEWAL_STATE_PATH = '/var/lib/quorate/renewal/state.json';
+/** NAME.json (JobRecord) for each scheduled job that is running or has failed. */
+export const JOBS_DIR = '/var/lib/quorate/jobs';
+/** Where systemd notes when a persistent timer has fired. */
+export const TIMER_STAMPS = '/var/lib/systemd/timers';
 /** Metrics that quorate's own node exporter reads. They are in memory, so that a hung disk blocks no scrape. */
 export const MACHINE_METRICS_DIR = '/run/quorate-metrics';
 /** Those that must outlast a reboot. */

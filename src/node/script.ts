@@ -25,12 +25,15 @@ import foreign from './scripts/lib/foreign.sh';
 import hardwareReport from './scripts/lib/hardware-report.sh';
 import hostFacts from './scripts/lib/host-facts.sh';
 import hostSettings from './scripts/lib/host-settings.sh';
+import jobLock from './scripts/lib/job-lock.sh';
+import jobRecord from './scripts/lib/job-record.sh';
 import keptVolumes from './scripts/lib/kept-volumes.sh';
 import kernel from './scripts/lib/kernel.sh';
 import kubeletSetting from './scripts/lib/kubelet-setting.sh';
 import layout from './scripts/lib/layout.sh';
 import lease from './scripts/lib/lease.sh';
 import lock from './scripts/lib/lock.sh';
+import lockHolder from './scripts/lib/lock-holder.sh';
 import machineFiles from './scripts/lib/machine-files.sh';
 import metrics from './scripts/lib/metrics.sh';
 import movedPeers from './scripts/lib/moved-peers.sh';
@@ -85,12 +88,15 @@ const LIBRARY: Readonly<Record<string, string>> = {
   'hardware-report': hardwareReport,
   'host-facts': hostFacts,
   'host-settings': hostSettings,
+  'job-lock': jobLock,
+  'job-record': jobRecord,
   'kept-volumes': keptVolumes,
   kernel,
   'kubelet-setting': kubeletSetting,
   layout,
   lease,
   lock,
+  'lock-holder': lockHolder,
   'machine-files': machineFiles,
   metrics,
   'moved-peers': movedPeers,

@@ -39,7 +39,6 @@ export const RELEASE_CONSTANTS = {
     'added-packages backup endpoint kubeadm last-good metrics rehearsal renewal restore restored.json written',
   ADDED_DIRECTORIES: [SCRIPTS_DIR, TEXTFILE_METRICS_DIR, dirname(TEXTFILE_METRICS_DIR), '/var/cache/quorate'].join(' '),
   UNFINISHED_MARKS: `${MARKS_DIR}/joining ${MARKS_DIR}/upgrading* ${STOPPED_MANIFEST_PREFIX}* ${ENDPOINT_PENDING_DIR}/*`,
-  TIMER_STAMPS: '/var/lib/systemd/timers',
 } as const;
 
 const SCRIPT = renderScript(script, RELEASE_CONSTANTS);

@@ -38,7 +38,7 @@ interface HealthFlags {
 export const command: CommandDefinition = {
   kind: 'Health',
   description:
-    "For scripts. Checks an ordered list of conditions, from machines, etcd and API servers to Services and DNS, and shows the evidence for each. Notes name unavailable APIServices, pods without the retry rules, and what would break at a machine's next reboot. After a node has started, --wait also waits for pods that are starting. If --wait makes no progress, it shows the cause that quorate diagnose finds. The exit code is 0 when all conditions hold, 7 when one fails, and 12 when none fails but one could not be decided. --timeout ends the command, also during --wait: it then shows what it has read, and never exits with 0.",
+    "For scripts. Checks an ordered list of conditions, from machines, etcd and API servers to Services and DNS, and shows the evidence for each. Notes name unavailable APIServices, pods without the retry rules, and what would break at a machine's next reboot. After a node has started, --wait also waits for pods that are starting. It waits for a failed backup while its machine retries it. If --wait makes no progress, it shows the cause that quorate diagnose finds. The exit code is 0 when all conditions hold, 7 when one fails, and 12 when none fails but one could not be decided. --timeout ends the command, also during --wait: it then shows what it has read, and never exits with 0.",
   examples: [
     ['quorate health', 'check once'],
     ['quorate health --wait 5m', 'wait until all conditions hold, for up to five minutes'],
@@ -95,6 +95,7 @@ export async function health(ctx: Context, spec: ClusterSpec, options: HealthOpt
       successes,
       observeCluster: (own) => inspect(own, fleet, { progress }),
       needsAnswers: true,
+      awaitsRetries: true,
     });
   const first = await awaitConditions();
   const hasWaited = isHealthy(first) && (await awaitStartup(ctx, fleet, first.observed, unscaled(leftMs())));

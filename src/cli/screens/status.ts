@@ -7,6 +7,7 @@ import { toleranceCaveats } from '../../cluster/failover/describe.ts';
 import type { CheckedCondition } from '../../cluster/health/condition.ts';
 import type { Situation } from '../../cluster/health/finding.ts';
 import { STEP_LABELS } from '../../cluster/next-step.ts';
+import { withRetry } from '../../cluster/observe/job-retries.ts';
 import { describePendingJoins } from '../../cluster/pending-joins.ts';
 import { poweredOffText } from '../../cluster/powered-off.ts';
 import type { BackupReport, EtcdRow, StatusReport } from '../../cluster/status.ts';
@@ -240,9 +241,9 @@ function backupLines({ backups, backupKey }: ShownStatus, theme: Theme): string[
   if (!isKnown) return [`${style.yellow('unknown')}: no control plane is reachable; backups are stored ${where}`];
   return [
     ...newestBackupLines(backups, where, style),
-    ...failures.map(({ machine, ageMs, error }) => {
+    ...failures.map(({ machine, ageMs, ...failure }) => {
       const when = ageMs === undefined ? '' : `, ${age(ageMs)} ago,`;
-      return style.red(`the last backup on ${machine}${when} failed: ${error}`);
+      return style.red(`the last backup on ${machine}${when} failed: ${withRetry(failure)}`);
     }),
     ...(running.length === 0
       ? []

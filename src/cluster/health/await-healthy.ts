@@ -58,6 +58,8 @@ export interface HealthWaitOptions {
   readonly mayMissMachines?: boolean;
   /** true: a condition that could not be decided is waited for too. */
   readonly needsAnswers?: boolean;
+  /** true: a failed backup is waited for too, while its machine retries it. */
+  readonly awaitsRetries?: boolean;
   /** A fresh observation to use for the first check. */
   readonly seen?: Observation;
   /** Observes the whole cluster. */
@@ -190,11 +192,13 @@ async function judge(
 ): Promise<Health> {
   const isPartial = Object.values(whole.machines).some(({ facts }) => facts === undefined);
   const wanted = isPartial && options.mayMissMachines ? SERVES : PRESENT;
+  const retried = HEALTH_CONDITIONS.filter(({ isRetried }) => options.awaitsRetries && isRetried?.(fleet.spec, whole));
+  const isAwaited = ({ id }: CheckedCondition) => wanted.includes(id) || retried.some((one) => one.id === id);
   const healthOf = (observed: Observation): Health => {
     const conditions = evaluate(HEALTH_CONDITIONS, fleet.spec, observed);
     const open = options.needsAnswers ? conditions.filter(({ unchecked }) => unchecked) : [];
     const found = failing(conditions, fleet.spec, observed, options);
-    const failed = (found.length > 0 ? found : open).filter(({ id }) => wanted.includes(id));
+    const failed = (found.length > 0 ? found : open).filter(isAwaited);
     return { observed, conditions, failed };
   };
   const health = healthOf(whole);

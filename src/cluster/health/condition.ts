@@ -82,6 +82,8 @@ export interface Condition extends OfPart {
   readonly needsKubeOnly?: boolean;
   /** True if the condition is about a past event. No run can fix it, so no run waits for it. */
   readonly isAboutPast?: boolean;
+  /** True while machines repair such a failure by themselves. `health --wait` waits for that. */
+  readonly isRetried?: (spec: ClusterSpec, observed: Observation) => boolean;
   /** A change that succeeded reports a failure of this condition, and does not fail because of it. */
   readonly isReportedOnly?: boolean;
   /** A cluster that it is false for does not list the condition. */

@@ -15,6 +15,7 @@ import { COMPONENT_LEASES } from '../kube/read.ts';
 import { nodesWithoutNetwork } from '../kube/without-network.ts';
 import { clusterBackups } from '../observe/backup-attempts.ts';
 import { clocksOf, MAX_CLOCK_SKEW_MS } from '../observe/clocks.ts';
+import { withRetry } from '../observe/job-retries.ts';
 import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
 import type { Observation } from '../observe/observed.ts';
 import { ADDON_CONDITIONS } from './addon-checks.ts';
@@ -59,11 +60,15 @@ export const backupsRecent: Condition = {
   id: 'backups',
   title: 'backups are made',
   isAboutPast: true,
+  isRetried: (spec, { machines, takenAtMs }) => {
+    const { failures } = clusterBackups(spec, machines, takenAtMs);
+    return failures.length > 0 && failures.every(({ retry }) => retry !== undefined && retry.state !== 'exhausted');
+  },
   check: (spec, observed) => {
     const { machines, takenAtMs } = observed;
     const { unread, newest, failures, sinceMs } = clusterBackups(spec, machines, takenAtMs);
     if (failures.length > 0)
-      return failedWith(failures.map(({ machine, error }) => problemOn(machine, `${machine}: ${error}`)));
+      return failedWith(failures.map((one) => problemOn(one.machine, `${one.machine}: ${withRetry(one)}`)));
     // Allows one missed backup. The extra hour covers each machine's delay and the backup itself.
     const limitMs = 2 * cronPeriodMs(spec.etcd.snapshots.schedule) + HOUR_MS;
     const ageMs = newest === undefined ? Number.POSITIVE_INFINITY : takenAtMs - Date.parse(newest.takenAt);

@@ -4,6 +4,7 @@ import { BACKUP_SERVICE } from '../../node/backup-units.ts';
 import type { BackupState, MachineFacts, RehearsalState, SuccessfulBackup } from '../../node/facts.ts';
 import { RECIPIENTS_PATH } from '../../node/paths.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
+import { type JobRetry, retryOf } from './job-retries.ts';
 
 export type MachineObservations = Readonly<Record<string, { readonly facts?: MachineFacts } | undefined>>;
 
@@ -13,6 +14,8 @@ export interface FailedBackup {
   /** ISO 8601; absent if the attempt ended before it could record its time. */
   readonly at?: string;
   readonly error: string;
+  /** Absent if the machine does not retry by itself, as before the first `up` of this release. */
+  readonly retry?: JobRetry;
 }
 
 export interface ClusterBackups {
@@ -32,6 +35,7 @@ export interface ClusterBackups {
 
 /** The unit and its state file are read at different moments, and the file is written after the unit starts. */
 const RACE_MS = 30_000;
+const INTERRUPTED = 'the backup was interrupted: the machine lost power, or was killed';
 
 export function clusterBackups(spec: ClusterSpec, machines: MachineObservations, nowMs: number): ClusterBackups {
   const seen = controlPlanes(spec).flatMap(({ name }) => {
@@ -50,7 +54,10 @@ export function clusterBackups(spec: ClusterSpec, machines: MachineObservations,
     ({ at }) => at,
   );
   const since = seen.flatMap(({ facts }) => facts.files[RECIPIENTS_PATH]?.mtimeMs ?? []);
-  const failures = seen.flatMap(({ name, facts }) => failureOf(name, facts, nowMs));
+  const failures = seen.flatMap(({ name, facts }) => {
+    const retry = retryOf('backup', facts);
+    return failureOf(name, facts, nowMs).map((failure) => ({ ...failure, ...(retry && { retry }) }));
+  });
   const hasFailed = new Set(failures.map(({ machine }) => machine));
   return {
     unread: controlPlanes(spec).flatMap(({ name }) => (machines[name]?.facts === undefined ? [name] : [])),
@@ -74,12 +81,14 @@ function madeBy(machine: string, state: BackupState | undefined): SuccessfulBack
   return [{ machine, takenAt: state.lastSuccess, archive: state.archive, sizeBytes: state.sizeBytes ?? 0 }];
 }
 
-function failureOf(machine: string, { backup, units }: MachineFacts, nowMs: number): FailedBackup[] {
+function failureOf(machine: string, { backup, units, jobs }: MachineFacts, nowMs: number): FailedBackup[] {
   const unit = units[BACKUP_SERVICE]?.state ?? 'inactive';
   const at = backup === undefined ? {} : { at: backup.lastAttempt };
   if (backup?.outcome === 'failed') return [{ machine, ...at, error: backup.error ?? 'no reason was recorded' }];
   if (unit === 'failed') return [{ machine, ...at, error: `${BACKUP_SERVICE} failed without recording a reason` }];
-  const isOver = backup?.outcome === 'running' && unit === 'inactive';
-  if (!isOver || nowMs - Date.parse(backup.lastAttempt) < RACE_MS) return [];
-  return [{ machine, ...at, error: 'the backup was interrupted: the machine lost power, or was killed' }];
+  if (backup?.outcome !== 'running') return [];
+  // A failure stands until a retry has succeeded.
+  const isRetried = backup.isRetry === true || (jobs?.backup?.attempts ?? 0) > 1;
+  if (unit !== 'inactive') return isRetried ? [{ machine, ...at, error: backup.error ?? INTERRUPTED }] : [];
+  return isRetried || nowMs - Date.parse(backup.lastAttempt) >= RACE_MS ? [{ machine, ...at, error: INTERRUPTED }] : [];
 }

@@ -22,6 +22,7 @@ import type {
 import { STABLE_MS } from '../../node/facts.ts';
 import { type HardwareReport, parseHardwareReport } from '../../node/hardware-report.ts';
 import { parseHostFacts } from '../../node/host-facts.ts';
+import type { JobRecord } from '../../node/jobs.ts';
 import { OBSERVED_MODULES, OBSERVED_SYSCTLS } from '../../node/kernel-settings.ts';
 import { parseAdoptedMark, parseLayout } from '../../node/layout.ts';
 import { renderScript } from '../../node/script.ts';
@@ -59,7 +60,10 @@ const backupState: z.ZodType<BackupState> = z.object({
   archive: z.string().exactOptional(),
   sizeBytes: z.number().exactOptional(),
   error: z.string().exactOptional(),
+  isRetry: z.boolean().exactOptional(),
 });
+
+const jobRecord: z.ZodType<JobRecord> = z.object({ attempts: z.number(), retryAt: z.iso.datetime().exactOptional() });
 
 /** See RehearsalState. */
 const rehearsalState: z.ZodType<RehearsalState> = z.object({
@@ -210,6 +214,7 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     ...(facts.envoy === undefined ? {} : { hasEnvoy: facts.envoy === 'yes' }),
     ...parseEndpointFacts(of('endpoint')),
     ...parseBackup(of('backup')),
+    ...parseJobs(of('job')),
   };
 }
 
@@ -260,6 +265,14 @@ function parseBackup(records: string[][]): Pick<MachineFacts, 'backup' | 'backup
     ...(copy.success ? { backupCopy: copy.data } : {}),
     ...(rehearsal.success ? { rehearsal: rehearsal.data } : {}),
   };
+}
+
+function parseJobs(records: string[][]): Pick<MachineFacts, 'jobs'> {
+  const jobs = records.flatMap(([file = '', data = '']) => {
+    const record = jobRecord.safeParse(parseJson(fromBase64(data)));
+    return record.success ? [[file.replace(/\.json$/, ''), record.data] as const] : [];
+  });
+  return jobs.length === 0 ? {} : { jobs: Object.fromEntries(jobs) };
 }
 
 /** Ignores a truncated state, for example after a full disk. */

@@ -10,6 +10,7 @@ export interface Note {
   readonly id:
     | 'diagnosed'
     | 'host-clock'
+    | 'job-unfinished'
     | 'ca-expiring'
     | 'ca-differs'
     | 'ca-unchecked'

@@ -23,6 +23,7 @@ import { unusableServices } from '../../cluster/health/service-access.ts';
 import { faultyStandbys } from '../../cluster/health/standbys.ts';
 import { type NextStep, repairWith, repairWithUp } from '../../cluster/next-step.ts';
 import { clusterBackups } from '../../cluster/observe/backup-attempts.ts';
+import { withRetry } from '../../cluster/observe/job-retries.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { findByName } from '../../core/per-object.ts';
@@ -249,13 +250,13 @@ const lostOthers: SituationRule = (spec, observed) => {
     });
 };
 
-/** A backup that was due during an outage stays failed until that machine's next one, hours later. */
+/** The command is for those who do not want to wait for a retry, and for a backup that has none left. */
 const failedBackups: SituationRule = (spec, { machines, takenAtMs }) =>
-  clusterBackups(spec, machines, takenAtMs).failures.map(({ machine, error }) => ({
+  clusterBackups(spec, machines, takenAtMs).failures.map(({ machine, ...failure }) => ({
     id: 'backups-failing',
     machine,
     title: `the last backup of ${machine} failed`,
-    found: [error],
+    found: [withRetry(failure)],
     explains: explainsOn([machine], ['backups']),
     kind: 'repair',
     does: 'makes a new backup there; fix the cause first if it still holds',

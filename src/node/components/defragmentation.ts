@@ -3,6 +3,7 @@
 import { nodeBackend } from '../backend.ts';
 import { type Component, type NodeInput, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
+import { jobCommands } from '../jobs.ts';
 import { SCRIPTS_DIR } from '../paths.ts';
 import { sandboxIn } from '../sandbox.ts';
 import { renderScript } from '../script.ts';
@@ -53,7 +54,9 @@ Description=quorate: free the unused space in etcd's files
 
 [Service]
 Type=oneshot
-ExecStart=${SCRIPT_PATH}
+${jobCommands('defragment-etcd', SCRIPT_PATH)}
+# Postponed.
+SuccessExitStatus=75
 TimeoutStartSec=infinity
 TimeoutStopSec=15
 ${sandboxIn(spec, { capabilities: [], writes: 'state', hasNetwork: true, memory: '256M' })}`;

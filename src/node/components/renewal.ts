@@ -7,6 +7,7 @@ import { nodeBackend } from '../backend.ts';
 import { renderTimerScript } from '../company-ca.ts';
 import { type Component, type NodeInput, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
+import { jobCommands } from '../jobs.ts';
 import { KUBEADM_CERTIFICATES } from '../kubeadm-pki.ts';
 import { RENEWAL_STATE_PATH, SCRIPTS_DIR } from '../paths.ts';
 import { sandboxIn } from '../sandbox.ts';
@@ -91,7 +92,7 @@ ${nodeBackend(spec).renewalConditions}
 [Service]
 Type=oneshot
 EnvironmentFile=${RENEW_ENVIRONMENT_PATH}
-ExecStart=${RENEW_PATH}
+${jobCommands('renew-certificates', RENEW_PATH)}
 TimeoutStartSec=600
 TimeoutStopSec=15
 ${sandboxIn(spec, { capabilities: CAPABILITIES, writes: 'anywhere', hasNetwork: true, memory: '512M' })}`;

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Written by quorate. `backup run` makes a backup, `backup record` notes how an attempt ended (ExecStopPost).
+# Written by quorate. `backup await` waits for etcd (ExecStartPre), `backup run` makes a backup, and `backup record`
+# notes how an attempt ended (ExecStopPost).
 # shellcheck disable=SC2154 # the configuration sets the variables in lower case
 set -eu
 . lib/delete.sh
@@ -20,6 +21,8 @@ work=$(realpath -ms -- "$directory/.quorate-backup-$machine")
 ours="$cluster-????????T??????Z-*"
 # The container of a second etcd (read_snapshot_keys).
 copy=quorate-backup
+# Names the backup that is in $directory, until it is in the bucket too.
+unsent=$state/unsent
 
 fail() {
   printf '%s\n' "$*" >&2
@@ -74,7 +77,7 @@ record() {
   if [ "$(jq -r .outcome "$state/state.json" 2>/dev/null)" != running ]; then
     # The attempt has recorded its own outcome, unless it was killed before it could record its start.
     case ${SERVICE_RESULT:-success} in success|exit-code) exit 0 ;; esac
-    put_state '.lastAttempt = (now | floor | todate) | .outcome = "running"'
+    put_state '.lastAttempt = (now | floor | todate) | .outcome = "running" | del(.isRetry)'
   fi
   case ${SERVICE_RESULT:-unknown} in
     timeout) why='timed out' ;;
@@ -102,7 +105,9 @@ has_cluster() {
 }
 
 # The timer fires before etcd runs: during `up`, and at boot for a missed backup. After the timeout, the attempt fails.
-await_cluster() {
+await() {
+  # Not TRIGGER_UNIT, which the systemd of Ubuntu 22.04 does not set.
+  [ "$(systemctl show --value -p SubState "$BACKUP_TIMER")" = running ] || return 0
   tries=$((60 * TIME_FACTOR))
   until [ "$tries" -eq 0 ] || { has_recipient && has_cluster 2>/dev/null; }; do
     tries=$((tries - 1))
@@ -111,14 +116,14 @@ await_cluster() {
 }
 
 run() {
-  # Not TRIGGER_UNIT, which the systemd of Ubuntu 22.04 does not set.
-  [ "$(systemctl show --value -p SubState "$BACKUP_TIMER")" != running ] || await_cluster
   install -d -m 0700 "$state"
   exec 9>> "$state/lock"
   flock -w $((60 * TIME_FACTOR)) 9 || fail 'another backup is in progress on this machine'
   delete_trees "$stage"
   install -d -m 0700 "$stage"
-  put_state '.lastAttempt = (now | floor | todate) | .outcome = "running" | del(.error)'
+  # A retry keeps the last error until it has succeeded.
+  put_state '.lastAttempt = (now | floor | todate) | .outcome = "running"
+    | if env.QUORATE_JOB_IS_RETRY then .isRetry = true else del(.isRetry, .error) end'
   code=0
   # A process of its own, so that its first failing command ends it, but not this one.
   "$0" attempt 2> "$stage/stderr" || code=$?
@@ -377,7 +382,9 @@ drop_leftovers() {
   done
 }
 
-attempt() {
+# Sets $name.
+make_archive() {
+  rm -f "$unsent"
   has_recipient ||
     fail "$etc/recipients names no recipient for $SEAL, so no key could decrypt a backup; run: quorate backup key create"
   [ -d "$directory" ] || install -d -m 0700 "$directory"
@@ -415,16 +422,28 @@ attempt() {
   mv "$work/label" "$directory/$name.json"
   sync_directories "$directory"
   delete_trees "$work"
+}
+
+# Sets $name. A new snapshot for each retry would fill the disk while the bucket is down.
+has_unsent() {
+  name=$(cat "$unsent" 2>/dev/null) && sum=$(jq -er .sha256 "$directory/$name.json" 2>/dev/null) &&
+    [ "$sum" = "$(sha256sum "$directory/$name$SUFFIX" 2>/dev/null | cut -c 1-64)" ]
+}
+
+attempt() {
+  if [ -z "${QUORATE_JOB_IS_RETRY:-}" ] || ! has_unsent; then make_archive; fi
   if [ -n "$remote" ]; then
+    echo "$name" > "$unsent"
     bucket copyto "$directory/$name$SUFFIX" "$remote/$name$SUFFIX"
     bucket copyto "$directory/$name.json" "$remote/$name.json"
   fi
   cp "$directory/$name.json" "$stage/made"
   prune_directory
   [ -z "$remote" ] || prune_bucket
+  rm -f "$unsent"
 }
 
 case ${1:-} in
-  run|record|attempt) "$1" ;;
-  *) fail 'usage: backup run|record' ;;
+  await|run|record|attempt) "$1" ;;
+  *) fail 'usage: backup await|run|record' ;;
 esac

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Written by quorate. Frees the unused space in etcd's files. Each machine with a member starts it at the same time,
-# and the leader's machine does the work for all: one member after the other, its own last.
+# and the leader's machine does the work for all: one member after the other, its own last. A retry does the work
+# wherever the leader is by then. Exits with 75 if it is postponed.
 set -u
 . lib/lock.sh
 . lib/defragment-member.sh
@@ -48,7 +49,8 @@ EOT
 
 # defragment ID NAME URL: returns once the member is as good as the others again.
 defragment() {
-  can_spare "$1" || stop "$2 is not defragmented: without it, etcd would have no quorum"
+  # With fewer than three members, waiting does not help.
+  can_spare "$1" || stop "$2 is not defragmented: without it, etcd would have no quorum" $((total < 3 ? 0 : 75))
   before=$size
   ask "$3" defrag --command-timeout="${DEFRAG_DEADLINE_S}s" >/dev/null || stop "$2 could not be defragmented" 1
   read -r _ _ _ goal <<EOT
@@ -66,12 +68,16 @@ EOT
   echo "$2: $((before / 1048576)) MiB before, $((after / 1048576)) MiB now"
 }
 
-case $(status $own) in leader*) ;; *) stop "skipped: the etcd leader's machine defragments all members" ;; esac
+case $(status $own) in
+  leader*) ;;
+  follower*) [ -n "${QUORATE_JOB_IS_RETRY:-}" ] || stop "skipped: the etcd leader's machine defragments all members" ;;
+  *) stop "postponed: this machine's etcd member is down, or has no leader" 75 ;;
+esac
 
 lock_id="defragmentation-$(cat /proc/sys/kernel/random/uuid)"
 holder=$(printf '{"id":"%s","who":"root@%s","verb":"defragmentation (its timer)","process":{"pid":%d}}' \
   "$lock_id" "$(cat /proc/sys/kernel/hostname)" $$)
-lock take "$lock_id" "$holder" >/dev/null || stop "skipped until next week: an operator is changing the cluster"
+lock take "$lock_id" "$holder" >/dev/null || stop "postponed: an operator is changing the cluster" 75
 heartbeat() {
   # systemd would wait for a sleep that outlives the script.
   trap 'kill $!; wait; exit' TERM
@@ -85,12 +91,14 @@ trap 'exit 1' HUP INT TERM
 alarms=$(ask $own alarm list) || stop "etcd does not answer" 1
 [ -z "$alarms" ] || stop "etcd has raised an alarm, see quorate etcd status: $alarms" 1
 
-heir='' leader=''
 members=$(voters)
-leader_url=$own
+leader=$(echo "$members" | while read -r id name url; do
+  case $(status "$url") in leader*) echo "$id $name $url"; break ;; esac
+done)
+[ -n "$leader" ] || stop "postponed: the etcd leader does not respond" 75
+heir='' leader_url=${leader##* }
 while read -r id name url; do
   case $(status "$url") in
-    leader*) leader="$id $name $url" ;;
     follower*)
       heir=$id
       ! is_worth_it "$url" || defragment "$id" "$name" "$url"
@@ -101,8 +109,8 @@ $members
 EOT
 
 # The leader hands over first: an election would stop all writes for a second.
-if [ -n "$leader" ] && [ -n "$heir" ] && is_worth_it $own; then
-  ask $own move-leader "$heir" >/dev/null || stop "the leader could not transfer leadership" 1
+if [ -n "$heir" ] && is_worth_it "$leader_url"; then
+  ask "$leader_url" move-leader "$heir" >/dev/null || stop "the leader could not transfer leadership" 1
   leader_url=$(echo "$members" | awk -v id="$heir" '$1 == id { print $3 }')
   # shellcheck disable=SC2086 # three words
   defragment $leader

@@ -287,6 +287,7 @@ encoded 'backup\tstate' "$BACKUP_STATE_DIR/state.json"
 encoded 'backup\trehearsal' "$BACKUP_STATE_DIR/rehearsal.json"
 encoded 'backup\tcopy' "$BACKUP_STATE_DIR/copy.json"
 encoded renewal "$RENEWAL_STATE_PATH"
+for file in "$JOBS_DIR"/*.json; do encoded "job\t${file##*/}" "$file"; done
 encoded binaries "$BINARIES_STAMP"
 [ -f "$MACHINES_PATH" ] && while read -r name address _; do printf 'admitted\t%s\t%s\n' "$name" "$address"; done < "$MACHINES_PATH"
 [ -z "${NEXT_BOOT-}" ] || sh -c "$NEXT_BOOT" 2>/dev/null

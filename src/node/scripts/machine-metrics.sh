@@ -80,7 +80,7 @@ publish certificates
 metrics_of() {
   [ ! -f "$1" ] || jq -r '
     def time: sub("\\.[0-9]+"; "") | fromdateiso8601;
-    def success: .outcome | values | if . == "failed" then 0 else 1 end;
+    def success: select(.outcome) | if .outcome == "failed" or (.outcome == "running" and .isRetry) then 0 else 1 end;
     '"$2" "$1" 2>/dev/null
 }
 {

@@ -11,10 +11,13 @@ umask 077
 days=${RENEW_BELOW_DAYS:-$DEFAULT_RENEW_BELOW_DAYS}
 began=$(date -u +%Y-%m-%dT%H:%M:%SZ)
 renewed=
+# The certificates of a run that was cut short. They may be new, while a program still has the old ones in memory.
+unfinished=$RENEWAL_STATE_PATH.unfinished
 
 # finish OUTCOME [REASON]: records the outcome for `quorate certs check`, and exits.
 finish() {
   mkdir -p "$(dirname "$RENEWAL_STATE_PATH")"
+  [ "$1" = postponed ] || rm -f "$unfinished"
   jq -n --arg at "$began" --arg outcome "$1" --arg error "${2:-}" --arg renewed "$renewed" \
     '{lastAttempt: $at, outcome: $outcome, renewed: ($renewed | split(" ") | map(select(. != "")))}
      + if $error == "" then {} else {error: $error} end' > "$RENEWAL_STATE_PATH.new" &&
@@ -26,16 +29,19 @@ finish() {
 }
 
 # Each line of CERTIFICATES has a name as kubeadm knows it, a path and the CA.
-due='' urgent='' keyless=''
+due='' urgent='' keyless='' wrong_key=''
 while read -r name file issuer; do
-  [ -f "$file" ] && expires_within "$file" "$days" || continue
+  [ -f "$file" ] || continue
+  expires_within "$file" "$days" || grep -qsxF "$name" "$unfinished" || continue
   if ! can_renew "$file" "$issuer"; then keyless="$keyless $name"; continue; fi
   due="$due $name"
   ! expires_within "$file" "$URGENT_BELOW_DAYS" || urgent="a certificate expires within $URGENT_BELOW_DAYS days"
-  ! has_other_key "$file" || urgent="$file does not match its key"
+  ! has_other_key "$file" || urgent="$file does not match its key" wrong_key=yes
 done <<EOT
 $CERTIFICATES
 EOT
+# Only a question, from `job retry`.
+if [ "${1:-}" = has-wrong-key ]; then [ -n "$wrong_key" ]; exit; fi
 if [ -z "$due" ]; then
   [ -z "$keyless" ] || report_keyless "$keyless"
   [ -n "$keyless" ] || echo "no certificate expires within $days days"
@@ -74,6 +80,8 @@ give_up() {
   finish failed "$1"
 }
 prepare_renewal || finish failed "cannot write below $kubernetes"
+# shellcheck disable=SC2086 # a list
+mkdir -p "${unfinished%/*}" && printf '%s\n' $due > "$unfinished"
 while read -r name file issuer; do
   case " $due " in *" $name "*) ;; *) continue ;; esac
   output=$(renew "$name" "$file" "$issuer" 2>&1 </dev/null) ||

@@ -28,6 +28,7 @@ import {
 useDirectories();
 
 const BY_TIMER = { TIMER_STATE: 'running' };
+const AS_RETRY = { QUORATE_JOB_IS_RETRY: 'yes' };
 
 describe.skipIf(missing.length > 0)(`a backup (needs ${tools.join(', ')})`, () => {
   it('holds everything in order, encrypted, with a label that is readable without decrypting', () => {
@@ -176,7 +177,8 @@ esac
     renameSync(join(dir, path), join(dir, 'late'));
     put(path, meanwhile, 0o755);
     put('bin/sleep', `mv ${dir}/late ${dir}/${path}\n`, 0o755);
-    expect(backup('run', BY_TIMER)).toMatchObject({ status: 0 });
+    expect(backup('await', BY_TIMER)).toMatchObject({ status: 0 });
+    expect(backup('run')).toMatchObject({ status: 0 });
     expect([state().outcome, names().length]).toEqual(['ok', 2]);
   });
 
@@ -187,7 +189,8 @@ esac
     setUp();
     put('etc/quorate/backup/recipients', '');
     put('bin/sleep', `touch ${dir}/waited\n`, 0o755);
-    backup('run', variables);
+    expect(backup('await', variables)).toMatchObject({ status: 0 });
+    backup('run');
     expect(state()).toMatchObject({ outcome: 'failed', error: expect.stringContaining('names no recipient') });
     expect(existsSync(join(dir, 'waited'))).toBe(hasWaited);
   });
@@ -252,6 +255,44 @@ esac
     backup('run');
     expect(state().error).toMatch(/not enough space in .*: \d+ MiB free, 64 MiB needed/);
     expect(names()).toEqual([`${old}.json`, `${old}.tar.age`, 'ballast', 'more'].sort());
+  });
+});
+
+describe.skipIf(missing.length > 0)('the retry of a failed upload', () => {
+  /** Returns the name of the archive that is only on the machine. */
+  function failUpload(): string {
+    setUp({ bucket: true, save: `echo >> ${dir}/snapshots; printf snapshot > "$3"` });
+    renameSync(join(dir, 'bin/rclone'), join(dir, 'rclone'));
+    put('bin/rclone', `#!/bin/sh\ncp ${dir}/state/state.json ${dir}/meanwhile\necho refused >&2\nexit 1\n`, 0o755);
+    backup('run');
+    return names()[1] ?? expect.fail('no archive');
+  }
+  const repairBucket = () => renameSync(join(dir, 'rclone'), join(dir, 'bin/rclone'));
+  const snapshots = () => readFileSync(join(dir, 'snapshots'), 'utf8').length;
+
+  it('sends the same archive, and keeps the error until it has', () => {
+    const archive = failUpload();
+    backup('run', AS_RETRY);
+    const meanwhile = JSON.parse(readFileSync(join(dir, 'meanwhile'), 'utf8'));
+    expect(meanwhile).toMatchObject({ outcome: 'running', isRetry: true, error: 'refused' });
+    repairBucket();
+    expect(backup('run', AS_RETRY)).toMatchObject({ status: 0 });
+    expect([snapshots(), names(join(dir, 's3/b/p'))]).toEqual([1, names()]);
+    expect([state().outcome, state().archive, state().error]).toEqual(['ok', archive, undefined]);
+  });
+
+  it('takes a new snapshot if that archive is damaged', () => {
+    writeFileSync(join(directory, failUpload()), 'rotten');
+    repairBucket();
+    expect(backup('run', AS_RETRY)).toMatchObject({ status: 0 });
+    expect(snapshots()).toBe(2);
+  });
+
+  it('is replaced by the next regular backup', () => {
+    failUpload();
+    repairBucket();
+    backup('run');
+    expect([snapshots(), state().isRetry]).toEqual([2, undefined]);
   });
 });
 

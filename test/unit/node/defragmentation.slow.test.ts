@@ -10,6 +10,7 @@ import { makeSpec } from '../../helpers/spec.ts';
 import { fileOf, filesOn, machineOf } from './helpers.ts';
 
 const MIB = 1024 ** 2;
+const POSTPONED = 75;
 const spec = makeSpec();
 const SCRIPT = fileOf(filesOn(spec, machineOf(spec, 'cp1'), defragmentation), '/usr/local/lib/quorate/defragment-etcd');
 
@@ -48,11 +49,15 @@ function member(name: string, size = 400 * MIB, used = 100 * MIB): void {
 const stop = (name: string) => writeFileSync(join(dir, name, 'down'), '');
 
 /** What was done, in order, and what it said. */
-function run(): { readonly done: readonly string[]; readonly said: string; readonly status: number | null } {
+function run(env: NodeJS.ProcessEnv = {}): {
+  readonly done: readonly string[];
+  readonly said: string;
+  readonly status: number | null;
+} {
   const text = SCRIPT.replace('PATH=/usr/local/sbin:/usr/local/bin', `PATH=${dir}/bin`).replaceAll('/run/quorate', dir);
   const { stdout, stderr, status } = spawnSync('sh', ['-c', text], {
     encoding: 'utf8',
-    env: { ...process.env, ROOT: dir },
+    env: { ...process.env, ROOT: dir, ...env },
   });
   const log = join(dir, 'log');
   const done = existsSync(log) ? readFileSync(log, 'utf8').trim().split('\n') : [];
@@ -71,6 +76,24 @@ describe('the weekly defragmentation', () => {
 
   it('is left to the machine of the leader', () => {
     writeFileSync(join(dir, 'leader'), 'a2');
+    expect(run()).toMatchObject({ done: [], status: 0 });
+  });
+
+  it('is retried on the machine where it failed, wherever the leader is by then', () => {
+    writeFileSync(join(dir, 'leader'), 'a2');
+    expect(run({ QUORATE_JOB_IS_RETRY: 'yes' })).toMatchObject({
+      done: ['defrag a1', 'defrag a3', 'move-leader a3', 'defrag a2'],
+      status: 0,
+    });
+  });
+
+  it('is postponed while the own member is down, as after a boot', () => {
+    stop('a1');
+    expect(run()).toMatchObject({ done: [], status: POSTPONED });
+  });
+
+  it('is not retried in a cluster that can never spare a member', () => {
+    rmSync(join(dir, 'a3'), { recursive: true });
     expect(run()).toMatchObject({ done: [], status: 0 });
   });
 
@@ -93,7 +116,11 @@ describe('the weekly defragmentation', () => {
 
   it('needs a quorum of the others', () => {
     stop('a3');
-    expect(run()).toMatchObject({ done: [], said: expect.stringContaining('etcd would have no quorum') });
+    expect(run()).toMatchObject({
+      done: [],
+      said: expect.stringContaining('etcd would have no quorum'),
+      status: POSTPONED,
+    });
     for (const name of ['a4', 'a5']) member(name);
     expect(run().done).toEqual(['defrag a2', 'defrag a4', 'defrag a5', 'move-leader a5', 'defrag a1']);
   });
@@ -101,7 +128,7 @@ describe('the weekly defragmentation', () => {
   it('waits while an operator changes the cluster, and not for one that is gone', () => {
     const lock = join(dir, 'operator.lock');
     writeFileSync(lock, 'somebody\n{}\n');
-    expect(run()).toMatchObject({ done: [], status: 0 });
+    expect(run()).toMatchObject({ done: [], status: POSTPONED });
     expect(readFileSync(lock, 'utf8')).toContain('somebody');
     utimesSync(lock, new Date(0), new Date(0));
     expect(run().done).toHaveLength(4);

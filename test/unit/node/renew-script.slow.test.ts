@@ -57,6 +57,7 @@ const KUBEADM = `
 name=$3 root=$5
 grep -q 'encryptionAlgorithm: ECDSA-P256' "$root/kubeadm.yaml" || exit 9
 [ "$name" != "\${FAIL_AT:-}" ] || { echo "it does not work" >&2; exit 1; }
+[ "$name" != "\${KILL_AT:-}" ] || { kill -KILL "$(tail -n 1 "$DIR/run/operator.lock" | jq .process.pid)"; exit 1; }
 echo "$name" >> "$DIR/called"
 pki=$root$DIR/etc/kubernetes/pki conf=
 case $name in
@@ -178,6 +179,14 @@ describe('renew-certificates', () => {
     expect(run({ SILENT: '10.0.0.1' }).state?.outcome).toBe('postponed');
     cpSync(join(pki, 'front-proxy-ca.key'), join(pki, 'apiserver.key'));
     expect(run({ SILENT: '10.0.0.1' }).state).toMatchObject({ outcome: 'ok', renewed: ['apiserver'] });
+  });
+
+  it('repeats a run that was killed, whose new certificates a program may not have read', async () => {
+    await install(20);
+    expect(run({ KILL_AT: 'etcd-server' })).toMatchObject({ status: null, called: ['apiserver'] });
+    rmSync(join(dir, 'run'), { recursive: true });
+    expect(run().state).toMatchObject({ outcome: 'ok', renewed: SOME });
+    expect(run().stdout).toBe('no certificate expires within 30 days\n');
   });
 
   it('renews expired certificates', async () => {

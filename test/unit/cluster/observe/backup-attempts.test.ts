@@ -1,6 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { renderStatus } from '../../../../src/cli/screens/status.ts';
 import { backupsRecent } from '../../../../src/cluster/health/health.ts';
+import { jobNotes } from '../../../../src/cluster/health/jobs.ts';
 import { clusterBackups } from '../../../../src/cluster/observe/backup-attempts.ts';
 import { statusReport } from '../../../../src/cluster/status.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
@@ -32,6 +33,7 @@ interface Told {
   readonly backupCopy?: MachineFacts['backupCopy'];
   readonly rehearsal?: RehearsalState;
   readonly unit?: string;
+  readonly jobs?: MachineFacts['jobs'];
   /** Hours since the recipients were written. */
   readonly age?: number;
 }
@@ -39,7 +41,7 @@ interface Told {
 /** The healthy cluster with what these control planes say. */
 function told(words: Readonly<Record<string, Told>>): Seen {
   const machines = { ...healthy.machines };
-  for (const [name, { backup, backupCopy, rehearsal, unit = 'inactive', age }] of Object.entries(words)) {
+  for (const [name, { backup, backupCopy, rehearsal, jobs, unit = 'inactive', age }] of Object.entries(words)) {
     const facts = healthy.machines[name]?.facts as MachineFacts;
     const recipients = facts.files[RECIPIENTS_PATH];
     const state = { active: false, enabled: false, activeSinceMs: 0, state: unit };
@@ -57,6 +59,7 @@ function told(words: Readonly<Record<string, Told>>): Seen {
         ...(backup ? { backup } : {}),
         ...(backupCopy ? { backupCopy } : {}),
         ...(rehearsal ? { rehearsal } : {}),
+        ...(jobs ? { jobs } : {}),
       },
     };
   }
@@ -168,6 +171,55 @@ describe('backups of a cluster', () => {
       failures: [],
       running: [],
     });
+  });
+});
+
+describe('a job that has not succeeded', () => {
+  const retryAt = '2026-11-20T12:01:00Z';
+  const attempt = (state: Partial<BackupState>): BackupState => ({ ...made(2), lastAttempt: hoursAgo(0), ...state });
+
+  it.each<[string, () => Told, string, boolean]>([
+    [
+      'waits for its retry',
+      () => ({ backup: attempt({ outcome: 'failed', error: 'refused' }), jobs: { backup: { attempts: 1, retryAt } } }),
+      `cp2: refused (attempt 2 is due at ${retryAt})`,
+      true,
+    ],
+    [
+      'is being retried',
+      () => ({
+        backup: attempt({ outcome: 'running', isRetry: true, error: 'refused' }),
+        unit: 'activating',
+        jobs: { backup: { attempts: 2, retryAt } },
+      }),
+      'cp2: refused (attempt 2 is in progress)',
+      true,
+    ],
+    [
+      'has no retry left',
+      () => ({ backup: attempt({ outcome: 'failed', error: 'refused' }), jobs: { backup: { attempts: 6 } } }),
+      'cp2: refused (no more retries after 6 attempts)',
+      false,
+    ],
+    [
+      'ran on a machine without retries',
+      () => ({ backup: attempt({ outcome: 'failed', error: 'refused' }) }),
+      'cp2: refused',
+      false,
+    ],
+  ])('fails health if it is a backup that %s', (_what, cp2, detail, isAwaited) => {
+    const observed = told({ cp2: cp2() });
+    expect(backupsRecent.check(spec, observed)).toMatchObject({ state: 'failed', detail });
+    expect(backupsRecent.isRetried?.(spec, observed)).toBe(isAwaited);
+  });
+
+  it('is a note if it is a defragmentation', () => {
+    expect(jobNotes(told({ cp3: { jobs: { 'defragment-etcd': { attempts: 6 } } } }))).toMatchObject([
+      {
+        text: 'cp3: quorate-defragment-etcd.service failed or was postponed (no more retries after 6 attempts)',
+        fix: expect.stringContaining('journalctl'),
+      },
+    ]);
   });
 });
 

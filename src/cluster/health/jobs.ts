@@ -1,0 +1,18 @@
+// Renewals and defragmentations that have not succeeded. Backups have a condition of their own.
+import { JOB_NAMES, jobService } from '../../node/jobs.ts';
+import { retryOf, withRetry } from '../observe/job-retries.ts';
+import type { Observation } from '../observe/observed.ts';
+import type { Note } from '../policies/notes.ts';
+import { showJournal } from './layers/machine.ts';
+
+export function jobNotes({ machines }: Observation): readonly Note[] {
+  return Object.values(machines).flatMap(({ name, facts }) =>
+    JOB_NAMES.filter((job) => job !== 'backup').flatMap((job): Note[] => {
+      const retry = facts && retryOf(job, facts);
+      if (retry === undefined || (retry.state === 'running' && retry.attempts === 1)) return [];
+      const text = withRetry({ error: `${name}: ${jobService(job)} failed or was postponed`, retry });
+      const { command: fix } = showJournal(name, jobService(job));
+      return [{ id: 'job-unfinished', text, fix, fixKind: 'inspect', more: 'docs/concepts/architecture.md' }];
+    }),
+  );
+}

@@ -1,0 +1,4 @@
+# shellcheck shell=sh
+. lib/find-etcd.sh
+
+reach_etcd() { find_etcd; }
