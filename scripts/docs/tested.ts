@@ -161,8 +161,15 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     never:
       "Velero's images and chart, for which v1.18.3 with newer Kubernetes libraries stands in; Amazon S3, Ceph and Backblaze, for which versitygw does; pods with `runAsNonRoot`; Longhorn, Rook",
   },
-  'host files and sysctls': { ssh: `${LIFE} life/extras`, adopted: NO, never: 'loading a kernel module' },
+  'host files and sysctls': {
+    local: 'clusters/host-files',
+    ssh: `${LIFE} life/extras`,
+    adopted: NO,
+    never: 'loading a kernel module',
+  },
+  'a setting that breaks a new machine': { local: 'clusters/corrections clusters/host-files', adopted: NO },
   'drop-ins of containerd': {
+    local: 'clusters/host-files',
     ssh: 'life/extras',
     adopted: NO,
     never: "a GPU, and NVIDIA's operator",

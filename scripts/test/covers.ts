@@ -4,7 +4,7 @@ import type { Test } from './suites.ts';
 const ROLLS =
   'main life operations power clusters/settings upgrades change/endpoint clusters/rotate reports/kubelet-settings';
 const JOINS =
-  'life operations change/etcd clusters/settings clusters/external clusters/terraform clusters/promote reports/address';
+  'life operations change/etcd clusters/settings clusters/external clusters/terraform clusters/promote clusters/corrections reports/address';
 const RESTORES = 'main life operations clusters/total-loss clusters/ssh clusters/fips clusters/large-database';
 const BACKUPS = `${RESTORES} loss/backups loss/snapshots adopt/restore adopt/adopt adopt/operate`;
 const DRILLS = 'drills life/extras alerts monitoring/alerts clusters/reboot clusters/prediction';
@@ -29,7 +29,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/change/engine': `${ROLLS} ${JOINS} adopt/life clusters/interrupted histories`,
   'src/change/fencing':
     'life operations contract/fence-agents contract/fence-memory contract/fence-watcher clusters/fence-watcher',
-  'src/change/host': 'life',
+  'src/change/host': 'life clusters/host-files',
   'src/change/kubeadm':
     'adopt/life adopt/joins adopt/upgrade adopt/restore adopt/adopt adopt/old adopt/oldest adopt/tutorial',
   'src/change/lifecycle': `${ROLLS} ${JOINS} clusters/reboot clusters/repair change/pod-network adopt/life adopt/joins adopt/upgrade`,

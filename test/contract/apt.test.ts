@@ -7,6 +7,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { installWithApt, releasesIn, stageKubeadm, whyNotInstallable } from '../../src/change/kubeadm/apt.ts';
 import { textFile } from '../../src/change/kubeadm/host.ts';
 import { silentContext } from '../../src/core/context.ts';
+import { INSTALL_SCRIPT } from '../../src/machines/apt/install.ts';
 import { downloadUpgrades, type RuntimeScope, upgradeScript } from '../../src/machines/apt/upgrade.ts';
 import type { Machine } from '../../src/machines/machine.ts';
 import { makeSpec } from '../helpers/spec.ts';
@@ -28,10 +29,11 @@ gpg --batch --faked-system-time 20241001T000000 --quick-set-expire "$(gpg -k --w
 gpg --export > renewed.gpg
 gpg --armor --export > Release.key
 for one in kubeadm_1.37.2-1.1 kubeadm_1.37.3-1.1 runc_1.1.5+ds1-1 runc_1.1.5+ds1-1+deb12u1 \\
-  containerd.io_1.7.27-1 containerd.io_1.7.29-1~debian containerd.io_2.1.5-1~debian; do
+  containerd.io_1.7.27-1 containerd.io_1.7.29-1~debian containerd.io_2.1.5-1~debian faulty_1-1 agent_1-1; do
   mkdir -p ../$one/DEBIAN ../$one/usr/bin
   printf 'Package: %s\\nVersion: %s\\nArchitecture: all\\nMaintainer: t\\nDescription: t\\n' $(echo $one | tr _ ' ') > ../$one/DEBIAN/control
   echo "echo $one" > ../$one/usr/bin/$(echo $one | sed 's/[._].*//')
+  [ $one != faulty_1-1 ] || printf '#!/bin/sh\\nexit 1\\n' > ../$one/DEBIAN/postinst
   chmod -R 755 ../$one
   dpkg-deb -Znone -b ../$one $one.deb >&2
   cat ../$one/DEBIAN/control
@@ -129,6 +131,14 @@ describe.each(['bookworm', 'trixie'])('%s', (suite) => {
     });
     await sh('echo "deb file:/nowhere /" > /etc/apt/sources.list');
     expect(await releases()).toHaveLength(2);
+  });
+
+  it('removes a listed package whose script fails, so that others can be installed', async () => {
+    const install = (name: string) =>
+      userland.run(['env', 'IS_LISTED=yes', 'sh', '-c', INSTALL_SCRIPT, 'install-packages', 'fetch', name]);
+    expect(await install('faulty')).toEqual({ exitCode: 100, said: expect.stringContaining('removed again: faulty') });
+    expect(await install('agent')).toMatchObject({ exitCode: 0 });
+    expect(await sh('dpkg --audit; agent')).toBe('agent_1-1');
   });
 
   it('upgrades the runtime as far as asked, says what it holds back, and requires a reboot', async () => {

@@ -66,6 +66,7 @@ const CLUSTERS = {
   conformance: ['10.172.0'],
   'debian-13': ['10.88.13', {}, { machines: () => ({ local: { os: 'debian-13' } }) }],
   ccm: ['10.171.0', NO_WORKERS, { ...NO_APPLICATIONS, machines: ({ zone }) => ({ zone: `eu-central-1${zone}` }) }],
+  corrections: ['10.173.0', SMALL, NO_APPLICATIONS],
   dual: ['10.160.0', { controlPlanes: 1 }, DUAL_STACK],
   'e2e-ext': [
     '10.94.0',
@@ -90,6 +91,7 @@ const CLUSTERS = {
   'e2e-online': ['10.143.0', ALONE, { ...NO_APPLICATIONS, ...only('4GiB') }],
   // Its pod network and its volumes come from the add-ons under test.
   helm: ['10.158.0', { ...ALONE, cni: 'none' }, NO_APPLICATIONS],
+  'host-files': ['10.174.0', SMALL, NO_APPLICATIONS],
   jobs: [
     '10.166.0',
     { controlPlanes: 1 },

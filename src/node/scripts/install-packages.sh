@@ -51,7 +51,8 @@ if [ "$mode" = fetch ]; then
   # shellcheck disable=SC2119 # It has no options here.
   try_update
   apt $options --download-only install $packages || exit 45
-  install_or_undo $options --no-download install $packages
+  # Not with --no-download, which fails for a file: source.
+  install_or_undo $options install $packages
 else
   install_or_undo $options --reinstall install "$@"
   rm -f -- "$@"

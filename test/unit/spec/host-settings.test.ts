@@ -31,6 +31,7 @@ it('every path that quorate writes is refused', () => {
 it.each([
   '/etc/containerd/conf.d/a.toml',
   '/etc/containerd/certs.d/registry:5000/client.key',
+  '/etc/containerd/certs.d/registry:5000/hosts.toml',
   '/etc/systemd/system/kubelet.service.d/20-own.conf',
   '/var/lib/kubelet/seccomp/audit.json',
   '/root/.ssh/config',
@@ -43,6 +44,10 @@ it.each([
   ['hostFiles: [{ path: /etc/a/../kubernetes/b, content: a }]', 'is not the absolute path'],
   ['hostFiles: [{ path: /etc//kubernetes/b, content: a }]', 'is not the absolute path'],
   ['hostFiles: [{ path: /usr/lib/sysctl.d/a.conf, content: a }]', 'use spec.hostSysctls'],
+  [
+    'registries: { mirrors: { quay.io: [a.example] } }\n  hostFiles: [{ path: /etc/containerd/certs.d/quay.io/hosts.toml, content: a }]',
+    'or quay.io from spec.registries.mirrors',
+  ],
   ['hostFiles: [{ path: /etc/a }]', 'has no content'],
   ['hostFiles: [{ path: /etc/a, content: a, source: b }]', 'several contents'],
   ['hostFiles: [{ path: /etc/a, content: a }, { path: /etc/a/b, content: a }]', 'lies below the file /etc/a'],
@@ -63,6 +68,26 @@ it.each([
   expect(report).toContain(text);
   expect(report).not.toContain(SECRET);
 });
+
+it.each([
+  ['/etc/apt/keyrings/a.asc', '', 'mode: "0644"'],
+  ['/usr/share/keyrings/a.gpg', 'mode: "0640"', 'mode: "0644"'],
+  ['/etc/systemd/network/10-eth.network', '', 'mode: "0644"'],
+  ['/etc/systemd/network/10-eth.network.d/mtu.conf', 'owner: root:adm', 'mode: "0644"'],
+  ['/etc/systemd/network/wg0.netdev', '', 'mode: "0640" and owner: root:systemd-network'],
+  ['/etc/systemd/timesyncd.conf.d/ntp.conf', '', 'mode: "0644"'],
+  ['/etc/issue', '', 'mode: "0644"'],
+  ['/etc/cron.daily/trim', '', 'mode: "0755"'],
+])('%s with %j gets a warning, which %s ends', (path, fields, fix) => {
+  const reportWith = (more: string) => reportOf(`hostFiles: [{ path: ${path}, content: a, ${more} }]`);
+  expect(reportWith(fields)).toContain(JSON.stringify(`set ${fix}`).slice(1, -1));
+  expect(reportWith(fix.replace(' and', ','))).toBe('[]');
+});
+
+it.each(['/etc/iscsi/iscsid.conf', '/etc/apt/auth.conf.d/a.conf', '/etc/netplan/a.yaml', '/etc/issue, mode: "0600"'])(
+  '%s may be private',
+  (entry) => expect(reportOf(`hostFiles: [{ content: a, path: ${entry} }]`)).toBe('[]'),
+);
 
 it('a copy of cluster.yaml omits contents, and is its own copy', () => {
   const text = clusterFileText(parse(`hostFiles: [{ path: /etc/a, content: "${SECRET}", roles: [worker] }]`).spec);

@@ -5,7 +5,7 @@ import { writtenCopyPath } from '../../../../src/change/files/written.ts';
 import { machineChange, requiresDrain } from '../../../../src/change/own/machine-change.ts';
 import { readHostFiles } from '../../../../src/cluster/observe/host-files.ts';
 import { unreadHostFiles } from '../../../../src/cluster/policies/host-files.ts';
-import { containerdConfig } from '../../../../src/node/components/containerd.ts';
+import { containerdConfig, defaultRuntimePrograms } from '../../../../src/node/components/containerd.ts';
 import { NO_HOST_FACTS } from '../../../../src/node/host-facts.ts';
 import { CONTAINERD_CONFIG_PATH as CONFIG } from '../../../../src/node/paths.ts';
 import { haveSameSettings } from '../../../../src/node/toml-settings.ts';
@@ -49,6 +49,40 @@ it('selected machines get files around their packages, then modules and sysctls,
   const ids = ['apt-files', 'host-packages', 'host-files', 'host-modules', 'host-sysctls', 'host-kernel'];
   expect(await idsOn('w1', settings)).toEqual([...ids, 'late-sysctls']);
   expect(await idsOn('w2', settings)).toEqual(['host-packages']);
+});
+
+it.each([
+  ['/usr/share/keyrings/vendor.gpg', 'apt-files'],
+  ['/opt/vendor/key.asc', 'apt-files'],
+  ['/opt/vendor/agent.conf', 'host-files'],
+])('beside a source list of apt, %s is written with the %s', async (path, id) => {
+  const source = entry('/etc/apt/sources.list.d/a.list', { content: 'deb [signed-by=/opt/vendor/key.asc] file:/a /' });
+  const steps = await stepsOn('w1', { hostPackages: ['agent'], hostFiles: [source, entry(path)] } as HostSettings);
+  expect(steps.find(({ details }) => details?.includes(`${path}: not present yet`))?.id).toBe(`w1/${id}`);
+});
+
+it('a file that may have broken apt is removed before the packages', async () => {
+  const observed = withFacts(healthy, 'w1', () => ({ host: { ...NO_HOST_FACTS, originals: { '/etc/a': 'kept' } } }));
+  const settings = { hostPackages: ['agent'] } as HostSettings;
+  expect(await idsOn('w1', settings, observed)).toEqual(['apt-files', 'host-packages']);
+});
+
+describe("a registry's hosts.toml", () => {
+  const pathOf = (registry: string) => `/etc/containerd/certs.d/${registry}/hosts.toml`;
+  const settingsFor = (registry: string) => ({
+    registries: { default: 'mirror.example.com' },
+    hostFiles: [entry(pathOf(registry))],
+  });
+
+  it('is a host file, unless quorate writes it', async () => {
+    expect(await idsOn('w1', settingsFor('example.org'))).toEqual(['host-files']);
+    await expect(idsOn('w1', settingsFor('registry.k8s.io'))).rejects.toThrow('writes it for spec.registries');
+  });
+
+  it("does not keep quorate's file as its original", async () => {
+    const observed = withFile(healthy, 'w1', writtenCopyPath(pathOf('example.org')), 'x');
+    await expect(idsOn('w1', settingsFor('example.org'), observed)).rejects.toThrow('without this entry');
+  });
 });
 
 describe('without the source of a file', () => {
@@ -110,6 +144,20 @@ describe('containerd', () => {
     const earlier = withFile(withFile(healthy, 'w1', CONFIG, text), 'w1', writtenCopyPath(CONFIG), text);
     expect(await idsOn('w1', {}, earlier)).toEqual(['containerd-imports']);
     expect(await idsOn('w1', {}, withFile(earlier, 'w1', DROP_IN, 'x'))).toEqual(['roll']);
+  });
+
+  it.each([
+    [
+      "runtime_type = 'io.containerd.runc.v2'",
+      "BinaryName = '/usr/bin/crun'",
+      ['containerd-shim-runc-v2', '/usr/bin/crun'],
+    ],
+    ["runtime_type = 'io.containerd.runsc.v1'\nruntime_path = ''", '', ['containerd-shim-runsc-v1']],
+    ["runtime_type = 'io.containerd.kata.v2'\nruntime_path = '/opt/kata/shim'", '', ['/opt/kata/shim']],
+  ])('with the default runtime %j and %j needs %j', (settings, options, programs) => {
+    const table = "plugins.'io.containerd.cri.v1.runtime'.containerd";
+    const own = `[${table}.runtimes.own]\n${settings}\n[${table}.runtimes.own.options]\n${options}`;
+    expect(defaultRuntimePrograms(`[${table}]\ndefault_runtime_name = 'own'\n${own}\n`)).toEqual(programs);
   });
 
   it.each([

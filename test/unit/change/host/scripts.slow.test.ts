@@ -1,6 +1,6 @@
 // spec.hostFiles, hostSysctls and hostModules with the real scripts, from the facts to the next plan.
 import { createHash } from 'node:crypto';
-import { chmodSync, readFileSync, readlinkSync, statSync, symlinkSync, utimesSync } from 'node:fs';
+import { chmodSync, readFileSync, readlinkSync, rmSync, statSync, symlinkSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type FileGroupInput, fileGroupInput } from '../../../../src/change/files/node-groups.ts';
@@ -70,7 +70,9 @@ async function observe(settings: HostSettings): Promise<FileGroupInput> {
 
 async function plan(settings: HostSettings): Promise<readonly Step[]> {
   const input = await observe(settings);
-  return [...withHostKernelSteps(input, withHostFileSteps(input, [])), ...containerdImportSteps(input)];
+  const steps = [...withHostKernelSteps(input, withHostFileSteps(input, [])), ...containerdImportSteps(input)];
+  // No systemd runs here, so the service never looks started.
+  return steps.filter(({ title }) => title !== 'restart quorate-host-sysctls');
 }
 
 /** Returns the plan as text. */
@@ -173,6 +175,36 @@ describe.runIf(canChroot())('on a machine', () => {
     await up(file());
     await restoreRollbackState(ctx, remote);
     expect([host.get(PATH), await plan({})]).toEqual(['original', []]);
+  });
+
+  it('a rollback also undoes a file that the interrupted run did not know', async () => {
+    await saveRollbackState(ctx, remote, { machine: 'w1' }, []);
+    const paths = hostFileChanges(await observe(file())).flatMap(affectedPaths);
+    await saveRollbackState(ctx, remote, { machine: 'w1' }, [], paths);
+    await up(file());
+    await restoreRollbackState(ctx, remote);
+    expect([host.get(PATH), await plan({})]).toEqual(['original', []]);
+  });
+
+  it("the plan shows a replaced file's mode and owner, and warns if it becomes private", async () => {
+    chmodSync(at(PATH), 0o644);
+    const [step] = await plan(file({ mode: '0600', owner: 'root:4' }));
+    const changes = 'mode changes from 0644 to 0600; owner changes from root:root to root:4';
+    expect(step?.details).toEqual([`${PATH}: replaces a file; the original is kept; ${changes}`]);
+    expect(await step?.explain?.(ctx, tools)).toEqual([{ warning: expect.stringContaining('mode: "0644"') }]);
+    expect(await up(file({ mode: '0644' }))).not.toMatch(/changes from|warning/);
+  });
+
+  it('after a boot, a sysctl is set again, and one that appears later too', async () => {
+    const late = '/kernel/net/ipv4/conf/eth0.7/arp_announce';
+    host.put(late, '0\n');
+    await up({ hostSysctls: [{ values: { 'net.ipv4.tcp_rmem': '4 5 6', 'net.ipv4.conf.eth0/7.arp_announce': 2 } }] });
+    host.put(RMEM, '7\t8\t9\n');
+    rmSync(at(late));
+    host.fake('sleep', `[ -e ${late} ] && kill $PPID; echo 0 > ${late}`);
+    host.boot += '\ntrap : EXIT';
+    expect(host.run(['/usr/local/lib/quorate/host-sysctls']).exitCode).toBe(0);
+    expect([host.get(RMEM), host.get(late)]).toEqual(['4 5 6\n', '2\n']);
   });
 
   it('a sysctl follows its running value, and gets the first one back', async () => {
