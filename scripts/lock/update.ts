@@ -103,7 +103,7 @@ async function verifyImage(
     digest = tagDigest;
     manifests[architecture] = manifest.digest;
   }
-  const signedBy = await verifyImageSignature(ctx, repository, image, digest);
+  const signedBy = await verifyImageSignature(ctx, network, repository, image, digest);
   requireSigned(signerOfImage(image), signedBy);
   return { digest, manifests, signedBy };
 }

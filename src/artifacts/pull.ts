@@ -35,6 +35,7 @@ import { cachedArtifact, listArtifacts, lookUpArtifact } from './list.ts';
 import { fetchManifest, manifestUrls } from './manifests.ts';
 import type { BinaryRecipe } from './recipe-types.ts';
 import { binariesFor, recipeOfBinary, recipesOfImage, unknownArtifactError } from './recipes.ts';
+import { refuseBuild } from './refuse-build.ts';
 import { type BinarySource, groupBy, type SourceFailure } from './source.ts';
 import { type Artifact, type CachedArtifact, type ImageArtifact, optionalFor } from './types.ts';
 
@@ -265,12 +266,17 @@ export async function fetchBinaries(
   const attempts = new Map<BinaryRecipe, SourceFailure[]>(missing.map((recipe) => [recipe, []]));
   for (const source of sources) {
     if (missing.length === 0) return;
+    if (source.name === 'build') refuseBuild(missing.flatMap((recipe) => afterResponse(recipe, attempts.get(recipe))));
     const failures = await source.obtain(ctx, missing);
     for (const [recipe, failure] of failures)
       attempts.get(recipe)?.push({ ...failure, reason: `${source.name}: ${failure.reason}` });
     missing = missing.filter((recipe) => failures.has(recipe));
   }
   if (missing.length > 0) throw unavailable(missing, attempts);
+}
+
+function afterResponse(recipe: BinaryRecipe, failures: readonly SourceFailure[] = []): [BinaryRecipe, unknown][] {
+  return failures.flatMap(({ afterResponse: error }) => (error === undefined ? [] : [[recipe, error]]));
 }
 
 function warnOfCorrupt(ctx: Context, { name, version }: { name: string; version: string }, reason: string): void {

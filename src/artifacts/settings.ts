@@ -1,5 +1,7 @@
 // Environment variables that change how artifacts are obtained.
 
-export function isEnvEnabled(name: 'QUORATE_REQUIRE_SIGNATURES' | 'QUORATE_BUILD_IF_INTERRUPTED'): boolean {
+type Name = 'QUORATE_REQUIRE_SIGNATURES' | 'QUORATE_ALLOW_BUILD' | 'QUORATE_BUILD_IF_INTERRUPTED';
+
+export function isEnvEnabled(name: Name): boolean {
   return !['', '0', 'false'].includes(process.env[name] ?? '');
 }

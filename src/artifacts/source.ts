@@ -7,6 +7,8 @@ export interface SourceFailure {
   readonly reason: string;
   /** What would let this host build the binary. */
   readonly remedy?: string;
+  /** Why the download failed, if its server has responded. */
+  readonly afterResponse?: unknown;
   /** The bundle was made without it. */
   readonly isUnlisted?: boolean;
 }

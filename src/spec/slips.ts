@@ -1,4 +1,4 @@
-// One slip in the layout, such as a space too many, causes many errors. Tries small repairs, and names the one that works.
+// One slip, such as a space too many, causes many errors. Tries small repairs, and names the one that works.
 import { isDeepStrictEqual } from 'node:util';
 import { withoutComments } from '../core/yaml-characters.ts';
 import type { Problem } from './problem.ts';

@@ -63,7 +63,10 @@ it.each([
   await once(server, 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
   vi.stubEnv('QUORATE_CACHE_DIR', join(scratch, source));
-  await fetchManifest(ctx, artifact as ManifestArtifact, { open: (context) => releaseNetwork().open(context, url) });
+  await fetchManifest(ctx, artifact as ManifestArtifact, {
+    ...releaseNetwork(),
+    open: (context) => releaseNetwork().open(context, url),
+  });
   expect(await listArtifacts([artifact])).toMatchObject([{ sha256, source }]);
 });
 

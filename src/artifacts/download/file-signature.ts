@@ -3,6 +3,7 @@ import { createReadStream } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import type { Context } from '../../core/context.ts';
 import { messageOf, type QuorateError } from '../../core/errors.ts';
+import { throwIfAborted } from '../../core/wait.ts';
 import type { ReleaseFile } from '../recipe-types.ts';
 import { verifyOpenPgp } from '../signatures/openpgp.ts';
 import {
@@ -36,7 +37,7 @@ export async function verifyFileSignature(
     await rm(download.path, { force: true });
     return discardedDownloadError(ctx, error);
   };
-  const verify = await verifierFor(url, signing, async (address) => {
+  const verify = await verifierFor(ctx, network, url, signing, async (address) => {
     const { status, body } = await readSmallResponse(ctx, network, address, options);
     if (status === 200) return body;
     const reason = `${address} returned HTTP ${status}`;
@@ -45,12 +46,15 @@ export async function verifyFileSignature(
   try {
     return await verify(download);
   } catch (error) {
+    throwIfAborted(ctx);
     throw await discard(invalidSignatureError(url, signing.signer, messageOf(error)));
   }
 }
 
 /** Reads everything first, so that a failure of the network is never taken for a wrong signature. */
 async function verifierFor(
+  ctx: Context,
+  network: ReleaseNetwork,
   url: string,
   signing: FileSigning,
   read: (address: string) => Promise<Buffer>,
@@ -59,11 +63,12 @@ async function verifierFor(
     const armored = String(await read(`${url}.asc`));
     return async ({ path }) => verifyOpenPgp(await readFile(path), armored, signing.signer.keys);
   }
-  const { verifyAttestation, verifyContent } = await import('../signatures/sigstore.ts');
+  const { rootUpdater, verifyAttestation, verifyContent } = await import('../signatures/sigstore.ts');
+  const update = rootUpdater(ctx, network);
   if (signing.format === 'attestation') {
     const attestation = await read(new URL(signing.file, url).href);
-    return ({ sum }) => verifyAttestation(`sha256:${sum}`, attestation, signing.signer);
+    return ({ sum }) => verifyAttestation(`sha256:${sum}`, attestation, signing.signer, update);
   }
   const signature = { signature: String(await read(`${url}.sig`)), certificate: String(await read(`${url}.cert`)) };
-  return ({ path }) => verifyContent(() => createReadStream(path), signature, signing.signer);
+  return ({ path }) => verifyContent(() => createReadStream(path), signature, signing.signer, update);
 }

@@ -11,6 +11,7 @@ const MAX_REDIRECTS = 5;
 const PAUSES_MS: readonly number[] = [1_000, 2_000, 4_000, 8_000];
 /** The longest pause that a server may ask for (Retry-After, RFC 9110). */
 const MAX_PAUSE_MS = 30_000;
+const REFUSALS: readonly number[] = [403, 407, 451];
 
 export interface RequestOptions {
   readonly headers?: Readonly<Record<string, string>>;
@@ -22,6 +23,8 @@ export interface RequestOptions {
 export interface ReleaseNetwork {
   /** Returns the last response, whatever its status. Throws RequestError, InterruptedError, ABORTED. */
   open(ctx: Context, url: string, options?: RequestOptions): Promise<IncomingMessage>;
+  /** False if there is no route to this server: it has never responded, or a filter refuses every request. */
+  hasResponded(url: string): boolean;
 }
 
 /** Tests use another environment, other DNS servers and shorter pauses. */
@@ -38,11 +41,14 @@ export function releaseNetwork({ pausesMs = PAUSES_MS, ...surroundings }: Networ
   const failing = new Set<string>();
   /** Hosts that have responded at least once. They are never marked unreachable. */
   const responded = new Set<string>();
+  /** A firewall or proxy that decrypts TLS responds in place of every server. */
+  let isAllRefused = true;
 
   const attempt = async (ctx: Context, url: URL, headers: RequestOptions['headers'], nth: number): Promise<Outcome> => {
     try {
       const response = await get(url, { 'user-agent': 'quorate', ...headers }, ctx.signal, nth);
       responded.add(url.host);
+      isAllRefused &&= REFUSALS.includes(response.statusCode ?? 0);
       return response;
     } catch (error) {
       if (ctx.signal.aborted) throw abortError(ctx.signal);
@@ -74,7 +80,7 @@ export function releaseNetwork({ pausesMs = PAUSES_MS, ...surroundings }: Networ
     if (outcome.fault !== 'broken') unreachable.set(url.host, outcome);
     throw outcome;
   };
-  return { open: following(request) };
+  return { open: following(request), hasResponded: (url) => !isAllRefused && responded.has(new URL(url).host) };
 }
 
 type Request = (ctx: Context, url: URL, options: RequestOptions) => Promise<IncomingMessage>;

@@ -12,6 +12,7 @@ import {
 import { signerOfImage } from '../signatures/signers.ts';
 import type { KeylessSignature } from '../signatures/sigstore.ts';
 import type { ImageArtifact } from '../types.ts';
+import type { ReleaseNetwork } from './http.ts';
 import { InterruptedError } from './interrupted.ts';
 import { descriptorSchema, type Repository } from './registry.ts';
 
@@ -36,6 +37,7 @@ type Found = { readonly claim: Buffer; readonly signature: KeylessSignature } | 
  */
 export async function verifyImageSignature(
   ctx: Context,
+  network: ReleaseNetwork,
   repository: Repository,
   image: ImageArtifact,
   digest: string,
@@ -46,17 +48,20 @@ export async function verifyImageSignature(
   if (signer === undefined || skipsSignature(ctx, subject, signer)) return undefined;
   const {
     UnexpectedSignerError: OtherSignerError,
+    rootUpdater,
     verifyAttestation,
     verifyImageClaim,
   } = await import('../signatures/sigstore.ts');
+  const update = rootUpdater(ctx, network);
   const wrong = new Set<string>();
   let unread: string | undefined;
   for await (const found of signaturesOf(ctx, repository, digest)) {
     try {
-      if ('claim' in found) return await verifyImageClaim(digest, found.claim, found.signature, signer);
-      if ('attestation' in found) return await verifyAttestation(digest, found.attestation, signer);
+      if ('claim' in found) return await verifyImageClaim(digest, found.claim, found.signature, signer, update);
+      if ('attestation' in found) return await verifyAttestation(digest, found.attestation, signer, update);
       unread ??= found.failure;
     } catch (error) {
+      throwIfAborted(ctx);
       // Owners of mirrors sign images with their own keys.
       if (!(isMirror && error instanceof OtherSignerError)) wrong.add(messageOf(error));
     }

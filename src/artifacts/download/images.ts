@@ -4,20 +4,25 @@ import { join } from 'node:path';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import type { RegistriesSpec } from '../../spec/types.ts';
-import { partialDir } from '../cache.ts';
+import { imageRecipeHash } from '../build/index.ts';
+import { fileKey, lookUpCache, partialDir } from '../cache.ts';
 import { currentLock, type Lock } from '../lock.ts';
 import { blobPath, type Descriptor, fileEntry, layoutEntries, storeArchive, type TarEntry, textEntry } from '../oci.ts';
 import { archOf } from '../platform.ts';
 import { withProgress } from '../progress.ts';
+import { recipesOfImage } from '../recipes.ts';
+import { refuseBuild } from '../refuse-build.ts';
 import { DiscardedError } from '../signatures/policy.ts';
 import { isFatal } from '../source.ts';
 import type { ImageArtifact } from '../types.ts';
+import { RequestError } from './connect.ts';
 import type { ReleaseNetwork } from './http.ts';
 import { verifyImageSignature } from './image-signature.ts';
-import { downloadEach, InterruptedError, refuseInterrupted } from './interrupted.ts';
+import { downloadEach, InterruptedError } from './interrupted.ts';
 import { type ImageLocation, imageLocations } from './places.ts';
 import { openRepository, type Repository } from './registry.ts';
 import type { RegistryAccess } from './registry-access.ts';
+import { RefusedError } from './resume.ts';
 
 /** Returns the reason for each image that it could not provide. Throws like `BinarySource.obtain`. */
 export type ImageSource = (
@@ -49,9 +54,21 @@ export function registrySource(
       const discarded = [...errors.values()].find((error) => error instanceof DiscardedError);
       throw discarded?.reason ?? lacking(registries.default, failures);
     }
-    refuseInterrupted(errors);
+    const hasResponded = ({ reference }: ImageArtifact) =>
+      imageLocations(reference, registries).some(({ url }) => network.hasResponded(url));
+    const refused = [...errors].filter(([image, error]) => hasResponded(image) && !isPackedAsIs(image, error));
+    // An image that was packed before needs no build.
+    const listed = await Promise.all(refused.map(([image]) => lookUpCache(fileKey(image), [imageRecipeHash(image)])));
+    refuseBuild(refused.filter((_, index) => listed[index]?.state !== 'cached'));
     return failures;
   };
+}
+
+/** Upstream publishes some images days after their binaries. Packing official binaries compiles nothing. */
+function isPackedAsIs(image: ImageArtifact, error: unknown): boolean {
+  if (!(error instanceof RefusedError && error.status === 404)) return false;
+  const { binaries } = recipesOfImage(image);
+  return binaries.length > 0 && binaries.every(({ release }) => release !== undefined);
 }
 
 /** What the images of one pull share. */
@@ -90,7 +107,14 @@ async function pullFromAny(
   }
   const reasons = errors.map(messageOf).join('; ');
   if (errors.some((error) => error instanceof InterruptedError)) throw new InterruptedError(reasons);
-  throw errors.find((error) => error instanceof DiscardedError) ?? new Error(reasons);
+  const isAbsent = errors.every(
+    (error) => error instanceof RequestError || (error instanceof RefusedError && error.status === 404),
+  );
+  const failure =
+    isAbsent && errors.some((error) => error instanceof RefusedError)
+      ? new RefusedError(reasons, 404)
+      : new Error(reasons);
+  throw errors.find((error) => error instanceof DiscardedError) ?? failure;
 }
 
 /** Stores one image. Returns the downloaded files. */
@@ -103,7 +127,9 @@ async function pullImage(pull: Pull, repository: Repository, artifact: ImageArti
   return await withProgress(ctx, name, 'download', { detail: reference }, async (update) => {
     const { tagDigest, manifest, body, blobs } = await repository.image(ctx, archOf(artifact), pinned);
     const signedBy =
-      pinned === undefined ? await verifyImageSignature(ctx, repository, artifact, tagDigest) : locked?.signedBy;
+      pinned === undefined
+        ? await verifyImageSignature(ctx, pull.network, repository, artifact, tagDigest)
+        : locked?.signedBy;
     const total = blobs.reduce((sum, { size }) => sum + size, 0);
     const files = new Map<string, TarEntry>([[manifest.digest, textEntry(blobPath(manifest), body)]]);
     const paths: string[] = [];

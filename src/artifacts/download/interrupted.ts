@@ -1,9 +1,7 @@
-// Downloads that a server began to serve and did not finish. They are repeated, and never replaced by a build.
+// Downloads that a server began to serve and did not finish. They are repeated.
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
-import { messageOf, QuorateError } from '../../core/errors.ts';
 import { sleep } from '../../core/wait.ts';
-import { isEnvEnabled } from '../settings.ts';
 import { isFatal } from '../source.ts';
 
 /** Concurrent downloads: enough to fill a fast link while one server is slow. */
@@ -38,23 +36,4 @@ export async function downloadEach<T>(
     await mapLimit(again, concurrency, attempt);
   }
   return errors;
-}
-
-interface Named {
-  readonly name: string;
-  readonly version: string;
-}
-
-/**
- * Throws ARTIFACT_UNAVAILABLE if a download was interrupted: the fallback build would take many minutes, and its result
- * would stay in the cache.
- */
-export function refuseInterrupted(errors: Iterable<readonly [Named, unknown]>): void {
-  const interrupted = [...errors].filter(([, error]) => error instanceof InterruptedError);
-  if (interrupted.length === 0 || isEnvEnabled('QUORATE_BUILD_IF_INTERRUPTED')) return;
-  const lines = interrupted.map(([{ name, version }, error]) => `\n  ${name} ${version}: ${messageOf(error)}`);
-  throw new QuorateError('ARTIFACT_UNAVAILABLE', `downloads did not finish:${lines.join('')}`, {
-    hint: 'run the same command again to resume them; to build from source instead, set QUORATE_BUILD_IF_INTERRUPTED=1',
-    data: { missing: interrupted.map(([{ name, version }]) => ({ name, version })) },
-  });
 }

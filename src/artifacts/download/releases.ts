@@ -11,7 +11,7 @@ import type { BinaryRecipe, ReleaseFile } from '../recipe-types.ts';
 import { type BinarySource, failAll, groupBy } from '../source.ts';
 import { verifyFileSignature } from './file-signature.ts';
 import { type ReleaseNetwork, readText, releaseNetwork } from './http.ts';
-import { CONCURRENCY, downloadEach, refuseInterrupted } from './interrupted.ts';
+import { CONCURRENCY, downloadEach } from './interrupted.ts';
 import { ChecksumError, type DownloadOptions, downloadVerified } from './resume.ts';
 import { unpack } from './unpack.ts';
 
@@ -25,9 +25,11 @@ export function downloadSource(network = releaseNetwork(), concurrency = CONCURR
       const groups = groupBy(published, ({ release }) => release?.url ?? '');
       const errors = await downloadEach(ctx, groups, (group) => downloadGroup(ctx, network, group, files), concurrency);
       const failed = [...errors].flatMap(([group, error]) => group.map((recipe) => [recipe, error] as const));
-      refuseInterrupted(failed);
       const failures = new Map(failAll(unpublished, 'upstream publishes no binary with a checksum'));
-      for (const [recipe, error] of failed) failures.set(recipe, { reason: messageOf(error) });
+      for (const [recipe, error] of failed) {
+        const hasResponded = recipe.release !== undefined && network.hasResponded(recipe.release.url);
+        failures.set(recipe, { reason: messageOf(error), ...(hasResponded && { afterResponse: error }) });
+      }
       return failures;
     },
   };

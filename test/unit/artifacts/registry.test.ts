@@ -97,10 +97,9 @@ describe('images from a registry', () => {
     registry.answer = (request, response) => {
       if (request.url?.includes('/blobs/')) response.end('something else');
     };
-    const { reasons } = await pull(image('etcd'));
-    expect(reasons).toEqual([
-      expect.stringMatching(/\/blobs\/sha256:\w+ has sha256 \w+, but the published checksum is \w+$/),
-    ]);
+    await expect(pull(image('etcd'))).rejects.toThrow(
+      /\/blobs\/sha256:\w+ has sha256 \w+, but the published checksum is \w+$/,
+    );
     expect((await listArtifacts([image('etcd')]))[0]?.state).toBe('missing');
   });
 

@@ -22,6 +22,7 @@ registry.k8s.io/etcd:3.6.8-0
 const [NEWEST] = newestFirst(KUBERNETES_VERSIONS);
 const ctx = silentContext();
 const offline: ReleaseNetwork = {
+  hasResponded: () => false,
   open: async (_ctx, url) => {
     throw new Error(`${new URL(url).host} cannot be resolved`);
   },
@@ -118,6 +119,7 @@ describe('releases of upstream', () => {
       'https://proxy.example/k8s.io/kubernetes/@v/list': 'v1.35.12\nv1.37.0-rc.1\nv1.12.3\n',
     };
     const network: ReleaseNetwork = {
+      hasResponded: () => true,
       open: async (_ctx, url) => {
         const text = answers[url];
         if (text === undefined) throw new Error(`${url} returned HTTP 404`);

@@ -1,6 +1,7 @@
 // The catalog's own addresses and signers, with a generated authority and one loopback server for all of upstream.
 import { readdirSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
+import { TrustedRoot } from '@sigstore/protobuf-specs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { partialDir } from '../../../src/artifacts/cache.ts';
 import { allArtifacts } from '../../../src/artifacts/catalog.ts';
@@ -10,7 +11,7 @@ import { downloadSource } from '../../../src/artifacts/download/releases.ts';
 import { listArtifacts } from '../../../src/artifacts/list.ts';
 import { pullArtifacts } from '../../../src/artifacts/pull.ts';
 import { recipeOfBinary } from '../../../src/artifacts/recipes.ts';
-import { trustedRoot } from '../../../src/artifacts/signatures/trusted-root.ts';
+import { trustedRoot, tufRoot } from '../../../src/artifacts/signatures/trusted-root.ts';
 import type { Artifact, BinaryArtifact, ImageArtifact } from '../../../src/artifacts/types.ts';
 import { showArtifacts } from '../../../src/cli/commands/artifacts/shared.ts';
 import { packFiles } from '../../../src/core/tar.ts';
@@ -19,6 +20,7 @@ import { type Place, startServer } from '../../helpers/downloads.ts';
 import { newOpenPgpKey } from '../../helpers/openpgp.ts';
 import { digestOf, remoteImage } from '../../helpers/registry.ts';
 import { attestationOf, newCa, type TestSigner } from '../../helpers/signing.ts';
+import { tufRepository } from '../../helpers/tuf.ts';
 import { recordingContext, useSandbox } from './support/sandbox.ts';
 
 vi.mock('../../../src/artifacts/signatures/trusted-root.ts', { spy: true });
@@ -48,6 +50,7 @@ useSandbox();
 beforeEach(async () => {
   served.clear();
   vi.mocked(trustedRoot).mockReturnValue(ca.root);
+  vi.mocked(tufRoot).mockReset();
   place = await startServer(({ url = '' }, response) => {
     const found = [...served].find(([end]) => url.endsWith(end))?.[1] ?? 404;
     if (typeof found === 'number') response.writeHead(found).end();
@@ -86,6 +89,7 @@ function publishImage(name: string): ImageArtifact {
 async function pull(artifact: Artifact, registries?: RegistriesSpec) {
   const direct = releaseNetwork({ env: {}, pausesMs: [] });
   const network: ReleaseNetwork = {
+    hasResponded: () => true,
     open: (ctx, url, options) => direct.open(ctx, `http://127.0.0.1:${place.port}${new URL(url).pathname}`, options),
   };
   const { ctx, events } = recordingContext();
@@ -161,9 +165,49 @@ describe('a program of Kubernetes', () => {
     expect(await pull(artifact)).toEqual({ warnings: 1 });
   });
 
-  it('is left to the next source if the server is too busy for the signature', async () => {
+  it('is left to the next source if the server is too busy for the signature, and builds are allowed', async () => {
     served.set('/kubelet.sig', 503);
+    await expect(pull(publishFile('kubelet', 'kubelet'))).rejects.toThrow('kubelet.sig returned HTTP 503');
+    vi.stubEnv('QUORATE_ALLOW_BUILD', '1');
     await expect(pull(publishFile('kubelet', 'kubelet'))).rejects.toThrow('built from source');
+  });
+
+  describe('from a log that this quorate does not know', () => {
+    function publishRoot(root: TrustedRoot, options?: { isStale: boolean }) {
+      const { seed, files } = tufRepository('trusted_root.json', JSON.stringify(TrustedRoot.toJSON(root)), options);
+      for (const [path, content] of Object.entries(files)) served.set(path, content);
+      vi.mocked(tufRoot).mockReturnValue(seed);
+      return files;
+    }
+    const refusal = (reason: string) => expectRefusal(kubelet(builder), 'SIGNATURE_INVALID', reason);
+
+    beforeEach(() => void vi.mocked(trustedRoot).mockReturnValue({ ...ca.root, ctlogs: [] }));
+
+    it("is taken if Sigstore's current trust root has the log", async () => {
+      publishRoot(ca.root);
+      expect(await pull(kubelet(builder))).toEqual({ signedBy: BUILDER, warnings: 0 });
+    });
+
+    it('is refused if that lacks the log too', async () => {
+      publishRoot({ ...ca.root, ctlogs: [] });
+      await refusal('SCT verification failed');
+    });
+
+    it('is refused if the update is stale, changed, or signed by other keys', async () => {
+      publishRoot(ca.root, { isStale: true });
+      await refusal('timestamp.json is expired');
+      const target = Object.keys(publishRoot(ca.root)).at(-1) ?? '';
+      served.set(target, String(served.get(target)).replace('ctlogs', 'ctlogz'));
+      await refusal('Expected hash');
+      vi.mocked(tufRoot).mockReturnValue(tufRepository('a', '').seed);
+      await refusal('root was signed by 0/1 keys');
+    });
+
+    it('names the server of the update if that fails, starting from the built-in keys', async () => {
+      const { version } = JSON.parse(tufRoot().toString()).signed;
+      served.set(`/${version + 1}.root.json`, 503);
+      await refusal(`from tuf-repo-cdn.sigstore.dev: https://tuf-repo-cdn.sigstore.dev/${version + 1}.root.json`);
+    });
   });
 });
 

@@ -37,6 +37,7 @@ const ALLOWED: Readonly<Record<string, number>> = {
   'artifacts/download/conda.ts': 1,
   'artifacts/download/releases.ts': 1,
   'artifacts/oci.ts': 1,
+  'artifacts/signatures/update-root.ts': 1,
   'cli/operations/kubectl.ts': 1,
   'core/scratch.ts': 2,
   'doctor/host/disk-latency.ts': 1,

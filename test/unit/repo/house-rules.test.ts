@@ -32,6 +32,7 @@ describe('house rules', () => {
   it('the Kubernetes API has one client, and every other user of HTTP has a reason', () => {
     const reasons = {
       'src/artifacts/download/connect.ts': 'downloads',
+      'src/artifacts/signatures/update-root.ts': "the method fetch of TUF's client, which calls connect.ts",
       'src/change/rewind/runtime-pods.ts': "a pod's preStop hook",
       'src/cluster/kube/exec.ts': 'a WebSocket on a connection of the client',
       'src/cluster/kube/transport.ts': 'the client',
