@@ -8,6 +8,7 @@ import { copyBackup } from '../change/machine/copy-backup.ts';
 import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
 import { refreshMachineFiles } from '../change/phases/share-files.ts';
 import { refuseSplit } from '../cluster/etcd/split.ts';
+import { earlyRemoval } from '../cluster/observe/backup-attempts.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Observation } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
@@ -61,6 +62,8 @@ export async function saveBackup(ctx: Context, spec: ClusterSpec, options: SaveO
   });
   const { archive = '', lastSuccess = '', sizeBytes = 0 } = state;
   await warnOfAbsentMachines(ctx, spec, machine, archive);
+  const removal = earlyRemoval(spec, machine.name, state, Date.now());
+  if (removal !== undefined) ctx.emit('warning', { text: removal });
   const { outputDir } = options;
   const copy = outputDir === undefined ? undefined : await fetchBackup(ctx, spec, archive, outputDir, options);
   return {

@@ -14,6 +14,14 @@ export type DiskSignal = 'fs.available' | 'fs.inodesFree';
 /** The kubelet's (pkg/kubelet/eviction/defaults_linux.go). */
 const DEFAULTS = { 'nodefs.available': '10%', 'imagefs.available': '15%', 'nodefs.inodesFree': '5%' };
 
+/** For scripts/lib/backup-space.sh, in the form of --eviction-hard. */
+export const DEFAULT_THRESHOLDS: string = Object.entries(DEFAULTS)
+  .map((threshold) => threshold.join('<'))
+  .join(',');
+
+/** Data that can be spared goes this much before a threshold, in percent of the disk. */
+export const MARGIN_PERCENT = 5;
+
 /** The highest thresholds of all the kubelet's file systems, with `further` ones. Both apply. */
 export function diskThreshold(
   { evictionHard, evictionSoft }: EvictionSettings,

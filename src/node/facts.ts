@@ -57,6 +57,8 @@ export interface BackupState {
   readonly error?: string;
   /** The attempt is an automatic retry, which may only upload an earlier snapshot. */
   readonly isRetry?: boolean;
+  /** When the newest of the backups was taken that were removed for lack of space. */
+  readonly removedUpTo?: string;
 }
 
 /** A backup that a control plane has made. */

@@ -10,6 +10,8 @@ import * as paths from './paths.ts';
 import layoutAwk from './scripts/layout.awk';
 import apt from './scripts/lib/apt.sh';
 import attachedPods from './scripts/lib/attached-pods.sh';
+import backupRetention from './scripts/lib/backup-retention.sh';
+import backupSpace from './scripts/lib/backup-space.sh';
 import certificates from './scripts/lib/certificates.sh';
 import cgroups from './scripts/lib/cgroups.sh';
 import clusterPaths from './scripts/lib/cluster-paths.sh';
@@ -71,6 +73,8 @@ const CONSTANTS: ScriptConstants = {
     .join('\n'),
 };
 const LIBRARY: Readonly<Record<string, string>> = {
+  'backup-retention': backupRetention,
+  'backup-space': backupSpace,
   apt,
   'attached-pods': attachedPods,
   certificates,

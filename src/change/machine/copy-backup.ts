@@ -19,6 +19,7 @@ import { createScratchDir } from '../../core/scratch.ts';
 import { lastLine } from '../../core/text.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { DEFAULT_THRESHOLDS } from '../../node/disk-thresholds.ts';
 import type { SuccessfulBackup } from '../../node/facts.ts';
 import { BACKUP_STATE_DIR } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
@@ -27,7 +28,7 @@ import { retentionSeconds } from '../../spec/syntax.ts';
 import { controlPlanes } from '../../spec/types.ts';
 import { isOperatorHost } from './boot.ts';
 
-export const PREPARE_COPY_SCRIPT = renderScript(prepareCopy);
+export const PREPARE_COPY_SCRIPT = renderScript(prepareCopy, { DEFAULT_THRESHOLDS });
 
 /** A backup on a control plane. `name` may have its suffix. */
 export interface SavedBackup {

@@ -1,5 +1,7 @@
-// Renewals and defragmentations that have not succeeded. Backups have a condition of their own.
+// Notes about scheduled jobs. A backup that fails has a condition of its own.
 import { JOB_NAMES, jobService } from '../../node/jobs.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import { earlyRemoval } from '../observe/backup-attempts.ts';
 import { retryOf, withRetry } from '../observe/job-retries.ts';
 import type { Observation } from '../observe/observed.ts';
 import type { Note } from '../policies/notes.ts';
@@ -15,4 +17,13 @@ export function jobNotes({ machines }: Observation): readonly Note[] {
       return [{ id: 'job-unfinished', text, fix, fixKind: 'inspect', more: 'docs/concepts/architecture.md' }];
     }),
   );
+}
+
+export function removedBackupNotes(spec: ClusterSpec, { machines, takenAtMs }: Observation): readonly Note[] {
+  return Object.values(machines).flatMap(({ name, facts }): Note[] => {
+    const text = earlyRemoval(spec, name, facts?.backup, takenAtMs);
+    if (text === undefined) return [];
+    const fix = `quorate machine exec ${name} -- df -h ${spec.etcd.snapshots.directory}`;
+    return [{ id: 'backups-removed-early', text, fix, fixKind: 'inspect', more: 'docs/guides/backup-and-restore.md' }];
+  });
 }

@@ -16,7 +16,7 @@ import { unservedApplicationNotes } from './addon-checks.ts';
 import { abbreviateNames } from './condition.ts';
 import { diagnosisFor } from './diagnosis.ts';
 import { shutdownNotes } from './graceful-shutdown.ts';
-import { jobNotes } from './jobs.ts';
+import { jobNotes, removedBackupNotes } from './jobs.ts';
 import { showJournal } from './layers/machine.ts';
 import { maintenanceNotes } from './maintenance.ts';
 import { type BootRisk, bootRisks } from './next-boot.ts';
@@ -38,6 +38,7 @@ export function healthNotes(spec: ClusterSpec, observed: Observation): readonly 
     ...retryNotes(spec, observed),
     ...patchNotes(spec, observed),
     ...jobNotes(observed),
+    ...removedBackupNotes(spec, observed),
   ];
 }
 

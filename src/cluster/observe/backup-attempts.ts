@@ -3,6 +3,7 @@
 import { BACKUP_SERVICE } from '../../node/backup-units.ts';
 import type { BackupState, MachineFacts, RehearsalState, SuccessfulBackup } from '../../node/facts.ts';
 import { RECIPIENTS_PATH } from '../../node/paths.ts';
+import { retentionSeconds } from '../../spec/syntax.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 import { type JobRetry, retryOf } from './job-retries.ts';
 
@@ -79,6 +80,19 @@ function latest<T>(items: readonly T[], momentOf: (item: T) => string): T | unde
 function madeBy(machine: string, state: BackupState | undefined): SuccessfulBackup[] {
   if (state?.lastSuccess === undefined || state.archive === undefined) return [];
   return [{ machine, takenAt: state.lastSuccess, archive: state.archive, sizeBytes: state.sizeBytes ?? 0 }];
+}
+
+/** A warning, for as long as the machine lacks a backup that the retention would have kept. */
+export function earlyRemoval(
+  spec: ClusterSpec,
+  machine: string,
+  state: BackupState | undefined,
+  nowMs: number,
+): string | undefined {
+  const { retention } = spec.etcd.snapshots;
+  const upTo = state?.removedUpTo;
+  if (upTo === undefined || nowMs - Date.parse(upTo) > retentionSeconds(retention) * 1000) return undefined;
+  return `${machine} was short of disk space, and removed its backups up to ${upTo} before their retention of ${retention} had ended`;
 }
 
 function failureOf(machine: string, { backup, units, jobs }: MachineFacts, nowMs: number): FailedBackup[] {

@@ -61,6 +61,7 @@ const backupState: z.ZodType<BackupState> = z.object({
   sizeBytes: z.number().exactOptional(),
   error: z.string().exactOptional(),
   isRetry: z.boolean().exactOptional(),
+  removedUpTo: z.iso.datetime().exactOptional(),
 });
 
 const jobRecord: z.ZodType<JobRecord> = z.object({ attempts: z.number(), retryAt: z.iso.datetime().exactOptional() });

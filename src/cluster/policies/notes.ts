@@ -11,6 +11,7 @@ export interface Note {
     | 'diagnosed'
     | 'host-clock'
     | 'job-unfinished'
+    | 'backups-removed-early'
     | 'ca-expiring'
     | 'ca-differs'
     | 'ca-unchecked'

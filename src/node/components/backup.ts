@@ -11,6 +11,7 @@ import { BACKUP_PATH, BACKUP_SERVICE, BACKUP_TIMER, backupTimer, backupUnit } fr
 import { RECORD_ETCD_KEY } from '../cluster-record.ts';
 import { renderTimerScript } from '../company-ca.ts';
 import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
+import { DEFAULT_THRESHOLDS, MARGIN_PERCENT } from '../disk-thresholds.ts';
 import { KEYSPACE_QUERY, KEYSPACE_SUMMARY_AWK } from '../etcd-keys.ts';
 import { type RenderedFile, rootFile, scriptFile, textFile } from '../file.ts';
 import {
@@ -93,6 +94,8 @@ function backupScript(input: NodeInput): string {
     ARCHIVE_SUFFIXES: ARCHIVE_SUFFIXES.join(' '),
     SHARE_FILES_PATH,
     BACKUP_TIMER,
+    DEFAULT_THRESHOLDS,
+    MARGIN_PERCENT,
   };
   return renderTimerScript(script, constants, input);
 }

@@ -2,7 +2,7 @@
 import { retentionSeconds } from '../../spec/syntax.ts';
 import { isNode } from '../../spec/types.ts';
 import { type Component, PLACEMENTS, timerUnit, unitPath } from '../component.ts';
-import { type DiskSignal, diskThreshold, type EvictionSettings } from '../disk-thresholds.ts';
+import { type DiskSignal, diskThreshold, type EvictionSettings, MARGIN_PERCENT } from '../disk-thresholds.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { KEPT_ENABLED_PATH, SCRIPTS_DIR } from '../paths.ts';
 import { sandbox } from '../sandbox.ts';
@@ -51,8 +51,6 @@ export const volumeExpiry: Component = {
 interface DiskSettings extends EvictionSettings {
   readonly imageGCHighThresholdPercent?: number;
 }
-
-const MARGIN_PERCENT = 5;
 
 export function expiryScript(keepDeleted: string, kubelet: DiskSettings): string {
   return renderScript(script, { KEEP_SECONDS: retentionSeconds(keepDeleted), ...reserveOf(kubelet) });

@@ -154,14 +154,6 @@ choose_member() {
   fail "no etcd member responds ($etcd_endpoints): $(grep . "$stage/why" | tail -n 1)"
 }
 
-# Snapshot and archive have to fit, with 64 MiB to spare: etcd may be on this disk, and would stop when it is full.
-require_space() {
-  free=$(df -Pk "$directory" | awk 'NR == 2 { print $4 }')
-  needed=$((database_bytes * 2 / 1024 + 64 * 1024))
-  [ "$free" -ge "$needed" ] ||
-    fail "not enough space in $directory: $((free / 1024)) MiB free, $((needed / 1024)) MiB needed"
-}
-
 # content_hash REVISION: prints the hash. Writes the number of keys to $stage/keys, and of objects to $stage/objects.
 content_hash() {
   read_keys "$1" || { grep -q 'has been compacted' "$stage/why" && read_snapshot_keys "$1"; } || {
@@ -295,83 +287,7 @@ bucket() {
     --timeout $((2 * TIME_FACTOR))m "$@"
 }
 
-# Reads "SIZE FILE" lines, and prints "SIZE NAME FILE" for the archives of every seal among them.
-archives() {
-  while read -r size file; do
-    for ending in $ARCHIVE_SUFFIXES; do
-      # shellcheck disable=SC2254 # a pattern
-      case $file in $ours$ending) printf '%s %s %s\n' "$size" "${file%"$ending"}" "$file" ;; esac
-    done
-  done
-}
-
-# expired LABELS ARCHIVES: prints the names of archives older than the retention. LABELS is a directory, ARCHIVES a file
-# from `archives`. The newest archive that is whole always stays: its label is readable and has its size.
-# Without such an archive all stay.
-expired() {
-  # shellcheck disable=SC2231 # a pattern
-  for file in "$1"/$ours.json; do
-    [ -f "$file" ] || continue
-    item=${file##*/}
-    item=${item%.json}
-    size=$(awk -v name="$item" '$2 == name { print $1 }' "$2")
-    jq -er --arg cluster "$cluster" --arg item "$item" --arg size "$size" 'select(.cluster == $cluster)
-      | "\(.takenAt | fromdateiso8601) \(if (.sizeBytes | tostring) == $size then "good" else "bad" end) \($item)"
-      ' "$file" 2>/dev/null || echo "$(time_of "$item") bad $item"
-  done | sort -n > "$stage/ages"
-  # Archives without a label come from interrupted runs.
-  while read -r _ item _; do
-    [ -e "$1/$item.json" ] || echo "$(time_of "$item") bad $item"
-  done < "$2" >> "$stage/ages"
-  awk -v cutoff="$(($(date +%s) - retention_seconds))" '
-    { age[$3] = $1 } $2 == "good" { newest = $3 }
-    END { for (name in age) if (newest != "" && age[name] < cutoff && name != newest) print name }' "$stage/ages"
-}
-
-# time_of NAME: seconds since the epoch, from a name such as CLUSTER-20261121T114500Z-MACHINE.
-time_of() {
-  time=$(printf '%s\n' "${1#"$cluster"-}" |
-    sed 's/^\(....\)\(..\)\(..\)T\(..\)\(..\)\(..\)Z.*/\1-\2-\3 \4:\5:\6 UTC/')
-  date -u -d "$time" +%s 2>/dev/null || date +%s
-}
-
-# Passes lines of `archives` on, newest first. Up to the first with its label's checksum, they get a size that fits none.
-without_damaged() {
-  sort -r -k 2 | while read -r size item file; do
-    sum=$(jq -r '.sha256 // empty' "$directory/$item.json" 2>/dev/null) || sum=
-    if [ -z "$sum" ]; then
-      echo "$size $item $file"
-    elif [ "$sum" = "$(sha256sum < "$directory/$file" | cut -c 1-64)" ]; then
-      echo "$size $item $file"
-      cat
-    else
-      echo "-1 $item $file"
-    fi
-  done
-}
-
-# Labels go first. An interrupted removal leaves an archive without a label, which the next one removes.
-prune_directory() {
-  (cd "$directory" && find . -maxdepth 1 -type f -name "$ours" -printf '%s %f\n') > "$stage/listed"
-  archives < "$stage/listed" | without_damaged > "$stage/sizes"
-  for old in $(expired "$directory" "$stage/sizes"); do
-    for ending in .json $ARCHIVE_SUFFIXES; do rm -f -- "$directory/$old$ending"; done
-  done
-}
-
-prune_bucket() {
-  delete_trees "$stage/labels"
-  mkdir "$stage/labels"
-  bucket copy "$remote" "$stage/labels" --max-depth 1 --include "/$ours.json"
-  bucket lsf "$remote" --files-only --format sp --separator ' ' --include "/$ours" > "$stage/listed"
-  archives < "$stage/listed" > "$stage/sizes"
-  for old in $(expired "$stage/labels" "$stage/sizes"); do
-    [ ! -e "$stage/labels/$old.json" ] || bucket deletefile "$remote/$old.json"
-    for ending in $ARCHIVE_SUFFIXES; do
-      ! grep -q " $old$ending$" "$stage/sizes" || bucket deletefile "$remote/$old$ending"
-    done
-  done
-}
+. lib/backup-retention.sh
 
 # Removes what killed runs of this machine have left. The lock is held, so no other run uses it.
 drop_leftovers() {
@@ -391,7 +307,8 @@ make_archive() {
   drop_leftovers
   prune_directory
   choose_member
-  require_space
+  # The snapshot and the archive.
+  make_room $((database_bytes * 2 / 1024))
   mkdir -m 0700 "$work"
   taken=$(date -u +%Y-%m-%dT%H:%M:%SZ)
   name=$cluster-$(printf %s "$taken" | tr -d ':-')-$machine

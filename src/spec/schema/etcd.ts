@@ -46,7 +46,7 @@ const snapshots = z.strictObject({
     patternString(syntax.RETENTION, 'is not a duration (a whole number with m, h, d or w)').default(
       DEFAULTS.snapshotRetention,
     ),
-    'How long backups are kept. The latest is never removed.',
+    'How long backups are kept. The oldest go earlier from a disk that is short of space. The latest is never removed.',
     '7d',
   ),
   recipients: fieldDocs(

@@ -92,6 +92,11 @@ export function setUp({
   );
   put('bin/etcdutl', '#!/bin/sh\necho \'{"revision":12,"totalKey":5}\'\n', 0o755);
   put('bin/systemctl', '#!/bin/sh\n[ "$5" = quorate-backup.timer ] && echo "$TIMER_STATE"\n', 0o755);
+  put(
+    'bin/pgrep',
+    `#!/bin/sh\necho "1 kubelet --config=${dir}/kubelet.yaml --root-dir=${dir}/kubelet $FLAGS"\n`,
+    0o755,
+  );
   // Remote s3:b/p is a directory; copyto, copy, lsf and deletefile are all that is used.
   put(
     'bin/rclone',

@@ -253,7 +253,7 @@ esac
     expect(state()).toMatchObject({ outcome: 'failed', error: expect.stringContaining('no space left on device') });
     rmSync(join(dir, 'bin/df'));
     backup('run');
-    expect(state().error).toMatch(/not enough space in .*: \d+ MiB free, 64 MiB needed/);
+    expect(state().error).toMatch(/not enough space in .*: \d+ MiB free, 256 MiB needed/);
     expect(names()).toEqual([`${old}.json`, `${old}.tar.age`, 'ballast', 'more'].sort());
   });
 });

@@ -164,6 +164,17 @@ describe('the script that prepares a copy', () => {
     expect((await prepare(2 ** 52)).stdout).toBe('present');
   });
 
+  it('refuses a copy that would bring the kubelet near its threshold', async () => {
+    await writeFile(join(directory, 'df'), '#!/bin/sh\nprintf "header\\nsda 104857600 0 17825792 0%% /\\n"\n', {
+      mode: 0o755,
+    });
+    await writeFile(join(directory, 'pgrep'), `#!/bin/sh\necho 1 kubelet --config=/dev/null\n`, { mode: 0o755 });
+    const argv = ['-c', PREPARE_COPY_SCRIPT, 'sh', backups, 'b.tar.age', `${2 ** 30}`];
+    await expect(execa('sh', argv, { env: { PATH: `${directory}:${process.env.PATH}` } })).rejects.toMatchObject({
+      stderr: expect.stringContaining('17408 MiB free, 18432 MiB needed, of which 15360 MiB stay free'),
+    });
+  });
+
   it('refuses to fill the disk', async () => {
     await expect(prepare(2 ** 52)).rejects.toMatchObject({ stderr: expect.stringMatching(/^not enough space in /) });
   });

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { renderStatus } from '../../../../src/cli/screens/status.ts';
 import { backupsRecent } from '../../../../src/cluster/health/health.ts';
-import { jobNotes } from '../../../../src/cluster/health/jobs.ts';
+import { jobNotes, removedBackupNotes } from '../../../../src/cluster/health/jobs.ts';
 import { clusterBackups } from '../../../../src/cluster/observe/backup-attempts.ts';
 import { statusReport } from '../../../../src/cluster/status.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
@@ -221,6 +221,13 @@ describe('a job that has not succeeded', () => {
       },
     ]);
   });
+});
+
+it('backups that were removed for lack of space are a note, until they would have expired', () => {
+  const notes = (hours: number) =>
+    removedBackupNotes(spec, told({ cp2: { backup: { ...made(1), removedUpTo: hoursAgo(hours) } } }));
+  expect(notes(7 * 24 - 1)).toMatchObject([{ text: expect.stringMatching(/^cp2 was short of disk space.* of 7d/) }]);
+  expect(notes(7 * 24 + 1)).toEqual([]);
 });
 
 it('recover repeats a backup that failed during an outage, on the same machine', () => {
