@@ -5,6 +5,7 @@ import { hasCode, messageOf, QuorateError } from './errors.ts';
 import { withOwnSignal } from './own-signal.ts';
 import { limitProbe, OVERDUE, probeSignals } from './probe-limit.ts';
 import { formatDuration } from './terminal/format.ts';
+import { firstLine } from './text.ts';
 import { scaled, type Timeout } from './time-factor.ts';
 
 export { formatDuration } from './terminal/format.ts';
@@ -201,6 +202,6 @@ class AttemptLog {
 
   earlier(): readonly string[] {
     const others = this.#entries.slice(0, -1).reverse();
-    return others.map(({ text, count }) => `  ${count > 1 ? `${count} × ` : ''}${text}`);
+    return others.map(({ text, count }) => `  ${count > 1 ? `${count} × ` : ''}${firstLine(text)}`);
   }
 }

@@ -15,6 +15,7 @@ import { healthNotes } from '../cluster/health/notes.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
 import { pendingClaimNotes } from '../cluster/kube/pending-claims.ts';
 import { withStrandedVolumes } from '../cluster/kube/stranded-volumes.ts';
+import type { NextStep } from '../cluster/next-step.ts';
 import { refuseForeignCluster } from '../cluster/observe/foreign.ts';
 import { inspect } from '../cluster/observe/inspect-cluster.ts';
 import { probeLinks } from '../cluster/observe/links.ts';
@@ -33,11 +34,14 @@ import { firstLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { ClusterSpec } from '../spec/types.ts';
+import { nextLook } from './advice/next-look.ts';
 import type { SuspectReport } from './advice/suspects.ts';
 import { withoutRebootNotes } from './causes/unfinished-runs.ts';
 import { gatherAll } from './gather/gather.ts';
 import { judge } from './judge.ts';
 import { hazardNotes } from './peers/notes.ts';
+import type { RecentEvent } from './reports/history.ts';
+import { recentEvents } from './reports/history.ts';
 import type { MachineExamination } from './rules/examination.ts';
 import { totalLoss } from './rules/quorum-situations.ts';
 
@@ -53,6 +57,14 @@ export interface Diagnosis extends MachineExamination {
   readonly suspects?: readonly SuspectReport[];
   /** Hazardous differences between healthy machines, then the notes of `quorate health`. */
   readonly notes?: readonly Note[];
+  /** For the first unexplained problem: the command that shows most. */
+  readonly next?: NextStep;
+  /** Restarts, kills, elections and boots of the last hour, the newest first. */
+  readonly recent?: readonly RecentEvent[];
+  /** A sample of the pods that fail by themselves. They are no fault of the cluster. */
+  readonly failingApplications?: readonly string[];
+  /** What could not be read, so that the diagnosis does not cover it. */
+  readonly notCovered?: readonly string[];
 }
 
 interface DiagnoseOptions extends DriverOptions {
@@ -112,7 +124,9 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options
     displacedNetworkNotes(ctx, fleet, observed),
     podRetryNotes(ctx, fleet, observed),
   ]);
-  const { situations, checks, unexplained, suspects } = judge(spec, { ...evidence, isOfRun: options.isOfRun });
+  const judgement = judge(spec, { ...evidence, isOfRun: options.isOfRun });
+  const { situations, checks, unexplained, suspects } = judgement;
+  const { reports } = evidence;
   const hazards = await hazardNotes(ctx, fleet, observed, evidence.healthy, situations.flatMap(machinesOf));
   return {
     cluster: spec.name,
@@ -122,7 +136,11 @@ async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options
     unexplained,
     ...(undecided.length === 0 ? {} : { undecided }),
     ...(suspects.length === 0 ? {} : { suspects }),
-    notes: withoutRebootNotes(evidence.reboots, [...hazards, ...notes, ...displaced, ...retries]),
+    notes: withoutRebootNotes(evidence.reboots, [...judgement.notes, ...hazards, ...notes, ...displaced, ...retries]),
+    ...(unexplained[0] && { next: nextLook(spec, observed, unexplained[0]) }),
+    recent: recentEvents(observed, reports),
+    ...(reports.failingApplications.length > 0 && { failingApplications: reports.failingApplications }),
+    ...(reports.unread.length > 0 && { notCovered: reports.unread }),
   };
 }
 

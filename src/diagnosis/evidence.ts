@@ -7,10 +7,12 @@ import type { PathFault } from '../cluster/observe/path-faults.ts';
 import type { LogSource } from '../machines/last-error.ts';
 import type { SuspectReport } from './advice/suspects.ts';
 import type { Hosts } from './causes/host-settings.ts';
+import type { Reports } from './reports/types.ts';
 
 export interface Evidence {
   readonly observed: Observation;
   readonly probes?: Probes;
+  readonly reports?: Reports;
   readonly reboots?: RebootProgress;
   readonly logs?: Logs;
   /** A repair is advised only with these, because a setting of the host can be the cause of any symptom. */

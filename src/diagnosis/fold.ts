@@ -24,6 +24,13 @@ export function fold(situations: readonly Situation[], causes: readonly Cause[])
   return [...situations.flatMap((one, at) => [...causesAt(at), ...(gone.has(one) ? [] : [one])]), ...causesAt(-1)];
 }
 
+export type CauseRule = (situations: readonly Situation[]) => readonly Cause[];
+
+/** Each rule sees what the rules before it have left. */
+export function foldInTurn(situations: readonly Situation[], rules: readonly CauseRule[]): readonly Situation[] {
+  return rules.reduce((all, causesIn) => fold(all, causesIn(all)), situations);
+}
+
 export function titlesOf(symptoms: readonly Finding[]): readonly string[] {
   return symptoms.flatMap(({ title, isEvidence, consequences = [] }) => [
     ...(isEvidence ? [] : [title]),

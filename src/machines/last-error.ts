@@ -14,6 +14,15 @@ const INFO = /^I\d{4} |"level":"info"|level=info|^Flag --|^\s|^$/;
 /** HAProxy ends with summaries, after the line with the reason. */
 const SUMMARY = /Fatal errors found|Error\(s\) found in|Some protocols failed|Exiting\.|exit-on-failure/;
 
+/** For logs without levels. */
+const FAILURE = /\b(fatal|error|forbidden|failed|refused|denied|cannot|unable|unknown|invalid|not found|no such)\b/i;
+
+/** A line that reports a failure, and not the version or a start. */
+export function isErrorLine(line: string): boolean {
+  if (FATAL.test(line) || ERROR.test(line)) return true;
+  return FAILURE.test(line) && !/^I\d{4} |"level":"(info|debug)"|level=(info|debug)/.test(line);
+}
+
 /** Prints a unit's journal for lastErrorOfUnit. */
 export function unitLogArguments(unit: string, lines: number): readonly string[] {
   return ['journalctl', `--unit=${unit}`, `--lines=${lines}`, '--output=short-iso', '--quiet'];

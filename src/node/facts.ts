@@ -104,6 +104,8 @@ export interface Disk {
   /** The other cluster directories on this disk. */
   readonly otherPaths?: readonly string[];
   readonly mountPoint: string;
+  /** If that is a bind mount: where the whole file system is mounted. */
+  readonly wholeMountPoint?: string;
   readonly sizeBytes: number;
   readonly freeBytes: number;
   /** Absent where the file system has no fixed number of inodes. */

@@ -3,6 +3,7 @@ import { expect } from 'vitest';
 import { CONTROL_PLANES } from '../support/cli.ts';
 import { kubectl } from '../support/kubectl.ts';
 import { until } from '../support/wait.ts';
+import { alarms } from './alarms.ts';
 import { CHECKS } from './checks.ts';
 import { applyDatabase, DATABASE } from './database.ts';
 import { printPods } from './evidence.ts';
@@ -43,6 +44,7 @@ export const PRODUCTION: Fixture = {
   whenHealthy: CHECKS,
   afterStep: () => ({
     'the volume driver reports no violation': async () => expect(await san.takeReports()).toEqual([]),
+    'diagnose raises no false alarm': async () => expect(await alarms()).toEqual([]),
     'every pod has started, and has the retry rules': async () => expect(await podNotes()).toEqual([]),
   }),
 };

@@ -119,12 +119,12 @@ async function reportOf(
     healthy ? gatherQuickly(ctx, fleet, observed) : undefined,
     podRetryNotes(ctx, fleet, observed),
   ]);
-  const situations = evidence ? judge(spec, evidence).situations : [];
+  const { situations = [], notes = [] } = evidence ? judge(spec, evidence) : {};
   return {
     cluster: spec.name,
     healthy,
     conditions,
-    notes: [...situations.map(noteOf), ...healthNotes(spec, observed), ...retries, ...more],
+    notes: [...situations.map(noteOf), ...notes, ...healthNotes(spec, observed), ...retries, ...more],
   };
 }
 

@@ -13,7 +13,7 @@ import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { sharing } from '../../core/sharing.ts';
 import { gatherQuickly } from '../../diagnosis/gather/gather.ts';
-import { judge } from '../../diagnosis/judge.ts';
+import { judge, mayFindMore } from '../../diagnosis/judge.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { type PartialLook, renderPartialLook, renderUnread, untilTimeout } from '../operations/until-timeout.ts';
@@ -64,7 +64,7 @@ async function readStatus(ctx: Context, spec: ClusterSpec, options: StatusOption
   const observed = await observing;
   refuseForeignCluster(spec, observed);
   const key = await uncopiedKey(spec, observed);
-  const { situations } = judge(spec, await gatherQuickly(ctx, fleet, observed));
+  const judgement = judge(spec, await gatherQuickly(ctx, fleet, observed));
   const assessment = await assessing;
   const report = statusReport(spec, observed);
   const conditions = report.warnings.length > 0 ? [] : evaluate(HEALTH_CONDITIONS, spec, observed);
@@ -72,7 +72,9 @@ async function readStatus(ctx: Context, spec: ClusterSpec, options: StatusOption
   return {
     ...report,
     assessment,
-    situations,
+    situations: judgement.situations,
+    notes: [...judgement.notes, ...report.notes],
+    ...(mayFindMore(judgement) && { mayFindMore: true }),
     ...(undecided.length > 0 && { undecided }),
     ...(key && { backupKey: key }),
   };

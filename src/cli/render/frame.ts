@@ -1,4 +1,5 @@
 // Renders one frame of progress as lines. Pure: view + time + theme in, text out.
+
 import { count, formatElapsed } from '../../core/terminal/format.ts';
 import type { RunningDrill, RunningPhase, RunView } from '../../core/terminal/progress/view.ts';
 import {
@@ -7,7 +8,7 @@ import {
   describeProbes,
   describeStep,
 } from '../../core/terminal/progress/words.ts';
-import { truncate } from '../../core/terminal/style.ts';
+import { textWidth, truncate } from '../../core/terminal/style.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 
 /** Steps that finish faster than this get no line: it would only flicker. */
@@ -24,9 +25,16 @@ export function renderFrame(view: RunView, nowMs: number, theme: Theme, rows = 2
     ...[...view.phases.values()].flatMap((phase) => phaseLines(phase, nowMs, theme, spinner)),
     ...(view.drill === undefined ? [] : drillLines(view.drill, nowMs, theme, spinner)),
     ...[...view.artifacts].map(([name, artifact]) => `${lead}${describeArtifactProgress(name, artifact, nowMs)}`),
-    ...[...view.conditions].map(([name, { detail, startedMs }]) => {
-      const reason = detail === undefined ? '' : theme.style.dim(` (${firstLine(detail)})`);
-      return `${lead}waiting for: ${name}  ${formatElapsed(nowMs - startedMs)}${reason}`;
+    ...[...view.conditions].flatMap(([name, { detail, startedMs }]) => {
+      const head = `${lead}waiting for: ${name}  ${formatElapsed(nowMs - startedMs)}`;
+      if (detail === undefined) return head;
+      const whole = `${head}${theme.style.dim(` (${firstLine(detail)})`)}`;
+      if (textWidth(whole) < theme.width) return whole;
+      const indent = isNested ? '      ' : '    ';
+      return [
+        head,
+        ...twoLines(firstLine(detail), theme.width - 1 - indent.length).map((line) => indent + theme.style.dim(line)),
+      ];
     }),
   ];
   const room = Math.max(1, Math.min(MAX_LINES, rows - 1));
@@ -54,6 +62,12 @@ function drillLines(drill: RunningDrill, nowMs: number, { style, glyphs }: Theme
   if (drill.probes === undefined) return [head];
   const words = describeProbes(drill.probes);
   return [head, `    ${drill.probes.silent.length === 0 ? style.dim(words) : style.red(words)}`];
+}
+
+/** Breaks at the last space that fits. */
+function twoLines(text: string, width: number): readonly string[] {
+  const at = text.length > width ? text.lastIndexOf(' ', width) : -1;
+  return at > 0 ? [text.slice(0, at), text.slice(at + 1)] : [text];
 }
 
 function firstLine(text: string): string {

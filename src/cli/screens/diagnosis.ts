@@ -15,14 +15,40 @@ import { renderSuspects } from './suspects.ts';
 
 export function renderDiagnosis(diagnosis: Diagnosis, theme: Theme): string {
   const suspects = renderSuspects(diagnosis.suspects ?? [], theme).map((block) => `\n${block}`);
-  return [renderVerdict(diagnosis, theme), ...suspects, ...noteLines(diagnosis.notes ?? [], theme)].join('\n');
+  const notes = noteLines(diagnosis.notes ?? [], theme);
+  return [renderVerdict(diagnosis, theme), ...suspects, ...notes, ...contextLines(diagnosis, theme)].join('\n');
+}
+
+function contextLines(
+  { recent, failingApplications = [], notCovered = [] }: Diagnosis,
+  { style, glyphs }: Theme,
+): readonly string[] {
+  const more = failingApplications.length > 2 ? ` and ${failingApplications.length - 2} more` : '';
+  const events = (recent ?? []).map(({ at, text }) => `  ${style.dim(`${at.slice(11, 19)} UTC`)}  ${text}`);
+  const lines = [
+    ...(events.length > 0 ? ['in the last hour:', ...events] : []),
+    ...(recent?.length === 0 && notCovered.length === 0
+      ? [style.dim('in the last hour: no crash, OOM kill, election or boot')]
+      : []),
+    ...(failingApplications.length > 0
+      ? [style.dim(`application pods that fail: ${failingApplications.slice(0, 2).join(', ')}${more}`)]
+      : []),
+    ...notCovered.map((what) => style.yellow(`${glyphs.warning} not checked: ${what}`)),
+  ];
+  return lines.length > 0 ? ['', ...lines] : [];
 }
 
 /** No check starts a pod, so these can be at work without a failed check. */
-const OF_DAMAGE: readonly Note['id'][] = ['next-boot', 'differs-from-peers'];
+const OF_DAMAGE: readonly Note['id'][] = ['next-boot', 'differs-from-peers', 'limit-near', 'api-unavailable'];
+const OF_WORKLOADS: readonly Note['id'][] = ['workload-blocked', 'application-unserved'];
+const COVERED = [
+  '  checked: machines, etcd, API servers, nodes, pod network, DNS, add-ons,',
+  "    controllers' warnings, limits and restarts",
+  '  not checked: whether your applications work',
+];
 
 function renderVerdict(
-  { cluster, situations, checks, problems, unexplained, undecided, notes = [] }: Diagnosis,
+  { cluster, situations, checks, problems, unexplained, undecided, next, notes = [] }: Diagnosis,
   theme: Theme,
 ): string {
   const { style, glyphs } = theme;
@@ -33,12 +59,18 @@ function renderVerdict(
     return style.yellow(
       `${glyphs.warning} cluster ${cluster} passes its checks, but the following can break it, or already has`,
     );
-  if (problems.length === 0) return `${style.green(glyphs.ok)} cluster ${cluster} needs no recovery`;
+  if (problems.length === 0 && notes.some(({ id }) => OF_WORKLOADS.includes(id)))
+    return style.yellow(`${glyphs.warning} cluster ${cluster} passes its checks, but Kubernetes reports the following`);
+  if (problems.length === 0)
+    return [
+      `${style.green(glyphs.ok)} cluster ${cluster} needs no recovery`,
+      ...COVERED.map((line) => style.dim(line)),
+    ].join('\n');
   return [
     `${style.red(glyphs.failed)} cluster ${cluster} is unhealthy, and no repair is known for it: ${count(problems.length, 'problem')}`,
     ...problemLines(unexplained, theme),
     ...checks.map(({ evidence, fix }) => `  ${glyphs.bullet} possible cause: ${evidence}; ${fix}`),
-    `  wait for it to recover: ${style.cyan('quorate health --wait')}`,
+    ...(next ? [`  ${STEP_LABELS[next.kind]}: ${style.cyan(next.command)}`, `    ${next.does}`] : []),
     `  compare it with the cluster file: ${style.cyan('quorate plan')}`,
   ].join('\n');
 }

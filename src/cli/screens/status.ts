@@ -25,6 +25,8 @@ import { uncopiedKeyLines } from './uncopied-key.ts';
 export interface ClusterStatus extends StatusReport {
   /** Most severe first; empty if the cluster is healthy. */
   readonly situations: readonly Situation[];
+  /** `quorate diagnose` reads logs and host settings too, and may find the cause. */
+  readonly mayFindMore?: true;
   /** If no health condition fails: those that could not be decided. */
   readonly undecided?: readonly CheckedCondition[];
   /** What single failures do to workloads. */
@@ -306,7 +308,9 @@ function warnings(report: ShownStatus, theme: Theme): string {
     ...(report.warnings.length === 0 ? [] : [renderConditions(report.warnings, theme)]),
     ...(report.undecided === undefined ? [] : [renderConditions(report.undecided, theme)]),
     ...noteLines(report.notes, theme),
-    ...(report.warnings.length > 0 && !report.situations?.length ? [`next: ${style.bold('quorate diagnose')}`] : []),
+    ...(report.mayFindMore || (report.warnings.length > 0 && !report.situations?.length)
+      ? [`next: ${style.bold('quorate diagnose')}`]
+      : []),
   ];
   return lines.length === 0 && !report.situations?.length ? `${style.green(glyphs.ok)} no warnings` : lines.join('\n');
 }

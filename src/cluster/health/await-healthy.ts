@@ -4,6 +4,7 @@ import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import type { Emit } from '../../core/events.ts';
 import { ifPresent } from '../../core/reading.ts';
+import { firstLine } from '../../core/text.ts';
 import { scaled, type Timeout, unscaled } from '../../core/time-factor.ts';
 import { sleep, throwIfAborted, waitFor } from '../../core/wait.ts';
 import { type Fleet, pauseFor, withLeavingMachines } from '../../machines/fleet.ts';
@@ -24,7 +25,7 @@ import { observe } from '../observe/observe.ts';
 import { EMPTY_OBSERVATION, type Observation } from '../observe/observed.ts';
 import { awaitStartup } from '../startup/await.ts';
 import { clusterView } from '../view.ts';
-import { type CheckedCondition, describeConditions, evaluate } from './condition.ts';
+import { type CheckedCondition, describeConditions, evaluate, lowestCause } from './condition.ts';
 import { CURRENT_STATE_CONDITIONS, HEALTH_CONDITIONS } from './health.ts';
 import { lacksOnlyDnsCache, servicesUsable } from './service-access.ts';
 
@@ -92,9 +93,9 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
   let offsetMs = 0;
   const hasMoreReadyPods = trackReadyPods();
 
-  const askApi = async (): Promise<readonly CheckedCondition[]> => {
+  const askApi = async (): Promise<string | undefined> => {
     const machines = (await fleet.provider?.status(ctx, withLeavingMachines(spec, fleet.leaving))) ?? [];
-    if (machines.some(({ state }) => state !== 'running')) return [];
+    if (machines.some(({ state }) => state !== 'running')) return undefined;
     try {
       const leftMs = startMs + scaled(deadlineMs) - Date.now();
       if (kube === undefined || kube.isBroken())
@@ -105,10 +106,11 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
       const conditions = HEALTH_CONDITIONS.filter(({ needsKubeOnly }) => needsKubeOnly);
       const takenAtMs = Date.now() + offsetMs;
       const observed = { ...EMPTY_OBSERVATION, takenAtMs, kube: { ...state, addons: {} }, inspection: { workloads } };
-      return failing(evaluate(conditions, spec, observed), spec, observed, options);
+      const failed = failing(evaluate(conditions, spec, observed), spec, observed, options);
+      return failed.length > 0 ? reasonOf(spec, { observed, failed }) : undefined;
     } catch {
       throwIfAborted(ctx);
-      return [];
+      return undefined;
     }
   };
   const isLate = () => Date.now() - startMs > API_WAIT_MS;
@@ -123,14 +125,14 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
     return judged;
   };
   const probe = async () => {
-    const pending = seen === undefined ? await askApi() : [];
-    if (pending.length > 0 && Date.now() - idleSinceMs < pauseFor(fleet, API_WAIT_MS)) {
+    const pending = seen === undefined ? await askApi() : undefined;
+    if (pending !== undefined && Date.now() - idleSinceMs < pauseFor(fleet, API_WAIT_MS)) {
       health = undefined;
-      return describeConditions(pending);
+      return pending;
     }
     health = await observeAll();
     refuseLostMembers(spec, health.observed);
-    return health.failed.length === 0 || describeConditions(health.failed);
+    return health.failed.length === 0 || reasonOf(spec, health);
   };
   const own = truthful(ctx, () => health);
   try {
@@ -146,6 +148,13 @@ export async function awaitHealthy(ctx: Context, fleet: Fleet, options: HealthWa
     return last.failed.length === 0 ? last : { ...last, problem: error };
   }
   return health ?? observeAll();
+}
+
+/** Progress shows only the first line. The error of a timeout has the others too. */
+function reasonOf(spec: ClusterSpec, { observed, failed }: Pick<Health, 'observed' | 'failed'>): string {
+  const first = lowestCause(failed, spec, observed, HEALTH_CONDITIONS);
+  const all = failed.map((one) => describeConditions([one]));
+  return all.join() === first ? first : [first, ...all.map((line) => `  ${line}`)].join('\n');
 }
 
 /** Compares with the highest count so far, so that a crash loop is not progress. */
@@ -177,7 +186,8 @@ export async function confirmHealth(ctx: Context, fleet: Fleet, health: Health, 
     const mayRepeat = attempt === 1 && Object.keys(observed.inspection?.errors ?? {}).length > 0;
     const pauseMs = pauses.shift() ?? (mayRepeat ? 0 : undefined);
     if (failed.length === 0 || pauseMs === undefined) return { observed, conditions, failed };
-    if (seen === first) ctx.emit('note', { text: `waiting for: ${describeConditions(failed)}` });
+    if (seen === first)
+      ctx.emit('note', { text: `waiting for: ${firstLine(reasonOf(fleet.spec, { observed, failed }))}` });
     await sleep(scaled(pauseMs), ctx);
   }
 }

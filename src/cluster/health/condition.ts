@@ -3,6 +3,7 @@
 import { type CheckState, type Published, published } from '../../core/check.ts';
 import type { Unread } from '../../core/reading.ts';
 import { firstLine } from '../../core/text.ts';
+import { shortenError } from '../../machines/last-error.ts';
 import { appliesIn, type OfPart } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { InspectionPart } from '../observe/inspect-cluster.ts';
@@ -170,6 +171,26 @@ export function requireAllMachines(
 /** `every node is Ready: w1: its kubelet is silent; …`. */
 export function describeConditions(conditions: readonly CheckedCondition[]): string {
   return conditions.map(({ title, detail }) => `${title}: ${detail}`).join('; ');
+}
+
+const LONGEST_REASON = 100;
+
+/** For a wait: the first problem of the lowest condition that fails, and the number of the others. */
+export function lowestCause(
+  failed: readonly CheckedCondition[],
+  spec: ClusterSpec,
+  observed: Observation,
+  all: readonly Condition[],
+): string {
+  const problems = findProblems(
+    all.filter(({ id }) => failed.some((one) => one.id === id)),
+    spec,
+    observed,
+  );
+  const [first, ...others] =
+    problems.length > 0 ? problems : failed.map(({ title, detail }) => ({ title, text: detail }));
+  const rest = others.length > 0 ? ` (and ${others.length} more)` : '';
+  return `${first?.title}: ${shortenError(firstLine(first?.text ?? ''), LONGEST_REASON)}${rest}`;
 }
 
 export function evaluate(

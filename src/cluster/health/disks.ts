@@ -47,6 +47,8 @@ interface FullDisk {
   readonly found: readonly string[];
   /** Where to look for large files. */
   readonly directory: string;
+  /** A twentieth of what is used, in bytes or inodes. What is smaller does not matter. */
+  readonly threshold: number;
   /** The options that enlarge it, if it is a tmpfs. */
   readonly remount?: string;
 }
@@ -57,16 +59,18 @@ export function fullDisks({ machines, kube }: Observation): readonly FullDisk[] 
     const all = facts ? fullFileSystems(facts) : [];
     const [first] = all;
     if (first === undefined) return [];
-    const directory = first.mountPoint === '/' ? '/var' : first.mountPoint;
+    const disk = facts?.disks.find(({ mountPoint }) => mountPoint === first.mountPoint);
+    const directory = disk?.wholeMountPoint ?? first.mountPoint;
+    const used = first.cause === 'inodes' ? disk?.inodes?.total : disk && disk.sizeBytes - disk.freeBytes;
     const remount = facts && directory === '/run' ? largerRun(facts) : undefined;
     const found = all.map(({ what }) => `${name} ${what}`);
-    return [{ machine: name, cause: first.cause, found, directory, remount }];
+    return [{ machine: name, cause: first.cause, found, directory, threshold: Math.ceil((used ?? 0) / 20), remount }];
   });
   const pressed = (ifPresent(kube)?.nodes ?? [])
     .filter(({ name, pressures }) => pressures?.includes('DiskPressure') && !full.some((one) => one.machine === name))
     .map(({ name }): FullDisk => {
       const found = [`the kubelet of ${name} reports DiskPressure`];
-      return { machine: name, cause: 'space', found, directory: '/var' };
+      return { machine: name, cause: 'space', found, directory: '/var', threshold: GIB };
     });
   return [...full, ...pressed];
 }

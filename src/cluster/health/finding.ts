@@ -1,5 +1,6 @@
 // What a rule finds, and the one command that comes next. src/diagnosis/ folds and ranks the findings.
 
+import type { ErrorCode } from '../../core/error-codes.ts';
 import type { LogSource } from '../../machines/last-error.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { NextStep } from '../next-step.ts';
@@ -24,6 +25,8 @@ export interface Situation extends NextStep {
   readonly layer?: Layer;
   /** A run in progress looks the same. */
   readonly isOfRun?: true;
+  /** The error with which `up` refuses to run. */
+  readonly refusal?: ErrorCode;
   /** Where its cause lies, if there is evidence. */
   readonly place?: Place;
   /** What else is broken in higher layers of the same machines. */
@@ -56,6 +59,10 @@ export type SituationId =
   | 'address-conflict'
   | 'certificates-expired'
   | 'disk-nearly-full'
+  | 'machines-disagree'
+  | 'replicas-failed'
+  | 'limit-reached'
+  | 'controller-blocked'
   | 'pods-refused'
   | 'writes-blocked'
   | 'node-broken'

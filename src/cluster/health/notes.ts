@@ -89,7 +89,7 @@ export function apiNotes({ inspection }: Observation): readonly Note[] {
 }
 
 /** An APIService without its Service is a leftover of a removed add-on. */
-function apiFix({ name, reason, service, isOwn }: UnavailableApi): string {
+export function apiFix({ name, reason, service, isOwn }: UnavailableApi): string {
   if (reason === 'ServiceNotFound') return isOwn ? 'quorate up' : `quorate kubectl delete apiservice ${name}`;
   return `quorate kubectl ${service ? `-n ${service.namespace} get pods -o wide` : `describe apiservice ${name}`}`;
 }

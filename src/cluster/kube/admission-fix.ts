@@ -31,10 +31,10 @@ export function admissionFix(blockers: readonly AdmissionBlocker[], blockage: Bl
   return repairWith(all('command').join(' && '), all('does').join('; '));
 }
 
-const kubectl = (...words: readonly string[]): string => shellJoin(['quorate', 'kubectl', ...words]);
+export const kubectl = (...words: readonly string[]): string => shellJoin(['quorate', 'kubectl', ...words]);
 
 /** kubectl merges webhooks and match conditions by name, so a patch keeps all others. */
-const patch = (resource: string, name: string, body: object): string =>
+export const patchCommand = (resource: string, name: string, body: object): string =>
   kubectl('patch', resource, name, '-p', JSON.stringify(body));
 
 function fixOf(same: readonly AdmissionBlocker[], { namespaces = [], isDeadlock }: Blockage): NextStep {
@@ -43,10 +43,10 @@ function fixOf(same: readonly AdmissionBlocker[], { namespaces = [], isDeadlock 
   const matchConditions = exemptions(exempt);
   const exempts = `exempts Leases, Nodes and the pods of ${exempt.join(', ')}; all other requests are still checked`;
   if (policy !== undefined)
-    return repairWith(patch(resource.replace(/binding$/, ''), policy, { spec: { matchConditions } }), exempts);
+    return repairWith(patchCommand(resource.replace(/binding$/, ''), policy, { spec: { matchConditions } }), exempts);
   const webhooks = [...new Set(same.flatMap(({ webhook }) => webhook ?? []))];
   const change = (fields: object) =>
-    patch(resource, name, { webhooks: webhooks.map((one) => ({ name: one, ...fields })) });
+    patchCommand(resource, name, { webhooks: webhooks.map((one) => ({ name: one, ...fields })) });
   if (webhooks.length === 0 || failure === 'gone') {
     const where = namespace === undefined ? [] : ['-n', namespace];
     const what = failure === 'gone' ? 'the configuration, whose Service is gone' : 'the object that rejects the pods';

@@ -2,7 +2,7 @@
 
 import { hasCode } from '../../core/errors.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
-import { shortenError, withoutHeader } from '../../machines/last-error.ts';
+import { isErrorLine, shortenError, withoutHeader } from '../../machines/last-error.ts';
 import type { CoreV1Event, V1ContainerStatus, V1Pod } from './api-types.ts';
 import type { KubeClient } from './client.ts';
 import { RESOURCES } from './kinds.ts';
@@ -26,8 +26,6 @@ export interface WorkloadProblem {
 /** Longer reasons are truncated, because they are shown in a list. */
 const LONGEST = 300;
 const LOG_LINES = 20;
-/** Log lines that explain an unready container better than its last line. */
-const TELLING = /\b(fatal|error|forbidden|failed|refused|denied)\b/i;
 
 /** True if a replica is missing or not ready. */
 export function lacksReadyReplicas({ ready, desired }: Workload): boolean {
@@ -143,7 +141,7 @@ function exitOf({ state, lastState }: V1ContainerStatus): string {
   return `, exit code ${end.exitCode}${end.reason && end.reason !== 'Error' ? `, ${end.reason}` : ''}`;
 }
 
-/** The container's last relevant log line; undefined if the kubelet is unreachable. */
+/** The container's last error; undefined if it has logged none, or the kubelet is unreachable. */
 async function lastWords(kube: KubeClient, { metadata }: V1Pod, container: V1ContainerStatus) {
   const { name = '', namespace = '' } = metadata ?? {};
   try {
@@ -151,7 +149,7 @@ async function lastWords(kube: KubeClient, { metadata }: V1Pod, container: V1Con
     const query = { container: container.name, tailLines: LOG_LINES };
     const { text } = await kube.send(`read the log of ${name}`, path, { query, headers: { accept: '*/*' } });
     const lines = text.trim().split('\n').filter(Boolean);
-    return lines.findLast((line) => TELLING.test(line)) ?? lines.at(-1);
+    return lines.findLast(isErrorLine);
   } catch (error) {
     if (hasCode(error, 'KUBE_FAILED', 'API_UNREACHABLE')) return undefined;
     throw error;

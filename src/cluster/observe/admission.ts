@@ -9,6 +9,17 @@ import { connectTo, readOperatorKubeconfig } from '../kube/connect.ts';
 import { electionWrites, nodeWrites, podWrites } from '../kube/vital-writes.ts';
 import type { Observed } from './observed.ts';
 
+/** A client of one machine's API server, for what each server counts by itself. */
+export async function connectToServer(
+  ctx: Context,
+  fleet: Fleet,
+  machine: string | undefined,
+): Promise<KubeClient | undefined> {
+  const host = fleet.controlPlanes.find(({ name }) => name === machine)?.address;
+  if (host === undefined) return undefined;
+  return connectTo(ctx, fleet, await readOperatorKubeconfig(ctx, fleet), { host, port: apiServerPortOf(fleet.spec) });
+}
+
 /** Throws the errors of KubeClient. */
 export function probeAdmission(
   ctx: Context,
@@ -16,12 +27,8 @@ export function probeAdmission(
   observed: Observed,
   kube: KubeClient,
 ): Promise<readonly BlockedWrite[]> {
-  const connectOne = async (): Promise<KubeClient> => {
-    const ready = observed.apiServers.find((server) => server.ready)?.machine;
-    const host = fleet.controlPlanes.find(({ name }) => name === ready)?.address;
-    if (host === undefined) return kube;
-    return connectTo(ctx, fleet, await readOperatorKubeconfig(ctx, fleet), { host, port: apiServerPortOf(fleet.spec) });
-  };
+  const ready = observed.apiServers.find((server) => server.ready)?.machine;
+  const connectOne = async (): Promise<KubeClient> => (await connectToServer(ctx, fleet, ready)) ?? kube;
   const { nodes = [], workloads = [] } = observed.kube ?? {};
   const election = electionWrites(Object.keys(staleLeases(observed)));
   // Node writes are slow to time out. They run with the Lease writes only if a node is NotReady.

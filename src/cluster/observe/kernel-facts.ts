@@ -41,7 +41,7 @@ export function parseKernelFacts(of: RecordsOf): KernelFacts {
 /** The script prints a record for each directory. */
 function parseDisks(records: ReturnType<RecordsOf>): readonly Disk[] {
   const disks = new Map<string, Disk>();
-  for (const [path = '', size, free, mountPoint = '', total, unused, mode] of records) {
+  for (const [path = '', size, free, mountPoint = '', total, unused, mode, whole] of records) {
     const known = disks.get(mountPoint);
     const disk: Disk = known
       ? { ...known, otherPaths: [...(known.otherPaths ?? []), path] }
@@ -51,6 +51,7 @@ function parseDisks(records: ReturnType<RecordsOf>): readonly Disk[] {
           sizeBytes: Number(size) * 1024,
           freeBytes: Number(free) * 1024,
           ...(Number(total) > 0 ? { inodes: { total: Number(total), free: Number(unused) } } : {}),
+          ...(whole && { wholeMountPoint: whole.replaceAll('\\040', ' ') }),
           ...(mode === 'ro' ? { isReadOnly: true } : {}),
         };
     disks.set(mountPoint, disk);

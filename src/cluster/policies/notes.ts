@@ -9,6 +9,8 @@ export interface Note {
   /** For scripts. */
   readonly id:
     | 'diagnosed'
+    | 'workload-blocked'
+    | 'limit-near'
     | 'host-clock'
     | 'job-unfinished'
     | 'backups-removed-early'

@@ -43,7 +43,7 @@ function onlyInspects({ kind, explains: [main] }: Situation, explanations: reado
 }
 
 /** True unless the situation has found a cause on a machine. */
-function isAboveMachines({ id, layer, kind, explains }: Situation): boolean {
+export function isAboveMachines({ id, layer, kind, explains }: Situation): boolean {
   if (id === 'addon-broken' || id === 'services-unreachable') return true;
   if (id === 'node-broken' && kind === 'inspect' && layer !== 'machine' && !covers(explains, 'nodes')) return true;
   return layer === 'pod-network' && id !== 'changed-by-hand';

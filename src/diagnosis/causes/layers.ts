@@ -1,7 +1,8 @@
 // Keeps the lowest broken layer of each machine, and lists what is broken above it as its consequences.
 
-import type { Finding } from '../../cluster/health/finding.ts';
+import type { Finding, Situation } from '../../cluster/health/finding.ts';
 import { LAYERS, machinesOf } from '../../cluster/health/finding.ts';
+import { isSymptom } from '../advice/suspects.ts';
 import type { Cause } from '../fold.ts';
 import { isHardwareFault } from './hardware.ts';
 
@@ -40,4 +41,15 @@ export function knownFaults(faults: readonly Finding[], others: readonly Finding
       finding,
       replaces: others.filter(({ machine, layer }) => layer === undefined && machine === finding.machine),
     }));
+}
+
+/** Expired certificates stop the components of several machines, so no single machine has them as its lowest layer. */
+export function expiredCauses(situations: readonly Situation[]): readonly Cause[] {
+  return situations
+    .filter(({ id }) => id === 'certificates-expired')
+    .map((finding) => {
+      const expired = finding.explains.flatMap(({ machines = [] }) => machines);
+      const isStopped = (one: Situation) => isSymptom(one) || one.id === 'no-leader-elected';
+      return { finding, symptoms: situations.filter((one) => isStopped(one) && expired.includes(one.machine ?? '')) };
+    });
 }

@@ -10,20 +10,27 @@ import { hostsOf } from '../causes/host-settings.ts';
 import type { Evidence } from '../evidence.ts';
 import { judge } from '../judge.ts';
 import { readProfiles } from '../peers/gather.ts';
+import type { Reports } from '../reports/types.ts';
 import { readLogs } from './logs.ts';
 import { probe } from './probes.ts';
 import { readReboots } from './reboots.ts';
+import { readReports } from './reports.ts';
 import { examineSuspects, prefetchProfiles } from './suspects.ts';
 
 /** For `status`, `health` and the support bundle. Throws only ABORTED. */
 export async function gatherQuickly(ctx: Context, fleet: Fleet, observed: Observation): Promise<Evidence> {
-  const evidence = { observed, probes: await probe(ctx, fleet, observed, []) };
+  const [probes, reports] = await Promise.all([
+    probe(ctx, fleet, observed, []),
+    readReports(ctx, fleet, observed, false),
+  ]);
+  const evidence = { observed, probes, reports };
   // A run that has left no trace needs no advice, and is not worth a request.
   if (judge(fleet.spec, evidence).situations.length === 0) return evidence;
   return { ...evidence, reboots: await readReboots(ctx, fleet, observed) };
 }
 
 export interface FullEvidence extends Evidence {
+  readonly reports: Reports;
   readonly reboots: RebootProgress;
   /** The machines that the others were compared with. */
   readonly healthy: readonly MachineSpec[];
@@ -34,8 +41,9 @@ export async function gatherAll(ctx: Context, fleet: Fleet, observed: Observatio
   const { spec } = fleet;
   const first = judge(spec, { observed });
   prefetchProfiles(ctx, fleet, observed, machinesToCompare(spec, observed, first.situations, first.unexplained));
-  const [probes, reboots] = await Promise.all([
+  const [probes, reports, reboots] = await Promise.all([
     probe(ctx, fleet, observed, pathSuspects(spec, first.situations, first.unexplained)),
+    readReports(ctx, fleet, observed, true),
     readReboots(ctx, fleet, observed),
   ]);
   const logs = await readLogs(ctx, fleet, observed, judge(spec, { observed, probes }).situations);
@@ -45,5 +53,5 @@ export async function gatherAll(ctx: Context, fleet: Fleet, observed: Observatio
   const names = suspectNames(situations, unexplained);
   const read = [...spec.machines.filter(({ name }) => names.includes(name)), ...healthy];
   const hosts = hostsOf(spec, await readProfiles(ctx, fleet, observed, read, healthy), healthy);
-  return { observed, probes, reboots, logs, comparisons: { suspects, hosts }, healthy };
+  return { observed, probes, reports, reboots, logs, comparisons: { suspects, hosts }, healthy };
 }

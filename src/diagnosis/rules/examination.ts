@@ -115,6 +115,15 @@ function refusal(spec: ClusterSpec, observed: Observation, found: readonly Situa
       return [];
     const [title = '', ...lines] = error.message.split('\n').map((line) => line.trim());
     const does = `shows whether the refusal (${error.code}) is gone; first: ${error.hint}`;
-    return [{ id: 'up-refused', title, found: lines, explains: [], ...inspectWith('quorate plan', does) }];
+    return [
+      {
+        id: 'up-refused',
+        refusal: error.code,
+        title,
+        found: lines,
+        explains: [],
+        ...inspectWith('quorate plan', does),
+      },
+    ];
   }
 }

@@ -1,6 +1,7 @@
 // Situations of a single etcd member while the others have a leader.
 
 import { adviceFor, ifManaged } from '../../cluster/advice.ts';
+import { etcdctl } from '../../cluster/etcd/etcdctl.ts';
 import { evidenceOf, FIND_MACHINE, ifProven } from '../../cluster/evidence.ts';
 import { diagnosisFor } from '../../cluster/health/diagnosis.ts';
 import { explainsAll, explainsOn, NEEDS_MEMBER } from '../../cluster/health/explains.ts';
@@ -9,6 +10,7 @@ import { hasJustStarted, isRecent } from '../../cluster/health/starting.ts';
 import { inspectWith, onMachine, repairWith } from '../../cluster/next-step.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
+import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 
 /** A member that is down while its machine is up, or whose data differs from the others. */
@@ -17,6 +19,8 @@ export const lostMembers: SituationRule = (spec, observed) =>
     const { name, role } = machine;
     const { facts, member } = clusterView(spec, observed).machine(name);
     if (facts === undefined || member === undefined || member.isLearner) return [];
+    const misplaced = wrongPeerUrl(spec, observed, machine);
+    if (misplaced !== undefined) return [misplaced];
     // `up` starts the member for the first time.
     if (!facts.hasEtcdData && member.clientURLs.length === 0) return [stoppedMember(spec, observed, name)];
     const evidence = evidenceOf(spec, observed, { what: 'member', machine: name });
@@ -27,6 +31,37 @@ export const lostMembers: SituationRule = (spec, observed) =>
     if (hasJustStarted(observed, name, role === 'etcd' ? 'quorate-network.service' : undefined)) return [];
     return [silentMember(observed, machine)];
   });
+
+/** The member list has another URL than the one that the member advertises, so its peers cannot reach it. */
+function wrongPeerUrl(spec: ClusterSpec, observed: Observation, { name, role }: MachineSpec): Finding | undefined {
+  const view = clusterView(spec, observed);
+  const { facts, member } = view.machine(name);
+  const own = facts?.layout.member?.peerUrls ?? [];
+  if (member === undefined || own.length === 0 || member.peerURLs.some((url) => own.includes(url))) return undefined;
+  // Only a working member shows that a URL with another host name is wrong.
+  const endsOf = (urls: readonly string[]) => urls.map((url) => url.replace(/\/\/.*:/, ''));
+  if (member.isUp && endsOf(member.peerURLs).some((one) => endsOf(own).includes(one))) return undefined;
+  const peer = view.members.find((one) => one.isUp && one.id !== member.id)?.machine?.name ?? name;
+  const update = isOurs(spec, 'etcd')
+    ? repairWith(
+        onMachine(peer, ...etcdctl('member', 'update', member.id, `--peer-urls=${own.join()}`)),
+        'corrects the member list, and keeps the data',
+      )
+    : inspectWith(
+        'quorate etcd member list',
+        `shows the members; correct it with: etcdctl member update ${member.id} --peer-urls=${own.join()}`,
+      );
+  return {
+    id: 'machines-disagree',
+    machine: name,
+    title: `the etcd member of ${name} has a wrong peer URL${member.hasName ? '' : ', and has never started'}`,
+    found: [`member ${member.id} is listed at ${member.peerURLs.join(', ')}, but ${name} advertises ${own.join(', ')}`],
+    explains: explainsOn([name], NEEDS_MEMBER),
+    layer: 'static-pods',
+    // A member that has never started has nothing to lose.
+    ...(member.hasName ? update : ifManaged(spec, role, adviceFor(spec).replaceMember(name))),
+  };
+}
 
 /** `evidence`: of evidenceOf. */
 export function damagedMember(

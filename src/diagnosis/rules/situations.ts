@@ -33,8 +33,7 @@ import { type ClusterSpec, controlPlanes, etcdMachines, type MachineSpec } from 
 import { blockedWrites, deletedObjects, editedObjects } from '../causes/api-objects.ts';
 import { hardwareCauses, hardwareFaults } from '../causes/hardware.ts';
 import { knownFaults, lowestLayers } from '../causes/layers.ts';
-import type { Cause } from '../fold.ts';
-import { fold } from '../fold.ts';
+import { fold, foldInTurn } from '../fold.ts';
 import { lostMembers, memberLog, removedMembers, stuckLearners } from './member-situations.ts';
 import { lostQuorum, splitEtcd, unfinishedRecovery } from './quorum-situations.ts';
 import {
@@ -59,14 +58,12 @@ export function situationsOf(
   known: readonly Situation[] = [],
 ): readonly Situation[] {
   const found = findSituations(spec, observed, known);
-  const causes: readonly ((situations: readonly Situation[]) => readonly Cause[])[] = [
+  return foldInTurn(fold(found, lowestLayers(found)).map(withoutLayerHints), [
     (all) => hardwareCauses(spec, all),
     (all) => blockedWrites(observed, all),
     (all) => deletedObjects(spec, observed, all),
     (all) => editedObjects(spec, observed, all),
-  ];
-  const lowest: readonly Situation[] = fold(found, lowestLayers(found)).map(withoutLayerHints);
-  return causes.reduce((all, causesIn) => fold(all, causesIn(all)), lowest);
+  ]);
 }
 
 function withoutLayerHints(finding: Finding): Situation {

@@ -70,7 +70,7 @@ function more(count: number): string {
 }
 
 export const machinesWithFullDisks: SituationRule = (_spec, observed) =>
-  fullDisks(observed).map(({ machine, cause, found, directory, remount }) => {
+  fullDisks(observed).map(({ machine, cause, found, directory, threshold, remount }) => {
     const explains = explainsOn([machine], ['disks'], 'full');
     const about = { id: 'disk-nearly-full', found, explains, machine } as const;
     const exec = `quorate machine exec ${machine} --`;
@@ -84,15 +84,17 @@ export const machinesWithFullDisks: SituationRule = (_spec, observed) =>
         command: `${exec} journalctl -k -p warning`,
       };
     }
-    const du = `${exec} du ${cause === 'inodes' ? '-x --inodes' : '-xh'} --max-depth=3 ${shellQuote(directory)}`;
+    const unit =
+      cause === 'inodes' ? `--inodes --threshold=${threshold}` : `-ah --threshold=${Math.ceil(threshold / 1024 ** 2)}M`;
+    const du = `${exec} du -x ${unit} ${shellQuote(directory)}`;
     if (remount !== undefined) {
-      const does = `enlarges it until the next boot. It is in memory, so find what fills it: ${du} --all --threshold=${cause === 'inodes' ? 100 : '1M'}`;
+      const does = `enlarges it until the next boot. It is in memory, so find what fills it: ${du}`;
       const step = repairWith(`${exec} mount -o remount,${remount} ${directory}`, does);
       return { ...about, title: `${directory} is full on ${machine}`, ...step };
     }
     return {
       ...about,
-      title: `the disk of ${machine} is full`,
+      title: cause === 'inodes' ? `a disk of ${machine} has no inodes left` : `the disk of ${machine} is full`,
       kind: 'inspect',
       does: 'shows what uses the space; the runbook lists what is safe to delete',
       command: du,

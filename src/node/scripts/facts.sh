@@ -227,6 +227,8 @@ for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 
   function sysctl(path,   value) { path = sysctls path; getline value < path; close(path); return value }
   # The last mount on a path hides earlier mounts. After an error, ext4 reports emergency_ro.
   BEGIN { while ((getline < "/proc/mounts") > 0) { mode[$2] = $4 ~ /(^|,)(emergency_)?ro(,|$)/ ? "ro" : "rw" } }
+  # A bind mount shows only a part of its file system.
+  BEGIN { while ((getline < "/proc/self/mountinfo") > 0) { part[$5] = $4 == "/" ? "" : $3; if ($4 == "/" && !whole[$3]) whole[$3] = $5 } }
   # Newer nft counts the elements of a set beside its size.
   function rule(line) { sub(/[ \t]*# count [0-9]+$/, "", line); return line "\n" }
   function loaded(path,   line, all) { while ((getline line < path) > 0) all = all rule(line); return all }
@@ -238,7 +240,7 @@ for path in $PLAIN_SNAPSHOTS; do [ -f "$path" ] && find "$path" -type f -printf 
   kind == "disk" && /^\// {
     target = listed = $6
     for (i = 7; i <= NF; i++) { target = target " " $i; listed = listed "\\040" $i }
-    print "filesystem\t" $1 "\t" $2 "\t" $3 "\t" target "\t" $4 "\t" $5 "\t" mode[listed]
+    print "filesystem\t" $1 "\t" $2 "\t" $3 "\t" target "\t" $4 "\t" $5 "\t" mode[listed] "\t" whole[part[listed]]
   }
   kind == "disk" && sub(/^find: \047/, "df: ") { sub(/\047: /, ": ") }
   kind == "disk" && /^df: \// && !/No such file/ && !failed[$2]++ { print "unmeasured\t" substr($0, 5) }

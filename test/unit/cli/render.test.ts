@@ -87,7 +87,8 @@ describe('the progress frame', () => {
       "\\ start control plane  1 of 3 steps ...
           cp1: wait for etcd  3s
           cp2: wait for etcd  2s
-          waiting for: etcd members agree ..."
+          waiting for: etcd members agree ...
+            no leader"
     `);
     expect(Math.max(...lines.map((line) => line.length))).toBeLessThan(40);
   });

@@ -26,6 +26,7 @@ const EXCEPTIONS = [
   'cluster/health/owners-endpoint.ts',
   'diagnosis/peers/firewall.ts',
   'diagnosis/peers/resolvers.ts',
+  'diagnosis/reports/limits.ts',
   'doctor/machines/network.ts',
   'doctor/machines/ufw.ts',
   'machines/apt/repositories.ts',

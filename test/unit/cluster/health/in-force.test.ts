@@ -29,11 +29,12 @@ describe('disks besides the root disk', () => {
   it("finds etcd's own disk full, and looks there", () => {
     const full = withDisk('/var/lib/etcd', 20_000 * MIB, 300 * MIB);
     expect(failing(full)).toEqual(['disks: cp1 has 300 MiB left below /var/lib/etcd']);
-    expect(commands(full)[0]?.[1]).toBe('quorate machine exec cp1 -- du -xh --max-depth=3 /var/lib/etcd');
+    expect(commands(full)[0]?.[1]).toBe('quorate machine exec cp1 -- du -x -ah --threshold=985M /var/lib/etcd');
   });
 
   it.each([
-    [{ inodes: { total: 1_000_000, free: 12 } }, 'du -x --inodes --max-depth=3 /var'],
+    [{ inodes: { total: 1_000_000, free: 12 } }, 'du -x --inodes --threshold=50000 /'],
+    [{ inodes: { total: 2_000, free: 0 }, wholeMountPoint: '/srv/logs' }, 'du -x --inodes --threshold=100 /srv/logs'],
     [{ isReadOnly: true }, 'journalctl -k -p warning'],
   ] as const)('finds a disk with space that takes no files: %j', (state, command) => {
     const observed = withFacts(healthy, 'w1', () => ({ disks: [{ ...rootDisk(50_000 * MIB), ...state }] }));
@@ -133,7 +134,8 @@ it('a full disk, by its size or by the word of its kubelet', () => {
   expect(failing(full)).toEqual(['disks: cp1 has 20 MiB left below /var/lib']);
   const pressed = withNode(healthy, 'w1', { pressures: ['DiskPressure'] });
   expect(failing(pressed)).toEqual(['disks: the kubelet of w1 reports DiskPressure']);
-  const command = (name: string) => `quorate machine exec ${name} -- du -xh --max-depth=3 /var`;
+  const command = (name: string) =>
+    expect.stringMatching(`^quorate machine exec ${name} -- du -x -ah --threshold=\\d+M /$`);
   expect(commands(full)).toEqual([['disk-nearly-full', command('cp1')]]);
   // Members that cannot write are silent, and starting them would not help.
   const { etcd: _etcd, kube: _kube, ...unreachable } = full;

@@ -1,0 +1,241 @@
+// Limits that a component has reached, or is close to. Pure.
+
+import { abbreviateNames } from '../../cluster/health/condition.ts';
+import { explainsAll } from '../../cluster/health/explains.ts';
+import type { Situation } from '../../cluster/health/finding.ts';
+import { alteredFiles } from '../../cluster/health/layers/machine.ts';
+import { kubectl } from '../../cluster/kube/admission-fix.ts';
+import type { NextStep } from '../../cluster/next-step.ts';
+import { inspectWith, onMachine, onMachines, repairWith, repairWithUp } from '../../cluster/next-step.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Note } from '../../cluster/policies/notes.ts';
+import { clusterView } from '../../cluster/view.ts';
+import { isPresent } from '../../core/reading.ts';
+import { bytes, count } from '../../core/terminal/format.ts';
+import type { ControlPlaneComponent } from '../../node/memory-limits.ts';
+import { MEMORY_LIMITS, memoryLimit } from '../../node/memory-limits.ts';
+import { HAPROXY_CONFIG_PATH, NODE_BALANCER_CONFIG_PATH } from '../../node/paths.ts';
+import { groupBy } from '../../spec/checks/view.ts';
+import { isOurs } from '../../spec/owners.ts';
+import { NODE_BALANCER_PORT } from '../../spec/ports.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import { parseQuantity } from '../../spec/upstream/kinds.ts';
+import { isSymptom } from '../advice/suspects.ts';
+import type { Cause } from '../fold.ts';
+import type { Gauge, Reports } from './types.ts';
+
+const REACHED = 0.95;
+/** Go collects garbage ever harder as it nears 90 % of a pod's memory limit, so use stays just below that. */
+const NEAR = 0.85;
+const MORE = 'docs/runbooks/limit-reached.md';
+
+const shareOf = ({ used, limit }: Gauge): number => (limit > 0 ? used / limit : 0);
+
+/** The fullest first, and those of one resource together. */
+function groupsOf(
+  spec: ClusterSpec,
+  observed: Observation,
+  reports: Reports,
+): readonly (readonly [Gauge, ...Gauge[]])[] {
+  const databases = clusterView(spec, observed).members.flatMap(({ machine, status, alarms }): Gauge[] =>
+    machine && status?.quotaBytes && alarms.length === 0
+      ? [
+          {
+            machine: machine.name,
+            component: 'etcd',
+            resource: 'database',
+            used: status.dbSizeBytes,
+            limit: status.quotaBytes,
+          },
+        ]
+      : [],
+  );
+  const full = [...reports.machines.flatMap(({ gauges }) => gauges), ...databases].filter(
+    (one) => shareOf(one) >= NEAR,
+  );
+  const sorted = full.sort((a, b) => shareOf(b) - shareOf(a));
+  return [...groupBy(sorted, ({ component, resource }) => `${component} ${resource}`).values()] as [
+    Gauge,
+    ...Gauge[],
+  ][];
+}
+
+const namesOf = (gauges: readonly Gauge[]): readonly string[] =>
+  [...new Set(gauges.map(({ machine }) => machine))].sort();
+
+function limitOf({ component, resource }: Gauge): string {
+  if (component === 'kernel') return resource;
+  return (
+    { memory: 'memory limit', database: 'quota', files: 'limit of open files' }[resource] ?? `limit of ${resource}`
+  );
+}
+
+function useOf({ machine, resource, used, limit }: Gauge): string {
+  const amount = resource === 'memory' || resource === 'database' ? bytes : String;
+  return `${amount(used)} of ${amount(limit)} on ${machine}`;
+}
+
+function titleOf(gauges: readonly [Gauge, ...Gauge[]], verb: string): string {
+  const [first] = gauges;
+  const who =
+    { kernel: 'the kernel', pods: 'the cgroup of all pods', haproxy: 'HAProxy' }[first.component] ?? first.component;
+  return `${who} ${verb} ${first.component === 'kernel' ? '' : 'its '}${limitOf(first)} on ${abbreviateNames(namesOf(gauges))}`;
+}
+
+const BALANCER_FILES: Readonly<Record<string, string>> = {
+  haproxy: HAPROXY_CONFIG_PATH,
+  'quorate-node-balancer': NODE_BALANCER_CONFIG_PATH,
+};
+
+function stepOf(spec: ClusterSpec, observed: Observation, gauges: readonly [Gauge, ...Gauge[]]): NextStep {
+  const [{ machine, component, resource, limit, pid, clients = [] }] = gauges;
+  const names = namesOf(gauges);
+  if (component === 'kernel')
+    return repairWith(
+      onMachines(names, 'sysctl', '-w', `${resource}=${Math.max(4 * limit, USUAL[resource] ?? 0)}`),
+      'raises it until the next boot; to keep it, add it to the sysctls of cluster.yaml',
+    );
+  if (resource === 'database')
+    return repairWith(
+      'quorate etcd defrag',
+      'frees the unused space; if too little is unused, raise the quota in cluster.yaml',
+    );
+  if (resource === 'memory') return moreMemory(spec, observed, component, names);
+  if (resource === 'files')
+    return repairWith(
+      onMachine(machine, 'prlimit', `--pid=${pid}`, `--nofile=${Math.max(2 * limit, 8192)}`),
+      'raises it for the running process; then look for LimitNOFILE in its unit, or for a leak',
+    );
+  if (resource === 'tasks')
+    return inspectWith(
+      onMachine(machine, 'systemd-cgtop', '--batch', '--iterations=1', '--order=tasks', '--depth=4'),
+      'shows which cgroups have the tasks',
+    );
+  const facts = observed.machines[machine]?.facts;
+  const source = spec.machines.find(({ address }) => address === clients[0]?.address)?.name ?? machine;
+  const show = onMachine(
+    source,
+    'sh',
+    '-c',
+    `ss -Htnp state established '( dport = :${component === 'haproxy' ? spec.endpoint.port : NODE_BALANCER_PORT} )' | grep -o '"[^"]*",pid=[0-9]*' | sort | uniq -c | sort -rn | head`,
+  );
+  if (facts && alteredFiles(facts, [BALANCER_FILES[component] ?? '']).length > 0)
+    return repairWithUp(
+      `restores ${BALANCER_FILES[component]}, which was changed by hand. To find the client: ${show}`,
+    );
+  return inspectWith(show, `shows which processes on ${source} hold the connections; stop the one that leaks them`);
+}
+
+/** What quorate sets, or the kernel on a small machine. */
+const USUAL: Readonly<Record<string, number>> = {
+  'fs.inotify.max_user_instances': 8192,
+  'fs.inotify.max_user_watches': 524_288,
+  'net.netfilter.nf_conntrack_max': 131_072,
+};
+
+/** For a component that has run out of memory on these machines, or is about to. */
+export function moreMemory(
+  spec: ClusterSpec,
+  observed: Observation,
+  component: string,
+  machines: readonly string[],
+): NextStep {
+  const [machine = ''] = machines;
+  const facts = observed.machines[machine]?.facts;
+  if (facts === undefined || !Object.hasOwn(MEMORY_LIMITS, component))
+    return inspectWith(
+      onMachine(machine, 'systemd-cgtop', '--batch', '--iterations=1', '--order=memory', '--depth=4'),
+      `shows what uses the memory; raise the limit of ${component} where it is set`,
+    );
+  const manifest = `${facts.layout.manifestsDir}/${component}.yaml`;
+  const own = component as ControlPlaneComponent;
+  if (alteredFiles(facts, [manifest]).length > 0)
+    return repairWithUp(`restores ${manifest}, which was changed by hand`);
+  const limit = parseQuantity(memoryLimit(own, spec, facts));
+  const raise =
+    isOurs(spec, 'control-plane') && limit
+      ? `set ${MEMORY_LIMITS[own].section}.memoryLimit: ${Math.ceil((2 * limit) / 1024 ** 3)}Gi in cluster.yaml, then: quorate up`
+      : `raise it in ${manifest}, or give the machine more memory`;
+  if (!isPresent(observed.kube))
+    return inspectWith(
+      onMachines(machines, 'free', '-h'),
+      `shows whether there is memory for a higher limit; ${raise}`,
+    );
+  const sizes = `quorate kubectl get --raw /metrics | awk '/^apiserver_(storage|resource)_objects/ { print int($NF), $1 }' | sort -rn | head`;
+  return inspectWith(sizes, `shows the kinds with the most objects; delete what is not needed, or ${raise}`);
+}
+
+/** A full table or queue fails whatever needs it, so a limit comes before all that has no known cause. */
+export function limitCauses(
+  spec: ClusterSpec,
+  observed: Observation,
+  reports: Reports,
+  situations: readonly Situation[],
+): readonly Cause[] {
+  const reached = groupsOf(spec, observed, reports).filter(
+    ([first]) => shareOf(first) >= REACHED && first.resource !== 'database',
+  );
+  const precedes = (one: Situation) => isSymptom(one) || one.remedy !== undefined || one.id === 'no-leader-elected';
+  const ofGauges = reached.map((gauges): Cause => {
+    const [{ resource, clients = [] }] = gauges;
+    const isBalancer = resource === 'connections';
+    const from = clients.map(
+      ({ address, connections }) =>
+        `${connections} from ${spec.machines.find((one) => one.address === address)?.name ?? address}`,
+    );
+    const finding: Situation = {
+      id: 'limit-reached',
+      title: titleOf(gauges, 'has reached'),
+      found: [gauges.map(useOf).join(', '), ...(from.length > 0 ? [`connections: ${from.join(', ')}`] : [])],
+      machines: namesOf(gauges),
+      explains: isBalancer ? explainsAll(['endpoint', 'vip', 'failover', 'node-balancers']) : [],
+      ...stepOf(spec, observed, gauges),
+    };
+    const symptoms = situations.filter(
+      ({ id, kind }) => isBalancer && kind === 'inspect' && id === 'load-balancer-trouble',
+    );
+    return { finding, symptoms, precedes };
+  });
+  return [...ofGauges, ...throttling(reports).map((finding) => ({ finding, precedes }))];
+}
+
+function throttling({ throttled }: Reports): readonly Situation[] {
+  return [...groupBy(throttled, ({ name }) => name)].map(([name, levels]) => {
+    const schemas = levels[0]?.usersSchemas ?? [];
+    const step =
+      schemas.length > 0
+        ? repairWith(
+            kubectl('patch', 'flowschema', ...schemas, '--type=merge', '-p', '{"spec":{"matchingPrecedence":10000}}'),
+            'lets the default FlowSchemas take these requests; if the limit is intended, raise nominalConcurrencyShares instead',
+          )
+        : inspectWith(
+            kubectl('get', '--raw', '/debug/api_priority_and_fairness/dump_requests?includeRequestDetails=1'),
+            'shows who sends the requests that wait',
+          );
+    return {
+      id: 'limit-reached',
+      title: `the API server throttles requests: prioritylevelconfiguration/${name} is full`,
+      found: [
+        ...levels.map(
+          ({ machine, rejected, waiting }) =>
+            `${machine}: ${count(rejected, 'request')} just rejected with HTTP 429, ${waiting} waiting`,
+        ),
+        ...schemas.map((schema) => `flowschema/${schema} sends requests to this level`),
+      ],
+      explains: [],
+      place: 'users-objects',
+      ...step,
+    };
+  });
+}
+
+export function limitNotes(spec: ClusterSpec, observed: Observation, reports: Reports): readonly Note[] {
+  const near = groupsOf(spec, observed, reports).filter(
+    ([first]) => shareOf(first) < REACHED || first.resource === 'database',
+  );
+  return near.map((gauges) => {
+    const { command, kind, does } = stepOf(spec, observed, gauges);
+    const text = `${titleOf(gauges, 'is close to')}: ${useOf(gauges[0])}. The command ${does}`;
+    return { id: 'limit-near', text, fix: command, fixKind: kind, more: MORE };
+  });
+}

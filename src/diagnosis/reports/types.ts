@@ -1,0 +1,108 @@
+// What components report about themselves, whatever the cause.
+
+import type { NextStep } from '../../cluster/next-step.ts';
+
+/** Kubernetes keeps events this long. */
+export const HISTORY_MS = 3_600_000;
+
+export interface Reports {
+  /** Only those that still hold. */
+  readonly complaints: readonly Complaint[];
+  /** Applications that fail by themselves: `shop/web (CrashLoopBackOff)`. */
+  readonly failingApplications: readonly string[];
+  readonly machines: readonly MachineReport[];
+  /** Of the scheduler and the controller manager. */
+  readonly elections: readonly Election[];
+  readonly throttled: readonly ThrottledLevel[];
+  /** What could not be read, and why. */
+  readonly unread: readonly string[];
+}
+
+export interface ObjectName {
+  readonly kind: string;
+  readonly namespace?: string;
+  readonly name: string;
+}
+
+/** A component says that it cannot do its work: in an event, a condition or its log. */
+export interface Claim {
+  readonly reporter: string;
+  /** What it works on. A log line has none. */
+  readonly subject?: ObjectName & { readonly uid?: string };
+  readonly reason: string;
+  readonly message: string;
+  readonly firstMs: number;
+  readonly lastMs: number;
+  readonly count: number;
+}
+
+/** The object that refuses or is missing. */
+export interface Culprit extends NextStep {
+  /** `validatingadmissionpolicy/protect` */
+  readonly object: string;
+  /** Reads after the object: `refuses its writes`. */
+  readonly state: string;
+  /** It is the application's own, or does what it is meant to do. */
+  readonly isOfWorkload?: boolean;
+  /** The names under which other findings may report it. */
+  readonly blockers?: readonly string[];
+}
+
+export interface Complaint extends Pick<Claim, 'reporter' | 'subject' | 'reason'> {
+  /** Masked. */
+  readonly message: string;
+  readonly culprit?: Culprit;
+  /** It blocks a workload, and is no fault of the cluster. */
+  readonly isOfWorkload: boolean;
+}
+
+export interface MachineReport {
+  readonly machine: string;
+  readonly bootMs: number;
+  readonly exits: readonly Exit[];
+  /** Those that its etcd member has won. */
+  readonly elections: readonly Election[];
+  readonly gauges: readonly Gauge[];
+  readonly unread: readonly string[];
+}
+
+/** A component has ended, and nobody had asked it to. */
+export interface Exit {
+  readonly machine: string;
+  readonly component: string;
+  readonly atMs: number;
+  /** `no-memory`: the whole machine ran out of memory. */
+  readonly how: 'oom' | 'no-memory' | 'killed' | 'error';
+  /** `exit code 1` */
+  readonly words: string;
+  /** Set for a pod. */
+  readonly pod?: { readonly namespace: string; readonly name: string };
+}
+
+export interface Election {
+  readonly component: string;
+  readonly winner: string;
+  readonly atMs: number;
+}
+
+export interface Gauge {
+  readonly machine: string;
+  readonly component: string;
+  /** `memory`, `files`, `tasks`, `connections`, `database`, or the sysctl that limits it. */
+  readonly resource: string;
+  readonly used: number;
+  readonly limit: number;
+  readonly pid?: string;
+  /** Of a load balancer: the addresses with the most connections. */
+  readonly clients?: readonly { readonly address: string; readonly connections: number }[];
+}
+
+/** A level of API Priority and Fairness that rejects or queues requests. */
+export interface ThrottledLevel {
+  readonly name: string;
+  readonly machine: string;
+  readonly rejected: number;
+  readonly waiting: number;
+  /** The FlowSchemas that lead to it, and that the API server does not maintain. */
+  readonly usersSchemas: readonly string[];
+}

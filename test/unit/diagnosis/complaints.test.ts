@@ -1,0 +1,261 @@
+// What controllers report counts while it holds. The messages are those of Kubernetes v1.37.
+
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { silentContext } from '../../../src/core/context.ts';
+import { eventClaims } from '../../../src/diagnosis/gather/claims.ts';
+import { verifyClaims } from '../../../src/diagnosis/gather/complaints.ts';
+import { judge } from '../../../src/diagnosis/judge.ts';
+import type { Claim } from '../../../src/diagnosis/reports/types.ts';
+import { startApi } from '../../helpers/kube-server.ts';
+import type { Seen } from '../../helpers/observed.ts';
+import { healthyCluster } from '../../helpers/observed.ts';
+import { makeSpec } from '../../helpers/spec.ts';
+import { withNode } from '../change/phases/scenario.ts';
+
+const spec = makeSpec();
+const healthy = await healthyCluster(spec);
+const ago = (seconds: number): string => new Date(healthy.takenAtMs - seconds * 1000).toISOString();
+const ADMISSION = '/apis/admissionregistration.k8s.io/v1';
+const DENIED = `endpointslices.discovery.k8s.io "web-x" is forbidden: ValidatingAdmissionPolicy 'protect' with binding 'protect' denied request: only administrators`;
+const DOWN =
+  'Error creating: Internal error occurred: failed calling webhook "pods.example.com": failed to call webhook: Post "https://engine.policy.svc:443/": no endpoints available for service "engine"';
+
+function event(component: string, kind: string, reason: string, message: string, more: object = {}) {
+  const involvedObject = { kind, namespace: 'shop', name: 'web' };
+  return {
+    metadata: {},
+    involvedObject,
+    source: { component },
+    reason,
+    message,
+    count: 9,
+    firstTimestamp: ago(600),
+    lastTimestamp: ago(300),
+    ...more,
+  };
+}
+
+const named = (name: string, seconds: number) => ({ metadata: { name, creationTimestamp: ago(seconds) } });
+const pod = (uid: string) => ({ metadata: { uid }, status: { conditions: [{ type: 'Ready', status: 'True' }] } });
+const POLICY = {
+  [ADMISSION]: {
+    resources: [
+      { kind: 'ValidatingAdmissionPolicy', name: 'validatingadmissionpolicies' },
+      { kind: 'ValidatingAdmissionPolicyBinding', name: 'validatingadmissionpolicybindings' },
+    ],
+  },
+  [`${ADMISSION}/validatingadmissionpolicies/protect`]: named('protect', 900),
+  [`${ADMISSION}/validatingadmissionpolicybindings/protect`]: named('protect', 900),
+};
+const STALE_SERVICE = {
+  '/api/v1/namespaces/shop/services/web': {
+    metadata: { name: 'web', namespace: 'shop' },
+    spec: { selector: { app: 'web' } },
+  },
+  '/api/v1/namespaces/shop/pods': { items: [pod('new')] },
+  '/apis/discovery.k8s.io/v1/namespaces/shop/endpointslices': {
+    items: [{ endpoints: [{ targetRef: { uid: 'old' } }] }],
+  },
+};
+const shortReplicaSet = (seconds: number) => ({
+  '/apis/apps/v1': { resources: [{ kind: 'ReplicaSet', name: 'replicasets', namespaced: true }] },
+  '/apis/apps/v1/namespaces/shop/replicasets/web': {
+    metadata: { ...named('web', seconds).metadata, namespace: 'shop' },
+    spec: { replicas: 2, template: { spec: {} } },
+    status: { replicas: 1 },
+  },
+});
+const CONFIGURATION = {
+  ...named('engine', 900),
+  webhooks: [{ name: 'pods.example.com', clientConfig: { service: { namespace: 'policy', name: 'engine' } } }],
+};
+const WEBHOOK = {
+  [`${ADMISSION}/validatingwebhookconfigurations`]: { items: [CONFIGURATION] },
+  [`${ADMISSION}/validatingwebhookconfigurations/engine`]: CONFIGURATION,
+  [`${ADMISSION}/mutatingwebhookconfigurations`]: { items: [] },
+};
+
+interface World {
+  readonly events?: readonly ReturnType<typeof event>[];
+  readonly claims?: readonly Claim[];
+  /** By path. */
+  readonly objects?: Readonly<Record<string, object | undefined>>;
+  /** The response to a new pod. */
+  readonly refusal?: string;
+  readonly seen?: Seen;
+}
+
+async function diagnose({ events = [], claims = [], objects = {}, refusal, seen = healthy }: World) {
+  let requests = 0;
+  const { kube, close } = await startApi(silentContext(), ({ method, path, query }) => {
+    requests += 1;
+    if (path === '/api/v1/events') {
+      const matching = events.filter(
+        ({ reason }) => !query.get('fieldSelector')?.split(',').includes(`reason!=${reason}`),
+      );
+      const limit = Number(query.get('limit'));
+      return {
+        body: { items: matching.slice(0, limit), metadata: matching.length > limit ? { continue: 'more' } : {} },
+      };
+    }
+    if (method === 'POST' && path.endsWith('/pods'))
+      return refusal ? { status: 403, body: { kind: 'Status', message: refusal } } : { body: {} };
+    return objects[path] && { body: objects[path] };
+  });
+  onTestFinished(close);
+  const complaints = await verifyClaims(kube, spec, seen, [...(await eventClaims(kube)).claims, ...claims]);
+  const reports = { complaints, failingApplications: [], machines: [], elections: [], throttled: [], unread: [] };
+  return { ...judge(spec, { observed: seen, reports }), requests };
+}
+
+const NOTHING = { situations: [], notes: [] };
+const slices = event('endpoint-slice-controller', 'Service', 'FailedToUpdateEndpointSlices', DENIED);
+
+describe('a policy that denies a controller', () => {
+  it('is named and quoted, and the command exempts only that controller', async () => {
+    const { situations } = await diagnose({ events: [slices], objects: { ...POLICY, ...STALE_SERVICE } });
+    expect(situations).toMatchObject([
+      {
+        title: 'endpoint-slice-controller cannot do its work: validatingadmissionpolicy/protect denies the request',
+        found: [`endpoint-slice-controller says: ${DENIED}`, 'affected: Service shop/web'],
+        command: expect.stringMatching(
+          /patch validatingadmissionpolicy protect .*username != .*kube-system:endpointslice-controller/,
+        ),
+      },
+    ]);
+  });
+
+  it.each([
+    ['the Service is current', { '/api/v1/namespaces/shop/pods': { items: [pod('old')] } }],
+    ['the Service is gone', { '/api/v1/namespaces/shop/services/web': undefined }],
+    ['the binding is gone', { [`${ADMISSION}/validatingadmissionpolicybindings/protect`]: undefined }],
+    ['the policy has been edited', { [`${ADMISSION}/validatingadmissionpolicies/protect`]: named('protect', 10) }],
+  ])('raises no alarm once %s', async (_what, change) => {
+    expect(await diagnose({ events: [slices], objects: { ...POLICY, ...STALE_SERVICE, ...change } })).toMatchObject(
+      NOTHING,
+    );
+  });
+
+  it('is found behind a flood of other warnings, with as many requests for any number', async () => {
+    const flooded = (length: number) => {
+      const flood = Array.from({ length }, (_, at) =>
+        event('kubelet', 'Pod', 'FailedMount', 'timed out', {
+          involvedObject: { kind: 'Pod', namespace: 'a', name: `p${at}` },
+        }),
+      );
+      return diagnose({ events: [...flood, slices], objects: { ...POLICY, ...STALE_SERVICE } });
+    };
+    const [some, many] = [await flooded(400), await flooded(20_000)];
+    expect(many.situations).toHaveLength(1);
+    expect(many.requests).toBe(some.requests);
+  });
+});
+
+describe('pods that are not created', () => {
+  const failed = (message: string) => [event('replicaset-controller', 'ReplicaSet', 'FailedCreate', message)];
+
+  it('name a webhook that is down', async () => {
+    const { situations } = await diagnose({
+      events: failed(DOWN),
+      refusal: DOWN,
+      objects: { ...WEBHOOK, ...shortReplicaSet(700) },
+    });
+    expect(situations).toMatchObject([
+      {
+        title: expect.stringContaining('validatingwebhookconfiguration/engine'),
+        command: expect.stringContaining('Ignore'),
+      },
+    ]);
+  });
+
+  it('raise no alarm while the controller only waits for its next attempt', async () => {
+    expect(await diagnose({ events: failed(DOWN), objects: { ...WEBHOOK, ...shortReplicaSet(700) } })).toMatchObject(
+      NOTHING,
+    );
+  });
+
+  it.each([
+    [5_000, 1, 0],
+    [700, 0, 1],
+  ])(
+    'of a workload that is %i s old, denied by a rule of 900 s: %i findings, %i notes',
+    async (age, findings, notes) => {
+      const found = await diagnose({
+        events: failed(DENIED),
+        refusal: DENIED,
+        objects: { ...POLICY, ...shortReplicaSet(age) },
+      });
+      expect([found.situations.length, found.notes.length]).toEqual([findings, notes]);
+    },
+  );
+
+  it.each([
+    ['exceeded quota: team, requested: pods=1, used: pods=1, limited: pods=1', 'resourcequota/team'],
+    ['violates PodSecurity "restricted:latest": privileged', 'Pod Security level restricted:latest'],
+    ['error looking up service account shop/web: serviceaccount "web" not found', 'serviceaccount/web is missing'],
+  ])('are a note if the namespace is the cause: %s', async (refusal, culprit) => {
+    const found = await diagnose({ events: failed(refusal), refusal, objects: shortReplicaSet(700) });
+    expect(found).toMatchObject({
+      situations: [],
+      notes: [{ id: 'workload-blocked', text: expect.stringContaining(culprit) }],
+    });
+  });
+});
+
+const said = (reporter: string, message: string, subject?: Claim['subject']): Claim => ({
+  reporter,
+  subject,
+  message,
+  reason: 'error',
+  firstMs: healthy.takenAtMs - 60_000,
+  lastMs: healthy.takenAtMs,
+  count: 1,
+});
+
+it.each([
+  [false, ['quorate machine exec cp1 -- pkill -x kube-apiserver']],
+  [true, []],
+])('a log line about RBAC counts only if a review confirms it: allowed is %s', async (allowed, commands) => {
+  const message =
+    'pods is forbidden: User "system:kube-scheduler" cannot list resource "pods" in API group "" at the cluster scope';
+  const objects = { '/apis/authorization.k8s.io/v1/subjectaccessreviews': { status: { allowed } } };
+  const { situations } = await diagnose({ claims: [said('kube-scheduler', message)], objects });
+  expect(situations.map(({ command }) => command)).toEqual(commands);
+});
+
+describe('a pod that is not scheduled', () => {
+  const message = '0/5 nodes are available: 2 node(s) were unschedulable, 3 node(s) had untolerated taint(s).';
+  const world = {
+    claims: [said('default-scheduler', message, { kind: 'Pod', namespace: 'shop', name: 'web' })],
+    objects: { '/api/v1/namespaces/shop/pods/web': { status: { phase: 'Pending' } } },
+  };
+  const cordoned = (...names: string[]) =>
+    names.reduce((seen, name) => withNode(seen, name, { schedulable: false }), healthy);
+
+  it('is the fault of the cluster if no node takes workloads', async () => {
+    expect((await diagnose({ ...world, seen: cordoned('w1', 'w2') })).situations).toMatchObject([
+      { command: 'quorate node uncordon w1 w2' },
+    ]);
+  });
+
+  it('is its own fault if a node does', async () => {
+    expect(await diagnose({ ...world, seen: cordoned('w1') })).toMatchObject(NOTHING);
+  });
+});
+
+it.each([
+  ['kubelet', 'Pod', 'FailedMount', 'MountVolume.SetUp failed for volume "v" : configmap "gone" not found'],
+  ['job-controller', 'Job', 'BackoffLimitExceeded', 'Job has reached the specified backoff limit'],
+  [
+    'endpoint-controller',
+    'Endpoints',
+    'FailedToUpdateEndpoint',
+    'the object has been modified; please apply your changes',
+  ],
+  ['postgres-operator', 'Cluster', 'Failed', 'cannot reach the primary'],
+])('%s about a %s raises no alarm: %s', async (reporter, kind, reason, message) => {
+  const objects = { ...STALE_SERVICE, '/api/v1/namespaces/shop/pods/web': { status: { phase: 'Pending' } } };
+  expect(
+    await diagnose({ events: [event(reporter, kind, reason, message, { lastTimestamp: ago(5) })], objects }),
+  ).toMatchObject(NOTHING);
+});
