@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 # Suites that create their own clusters.
 SUITES = adopt aws assess contract systems install manual clusters look usage reports policies operations power change loss drills monitoring upgrades histories alerts
-.PHONY: help setup setup-tests setup-install setup-aws up down status check test test-life test-life-extras test-slow test-full test-status test-all list-tests require-proof test-vm test-arm64 test-conformance test-browser test-balancers test-binaries $(SUITES:%=test-%) bench bench-network bench-growth bench-assess bench-backup drills docs lock newer release record-release site pictures screenshots fmt clean
+.PHONY: help setup setup-tests setup-install setup-aws require-debian up container down status check test test-life test-life-extras test-slow test-full test-status test-all list-tests require-proof test-vm test-arm64 test-conformance test-browser test-balancers test-binaries $(SUITES:%=test-%) bench bench-network bench-growth bench-assess bench-backup drills docs lock newer release record-release site pictures screenshots fmt clean
 MAKEFLAGS += --no-print-directory
 # Chooses among the tests of a target: docs/development/testing.md.
 export ONLY MINUTES
@@ -28,8 +28,14 @@ setup-aws: node_modules/.ready
 	@sh scripts/setup-host.sh aws
 	@sh scripts/setup-aws.sh
 
-up: setup ## build the demo cluster on this host, or update it (root)
+require-debian:
+	@sh scripts/require-debian.sh
+
+up: require-debian setup ## build the demo cluster on this host, or update it (root)
 	@./quorate up --cluster demo --yes
+
+container: ## run the demo in a Debian container, for Ubuntu and macOS (Docker)
+	@sh scripts/container.sh
 
 down: node_modules/.ready ## remove the demo cluster and its data (root)
 	@./quorate down --cluster demo --yes

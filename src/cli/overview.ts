@@ -11,9 +11,9 @@ const FIRST_WEEK: Readonly<Record<string, readonly string[]>> = {
 };
 
 const FIRST_STEPS = [
-  ['quorate up', 'build a demo: 3 control planes, 2 workers'],
-  ['quorate machine kill cp1', 'power off a control plane'],
-  ['quorate status', 'see what has taken over'],
+  ['quorate init --driver ssh', 'write a cluster.yaml for your own hosts'],
+  ['quorate up', 'build it; without a cluster.yaml, a demo'],
+  ['quorate machine kill cp1', 'power off a control plane of the demo'],
 ] as const;
 
 export function overview(program: Command): string {
@@ -22,8 +22,8 @@ export function overview(program: Command): string {
   const groups = Object.entries(FIRST_WEEK).map(([heading, names]) => `${heading}\n${names.map(line).join('')}`);
   return `Usage: quorate [options] [command]
 
-Builds highly available Kubernetes clusters from one cluster.yaml, operates
-them, and proves that they survive failures.
+Builds and operates highly available Kubernetes clusters from one cluster.yaml:
+on your own Debian or Ubuntu hosts over SSH, or as a demo on this host.
 
 ${groups.join('\n')}
 ${examplesText(FIRST_STEPS)}

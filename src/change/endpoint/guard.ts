@@ -30,7 +30,9 @@ export function refuseEndpointChange(spec: ClusterSpec, observed: Observed): voi
     refuseStartWithoutMachines(spec, observed);
   }
   for (const address of endingAddresses(spec, observed)) refuseEnding(spec, observed, address);
-  if (spec.loadBalancer.nodeLocal) refuseNodeLocalWithoutNodes(spec, observed);
+  // Without a trace of a cluster, nothing is being switched on.
+  const isKnown = observed.kube?.clusterConfiguration !== undefined || observed.kube?.record !== undefined;
+  if (spec.loadBalancer.nodeLocal && isKnown) refuseNodeLocalWithoutNodes(spec, observed);
 }
 
 /** A node that returns would get the new pods of kube-proxy and the pod network, but have no load balancer for them. */

@@ -40,13 +40,18 @@ function refuseUnknown(spec: ClusterSpec, observed: Observation): void {
   const unreachable = unseen.filter(({ name }) => observed.machines[name]?.state === 'unreachable');
   if (unreachable.length === 0) return;
   const names = unreachable.map(({ name }) => name).join(', ');
-  throw new QuorateError(
-    'MACHINE_UNREACHABLE',
-    `${names}: no answer, so cannot check whether a cluster already exists`,
-    {
-      hint: 'bring the machine back, or remove it from cluster.yaml if there has never been a cluster',
-    },
-  );
+  const errors = unreachable.flatMap(({ name }) => observed.machines[name]?.error ?? []);
+  const reasons = errors.map(({ message }) => `\n  ${message}`).join('');
+  const isAlone = spec.machines.every(({ name }) => observed.machines[name]?.facts === undefined);
+  if (isAlone && errors[0] !== undefined) {
+    throw new QuorateError('MACHINE_UNREACHABLE', `no control plane can be reached:${reasons}`, {
+      hint: `check the addresses in cluster.yaml, and your VPN; ${errors[0].hint}`,
+    });
+  }
+  const text = `${names}: no answer, so cannot check whether a cluster already exists${reasons}`;
+  throw new QuorateError('MACHINE_UNREACHABLE', text, {
+    hint: 'bring the machine back, or remove it from cluster.yaml if there has never been a cluster',
+  });
 }
 
 /** Throws ETCD_MEMBER_LOST for a cluster that has lost all etcd data: starting it would make an empty one. */

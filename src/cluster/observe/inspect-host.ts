@@ -46,6 +46,10 @@ export interface HostInspection {
   readonly unlistedModules?: readonly string[];
   /** VMware's network adapters. Checksum offload is on unless ethtool says otherwise. */
   readonly vmxnet3?: readonly { readonly device: string; readonly offloads: boolean }[];
+  /** What the firmware says of the hardware, such as sys_vendor. */
+  readonly dmi?: Readonly<Record<string, string>>;
+  /** Interfaces that are hardware, or a hypervisor's. */
+  readonly adapters?: readonly string[];
   /** AppArmor stacks `unconfined` onto the profile that an unprivileged process changes to. */
   readonly stacksAppArmor?: true;
 }
@@ -84,6 +88,7 @@ export function parseInspection(text: string): HostInspection | undefined {
     ...(unlistedModules.length === 0 ? {} : { unlistedModules }),
     ...(vmxnet3.length === 0 ? {} : { vmxnet3 }),
     ...(of('apparmor-stacking').length === 0 ? {} : { stacksAppArmor: true }),
+    ...(of('dmi').length === 0 ? {} : { dmi: Object.fromEntries(of('dmi')), adapters: of('adapter').flat() }),
     ...(tunnels.length === 0 ? {} : { tunnels }),
     nameServers: Object.fromEntries(of('resolver').map(([path = '', ...servers]) => [path, servers])),
     firewalls: [...new Set(of('firewall').map(([name = '']) => name))],

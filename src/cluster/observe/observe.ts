@@ -49,6 +49,7 @@ import { withMachineNames } from './lease-holders.ts';
 import { inspectMachine } from './machine-facts.ts';
 import type { Observation, ObservedMachine } from './observed.ts';
 import { observeStored } from './stored.ts';
+import { whyOnlyHolder } from './vip-reach.ts';
 
 /** An election takes a second or two. */
 const ETCD_ATTEMPTS = 3;
@@ -322,7 +323,10 @@ async function observeEndpoint(
 ): Promise<EndpointProbe | undefined> {
   const holders = fleet.controlPlanes.map(({ name }) => caOn(fleet.spec, machines[name]));
   const ca = holders.find((candidate) => candidate !== undefined);
-  return ca === undefined ? undefined : probeEndpoint(ctx, fleet, ca);
+  if (ca === undefined) return undefined;
+  const probe = await probeEndpoint(ctx, fleet, ca);
+  const detail = probe.ready ? await whyOnlyHolder(ctx, fleet, machines, ca) : undefined;
+  return detail === undefined ? probe : { ready: false, detail };
 }
 
 async function observeKube(

@@ -25,7 +25,10 @@ export const systemCheck: HostCheck = {
     if (text === undefined) return unchecked('there is no /etc/os-release');
     const { id, codename, name } = parseOsRelease(text);
     if (id !== 'debian') {
-      return failed(`it runs ${name || id || 'something else'}`, 'use a Debian host, or machines over SSH');
+      return failed(
+        `it runs ${name || id || 'something else'}`,
+        'use a Debian host, or machines over SSH; in a clone, this runs the demo in Docker: make container',
+      );
     }
     if (systemOfCodename(codename) !== undefined) return ok(name);
     return warning(`it runs ${name}, which is not tested`, 'write local: { os: debian-13 } for each machine');

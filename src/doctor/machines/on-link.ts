@@ -9,6 +9,7 @@ import { type Cidr, parseCidr, parseIPv4 } from '../../spec/cidr.ts';
 import { differsIn } from '../../spec/local-differences.ts';
 import { splitEndpoint } from '../../spec/syntax.ts';
 import { type ClusterSpec, isNode, loadBalancers } from '../../spec/types.ts';
+import { type Cloud, cloudOf } from './clouds.ts';
 import {
   type MachineCheck,
   type MachineCheckInput,
@@ -52,6 +53,8 @@ export const virtualIpNetworkCheck: MachineCheck = {
     const names = loadBalancers(spec).map(({ name }) => name);
     const balancers = hostsOf(input).filter(({ machine }) => names.includes(machine.name));
     return balancers.flatMap((seen): MachineProblem[] => {
+      const cloud = cloudOf(seen);
+      if (cloud !== undefined) return [cloudProblem(input, seen, vip, cloud)];
       const what = whyUnusable(seen.facts, vip);
       if (what === undefined) return [];
       const state = isEstablished(input, seen, vip) ? 'warning' : 'failed';
@@ -60,6 +63,18 @@ export const virtualIpNetworkCheck: MachineCheck = {
     });
   },
 };
+
+function cloudProblem(input: MachineCheckInput, seen: ReachableMachine, vip: string, cloud: Cloud): MachineProblem {
+  const { name, unless } = cloud;
+  // The owner of a cluster that serves the address already has found a way.
+  const isServed = Object.values(input.observed.machines).some(({ facts }) => facts?.addresses.includes(vip));
+  return {
+    machine: seen.machine.name,
+    state: unless === undefined && seen.isNew && !isServed ? 'failed' : 'warning',
+    what: `runs on ${name}, whose network does not deliver the virtual IP ${vip}${unless ? ` unless ${unless}` : ''}`,
+    fix: "write the cloud's load balancer as controlPlaneEndpoint, with loadBalancer: { type: external }; see docs/get-started/cloud.md",
+  };
+}
 
 function whyUnusable(facts: MachineFacts, vip: string): string | undefined {
   const networks = networksWith(facts, vip);

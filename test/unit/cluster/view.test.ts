@@ -1,9 +1,13 @@
 // Where a machine stands, for every combination that an observation can show.
 
 import { beforeAll, describe, expect, it } from 'vitest';
+import { refuseImpossibleChanges } from '../../../src/change/engine/guard.ts';
 import { startControlPlane } from '../../../src/change/phases/start-control-plane.ts';
 import type { ObservedMember } from '../../../src/cluster/etcd/types.ts';
+import { EMPTY_OBSERVATION, type Observation } from '../../../src/cluster/observe/observed.ts';
 import { type ClusterLifecycle, clusterView, type Stage } from '../../../src/cluster/view.ts';
+import { QuorateError } from '../../../src/core/errors.ts';
+import { unread } from '../../../src/core/reading.ts';
 import { FORMED_PATH } from '../../../src/node/paths.ts';
 import { controlPlanes } from '../../../src/spec/types.ts';
 import { absentCluster, healthyCluster, type Seen } from '../../helpers/observed.ts';
@@ -91,6 +95,16 @@ describe('the stage of a member', () => {
     expect(lifeOf(observed)).toBe('unknown');
     expect(stageOf('cp1', observed)).toBe('waiting');
     expect(() => startControlPlane.plan(spec, observed)).toThrow('cp2: no answer, so cannot check whether a cluster');
+  });
+
+  it('says first of all why hosts of a new cluster cannot be reached', () => {
+    const error = { code: 'MACHINE_UNREACHABLE', message: 'No route to host', hint: 'test: ssh a' } as const;
+    const machines = Object.fromEntries(spec.machines.map(({ name }) => [name, { name, state: 'unreachable', error }]));
+    const kube = unread(new QuorateError('API_UNREACHABLE', 'no API server is ready'));
+    const observed = { ...EMPTY_OBSERVATION, machines, kube, stored: { copies: [] } } as unknown as Observation;
+    const withNodeLocal = { ...spec, loadBalancer: { ...spec.loadBalancer, nodeLocal: true } };
+    refuseImpossibleChanges(withNodeLocal, observed, [startControlPlane]);
+    expect(() => startControlPlane.plan(spec, observed)).toThrow(/^no control plane can be reached.*No route to host/s);
   });
 
   it('begins nothing where a cluster has been and every disk is empty', () => {

@@ -1,5 +1,6 @@
 // When a network stops `up`, and when it only causes a warning. test/contract/preflight.test.ts has real interfaces.
 import { expect, it } from 'vitest';
+import { parseInspection } from '../../../src/cluster/observe/inspect-host.ts';
 import { machineProblems } from '../../../src/doctor/machines/index.ts';
 import type { MachineFacts } from '../../../src/node/facts.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
@@ -43,6 +44,29 @@ it.each<[string, Facts, string, Partial<ClusterSpec>?, boolean?]>([
   ['a reinstalled node', { cp3: ADDED }, 'warning cp3', {}, true],
 ])('the virtual IP and %s', async (...[, facts, expected, edit, hasNodes]) => {
   expect(await found('virtual-ip-network', facts, edit, hasNodes)).toBe(expected);
+});
+
+it.each([
+  ['dmi\tsys_vendor\tAmazon EC2', 'failed AWS'],
+  ['dmi\tsys_vendor\tXen\ndmi\tbios_version\t4.11.amazon', 'failed AWS'],
+  ['dmi\tproduct_name\tGoogle Compute Engine', 'failed Google Cloud'],
+  ['dmi\tchassis_asset_tag\t7783-7084-3265-9085-8269-3286-77', 'failed Azure'],
+  ['dmi\tsys_vendor\tHetzner\ndmi\tproduct_name\tvServer', 'failed Hetzner Cloud'],
+  ['dmi\tproduct_name\tOpenStack Nova', 'warning OpenStack'],
+  ['dmi\tsys_vendor\tMicrosoft Corporation\ndmi\tproduct_name\tVirtual Machine', ''],
+  ['dmi\tsys_vendor\tQEMU', ''],
+])("a virtual IP on new hosts with %j counts only on the cloud's own adapter", async (dmi, expected) => {
+  const hosts = await clusterWith(spec, () => ({ ...NEW_HOST, ...inNetwork('192.0.2.0/24'), addresses: [] }));
+  const said = (adapter: string, edit: Partial<ClusterSpec> = {}) => {
+    const inspection = parseInspection(`${dmi}\nadapter\t${adapter}\nlooked`);
+    const machines = Object.fromEntries(Object.values(hosts.machines).map((one) => [one.name, { ...one, inspection }]));
+    return machineProblems({ spec: { ...spec, ...edit }, observed: { machines } })
+      .filter(({ id }) => id === 'machine-virtual-ip-network')
+      .map(({ state, evidence }) => `${state} ${/cp3 runs on ([^,]+)/.exec(evidence)?.[1]}`)
+      .join();
+  };
+  expect(said('eth0')).toBe(expected);
+  expect([said('ens5'), said('eth0', { loadBalancer: { type: 'external' } })]).toEqual(['', '']);
 });
 
 it('a range for Services has to lie in the network whole', async () => {
