@@ -10,6 +10,7 @@ import prepareKernel from './scripts/prepare-kernel.sh';
 import tuneConnections from './scripts/tune-connections.sh';
 
 export const SYSCTL_PATH = '/etc/sysctl.d/90-quorate.conf';
+export const CILIUM_SYSCTL_PATH = '/etc/sysctl.d/99-zzz-quorate-cilium.conf';
 export const TUNE_CONNECTIONS_PATH = `${SCRIPTS_DIR}/tune-connections`;
 export const KERNEL_MODULES_PATH = '/etc/modules-load.d/quorate.conf';
 
@@ -33,12 +34,14 @@ function keepAdvertisements(interfaces: readonly string[]): readonly string[] {
   ]);
 }
 
-/** Otherwise systemd would apply its default rp_filter to Cilium's interfaces too. */
 const CILIUM = [
   '# Cilium sends packets of pods past the routes that the kernel would check.',
-  '-net.ipv4.conf.lxc*.rp_filter = 0',
-  '-net.ipv4.conf.cilium_*.rp_filter = 0',
+  '# The kernel takes the higher of this value and that of the interface. Ubuntu sets it to 2.',
+  'net.ipv4.conf.all.rp_filter = 0',
 ];
+
+/** Only in one file: systemd applies a repeated pattern at its first place, and a later `conf.*` would win. */
+const CILIUM_INTERFACES = ['-net.ipv4.conf.lxc*.rp_filter = 0', '-net.ipv4.conf.cilium_*.rp_filter = 0'];
 
 type Sysctls = Readonly<Record<string, string>>;
 
@@ -84,13 +87,16 @@ const KUBELET = [
   'kernel.keys.root_maxbytes = 25000000',
 ];
 
+const hasCilium = (spec: ClusterSpec, machine: MachineSpec): boolean =>
+  isNode(machine) && spec.networking.cni === 'cilium';
+
 function sysctlLines(spec: ClusterSpec, machine: MachineSpec, advertised: readonly string[] = []): readonly string[] {
   const usesNginx = ownBalancerType(spec) === 'nginx' && balancerHosts(spec).some(({ name }) => name === machine.name);
   const isProtected = (machine.kubelet?.protectKernelDefaults ?? spec.kubelet?.protectKernelDefaults) === true;
   return [
     ...(isNode(machine) ? NETWORK : []),
     ...(machine.address6 === undefined ? [] : [...keepAdvertisements(advertised), ...IPV6]),
-    ...(isNode(machine) && spec.networking.cni === 'cilium' ? CILIUM : []),
+    ...(hasCilium(spec, machine) ? CILIUM : []),
     ...(isNode(machine) && isProtected ? KUBELET : []),
     ...(usesNginx ? NGINX : []),
   ];
@@ -98,6 +104,13 @@ function sysctlLines(spec: ClusterSpec, machine: MachineSpec, advertised: readon
 
 export function sysctlSettings(spec: ClusterSpec, machine: MachineSpec, advertised?: readonly string[]): string {
   return `${['# Written by quorate.', ...sysctlLines(spec, machine, advertised)].join('\n')}\n`;
+}
+
+/** For the last file, so that a reload of all files ends with these values, also on a hardened host. */
+export function ciliumSysctlSettings(spec: ClusterSpec, machine: MachineSpec): string | undefined {
+  return hasCilium(spec, machine)
+    ? `${['# Written by quorate.', ...CILIUM, ...CILIUM_INTERFACES].join('\n')}\n`
+    : undefined;
 }
 
 /** Skips keys with wildcards. */
@@ -238,7 +251,7 @@ export function reservedSysctls(spec: ClusterSpec, machine: MachineSpec): Readon
 export const OBSERVED_SYSCTLS: readonly string[] = Object.keys({
   ...TCP_WITH_CAP,
   [CONNTRACK_MAX]: CONNTRACK.min,
-  ...valuesOf([...NETWORK, ...IPV6, ...NGINX, ...KUBELET]),
+  ...valuesOf([...NETWORK, ...IPV6, ...CILIUM, ...NGINX, ...KUBELET]),
   ...MINIMUM_SYSCTLS,
 });
 export const OBSERVED_MODULES: readonly string[] = [

@@ -17,6 +17,8 @@ export async function makeLikeUbuntu(ctx: Context, machine: Machine): Promise<vo
   await machine.upload(ctx, join(directory, 'coreutils'), '/root/coreutils', 0o755);
   await machine.upload(ctx, await sudoRs(), '/root/sudo', 0o755);
   await machine.writeFiles(ctx, [{ path: '/root/utilities', content: `${utilities.join('\n')}\n`, mode: 0o644 }]);
+  const sysctls = await readFile(join(import.meta.dirname, 'ubuntu-sysctls.conf'));
+  await machine.writeFiles(ctx, [{ path: '/etc/sysctl.d/10-ubuntu.conf', content: sysctls, mode: 0o644 }]);
   await machine.exec(ctx, ['sh', '-c', ownBootUnit]);
   const script = await readFile(join(ROOT, 'test/support/ubuntu-server.sh'), 'utf8');
   await machine.exec(ctx, ['sh', '-c', script, 'ubuntu-server', ...ACCOUNTS], { timeoutMs: 30 * 60_000 });

@@ -55,20 +55,22 @@ function sysctlTrait(host: Host, name: string, value: string): readonly Trait[] 
   const [, head, own = 'all', tail] = /^(net\.\w+\.conf\.)([^.]+)(\..*)$/.exec(name) ?? [];
   const device = own === 'all' || own === 'default' ? own : host.device(own.replaceAll('/', '.'));
   if (!RELEVANT.test(name) || VOLATILE.test(name) || device === undefined || device === OTHER_NIC) return [];
+  // Cilium's devices have no address, so the loose mode drops their packets too.
+  const needsZero = name === 'net.ipv4.conf.all.rp_filter' && host.spec.networking.cni === 'cilium';
   return [
     {
       key: head === undefined ? name : `${head}${device}${tail}`,
       text: name,
       // Only the strict mode drops packets, and a reboot can turn 0 into 2.
-      value: tail === '.rp_filter' && value !== '1' ? '2 or 0' : value,
+      value: tail === '.rp_filter' && value !== '1' && !needsZero ? '2 or 0' : value,
       // One write changes the setting of every device, and the general one says it best.
       weight: (CRITICAL.test(name) ? 7 : 5) - (head === undefined ? 0 : own === 'all' ? 1 : 2),
       partOf: head === undefined ? undefined : `${head}*${tail}`,
       follows: SIZED.test(name) ? 'size' : OF_ROLE.test(name) ? 'role' : undefined,
-      hazardIf: sysctlHazard(name, value),
+      hazardIf: needsZero && value !== '0' ? 'changed' : sysctlHazard(name, value),
       breaks: name.startsWith('net.') ? 'network' : 'nothing',
       signs: SIGNS.find(([setting]) => setting.test(name))?.[1] ?? naming(name.replaceAll('.', '/')),
-      undo: (wanted) => ['sysctl', '-w', `${name}=${wanted.replace(/ or .*/, '')}`],
+      undo: (wanted) => ['sysctl', '-w', `${name}=${needsZero ? 0 : wanted.replace(/ or .*/, '')}`],
     },
   ];
 }

@@ -26,6 +26,8 @@ import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../compone
 import type { MachineFacts } from '../facts.ts';
 import { scriptFile, textFile } from '../file.ts';
 import {
+  CILIUM_SYSCTL_PATH,
+  ciliumSysctlSettings,
   KERNEL_MODULES_PATH,
   kernelDrift,
   kernelModules,
@@ -62,6 +64,7 @@ export const network: Component = {
       ({ whole, machine, facts }) => sysctlSettings(whole, machine, facts.advertisedInterfaces),
       EFFECT,
     ),
+    textFile(CILIUM_SYSCTL_PATH, ({ whole, machine }) => ciliumSysctlSettings(whole, machine), EFFECT),
     textFile(FIREWALL_PATH, ({ whole }) => firewall(whole), EFFECT),
     // Among the first files that a machine gets: it marks the machine as taken.
     textFile(CLUSTER_PATH, ({ spec }) => `${spec.name}\n`),
@@ -230,6 +233,7 @@ function addressSet(name: string, machines: readonly MachineSpec[]): string {
  */
 export function networkUnit(spec: ClusterSpec, machine: MachineSpec): string {
   const masquerades = FLANNEL_NODES.has(spec, machine);
+  const sysctlFiles = [SYSCTL_PATH, ...(ciliumSysctlSettings(spec, machine) ? [CILIUM_SYSCTL_PATH] : [])];
   const more = [
     ...(masquerades
       ? [
@@ -258,7 +262,7 @@ RuntimeDirectoryPreserve=yes
 ExecStartPre=-/lib/systemd/systemd-modules-load
 ExecStartPre=-${PREPARE_KERNEL_PATH} ${FORMER_SETTINGS_PATH}
 ExecStartPre=-${TUNE_CONNECTIONS_PATH} ${FORMER_SETTINGS_PATH}
-ExecStartPre=-/lib/systemd/systemd-sysctl ${SYSCTL_PATH}
+ExecStartPre=-/lib/systemd/systemd-sysctl ${sysctlFiles.join(' ')}
 ExecStart=/usr/sbin/nft -f ${FIREWALL_PATH}
 ${more.join('')}
 [Install]
