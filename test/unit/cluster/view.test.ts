@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { refuseImpossibleChanges } from '../../../src/change/engine/guard.ts';
 import { startControlPlane } from '../../../src/change/phases/start-control-plane.ts';
 import type { ObservedMember } from '../../../src/cluster/etcd/types.ts';
-import { EMPTY_OBSERVATION, type Observation } from '../../../src/cluster/observe/observed.ts';
+import { EMPTY_OBSERVATION } from '../../../src/cluster/observe/observed.ts';
 import { type ClusterLifecycle, clusterView, type Stage } from '../../../src/cluster/view.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { unread } from '../../../src/core/reading.ts';
@@ -101,7 +101,7 @@ describe('the stage of a member', () => {
     const error = { code: 'MACHINE_UNREACHABLE', message: 'No route to host', hint: 'test: ssh a' } as const;
     const machines = Object.fromEntries(spec.machines.map(({ name }) => [name, { name, state: 'unreachable', error }]));
     const kube = unread(new QuorateError('API_UNREACHABLE', 'no API server is ready'));
-    const observed = { ...EMPTY_OBSERVATION, machines, kube, stored: { copies: [] } } as unknown as Observation;
+    const observed = { ...EMPTY_OBSERVATION, machines, kube, stored: { copies: [] } } as unknown as Seen;
     const withNodeLocal = { ...spec, loadBalancer: { ...spec.loadBalancer, nodeLocal: true } };
     refuseImpossibleChanges(withNodeLocal, observed, [startControlPlane]);
     expect(() => startControlPlane.plan(spec, observed)).toThrow(/^no control plane can be reached.*No route to host/s);
