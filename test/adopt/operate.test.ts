@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { EtcdReport } from '../../src/cluster/etcd-status.ts';
 import { quorate } from '../support/cli.ts';
 import { expectChecksPassed } from '../support/drill-report.ts';
-import { missBackup, untilBackupEnds } from '../support/missed-backup.ts';
+import { holdBackup, missBackup, untilBackupEnds } from '../support/missed-backup.ts';
 import { until } from '../support/wait.ts';
 import { filesOf, json, NAME, replaceDisks, save } from './support/backups.ts';
 import { type Cluster, useShape } from './support/owned-cluster.ts';
@@ -77,6 +77,23 @@ describe("B: three control planes behind the owner's load balancer", () => {
     const { stdout } = await cluster.attempt('drill', 'run', 'etcd-follower-kill', '--yes', '-o', 'json');
     expectChecksPassed(JSON.parse(stdout));
     await cluster.run('health', '--wait', '2m');
+  });
+});
+
+describe('D: a single machine', () => {
+  const cluster = useShape('D', NAME, PREFIX);
+  const onIt = (command: string) => cluster.hosts.run('cp1', command);
+
+  it('retries a backup that a power cut interrupts, and keeps nothing of that after its release', async () => {
+    expect((await cluster.adopt('--yes')).exitCode).toBe(0);
+    await holdBackup(onIt);
+    await cluster.hosts.kill('cp1');
+    await cluster.hosts.start('cp1');
+    expect(await untilBackupEnds(onIt, 0)).toMatchObject({ outcome: 'ok', isRetry: true });
+    await cluster.run('health', '--wait', '5m');
+    await cluster.run('release', '--yes');
+    const left = 'systemctl list-units --all --no-legend "quorate-*"; ls -d /var/lib/quorate/jobs 2>/dev/null || true';
+    expect((await onIt(left)).trim()).toBe('');
   });
 });
 

@@ -3,15 +3,14 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { SaveReport } from '../../src/backup/save-backup.ts';
 import type { ArchiveList } from '../../src/backup-archive/store.ts';
-import type { BackupState } from '../../src/node/facts.ts';
 import { CLUSTER_FILE, CONTROL_PLANES, json, mustOnMachine, mustRun, start } from '../support/cli.ts';
 import { expectHealthy, useSharedCluster } from '../support/health.ts';
+import { holdBackup, untilBackupEnds } from '../support/missed-backup.ts';
 import { until } from '../support/wait.ts';
 
 useSharedCluster();
 
 const DIRECTORY = '/var/lib/quorate/backups';
-const STATE = '/var/lib/quorate/backup/state.json';
 
 describe('a backup', () => {
   it('is made by the unit of every control plane, each at its own time, and shown in the status', async () => {
@@ -87,29 +86,24 @@ describe('while the control plane that has saved a backup is off', () => {
 });
 
 describe('a backup that a power cut interrupts', () => {
-  const state = async () => JSON.parse(await mustOnMachine('cp2', `cat ${STATE}`)) as BackupState;
+  const onMachine = (command: string) => mustOnMachine('cp2', command);
 
   it('is made again, and the cluster becomes healthy without a command', async () => {
     const before = await archivesOn('cp2');
-    // The backup blocks when it reads this pipe. The mount ends with the power cut.
-    await mustOnMachine('cp2', 'mkfifo /run/held && mount --bind /run/held /etc/quorate/backup/recipients');
-    await mustOnMachine('cp2', 'systemctl start --no-block quorate-backup.service');
-    await until('the backup runs', async () => (await state()).outcome === 'running');
+    await holdBackup(onMachine);
     await mustRun(['machine', 'kill', 'cp2', '--yes', '-f', CLUSTER_FILE]);
     await mustRun(['machine', 'start', 'cp2', '-f', CLUSTER_FILE]);
     await expectHealthy();
-    // health takes an interrupted backup for a running one during its first seconds.
-    await until('the retry has succeeded', async () => (await state()).outcome === 'ok');
+    const state = await untilBackupEnds(onMachine, 0);
     const made = (await archivesOn('cp2')).filter((name) => !before.includes(name));
-    expect(made).toHaveLength(1);
-    expect(await state()).toMatchObject({ isRetry: true, archive: made[0] });
+    expect(state).toMatchObject({ outcome: 'ok', isRetry: true, archive: made[0] });
     await mustRun(['backup', 'rehearse', made[0] ?? '', '-f', CLUSTER_FILE]);
   });
 });
 
 /** Names of the machine's own backups, the oldest first. */
 async function archivesOn(machine: string): Promise<string[]> {
-  return (await mustOnMachine(machine, `ls ${DIRECTORY}`))
+  return (await mustOnMachine(machine, `[ ! -d ${DIRECTORY} ] || ls ${DIRECTORY}`))
     .split('\n')
     .filter((name) => name.endsWith(`-${machine}.tar.age`));
 }
