@@ -66,12 +66,12 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/machines/local': 'main contract loss/cold-start clusters/reboot systems/main vm/laptop vm/laptop-docker',
   'src/machines/ssh': `${OVER_SSH} life operations power`,
   'src/node':
-    'main life operations look conformance systems clusters/settings clusters/external clusters/external-balancer clusters/subnets clusters/drift clusters/node-local contract/node-balancer contract/power-cut contract/early-pods contract/tcp-timeouts clusters/dual-stack clusters/failover vm/service-retry',
+    'main life operations look conformance systems clusters/settings clusters/external clusters/external-balancer clusters/subnets clusters/drift clusters/memory clusters/node-local contract/node-balancer contract/power-cut contract/early-pods contract/tcp-timeouts clusters/dual-stack clusters/failover vm/service-retry',
   'src/node/addons': `main manual/applications clusters/reboot clusters/failover clusters/no-workers clusters/jobs clusters/bgp ${CILIUM}`,
   'src/node/addons/aws': 'aws/cloud-controller',
   'src/node/monitoring': 'monitoring alerts operations',
   'src/node/scripts':
-    'main systems contract/coreutils contract/power-cut clusters/ssh loss/backups life operations power adopt/restore vm',
+    'main systems contract/coreutils contract/jobs contract/power-cut clusters/ssh loss/backups life operations power adopt/restore vm',
   'src/pki': 'main life operations clusters/rotate look/access',
   'src/rke2': 'aws/rke2-boot',
   'src/security': 'look/security reports/verdicts upgrades/first-release',

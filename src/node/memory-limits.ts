@@ -5,19 +5,15 @@ import { parseQuantity } from '../spec/upstream/kinds.ts';
 import type { MachineFacts } from './facts.ts';
 
 const MIB = 1024 ** 2;
-const GIB = 1024 ** 3;
-/** GiB. Smaller machines get the same limits. */
-const SMALLEST_CLASS = 4;
+/** For the kernel, sshd, the kubelet and the other components. Larger machines hold larger clusters. */
+const RESERVED = { mib: 768, share: 3 / 16 };
 
-/**
- * The section of cluster.yaml, and the default: a share of the machine's memory class, with a minimum in GiB. An idle
- * API server takes about 0.4, the others below 0.15.
- */
+/** The section of cluster.yaml, and the least default. An idle API server takes about 400 MiB, the others below 150. */
 export const MEMORY_LIMITS = {
-  'kube-apiserver': { section: 'apiServer', share: 1 / 2, floor: 2 },
-  etcd: { section: 'etcd', share: 1 / 4, floor: 2 },
-  'kube-controller-manager': { section: 'controllerManager', share: 1 / 8, floor: 1 },
-  'kube-scheduler': { section: 'scheduler', share: 1 / 8, floor: 1 },
+  'kube-apiserver': { section: 'apiServer', floorMiB: 2048 },
+  etcd: { section: 'etcd', floorMiB: 2048 },
+  'kube-controller-manager': { section: 'controllerManager', floorMiB: 1024 },
+  'kube-scheduler': { section: 'scheduler', floorMiB: 1024 },
 } as const;
 
 export type ControlPlaneComponent = keyof typeof MEMORY_LIMITS;
@@ -33,13 +29,23 @@ export function memoryLimit(
 }
 
 /**
- * Memory is rounded down to a power of two: what the kernel reports differs slightly from boot to boot, and a changed
- * manifest would restart the control plane. A host with 8 GB reports less than 8 GiB, so it is in the class of 4.
+ * Each component may take all of the machine that the others and the system do not need. Fixed shares would run out on
+ * all control planes at once while their machines still have memory.
  */
 export function defaultMemoryLimit(component: ControlPlaneComponent, memoryBytes: number): string {
-  const { share, floor } = MEMORY_LIMITS[component];
-  const memoryClass = Math.max(SMALLEST_CLASS, 2 ** Math.floor(Math.log2(Math.max(1, memoryBytes / GIB))));
-  return `${Math.max(floor, Math.floor(memoryClass * share))}Gi`;
+  const sizeMiB = nominalMiB(memoryBytes);
+  const mib = Math.max(MEMORY_LIMITS[component].floorMiB, sizeMiB - sizeMiB * RESERVED.share - RESERVED.mib);
+  return mib % 1024 === 0 ? `${mib / 1024}Gi` : `${mib}Mi`;
+}
+
+/**
+ * The size that the machine is sold as: 4, 5, 6, 7, 8, 10, 12 GiB and so on. The kernel reports up to a tenth less,
+ * and not the same at each boot, and a changed manifest would restart the control plane.
+ */
+function nominalMiB(memoryBytes: number): number {
+  const most = Math.max(1024, memoryBytes / MIB / 0.9);
+  const step = 2 ** Math.floor(Math.log2(most)) / 4;
+  return Math.floor(most / step) * step;
 }
 
 /**

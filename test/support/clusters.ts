@@ -82,7 +82,8 @@ const CLUSTERS = {
     },
   ],
   'e2e-fips': ['10.140.0', ALONE, { ...NO_APPLICATIONS, ...only('4GiB'), fips: true }],
-  'e2e-large': ['10.92.0', ALONE, { ...NO_APPLICATIONS, ...only('8GiB') }],
+  'e2e-large': ['10.92.0', ALONE, { ...NO_APPLICATIONS, ...only('8GiB'), etcd: { memoryLimit: '2Gi' } }],
+  'e2e-memory': ['10.193.0', ALONE, { ...NO_APPLICATIONS, ...only('8GiB') }],
   'e2e-node-local': [
     '10.93.24',
     { ...SMALL, loadBalancer: 'nginx', cni: 'cilium' },

@@ -16,8 +16,8 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { isRunning } from './processes.ts';
 
-/** A full start takes half a minute on two cores. */
-const HEALTHY_DEADLINE_MS = 180_000;
+/** As kubeadm's upgrade waits for a static pod. An API server first loads all objects into its caches. */
+const HEALTHY_DEADLINE_MS = 300_000;
 /** A component that crashes is up for moments in between. */
 const SUCCESSES = 3;
 /** Restarts after which a component counts as crash-looping. The kubelet restarts it after 10, 20 and 40 s. */

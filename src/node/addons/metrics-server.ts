@@ -111,7 +111,8 @@ function container(spec: ClusterSpec): object {
     // It is ready after its second scrape. A startup probe notices that sooner, and costs nothing afterwards.
     startupProbe: { ...probe('/readyz'), initialDelaySeconds: 5, periodSeconds: 1, failureThreshold: 600 },
     readinessProbe: { ...probe('/readyz'), periodSeconds: 5 },
-    resources: { requests: { cpu: '50m', memory: '100Mi' }, limits: { memory: '400Mi' } },
+    // No limit, as upstream: its memory grows with the nodes and pods.
+    resources: { requests: { cpu: '50m', memory: '100Mi' } },
     securityContext: {
       allowPrivilegeEscalation: false,
       capabilities: { drop: ['ALL'] },

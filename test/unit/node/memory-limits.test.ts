@@ -9,6 +9,7 @@ import { unrenderedSettings } from '../../../src/rke2/unrendered-settings.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import type { Problem } from '../../../src/spec/problem.ts';
+import { parseQuantity } from '../../../src/spec/upstream/kinds.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
 import { page, section } from '../../helpers/pages.ts';
 import { ledBy, planned } from '../change/phases/scenario.ts';
@@ -53,8 +54,8 @@ function problemsOf(text: string): readonly Problem[] {
 
 describe('the default limits', () => {
   it('do not change with what the kernel reserves from boot to boot', () => {
-    for (const nominal of [4, 8, 16, 32, 64]) {
-      const seen = [0.02, 0.05, 0.08].map((share) => defaultMemoryLimit('etcd', nominal * (1 - share) * GIB));
+    for (const nominal of [4, 6, 8, 12, 16, 24, 32, 48, 64, 96]) {
+      const seen = [0, 0.02, 0.05, 0.08].map((share) => defaultMemoryLimit('etcd', nominal * (1 - share) * GIB));
       expect(new Set(seen).size).toBe(1);
     }
   });
@@ -63,7 +64,14 @@ describe('the default limits', () => {
     expect(defaultMemoryLimit('kube-apiserver', 0)).toBe('2Gi');
     expect(defaultMemoryLimit('etcd', GIB)).toBe('2Gi');
     expect(defaultMemoryLimit('kube-scheduler', 2 * GIB)).toBe('1Gi');
-    expect(defaultMemoryLimit('kube-apiserver', 64 * GIB)).toBe('32Gi');
+  });
+
+  it.each(COMPONENTS)('give %s most of every machine, and leave the others and the system enough', (component) => {
+    for (let size = 3.6 * GIB; size < 1024 * GIB; size *= 1.01) {
+      const limit = parseQuantity(defaultMemoryLimit(component, size)) ?? 0;
+      expect(size - limit).toBeGreaterThan(0.75 * GIB + 0.09 * size);
+      expect(size - limit).toBeLessThan(0.75 * GIB + 0.28 * size);
+    }
   });
 
   it('are known to the programs, which collect their garbage before they reach them', () => {

@@ -1368,8 +1368,6 @@ spec:
               scheme: HTTPS
             periodSeconds: 5
           resources:
-            limits:
-              memory: 400Mi
             requests:
               cpu: 50m
               memory: 100Mi

@@ -1,0 +1,50 @@
+// The default memory limits on a machine with 8 GB: they hold a full cluster, and stop an API server that runs away.
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { mustRun } from '../support/cli.ts';
+import { clusterFile } from '../support/clusters.ts';
+import { createMany, filling } from '../support/fill.ts';
+
+const FILE = clusterFile('e2e-memory');
+const RELEASES = 1_100;
+const RELEASE_BYTES = 700_000;
+const on = async (...args: readonly string[]) => (await mustRun(['-f', FILE, ...args])).stdout;
+const inside = (command: string) => on('machine', 'exec', 'cp1', '--', 'sh', '-c', command);
+const pidsOf = (...programs: readonly string[]) => inside(programs.map((name) => `pgrep -ox ${name}`).join(' && '));
+
+beforeAll(async () => {
+  await on('down', '--yes');
+  await on('up', '--yes');
+});
+afterAll(() => on('down', '--yes'));
+
+/** Takes memory in the API server's cgroup until the kernel kills it. Prints the cgroup's peak in MiB. */
+const RUNAWAY = `pid=$(pgrep -ox kube-apiserver)
+group=/sys/fs/cgroup$(sed -n 's|^[0-9]*:memory:|/memory|p' /proc/$pid/cgroup | grep . || sed -n 's/^0:://p' /proc/$pid/cgroup)
+perl -e 'open(my $group, ">", "$ARGV[0]/cgroup.procs") or die $!; print $group $$; close($group) or die $!; $| = 1;
+  while (1) { push @taken, "x" x 2**24; system("grep -E \\"^(rss|anon) \\" $ARGV[0]/memory.stat") }' "$group" |
+  awk '$2 > most { most = $2 } END { print int(most / 1048576) }'`;
+
+it('etcd and the node survive an API server that grows without end', async () => {
+  const others = ['etcd', 'kubelet', 'containerd', 'systemd-journal'];
+  const before = await pidsOf(...others);
+  const peakMiB = Number(await inside(RUNAWAY));
+  process.stdout.write(`the API server's cgroup was stopped at ${peakMiB} MiB\n`);
+  expect(peakMiB).toBeGreaterThan(5_500);
+  expect(peakMiB).toBeLessThanOrEqual(5_888);
+  await on('health', '--wait', '10m');
+  expect(await pidsOf(...others)).toBe(before);
+});
+
+it("730 MiB of Helm's release records kill nothing, also when clients list them", async () => {
+  const before = await pidsOf('etcd', 'kube-apiserver');
+  await createMany(await on('kubeconfig'), '/api/v1/namespaces/default/secrets', RELEASES, (index) => ({
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { name: `release-${index}` },
+    stringData: { release: filling(RELEASE_BYTES) },
+  }));
+  const lists = await Promise.all([1, 2, 3].map(() => on('kubectl', 'get', 'secrets', '--no-headers')));
+  expect(lists.map((list) => list.match(/^release-/gm)?.length)).toEqual([RELEASES, RELEASES, RELEASES]);
+  process.stdout.write(`API server: ${await inside('grep VmHWM /proc/$(pgrep -ox kube-apiserver)/status')}\n`);
+  expect(await pidsOf('etcd', 'kube-apiserver')).toBe(before);
+});
