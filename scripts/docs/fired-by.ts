@@ -64,6 +64,10 @@ export const FIRED_BY: Readonly<Record<string, FiredBy>> = {
   EtcdProposalsFail: drill(TWO_OFF, 3),
   EtcdMemoryHigh: none('it needs gigabytes of objects or responses'),
 
+  ControlPlaneMemoryHigh: none('it needs gigabytes of objects'),
+  LoadBalancerConnectionsHigh: none('it needs thousands of clients'),
+  ServiceAddressesLow: none('it needs a Service for most addresses'),
+
   ApiServersDown: drill(TWO_OFF, 3),
   ApiServerDown: drill('api-server-down', 7),
   ApiServerSlow: drill('etcd-follower-disk-slow', 7),

@@ -82,12 +82,12 @@ function writeJson(out: OutStream, picture: ClusterState): void {
 
 /** The whole status with its time. */
 function snapshot(
-  { takenAtMs, status, situations, assessment }: ClusterState,
+  { takenAtMs, status, situations, assessment, headroom }: ClusterState,
   news: readonly StatusSection[],
   theme: Theme,
   render: typeof renderStatus,
 ): string {
-  return `${theme.style.dim(`at ${clockTime(takenAtMs)}`)}\n${render({ ...status, situations, assessment, news }, theme)}`;
+  return `${theme.style.dim(`at ${clockTime(takenAtMs)}`)}\n${render({ ...status, situations, assessment, headroom, news }, theme)}`;
 }
 
 /** Without monitoring, alerts are unknown. */

@@ -17,6 +17,7 @@ import { complaintCauses, workloadNotes } from './reports/complaints.ts';
 import { disagreements } from './reports/disagreements.ts';
 import { killNotes, sharedFailures } from './reports/history.ts';
 import { limitCauses, limitNotes } from './reports/limits.ts';
+import { fullDatabaseCauses } from './reports/stored-kinds.ts';
 import type { MachineExamination } from './rules/examination.ts';
 import { evaluateExamination } from './rules/examination.ts';
 import { situationsOf } from './rules/situations.ts';
@@ -81,6 +82,7 @@ function withReports(
   const causes: readonly CauseRule[] = [
     expiredCauses,
     (all) => disagreements(spec, observed, all),
+    (all) => fullDatabaseCauses(reports?.stored, all),
     (all) => (reports ? limitCauses(spec, observed, reports, all) : []),
     (all) => (reports ? complaintCauses(observed, reports, all) : []),
     (all) => sharedFailures(spec, observed, reports, all),

@@ -14,6 +14,7 @@ import { FAMILIES } from '../../core/error-codes.ts';
 import { sharing } from '../../core/sharing.ts';
 import { gatherQuickly } from '../../diagnosis/gather/gather.ts';
 import { judge, mayFindMore } from '../../diagnosis/judge.ts';
+import { headroomOf } from '../../diagnosis/reports/headroom.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { type PartialLook, renderPartialLook, renderUnread, untilTimeout } from '../operations/until-timeout.ts';
@@ -27,7 +28,7 @@ interface StatusFlags {
 export const command: CommandDefinition = {
   kind: 'Status',
   description:
-    'Shows how many more failures the cluster survives, how many single failures would take a workload down, and the fix when something has failed. Below that: etcd members and their leader, API servers, the virtual IP, leases, nodes, certificates, backups, and warnings. It changes nothing, works while machines are down, and exits with 0 also for a broken cluster: scripts use quorate health. After --timeout it shows what it has read, and exits with 12. With --watch it refreshes in place until q or Ctrl-C; without a terminal it prints the status after each change (-o json: one document per line).',
+    'Shows how many more failures the cluster survives, how many single failures would take a workload down, what is nearest to its limit, and the fix when something has failed. Below that: etcd members and their leader, API servers, the virtual IP, leases, nodes, certificates, backups, and warnings. It changes nothing, works while machines are down, and exits with 0 also for a broken cluster: scripts use quorate health. After --timeout it shows what it has read, and exits with 12. With --watch it refreshes in place until q or Ctrl-C; without a terminal it prints the status after each change (-o json: one document per line).',
   examples: [
     ['quorate status', ''],
     ['quorate status --watch', 'while you break something'],
@@ -64,7 +65,8 @@ async function readStatus(ctx: Context, spec: ClusterSpec, options: StatusOption
   const observed = await observing;
   refuseForeignCluster(spec, observed);
   const key = await uncopiedKey(spec, observed);
-  const judgement = judge(spec, await gatherQuickly(ctx, fleet, observed));
+  const evidence = await gatherQuickly(ctx, fleet, observed);
+  const judgement = judge(spec, evidence);
   const assessment = await assessing;
   const report = statusReport(spec, observed);
   const conditions = report.warnings.length > 0 ? [] : evaluate(HEALTH_CONDITIONS, spec, observed);
@@ -72,6 +74,7 @@ async function readStatus(ctx: Context, spec: ClusterSpec, options: StatusOption
   return {
     ...report,
     assessment,
+    headroom: evidence.reports && headroomOf(spec, observed, evidence.reports),
     situations: judgement.situations,
     notes: [...judgement.notes, ...report.notes],
     ...(mayFindMore(judgement) && { mayFindMore: true }),

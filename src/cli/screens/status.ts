@@ -15,6 +15,8 @@ import { age, bytes, count } from '../../core/terminal/format.ts';
 import { type Column, renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { formatDuration } from '../../core/wait.ts';
+import { describeGauge, NEAR, worstShareOf } from '../../diagnosis/reports/gauge-words.ts';
+import type { Headroom } from '../../diagnosis/reports/types.ts';
 import { describeExpiry } from '../../pki/inspect.ts';
 import { RENEW_BELOW_DAYS } from '../../pki/problems.ts';
 import { noteLines } from '../render/notes.ts';
@@ -31,6 +33,7 @@ export interface ClusterStatus extends StatusReport {
   readonly undecided?: readonly CheckedCondition[];
   /** What single failures do to workloads. */
   readonly assessment?: AssessmentSummary;
+  readonly headroom?: Headroom;
   /** The backup key, while this host has the only copy. */
   readonly backupKey?: UncopiedKey;
 }
@@ -56,6 +59,7 @@ export function renderStatus(report: ShownStatus, theme: Theme): string {
       theme,
     ),
     section('Workloads', [...workloadLines(report, theme), ...crowdedLines(report, theme)], theme),
+    section('Headroom', headroomLines(report, theme), theme),
     section('To fix', wayOutLines(report, theme), theme),
     ...(report.news ?? []).map(({ title, lines }) => section(title, lines, theme)),
     section('Endpoint', [endpointLine(report, theme)], theme),
@@ -120,6 +124,15 @@ function crowdedLines({ assessment }: ShownStatus, { style }: Theme): string[] {
   if (assessment?.crowded === undefined) return [];
   const text = `crowded on one node or zone: ${listOf(assessment.crowded, 'and', 4)}`;
   return [`${style.yellow(text)}; run: quorate up --rebalance`];
+}
+
+function headroomLines({ headroom }: ShownStatus, { style }: Theme): string[] {
+  if (headroom === undefined) return [];
+  const { nearest, unread } = headroom;
+  const gaps = unread.length === 0 ? [] : [style.yellow(`not measured: ${listOf(unread, 'and', 4)}`)];
+  if (nearest === undefined) return gaps;
+  const text = `fullest is ${describeGauge(nearest)}`;
+  return [worstShareOf(nearest) >= NEAR ? style.yellow(text) : text, ...gaps];
 }
 
 function endpointLine({ endpoint }: StatusReport, { style }: Theme): string {

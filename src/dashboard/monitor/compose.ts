@@ -27,6 +27,7 @@ const RESTLESS = [
   'dbSizeBytes',
   'dbInUseBytes',
   'detail',
+  'headroom',
 ] as const satisfies readonly string[];
 
 /** A fingerprint of the picture that changes only when something has happened, not merely as time passes. */

@@ -4,6 +4,7 @@ import type { AssessmentSummary } from '../../assess/summary.ts';
 import type { RunSummary } from '../../change/engine/run-report.ts';
 import type { Situation } from '../../cluster/health/finding.ts';
 import type { StatusReport } from '../../cluster/status.ts';
+import type { Headroom } from '../../diagnosis/reports/types.ts';
 
 /** The cluster as last seen. Times are milliseconds since the epoch. */
 export interface ClusterState {
@@ -13,6 +14,8 @@ export interface ClusterState {
   readonly status: StatusReport;
   /** What single failures do to workloads. */
   readonly assessment?: AssessmentSummary;
+  /** As of the last full inspection. */
+  readonly headroom?: Headroom;
   /** Load balancers; empty with an external one. */
   readonly balancers: readonly string[];
   /** Problems and their fixes, the most severe first. */

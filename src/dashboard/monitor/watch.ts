@@ -11,6 +11,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { etcdMachines } from '../../spec/types.ts';
 import { type AssessmentWatch, watchAssessment } from './assessment.ts';
 import { buildClusterState, stateFingerprint } from './compose.ts';
+import { type Limits, readLimits, withLimits } from './limits.ts';
 import { watchAlerts } from './links/alerts.ts';
 import { watchApi } from './links/api.ts';
 import { watchMachines } from './links/machines.ts';
@@ -46,7 +47,7 @@ export async function watchCluster(ctx: Context, fleet: Fleet): Promise<Watch> {
   const own: Context = { ...ctx, emit: () => {}, signal: AbortSignal.any([ctx.signal, controller.signal]) };
   const whole = await inspect(own, fleet);
   refuseForeignCluster(fleet.spec, whole);
-  const watcher = new Watcher(own, fleet, whole);
+  const watcher = new Watcher(own, fleet, whole, await readLimits(own, fleet, whole));
   own.signal.addEventListener('abort', () => watcher.end(), { once: true });
   watcher.begin();
   return {
@@ -70,6 +71,7 @@ class Watcher {
   #alerts: ReturnType<typeof watchAlerts>;
   #assessment: AssessmentWatch;
   #whole: Observation;
+  #limits: Limits;
   #wholeAtMs = Date.now();
   #isObserving = false;
   #leaderSeenMs = Date.now();
@@ -82,7 +84,8 @@ class Watcher {
   /** Something has changed since the last full inspection. */
   #isStale = false;
 
-  constructor(ctx: Context, fleet: Fleet, whole: Observation) {
+  constructor(ctx: Context, fleet: Fleet, whole: Observation, limits: Limits) {
+    this.#limits = limits;
     this.#ctx = ctx;
     this.#fleet = fleet;
     this.#whole = whole;
@@ -130,7 +133,8 @@ class Watcher {
 
   #compose(observed: Observation): ClusterState {
     const assessment = isPresent(observed.kube) ? this.#assessment.latest() : API_DOWN;
-    return { ...buildClusterState(this.#fleet.spec, observed, this.#alerts.latest()), assessment };
+    const picture = buildClusterState(this.#fleet.spec, observed, this.#alerts.latest());
+    return withLimits({ ...picture, assessment }, this.#limits);
   }
 
   /** Notifies listeners when something has changed, or always with `isRefresh`. */
@@ -176,6 +180,7 @@ class Watcher {
       const { etcd } = this.#whole;
       this.#whole = isPresent(etcd) && !isPresent(seen.etcd) ? { ...seen, etcd } : seen;
       if (this.#api.latest().endpoint?.ready !== true) await this.#api.renew();
+      this.#limits = await readLimits(this.#ctx, this.#fleet, seen);
     } catch {
       // The next inspection tries again.
     } finally {

@@ -36,7 +36,7 @@ export function App() {
             <ProblemsSection picture={picture} />
             <ChartsSection points={points} activity={activity} />
             <BlockedConnections />
-            <MaintenanceSection status={picture.status} />
+            <MaintenanceSection status={picture.status} headroom={picture.headroom} />
             {runs !== undefined && (
               <>
                 <Runs runs={runs} />

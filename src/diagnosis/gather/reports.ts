@@ -19,10 +19,13 @@ import { firstLine } from '../../core/text.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { isShortOfSpace } from '../reports/limits.ts';
 import type { Claim, Election, Reports } from '../reports/types.ts';
 import { eventClaims, logClaims, namespaceClaims, schedulingClaims } from './claims.ts';
 import { verifyClaims } from './complaints.ts';
 import { readMachineReport } from './machine-report.ts';
+import { readServiceAddresses } from './service-addresses.ts';
+import { readStoredKinds } from './stored-kinds.ts';
 import { readThrottling } from './throttling.ts';
 
 const PODS = 500;
@@ -62,18 +65,20 @@ export async function readReports(
     ),
   ]);
   const read = machines.filter((one) => one !== undefined);
-  return {
+  const reports = {
     complaints: api?.complaints ?? [],
     failingApplications: api?.failingApplications ?? [],
     elections: api?.elections ?? [],
     machines: read,
     throttled: throttled.flatMap((one) => one ?? []),
-    unread: [
-      ...unread,
-      ...(api?.unread ?? []),
-      ...read.flatMap((one) => one.unread.map((what) => `${what} on ${one.machine}`)),
-    ],
+    serviceAddresses: api?.serviceAddresses,
+    unread: [...(api?.unread ?? []), ...read.flatMap((one) => one.unread.map((what) => `${what} on ${one.machine}`))],
   };
+  const stored =
+    servers.length > 0 && isShortOfSpace(fleet.spec, observed, reports)
+      ? await attempt('the sizes of objects', async () => readStoredKinds(await connectKube(ctx, fleet)))
+      : undefined;
+  return { ...reports, stored, unread: [...unread, ...reports.unread] };
 }
 
 async function readApiReports(
@@ -86,18 +91,20 @@ async function readApiReports(
   const kube = await attempt('events', () => connectKube(ctx, fleet));
   if (kube === undefined) return {};
   const nowMs = observed.takenAtMs;
-  const [events, namespaces = [], pending, logs = [], elections, failingApplications] = await Promise.all([
-    attempt('events', () => eventClaims(kube)),
-    attempt('namespaces', () => namespaceClaims(kube, nowMs)),
-    attempt('Pending pods', () => kube.list('Pod', { fieldSelector: 'status.phase=Pending', limit: PODS })),
-    isThorough ? attempt('logs', () => readLogClaims(kube, observed)) : [],
-    isThorough ? attempt('leases', () => readElections(kube, observed)) : [],
-    isThorough ? attempt('applications', () => readFailingApplications(kube, observed)) : [],
-  ]);
+  const [events, namespaces = [], pending, logs = [], elections, failingApplications, serviceAddresses] =
+    await Promise.all([
+      attempt('events', () => eventClaims(kube)),
+      attempt('namespaces', () => namespaceClaims(kube, nowMs)),
+      attempt('Pending pods', () => kube.list('Pod', { fieldSelector: 'status.phase=Pending', limit: PODS })),
+      isThorough ? attempt('logs', () => readLogClaims(kube, observed)) : [],
+      isThorough ? attempt('leases', () => readElections(kube, observed)) : [],
+      isThorough ? attempt('applications', () => readFailingApplications(kube, observed)) : [],
+      attempt('Service addresses', () => readServiceAddresses(kube, fleet.spec)),
+    ]);
   const claims = [...(events?.claims ?? []), ...namespaces, ...schedulingClaims(pending?.items ?? [], nowMs), ...logs];
   const complaints = await attempt('the objects of events', () => verifyClaims(kube, fleet.spec, observed, claims));
   const unread = events?.isPartial ? ['some Warning events: there are too many, so each reason is sampled'] : [];
-  return { complaints, elections, failingApplications, unread };
+  return { complaints, elections, failingApplications, serviceAddresses, unread };
 }
 
 /** Of the leading controllers, and of one pod of each add-on. A kubelet that is in trouble may not answer. */

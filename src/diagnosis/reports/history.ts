@@ -16,6 +16,7 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import { isSymptom } from '../advice/suspects.ts';
 import type { Cause } from '../fold.ts';
 import { moreMemory } from './limits.ts';
+import { growsWithObjects, storedLines } from './stored-kinds.ts';
 import type { Exit, Reports } from './types.ts';
 import { HISTORY_MS } from './types.ts';
 
@@ -148,6 +149,7 @@ export function sharedFailures(
         ...exits
           .slice(0, SHOWN)
           .map(({ machine, words, atMs }) => `${machine}: ${words}, ${age(observed.takenAtMs - atMs)} ago`),
+        ...(how === 'oom' && growsWithObjects(component, 'memory') ? storedLines(reports?.stored) : []),
         ...(situations.length === 0 ? ['it runs again, and the cause may return'] : []),
       ],
       machines,

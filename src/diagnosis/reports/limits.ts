@@ -11,9 +11,9 @@ import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { isPresent } from '../../core/reading.ts';
-import { bytes, count } from '../../core/terminal/format.ts';
+import { count } from '../../core/terminal/format.ts';
 import type { ControlPlaneComponent } from '../../node/memory-limits.ts';
-import { MEMORY_LIMITS, memoryLimit } from '../../node/memory-limits.ts';
+import { defaultMemoryLimit, MEMORY_LIMITS, memoryLimit } from '../../node/memory-limits.ts';
 import { HAPROXY_CONFIG_PATH, NODE_BALANCER_CONFIG_PATH } from '../../node/paths.ts';
 import { groupBy } from '../../spec/checks/view.ts';
 import { isOurs } from '../../spec/owners.ts';
@@ -22,37 +22,19 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import { parseQuantity } from '../../spec/upstream/kinds.ts';
 import { isSymptom } from '../advice/suspects.ts';
 import type { Cause } from '../fold.ts';
-import type { Gauge, Reports } from './types.ts';
+import { afterLossOf, amountOf, limitOf, NEAR, ownerOf, shareOf, worstShareOf } from './gauge-words.ts';
+import { gaugesOf } from './gauges.ts';
+import { growsWithObjects, storedLines } from './stored-kinds.ts';
+import type { Gauge, GaugeReports, Reports } from './types.ts';
 
 const REACHED = 0.95;
-/** Go collects garbage ever harder as it nears 90 % of a pod's memory limit, so use stays just below that. */
-const NEAR = 0.85;
 const MORE = 'docs/runbooks/limit-reached.md';
 
-const shareOf = ({ used, limit }: Gauge): number => (limit > 0 ? used / limit : 0);
+type Group = readonly [Gauge, ...Gauge[]];
 
 /** The fullest first, and those of one resource together. */
-function groupsOf(
-  spec: ClusterSpec,
-  observed: Observation,
-  reports: Reports,
-): readonly (readonly [Gauge, ...Gauge[]])[] {
-  const databases = clusterView(spec, observed).members.flatMap(({ machine, status, alarms }): Gauge[] =>
-    machine && status?.quotaBytes && alarms.length === 0
-      ? [
-          {
-            machine: machine.name,
-            component: 'etcd',
-            resource: 'database',
-            used: status.dbSizeBytes,
-            limit: status.quotaBytes,
-          },
-        ]
-      : [],
-  );
-  const full = [...reports.machines.flatMap(({ gauges }) => gauges), ...databases].filter(
-    (one) => shareOf(one) >= NEAR,
-  );
+function groupsOf(spec: ClusterSpec, observed: Observation, reports: GaugeReports): readonly Group[] {
+  const full = gaugesOf(spec, observed, reports).filter((one) => worstShareOf(one) >= NEAR);
   const sorted = full.sort((a, b) => shareOf(b) - shareOf(a));
   return [...groupBy(sorted, ({ component, resource }) => `${component} ${resource}`).values()] as [
     Gauge,
@@ -60,26 +42,34 @@ function groupsOf(
   ][];
 }
 
-const namesOf = (gauges: readonly Gauge[]): readonly string[] =>
-  [...new Set(gauges.map(({ machine }) => machine))].sort();
+/** What only refuses more, or has a finding of its own when it is full, stays a note. */
+function isReached([first]: Group): boolean {
+  const staysNote = ['machine', 'cluster'].includes(first.component) || ['database', 'disk'].includes(first.resource);
+  return shareOf(first) >= REACHED && !staysNote;
+}
 
-function limitOf({ component, resource }: Gauge): string {
-  if (component === 'kernel') return resource;
+const namesOf = (gauges: readonly Gauge[]): readonly string[] =>
+  [...new Set(gauges.flatMap(({ machine }) => machine ?? []))].sort();
+
+const placeOf = (names: readonly string[]): string => (names.length > 0 ? ` on ${abbreviateNames(names)}` : '');
+const useOf = (gauge: Gauge): string => `${amountOf(gauge)}${placeOf(namesOf([gauge]))}`;
+
+function titleOf(gauges: Group, verb: string): string {
+  return `${ownerOf(gauges[0])} ${verb} ${limitOf(gauges[0])}${placeOf(namesOf(gauges))}`;
+}
+
+/** Whether it is worth finding out which objects take the space. */
+export function isShortOfSpace(spec: ClusterSpec, observed: Observation, reports: Reports): boolean {
+  const kills = reports.machines.flatMap(({ exits }) => exits).filter(({ how }) => how === 'oom');
   return (
-    { memory: 'memory limit', database: 'quota', files: 'limit of open files' }[resource] ?? `limit of ${resource}`
+    groupsOf(spec, observed, reports).some(([{ component, resource }]) => growsWithObjects(component, resource)) ||
+    kills.some(({ component }) => growsWithObjects(component, 'memory')) ||
+    clusterView(spec, observed).alarms.some(({ alarm }) => alarm === 'NOSPACE')
   );
 }
 
-function useOf({ machine, resource, used, limit }: Gauge): string {
-  const amount = resource === 'memory' || resource === 'database' ? bytes : String;
-  return `${amount(used)} of ${amount(limit)} on ${machine}`;
-}
-
-function titleOf(gauges: readonly [Gauge, ...Gauge[]], verb: string): string {
-  const [first] = gauges;
-  const who =
-    { kernel: 'the kernel', pods: 'the cgroup of all pods', haproxy: 'HAProxy' }[first.component] ?? first.component;
-  return `${who} ${verb} ${first.component === 'kernel' ? '' : 'its '}${limitOf(first)} on ${abbreviateNames(namesOf(gauges))}`;
+function storedFor({ component, resource }: Gauge, { stored }: GaugeReports): readonly string[] {
+  return growsWithObjects(component, resource) ? storedLines(stored) : [];
 }
 
 const BALANCER_FILES: Readonly<Record<string, string>> = {
@@ -87,8 +77,8 @@ const BALANCER_FILES: Readonly<Record<string, string>> = {
   'quorate-node-balancer': NODE_BALANCER_CONFIG_PATH,
 };
 
-function stepOf(spec: ClusterSpec, observed: Observation, gauges: readonly [Gauge, ...Gauge[]]): NextStep {
-  const [{ machine, component, resource, limit, pid, clients = [] }] = gauges;
+function stepOf(spec: ClusterSpec, observed: Observation, gauges: Group): NextStep {
+  const [{ machine = '', component, resource, limit, pid, clients = [] }] = gauges;
   const names = namesOf(gauges);
   if (component === 'kernel')
     return repairWith(
@@ -98,8 +88,25 @@ function stepOf(spec: ClusterSpec, observed: Observation, gauges: readonly [Gaug
   if (resource === 'database')
     return repairWith(
       'quorate etcd defrag',
-      'frees the unused space; if too little is unused, raise the quota in cluster.yaml',
+      'frees the unused space; if too little is unused, delete objects, or raise quota-backend-bytes in etcd.extraArgs',
     );
+  if (resource === 'disk')
+    return inspectWith(
+      onMachine(machine, 'du', '--one-file-system', '--human-readable', '--threshold=1G', '--max-depth=3', '/var'),
+      'shows the largest directories; free space or enlarge the disk, before the kubelet evicts pods',
+    );
+  if (resource === 'subnets')
+    return inspectWith(
+      kubectl('get', 'nodes', '-o', 'custom-columns=NAME:.metadata.name,SUBNET:.spec.podCIDR'),
+      'shows the nodes that hold them; a further node gets no subnet, and networking.podSubnet cannot be changed',
+    );
+  if (resource === 'services')
+    return inspectWith(
+      kubectl('get', 'services', '--all-namespaces'),
+      'shows the Services that hold them; delete some, or add a range with a ServiceCIDR object',
+    );
+  if (component === 'machine')
+    return inspectWith(largestCgroups(machine), 'shows what uses the memory; give the machine more, or move that');
   if (resource === 'memory') return moreMemory(spec, observed, component, names);
   if (resource === 'files')
     return repairWith(
@@ -133,6 +140,10 @@ const USUAL: Readonly<Record<string, number>> = {
   'net.netfilter.nf_conntrack_max': 131_072,
 };
 
+function largestCgroups(machine: string): string {
+  return onMachine(machine, 'systemd-cgtop', '--batch', '--iterations=1', '--order=memory', '--depth=4');
+}
+
 /** For a component that has run out of memory on these machines, or is about to. */
 export function moreMemory(
   spec: ClusterSpec,
@@ -144,7 +155,7 @@ export function moreMemory(
   const facts = observed.machines[machine]?.facts;
   if (facts === undefined || !Object.hasOwn(MEMORY_LIMITS, component))
     return inspectWith(
-      onMachine(machine, 'systemd-cgtop', '--batch', '--iterations=1', '--order=memory', '--depth=4'),
+      largestCgroups(machine),
       `shows what uses the memory; raise the limit of ${component} where it is set`,
     );
   const manifest = `${facts.layout.manifestsDir}/${component}.yaml`;
@@ -152,10 +163,12 @@ export function moreMemory(
   if (alteredFiles(facts, [manifest]).length > 0)
     return repairWithUp(`restores ${manifest}, which was changed by hand`);
   const limit = parseQuantity(memoryLimit(own, spec, facts));
-  const raise =
-    isOurs(spec, 'control-plane') && limit
-      ? `set ${MEMORY_LIMITS[own].section}.memoryLimit: ${Math.ceil((2 * limit) / 1024 ** 3)}Gi in cluster.yaml, then: quorate up`
-      : `raise it in ${manifest}, or give the machine more memory`;
+  const usual = defaultMemoryLimit(own, facts.memoryBytes);
+  const raise = !(isOurs(spec, 'control-plane') && limit)
+    ? `raise it in ${manifest}, or give the machine more memory`
+    : limit < (parseQuantity(usual) ?? 0)
+      ? `set ${MEMORY_LIMITS[own].section}.memoryLimit: ${usual} in cluster.yaml, then: quorate up`
+      : `give the machine more memory, raise ${MEMORY_LIMITS[own].section}.memoryLimit if cluster.yaml sets it, then: quorate up`;
   if (!isPresent(observed.kube))
     return inspectWith(
       onMachines(machines, 'free', '-h'),
@@ -172,9 +185,7 @@ export function limitCauses(
   reports: Reports,
   situations: readonly Situation[],
 ): readonly Cause[] {
-  const reached = groupsOf(spec, observed, reports).filter(
-    ([first]) => shareOf(first) >= REACHED && first.resource !== 'database',
-  );
+  const reached = groupsOf(spec, observed, reports).filter(isReached);
   const precedes = (one: Situation) => isSymptom(one) || one.remedy !== undefined || one.id === 'no-leader-elected';
   const ofGauges = reached.map((gauges): Cause => {
     const [{ resource, clients = [] }] = gauges;
@@ -186,7 +197,11 @@ export function limitCauses(
     const finding: Situation = {
       id: 'limit-reached',
       title: titleOf(gauges, 'has reached'),
-      found: [gauges.map(useOf).join(', '), ...(from.length > 0 ? [`connections: ${from.join(', ')}`] : [])],
+      found: [
+        gauges.map(useOf).join(', '),
+        ...(from.length > 0 ? [`connections: ${from.join(', ')}`] : []),
+        ...storedFor(gauges[0], reports),
+      ],
       machines: namesOf(gauges),
       explains: isBalancer ? explainsAll(['endpoint', 'vip', 'failover', 'node-balancers']) : [],
       ...stepOf(spec, observed, gauges),
@@ -229,13 +244,14 @@ function throttling({ throttled }: Reports): readonly Situation[] {
   });
 }
 
-export function limitNotes(spec: ClusterSpec, observed: Observation, reports: Reports): readonly Note[] {
-  const near = groupsOf(spec, observed, reports).filter(
-    ([first]) => shareOf(first) < REACHED || first.resource === 'database',
-  );
+export function limitNotes(spec: ClusterSpec, observed: Observation, reports: GaugeReports): readonly Note[] {
+  const near = groupsOf(spec, observed, reports).filter((gauges) => !isReached(gauges));
   return near.map((gauges) => {
+    const [first] = gauges;
     const { command, kind, does } = stepOf(spec, observed, gauges);
-    const text = `${titleOf(gauges, 'is close to')}: ${useOf(gauges[0])}. The command ${does}`;
+    const use = [useOf(first), afterLossOf(first)].filter(Boolean).join(', ');
+    const title = titleOf(gauges, shareOf(first) >= NEAR ? 'is close to' : 'can come close to');
+    const text = [`${title}: ${use}`, ...storedFor(first, reports), `The command ${does}`].join('. ');
     return { id: 'limit-near', text, fix: command, fixKind: kind, more: MORE };
   });
 }

@@ -14,7 +14,31 @@ export interface Reports {
   /** Of the scheduler and the controller manager. */
   readonly elections: readonly Election[];
   readonly throttled: readonly ThrottledLevel[];
+  readonly serviceAddresses?: Pick<Gauge, 'used' | 'limit'>;
+  /** The largest kinds. Read only where memory or etcd's quota runs out. */
+  readonly stored?: readonly StoredKind[];
   /** What could not be read, and why. */
+  readonly unread: readonly string[];
+}
+
+export type GaugeReports = Pick<Reports, 'machines' | 'serviceAddresses' | 'stored'>;
+
+export interface StoredKind {
+  /** `deployments.apps` */
+  readonly resource: string;
+  readonly objects: number;
+  /** The API server's estimate. */
+  readonly bytes?: number;
+  /** Those with the most objects. */
+  readonly namespaces: readonly { readonly name: string; readonly objects: number }[];
+  /** Set if `namespaces` counts only this many objects. */
+  readonly listed?: number;
+}
+
+export interface Headroom {
+  /** What is nearest to its limit, now or after the loss of one control plane. */
+  readonly nearest?: Gauge;
+  /** Control planes and limits that could not be measured. */
   readonly unread: readonly string[];
 }
 
@@ -86,12 +110,17 @@ export interface Election {
 }
 
 export interface Gauge {
-  readonly machine: string;
+  /** Absent for the component `cluster`. */
+  readonly machine?: string;
+  /** A program, or `kernel`, `pods`, `machine`, `cluster`. */
   readonly component: string;
-  /** `memory`, `files`, `tasks`, `connections`, `database`, or the sysctl that limits it. */
+  /** `memory`, `files`, `tasks`, `connections`, `database`, `disk`, `subnets`, `services`, or a sysctl. */
   readonly resource: string;
   readonly used: number;
+  /** 0: it has none. */
   readonly limit: number;
+  /** An upper estimate of the use after the loss of another control plane. Absent if it stays the same. */
+  readonly afterLoss?: number;
   readonly pid?: string;
   /** Of a load balancer: the addresses with the most connections. */
   readonly clients?: readonly { readonly address: string; readonly connections: number }[];

@@ -8,6 +8,7 @@ import { controlPlaneRules } from './rules/control-plane.ts';
 import { etcdRules } from './rules/etcd.ts';
 import { etcdSpeedRules } from './rules/etcd-speed.ts';
 import { fencingRules } from './rules/fencing.ts';
+import { limitRules } from './rules/limits.ts';
 import { loadBalancerRules } from './rules/load-balancers.ts';
 import { machineRules } from './rules/machines.ts';
 import { nodeRules } from './rules/nodes.ts';
@@ -48,6 +49,7 @@ export function ruleGroups(spec: ClusterSpec): readonly RuleGroup[] {
     { name: 'quorate-etcd-speed', rules: etcdSpeedRules() },
     { name: 'quorate-control-plane', rules: controlPlaneRules(spec) },
     { name: 'quorate-load-balancers', rules: loadBalancerRules(spec) },
+    { name: 'quorate-limits', rules: limitRules(spec) },
     { name: 'quorate-pod-network', rules: ciliumRules(spec) },
     { name: 'quorate-workloads', rules: workloadRules(spec) },
     { name: 'quorate-care', rules: maintenanceRules(spec) },

@@ -47,8 +47,9 @@ for component in etcd kube-apiserver kube-controller-manager kube-scheduler kube
       "$(awk '/^Max open files/ { print $4 }' "/proc/$pid/limits" 2>/dev/null)" "$pid"
     group=$(cgroup_of "$pid" memory)
     # The page cache is left out, because the kernel can drop it.
+    limit=$(value "$group/memory.max" || value "$group/memory.limit_in_bytes")
     gauge memory $component "$(sed -nE 's/^(anon|total_rss) //p' "$group/memory.stat" 2>/dev/null)" \
-      "$(value "$group/memory.max" || value "$group/memory.limit_in_bytes")"
+      "$([ "$limit" = max ] && echo 0 || echo "$limit")"
     group=$(cgroup_of "$pid" pids)
     gauge tasks $component "$(value "$group/pids.current")" "$(value "$group/pids.max")"
   done
@@ -56,6 +57,10 @@ done
 for group in /sys/fs/cgroup/kubepods.slice /sys/fs/cgroup/pids/kubepods.slice; do
   gauge tasks pods "$(value $group/pids.current)" "$(value $group/pids.max)"
 done
+
+# Without a limit of its own, a component can take what the machine has left.
+gauge memory machine "$(awk '/^MemTotal/ { all = $2 } /^MemAvailable/ { printf "%.0f", (all - $2) * 1024 }' /proc/meminfo)" \
+  "$(awk '/^MemTotal/ { printf "%.0f", $2 * 1024 }' /proc/meminfo)"
 
 # kernel_gauge SYSCTL USED
 kernel_gauge() { gauge "$1" kernel "$2" "$(value "/proc/sys/$(echo "$1" | tr . /)")"; }

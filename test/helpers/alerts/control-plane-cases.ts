@@ -11,6 +11,20 @@ const takesOver = (job: string): Series => ({
   [series('leader_election_master_status', { job, instance: 'cp2', name: job })]: '0x4 1x235',
 });
 
+const memory = (bytes: number): Series => ({
+  [series('go_memstats_sys_bytes', api)]: always(bytes),
+  [series('go_memstats_heap_released_bytes', api)]: always(100e6),
+  [series('go_gc_gomemlimit_bytes', api)]: always(2e9),
+});
+const connections = (number: number): Series => ({
+  [series('haproxy_process_current_connections', { job: JOBS.haproxy, instance: 'cp1' })]: always(number),
+  [series('haproxy_process_max_connections', { job: JOBS.haproxy, instance: 'cp1' })]: always(1_000),
+});
+const addresses = (taken: number): Series => ({
+  [series('kube_apiserver_clusterip_allocator_allocated_ips', { ...api, cidr: '10.96.0.0/24' })]: always(taken),
+  [series('kube_apiserver_clusterip_allocator_available_ips', { ...api, cidr: '10.96.0.0/24' })]: always(250 - taken),
+});
+
 /** API servers, leaders, load balancers, the virtual IP. */
 export const CONTROL_PLANE_CASES: readonly AlertCase[] = [
   {
@@ -27,6 +41,27 @@ export const CONTROL_PLANE_CASES: readonly AlertCase[] = [
     firesAt: '6m',
     fires: [{ labels: api, summary: 'The API server on cp2 is down, but its machine is up' }],
     quietWhen: powerOff('cp2'),
+  },
+  {
+    alert: 'ControlPlaneMemoryHigh',
+    when: memory(1.6e9),
+    firesAt: '10m',
+    fires: [{ labels: api, summary: `${JOBS.apiServer} on cp2 uses 75% of its memory limit` }],
+    quietWhen: memory(1.4e9),
+  },
+  {
+    alert: 'LoadBalancerConnectionsHigh',
+    when: connections(900),
+    firesAt: '5m',
+    fires: [{ labels: { instance: 'cp1' }, summary: 'HAProxy on cp1 uses 90% of its connections' }],
+    quietWhen: connections(700),
+  },
+  {
+    alert: 'ServiceAddressesLow',
+    when: addresses(225),
+    firesAt: '10m',
+    fires: [{ summary: '90% of the Service addresses are taken' }],
+    quietWhen: addresses(200),
   },
   {
     alert: 'ApiServerSlow',

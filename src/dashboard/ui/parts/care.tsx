@@ -1,18 +1,34 @@
 import { age, bytes, count, formatDuration } from '../../../core/terminal/format.ts';
+import { describeGauge, NEAR, percentOf, worstShareOf } from '../../../diagnosis/reports/gauge-words.ts';
+import type { Headroom } from '../../../diagnosis/reports/types.ts';
 import type { ClusterState } from '../../monitor/picture.ts';
 
 type Status = ClusterState['status'];
 
-export function MaintenanceSection({ status }: { readonly status: Status }) {
+export function MaintenanceSection({ status, headroom }: Pick<ClusterState, 'status' | 'headroom'>) {
   return (
     <section aria-labelledby="care">
-      <h2 id="care">Certificates and backups</h2>
+      <h2 id="care">Certificates, backups and headroom</h2>
       <dl class="figures">
         <Certificates status={status} />
         <Backups backups={status.backups} />
         <Rehearsal backups={status.backups} />
+        {headroom && <NearestLimit {...headroom} />}
       </dl>
     </section>
+  );
+}
+
+function NearestLimit({ nearest, unread }: Headroom) {
+  return (
+    <div>
+      <dt>Headroom</dt>
+      <dd class="value">{nearest === undefined ? 'unknown' : percentOf(Math.max(0, 1 - worstShareOf(nearest)))}</dd>
+      {nearest !== undefined && (
+        <dd class={worstShareOf(nearest) >= NEAR ? 'bad' : undefined}>Fullest is {describeGauge(nearest)}.</dd>
+      )}
+      {unread.length > 0 && <dd>Not measured: {unread.join(', ')}.</dd>}
+    </div>
   );
 }
 

@@ -2,6 +2,7 @@
 import { JOBS } from '../names.ts';
 import type { AlertRule } from '../rules.ts';
 import { alert, quantileByMachine } from './alert.ts';
+import { goMemory, goMemoryLimit, goMemoryShare } from './limits.ts';
 
 const ETCD = `{job="${JOBS.etcd}"}`;
 const RUNBOOK = 'etcd-slow';
@@ -11,16 +12,14 @@ export function etcdSpeedRules(): readonly AlertRule[] {
   return [...diskRules(), ...requestRules(), ...raftRules(), memoryRule()];
 }
 
-/** What Go counts against GOMEMLIMIT. The resident size includes the mapped database, which the kernel can drop. */
-export const ETCD_MEMORY: string = `go_memstats_sys_bytes${ETCD} - go_memstats_heap_released_bytes${ETCD}`;
-export const ETCD_MEMORY_LIMIT: string = `go_gc_gomemlimit_bytes${ETCD}`;
+export const ETCD_MEMORY: string = goMemory(ETCD);
+export const ETCD_MEMORY_LIMIT: string = goMemoryLimit(ETCD);
 
 function memoryRule(): AlertRule {
   return alert('EtcdMemoryHigh', {
     severity: 'warning',
     for: '10m',
-    // The use falls after each collection, which must not reset `for`.
-    expr: `max by (instance) (avg_over_time((${ETCD_MEMORY})[5m:15s]) / ${ETCD_MEMORY_LIMIT}) > 0.8`,
+    expr: `max by (instance) (${goMemoryShare(ETCD)}) > 0.8`,
     summary: 'etcd on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit',
     description:
       'Near the limit it spends its time on garbage collection, and above it the kernel kills it. Check for clients that list all objects, and the number of objects.',

@@ -1,0 +1,66 @@
+// Gauges as text, for the terminal and the dashboard's page. Pure.
+
+import { bytes } from '../../core/terminal/format.ts';
+import type { Gauge } from './types.ts';
+
+/** Go collects garbage ever harder as it nears 90 % of a pod's memory limit, so use stays just below that. */
+export const NEAR = 0.85;
+
+export const shareOf = ({ used, limit }: Gauge): number => (limit > 0 ? used / limit : 0);
+/** After the loss of one control plane, where that takes more. */
+export const worstShareOf = (gauge: Gauge): number => shareOf({ ...gauge, used: gauge.afterLoss ?? gauge.used });
+
+const OWNERS: Readonly<Record<string, string>> = {
+  kernel: 'the kernel',
+  pods: 'the cgroup of all pods',
+  haproxy: 'HAProxy',
+  machine: 'the machine',
+  cluster: 'the cluster',
+};
+const LIMITS: Readonly<Record<string, string>> = {
+  memory: 'memory limit',
+  database: 'quota',
+  disk: 'limit of disk space',
+  files: 'limit of open files',
+  subnets: "limit of nodes' pod subnets",
+  services: 'limit of Service addresses',
+};
+const NAMES: Readonly<Record<string, string>> = {
+  database: 'quota',
+  files: 'open files',
+  subnets: 'pod subnets for nodes',
+  services: 'Service addresses',
+};
+
+export const ownerOf = ({ component }: Gauge): string => OWNERS[component] ?? component;
+
+/** `its memory limit` */
+export function limitOf({ component, resource }: Gauge): string {
+  return component === 'kernel' ? resource : `its ${LIMITS[resource] ?? `limit of ${resource}`}`;
+}
+
+/** `kube-apiserver memory on cp1` */
+function nameOf({ machine, component, resource }: Gauge): string {
+  const owner = ['kernel', 'machine', 'cluster'].includes(component) ? '' : `${component} `;
+  return `${owner}${NAMES[resource] ?? resource}${machine === undefined ? '' : ` on ${machine}`}`;
+}
+
+/** `1.2 GiB of 2 GiB` */
+export function amountOf({ resource, used, limit }: Gauge): string {
+  const amount = ['memory', 'database', 'disk'].includes(resource) ? bytes : String;
+  return `${amount(used)} of ${amount(limit)}`;
+}
+
+export const percentOf = (share: number): string => `${Math.round(100 * share)} %`;
+
+/** Empty where the loss of a control plane takes nothing more. */
+export function afterLossOf(gauge: Gauge): string {
+  const then = percentOf(worstShareOf(gauge));
+  return then === percentOf(shareOf(gauge)) ? '' : `up to ${then} if a control plane fails`;
+}
+
+/** `etcd quota on cp1: 1.2 GiB of 8 GiB (15 %)` */
+export function describeGauge(gauge: Gauge): string {
+  const shares = [percentOf(shareOf(gauge)), afterLossOf(gauge)].filter(Boolean).join('; ');
+  return `${nameOf(gauge)}: ${amountOf(gauge)} (${shares})`;
+}

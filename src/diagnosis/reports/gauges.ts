@@ -1,0 +1,82 @@
+// How much of each limit is used, now and after the loss of one control plane. Pure.
+
+import type { Observation } from '../../cluster/observe/observed.ts';
+import { clusterView } from '../../cluster/view.ts';
+import { ifPresent } from '../../core/reading.ts';
+import { diskThreshold } from '../../node/disk-thresholds.ts';
+import { ETCD_DATA_DIR } from '../../node/paths.ts';
+import { parseCidr } from '../../spec/cidr.ts';
+import type { ClusterSpec } from '../../spec/types.ts';
+import type { Gauge, GaugeReports } from './types.ts';
+
+export function gaugesOf(spec: ClusterSpec, observed: Observation, reports: GaugeReports): readonly Gauge[] {
+  const reported = reports.machines.flatMap(({ gauges }) => gauges);
+  return [
+    ...reported.map((gauge) => withLoss(gauge, reported)),
+    ...etcdGauges(spec, observed),
+    ...podSubnetGauges(spec, observed),
+    ...(reports.serviceAddresses ? [{ component: 'cluster', resource: 'services', ...reports.serviceAddresses }] : []),
+  ];
+}
+
+function withLoss(gauge: Gauge, all: readonly Gauge[]): Gauge {
+  const more = takenOver(gauge, all);
+  return more > 0 ? { ...gauge, afterLoss: gauge.used + Math.ceil(more) } : gauge;
+}
+
+/** An upper estimate of what it takes over from the busiest other replica. */
+function takenOver({ machine, component, resource, used }: Gauge, all: readonly Gauge[]): number {
+  if (component === 'machine')
+    return all
+      .filter((one) => one.machine === machine && one.resource === 'memory' && one.component !== 'machine')
+      .reduce((sum, one) => sum + takenOver(one, all), 0);
+  const others = all.filter(
+    (one) => one.component === component && one.resource === resource && one.machine !== machine,
+  );
+  const most = Math.max(0, ...others.map((one) => one.used));
+  if (most === 0) return 0;
+  // The virtual IP moves with all its clients.
+  if (component === 'haproxy' && resource === 'connections') return most;
+  if (resource !== 'memory') return 0;
+  // Clients spread over the API servers that are left.
+  if (component === 'kube-apiserver') return most / others.length;
+  // A standby becomes the leader, and fills its caches.
+  return ['kube-controller-manager', 'kube-scheduler'].includes(component) ? Math.max(0, most - used) : 0;
+}
+
+function etcdGauges(spec: ClusterSpec, observed: Observation): readonly Gauge[] {
+  return clusterView(spec, observed).members.flatMap(({ machine, status, alarms }) => {
+    if (machine === undefined) return [];
+    const about = { machine: machine.name, component: 'etcd' };
+    const database =
+      status?.quotaBytes && alarms.length === 0 ? { used: status.dbSizeBytes, limit: status.quotaBytes } : undefined;
+    const disk = etcdDisk(spec, observed, machine.name);
+    return [
+      ...(database ? [{ ...about, resource: 'database', ...database }] : []),
+      ...(disk ? [{ ...about, resource: 'disk', ...disk }] : []),
+    ];
+  });
+}
+
+/** The limit is where the kubelet evicts pods. Local machines share their host's disk, which has other users. */
+function etcdDisk(
+  spec: ClusterSpec,
+  { machines }: Observation,
+  name: string,
+): Pick<Gauge, 'used' | 'limit'> | undefined {
+  const facts = machines[name]?.facts;
+  const directory = facts?.layout.member?.dataDir ?? ETCD_DATA_DIR;
+  const disk = facts?.disks.find(({ path, otherPaths = [] }) => [path, ...otherPaths].includes(directory));
+  if (disk === undefined || spec.machines.some((one) => one.name === name && one.driver === 'local')) return undefined;
+  const [percent, amount] = diskThreshold(spec.kubelet ?? {}, 'fs.available');
+  const reserve = Math.max((disk.sizeBytes * percent) / 100, amount);
+  return { used: disk.sizeBytes - disk.freeBytes, limit: Math.floor(disk.sizeBytes - reserve) };
+}
+
+/** Each node takes a subnet of the pods' addresses, whether it runs pods or not. */
+function podSubnetGauges({ networking }: ClusterSpec, { kube }: Observation): readonly Gauge[] {
+  const whole = parseCidr(networking.podSubnet);
+  const taken = (ifPresent(kube)?.nodes ?? []).flatMap(({ podSubnet = '' }) => parseCidr(podSubnet) ?? []);
+  if (whole === undefined || taken[0] === undefined) return [];
+  return [{ component: 'cluster', resource: 'subnets', used: taken.length, limit: whole.size / taken[0].size }];
+}

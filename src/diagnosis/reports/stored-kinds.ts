@@ -1,0 +1,32 @@
+// Says what takes the space, where memory or etcd's quota runs out. Pure.
+
+import type { Situation } from '../../cluster/health/finding.ts';
+import { bytes, count } from '../../core/terminal/format.ts';
+import type { Cause } from '../fold.ts';
+import type { StoredKind } from './types.ts';
+
+/** These hold all objects in memory, or the machine does for them. */
+const HOLDERS = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'machine'];
+
+export function growsWithObjects(component: string, resource: string): boolean {
+  return HOLDERS.includes(component) && ['memory', 'database'].includes(resource);
+}
+
+/** `secrets: about 730 MiB in 1100 objects; most are in default (1090), shop (8)` */
+export function storedLines(kinds: readonly StoredKind[] = []): readonly string[] {
+  return kinds.map(({ resource, objects, bytes: size, namespaces, listed }) => {
+    const amount = `${size === undefined ? '' : `about ${bytes(size)} in `}${count(objects, 'object')}`;
+    const places = namespaces.map(({ name, objects: number }) => `${name} (${number})`).join(', ');
+    const most = listed === undefined ? 'most' : `most of the first ${listed}`;
+    return `${resource}: ${amount}${places && `; ${most} are in ${places}`}`;
+  });
+}
+
+export function fullDatabaseCauses(
+  kinds: readonly StoredKind[] | undefined,
+  all: readonly Situation[],
+): readonly Cause[] {
+  return all
+    .filter(({ id }) => id === 'etcd-nospace')
+    .map((one) => ({ finding: { ...one, found: [...one.found, ...storedLines(kinds)] }, replaces: [one] }));
+}

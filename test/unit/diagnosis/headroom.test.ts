@@ -1,0 +1,143 @@
+// What runs out first, and what takes the space.
+
+import { describe, expect, it } from 'vitest';
+import { parseMachineReport } from '../../../src/diagnosis/gather/machine-report.ts';
+import { parseTotals } from '../../../src/diagnosis/gather/stored-kinds.ts';
+import { judge } from '../../../src/diagnosis/judge.ts';
+import { describeGauge } from '../../../src/diagnosis/reports/gauge-words.ts';
+import { headroomOf } from '../../../src/diagnosis/reports/headroom.ts';
+import type { Reports } from '../../../src/diagnosis/reports/types.ts';
+import type { ClusterSpec } from '../../../src/spec/types.ts';
+import { healthyCluster, longAfterBoot, type Seen } from '../../helpers/observed.ts';
+import { makeSpec } from '../../helpers/spec.ts';
+import { withFacts, withNode } from '../change/phases/scenario.ts';
+
+const GIB = 1024 ** 3;
+const spec = makeSpec();
+const healthy = longAfterBoot(await healthyCluster(spec));
+const PLANES = ['cp1', 'cp2', 'cp3'];
+const gauge = (resource: string, component: string, used: number, limit: number) =>
+  ['gauge', resource, component, used, limit].join('\t');
+
+function reportsOf(recordsOf: (machine: string) => readonly string[], more: Partial<Reports> = {}): Reports {
+  const records = (name: string) => ['boot\t1', gauge('files', 'etcd', 1, 1e6), ...recordsOf(name), 'complete'];
+  const machines = PLANES.map((name) => parseMachineReport(name, records(name).join('\n'), []));
+  const nothing = { complaints: [], failingApplications: [], elections: [], throttled: [], unread: [] };
+  return { ...nothing, machines, serviceAddresses: { used: 3, limit: 65_534 }, ...more };
+}
+
+function look(reports: Reports, observed: Seen = healthy, of: ClusterSpec = spec) {
+  const { nearest, unread } = headroomOf(of, observed, reports);
+  const { notes, situations } = judge(of, { observed, reports });
+  return { line: nearest && describeGauge(nearest), unread, notes: notes.map(({ text }) => text), situations };
+}
+
+describe('API servers', () => {
+  const using = (gib: number, more?: Partial<Reports>) =>
+    look(reportsOf(() => [gauge('memory', 'kube-apiserver', gib * GIB, 4 * GIB)], more));
+
+  it('share the clients of one that fails', () => {
+    expect(using(1)).toMatchObject({
+      line: 'kube-apiserver memory on cp1: 1.0 GiB of 4.0 GiB (25 %; up to 38 % if a control plane fails)',
+      notes: [],
+    });
+  });
+
+  it('get a warning at 60 %, which names what takes the space', () => {
+    const stored = [{ resource: 'secrets', objects: 900, bytes: GIB, namespaces: [{ name: 'shop', objects: 800 }] }];
+    expect(using(2.4, { stored })).toMatchObject({
+      situations: [],
+      notes: [
+        expect.stringMatching(
+          /can come close to its memory limit on cp1, cp2, cp3.*secrets: about 1.0 GiB in 900 objects; most are in shop \(800\).*apiServer.memoryLimit/,
+        ),
+      ],
+    });
+  });
+
+  it('without a limit have what their machine has left', () => {
+    const records = () => [gauge('memory', 'kube-apiserver', 4 * GIB, 0), gauge('memory', 'machine', 5 * GIB, 8 * GIB)];
+    expect(look(reportsOf(records))).toMatchObject({
+      line: 'memory on cp1: 5.0 GiB of 8.0 GiB (63 %; up to 88 % if a control plane fails)',
+      notes: [expect.stringMatching(/^the machine can come close/)],
+    });
+  });
+});
+
+it("a standby with a lower limit gets the holder's connections", () => {
+  const records = (name: string) => [
+    name === 'cp1' ? gauge('connections', 'haproxy', 900, 20_000) : gauge('connections', 'haproxy', 0, 1_000),
+  ];
+  expect(look(reportsOf(records)).line).toBe(
+    'haproxy connections on cp2: 0 of 1000 (0 %; up to 90 % if a control plane fails)',
+  );
+});
+
+it('a full range of Service addresses is a note', () => {
+  expect(look(reportsOf(() => [], { serviceAddresses: { used: 254, limit: 254 } }))).toMatchObject({
+    line: 'Service addresses: 254 of 254 (100 %)',
+    situations: [],
+    notes: [expect.stringContaining('ServiceCIDR')],
+  });
+});
+
+it('each node takes a pod subnet', () => {
+  const small = { ...spec, networking: { ...spec.networking, podSubnet: '10.244.0.0/21' } };
+  const seen = spec.machines.reduce(
+    (all, { name }, at) => withNode(all, name, { podSubnet: `10.244.${at}.0/24` }),
+    healthy,
+  );
+  expect(
+    look(
+      reportsOf(() => []),
+      seen,
+      small,
+    ).line,
+  ).toBe('pod subnets for nodes: 5 of 8 (63 %)');
+});
+
+it("etcd's disk is full where the kubelet evicts pods, and a local machine's is its host's", () => {
+  const disk = { path: '/var/lib/etcd', mountPoint: '/', sizeBytes: 100 * GIB, freeBytes: 25 * GIB };
+  const seen = withFacts(healthy, 'cp2', () => ({ disks: [disk] }));
+  const hosts = { ...spec, machines: spec.machines.map((one) => ({ ...one, driver: 'ssh' as const })) };
+  expect(
+    look(
+      reportsOf(() => []),
+      seen,
+      hosts,
+    ).line,
+  ).toMatch(/^etcd disk on cp2: 75(\.0)? GiB of 85(\.0)? GiB \(88 %\)$/);
+  expect(
+    look(
+      reportsOf(() => []),
+      seen,
+    ).notes,
+  ).toEqual([]);
+});
+
+it('says what it could not measure', () => {
+  const { machines } = reportsOf(() => []);
+  const partly = reportsOf(() => [], { machines: machines.slice(1), serviceAddresses: undefined });
+  expect(look(partly).unread).toEqual(['cp1', 'Service addresses']);
+});
+
+it("reads the API servers' totals, also of versions that know no sizes", () => {
+  const old = [
+    'apiserver_storage_objects{resource="deployments.apps"} 70',
+    'apiserver_storage_objects{resource="secrets"} 5',
+    'apiserver_storage_objects{resource="pods"} -1',
+  ];
+  expect(parseTotals(old.join('\n'))).toEqual([
+    { resource: 'deployments.apps', objects: 70 },
+    { resource: 'secrets', objects: 5 },
+  ]);
+  const sizes = [
+    'apiserver_resource_objects{group="apps",resource="deployments"} 70',
+    'apiserver_resource_size_estimate_bytes{group="apps",resource="deployments"} 1000',
+    'apiserver_resource_size_estimate_bytes{group="",resource="secrets"} 7e+05',
+  ];
+  expect(parseTotals([...old, ...sizes].join('\n'))).toEqual([
+    { resource: 'secrets', objects: 5, bytes: 3_500_000 },
+    { resource: 'deployments.apps', objects: 70, bytes: 70_000 },
+  ]);
+});
