@@ -22,6 +22,11 @@ interface FailoverTimings {
    * (docs/adr/0015-overload.md).
    */
   readonly readyzTimeoutMs?: number;
+  /**
+   * How long an API server that is down but accepts connections keeps its sessions while another one is ready. With
+   * the checks and one retry, it has to stay below `renewDeadline`.
+   */
+  readonly sessionGraceMs: number;
 }
 
 const TIMINGS: Readonly<Record<ClusterSpec['failover'], FailoverTimings>> = {
@@ -34,6 +39,7 @@ const TIMINGS: Readonly<Record<ClusterSpec['failover'], FailoverTimings>> = {
     etcdHeartbeatMs: 100,
     etcdElectionMs: 1000,
     readyzIntervalMs: 1000,
+    sessionGraceMs: 3000,
   },
   // For machines on one LAN with disks of their own.
   fast: {
@@ -45,6 +51,7 @@ const TIMINGS: Readonly<Record<ClusterSpec['failover'], FailoverTimings>> = {
     etcdReadyCheckTimeout: '1s',
     readyzIntervalMs: 500,
     readyzTimeoutMs: 500,
+    sessionGraceMs: 1000,
   },
 };
 

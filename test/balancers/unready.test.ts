@@ -1,9 +1,15 @@
 // What clients notice of API servers that start or stall, behind quorate's HAProxy.
 import { beforeAll, expect, it } from 'vitest';
+import { failoverTimings } from '../../src/node/failover.ts';
+import { makeSpec } from '../helpers/spec.ts';
 import { runWithServers } from './planned-work/run.ts';
 import type { Start } from './unready/main.ts';
 
-let seen: Record<'direct' | 'balanced', Start> & { stall: readonly (number | string)[]; log: string };
+let seen: Record<'direct' | 'balanced', Start> & {
+  brief: { kept: number; downMs: number };
+  stall: readonly (number | string)[];
+  log: string;
+};
 
 beforeAll(async () => {
   seen = await runWithServers('unready/main.ts');
@@ -15,6 +21,11 @@ beforeAll(async () => {
 it('a starting API server gets clients once it has its RBAC rules, even if it never counts as ready', () => {
   expect(seen.balanced.refusals, seen.log).toBe(0);
   expect(seen.log).not.toMatch(/lua.*error/i);
+});
+
+it('an API server that is down for a moment keeps its connections', ({ skip }) => {
+  skip(seen.brief.downMs >= failoverTimings(makeSpec()).sessionGraceMs, 'this host was too slow for a short outage');
+  expect(seen.brief.kept, seen.log).toBeGreaterThan(0);
 });
 
 it('an API server that misses its checks loses its connections, and a retry reaches another', () => {

@@ -40,7 +40,7 @@ export const haproxy: Component = {
   about: 'Spreads connections to the virtual IP over the API servers that are ready.',
   runsOn: balancerPlacement('haproxy'),
   files: [
-    sessionCloser(HAPROXY_CONFIG_PATH, UNIT),
+    sessionCloser(HAPROXY_CONFIG_PATH, UNIT, (spec) => failoverTimings(spec).sessionGraceMs),
     textFile(SKIP_STARTING_PATH, () => skipStartingServers, { reloads: UNIT }),
     textFile(
       HAPROXY_CONFIG_PATH,
@@ -110,8 +110,13 @@ global
 export const hasOneServer = (spec: ClusterSpec): boolean => controlPlanes(spec).length === 1;
 
 /** The script that closes the sessions of servers that are down. It goes before the configuration that loads it. */
-export function sessionCloser(configPath: string, unit: string): Component['files'][number] {
-  return textFile(closerPath(configPath), () => closeSessions, { reloads: unit });
+export function sessionCloser(
+  configPath: string,
+  unit: string,
+  graceMsOf: (spec: ClusterSpec) => number,
+): Component['files'][number] {
+  const script = ({ whole }: NodeInput) => `local GRACE_MS = ${graceMsOf(whole)}\n${closeSessions}`;
+  return textFile(closerPath(configPath), script, { reloads: unit });
 }
 
 function closerPath(configPath: string): string {

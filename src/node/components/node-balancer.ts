@@ -60,7 +60,8 @@ export const nodeBalancer: Component = {
     has: (spec, machine) => spec.loadBalancer.nodeLocal === true && isNode(machine),
   },
   files: [
-    sessionCloser(NODE_BALANCER_CONFIG_PATH, NODE_BALANCER_UNIT),
+    // A kubelet has to renew its Lease before its node counts as NotReady, so it cannot wait.
+    sessionCloser(NODE_BALANCER_CONFIG_PATH, NODE_BALANCER_UNIT, () => 0),
     textFile(NODE_BALANCER_CONFIG_PATH, nodeBalancerConfig, { reloads: NODE_BALANCER_UNIT, check: CHECK_CONFIG }),
     scriptFile(WATCHDOG_PATH, () => renderScript(watchNodeBalancer, { UNIT: NODE_BALANCER_UNIT }), {
       restarts: WATCHDOG_UNIT,

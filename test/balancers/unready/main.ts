@@ -1,4 +1,4 @@
-// Restarts the only running API server, and then stalls one of two. Prints what the clients got, as JSON.
+// Restarts the only running API server, and then slows and stalls one of two. Prints what the clients got, as JSON.
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import type { Client } from '../../../src/drills/probes/operation.ts';
@@ -66,9 +66,15 @@ const before = await ask(kept);
 // The start of another server must not make this one miss a check.
 tell(`disable health kube-apiserver/${first.name}; set server kube-apiserver/${first.name} health up`);
 await startApiServer(second, ...FLAGS);
+const downAtMs = Date.now();
+tell(`set server kube-apiserver/${first.name} health down`);
+await new Promise((resolve) => setTimeout(resolve, 1_000));
+const sessions = () => tell('show sess').match(new RegExp(`srv=${first.name} `, 'g'))?.length ?? 0;
+const brief = { kept: sessions(), downMs: Date.now() - downAtMs };
+tell(`set server kube-apiserver/${first.name} health up`);
 server.kill('SIGSTOP');
 for (const { name } of [first, second]) tell(`enable health kube-apiserver/${name}`);
 const stall = [before, await ask(kept), await ask(clientOf('new'))];
 
 const log = readFileSync('/tmp/haproxy.log', 'utf8');
-process.stdout.write(JSON.stringify({ direct, balanced, stall, log }), () => process.exit());
+process.stdout.write(JSON.stringify({ direct, balanced, brief, stall, log }), () => process.exit());
