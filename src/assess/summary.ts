@@ -1,6 +1,9 @@
 // The model's verdict on single failures, for `status` and the dashboard. It never delays or fails them.
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { KubeClient } from '../cluster/kube/client.ts';
+import { connectKube } from '../cluster/kube/connect.ts';
+import { countObjects } from '../cluster/kube/resources.ts';
 import { EMPTY_OBSERVATION, type Observation } from '../cluster/observe/observed.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf } from '../core/errors.ts';
@@ -100,7 +103,9 @@ export async function assessBeside(
     else scaledTimeout(extraMs).signal.addEventListener('abort', () => stop.abort(TOO_SLOW));
   };
   const assess = async (): Promise<AssessmentSummary> => {
-    const recording = await recordOwnCluster(own, fleet, EMPTY_OBSERVATION, { onProgress });
+    const kube = await connectKube(own, fleet);
+    if ((await countNumerous(kube)) > objects) return TOO_LARGE;
+    const recording = await recordOwnCluster(own, fleet, EMPTY_OBSERVATION, { kube, onProgress });
     const evidence = { ...recording.evidence, ...evidenceOf(fleet.spec, await observing) };
     return summarize(own, { ...recording, evidence });
   };
@@ -110,6 +115,13 @@ export async function assessBeside(
   // Ends the requests that are still in progress.
   stop.abort(summary);
   return stop.signal.reason === API_DOWN ? API_DOWN : summary;
+}
+
+/** A lower bound of what an assessment reads. A kind that cannot be counted is left to the recording. */
+async function countNumerous(kube: KubeClient): Promise<number> {
+  const kinds = ['ReplicaSet', 'Deployment', 'Service'] as const;
+  const counts = await Promise.all(kinds.map((kind) => countObjects(kube, kind).catch(() => 0)));
+  return counts.reduce((sum, number) => sum + number, 0);
 }
 
 export const TOO_LARGE: AssessmentSummary = notAssessed('the cluster is too large for a quick assessment');

@@ -6,19 +6,25 @@ import { evaluate } from '../../cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
 import { firstLook } from '../../cluster/observe/first-look.ts';
 import { refuseForeignCluster } from '../../cluster/observe/foreign.ts';
+import { type Glimpse, glance } from '../../cluster/observe/glance.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
+import type { Observation } from '../../cluster/observe/observed.ts';
 import type { InspectionProgress } from '../../cluster/observe/progress.ts';
 import { type StatusReport, statusReport } from '../../cluster/status.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
+import { isPresent } from '../../core/reading.ts';
 import { sharing } from '../../core/sharing.ts';
+import { sleep } from '../../core/wait.ts';
 import { gatherQuickly } from '../../diagnosis/gather/gather.ts';
 import { judge, mayFindMore } from '../../diagnosis/judge.ts';
 import { headroomOf } from '../../diagnosis/reports/headroom.ts';
+import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { type PartialLook, renderPartialLook, renderUnread, untilTimeout } from '../operations/until-timeout.ts';
-import { type ClusterStatus, renderFirstLook, renderStatus } from '../screens/status.ts';
+import { type ClusterStatus, renderObserved, renderStatus, renderVerdict } from '../screens/status.ts';
+import { renderGlimpse, renderLateMachines } from '../screens/status-so-far.ts';
 import { abortOnSignals } from '../signals.ts';
 
 interface StatusFlags {
@@ -28,7 +34,7 @@ interface StatusFlags {
 export const command: CommandDefinition = {
   kind: 'Status',
   description:
-    'Shows how many more failures the cluster survives, how many single failures would take a workload down, what is nearest to its limit, and the fix when something has failed. Below that: etcd members and their leader, API servers, the virtual IP, leases, nodes, certificates, backups, and warnings. It changes nothing, works while machines are down, and exits with 0 also for a broken cluster: scripts use quorate health. After --timeout it shows what it has read, and exits with 12. With --watch it refreshes in place until q or Ctrl-C; without a terminal it prints the status after each change (-o json: one document per line).',
+    'Shows how many more failures the cluster survives, how many single failures would take a workload down, what is nearest to its limit, and the fix when something has failed. It also shows etcd members and their leader, API servers, the virtual IP, leases, nodes, certificates, backups, and warnings. In a terminal each part appears when it is known, and the verdict comes last. It changes nothing, works while machines are down, and exits with 0 also for a broken cluster: scripts use quorate health. After --timeout it shows what it has read, and exits with 12. With --watch it refreshes in place until q or Ctrl-C; without a terminal it prints the status after each change (-o json: one document per line).',
   examples: [
     ['quorate status', ''],
     ['quorate status --watch', 'while you break something'],
@@ -43,9 +49,20 @@ export const command: CommandDefinition = {
 const ASSESSED_MACHINES = 100;
 const ASSESSMENT_LIMITS = { objects: 5_000, extraMs: 1_000 };
 
+/** The glance has the CPU to itself for this long. */
+const HEAD_START_MS = 500;
+
+/** Each gets its part as soon as it is known, and none is called after a later one. */
+interface EarlyParts {
+  glimpse(glimpse: Glimpse): void;
+  /** Only if some machines do not answer. */
+  lateMachines(report: StatusReport): void;
+  /** All but the probes. Not without a quorum, where the members are read last. */
+  observed(report: StatusReport & Pick<ClusterStatus, 'backupKey'>): void;
+}
+
 interface StatusOptions extends DriverOptions {
-  /** Gets the quorum and the machines early, if some of them do not answer. */
-  readonly onFirstLook?: (report: StatusReport) => void;
+  readonly early?: EarlyParts;
   /** Gets what has been read, as it arrives. */
   readonly progress?: InspectionProgress;
 }
@@ -57,9 +74,7 @@ export function status(ctx: Context, spec: ClusterSpec, options: StatusOptions =
 
 async function readStatus(ctx: Context, spec: ClusterSpec, options: StatusOptions): Promise<ClusterStatus> {
   const fleet = openFleet(ctx, spec, options);
-  const { onFirstLook, progress } = options;
-  const onMachine = onFirstLook && firstLook(ctx, fleet, (first) => onFirstLook(statusReport(spec, first)));
-  const observing = inspect(ctx, fleet, { onMachine, progress });
+  const observing = inspectAloud(ctx, fleet, options);
   const assessing =
     spec.machines.length > ASSESSED_MACHINES ? TOO_LARGE : assessBeside(ctx, fleet, observing, ASSESSMENT_LIMITS);
   const observed = await observing;
@@ -83,19 +98,50 @@ async function readStatus(ctx: Context, spec: ClusterSpec, options: StatusOption
   };
 }
 
+async function inspectAloud(ctx: Context, fleet: Fleet, { early, progress }: StatusOptions): Promise<Observation> {
+  if (early === undefined) return inspect(ctx, fleet, { progress });
+  const { spec } = fleet;
+  const stop = new AbortController();
+  const own = { ...ctx, signal: AbortSignal.any([ctx.signal, stop.signal]) };
+  const glancing = glance(own, fleet, (glimpse) => stop.signal.aborted || early.glimpse(glimpse));
+  await Promise.race([glancing, sleep(HEAD_START_MS, ctx)]);
+  let showing: Promise<void> | undefined;
+  const onMachine = firstLook(own, fleet, (first) => early.lateMachines(statusReport(spec, first)));
+  const onObserved = (observed: Observation): void => {
+    stop.abort();
+    refuseForeignCluster(spec, observed);
+    if (!isPresent(observed.etcd) || ctx.signal.aborted) return;
+    showing = uncopiedKey(spec, observed).then((backupKey) =>
+      early.observed({ ...statusReport(spec, observed), backupKey }),
+    );
+  };
+  const observed = await inspect(ctx, fleet, { onMachine, onObserved, progress });
+  await showing;
+  return observed;
+}
+
 export async function run(session: Session, { options }: Invocation<StatusFlags>): Promise<Result | number> {
   if (options.watch) return watch(session);
   const isWatched = session.io.stdout.isTTY && session.options.output !== 'json';
-  const onFirstLook = (first: StatusReport) => session.show((theme) => renderFirstLook(first, theme));
   const spec = await session.spec({ warnIfLab: true });
-  const whole = async (progress?: InspectionProgress): Promise<Result> => {
-    const report = await status(session.ctx, spec, { progress, ...(isWatched && { onFirstLook }) });
-    return { data: report, text: (theme) => renderStatus(report, theme) };
+  let render = renderStatus;
+  const write = (text: string) => void (text && session.io.stdout.write(`${text}\n`));
+  const early: EarlyParts = {
+    glimpse: (glimpse) => write(renderGlimpse(glimpse, session.theme)),
+    lateMachines: (report) => write(renderLateMachines(report, session.theme)),
+    observed: (report) => {
+      write(renderObserved(report, session.theme));
+      render = renderVerdict;
+    },
   };
-  return untilTimeout(session, spec, whole, (look) => partialStatus(spec, look));
+  const whole = async (progress?: InspectionProgress): Promise<Result> => {
+    const report = await status(session.ctx, spec, { progress, ...(isWatched && { early }) });
+    return { data: report, text: (theme) => render(report, theme) };
+  };
+  return untilTimeout(session, spec, whole, (look) => partialStatus(spec, look, render));
 }
 
-function partialStatus(spec: ClusterSpec, look: PartialLook): Result {
+function partialStatus(spec: ClusterSpec, look: PartialLook, render: typeof renderStatus): Result {
   const { cluster, observed, unread } = look;
   const exitCode = FAMILIES.incomplete;
   if (observed === undefined)
@@ -103,7 +149,7 @@ function partialStatus(spec: ClusterSpec, look: PartialLook): Result {
   const report = statusReport(spec, observed);
   return {
     data: { ...report, unread },
-    text: (theme) => `${renderStatus(report, theme)}\n\n${renderUnread(look, theme)}`,
+    text: (theme) => `${render(report, theme)}\n\n${renderUnread(look, theme)}`,
     exitCode,
   };
 }

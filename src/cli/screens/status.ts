@@ -51,46 +51,58 @@ type ShownStatus = StatusReport & Partial<ClusterStatus> & { readonly news?: rea
 
 /** The status as text, most important first. */
 export function renderStatus(report: ShownStatus, theme: Theme): string {
-  const sections = [
+  return joined([
     headline(report, theme),
-    section(
-      'Quorum',
-      [quorumLine(report, theme), ...(report.failover ? toleranceCaveats(report.failover) : [])],
-      theme,
-    ),
+    ...verdictSections(report, theme),
+    ...(report.news ?? []).map(({ title, lines }) => section(title, lines, theme)),
+    ...observedSections(report, theme),
+    section('Peers', peerLines(report, theme), theme),
+    warnings(report, theme),
+  ]);
+}
+
+/** In a terminal, this comes while the probes run. */
+export function renderObserved(report: ShownStatus, theme: Theme): string {
+  return joined([`\n${headline(report, theme)}`, ...observedSections(report, theme)]);
+}
+
+/** What follows renderObserved. */
+export function renderVerdict(report: ShownStatus, theme: Theme): string {
+  const peers = section('Peers', peerLines(report, theme), theme);
+  return joined([peers, ...verdictSections(report, theme), warnings(report, theme)]);
+}
+
+const joined = (sections: readonly string[]): string => sections.filter((text) => text !== '').join('\n');
+
+function verdictSections(report: ShownStatus, theme: Theme): readonly string[] {
+  const caveats = report.failover ? toleranceCaveats(report.failover) : [];
+  return [
+    section('Quorum', [quorumLine(report, theme), ...caveats], theme),
     section('Workloads', [...workloadLines(report, theme), ...crowdedLines(report, theme)], theme),
     section('Headroom', headroomLines(report, theme), theme),
     section('To fix', wayOutLines(report, theme), theme),
-    ...(report.news ?? []).map(({ title, lines }) => section(title, lines, theme)),
+  ];
+}
+
+function observedSections(report: ShownStatus, theme: Theme): readonly string[] {
+  return [
     section('Endpoint', [endpointLine(report, theme)], theme),
     table('etcd', etcdColumns(theme), report.etcd, 'no member responds', theme),
     table('API servers', apiColumns(theme), report.apiServers, 'none', theme),
     table('Leaders', LEASE_COLUMNS, report.leases, 'unknown: the API is unreachable', theme),
     table('Machines', machineColumns(theme), report.machines, 'none', theme),
     section('By hand', guestLines(report, theme), theme),
-    section('Peers', peerLines(report, theme), theme),
     section('Fencing', fencingLines(report, theme), theme),
     section('Certificates', certificateLines(report, theme), theme),
     section('Backups', backupLines(report, theme), theme),
-    warnings(report, theme),
   ];
-  return sections.filter((text) => text !== '').join('\n');
-}
-
-/** What is known before the probes of a broken cluster have timed out. */
-export function renderFirstLook(report: StatusReport, theme: Theme): string {
-  const silent = report.machines.flatMap(({ name, state }) =>
-    state === 'running' ? [] : `${name} ${state === 'unreachable' ? 'has not answered yet' : `is ${state}`}`,
-  );
-  const lines = [theme.style.red(silent.join(', ')), quorumLine(report, theme), theme.style.dim('checking the rest')];
-  return `${section('So far', lines, theme)}\n\n`;
 }
 
 function headline(report: StatusReport, { style }: Theme): string {
   return `${style.bold(report.cluster)}  Kubernetes ${report.kubernetesVersion}`;
 }
 
-function section(title: string, lines: readonly string[], { style }: Theme): string {
+export function section(title: string, lines: readonly string[], { style }: Theme): string {
   const label = style.cyan(title.padEnd(13));
   return lines.map((line, index) => (index === 0 ? `${label}${line}` : `${' '.repeat(13)}${line}`)).join('\n');
 }

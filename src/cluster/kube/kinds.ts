@@ -60,6 +60,7 @@ export const RESOURCES = {
   APIService: clusterWide<k8s.V1APIService>('apiregistration.k8s.io/v1', 'apiservices'),
   DaemonSet: namespaced<k8s.V1DaemonSet>('apps/v1', 'daemonsets'),
   Deployment: namespaced<k8s.V1Deployment>('apps/v1', 'deployments'),
+  ReplicaSet: namespaced<k8s.V1ReplicaSet>('apps/v1', 'replicasets'),
   StatefulSet: namespaced<k8s.V1StatefulSet>('apps/v1', 'statefulsets'),
   CertificateSigningRequest: clusterWide<k8s.V1CertificateSigningRequest>(
     'certificates.k8s.io/v1',

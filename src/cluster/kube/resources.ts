@@ -102,6 +102,12 @@ export const METADATA_ONLY: ApiRequest = {
   headers: { accept: 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json' },
 };
 
+/** In all namespaces, with one small request. */
+export async function countObjects(kube: ResourceCalls, kind: KnownKind): Promise<number> {
+  const { items, metadata } = await kube.list(kind, { limit: 1 }, METADATA_ONLY);
+  return items.length + (metadata?.remainingItemCount ?? 0);
+}
+
 type Patch = ApiRequest & { readonly method: 'PATCH' };
 
 function patchOf(type: string, body: unknown): Patch {

@@ -77,7 +77,7 @@ export type InspectionPart = Exclude<keyof ClusterInspection, 'errors'>;
 
 export interface InspectOptions extends Pick<ObserveOptions, 'onMachine' | 'skipPins'> {
   /** Called when the machines, etcd and the API have been read, and the probes start. */
-  readonly onObserved?: () => void;
+  readonly onObserved?: (observed: Observation) => void;
   readonly progress?: InspectionProgress;
 }
 
@@ -109,7 +109,7 @@ async function inspectAll(
     ...options,
   });
   progress?.note(ctx, { observed: stable, isInspected: false });
-  onObserved?.();
+  onObserved?.(stable);
   const [inspected, machines] = await Promise.all([
     inspectCluster(ctx, fleet, stable),
     withHardwareReports(ctx, fleet, stable.machines),

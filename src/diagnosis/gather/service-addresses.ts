@@ -3,7 +3,7 @@
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { unlessMissing } from '../../cluster/kube/client.ts';
 import { paginate } from '../../cluster/kube/pages.ts';
-import { listAt, METADATA_ONLY } from '../../cluster/kube/resources.ts';
+import { countObjects, listAt } from '../../cluster/kube/resources.ts';
 import { parseCidr, parseIPv4 } from '../../spec/cidr.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Reports } from '../reports/types.ts';
@@ -14,8 +14,8 @@ interface ServiceCidr {
 
 /** Throws the errors of KubeClient. */
 export async function readServiceAddresses(kube: KubeClient, spec: ClusterSpec): Promise<Reports['serviceAddresses']> {
-  const [first, added] = await Promise.all([
-    kube.list('Service', { limit: 1 }, METADATA_ONLY),
+  const [services, added] = await Promise.all([
+    countObjects(kube, 'Service'),
     unlessMissing(listAt<ServiceCidr>(kube.request, '/apis/networking.k8s.io/v1/servicecidrs')),
   ]);
   const texts = new Set([
@@ -25,7 +25,6 @@ export async function readServiceAddresses(kube: KubeClient, spec: ClusterSpec):
   const ranges = [...texts].flatMap((text) => parseCidr(text) ?? []);
   const outermost = ranges.filter((a) => !ranges.some((b) => b !== a && b.first <= a.first && b.last >= a.last));
   const limit = outermost.reduce((sum, { size }) => sum + size - 2, 0);
-  const services = first.items.length + (first.metadata?.remainingItemCount ?? 0);
   // Headless Services have no address. Leaving them out takes a full list, which is worth it only near the limit.
   return { used: 2 * services < limit ? services : await countClusterIps(kube), limit };
 }

@@ -1,0 +1,37 @@
+// The first lines of `quorate status` in a terminal.
+
+import { listOf } from '../../assess/report/words.ts';
+import type { Glimpse } from '../../cluster/observe/glance.ts';
+import type { StatusReport } from '../../cluster/status.ts';
+import { escapeControlCharacters } from '../../core/terminal/escape.ts';
+import { count } from '../../core/terminal/format.ts';
+import type { Theme } from '../../core/terminal/theme.ts';
+import { section } from './status.ts';
+
+const named = (names: readonly string[]): string => listOf(escapeControlCharacters(names), 'and', 4);
+
+export function renderGlimpse(glimpse: Glimpse, theme: Theme): string {
+  const { red } = theme.style;
+  if (glimpse.of === 'endpoint')
+    return section('API', [glimpse.isUsed ? `ready at ${glimpse.url}` : red(`not ready at ${glimpse.url}`)], theme);
+  if (glimpse.of === 'nodes') {
+    const { nodes, notReady } = glimpse;
+    const others = notReady.length === 0 ? '' : `; ${red(`NotReady: ${named(notReady)}`)}`;
+    return section('Nodes', [`${nodes - notReady.length} of ${nodes} Ready${others}`], theme);
+  }
+  const { voters, silent, leader } = glimpse;
+  const parts = [
+    `${voters - silent.length} of ${count(voters, 'voter')} up`,
+    leader === undefined ? red('no leader') : `${named([leader])} leads`,
+    ...(silent.length === 0 ? [] : [red(`silent: ${named(silent)}`)]),
+  ];
+  return section('Members', [parts.join('; ')], theme);
+}
+
+/** Known before the probes of a broken cluster have timed out. */
+export function renderLateMachines({ machines }: StatusReport, theme: Theme): string {
+  const silent = machines.flatMap(({ name, state }) =>
+    state === 'running' ? [] : `${name} ${state === 'unreachable' ? 'has not answered yet' : `is ${state}`}`,
+  );
+  return silent.length === 0 ? '' : section('So far', [theme.style.red(silent.join(', '))], theme);
+}

@@ -1,0 +1,32 @@
+// What etcd and the API say, before any machine has been inspected. It is no verdict: that needs the probes.
+import type { Context } from '../../core/context.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import { etcdMachines } from '../../spec/types.ts';
+import { readEtcd } from '../etcd/etcdctl.ts';
+import { connectKube } from '../kube/connect.ts';
+import { readNodes } from '../kube/read.ts';
+
+export type Glimpse =
+  | { readonly of: 'etcd'; readonly voters: number; readonly silent: readonly string[]; readonly leader?: string }
+  | { readonly of: 'endpoint'; readonly url: string; readonly isUsed: boolean }
+  | { readonly of: 'nodes'; readonly nodes: number; readonly notReady: readonly string[] };
+
+/** Calls `show` with each answer. What fails is left to the inspection, so this never throws. */
+export async function glance(ctx: Context, fleet: Fleet, show: (glimpse: Glimpse) => void): Promise<void> {
+  const { spec } = fleet;
+  const ofEtcd = async (): Promise<void> => {
+    const machines = etcdMachines(spec).map(({ name }) => fleet.machine(name));
+    const voters = (await readEtcd(ctx, machines)).members.filter(({ isLearner }) => !isLearner);
+    const leader = voters.find(({ id, status }) => status?.leaderId === id)?.name;
+    const silent = voters.flatMap(({ name, status }) => (status ? [] : name));
+    show({ of: 'etcd', voters: voters.length, silent, leader });
+  };
+  const ofApi = async (): Promise<void> => {
+    const kube = await connectKube(ctx, fleet);
+    const nodes = await readNodes(kube);
+    const { url, isRoundRobin } = spec.endpoint;
+    if (!isRoundRobin) show({ of: 'endpoint', url, isUsed: new URL(kube.server).host === new URL(url).host });
+    show({ of: 'nodes', nodes: nodes.length, notReady: nodes.flatMap(({ name, ready }) => (ready ? [] : name)) });
+  };
+  await Promise.allSettled([ofEtcd(), ofApi()]);
+}
