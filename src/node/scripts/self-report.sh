@@ -59,8 +59,12 @@ for group in /sys/fs/cgroup/kubepods.slice /sys/fs/cgroup/pids/kubepods.slice; d
 done
 
 # Without a limit of its own, a component can take what the machine has left.
-gauge memory machine "$(awk '/^MemTotal/ { all = $2 } /^MemAvailable/ { printf "%.0f", (all - $2) * 1024 }' /proc/meminfo)" \
-  "$(awk '/^MemTotal/ { printf "%.0f", $2 * 1024 }' /proc/meminfo)"
+memory=$(awk '/^MemTotal/ { all = $2 } /^MemAvailable/ { printf "%.0f %.0f", (all - $2) * 1024, all * 1024 }' /proc/meminfo)
+# A machine that is a container sees all memory of its host, and may be allowed less.
+allowed=$(value /sys/fs/cgroup/memory.max || sed -n 's/^hierarchical_memory_limit //p' /sys/fs/cgroup/memory/memory.stat 2>/dev/null)
+if [ "${allowed:-max}" != max ] && [ "$allowed" -lt "${memory#* }" ]; then
+  gauge memory machine "$(cat /sys/fs/cgroup/memory.stat /sys/fs/cgroup/memory/memory.stat 2>/dev/null | sed -nE 's/^(anon|total_rss) //p')" "$allowed"
+else gauge memory machine "${memory% *}" "${memory#* }"; fi
 
 # kernel_gauge SYSCTL USED
 kernel_gauge() { gauge "$1" kernel "$2" "$(value "/proc/sys/$(echo "$1" | tr . /)")"; }
