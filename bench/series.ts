@@ -7,6 +7,7 @@ import { onMachines } from './machines.ts';
 import type { BenchOptions, Part } from './options.ts';
 import { measureApplications, withAddons } from './parts/applications.ts';
 import { measureBuild } from './parts/build.ts';
+import { measureCapacity } from './parts/capacity.ts';
 import { measureDaily } from './parts/daily.ts';
 import { measureEvictions } from './parts/evictions.ts';
 import { measureHeartbeats } from './parts/heartbeats.ts';
@@ -14,6 +15,7 @@ import { measureIdle } from './parts/idle.ts';
 import { measureOutages } from './parts/outages.ts';
 import { measureHosts, measureMachines } from './parts/size.ts';
 import { measureUpgrade } from './parts/upgrade.ts';
+import { measureUsed } from './parts/used.ts';
 import { PROGRAM, quorate, quorateOf } from './quorate.ts';
 import { type Figures, RIVAL, say } from './report.ts';
 import { benchCluster, VERSION } from './spec.ts';
@@ -80,6 +82,12 @@ export function allSeries(ctx: Context, options: BenchOptions): readonly Series[
     alone('upgrade', tools, (...on) => measureUpgrade(...on, from), [from, VERSION]),
     sized('size', 'machine', options.machines, measureMachines),
     sized('ssh', 'host', options.hosts, measureHosts),
+    alone(
+      'capacity',
+      tools.filter((tool) => tool !== stockKubeadm),
+      measureCapacity,
+    ),
+    sized('used', 'pod', options.pods, measureUsed),
   ];
 }
 

@@ -1,8 +1,11 @@
 // The default memory limits on a machine with 8 GB: they hold a full cluster, and stop an API server that runs away.
+import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { parseSpec } from '../../src/spec/load.ts';
 import { mustRun } from '../support/cli.ts';
 import { clusterFile } from '../support/clusters.ts';
 import { createMany, filling } from '../support/fill.ts';
+import { USUAL_PODS, upUsed } from '../support/used-cluster.ts';
 
 const FILE = clusterFile('e2e-memory');
 const RELEASES = 1_100;
@@ -13,9 +16,20 @@ const pidsOf = (...programs: readonly string[]) => inside(programs.map((name) =>
 
 beforeAll(async () => {
   await on('down', '--yes');
-  await on('up', '--yes');
+  await upUsed(on, parseSpec(readFileSync(FILE, 'utf8'), FILE).spec, USUAL_PODS);
 });
 afterAll(() => on('down', '--yes'));
+
+it('a used cluster raises no alarm, and has room', async () => {
+  await on('health', '--wait', '10m');
+  const pods = await on('kubectl', 'get', 'pods', '-A', '--field-selector=status.phase=Succeeded', '--no-headers');
+  expect(pods.match(/^team-/gm)).toHaveLength(USUAL_PODS);
+  expect(JSON.parse(await on('status', '-o', 'json'))).toMatchObject({
+    headroom: { nearest: { resource: 'memory' }, unread: [] },
+    situations: [],
+  });
+  expect(await on('diagnose')).toContain('needs no recovery');
+});
 
 /** Takes memory in the API server's cgroup until the kernel kills it. Prints the cgroup's peak in MiB. */
 const RUNAWAY = `pid=$(pgrep -ox kube-apiserver)

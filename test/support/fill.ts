@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import https from 'node:https';
+import { mapLimit } from '../../src/core/concurrency.ts';
 import { kubeconfigPath } from './kubectl.ts';
 import { credentialsOf } from './load-client.ts';
 import { until } from './wait.ts';
@@ -35,40 +36,41 @@ export async function createMany(
   count: number,
   make: (index: number) => object,
 ): Promise<void> {
+  const { write, close } = apiWriter(kubeconfig, PARALLEL);
+  try {
+    await mapLimit([...Array(count).keys()], PARALLEL, (index) => write(path, make(index)));
+  } finally {
+    close();
+  }
+}
+
+export type Write = (path: string, object: object, method?: 'POST' | 'PATCH') => Promise<void>;
+
+/** `write` retries until the API has taken the object. */
+export function apiWriter(kubeconfig: string, connections: number): { write: Write; close: () => void } {
   const { server, ca, cert, key } = credentialsOf(kubeconfig);
-  const agent = new https.Agent({ keepAlive: true, maxSockets: PARALLEL });
-  const post = (object: object) =>
+  const agent = new https.Agent({ keepAlive: true, maxSockets: connections, ca, cert, key });
+  const send = (path: string, object: object, method: string) =>
     new Promise<number>((resolve, reject) => {
-      const headers = { 'content-type': 'application/json' };
-      const request = https.request(
-        `${server}${path}`,
-        { method: 'POST', ca, cert, key, agent, headers },
-        (response) => {
-          response.resume();
-          response.on('end', () => resolve(response.statusCode ?? 0));
-        },
-      );
+      const headers = { 'content-type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json' };
+      const request = https.request(`${server}${path}`, { method, agent, headers }, (response) => {
+        response.resume();
+        response.on('end', () => resolve(response.statusCode ?? 0)).on('error', reject);
+      });
       request.setTimeout(30_000, () => request.destroy(new Error('no answer in 30 s')));
       request.on('error', reject);
       request.end(JSON.stringify(object));
     });
-  let next = 0;
-  const lane = async () => {
-    while (next < count) {
-      const index = next++;
-      // On a busy host, the load balancer drops connections to an API server that answers late.
-      const status = await until(`${path} takes object ${index}`, async () => {
-        const answer = await post(make(index));
-        if (answer === 429 || answer >= 500) throw new Error(`HTTP ${answer}`);
-        return answer;
-      });
-      // 409: an attempt that got no answer had been taken.
-      if (status !== 201 && status !== 409) throw new Error(`${path} ${index}: HTTP ${status}`);
-    }
+  const write: Write = async (path, object, method = 'POST') => {
+    // On a busy host, the load balancer drops connections to an API server that answers late.
+    const status = await until(`${path} takes an object`, async () => {
+      const answer = await send(path, object, method);
+      // 404: the definition of a custom resource is not served yet.
+      if (answer === 404 || answer === 429 || answer >= 500) throw new Error(`HTTP ${answer}`);
+      return answer;
+    });
+    // 409: an attempt that got no answer had been taken.
+    if (status >= 300 && status !== 409) throw new Error(`${path}: HTTP ${status}`);
   };
-  try {
-    await Promise.all(Array.from({ length: PARALLEL }, lane));
-  } finally {
-    agent.destroy();
-  }
+  return { write, close: () => agent.destroy() };
 }
