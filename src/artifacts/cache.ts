@@ -136,7 +136,7 @@ async function takeOver(key: FileKey, record: FileRecord, uid: number): Promise<
 async function makeOwn({ file }: FileKey, path: string): Promise<void> {
   if (await isForeign(path, (await stat(path)).uid))
     await chown(path, process.geteuid?.() ?? 0, process.getegid?.() ?? 0);
-  await chmod(path, /\.(tar(\.gz)?|yaml)$/.test(file) ? 0o644 : 0o755);
+  await chmod(path, /\.(tar|gz|yaml)$/.test(file) ? 0o644 : 0o755);
 }
 
 /** Like lookUpCache, and always reads the content. */

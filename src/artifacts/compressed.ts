@@ -1,4 +1,4 @@
-// Smaller copies of image archives, for machines behind a network. Images that are packed here have uncompressed
+// Smaller copies of binaries and images, for machines behind a network. Images that are packed here have uncompressed
 // layers, so that the same files give the same digest.
 import { createReadStream, createWriteStream } from 'node:fs';
 import { join } from 'node:path';
@@ -6,26 +6,35 @@ import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import type { Context } from '../core/context.ts';
 import { throwIfAborted } from '../core/wait.ts';
-import { type FileKey, fileKey, lookUpCache, makeStagingDir, storeInCache, withCacheLock } from './cache.ts';
+import {
+  type CacheEntry,
+  type FileKey,
+  fileKey,
+  lookUpCache,
+  makeStagingDir,
+  storeInCache,
+  withCacheLock,
+} from './cache.ts';
 import { isLocallyBuilt } from './oci.ts';
 import type { CachedArtifact } from './types.ts';
 
-/** Below this, a copy would save less than a second. */
-const MIN_BYTES = 8 * 1024 * 1024;
+/** Below this, a copy would save less than a round trip takes. */
+const MIN_BYTES = 1024 * 1024;
 /** Higher levels take much longer, and save little. */
 const LEVEL = 1;
 
 /** Copies in progress: several machines request the same archive at the same time. */
-const pending = new Map<string, Promise<string | undefined>>();
+const pending = new Map<string, Promise<CacheEntry | undefined>>();
 /** The most recently started copy. Copies queue here, so that none fails on the lock of another. */
 let last: Promise<unknown> = Promise.resolve();
 
 /**
- * The path of an archive's gzip copy in the cache, which is made once. Undefined if the archive itself should be sent:
+ * An artifact's gzip copy in the cache, which is made once. Undefined if the artifact itself should be sent:
  * it is small or compressed already, or the cache is full or busy. Throws ABORTED.
  */
-export async function compressedArchive(ctx: Context, cached: CachedArtifact): Promise<string | undefined> {
-  if (cached.sizeBytes < MIN_BYTES || !(await isLocallyBuilt(cached.path))) return undefined;
+export async function compressedCopy(ctx: Context, cached: CachedArtifact): Promise<CacheEntry | undefined> {
+  if (cached.sizeBytes < MIN_BYTES) return undefined;
+  if (cached.artifact.kind === 'image' && !(await isLocallyBuilt(cached.path))) return undefined;
   const running = pending.get(cached.sha256);
   if (running !== undefined) return await running;
   const copy = findOrMake(ctx, cached).finally(() => pending.delete(cached.sha256));
@@ -33,12 +42,12 @@ export async function compressedArchive(ctx: Context, cached: CachedArtifact): P
   return await copy;
 }
 
-async function findOrMake(ctx: Context, cached: CachedArtifact): Promise<string | undefined> {
+async function findOrMake(ctx: Context, cached: CachedArtifact): Promise<CacheEntry | undefined> {
   const archive = fileKey(cached.artifact);
   const key = { ...archive, file: `${archive.file}.gz` };
   const find = async () => {
     const found = await lookUpCache(key, [cached.sha256]);
-    return found.state === 'cached' ? found.entry.path : undefined;
+    return found.state === 'cached' ? found.entry : undefined;
   };
   // A build can hold the cache lock for many minutes, far longer than compression would save.
   const add = () => withCacheLock(ctx, async () => (await find()) ?? (await make(ctx, cached, key)), 'fail');
@@ -54,7 +63,7 @@ async function findOrMake(ctx: Context, cached: CachedArtifact): Promise<string 
   }
 }
 
-async function make(ctx: Context, { path, sha256 }: CachedArtifact, key: FileKey): Promise<string> {
+async function make(ctx: Context, { path, sha256 }: CachedArtifact, key: FileKey): Promise<CacheEntry> {
   const start = Date.now();
   const temporary = join(await makeStagingDir(`compress-${key.name}`), key.file);
   const options = { highWaterMark: 1024 * 1024 };
@@ -65,5 +74,5 @@ async function make(ctx: Context, { path, sha256 }: CachedArtifact, key: FileKey
     { signal: ctx.signal },
   );
   const record = { source: 'pack' as const, tookMs: Date.now() - start, recipe: sha256 };
-  return (await storeInCache(key, temporary, record)).path;
+  return storeInCache(key, temporary, record);
 }

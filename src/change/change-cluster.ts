@@ -44,6 +44,7 @@ import { type OpenCluster, observeWithRetries, openCluster } from './open-cluste
 import { type DriverOptions, openFleet } from './open-fleet.ts';
 import { type Phase, withObserved } from './step.ts';
 import { requireBundledPackages } from './steps/packages.ts';
+import { courierOf } from './transfer/courier.ts';
 import { type AffectedVolume, volumesIn } from './volumes/affected.ts';
 
 export interface ChangeOptions extends ToolboxOptions, DriverOptions {
@@ -358,12 +359,11 @@ function run(
     }
     const tools = createToolbox(fleet, settings, plan.mode);
     const earlier = readsApi ? seen : observed;
-    return {
-      ...(await reportingCordons(tools.run, () =>
-        applyPhases(alone, tools, observed, phases, { rest, unconfirmed, earlier }),
-      )),
-      agreed: confirmed,
-    };
+    const applied = await reportingCordons(tools.run, () =>
+      applyPhases(alone, tools, observed, phases, { rest, unconfirmed, earlier }),
+    );
+    await courierOf(fleet).clear(alone);
+    return { ...applied, agreed: confirmed };
   });
 }
 

@@ -59,11 +59,13 @@ export async function readFileVia(exec: Exec, ctx: Context, path: string): Promi
 }
 
 export async function uploadVia(exec: Exec, ctx: Context, local: string, remote: string, mode: number): Promise<void> {
+  await exec(ctx, writeInputArgv(remote, mode), { stdin: { file: local }, timeoutMs: UPLOAD_DEADLINE_MS });
+}
+
+/** Writes standard input to a file, atomically. With `sha256`, other content leaves the file as it is. */
+export function writeInputArgv(path: string, mode: number, sha256 = ''): readonly string[] {
   const nonce = randomBytes(6).toString('hex');
-  await exec(ctx, ['sh', '-c', UPLOAD_SCRIPT, 'upload', absolute(remote), mode.toString(8), nonce], {
-    stdin: { file: local },
-    timeoutMs: UPLOAD_DEADLINE_MS,
-  });
+  return ['sh', '-c', UPLOAD_SCRIPT, 'upload', absolute(path), mode.toString(8), nonce, ...(sha256 ? [sha256] : [])];
 }
 
 export async function syncDisksVia(exec: Exec, ctx: Context): Promise<void> {

@@ -153,3 +153,5 @@ export const KEPT_DIR_NAME = '.quorate-deleted';
 /** Has a link to each directory of that name. */
 export const KEPT_INDEX_DIR = '/var/lib/quorate/deleted-volumes';
 export const KEPT_ENABLED_PATH = '/var/lib/quorate/deleted-volumes/enabled';
+/** Binaries and images on their way to this machine or others. */
+export const TRANSFER_DIR = '/var/lib/quorate/transfer';

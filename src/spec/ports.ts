@@ -14,6 +14,8 @@ export const SCHEDULER_PORT = 10259;
 export const KUBE_PROXY_METRICS_PORT = 10249;
 /** For health checks by cloud load balancers. */
 export const KUBE_PROXY_HEALTH_PORT = 10256;
+/** Open only while one host copies a binary or an image to another. */
+export const TRANSFER_PORT = 10290;
 export const HAPROXY_METRICS_PORT = 8404;
 export const NODE_EXPORTER_PORT = 9100;
 /** UDP; Linux' default for VXLAN, which flannel and Cilium use. IANA's is 4789. */

@@ -116,6 +116,7 @@ const CLUSTERS = {
   takeover: ['10.88.4', { ...NO_WORKERS, cni: 'cilium' }],
 
   // Over SSH.
+  'ct-transfers': ['10.88.30', { ...SSH, controlPlanes: 1 }],
   'e2e-bgp': [
     '10.93.51',
     { ...SSH, controlPlanes: 1, loadBalancer: 'none' },

@@ -3,7 +3,7 @@ import { mkdir, stat, utimes } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { execa } from 'execa';
 import { type ArtifactRequirements, rehearsalPrograms, requiredArtifacts } from '../../src/artifacts/catalog.ts';
-import { compressedArchive } from '../../src/artifacts/compressed.ts';
+import { compressedCopy } from '../../src/artifacts/compressed.ts';
 import { pullArtifacts } from '../../src/artifacts/pull.ts';
 import type { CachedArtifact } from '../../src/artifacts/types.ts';
 import { silentContext } from '../../src/core/context.ts';
@@ -18,11 +18,10 @@ export async function copy(from: string, to: string, ...options: readonly string
   await execa('cp', ['--archive', '--no-target-directory', ...options, from, to]);
 }
 
-/** Otherwise each operator would compress the same images again, before it sends them over SSH. */
-async function compressedImages(cached: readonly CachedArtifact[]): Promise<readonly string[]> {
-  const images = cached.filter(({ artifact }) => artifact.kind === 'image');
-  const paths = await Promise.all(images.map((image) => compressedArchive(silentContext(), image)));
-  return paths.filter((path) => path !== undefined);
+/** Otherwise each operator would compress the same files again, before it sends them over SSH. */
+async function compressedPaths(cached: readonly CachedArtifact[]): Promise<readonly string[]> {
+  const copies = await Promise.all(cached.map((one) => compressedCopy(silentContext(), one)));
+  return copies.flatMap((one) => one?.path ?? []);
 }
 
 /** Copies what a cluster and a rehearsal need to another cache. */
@@ -34,7 +33,7 @@ export async function copyArtifacts(
   const wanted = [...requiredArtifacts(needs), ...rehearsalPrograms(needs.kubernetesVersion)];
   const cached = await pullArtifacts(silentContext(), wanted, {});
   const paths = cached.map(({ path }) => path);
-  for (const path of withCompressed ? [...paths, ...(await compressedImages(cached))] : paths) {
+  for (const path of withCompressed ? [...paths, ...(await compressedPaths(cached))] : paths) {
     const target = join(cache, relative(cacheDir(), path));
     for (const suffix of ['', '.json']) await copy(`${path}${suffix}`, `${target}${suffix}`);
     // mke2fs drops fractions of a second, and quorate reads a file again when its time has changed.

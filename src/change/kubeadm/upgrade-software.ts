@@ -10,6 +10,7 @@ import type { InstalledProgram, Layout } from '../../node/layout.ts';
 import { KUBEADM_STATE_DIR } from '../../node/paths.ts';
 import replaceBinaryScript from '../../node/scripts/kubeadm/replace-binary.sh';
 import type { Toolbox } from '../toolbox.ts';
+import { putProgram } from '../transfer/programs.ts';
 import { describeSoftware, installWithApt, STAGED_KUBEADM, stageKubeadm, whyNotInstallable } from './apt.ts';
 import type { Obstacle } from './compare.ts';
 import { type TextFile, writeFiles } from './host.ts';
@@ -89,7 +90,7 @@ export async function stageSoftware(ctx: Context, tools: Toolbox, name: string, 
       await discoverRelease(ctx, version, { bundle: tools.bundle });
       const artifact = requiredArtifacts(spec).filter((one) => one.kind === 'binary' && one.name === program.name);
       for (const cached of await tools.artifacts(ctx, forArch(artifact, await readArch(ctx, host))))
-        await host.upload(ctx, cached.path, path, 0o755);
+        await putProgram(ctx, tools.fleet, host, cached, path);
     }
     const has = await programVersion(ctx, host, path);
     if (has !== version)

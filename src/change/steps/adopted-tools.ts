@@ -20,6 +20,7 @@ import { isFileOutdated } from '../files/managed-files.ts';
 import { hasUnfinishedUpgrade } from '../kubeadm/machines.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
+import { putProgram } from '../transfer/programs.ts';
 
 const ETCD_TOOLS = ['etcdctl', 'etcdutl'];
 const COPY_SCRIPT = renderScript(copyTools);
@@ -103,8 +104,14 @@ export function etcdToolSteps(input: NodeInput): readonly Step[] {
 async function uploadTools(ctx: Context, tools: Toolbox, input: NodeInput, names: readonly string[]): Promise<void> {
   const { spec, machine, facts } = input;
   const wanted = rehearsalPrograms(nearestRelease(spec.kubernetesVersion)).filter(({ name }) => names.includes(name));
-  for (const { artifact, path } of await tools.artifacts(ctx, forArch(wanted, facts.arch)))
-    await tools.fleet.machine(machine.name).upload(ctx, path, `${TOOLS_DIR}/${artifact.name}`, 0o755);
+  for (const cached of await tools.artifacts(ctx, forArch(wanted, facts.arch)))
+    await putProgram(
+      ctx,
+      tools.fleet,
+      tools.fleet.machine(machine.name),
+      cached,
+      `${TOOLS_DIR}/${cached.artifact.name}`,
+    );
 }
 
 async function linesOf(ctx: Context, remote: Machine, argv: readonly string[]): Promise<readonly string[]> {

@@ -1,7 +1,7 @@
 // The images of a cluster on its nodes. They are pinned: the kubelet would delete unused ones from a disk that fills
 // up, and a node may not reach a registry when it needs them.
 import { allArtifacts, requiredArtifacts } from '../../artifacts/catalog.ts';
-import { compressedArchive } from '../../artifacts/compressed.ts';
+import { compressedCopy } from '../../artifacts/compressed.ts';
 import { forArch } from '../../artifacts/platform.ts';
 import type { Artifact, ImageArtifact } from '../../artifacts/types.ts';
 import { mapLimit } from '../../core/concurrency.ts';
@@ -16,6 +16,7 @@ import labelImagesScript from '../../node/scripts/label-images.sh';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
+import { courierOf } from '../transfer/courier.ts';
 
 const IMAGES = ['ctr', '-n', 'k8s.io', 'images'];
 /** `ctr import` reads no compressed archives, so they are piped through gzip, which every Debian and Ubuntu has. */
@@ -95,7 +96,7 @@ function importsAtOnce({ machines }: ClusterSpec, { hasEtcdData }: MachineFacts)
 /** Another step may have loaded some images since the observation. */
 async function loadImages(
   ctx: Context,
-  tools: Pick<Toolbox, 'artifacts'>,
+  tools: Pick<Toolbox, 'artifacts' | 'fleet'>,
   machine: Machine,
   images: readonly ImageArtifact[],
   atOnce: number,
@@ -106,11 +107,12 @@ async function loadImages(
   if (missing.length === 0) return;
   const largestFirst = [...(await tools.artifacts(ctx, missing))].sort((a, b) => b.sizeBytes - a.sizeBytes);
   await mapLimit(largestFirst, atOnce, async (archive) => {
-    const compressed = machine.isDistant ? await compressedArchive(ctx, archive) : undefined;
+    if (await courierOf(tools.fleet).deliver(ctx, machine, archive, IMPORT)) return;
+    const compressed = machine.isDistant ? await compressedCopy(ctx, archive) : undefined;
     const argv = compressed === undefined ? IMPORT : ['sh', '-c', gunzipIntoScript, 'gunzip-into', ...IMPORT];
     // From standard input, so that the archive takes no space on the machine.
     await machine.exec(ctx, argv, {
-      stdin: { file: compressed ?? archive.path },
+      stdin: { file: (compressed ?? archive).path },
       // The imports share the link.
       timeoutMs: atOnce * UPLOAD_DEADLINE_MS,
     });

@@ -4,6 +4,7 @@ import type { Artifact, BinaryArtifact } from '../../artifacts/types.ts';
 import { alteredFiles } from '../../cluster/health/layers/machine.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
+import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -24,6 +25,7 @@ import { componentSteps, type FileGroupInput, fileGroupInput } from '../files/no
 import { startWithCri } from '../own/check-cri.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
+import { putProgram } from '../transfer/programs.ts';
 import { imageSteps, missingImages } from './images.ts';
 import { registrySteps } from './registries.ts';
 import { volumeExpirySteps } from './volume-expiry.ts';
@@ -206,6 +208,8 @@ export function binarySteps(
   ];
 }
 
+/** One copy waits for round trips while another uses the link. */
+const COPIES_AT_ONCE = 3;
 const UNKNOWN = { version: 'unknown', sha256: '' };
 
 /** Running programs keep their old version until they restart. */
@@ -224,11 +228,12 @@ export async function installBinaries(
   const replaced = missing.filter(({ installPath }) => installPath in stamp);
   for (const { installPath } of replaced) stamp[installPath] = UNKNOWN;
   if (replaced.length > 0) await writeStamp(ctx, machine, stamp);
-  for (const { artifact, path, sha256 } of cached) {
-    if (!isBinary(artifact)) continue;
-    await machine.upload(ctx, path, artifact.installPath, 0o755);
+  await mapLimit(cached, machine.isDistant ? COPIES_AT_ONCE : 1, async (one) => {
+    const { artifact, sha256 } = one;
+    if (!isBinary(artifact)) return;
+    await putProgram(ctx, tools.fleet, machine, one, artifact.installPath);
     stamp[artifact.installPath] = { version: artifact.version, sha256 };
-  }
+  });
   await writeStamp(ctx, machine, stamp);
 }
 

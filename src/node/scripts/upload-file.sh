@@ -1,5 +1,5 @@
 #!/bin/sh
-# Writes standard input to a file. Arguments: path, mode, a unique word.
+# Writes standard input to a file. Arguments: path, mode, a unique word, and optionally its SHA-256.
 set -eu
 . lib/sync.sh
 umask 022
@@ -13,6 +13,7 @@ find "$dir" -maxdepth 1 -name "$TEMPORARY_PREFIX*" -type f -mmin +10 -delete
 trap 'rm -f -- "$temporary"' EXIT
 trap 'exit 1' HUP INT TERM
 (umask 077; cat > "$temporary")
+[ -z "${4:-}" ] || [ "$(sha256sum < "$temporary")" = "$4  -" ] || { echo "the copy of $path is damaged" >&2; exit 1; }
 chmod -- "$mode" "$temporary"
 sync -d -- "$temporary"
 mv -fT -- "$temporary" "$path"

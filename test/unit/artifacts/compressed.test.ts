@@ -5,7 +5,7 @@ import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { layerEntries } from '../../../src/artifacts/build/images.ts';
 import { cachePath, fileKey, withCacheLock } from '../../../src/artifacts/cache.ts';
-import { compressedArchive } from '../../../src/artifacts/compressed.ts';
+import { compressedCopy } from '../../../src/artifacts/compressed.ts';
 import { imageArchive, storeArchive, textEntry } from '../../../src/artifacts/oci.ts';
 import type { CachedArtifact, ImageArtifact } from '../../../src/artifacts/types.ts';
 import { recordingContext, useSandbox } from './support/sandbox.ts';
@@ -17,6 +17,8 @@ const ARTIFACT: ImageArtifact = {
   reference: 'quay.io/cilium/cilium:v1.20.5',
 };
 const LARGE = 9 * 1024 * 1024;
+
+const compressedArchive = async (...args: Parameters<typeof compressedCopy>) => (await compressedCopy(...args))?.path;
 
 /** An image with one file, as quorate packs it into the cache. */
 async function pack(content: string, artifact = ARTIFACT): Promise<CachedArtifact> {
