@@ -42,7 +42,8 @@ const own: Advice = {
     does: `installs the pod network of your choice, because cluster.yaml says cni: none: ${own.podNetwork(spec)}`,
     command: 'quorate kubectl apply -f NETWORK.yaml',
   }),
-  otherDnsServer: (ip) => `CoreDNS is at ${ip}: start that DNS server, or remove clusterDNS from cluster.yaml`,
+  otherDnsServer: (ip) =>
+    `the kubelet's clusterDNS is not CoreDNS's ${ip}: start that DNS server, or leave clusterDNS out of cluster.yaml and run quorate up`,
   foreignHosts: (hosts, wipe) => {
     const [mark] = hosts.flatMap(({ adopted }) => adopted ?? []);
     if (mark) return `cluster ${mark.name} is adopted: use its file, or write it again: quorate adopt; ${wipe}`;

@@ -50,6 +50,7 @@ export const BEHAVIOURS: readonly (readonly [script: string, output: string])[] 
     'fdatasync 2308',
   ],
   ['LC_ALL=C dd if=/dev/zero of=g bs=2300 count=1 2>&1 | grep -c "^2300 bytes.* copied, [0-9.e-]* s"', '1'],
+  ['printf TWO | dd of=f bs=65536 seek=4 oflag=seek_bytes conv=notrunc status=none; cat f', 'one TWO'],
   ['printf ONE | dd of=f bs=3 count=1 conv=notrunc 2> e; cat f', 'ONE two'],
   ['disk d; df -k --output=file,size,avail,itotal,iavail,target "$PWD/l/" | tail -n 1', './l/ 8192 8192 100 99 ./d'],
   ['disk d; df -k --output=file "$PWD/none" d d 2> e || cat e', 'File d d df: ./none: No such file or directory'],

@@ -63,7 +63,7 @@ class Courier {
     const stop = await this.#stopOf(ctx, machine);
     if (!this.#takeRoom(stop, parcel)) return false;
     stop.isUsed = true;
-    const isHolder = await this.#fetch(ctx, stop, parcel);
+    const isHolder = await this.#obtain(ctx, stop, parcel);
     try {
       await feed(ctx, machine, parcel, argv, isHolder);
     } catch (error) {
@@ -131,7 +131,7 @@ class Courier {
   }
 
   /** Returns whether the machine holds the file for others. */
-  async #fetch(ctx: Context, stop: Stop, parcel: Parcel): Promise<boolean> {
+  async #obtain(ctx: Context, stop: Stop, parcel: Parcel): Promise<boolean> {
     const holders = this.#holders.get(parcel.sha256) ?? this.#leftovers(ctx, parcel);
     this.#holders.set(parcel.sha256, holders);
     for (const holder of holders) if (holder.stop === stop && (await holder.has)) return true;

@@ -2,6 +2,7 @@
 # A machine's files in transit. Each is named after its SHA-256, and has the suffix .part until that is verified.
 # Arguments: an action, the name of a file, and what the action needs.
 set -eu
+. lib/delete.sh
 umask 077
 action=$1 name=${2:-}
 file=$TRANSFER_DIR/$name
@@ -43,5 +44,5 @@ case $action in
     umask 022
     if [ "$format" = gzip ]; then gzip -dc < "$file" | "$@"; else "$@" < "$file"; fi
     [ "$afterwards" = keep ] || rm -f "$file" ;;
-  clear) rm -rf "$TRANSFER_DIR" ;;
+  clear) delete_trees "$TRANSFER_DIR" ;;
 esac

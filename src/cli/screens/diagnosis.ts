@@ -39,7 +39,13 @@ function contextLines(
 }
 
 /** No check starts a pod, so these can be at work without a failed check. */
-const OF_DAMAGE: readonly Note['id'][] = ['next-boot', 'differs-from-peers', 'limit-near', 'api-unavailable'];
+const OF_DAMAGE: readonly Note['id'][] = [
+  'next-boot',
+  'differs-from-peers',
+  'limit-near',
+  'lease-taken',
+  'api-unavailable',
+];
 const OF_WORKLOADS: readonly Note['id'][] = ['workload-blocked', 'application-unserved'];
 const COVERED = [
   '  checked: machines, etcd, API servers, nodes, pod network, DNS, add-ons,',

@@ -15,7 +15,6 @@ import { age, bytes, count } from '../../core/terminal/format.ts';
 import { type Column, renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { formatDuration } from '../../core/wait.ts';
-import { describeGauge, NEAR, worstShareOf } from '../../diagnosis/reports/gauge-words.ts';
 import type { Headroom } from '../../diagnosis/reports/types.ts';
 import { describeExpiry } from '../../pki/inspect.ts';
 import { RENEW_BELOW_DAYS } from '../../pki/problems.ts';
@@ -143,8 +142,8 @@ function headroomLines({ headroom }: ShownStatus, { style }: Theme): string[] {
   const { nearest, unread } = headroom;
   const gaps = unread.length === 0 ? [] : [style.yellow(`not measured: ${listOf(unread, 'and', 4)}`)];
   if (nearest === undefined) return gaps;
-  const text = `fullest is ${describeGauge(nearest)}`;
-  return [worstShareOf(nearest) >= NEAR ? style.yellow(text) : text, ...gaps];
+  const text = `fullest is ${nearest.text}`;
+  return [nearest.isNear ? style.yellow(text) : text, ...gaps];
 }
 
 function endpointLine({ endpoint }: StatusReport, { style }: Theme): string {

@@ -6,9 +6,11 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import { caNotes } from '../company-ca/notes.ts';
 import { editNotes } from '../edits/notes.ts';
 import type { UnavailableApi } from '../kube/api-services.ts';
+import { COMPONENT_LEASES } from '../kube/read.ts';
 import { meshNotes } from '../mesh/notes.ts';
 import { onMachines } from '../next-step.ts';
 import { hostClockProblem } from '../observe/clocks.ts';
+import { foreignHolder } from '../observe/lease-holders.ts';
 import type { Observation } from '../observe/observed.ts';
 import { componentStates } from '../pinnable-versions.ts';
 import { type Note, policyNotes } from '../policies/notes.ts';
@@ -26,6 +28,7 @@ export function healthNotes(spec: ClusterSpec, observed: Observation): readonly 
     ...diagnosisFor(spec).healthNotes(spec, observed),
     ...maintenanceNotes(spec, observed),
     ...clockNotes(observed),
+    ...leaseNotes(spec, observed),
     ...caNotes(spec, observed),
     ...unservedApplicationNotes(observed),
     ...apiNotes(observed),
@@ -61,6 +64,17 @@ function retryNotes(spec: ClusterSpec, { machines }: Observation): readonly Note
   const text = `${abbreviateNames(names)}: nft could not load the rules of ${RETRY_UNIT}, so connections to a dead node's pods fail until it is NotReady`;
   const { command: fix } = showJournal(names.join(','), RETRY_UNIT);
   return [{ id: 'service-retry', text, fix, fixKind: 'inspect', more: 'docs/guides/applications.md' }];
+}
+
+/** It may be meant to replace the cluster's own, so this is no failure while it renews the lease. */
+function leaseNotes(spec: ClusterSpec, observed: Observation): readonly Note[] {
+  return COMPONENT_LEASES.flatMap((name): Note[] => {
+    const holder = foreignHolder(spec, observed, name);
+    if (holder === undefined) return [];
+    const text = `${holder} holds the Lease ${name}, so the cluster's own ${name} does nothing`;
+    const fix = `quorate kubectl -n kube-system describe lease ${name}`;
+    return [{ id: 'lease-taken', text, fix, fixKind: 'inspect', more: 'docs/runbooks/no-leader-elected.md' }];
+  });
 }
 
 function clockNotes(observed: Observation): readonly Note[] {

@@ -1,11 +1,20 @@
 import { scaled } from '../../core/time-factor.ts';
 import type { Observation } from '../observe/observed.ts';
+import { alteredFiles } from './layers/machine.ts';
 
 /** After a boot, its etcd member, pod network and pods get this long before anything counts as broken. */
 const START_MS = 120_000;
 
-export function hasJustStarted({ machines, takenAtMs }: Observation, name: string, unit = 'kubelet.service'): boolean {
-  return takenAtMs - (machines[name]?.facts?.units[unit]?.activeSinceMs ?? 0) < scaled(START_MS);
+/** A start that follows an edit by hand gets no such time: waiting does not undo the edit. */
+export function hasJustStarted(observed: Observation, name: string, unit = 'kubelet.service'): boolean {
+  const sinceMs = observed.machines[name]?.facts?.units[unit]?.activeSinceMs ?? 0;
+  return observed.takenAtMs - sinceMs < scaled(START_MS) && !wasJustEdited(observed, name);
+}
+
+function wasJustEdited({ machines, takenAtMs }: Observation, name: string): boolean {
+  const facts = machines[name]?.facts;
+  const edited = facts ? alteredFiles(facts, Object.keys(facts.files)) : [];
+  return edited.some((path) => takenAtMs - (facts?.files[path]?.mtimeMs ?? 0) < 2 * scaled(START_MS));
 }
 
 /** A component that restarts on a running machine is back within this time. */

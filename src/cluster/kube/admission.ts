@@ -8,6 +8,7 @@ import type { NextStep } from '../next-step.ts';
 import { type AdmissionBlocker, admissionFix } from './admission-fix.ts';
 import type { V1Pod } from './api-types.ts';
 import { httpStatus, type KubeClient } from './client.ts';
+import { limitRangeIn } from './limit-ranges.ts';
 import { MIRROR_ANNOTATION } from './pods.ts';
 import type { ApiRequest } from './transport.ts';
 import { listWebhooks } from './webhooks.ts';
@@ -137,7 +138,11 @@ export function blockerIn(said: string): NamedBlocker | undefined {
 }
 
 /** Interprets the API's rejection message, also that of a quota (kubernetes, resourcequota/controller.go). */
-export async function explainRefusal(kube: KubeClient, said: string): Promise<PodRefusal | null | undefined> {
+export async function explainRefusal(
+  kube: KubeClient,
+  said: string,
+  namespace = NAMESPACE,
+): Promise<PodRefusal | null | undefined> {
   if (said.includes('does not support dry run')) return undefined;
   const blocker = blockerIn(said);
   if (blocker?.resource === 'webhook') {
@@ -149,10 +154,13 @@ export async function explainRefusal(kube: KubeClient, said: string): Promise<Po
   if (blocker !== undefined)
     return refusedBy(said, { resource: blocker.resource, name: blocker.name, policy: blocker.policy });
   const [, quota] = /(?:exceeded|failed) quota: ([^,:]+)/.exec(said) ?? [];
-  if (quota === undefined) return { reason: said };
+  if (quota === undefined) {
+    const name = await limitRangeIn(kube, said, namespace);
+    return name === undefined ? { reason: said } : refusedBy(said, { resource: 'limitrange', name, namespace });
+  }
   // A quota that is full but not exceeded is fine: the old pod makes room for its replacement.
   if (isOnlyFull(said)) return null;
-  return refusedBy(said, { resource: 'resourcequota', name: quota, namespace: NAMESPACE });
+  return refusedBy(said, { resource: 'resourcequota', name: quota, namespace });
 }
 
 function failureOf(why: string): AdmissionBlocker['failure'] {

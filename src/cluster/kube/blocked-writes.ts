@@ -119,13 +119,13 @@ function delayBy(slow: readonly Webhook[], matching: readonly Webhook[]): Cause 
 
 async function refusalBy(
   kube: KubeClient,
-  { mayBeDenied }: VitalWrite,
+  { mayBeDenied, path }: VitalWrite,
   message: string,
   matching: readonly Webhook[],
 ): Promise<Cause | undefined> {
   const blocker = blockerIn(message);
   if (blocker?.failure === undefined && mayBeDenied) return undefined;
-  const refusal = await explainRefusal(kube, message);
+  const refusal = await explainRefusal(kube, message, /\/namespaces\/([^/]+)/.exec(path)?.[1]);
   if (refusal?.by === undefined) return undefined;
   const down = blocker?.failure === undefined ? [] : matching.filter(({ name }) => name === blocker.name);
   const closed = matching.filter(({ failurePolicy }) => failurePolicy !== 'Ignore');

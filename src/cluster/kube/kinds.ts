@@ -43,6 +43,7 @@ export const RESOURCES = {
   PersistentVolumeClaim: namespaced<k8s.V1PersistentVolumeClaim>('v1', 'persistentvolumeclaims'),
   Pod: namespaced<k8s.V1Pod>('v1', 'pods'),
   Secret: namespaced<k8s.V1Secret>('v1', 'secrets'),
+  LimitRange: namespaced<k8s.V1LimitRange>('v1', 'limitranges'),
   Service: namespaced<k8s.V1Service>('v1', 'services'),
   ServiceAccount: namespaced<k8s.V1ServiceAccount>('v1', 'serviceaccounts'),
   MutatingWebhookConfiguration: clusterWide<k8s.V1MutatingWebhookConfiguration>(

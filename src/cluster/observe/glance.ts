@@ -5,6 +5,7 @@ import { etcdMachines } from '../../spec/types.ts';
 import { readEtcd } from '../etcd/etcdctl.ts';
 import { connectKube } from '../kube/connect.ts';
 import { readNodes } from '../kube/read.ts';
+import { clusterView } from '../view.ts';
 
 export type Glimpse =
   | { readonly of: 'etcd'; readonly voters: number; readonly silent: readonly string[]; readonly leader?: string }
@@ -16,10 +17,10 @@ export async function glance(ctx: Context, fleet: Fleet, show: (glimpse: Glimpse
   const { spec } = fleet;
   const ofEtcd = async (): Promise<void> => {
     const machines = etcdMachines(spec).map(({ name }) => fleet.machine(name));
-    const voters = (await readEtcd(ctx, machines)).members.filter(({ isLearner }) => !isLearner);
-    const leader = voters.find(({ id, status }) => status?.leaderId === id)?.name;
-    const silent = voters.flatMap(({ name, status }) => (status ? [] : name));
-    show({ of: 'etcd', voters: voters.length, silent, leader });
+    const { members, leader } = clusterView(spec, { etcd: await readEtcd(ctx, machines) });
+    const voters = members.filter(({ isLearner }) => !isLearner);
+    const silent = voters.flatMap(({ name, isUp }) => (isUp ? [] : name));
+    show({ of: 'etcd', voters: voters.length, silent, leader: leader?.name });
   };
   const ofApi = async (): Promise<void> => {
     const kube = await connectKube(ctx, fleet);

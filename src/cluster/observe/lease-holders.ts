@@ -1,3 +1,5 @@
+import { ifPresent } from '../../core/reading.ts';
+import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 import type { KubeState } from '../kube/types.ts';
@@ -14,6 +16,18 @@ export function withMachineNames<K extends Pick<KubeState, 'leases'>>(
     { ...lease, holder: machineOfHost(spec, lease.holder, machines) },
   ]);
   return { ...kube, leases: Object.fromEntries(leases) };
+}
+
+/** The holder of a component's lease, if that is no machine and no node: a program that uses the same name. */
+export function foreignHolder(
+  spec: ClusterSpec,
+  { kube, leaving = [] }: Observation,
+  component: string,
+): string | undefined {
+  const { leases, nodes = [] } = ifPresent(kube) ?? {};
+  const holder = leases?.[component]?.holder;
+  const isKnown = [...spec.machines, ...leaving, ...nodes].some(({ name }) => name === holder);
+  return holder && !isKnown ? escapeControlCharacters(holder) : undefined;
 }
 
 /** The control plane with this host name; the name itself if there is none. */

@@ -11,6 +11,7 @@ export interface Note {
     | 'diagnosed'
     | 'workload-blocked'
     | 'limit-near'
+    | 'lease-taken'
     | 'host-clock'
     | 'job-unfinished'
     | 'backups-removed-early'

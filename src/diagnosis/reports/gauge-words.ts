@@ -1,4 +1,4 @@
-// Gauges as text, for the terminal and the dashboard's page. Pure.
+// Gauges as text. Pure.
 
 import { bytes } from '../../core/terminal/format.ts';
 import type { Gauge } from './types.ts';
@@ -51,7 +51,7 @@ export function amountOf({ resource, used, limit }: Gauge): string {
   return `${amount(used)} of ${amount(limit)}`;
 }
 
-export const percentOf = (share: number): string => `${Math.round(100 * share)} %`;
+const percentOf = (share: number): string => `${Math.round(100 * share)} %`;
 
 /** Empty where the loss of a control plane takes nothing more. */
 export function afterLossOf(gauge: Gauge): string {

@@ -2,7 +2,7 @@
 
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
-import { worstShareOf } from './gauge-words.ts';
+import { describeGauge, NEAR, worstShareOf } from './gauge-words.ts';
 import { gaugesOf } from './gauges.ts';
 import type { GaugeReports, Headroom } from './types.ts';
 
@@ -15,6 +15,7 @@ export function headroomOf(spec: ClusterSpec, observed: Observation, reports: Ga
     ...(reports.serviceAddresses ? [] : ['Service addresses']),
   ];
   if (first === undefined) return { unread };
-  const { pid: _pid, clients: _clients, ...nearest } = first;
-  return { nearest, unread };
+  const { pid: _pid, clients: _clients, ...gauge } = first;
+  const share = worstShareOf(gauge);
+  return { nearest: { ...gauge, share, isNear: share >= NEAR, text: describeGauge(gauge) }, unread };
 }

@@ -37,7 +37,13 @@ export interface StoredKind {
 
 export interface Headroom {
   /** What is nearest to its limit, now or after the loss of one control plane. */
-  readonly nearest?: Gauge;
+  readonly nearest?: Gauge & {
+    /** The higher of both uses, from 0 to 1. */
+    readonly share: number;
+    /** It has a warning. */
+    readonly isNear: boolean;
+    readonly text: string;
+  };
   /** Control planes and limits that could not be measured. */
   readonly unread: readonly string[];
 }

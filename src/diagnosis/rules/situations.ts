@@ -34,6 +34,7 @@ import { blockedWrites, deletedObjects, editedObjects } from '../causes/api-obje
 import { hardwareCauses, hardwareFaults } from '../causes/hardware.ts';
 import { knownFaults, lowestLayers } from '../causes/layers.ts';
 import { fold, foldInTurn } from '../fold.ts';
+import { inactiveComponents } from './leases.ts';
 import { lostMembers, memberLog, removedMembers, stuckLearners } from './member-situations.ts';
 import { lostQuorum, splitEtcd, unfinishedRecovery } from './quorum-situations.ts';
 import {
@@ -41,7 +42,6 @@ import {
   drift,
   expiredCertificates,
   forbiddenHealthProbes,
-  inactiveComponents,
   isolatedNodes,
   machinesWithFullDisks,
   noPodNetwork,

@@ -7,7 +7,7 @@ import { diagnosisFor } from '../../cluster/health/diagnosis.ts';
 import { fullDisks } from '../../cluster/health/disks.ts';
 import { explainsAll, explainsOn, NEEDS_KUBELET, NEEDS_MEMBER } from '../../cluster/health/explains.ts';
 import type { Finding, SituationRule } from '../../cluster/health/finding.ts';
-import { inactiveUnits, runtimeDrift, staleLeases, unitProblem } from '../../cluster/health/health.ts';
+import { inactiveUnits, runtimeDrift, unitProblem } from '../../cluster/health/health.ts';
 import { machineInputs } from '../../cluster/health/layers/machine.ts';
 import { missingObjects, wrongAddresses } from '../../cluster/health/objects.ts';
 import { diagnoseConnectivity, endsOf, isolatedMachines } from '../../cluster/health/paths.ts';
@@ -120,27 +120,6 @@ export const forbiddenHealthProbes: SituationRule = (_spec, { apiServers }) => {
       kind: 'repair',
       does: 'restarts one API server, which recreates the default bindings',
       command: `quorate machine exec ${first.machine} -- pkill -x kube-apiserver`,
-    },
-  ];
-};
-
-/** A component that crashes, or whose RBAC permissions were removed. */
-export const inactiveComponents: SituationRule = (_spec, observed) => {
-  const [first] = isPresent(observed.kube) ? Object.entries(staleLeases(observed)) : [];
-  const server = observed.apiServers.find(({ ready }) => ready);
-  if (first === undefined || server === undefined) return [];
-  const [component, found] = first;
-  return [
-    {
-      id: 'no-leader-elected',
-      title: `${component} has no leader`,
-      found: [found],
-      explains: explainsAll(['leases'], component),
-      machine: server.machine,
-      log: { pod: component },
-      kind: 'inspect',
-      does: 'shows why leader election fails; deleted RBAC permissions are restored when an API server restarts',
-      command: `quorate machine logs ${server.machine} --component ${component}`,
     },
   ];
 };

@@ -386,6 +386,35 @@ groups:
         expr: sum(increase(quorate_virtual_ip_taken_total[15m])) >= 4
         labels:
           severity: warning
+  - name: quorate-limits
+    rules:
+      - alert: ControlPlaneMemoryHigh
+        annotations:
+          description: "All replicas hold the same objects, so the kernel can kill them together. Start with: quorate diagnose."
+          runbook_url: docs/runbooks/limit-reached.md
+          summary: "{{ $labels.job }} on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit"
+        expr: max by (instance, job) (avg_over_time((go_memstats_sys_bytes{job=~"apiserver|kube-controller-manager|kube-scheduler"} - go_memstats_heap_released_bytes{job=~"apiserver|kube-controller-manager|kube-scheduler"})[5m:15s]) / go_gc_gomemlimit_bytes{job=~"apiserver|kube-controller-manager|kube-scheduler"}) > 0.7
+        for: 10m
+        labels:
+          severity: warning
+      - alert: LoadBalancerConnectionsHigh
+        annotations:
+          description: "At the limit, new clients of the API time out. Start with: quorate diagnose."
+          runbook_url: docs/runbooks/limit-reached.md
+          summary: HAProxy on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its connections
+        expr: max by (instance) (haproxy_process_current_connections{job="haproxy"} / haproxy_process_max_connections{job="haproxy"}) > 0.8
+        for: 5m
+        labels:
+          severity: warning
+      - alert: ServiceAddressesLow
+        annotations:
+          description: When none is left, Services cannot be created. Delete some, or add a ServiceCIDR.
+          runbook_url: docs/runbooks/limit-reached.md
+          summary: "{{ $value | humanizePercentage }} of the Service addresses are taken"
+        expr: sum(max by (cidr) (kube_apiserver_clusterip_allocator_allocated_ips{job="apiserver"})) / sum(max by (cidr) (kube_apiserver_clusterip_allocator_allocated_ips{job="apiserver"}) + max by (cidr) (kube_apiserver_clusterip_allocator_available_ips{job="apiserver"})) > 0.85
+        for: 10m
+        labels:
+          severity: warning
   - name: quorate-workloads
     rules:
       - alert: ReplicasOnOneNode

@@ -20,10 +20,16 @@ const connections = (number: number): Series => ({
   [series('haproxy_process_current_connections', { job: JOBS.haproxy, instance: 'cp1' })]: always(number),
   [series('haproxy_process_max_connections', { job: JOBS.haproxy, instance: 'cp1' })]: always(1_000),
 });
-const addresses = (taken: number): Series => ({
-  [series('kube_apiserver_clusterip_allocator_allocated_ips', { ...api, cidr: '10.96.0.0/24' })]: always(taken),
-  [series('kube_apiserver_clusterip_allocator_available_ips', { ...api, cidr: '10.96.0.0/24' })]: always(250 - taken),
-});
+const addresses = (taken: number): Series =>
+  Object.fromEntries(
+    ['cp1', 'cp2', 'cp3'].flatMap((instance) => {
+      const at = { ...api, instance, cidr: '10.96.0.0/24' };
+      return [
+        [series('kube_apiserver_clusterip_allocator_allocated_ips', at), always(taken)],
+        [series('kube_apiserver_clusterip_allocator_available_ips', at), always(250 - taken)],
+      ];
+    }),
+  );
 
 /** API servers, leaders, load balancers, the virtual IP. */
 export const CONTROL_PLANE_CASES: readonly AlertCase[] = [

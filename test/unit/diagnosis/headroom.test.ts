@@ -4,7 +4,6 @@ import { describe, expect, it } from 'vitest';
 import { parseMachineReport } from '../../../src/diagnosis/gather/machine-report.ts';
 import { parseTotals } from '../../../src/diagnosis/gather/stored-kinds.ts';
 import { judge } from '../../../src/diagnosis/judge.ts';
-import { describeGauge } from '../../../src/diagnosis/reports/gauge-words.ts';
 import { headroomOf } from '../../../src/diagnosis/reports/headroom.ts';
 import type { Reports } from '../../../src/diagnosis/reports/types.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
@@ -29,7 +28,7 @@ function reportsOf(recordsOf: (machine: string) => readonly string[], more: Part
 function look(reports: Reports, observed: Seen = healthy, of: ClusterSpec = spec) {
   const { nearest, unread } = headroomOf(of, observed, reports);
   const { notes, situations } = judge(of, { observed, reports });
-  return { line: nearest && describeGauge(nearest), unread, notes: notes.map(({ text }) => text), situations };
+  return { line: nearest?.text, unread, notes: notes.map(({ text }) => text), situations };
 }
 
 describe('API servers', () => {
@@ -38,7 +37,7 @@ describe('API servers', () => {
 
   it('share the clients of one that fails', () => {
     expect(using(1)).toMatchObject({
-      line: 'kube-apiserver memory on cp1: 1.0 GiB of 4.0 GiB (25 %; up to 38 % if a control plane fails)',
+      line: 'kube-apiserver memory on cp1: 1 GiB of 4 GiB (25 %; up to 38 % if a control plane fails)',
       notes: [],
     });
   });
@@ -49,7 +48,7 @@ describe('API servers', () => {
       situations: [],
       notes: [
         expect.stringMatching(
-          /can come close to its memory limit on cp1, cp2, cp3.*secrets: about 1.0 GiB in 900 objects; most are in shop \(800\).*apiServer.memoryLimit/,
+          /can come close to its memory limit on cp1, cp2, cp3.*secrets: about 1 GiB in 900 objects; most are in shop \(800\).*apiServer.memoryLimit/,
         ),
       ],
     });
@@ -58,7 +57,7 @@ describe('API servers', () => {
   it('without a limit have what their machine has left', () => {
     const records = () => [gauge('memory', 'kube-apiserver', 4 * GIB, 0), gauge('memory', 'machine', 5 * GIB, 8 * GIB)];
     expect(look(reportsOf(records))).toMatchObject({
-      line: 'memory on cp1: 5.0 GiB of 8.0 GiB (63 %; up to 88 % if a control plane fails)',
+      line: 'memory on cp1: 5 GiB of 8 GiB (63 %; up to 88 % if a control plane fails)',
       notes: [expect.stringMatching(/^the machine can come close/)],
     });
   });
@@ -99,18 +98,22 @@ it('each node takes a pod subnet', () => {
 it("etcd's disk is full where the kubelet evicts pods, and a local machine's is its host's", () => {
   const disk = { path: '/var/lib/etcd', mountPoint: '/', sizeBytes: 100 * GIB, freeBytes: 25 * GIB };
   const seen = withFacts(healthy, 'cp2', () => ({ disks: [disk] }));
-  const hosts = { ...spec, machines: spec.machines.map((one) => ({ ...one, driver: 'ssh' as const })) };
+  const withDriver = (driver: 'ssh' | 'local') => ({
+    ...spec,
+    machines: spec.machines.map((one) => ({ ...one, driver })),
+  });
   expect(
     look(
       reportsOf(() => []),
       seen,
-      hosts,
+      withDriver('ssh'),
     ).line,
-  ).toMatch(/^etcd disk on cp2: 75(\.0)? GiB of 85(\.0)? GiB \(88 %\)$/);
+  ).toMatch(/^etcd disk on cp2: 75 GiB of 85 GiB \(88 %\)$/);
   expect(
     look(
       reportsOf(() => []),
       seen,
+      withDriver('local'),
     ).notes,
   ).toEqual([]);
 });
@@ -140,4 +143,14 @@ it("reads the API servers' totals, also of versions that know no sizes", () => {
     { resource: 'secrets', objects: 5, bytes: 3_500_000 },
     { resource: 'deployments.apps', objects: 70, bytes: 70_000 },
   ]);
+});
+
+it('a limit below the default is raised to it', () => {
+  const small = { ...spec, apiServer: { memoryLimit: '1Gi' } };
+  const { notes } = look(
+    reportsOf(() => [gauge('memory', 'kube-apiserver', 0.9 * GIB, GIB)]),
+    healthy,
+    small,
+  );
+  expect(notes).toEqual([expect.stringMatching(/set apiServer.memoryLimit: \d+[MG]i in cluster.yaml/)]);
 });

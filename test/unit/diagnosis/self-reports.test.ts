@@ -3,12 +3,15 @@
 import { describe, expect, it } from 'vitest';
 import { evaluate, lowestCause } from '../../../src/cluster/health/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../src/cluster/health/health.ts';
+import { healthNotes } from '../../../src/cluster/health/notes.ts';
+import { hasJustStarted } from '../../../src/cluster/health/starting.ts';
 import { findByName } from '../../../src/core/per-object.ts';
 import { nextLook } from '../../../src/diagnosis/advice/next-look.ts';
 import { parseMachineReport } from '../../../src/diagnosis/gather/machine-report.ts';
 import { judge } from '../../../src/diagnosis/judge.ts';
 import { recentEvents } from '../../../src/diagnosis/reports/history.ts';
 import { isErrorLine } from '../../../src/machines/last-error.ts';
+import { WRITTEN_DIR } from '../../../src/node/paths.ts';
 import { SA_KEY_PATH } from '../../../src/pki/names.ts';
 import type { Seen } from '../../helpers/observed.ts';
 import { healthyCluster, longAfterBoot } from '../../helpers/observed.ts';
@@ -46,7 +49,7 @@ describe('API servers that ran out of memory', () => {
     expect(diagnose(killed(120)).situations).toMatchObject([
       {
         title: 'kube-apiserver ran out of memory on cp1, cp2, cp3',
-        does: expect.stringMatching(/apiServer.memoryLimit: \d+Gi/),
+        does: expect.stringMatching(/more memory, raise apiServer.memoryLimit/),
       },
     ]);
   });
@@ -189,4 +192,41 @@ it.each([
   ['E0104 06:00:00.000000 1 run.go:72] "command failed"', true],
 ])('a wait quotes "%s": %s', (line, isQuoted) => {
   expect(isErrorLine(line)).toBe(isQuoted);
+});
+
+describe('a Lease that another program holds', () => {
+  const heldBy = (holder: string, renewedMs: number): Seen => ({
+    ...healthy,
+    kube: healthy.kube && {
+      ...healthy.kube,
+      leases: { ...healthy.kube.leases, 'kube-scheduler': { holder, renewedMs, transitions: 1 } },
+    },
+  });
+
+  it('is deleted once it is stale', () => {
+    expect(judge(spec, { observed: heldBy('other-7vkl4', 0) }).situations).toMatchObject([
+      { title: expect.stringContaining('other-7vkl4'), command: expect.stringMatching(/delete lease kube-scheduler$/) },
+    ]);
+    expect(judge(spec, { observed: heldBy('cp2', 0) }).situations).toMatchObject([{ kind: 'inspect' }]);
+  });
+
+  it('is a note while it is renewed', () => {
+    const seen = heldBy('other-7vkl4', healthy.takenAtMs);
+    expect(judge(spec, { observed: seen }).situations).toEqual([]);
+    expect(healthNotes(spec, seen).map(({ id }) => id)).toContain('lease-taken');
+  });
+});
+
+it('a kubelet that was restarted for an edit by hand gets no time to start', () => {
+  const path = '/var/lib/kubelet/config.yaml';
+  const restarted = (editedAgoMs: number) =>
+    withFacts(healthy, 'w1', ({ files, units }) => {
+      const [file, unit] = [files[path] ?? expect.fail(), units['kubelet.service'] ?? expect.fail()];
+      const edited = { ...file, sha256: 'edited', mtimeMs: healthy.takenAtMs - editedAgoMs };
+      return {
+        files: { ...files, [WRITTEN_DIR + path]: file, [path]: edited },
+        units: { ...units, 'kubelet.service': { ...unit, activeSinceMs: healthy.takenAtMs - 5_000 } },
+      };
+    });
+  expect([10_000, 86_400_000].map((ms) => hasJustStarted(restarted(ms), 'w1'))).toEqual([false, true]);
 });

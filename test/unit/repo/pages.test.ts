@@ -33,7 +33,6 @@ const OF_OTHERS = [
   '--node-monitor-grace-period',
   '--node-monitor-period',
   '--previous',
-  '--privileged',
   '--snapshot-count',
   '--snapshot-count=1000',
 ];

@@ -1,5 +1,4 @@
 import { age, bytes, count, formatDuration } from '../../../core/terminal/format.ts';
-import { describeGauge, NEAR, percentOf, worstShareOf } from '../../../diagnosis/reports/gauge-words.ts';
 import type { Headroom } from '../../../diagnosis/reports/types.ts';
 import type { ClusterState } from '../../monitor/picture.ts';
 
@@ -23,10 +22,10 @@ function NearestLimit({ nearest, unread }: Headroom) {
   return (
     <div>
       <dt>Headroom</dt>
-      <dd class="value">{nearest === undefined ? 'unknown' : percentOf(Math.max(0, 1 - worstShareOf(nearest)))}</dd>
-      {nearest !== undefined && (
-        <dd class={worstShareOf(nearest) >= NEAR ? 'bad' : undefined}>Fullest is {describeGauge(nearest)}.</dd>
-      )}
+      <dd class="value">
+        {nearest === undefined ? 'unknown' : `${Math.max(0, Math.round(100 * (1 - nearest.share)))} %`}
+      </dd>
+      {nearest !== undefined && <dd class={nearest.isNear ? 'bad' : undefined}>Fullest is {nearest.text}.</dd>}
       {unread.length > 0 && <dd>Not measured: {unread.join(', ')}.</dd>}
     </div>
   );

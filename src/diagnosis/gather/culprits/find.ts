@@ -6,6 +6,7 @@ import { serverTimeout } from '../../../cluster/kube/admission.ts';
 import { kubectl, patchCommand } from '../../../cluster/kube/admission-fix.ts';
 import type { V1SubjectAccessReview } from '../../../cluster/kube/api-types.ts';
 import { unlessMissing } from '../../../cluster/kube/client.ts';
+import { limitRangeIn } from '../../../cluster/kube/limit-ranges.ts';
 import { resourceOf } from '../../../cluster/kube/objects.ts';
 import { collectionPath } from '../../../cluster/kube/resources.ts';
 import { inspectWith, onMachine, repairWith } from '../../../cluster/next-step.ts';
@@ -37,6 +38,11 @@ export async function findCulprit(inquiry: Inquiry, blame: Blame): Found {
       return aggregatedApi(inquiry, blame.name);
     case 'nodes':
       return closedNodes(inquiry.spec, inquiry.observed, blame.name === 'Too many pods');
+    case 'limit-range': {
+      const { kube, claim } = inquiry;
+      const name = await limitRangeIn(kube, claim.message, claim.subject?.namespace ?? '');
+      return name === undefined ? undefined : namespaceRule(claim, blame.kind, name);
+    }
     default:
       return namespaceRule(inquiry.claim, blame.kind, blame.name);
   }
@@ -251,7 +257,7 @@ function namespaceRule(
       name,
     );
   if (kind === 'limit-range')
-    return show(`a LimitRange of ${namespace}`, 'denies the request', 'shows its limits', 'describe', 'limitrange');
+    return show(`limitrange/${name}`, 'denies the request', 'shows its limits', 'describe', 'limitrange', name);
   if (kind === 'pod-security')
     return show(
       `Pod Security level ${name}`,

@@ -110,7 +110,7 @@ describe('the condition', () => {
 
   it('names a DNS server that is not that of the cluster', () => {
     expect(check([from('pod', { dns: 'timeout', servers: ['10.96.0.10'] })])).toBe(
-      `failed: w1: cannot resolve kubernetes.default with 10.96.0.10 (timeout); CoreDNS is at ${dnsServiceIP}: start that DNS server, or remove clusterDNS from cluster.yaml`,
+      `failed: w1: cannot resolve kubernetes.default with 10.96.0.10 (timeout); the kubelet's clusterDNS is not CoreDNS's ${dnsServiceIP}: start that DNS server, or leave clusterDNS out of cluster.yaml and run quorate up`,
     );
   });
 

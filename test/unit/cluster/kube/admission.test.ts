@@ -19,11 +19,17 @@ const MIRROR = {
   status: { phase: 'Running' },
 };
 
+const LIMIT_RANGES = [
+  { metadata: { name: 'ceiling' }, spec: { limits: [{ type: 'Container', max: { memory: '256Mi' } }] } },
+  { metadata: { name: 'floor' }, spec: { limits: [{ type: 'Container', min: { memory: '256Mi' } }] } },
+];
+
 /** What an API that answers creations so is found to do. */
 async function tried(created: ApiAnswer | ApiAnswer[], pods: readonly object[] = [MIRROR]) {
   api = await startApi(silentContext(), ({ method, path }) => {
     if (method === 'POST') return Array.isArray(created) ? created.shift() : created;
     if (path.endsWith('/pods')) return { body: { kind: 'PodList', items: pods } };
+    if (path.endsWith('/limitranges')) return { body: { kind: 'LimitRangeList', items: LIMIT_RANGES } };
     const own = [{ metadata: { name: 'engine' }, webhooks: [{ name: 'pods.example.com' }] }];
     return { body: { kind: 'List', items: path.includes('validating') ? own : [] } };
   });
@@ -91,6 +97,12 @@ describe('a dry-run pod', () => {
       'q',
     ],
     ['pods "x" is forbidden: failed quota: q: must specify limits.cpu for: etcd', 'resourcequota', 'q'],
+    ['pods "x" is forbidden: minimum memory usage per Container is 256Mi, but request is 100Mi', 'limitrange', 'floor'],
+    [
+      'pods "x" is forbidden: maximum memory usage per Container is 256Mi.  No limit is specified',
+      'limitrange',
+      'ceiling',
+    ],
   ])('is refused: %s', async (said, resource, name) => {
     expect(await tried(refusing(403, said))).toMatchObject({ reason: said, by: { resource, name } });
   });
