@@ -71,7 +71,7 @@ jobs:
         with:
           node-version: 24
       - run: make setup
-      - run: sh scripts/ci/ssh-host.sh ./quorate
+      - run: sh scripts/ci/ssh-host.sh ./quorate cilium
 
   lock:
     runs-on: ubuntu-24.04

@@ -1,9 +1,9 @@
 #!/bin/sh
 # Makes this disposable host a one-machine cluster over SSH, restores a backup, and removes the cluster.
-# Run it as a user with sudo. Argument: the launcher of quorate.
+# Run it as a user with sudo. Arguments: the launcher of quorate, and optionally the pod network.
 set -eu
-if [ "${CI-}" != true ] || [ $# != 1 ]; then
-  echo 'usage: CI=true ssh-host.sh QUORATE   (it changes the firewall and containerd of this host)' >&2
+if [ "${CI-}" != true ] || [ $# = 0 ]; then
+  echo 'usage: CI=true ssh-host.sh QUORATE [CNI]   (it changes the firewall and containerd of this host)' >&2
   exit 2
 fi
 launcher=$(realpath "$1")
@@ -43,6 +43,7 @@ spec:
   kubernetesVersion: $version
   controlPlaneEndpoint: 192.0.2.10:6443
   allowSchedulingOnControlPlanes: true
+  networking: { cni: ${2:-flannel} }
   versions: { runc: v1.5.4 }
   security: { podSecurity: { enforce: baseline }, longLivedTokens: false }
   kubelet: { seccompDefault: true, podPidsLimit: 4096, evictionHard: { nodefs.available: 1Gi, imagefs.available: 1Gi } }
