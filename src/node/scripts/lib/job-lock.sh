@@ -40,7 +40,7 @@ has_lost_lock() { [ -n "$ahead" ] || [ $(($(seconds_up) - confirmed)) -ge $((25 
 keep_lock() {
   {
     # systemd would wait for a sleep that outlives the script.
-    trap 'kill $! 2> /dev/null; wait; revoke; exit 0' TERM
+    trap 'trap : TERM; kill $! 2> /dev/null; wait; revoke; exit 0' TERM
     others=
     while sleep 5 & wait $!; do
       # This machine's member does not respond while it is defragmented.
@@ -58,4 +58,10 @@ keep_lock() {
 revoke() { [ -z "$lease" ] || ask lease revoke "$lease" > /dev/null; }
 
 # The keeper may have a newer lease.
-unlock() { { [ -n "$keeper" ] && kill "$keeper" 2> /dev/null && wait "$keeper" 2> /dev/null; } || revoke; }
+unlock() { { [ -n "$keeper" ] && stop_keeper; } || revoke; }
+
+# A subshell loses a signal that arrives just after its fork.
+stop_keeper() {
+  while kill "$keeper" 2> /dev/null; do sleep 0.2; done
+  wait "$keeper" 2> /dev/null
+}

@@ -30,5 +30,5 @@ drop_record() {
 # A time beyond the longest delay means that the clock was set back.
 is_due() {
   read_record | jq -se --argjson delays "$RETRY_DELAYS" \
-    'any(.retryAt | values | fromdateiso8601 - now; . <= 0 or . > ($delays | max))' > /dev/null
+    'any(.[].retryAt | values | fromdateiso8601 - now; . <= 0 or . > ($delays | max))' > /dev/null
 }
