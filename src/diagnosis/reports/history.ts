@@ -65,10 +65,12 @@ export function recentEvents(observed: Observation, reports: Reports): readonly 
     text: `${component} elected ${same.find(({ atMs }) => atMs === lastOf(same))?.winner}${same.length > 1 ? `, after ${count(same.length - 1, 'other election')}` : ''}`,
   }));
   const booted = reports.machines.map(({ machine, bootMs }) => ({ machine, atMs: bootMs })).filter(isRecent);
-  const boots =
-    booted.length === 0
-      ? []
-      : [{ atMs: lastOf(booted), text: `${abbreviateNames(booted.map(({ machine }) => machine))} booted` }];
+  const firstNear = ({ atMs }: { readonly atMs: number }) =>
+    booted.find((one) => Math.abs(one.atMs - atMs) < scaled(TOGETHER_MS))?.machine;
+  const boots = [...groupBy(booted, firstNear).values()].map((same) => ({
+    atMs: lastOf(same),
+    text: `${abbreviateNames(same.map(({ machine }) => machine))} booted`,
+  }));
   // Failures are kept before elections and boots.
   const kept = [...exits.sort((a, b) => b.atMs - a.atMs).slice(0, SHOWN), ...elections, ...boots];
   return kept.sort((a, b) => b.atMs - a.atMs).map(({ atMs, text }) => ({ at: new Date(atMs).toISOString(), text }));

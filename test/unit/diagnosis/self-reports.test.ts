@@ -230,3 +230,9 @@ it('a kubelet that was restarted for an edit by hand gets no time to start', () 
     });
   expect([10_000, 86_400_000].map((ms) => hasJustStarted(restarted(ms), 'w1'))).toEqual([false, true]);
 });
+
+it('lists boots at different times apart', () => {
+  const machines = PLANES.map((name) => parseMachineReport(name, `boot\t${secondsAgo(name === 'cp2' ? 60 : 900)}`, []));
+  const reports = { complaints: [], failingApplications: [], machines, elections: [], throttled: [], unread: [] };
+  expect(recentEvents(healthy, reports).map(({ text }) => text)).toEqual(['cp2 booted', 'cp1, cp3 booted']);
+});
