@@ -5,6 +5,7 @@ import { mustRun, quorate } from '../support/cli.ts';
 import { clusterFile } from '../support/clusters.ts';
 import { Databases } from '../support/second-writer.ts';
 import { useSshHosts } from '../support/ssh-hosts.ts';
+import { until } from '../support/wait.ts';
 
 const CLUSTER = 'e2e-rewind';
 const FILE = clusterFile(CLUSTER);
@@ -19,10 +20,11 @@ const databases = new Databases(hosts.rack, async (args, stdin) => {
 });
 
 async function rewind(...args: readonly string[]): Promise<number> {
-  const { exitCode, stdout, stderr } = await quorate(['-f', FILE, ...args, '--confirm', CLUSTER, '-o', 'json']);
-  process.stdout.write(`$ quorate ${args.join(' ')}\n${stderr}\n`);
+  const { stderr: plan } = await quorate(['-f', FILE, ...args]);
+  process.stdout.write(`$ quorate ${args.join(' ')}\n${plan}\n`);
+  const { exitCode, stdout } = await quorate(['-f', FILE, ...args, '--confirm', CLUSTER, '-o', 'json']);
   expect(stdout).toContain('stoppedPods');
-  await databases.expectRewound(JSON.parse(stdout), stderr);
+  await databases.expectRewound(JSON.parse(stdout), plan);
   return exitCode;
 }
 
@@ -47,6 +49,7 @@ it('so does a quorum recovery whose survivor has missed the new pods', async () 
   await databases.recreate();
   await hosts.rack.cutPower('cp2', 'cp3');
   await hosts.switchOn('cp1');
+  await until('etcd listens on cp1', async () => (await hosts.inside('cp1', 'ss', '-Hltn')).stdout.includes(':2380 '));
   admin = 'cp1';
   // 12: the lost machines were skipped.
   expect(await rewind('recover', 'quorum', '--survivor', 'cp1', '--lost', 'cp2,cp3')).toBe(12);

@@ -22,9 +22,8 @@ const LOCAL_PATH = '/srv/postgres';
 const FIRST_PORT = 30_432;
 const SLOWLY = { everyMs: 2_000 };
 
-/** PostgreSQL inherits the lock. Its own lock file cannot tell a process of another container from a dead one. */
+/** PostgreSQL's lock file cannot tell a process of another container from a dead one, but its control file can. */
 const NOTE_START = `exec 9>> /data/starts
-flock -n 9 || echo overlap >&9
 [ ! -d /data/db ] || echo "$SERVER $(pg_controldata /data/db | sed -n 's/^Database cluster state: *//p')" >&9
 `;
 
@@ -90,7 +89,7 @@ export class Databases {
     await this.#untilWritten();
   }
 
-  /** `plan`: what the command has printed before it changed anything. */
+  /** `plan`: what the command prints before it asks. */
   async expectRewound({ stoppedPods, movedVolumes }: RewindReport, plan: string): Promise<void> {
     const stopped = stoppedPods.filter(({ namespace }) => namespace === NAMESPACE).map(({ name }) => name);
     expect.soft(stopped.sort()).toEqual(RECREATED.map((name) => `${name}-0`));
@@ -106,7 +105,7 @@ export class Databases {
     expect.soft(after.map(identity)).toEqual(this.#before.map(identity));
     for (const name of NAMES) {
       const starts = (await this.#exec(name, 'cat', '/data/starts')).split('\n').filter(Boolean);
-      // A start after a kill would find "in production".
+      // A start beside another server, or after a kill, would find "in production".
       expect.soft([...new Set(starts)], name).toEqual(RECREATED.includes(name) ? [`${name} shut down`] : []);
       await this.#exec(name, 'pg_amcheck', '-h', '127.0.0.1', '--install-missing', '--heapallindexed', 'postgres');
     }
