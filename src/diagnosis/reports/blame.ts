@@ -19,6 +19,8 @@ export type Blame =
       readonly verb: string;
       readonly resource: string;
       readonly group: string;
+      /** A role can allow a verb for some names only. */
+      readonly object?: string;
       readonly namespace?: string;
     }
   /** `name`: the kind that cannot be converted. */
@@ -67,7 +69,8 @@ export function blameIn(message: string): Blame | undefined {
     /User "([^"]+)" cannot (\w+) resource "([^"]+)" in API group "([^"]*)"(?: in the namespace "([^"]+)")?/.exec(
       message,
     ) ?? [];
-  if (user !== undefined) return { kind: 'rbac', name: user, verb, resource, group, namespace };
+  const object = /"([^"]+)" is forbidden: User /.exec(message)?.[1];
+  if (user !== undefined) return { kind: 'rbac', name: user, verb, resource, group, object, namespace };
   for (const [resource, pattern] of Object.entries(MISSING)) {
     const name = pattern.exec(message)?.[1];
     if (name !== undefined) return { kind: 'missing', name, resource: resource as MissingResource };

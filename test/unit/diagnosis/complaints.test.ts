@@ -5,6 +5,7 @@ import { silentContext } from '../../../src/core/context.ts';
 import { eventClaims } from '../../../src/diagnosis/gather/claims.ts';
 import { verifyClaims } from '../../../src/diagnosis/gather/complaints.ts';
 import { judge } from '../../../src/diagnosis/judge.ts';
+import { blameIn } from '../../../src/diagnosis/reports/blame.ts';
 import type { Claim } from '../../../src/diagnosis/reports/types.ts';
 import { startApi } from '../../helpers/kube-server.ts';
 import type { Seen } from '../../helpers/observed.ts';
@@ -221,6 +222,12 @@ it.each([
   const objects = { '/apis/authorization.k8s.io/v1/subjectaccessreviews': { status: { allowed } } };
   const { situations } = await diagnose({ claims: [said('kube-scheduler', message)], objects });
   expect(situations.map(({ command }) => command)).toEqual(commands);
+});
+
+it('the review names the object, because a starting scheduler is refused one that its role allows by name', () => {
+  const message =
+    'configmaps "extension-apiserver-authentication" is forbidden: User "system:kube-scheduler" cannot get resource "configmaps" in API group "" in the namespace "kube-system"';
+  expect(blameIn(message)).toMatchObject({ kind: 'rbac', object: 'extension-apiserver-authentication' });
 });
 
 describe('a pod that is not scheduled', () => {

@@ -52,7 +52,7 @@ const AUTOUPDATE = 'rbac.authorization.kubernetes.io/autoupdate';
 
 async function permissions(
   { kube, observed }: Inquiry,
-  { name: user, verb, resource: path, group, namespace }: BlameOf<'rbac'>,
+  { name: user, verb, resource: path, group, object: name, namespace }: BlameOf<'rbac'>,
 ): Found {
   const [, home, account] = /^system:serviceaccount:([^:]+):(.+)/.exec(user) ?? [];
   // The node authorizer decides by the pods of a node, which a review does not repeat.
@@ -67,7 +67,7 @@ async function permissions(
     '/apis/authorization.k8s.io/v1/subjectaccessreviews',
     {
       method: 'POST',
-      body: { spec: { user, groups, resourceAttributes: { verb, resource, subresource, group, namespace } } },
+      body: { spec: { user, groups, resourceAttributes: { verb, resource, subresource, group, name, namespace } } },
     },
   );
   if (status?.allowed) return undefined;
