@@ -21,8 +21,8 @@ it('restore stops the newer pods before the restored ones start, and leaves the 
   await databases.remember();
   await c.run('backup', 'save');
   await databases.recreate();
-  const { stderr: plan } = await c.attempt('restore', 'latest');
+  databases.expectNamed((await c.attempt('restore', 'latest')).stderr);
   const { exitCode, stdout } = await c.attempt('restore', 'latest', '--confirm', NAME, '-o', 'json');
   expect(exitCode).toBe(0);
-  await databases.expectRewound(JSON.parse(stdout), plan);
+  await databases.expectRewound(JSON.parse(stdout));
 });

@@ -19,12 +19,13 @@ const databases = new Databases(hosts.rack, async (args, stdin) => {
   return (await hosts.exec(admin, argv, { stdin, timeoutMs: 120_000 })).stdout;
 });
 
+/** Without a terminal, the command ends at its question. */
+const planOf = async (...args: readonly string[]) => (await quorate(['-f', FILE, ...args])).stderr;
+
 async function rewind(...args: readonly string[]): Promise<number> {
-  const { stderr: plan } = await quorate(['-f', FILE, ...args]);
-  process.stdout.write(`$ quorate ${args.join(' ')}\n${plan}\n`);
   const { exitCode, stdout } = await quorate(['-f', FILE, ...args, '--confirm', CLUSTER, '-o', 'json']);
   expect(stdout).toContain('stoppedPods');
-  await databases.expectRewound(JSON.parse(stdout), plan);
+  await databases.expectRewound(JSON.parse(stdout));
   return exitCode;
 }
 
@@ -39,6 +40,7 @@ it('restore stops the newer pods before the restored ones start, and leaves the 
   await databases.remember();
   await must('backup', 'save');
   await databases.recreate();
+  databases.expectNamed(await planOf('restore', 'latest'));
   expect(await rewind('restore', 'latest')).toBe(0);
 });
 
@@ -51,6 +53,9 @@ it('so does a quorum recovery whose survivor has missed the new pods', async () 
   await hosts.switchOn('cp1');
   await until('etcd listens on cp1', async () => (await hosts.inside('cp1', 'ss', '-Hltn')).stdout.includes(':2380 '));
   admin = 'cp1';
+  const recover = ['recover', 'quorum', '--survivor', 'cp1', '--lost', 'cp2,cp3'];
+  // A member that has restarted without a quorum serves no reads.
+  expect.soft(await planOf(...recover)).toContain('cannot be named yet, but they will be stopped');
   // 12: the lost machines were skipped.
-  expect(await rewind('recover', 'quorum', '--survivor', 'cp1', '--lost', 'cp2,cp3')).toBe(12);
+  expect(await rewind(...recover)).toBe(12);
 });

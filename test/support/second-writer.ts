@@ -90,11 +90,14 @@ export class Databases {
   }
 
   /** `plan`: what the command prints before it asks. */
-  async expectRewound({ stoppedPods, movedVolumes }: RewindReport, plan: string): Promise<void> {
-    const stopped = stoppedPods.filter(({ namespace }) => namespace === NAMESPACE).map(({ name }) => name);
-    expect.soft(stopped.sort()).toEqual(RECREATED.map((name) => `${name}-0`));
+  expectNamed(plan: string): void {
     const named = [...plan.matchAll(/rewind\/(\w+)-0 on w\d, grace period 30 s/g)].map(([, name]) => name);
     expect.soft([...new Set(named)].sort()).toEqual(RECREATED);
+  }
+
+  async expectRewound({ stoppedPods, movedVolumes }: RewindReport): Promise<void> {
+    const stopped = stoppedPods.filter(({ namespace }) => namespace === NAMESPACE).map(({ name }) => name);
+    expect.soft(stopped.sort()).toEqual(RECREATED.map((name) => `${name}-0`));
     expect.soft(movedVolumes.toSorted((a, b) => a.name.localeCompare(b.name))).toEqual([
       { name: 'left', from: ['w1'], to: 'w2' },
       { name: 'right', from: ['w2'], to: 'w1' },
