@@ -1,6 +1,6 @@
 // Settings break control planes before they have joined. Each `up` must undo the previous mistake to reach the next.
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { MIRROR_DROP_IN, MISSING_VOLUME, OVERSIZED_RESERVATION } from '../support/bad-settings.ts';
+import { MIRROR_DROP_IN, OVERSIZED_RESERVATION } from '../support/bad-settings.ts';
 import { type CliResult, mustRun, onCluster, onMachine, quorate, start } from '../support/cli.ts';
 import { clusterFile, type Differences } from '../support/clusters.ts';
 import { expectError } from '../support/errors.ts';
@@ -45,11 +45,6 @@ describe('the first control plane', () => {
     expectError(await up({ hostFiles: [MIRROR_DROP_IN] }), 'NODE_NOT_GOOD', 7, /mirror\.toml/, /config_path/);
   });
 
-  it('does not start with a flag that the API server rejects', async () => {
-    const result = await up({ apiServer: { extraArgs: { 'runtime-config': 'nonesuch/v1=true' } } });
-    expectError(result, 'CONFIG_REJECTED', 5, /nonesuch/);
-  });
-
   it('says why its kubelet crashes', async () => {
     expectError(await up({ kubelet: OVERSIZED_RESERVATION }), 'NODE_NOT_GOOD', 7, /kubelet of cp1/, /reservation/);
   });
@@ -57,12 +52,10 @@ describe('the first control plane', () => {
   it('reaches a flag that etcd rejects', () =>
     upUntilLogged('cp1', 'cipher suite.*TLS_NONE', { etcd: { extraArgs: { 'cipher-suites': 'TLS_NONE' } } }));
 
-  it('reaches a volume that the API server lacks', () =>
-    upUntilLogged('cp1', 'ca.crt is not a file', { apiServer: MISSING_VOLUME }));
-
-  it('reaches a flag that the controller manager rejects', () =>
-    upUntilLogged('cp1', 'nonesuch.* is not in the list', {
-      controllerManager: { extraArgs: { controllers: '*,nonesuch' } },
+  // From here on etcd has data, so the next change is a roll, and a further mistake would be rolled back.
+  it('reaches a flag that the API server rejects', () =>
+    upUntilLogged('cp1', 'command failed.*nonesuch', {
+      apiServer: { extraArgs: { 'runtime-config': 'nonesuch/v1=true' } },
     }));
 
   it('forms the cluster without the mistakes', () => expectFinished(2));
@@ -89,9 +82,6 @@ describe('further control planes', () => {
     const { stderr } = await up(grown({ kubelet: OVERSIZED_RESERVATION }));
     expect(stderr).toMatch(/cp2 failed to join etcd and was removed: the kubelet of cp2 keeps crashing/);
   });
-
-  it('reach a volume that the API server lacks, with a vote in etcd', () =>
-    upUntilLogged('cp2', 'ca.crt is not a file', grown(), { apiServer: MISSING_VOLUME }));
 
   it('join without the mistakes', () => expectFinished(4, grown()));
 });

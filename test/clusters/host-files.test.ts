@@ -72,20 +72,22 @@ describe('a worker that has not joined', () => {
 
 describe('a worker of the cluster', () => {
   it.each([
-    [MIRROR_DROP_IN, /config_path/],
-    [MISSING_RUNTIME_DROP_IN, /needs \/usr\/bin\/crun/],
-  ])('rolls back $0.path', async (dropIn, reason) => {
+    { dropIn: MIRROR_DROP_IN, reason: /config_path/ },
+    { dropIn: MISSING_RUNTIME_DROP_IN, reason: /needs \/usr\/bin\/crun/ },
+  ])('rolls back $dropIn.path', async ({ dropIn, reason }) => {
     expectError(await up(on('w1', dropIn)), 'ROLLED_BACK', 7, new RegExp(`w1 fails with ${dropIn.path}`), reason);
     expect([await statusOf('w1'), await dropInsOn('w1')]).toEqual(['Ready', '']);
     expect(await mustOnMachine('w1', 'ctr plugins ls')).toMatch(/grpc\.v1 +cri .* ok/);
-    clusterFile('host-files');
+    await expectUp();
     await onCluster('plan', '--exit-code');
   });
 
   it('keeps the content of a file secret, and says that a replaced file becomes private', async () => {
     const secret = 'violet-otter';
     const isReadable = async () => (await onMachine('w1', 'runuser -u nobody -- cat /etc/issue')).exitCode === 0;
-    const output = await expectUp(on('w1', { path: '/etc/issue', content: secret }));
+    const replaced = on('w1', { path: '/etc/issue', content: secret });
+    clusterFile('host-files', replaced);
+    const output = (await onCluster('plan')) + (await expectUp(replaced));
     expect(output).toMatch(/mode changes from 0644 to 0600/);
     expect(output).toMatch(/every user can read \/etc\/issue.*mode: "0644"/s);
     expect([await mustOnMachine('w1', 'cat /etc/issue'), await isReadable()]).toEqual([secret, false]);
@@ -112,7 +114,7 @@ describe('a worker of the cluster', () => {
         content: '[Unit]\nWants=overwrite.service\n',
       },
     );
-    const values = { 'net.core.somaxconn': 8192, 'net.ipv4.conf.cni0.arp_announce': 2 };
+    const values = { 'net.core.somaxconn': 8192, 'net.ipv4.conf.flannel/1.arp_announce': 2 };
     await expectUp(files, { hostSysctls: [{ values, machines: ['w1'] }] });
     await onCluster('machine', 'reboot', 'w1', '--yes');
     const read = `sysctl -n ${Object.keys(values).join(' ')}`;

@@ -26,7 +26,3 @@ export const UNIT_DROP_IN = {
 } as const;
 
 export const OVERSIZED_RESERVATION = { systemReserved: { memory: '900Ti' } } as const;
-
-export const MISSING_VOLUME = {
-  extraVolumes: [{ name: 'idp', hostPath: '/etc/idp/ca.crt', mountPath: '/etc/idp/ca.crt', pathType: 'File' }],
-} as const;

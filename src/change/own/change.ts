@@ -87,7 +87,7 @@ export function ownChange(input: FileGroupInput, change: MachineChange): Change 
     ],
     prepare: async (ctx, { fleet }) => {
       await validateDropIns(ctx, fleet, name, change.dropIns ?? []);
-      if (machine.role === 'control-plane') await validateApiServerConfig(ctx, fleet.machine(name), input, files);
+      if (machine.role === 'control-plane') await validateApiServerConfig(ctx, fleet.machine(name), input, change);
       return {
         components: await stoppedComponents(ctx, fleet.machine(name), input, change),
         isCutOff: change.isResumed,

@@ -5,11 +5,11 @@ import { QuorateError } from '../../core/errors.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { filesOf } from '../../node/component.ts';
 import { staticPods } from '../../node/components/static-pods.ts';
-import type { RenderedFile } from '../../node/file.ts';
-import { API_SERVER_MANIFEST, APISERVER_CONFIG_DIR, FORMED_PATH } from '../../node/paths.ts';
+import { API_SERVER_MANIFEST, APISERVER_CONFIG_DIR } from '../../node/paths.ts';
 import { renderScript } from '../../node/script.ts';
 import script from '../../node/scripts/try-api-server.sh';
 import type { FileGroupInput } from '../files/node-groups.ts';
+import type { MachineChange } from './machine-change.ts';
 
 const TRIAL_DIR = '/run/quorate/trial';
 const NO_ETCD = `${TRIAL_DIR}/no-etcd`;
@@ -37,9 +37,10 @@ export async function validateApiServerConfig(
   ctx: Context,
   remote: Machine,
   input: FileGroupInput,
-  changed: readonly RenderedFile[],
+  { parts }: MachineChange,
 ): Promise<void> {
   const { apiServer, featureGates, kubernetesVersion } = input.spec;
+  const changed = parts.flatMap(({ work }) => work.changed);
   const isConcerned = changed.some(({ path }) => path === API_SERVER_MANIFEST || isConfig(path));
   if (!isConcerned || (apiServer === undefined && featureGates === undefined)) return;
   const files = filesOf(staticPods, input);
@@ -55,12 +56,6 @@ export async function validateApiServerConfig(
   if (stdout.trim() === '' || stdout.includes(NO_ETCD)) return;
   const message = `kube-apiserver rejects the new settings, so ${remote.name} was not changed:\n${parseFailureReason(stdout)}`;
   throw new QuorateError('CONFIG_REJECTED', message, { data: { machine: remote.name } });
-}
-
-/** The same before a control plane's first start. A repair does without, so that no trial can block it. */
-export async function validateFirstApiServer(ctx: Context, remote: Machine, input: FileGroupInput): Promise<void> {
-  if (input.machine.role !== 'control-plane' || FORMED_PATH in input.facts.files) return;
-  await validateApiServerConfig(ctx, remote, input, filesOf(staticPods, input));
 }
 
 function isConfig(path: string): boolean {

@@ -18,7 +18,6 @@ import { awaitHealthyEtcd } from '../machine/healthy-member.ts';
 import { allowFirstStart, initialClusterValue } from '../own/first-start.ts';
 import { startMemberAlone } from '../own/start-member.ts';
 import { stopEtcdMember } from '../own/stop-member.ts';
-import { validateFirstApiServer } from '../own/try-api-server.ts';
 import { requireLastingKubelet } from '../own/try-kubelet.ts';
 import type { Phase } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
@@ -53,7 +52,6 @@ export const joinControlPlanes: Phase = {
 
 async function join(ctx: Context, tools: Toolbox, input: FileGroupInput): Promise<void> {
   const { machine } = input;
-  await validateFirstApiServer(ctx, tools.fleet.machine(machine.name), input);
   const via = (await awaitHealthyEtcd(ctx, tools, machine)).via;
   const initialCluster = await admit(ctx, tools, via, input);
   if (initialCluster !== undefined)

@@ -6,7 +6,6 @@ import { type ClusterSpec, controlPlanes, loadBalancers, type MachineSpec } from
 import { managedFilesStep } from '../files/managed-files.ts';
 import { type FileGroupInput, fileGroupInput, startupFileGroup } from '../files/node-groups.ts';
 import { firstStartStep } from '../own/first-start.ts';
-import { validateFirstApiServer } from '../own/try-api-server.ts';
 import { withKubeletCheck } from '../own/try-kubelet.ts';
 import type { Phase, Step } from '../step.ts';
 import { pendingControllers } from '../steps/controllers.ts';
@@ -76,15 +75,7 @@ function startSteps(input: FileGroupInput): Step[] {
   const group = startupFileGroup(input);
   const later = pendingControllers(input);
   const files = group.files.filter(({ path }) => !later.includes(path));
-  const steps = managedFilesStep(machine, facts, { ...group, files }).map((step) =>
-    withKubeletCheck(input, {
-      ...step,
-      run: async (ctx, tools) => {
-        await validateFirstApiServer(ctx, tools.fleet.machine(machine.name), input);
-        await step.run(ctx, tools);
-      },
-    }),
-  );
+  const steps = managedFilesStep(machine, facts, { ...group, files }).map((step) => withKubeletCheck(input, step));
   return [...(isFirst ? [firstStartStep(input)] : []), ...steps];
 }
 

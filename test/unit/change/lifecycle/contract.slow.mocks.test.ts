@@ -57,7 +57,6 @@ vi.mock('../../../../src/change/machine/etcd-version.ts', () => ({
 }));
 vi.mock('../../../../src/change/own/try-api-server.ts', () => ({
   validateApiServerConfig: async () => {},
-  validateFirstApiServer: async () => {},
   parseFailureReason: () => '',
 }));
 vi.mock('../../../../src/change/steps/upgrade-backup.ts', () => ({ upgradeBackupSteps: () => [] }));
