@@ -2,6 +2,7 @@
 import { readNodes } from '../../cluster/kube/read.ts';
 import { isOnNode, readVolumes } from '../../cluster/kube/volumes.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
+import { clusterView } from '../../cluster/view.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { findByName } from '../../core/per-object.ts';
@@ -23,6 +24,8 @@ export const guardVolumes: Phase = {
   needs: 'cluster',
   needsRunningCluster: true,
   plan: (spec, observed) => {
+    // It has no volumes yet, and its first API server may start only after a later phase has corrected it.
+    if (observed.kube === undefined && !clusterView(spec, observed).hasFormed) return [];
     const joining = spec.machines.filter(isNode).filter(({ name }) => {
       const { state, facts } = observed.machines[name] ?? {};
       const isEmpty = facts === undefined ? state === 'absent' || state === 'running' : !facts.files[KUBELET_CONF_PATH];
