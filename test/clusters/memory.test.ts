@@ -2,9 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parseSpec } from '../../src/spec/load.ts';
+import { filling } from '../support/api-writer.ts';
 import { mustRun } from '../support/cli.ts';
 import { clusterFile } from '../support/clusters.ts';
-import { createMany, filling } from '../support/fill.ts';
+import { createMany } from '../support/fill.ts';
 import { USUAL_PODS, upUsed } from '../support/used-cluster.ts';
 
 const FILE = clusterFile('e2e-memory');

@@ -8,11 +8,10 @@ import { mapLimit } from '../../src/core/concurrency.ts';
 import { cacheDir } from '../../src/core/paths.ts';
 import { cipherNameOf } from '../../src/spec/backup-ciphers.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
-import { apiWriter, type Write } from './fill.ts';
+import { apiWriter, type Write } from './api-writer.ts';
 
-/** Sizes in pods. The usual one has about 130 MiB in etcd. */
+/** The usual size. */
 export const USUAL_PODS = 1_000;
-export const LARGE_PODS = 10 * USUAL_PODS;
 
 /** Raise it when the objects change, so that kept backups are not used. */
 const REVISION = 1;
@@ -25,13 +24,13 @@ const GROUP = 'used.quorate.test';
 /** Runs a command of quorate on the cluster, and returns its stdout. */
 type Quorate = (...args: readonly string[]) => Promise<string>;
 
-/** Creates the cluster with this many pods. Nothing of it may exist yet. Returns whether it had to be filled. */
-export async function upUsed(quorate: Quorate, spec: ClusterSpec, pods: number): Promise<boolean> {
+/** Creates the cluster with this many pods. Nothing of it may exist yet. */
+export async function upUsed(quorate: Quorate, spec: ClusterSpec, pods: number): Promise<void> {
   const kept = join(cacheDir(), 'test-clusters', [spec.name, spec.kubernetesVersion, pods, REVISION].join('-'));
   if (existsSync(kept)) {
     const [archive = ''] = (await readdir(kept)).filter((name) => name !== 'key' && !name.endsWith('.json'));
     await quorate('restore', join(kept, archive), '--identity', join(kept, 'key'), '--confirm', spec.name);
-    return false;
+    return;
   }
   await quorate('up', '--yes');
   await fillUsed(await quorate('kubeconfig'), pods);
@@ -41,11 +40,10 @@ export async function upUsed(quorate: Quorate, spec: ClusterSpec, pods: number):
   await quorate('backup', 'save', '--to', partial);
   await copyFile(identityPath(spec.name, cipherNameOf(spec)), join(partial, 'key'));
   await rename(partial, kept);
-  return true;
 }
 
 /** No pod runs: two cores could not carry them. */
-export async function fillUsed(kubeconfig: string, pods: number): Promise<void> {
+async function fillUsed(kubeconfig: string, pods: number): Promise<void> {
   const { write, close } = apiWriter(kubeconfig, WRITERS);
   try {
     await write('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', REPORTS);
