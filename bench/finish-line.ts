@@ -112,7 +112,7 @@ const QUERY_SCRIPT = `exec 3<>"/dev/udp/$1/53"; printf "$2" | dd bs=512 iflag=fu
 async function resolves(ctx: Context, fleet: Fleet): Promise<boolean> {
   const { spec } = fleet;
   const { dnsServiceIP, dnsDomain } = spec.networking;
-  const worker = machinesOf(spec, 'worker')[0];
+  const worker = machinesOf(spec, 'worker')[0] ?? spec.machines[0];
   if (!worker) return false;
   const query = dnsQuery(`kubernetes.default.svc.${dnsDomain}`);
   const argv = ['bash', '-c', QUERY_SCRIPT, 'query', dnsServiceIP, query];

@@ -25,7 +25,7 @@ case $4 in ls) ;; import) cat > "$0.image" ;; label) echo "$5 $6" >> "$0.labels"
 `;
 
 it.each([
-  ['through a network, compressed', true],
+  ['through a network to a disk without room for a copy, compressed', true],
   ['on this host, as they are', false],
 ])('%s', async (_how, isDistant) => {
   const spec = makeSpec();
@@ -58,6 +58,8 @@ it.each([
   };
   const fleet = {
     ...tools.fleet,
+    // With room, the copy would go to this host's /var/lib. contract/transfers has that case.
+    spec: { ...spec, kubelet: { evictionHard: { 'nodefs.available': '1Pi' } } },
     machine: () => machineFromExec(exec, { name: 'w1', address: machine.address, isDistant }),
   };
   await step.run(ctx, { ...tools, fleet });
