@@ -98,7 +98,7 @@ const CHECKS: Readonly<Record<ConditionName, (ctx: Context, api: Api) => Promise
   nodes: async (_ctx, api) => (await countReady(api, '/api/v1/nodes')) === api.fleet.machines.length,
   dns: async (ctx, api) => {
     const path = '/api/v1/namespaces/kube-system/pods?labelSelector=k8s-app%3Dkube-dns';
-    return (await countReady(api, path)) >= 2 && (await resolves(ctx, api.fleet));
+    return (await countReady(api, path)) >= Math.min(2, api.fleet.machines.length) && (await resolves(ctx, api.fleet));
   },
 };
 
