@@ -1,6 +1,11 @@
 // The default memory limits on a machine with 8 GB: they hold a full cluster, and stop an API server that runs away.
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { openFleet } from '../../src/change/open-fleet.ts';
+import { connectKube } from '../../src/cluster/kube/connect.ts';
+import { silentContext } from '../../src/core/context.ts';
+import { readStoredKinds } from '../../src/diagnosis/gather/stored-kinds.ts';
+import { storedLines } from '../../src/diagnosis/reports/stored-kinds.ts';
 import { parseSpec } from '../../src/spec/load.ts';
 import { filling } from '../support/api-writer.ts';
 import { mustRun } from '../support/cli.ts';
@@ -9,6 +14,7 @@ import { createMany } from '../support/fill.ts';
 import { USUAL_PODS, upUsed } from '../support/used-cluster.ts';
 
 const FILE = clusterFile('e2e-memory');
+const SPEC = parseSpec(readFileSync(FILE, 'utf8'), FILE).spec;
 const RELEASES = 1_100;
 const RELEASE_BYTES = 700_000;
 const on = async (...args: readonly string[]) => (await mustRun(['-f', FILE, ...args])).stdout;
@@ -17,7 +23,7 @@ const pidsOf = (...programs: readonly string[]) => inside(programs.map((name) =>
 
 beforeAll(async () => {
   await on('down', '--yes');
-  await upUsed(on, parseSpec(readFileSync(FILE, 'utf8'), FILE).spec, USUAL_PODS);
+  await upUsed(on, SPEC, USUAL_PODS);
 });
 afterAll(() => on('down', '--yes'));
 
@@ -30,6 +36,24 @@ it('a used cluster raises no alarm, and has room', async () => {
     situations: [],
   });
   expect(await on('diagnose')).toContain('needs no recovery');
+});
+
+it('the largest kinds are named, with their namespaces', async () => {
+  const fleet = openFleet(silentContext(), SPEC);
+  const [first] = await readStoredKinds(await connectKube(silentContext(), fleet));
+  process.stdout.write(`${storedLines(first && [first])}\n`);
+  expect(first).toMatchObject({ resource: 'secrets', namespaces: { 0: { name: expect.stringMatching(/^team-/) } } });
+  expect(first?.bytes).toBeGreaterThan(50e6);
+});
+
+it('the API server has the metrics of the alerts about limits', async () => {
+  const metrics = await on('kubectl', 'get', '--raw', '/metrics');
+  for (const name of [
+    'go_gc_gomemlimit_bytes',
+    'clusterip_allocator_allocated_ips{cidr=',
+    'allocator_available_ips{cidr=',
+  ])
+    expect(metrics.includes(name), name).toBe(true);
 });
 
 /** Takes memory in the API server's cgroup until the kernel kills it. Prints the cgroup's peak in MiB. */

@@ -200,7 +200,9 @@ export function killNotes(
     .filter(([first]) => first.how === 'oom' && !isReported(first))
     .map((exits) => {
       const { command, kind, does } = afterKill(spec, observed, exits);
-      const text = `${exits[0].component} ran out of memory on ${exits[0].machine}, ${age(observed.takenAtMs - lastOf(exits))} ago. The command ${does}`;
+      const killed = `${exits[0].component} ran out of memory on ${exits[0].machine}, ${age(observed.takenAtMs - lastOf(exits))} ago`;
+      const stored = growsWithObjects(exits[0].component, 'memory') ? storedLines(reports.stored) : [];
+      const text = [killed, ...stored, `The command ${does}`].join('. ');
       return { id: 'limit-near', text, fix: command, fixKind: kind, more: 'docs/runbooks/replicas-failed.md' };
     });
 }
