@@ -12,6 +12,7 @@ import { mustRun } from '../support/cli.ts';
 import { clusterFile } from '../support/clusters.ts';
 import { createMany } from '../support/fill.ts';
 import { USUAL_PODS, upUsed } from '../support/used-cluster.ts';
+import { until } from '../support/wait.ts';
 
 const FILE = clusterFile('e2e-memory');
 const SPEC = parseSpec(readFileSync(FILE, 'utf8'), FILE).spec;
@@ -40,13 +41,18 @@ it('a used cluster raises no alarm, and has room', async () => {
 
 it('the largest kinds are named, with their namespaces', async () => {
   const fleet = openFleet(silentContext(), SPEC);
-  const [first] = await readStoredKinds(await connectKube(silentContext(), fleet));
-  process.stdout.write(`${storedLines(first && [first])}\n`);
-  expect(first).toMatchObject({ resource: 'secrets', namespaces: { 0: { name: expect.stringMatching(/^team-/) } } });
-  expect(first?.bytes).toBeGreaterThan(50e6);
+  const kube = await connectKube(silentContext(), fleet);
+  const estimated = async () => (await readStoredKinds(kube)).find(({ bytes }) => bytes !== undefined);
+  const first = await until('the API server has estimated sizes', estimated, { everyMs: 10_000 });
+  process.stdout.write(`${storedLines([first])}\n`);
+  expect(first.resource).toBe('secrets');
+  expect(first.namespaces[0]?.name).toMatch(/^team-/);
+  // A thousand release records of 70 KB.
+  expect(Math.round((first.bytes ?? 0) / 10e6)).toBe(7);
 });
 
 it('the API server has the metrics of the alerts about limits', async () => {
+  await on('kubectl', 'create', 'service', 'clusterip', 'counted', '--tcp=80');
   const metrics = await on('kubectl', 'get', '--raw', '/metrics');
   for (const name of [
     'go_gc_gomemlimit_bytes',

@@ -23,7 +23,7 @@ export async function readStoredKinds(kube: KubeClient): Promise<readonly Stored
   return escapeControlCharacters(await Promise.all(kinds));
 }
 
-/** API servers estimate the size of objects since v1.34. Without that, the most numerous kind comes first. */
+/** API servers estimate each kind's total size since v1.34, a minute after their start. Without that, the most numerous kind comes first. */
 export function parseTotals(metrics: string): readonly Total[] {
   const valuesOf = (name: string) =>
     new Map(
@@ -38,7 +38,7 @@ export function parseTotals(metrics: string): readonly Total[] {
     .filter(([, objects]) => objects > 0)
     .map(([resource, objects]): Total => {
       const size = sizes.get(resource) ?? 0;
-      return { resource, objects, ...(size > 0 && { bytes: Math.round(objects * size) }) };
+      return { resource, objects, ...(size > 0 && { bytes: size }) };
     })
     .sort((a, b) => (b.bytes ?? 0) - (a.bytes ?? 0) || b.objects - a.objects);
 }

@@ -136,8 +136,8 @@ it("reads the API servers' totals, also of versions that know no sizes", () => {
   ]);
   const sizes = [
     'apiserver_resource_objects{group="apps",resource="deployments"} 70',
-    'apiserver_resource_size_estimate_bytes{group="apps",resource="deployments"} 1000',
-    'apiserver_resource_size_estimate_bytes{group="",resource="secrets"} 7e+05',
+    'apiserver_resource_size_estimate_bytes{group="apps",resource="deployments"} 70000',
+    'apiserver_resource_size_estimate_bytes{group="",resource="secrets"} 3.5e+06',
   ];
   expect(parseTotals([...old, ...sizes].join('\n'))).toEqual([
     { resource: 'secrets', objects: 5, bytes: 3_500_000 },
