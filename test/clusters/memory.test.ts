@@ -42,10 +42,12 @@ it('a used cluster raises no alarm, and has room', async () => {
 it('the largest kinds are named, with their namespaces', async () => {
   const fleet = openFleet(silentContext(), SPEC);
   const kube = await connectKube(silentContext(), fleet);
-  const estimated = async () => (await readStoredKinds(kube)).find(({ bytes }) => bytes !== undefined);
-  const first = await until('the API server has estimated sizes', estimated, { everyMs: 10_000 });
+  const estimated = async () => {
+    const [largest] = await readStoredKinds(kube);
+    return largest?.resource === 'secrets' && largest;
+  };
+  const first = await until('the API server has estimated the Secrets', estimated, { everyMs: 10_000 });
   process.stdout.write(`${storedLines([first])}\n`);
-  expect(first.resource).toBe('secrets');
   expect(first.namespaces[0]?.name).toMatch(/^team-/);
   // A thousand release records of 70 KB.
   expect(Math.round((first.bytes ?? 0) / 10e6)).toBe(7);

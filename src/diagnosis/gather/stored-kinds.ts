@@ -8,6 +8,7 @@ import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import type { StoredKind } from '../reports/types.ts';
 
 const KINDS = 3;
+const NUMEROUS = 500;
 const NAMESPACES = 3;
 const PAGE = 1_000;
 /** Of each kind. */
@@ -18,7 +19,10 @@ type Total = Pick<StoredKind, 'resource' | 'objects' | 'bytes'>;
 /** The largest kinds first. Throws the errors of KubeClient. */
 export async function readStoredKinds(kube: KubeClient): Promise<readonly StoredKind[]> {
   const { text } = await kube.send('read the metrics', '/metrics', { headers: { accept: 'text/plain' } });
-  const largest = parseTotals(text).slice(0, KINDS);
+  const totals = parseTotals(text);
+  // Estimates arrive one by one after a start, so a kind without one may be the largest.
+  const unsized = totals.filter(({ bytes, objects }) => bytes === undefined && objects >= NUMEROUS);
+  const largest = [...new Set([...totals.slice(0, KINDS), ...unsized.slice(0, KINDS)])];
   const kinds = largest.map(async (total) => ({ ...total, ...(await byNamespace(kube, total.resource)) }));
   return escapeControlCharacters(await Promise.all(kinds));
 }
