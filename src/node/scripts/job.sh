@@ -39,7 +39,7 @@ await_lock() {
       if is_interruptible && [ $patience -le 0 ]; then
         case $ahead in *retry/*) ;; *) return 0 ;; esac
       fi
-      [ -n "$said" ] || echo "waiting for $(echo "$ahead" | cut -d / -f 2 | paste -sd ' ')"
+      [ -n "$said" ] || echo "waiting for $(printf %s "$ahead" | cut -d / -f 2 | paste -sd ' ')"
       said=yes
     fi
     sleep 2
