@@ -5,8 +5,9 @@ import type { Context } from '../../core/context.ts';
 import { amended, hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { firstLine } from '../../core/text.ts';
-import { throwIfAborted } from '../../core/wait.ts';
-import { withRuntime } from '../../machines/cri.ts';
+import { scaled } from '../../core/time-factor.ts';
+import { sleep, throwIfAborted } from '../../core/wait.ts';
+import { type CallRuntime, withRuntime } from '../../machines/cri.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { CONTAINERD_SOCKET } from '../../node/paths.ts';
 import { isNode } from '../../spec/types.ts';
@@ -132,6 +133,21 @@ function tiersIn(nodes: readonly NodePods[]): (node: NodePods, pod: RunningPod) 
     });
 }
 
+const LOOKS = 20;
+
+/** A container that has exited by itself, as in its preStop hook, is listed as running for a moment longer. */
+async function stillRunning(
+  ctx: Context,
+  call: CallRuntime,
+  stays: (uid: string) => boolean,
+): Promise<readonly RunningPod[]> {
+  for (let look = 1; ; look++) {
+    const left = (await listRunningPods(call)).filter(({ uid }) => !stays(uid));
+    if (left.length === 0 || look === LOOKS) return left;
+    await sleep(scaled(250), ctx);
+  }
+}
+
 async function stopOn(ctx: Context, node: NodePods, pods: readonly RunningPod[], stays: (uid: string) => boolean) {
   const { machine, socket } = node;
   try {
@@ -139,7 +155,7 @@ async function stopOn(ctx: Context, node: NodePods, pods: readonly RunningPod[],
       await withRuntime(ctx, machine, socket, async (call) => {
         for (const pod of pods) ctx.emit('note', { text: `stopping ${describePod(pod, node.node)}` });
         await mapLimit(pods, pods.length, (pod) => stopPod(ctx, machine, call, pod));
-        const left = (await listRunningPods(call)).filter(({ uid }) => !stays(uid));
+        const left = await stillRunning(ctx, call, stays);
         if (left.length > 0) throw new QuorateError('COMMAND_FAILED', `still running: ${left.map(podName).join(', ')}`);
       });
     await releaseMounts(ctx, machine, unusedMounts(node, stays));
