@@ -27,7 +27,7 @@ export async function readStoredKinds(kube: KubeClient): Promise<readonly Stored
   return escapeControlCharacters(await Promise.all(kinds));
 }
 
-/** API servers estimate each kind's total size since v1.34, a minute after their start. Without that, the most numerous kind comes first. */
+/** Sizes are totals, from v1.34 on and a minute after the start. Without them, the most numerous kind comes first. */
 export function parseTotals(metrics: string): readonly Total[] {
   const valuesOf = (name: string) =>
     new Map(
