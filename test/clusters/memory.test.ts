@@ -12,7 +12,6 @@ import { mustRun } from '../support/cli.ts';
 import { clusterFile } from '../support/clusters.ts';
 import { createMany } from '../support/fill.ts';
 import { USUAL_PODS, upUsed } from '../support/used-cluster.ts';
-import { until } from '../support/wait.ts';
 
 const FILE = clusterFile('e2e-memory');
 const SPEC = parseSpec(readFileSync(FILE, 'utf8'), FILE).spec;
@@ -42,15 +41,9 @@ it('a used cluster raises no alarm, and has room', async () => {
 it('the largest kinds are named, with their namespaces', async () => {
   const fleet = openFleet(silentContext(), SPEC);
   const kube = await connectKube(silentContext(), fleet);
-  const estimated = async () => {
-    const [largest] = await readStoredKinds(kube);
-    return largest?.resource === 'secrets' && largest;
-  };
-  const first = await until('the API server has estimated the Secrets', estimated, { everyMs: 10_000 });
-  process.stdout.write(`${storedLines([first])}\n`);
-  expect(first.namespaces[0]?.name).toMatch(/^team-/);
-  // A thousand release records of 70 KB.
-  expect(Math.round((first.bytes ?? 0) / 10e6)).toBe(7);
+  const lines = storedLines(await readStoredKinds(kube));
+  process.stdout.write(`${lines.join('\n')}\n`);
+  expect(lines).toContainEqual(expect.stringMatching(/^secrets: .*1,?0\d\d objects; most are in team-\d+ \(50\)/));
 });
 
 it('the API server has the metrics of the alerts about limits', async () => {

@@ -20,9 +20,9 @@ type Total = Pick<StoredKind, 'resource' | 'objects' | 'bytes'>;
 export async function readStoredKinds(kube: KubeClient): Promise<readonly StoredKind[]> {
   const { text } = await kube.send('read the metrics', '/metrics', { headers: { accept: 'text/plain' } });
   const totals = parseTotals(text);
-  // Estimates arrive one by one after a start, so a kind without one may be the largest.
-  const unsized = totals.filter(({ bytes, objects }) => bytes === undefined && objects >= NUMEROUS);
-  const largest = [...new Set([...totals.slice(0, KINDS), ...unsized.slice(0, KINDS)])];
+  // An API server can lack the estimate of any kind, also of the largest.
+  const unsized = totals.slice(KINDS).filter(({ bytes, objects }) => bytes === undefined && objects >= NUMEROUS);
+  const largest = [...totals.slice(0, KINDS), ...unsized.slice(0, KINDS)];
   const kinds = largest.map(async (total) => ({ ...total, ...(await byNamespace(kube, total.resource)) }));
   return escapeControlCharacters(await Promise.all(kinds));
 }
