@@ -74,8 +74,8 @@ interface RangeResponse {
 
 async function* keysBelow(ctx: Context, member: Machine, prefix: string, consistency: string) {
   // A member that has restarted without a quorum accepts the connection and never responds.
-  const patience = consistency === 's' ? [] : [LARGE_REQUEST_FLAG];
-  const flags = [`--limit=${PAGE}`, `--consistency=${consistency}`, ...patience, '-w', 'json'];
+  const timeoutFlags = consistency === 's' ? [] : [LARGE_REQUEST_FLAG];
+  const flags = [`--limit=${PAGE}`, `--consistency=${consistency}`, ...timeoutFlags, '-w', 'json'];
   // `0` follows the slash, and no name has a space.
   const end = `${prefix.slice(0, -1)}0`;
   for (let from: string | undefined = prefix; from !== undefined; ) {

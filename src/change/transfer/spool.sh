@@ -30,12 +30,12 @@ case $action in
   # BYTES OWN SENDER. The port takes one connection from one address, and sends nothing.
   receive)
     make_directory
-    listen="TCP4-LISTEN:$TRANSFER_PORT,bind=$4,range=$5/32,reuseaddr,accept-timeout=$PATIENCE,readbytes=$3"
-    socat -d -d -u -b 65536 -T "$PATIENCE" "$listen" "OPEN:$file.part,creat,trunc"
+    listen="TCP4-LISTEN:$TRANSFER_PORT,bind=$4,range=$5/32,reuseaddr,accept-timeout=$IDLE_TIMEOUT_SECONDS,readbytes=$3"
+    socat -d -d -u -b 65536 -T "$IDLE_TIMEOUT_SECONDS" "$listen" "OPEN:$file.part,creat,trunc"
     verify "$file.part"
     mv -f "$file.part" "$file" ;;
   # OWN RECEIVER
-  send) exec socat -u -b 65536 -T "$PATIENCE" "OPEN:$file" "TCP4:$4:$TRANSFER_PORT,bind=$3,connect-timeout=$CONNECT_SECONDS" ;;
+  send) exec socat -u -b 65536 -T "$IDLE_TIMEOUT_SECONDS" "OPEN:$file" "TCP4:$4:$TRANSFER_PORT,bind=$3,connect-timeout=$CONNECT_SECONDS" ;;
   # gzip|plain keep|remove COMMAND...: the command reads the content. A power cut may have damaged the file.
   feed)
     format=$3 afterwards=$4

@@ -30,14 +30,14 @@ export interface Spool {
 
 const DAMAGED = 65;
 /** After this long without a connection or data, the port closes by itself. */
-const PATIENCE_MS = 30_000;
+const IDLE_TIMEOUT_MS = 30_000;
 const CONNECT_MS = 3_000;
 /** Transfers share the link. */
 const LONG = { timeoutMs: 3 * UPLOAD_DEADLINE_MS };
 
 function spool(...args: readonly (string | number)[]): readonly string[] {
   const seconds = {
-    PATIENCE: Math.ceil(scaled(PATIENCE_MS) / 1000),
+    IDLE_TIMEOUT_SECONDS: Math.ceil(scaled(IDLE_TIMEOUT_MS) / 1000),
     CONNECT_SECONDS: Math.ceil(scaled(CONNECT_MS) / 1000),
   };
   return ['sh', '-c', renderScript(script, { DAMAGED, TRANSFER_PORT, ...seconds }), 'spool', ...args.map(String)];

@@ -26,9 +26,9 @@ begin() {
 
 # Without etcd, the job runs anyway: a backup or a renewal matters most then.
 await_lock() {
-  patience=0 failures=0 said=
+  seconds_left=0 failures=0 said=
   # Not TRIGGER_UNIT, which the systemd of Ubuntu 22.04 does not set.
-  [ "$(unit_property SubState timer)" != running ] || patience=$((300 * TIME_FACTOR))
+  [ "$(unit_property SubState timer)" != running ] || seconds_left=$((300 * TIME_FACTOR))
   while ! is_retry; do
     if ! enqueue run; then
       failures=$((failures + 1))
@@ -36,14 +36,14 @@ await_lock() {
     else
       failures=0
       [ -n "$ahead" ] || return 0
-      if is_interruptible && [ $patience -le 0 ]; then
+      if is_interruptible && [ $seconds_left -le 0 ]; then
         case $ahead in *retry/*) ;; *) return 0 ;; esac
       fi
       [ -n "$said" ] || echo "waiting for $(printf %s "$ahead" | cut -d / -f 2 | paste -sd ' ')"
       said=yes
     fi
     sleep 2
-    patience=$((patience - 2))
+    seconds_left=$((seconds_left - 2))
   done
 }
 
