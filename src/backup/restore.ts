@@ -40,6 +40,7 @@ import { replaceOldAddresses, restartMovedPods } from './restore/addresses.ts';
 import { compareData, restoreMembers } from './restore/etcd.ts';
 import { fenceControlPlanes, newRevision } from './restore/fence.ts';
 import { rewindPhases } from './restore/rewind.ts';
+import { withStageOfRestore } from './restore/stage.ts';
 import { apiReadyTime, resumeNodes, startApiServers, verifyRestore } from './restore/start.ts';
 import { planKubeadmRestore } from './restore-kubeadm/plan.ts';
 
@@ -87,7 +88,9 @@ export async function restoreBackup(
       const { plan, notes } = own ?? (await planKubeadmRestore(ctx, fleet, observed, backup, etcdToken, keys.bundle));
       const archivedFile = Buffer.from(backup.files.get(CLUSTER_ENTRY) ?? new Uint8Array()).toString();
       const archived = { runc: valueAt(archivedFile, ['spec', 'versions', 'runc']) };
-      const cluster = await withDefaultRunc(ctx, { fleet, observed }, { ...options, archived });
+      const staged = await withStageOfRestore(spec, observed, backup);
+      const whole = staged === spec ? fleet : openFleet(ctx, staged, options);
+      const cluster = await withDefaultRunc(ctx, { fleet: whole, observed }, { ...options, archived });
       const { report, results } = await apply(cluster, plan);
       const restoredRevision = newRevision(backup, results);
       return {

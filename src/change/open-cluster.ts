@@ -1,7 +1,6 @@
 // Opens the machines of a specification, and observes their cluster.
 
 import { lacksEtcdctl } from '../cluster/etcd/etcdctl.ts';
-import { withPreviousNetwork } from '../cluster/observe/former-network.ts';
 import { leavingMachines } from '../cluster/observe/leaving.ts';
 import { type ObserveOptions, observe } from '../cluster/observe/observe.ts';
 import { hasFailedRead, isFailingOver, isStarting, type Observation, whyUnread } from '../cluster/observe/observed.ts';
@@ -15,6 +14,7 @@ import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { observeAfterBoot } from './await-boot.ts';
 import { withDefaultRunc } from './default-runc.ts';
 import { type FleetOptions, openFleet } from './open-fleet.ts';
+import { specInCluster } from './upgrade-stage/find.ts';
 
 /** An API server that has just lost its etcd member is ready but cannot be read for some seconds. */
 const READ_DEADLINE_MS = 60_000;
@@ -50,7 +50,7 @@ export interface OpenCluster {
 }
 
 /**
- * Observes the cluster, including machines that will leave it and a former pod network that some nodes still run.
+ * Observes the cluster, including machines that will leave it, a former pod network and the stage of an upgrade.
  * `inspections`: extra checks beyond the machines' facts.
  */
 export async function openCluster(
@@ -62,7 +62,7 @@ export async function openCluster(
   const fleet = openFleet(ctx, spec, options);
   const observed = await observeWithRetries(ctx, fleet, inspections, options.nextBoot);
   const leaving = leavingMachines(spec, observed);
-  const found = withPreviousNetwork(spec, observed);
+  const found = specInCluster(spec, observed);
   if (leaving.length === 0 && found === spec) return withDefaultRunc(ctx, { fleet, observed }, options);
   const whole = openFleet(ctx, found, { ...options, leaving });
   const seen = leaving.length === 0 ? observed : await observeWithRetries(ctx, whole, inspections, options.nextBoot);

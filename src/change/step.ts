@@ -58,6 +58,8 @@ interface PhaseOf<T, O> {
   readonly startsApi?: true;
   /** Its steps may issue certificates, which begin at this host's time. */
   readonly issuesCertificates?: true;
+  /** Its steps are long and disrupt nothing, so they wait while this host reaches no machine. */
+  readonly waitsForLink?: true;
   /** Why something else that it needs could not be read. */
   readonly lacks?: (observed: Observation) => string | undefined;
   /** The machine that the phase removes. It may come back with another address. */

@@ -9,6 +9,7 @@ import type { FleetOptions } from './open-fleet.ts';
 import { UP_PHASES } from './phases/index.ts';
 import { rebalanceOnRequest } from './phases/rebalance-workloads.ts';
 import { planRestore, type RestoreRequest } from './phases/restore-objects.ts';
+import type { Phase } from './step.ts';
 import { nodesWithUnbundledPlugins, withoutPluginSteps } from './unbundled-plugins.ts';
 
 /** What `up` does only on request. */
@@ -17,6 +18,8 @@ export interface UpRequest {
   readonly restore?: RestoreRequest;
   /** Also spreads the workloads that this run has not crowded. */
   readonly rebalance?: boolean;
+  /** Before all other phases. */
+  readonly first?: readonly Phase[];
 }
 
 /** Hosts at new addresses come first, in a plan of their own: to other phases they would look broken. */
@@ -30,13 +33,13 @@ export const MOVE_PLAN: ChangePlan = {
 export async function upPlan(
   ctx: Context,
   cluster: OpenCluster,
-  { restore, rebalance, bundle }: UpRequest & Pick<FleetOptions, 'bundle'> = {},
+  { restore, rebalance, first = [], bundle }: UpRequest & Pick<FleetOptions, 'bundle'> = {},
 ): Promise<ChangePlan> {
   if (findMove(cluster.fleet.spec, cluster.observed) !== undefined) return MOVE_PLAN;
   const restoring = restore && (await planRestore(ctx, cluster, restore));
   const rest = withoutPluginSteps(UP_PHASES.rest, await nodesWithUnbundledPlugins(ctx, cluster, bundle));
   return {
-    phases: [...UP_PHASES.phases, ...(restoring ? [restoring.first] : [])],
+    phases: [...first, ...UP_PHASES.phases, ...(restoring ? [restoring.first] : [])],
     expected: (seen) => (restoring ? restoring.expected(UP_PHASES.expected(seen)) : UP_PHASES.expected(seen)),
     rest: [...rest, ...(restoring ? [restoring.last] : []), ...(rebalance ? [rebalanceOnRequest] : [])],
   };

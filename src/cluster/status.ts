@@ -3,6 +3,7 @@ import { ifPresent, isPresent } from '../core/reading.ts';
 import type { PowerState } from '../machines/machine.ts';
 import type { RehearsalState, SuccessfulBackup } from '../node/facts.ts';
 import { daysLeftByPath } from '../pki/inspect.ts';
+import type { HeldWorkers } from '../spec/held-workers.ts';
 import { type ClusterSpec, controlPlanes, isNode, loadBalancers, type Role } from '../spec/types.ts';
 import { ownersEndpoint } from './failover/owners-endpoint.ts';
 import { type Tolerance, toleranceOf } from './failover/tolerance.ts';
@@ -23,6 +24,8 @@ export interface StatusReport {
   readonly cluster: string;
   /** The API servers' version; if none responds, the version in cluster.yaml. */
   readonly kubernetesVersion: string;
+  /** Between the stages of an upgrade. */
+  readonly heldWorkers?: HeldWorkers;
   readonly endpoint: {
     readonly url: string;
     /** A DNS name for the virtual IP. */
@@ -127,9 +130,11 @@ export function statusReport(spec: ClusterSpec, observed: Observation): StatusRe
     ...versionOf(observed, name),
   }));
   const unread = spec.machines.flatMap(({ name }) => (observed.machines[name]?.facts === undefined ? [name] : []));
+  const heldWorkers = ifPresent(observed.kube)?.record?.heldWorkers;
   return {
     cluster: spec.name,
     kubernetesVersion: ifPresent(observed.kube)?.version ?? spec.kubernetesVersion,
+    ...(heldWorkers && { heldWorkers }),
     endpoint: {
       url: spec.endpoint.url,
       name: spec.endpoint.name,

@@ -3,6 +3,7 @@
 
 import * as z from 'zod';
 import { withoutEviction } from '../spec/eviction.ts';
+import { type HeldWorkers, heldWorkersOf } from '../spec/held-workers.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { MAX_CLUSTERS_KEY } from '../spec/upstream/cilium.ts';
 import { isOlder } from '../spec/versions.ts';
@@ -26,8 +27,10 @@ const machine = z.looseObject({
 });
 
 const record = z.object({
-  /** The version that every machine has reached. */
+  /** The version that every machine has reached, except held workers. */
   kubernetesVersion: z.string(),
+  /** Between the stages of an upgrade: the version that each of these workers stays at. */
+  heldWorkers: z.record(z.string(), z.string()).readonly().optional(),
   /** Always older: what `quorate upgrade --rollback` returns to. */
   previousVersion: z.string().optional(),
   /** An unfinished upgrade. */
@@ -104,7 +107,7 @@ export function recordAfterChange(
   const former = before?.kubernetesVersion === kubernetesVersion ? before.previousVersion : before?.kubernetesVersion;
   // --rollback never goes to a newer version.
   const previous = former !== undefined && isOlder(former, kubernetesVersion) ? former : undefined;
-  return {
+  const after = {
     kubernetesVersion,
     ...(previous === undefined ? {} : { previousVersion: previous }),
     etcdTopology: spec.etcd.topology,
@@ -113,6 +116,11 @@ export function recordAfterChange(
     ...(vxlanPort === undefined ? {} : { vxlanPort }),
     machines: [...spec.machines, ...stays],
   };
+  return withHeldWorkers(after, heldWorkersOf(spec, after.machines));
+}
+
+export function withHeldWorkers({ heldWorkers, ...rest }: ClusterRecord, held: HeldWorkers | undefined): ClusterRecord {
+  return held === undefined ? rest : { ...rest, heldWorkers: held };
 }
 
 function finishedNetwork(
@@ -151,11 +159,12 @@ export function recordBeforeChange(
     return { ...withoutEviction(entry), labels, taints, ...(eviction && { eviction }) };
   });
   const { upgradingTo, rollingBackTo, upgradingSince, ...rest } = before;
-  return {
+  const during = {
     ...rest,
     ...upgradeProgress(spec.kubernetesVersion, before, nowMs),
     machines: [...machines, ...known.values()],
   };
+  return withHeldWorkers(during, heldWorkersOf(spec, during.machines));
 }
 
 type UpgradeProgress = Pick<ClusterRecord, 'upgradingTo' | 'rollingBackTo' | 'upgradingSince'>;

@@ -6,6 +6,7 @@ import type { ApplicationSettings } from './applications.ts';
 import type { AddonEntry } from './charts.ts';
 import type { ComponentSettings, ConfigFields, ExtraArgs } from './component-settings.ts';
 import type { FencingSpec } from './fencing.ts';
+import type { UpgradeStage } from './held-workers.ts';
 import type { HostSettings } from './host-settings.ts';
 import type { PinnedVersions } from './pinned-versions.ts';
 import type { RollingUpdate } from './rolling-update.ts';
@@ -245,6 +246,7 @@ export interface ClusterSpec extends HostSettings, ComponentSettings, Applicatio
   readonly adopted?: Adoption;
   /** With the v: v1.36.3. */
   readonly kubernetesVersion: string;
+  readonly stage?: UpgradeStage;
   readonly versions?: PinnedVersions;
   readonly endpoint: Endpoint;
   /** Absent if there is none. Their hosts are among certSANs. */

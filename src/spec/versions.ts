@@ -19,7 +19,7 @@ export interface VersionVerdict {
 }
 
 /** Minor versions between a kubelet and a newer API server, since Kubernetes 1.28. */
-const KUBELET_SKEW = 3;
+export const KUBELET_SKEW = 3;
 
 const PATTERN = /^v?(\d+)\.(\d+)\.(\d+)(?:-([0-9A-Za-z.-]+))?(?:\+[0-9A-Za-z.-]+)?$/;
 
@@ -52,6 +52,11 @@ export function isOlder(a: string, b: string): boolean {
   return left !== undefined && right !== undefined && compareVersions(left, right) < 0;
 }
 
+/** False if either string is not a version. */
+export function isOlderMinor(a: string, b: string): boolean {
+  return isOlder(a, b) && parseVersion(a)?.minor !== parseVersion(b)?.minor;
+}
+
 function comparePrerelease(a: string | undefined, b: string | undefined): number {
   if (a === b) return 0;
   // A release is newer than its candidates.
@@ -82,6 +87,12 @@ export function kubeletSkew(kubelet: Version, apiServer: Version): VersionVerdic
   const older = `${pair}: ${count(distance, 'minor version')} older, at most ${KUBELET_SKEW} allowed`;
   if (distance > KUBELET_SKEW) return no(`${older}; upgrade it first`);
   return yes(distance === 0 ? `${pair}: same minor version` : older);
+}
+
+/** False if either string is not a version. */
+export function isWithinSkew(kubelet: string, apiServer: string): boolean {
+  const [left, right] = [parseVersion(kubelet), parseVersion(apiServer)];
+  return left !== undefined && right !== undefined && kubeletSkew(left, right).ok;
 }
 
 /** Allows only upgrades, one minor version at a time. */

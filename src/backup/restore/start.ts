@@ -1,5 +1,6 @@
 // The last part of a restore: starts the API servers, restarts everything on nodes that has seen the old state, and
 // checks that none of the old state is left.
+
 import { isCurrent } from '../../change/endpoint/addresses.ts';
 import { managedFilesStep } from '../../change/files/managed-files.ts';
 import { fileGroupInput, startupFileGroup } from '../../change/files/node-groups.ts';
@@ -8,6 +9,7 @@ import { forgetRevisionsSteps } from '../../change/rewind/phases.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../../change/step.ts';
 import { balancerSteps } from '../../change/steps/load-balancers.ts';
 import type { Toolbox } from '../../change/toolbox.ts';
+import { recordStageStep } from '../../change/upgrade-stage/record.ts';
 import { databaseDeadlineMs } from '../../cluster/etcd/deadline.ts';
 import { parseClusterConfiguration } from '../../cluster/kube/cluster-configuration.ts';
 import { connectTo, readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
@@ -97,6 +99,7 @@ export function resumeNodes(source: Pick<RestoreSource, 'meta'>): Phase {
     title: 'Restart the node components',
     plan: (spec, observed, results = []) => [
       ...(isOurs(spec, 'host') ? [REMOVE_OLD_NODES] : []),
+      ...(spec.stage?.isChosen ? [recordStageStep(spec, 'the backup may be from another stage of the upgrade')] : []),
       ...forgetRevisionsSteps(spec, observed, JSON.stringify({ revision: newRevision(source, results) })),
     ],
   };

@@ -1,18 +1,19 @@
 // Runs phase after phase. Each is planned again from fresh observations just before it runs.
 
-import { withPreviousNetwork } from '../../cluster/observe/former-network.ts';
 import { hasReadApi, isStarting, type Observation, whyUnread } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
-import { errorData, failureOutcome, messageOf, QuorateError, toQuorateError } from '../../core/errors.ts';
-import { sleep, throwIfAborted } from '../../core/wait.ts';
+import { errorData, failureOutcome, QuorateError } from '../../core/errors.ts';
+import { throwIfAborted } from '../../core/wait.ts';
 import { API_SERVER_MANIFEST } from '../../node/paths.ts';
 import { isPhaseDue, type Phase, type Step, whyUnplanned, withObserved } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
+import { specInCluster } from '../upgrade-stage/find.ts';
 import { checkQuorumGate } from './gate.ts';
 import { refuseImpossibleChanges } from './guard.ts';
 import { knownState } from './known-state.ts';
 import { Observer } from './observer.ts';
+import { retryConnection } from './retry-connection.ts';
 import { syncMachines } from './sync-machines.ts';
 
 export interface ApplyResult {
@@ -47,12 +48,6 @@ export interface ApplyOptions {
 export const stepKey = (phase: { readonly id: string }, step: { readonly id: string }): string =>
   `${phase.id} ${step.id}`;
 
-/** Connections break while a machine boots or an API server restarts. */
-const CONNECT_RETRIES = 2;
-/** Load balancers repeatedly drop connections to API servers that are slow after starting. */
-const API_RETRIES = 12;
-const RETRY_PAUSE_MS = 1_000;
-
 /** Throws the first failure once steps on other machines have ended. Calling it again resumes the run. */
 export async function applyPhases(
   ctx: Context,
@@ -72,7 +67,7 @@ export async function applyPhases(
   let [hasPassedOver, hasStarted] = [false, false];
   let guarded = initial;
   const plan = (phase: Phase) =>
-    withObserved(phase, observer.observed)?.plan(withPreviousNetwork(spec, observer.observed), results) ?? [];
+    withObserved(phase, observer.observed)?.plan(specInCluster(spec, observer.observed), results) ?? [];
   for (const [index, phase] of phases.entries()) {
     throwIfAborted(ctx);
     await observer.refresh(ctx, phase.needs === undefined ? 'machines' : 'all');
@@ -164,11 +159,13 @@ async function runLanes(ctx: Context, tools: Toolbox, phase: Phase, steps: reado
     gate = turn.catch(() => {});
     return turn;
   };
+  const machines = phase.waitsForLink ? tools.fleet.machines.map(({ name }) => tools.fleet.machine(name)) : [];
+  const overLink = machines.filter(({ isDistant }) => isDistant);
   const runLane = async (lane: string) => {
     for (const step of steps.filter((candidate) => candidate.lane === lane)) {
       if (failures.length > 0) return;
       try {
-        const result = await runStep(ctx, phase, step, () => throughGate(step));
+        const result = await runStep(ctx, phase, step, () => retryConnection(ctx, () => throughGate(step), overLink));
         if (result !== undefined) results.push(result);
       } catch (error) {
         failures.push(error);
@@ -188,26 +185,12 @@ async function runStep<T>(ctx: Context, phase: Phase, step: Step, run: () => Pro
   // Start timing after the event, so that consecutive steps do not overlap in the journal.
   const start = Date.now();
   try {
-    const result = await retryConnection(ctx, run);
+    const result = await run();
     ctx.emit('step.finished', { ...about, outcome: 'ok', durationMs: Date.now() - start });
     return result;
   } catch (error) {
     const outcome = failureOutcome(error);
     ctx.emit('step.finished', { ...about, outcome, durationMs: Date.now() - start, error: errorData(error) });
     throw error;
-  }
-}
-
-async function retryConnection<T>(ctx: Context, run: () => Promise<T>): Promise<T> {
-  for (let attempt = 0; ; attempt++) {
-    try {
-      return await run();
-    } catch (error) {
-      const { code, family } = toQuorateError(error);
-      const retries = code === 'API_UNREACHABLE' ? API_RETRIES : CONNECT_RETRIES;
-      if (family !== 'connect' || attempt >= retries) throw error;
-      ctx.emit('note', { text: `retrying: ${messageOf(error)}` });
-      await sleep(RETRY_PAUSE_MS, ctx);
-    }
   }
 }

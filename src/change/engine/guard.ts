@@ -22,6 +22,7 @@ import { compareVersions, kubeletSkew, parseVersion } from '../../spec/versions.
 import { refuseEndpointChange } from '../endpoint/guard.ts';
 import { refuseTaintedPromotions } from '../lifecycle/join.ts';
 import type { Phase } from '../step.ts';
+import { refuseBrokenStage } from '../upgrade-stage/guard.ts';
 import type { FieldChange } from './field-change.ts';
 import { adoptedNameChange, changesVersion } from './guard-adopted.ts';
 import { refuseSwappedHosts, refuseUnfinishedMove, refuseUnsafeMove } from './guard-move.ts';
@@ -66,6 +67,7 @@ export function refuseImpossibleChanges(spec: ClusterSpec, observed: Observation
   // The old endpoint has gone with the old addresses.
   if (!move?.isWhole) refuseEndpointChange(spec, known);
   refuseSkew(spec, known);
+  refuseBrokenStage(spec, known);
   if (move) refuseUncheckedFile(spec, observed, known);
   if (move || hasReadApi(observed)) return;
   // Other commands, such as `certs renew`, install no version, pod network or endpoint.
@@ -256,7 +258,7 @@ function refuseSkew(spec: ClusterSpec, observed: Observed): void {
   const verdict = versionChange(spec, observed);
   if (!verdict.ok) {
     const hint =
-      'set the running version in cluster.yaml; to return to older data, restore a backup of that version: quorate restore';
+      'set the running version in cluster.yaml; to take workers back: quorate upgrade --rollback --workers NAMES; to return to older data, restore a backup of that version: quorate restore';
     throw new QuorateError('VERSION_SKEW', verdict.reason, verdict.isBack ? { hint } : {});
   }
   if (isOurs(spec, 'control-plane') && changesVersion(spec, observed)) refuseEtcdJump(spec, observed);

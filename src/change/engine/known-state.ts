@@ -48,7 +48,7 @@ export function nodeVersion({ kube, stored, machines }: Observation, name: strin
   return stored?.formerVersions?.[name] ?? installedVersion(machines[name]?.facts);
 }
 
-function installedVersion(facts: MachineFacts | undefined): string | undefined {
+export function installedVersion(facts: MachineFacts | undefined): string | undefined {
   if (facts === undefined) return undefined;
   const { components, programs } = facts.layout;
   const stamped = ['kubelet', 'kubeadm'].map((name) => facts.binaries[`/usr/local/bin/${name}`]?.version);

@@ -1,18 +1,20 @@
 // The plan as data: what `quorate plan` prints are the steps that `quorate up` runs.
+
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
-import { withPreviousNetwork } from '../../cluster/observe/former-network.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { afterAction, describeQuorum, mayDisrupt } from '../../cluster/quorum.ts';
 import { clusterView } from '../../cluster/view.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { type HeldWorkers, heldWorkersOf } from '../../spec/held-workers.ts';
 import { type ClusterSpec, etcdMachines, publicUrl } from '../../spec/types.ts';
 import { PHASES } from '../phases/index.ts';
 import { incompletePlan } from '../plan-warnings.ts';
 import { isPhaseDue, type Phase, type Step, whyUnplanned, withObserved } from '../step.ts';
 import type { Disruption } from '../toolbox.ts';
+import { specInCluster } from '../upgrade-stage/find.ts';
 import type { AffectedVolume } from '../volumes/affected.ts';
 import { refuseImpossibleChanges } from './guard.ts';
 
@@ -32,7 +34,7 @@ export function makePlan(
   earlier: readonly Phase[] = [],
 ): PlannedPhase[] {
   refuseImpossibleChanges(wanted, observed, [...earlier, ...phases]);
-  const spec = withPreviousNetwork(wanted, observed);
+  const spec = specInCluster(wanted, observed);
   const isNew = clusterView(spec, observed).life === 'new';
   const planned: PlannedPhase[] = [];
   let seen = observed;
@@ -120,6 +122,8 @@ export interface PlanStep {
 export interface PlanReport {
   readonly cluster: string;
   readonly kubernetesVersion: string;
+  /** Between the stages of an upgrade. */
+  readonly heldWorkers?: HeldWorkers;
   readonly endpoint: string;
   /** `3 voters, quorum 2, tolerates 1 failure`. */
   readonly quorum: string;
@@ -156,9 +160,11 @@ export function planReport(spec: ClusterSpec, observed: Observation, planned: re
       ...(disruption === undefined ? {} : { quorum: countVotes(disruption) }),
     })),
   }));
+  const heldWorkers = heldWorkersOf(specInCluster(spec, observed));
   return {
     cluster: spec.name,
     kubernetesVersion: spec.kubernetesVersion,
+    ...(heldWorkers && { heldWorkers }),
     endpoint: publicUrl(spec.endpoint),
     quorum: describeQuorum(etcdMachines(spec).length),
     changes: phases.reduce((sum, { steps }) => sum + steps.length, 0),

@@ -12,6 +12,7 @@ import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/ty
 import { type JoinStage, joinSteps } from '../lifecycle/join.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
+import { STAGED_KUBEADM } from './apt.ts';
 import { checkJoins, refuseTwoMembers } from './check-joins.ts';
 import { readKubeadmConfig } from './config.ts';
 import { finishJoins, joinEtcd, prepareHost, startNode } from './join-steps.ts';
@@ -22,6 +23,7 @@ import { describeOwnersPods, ownersPods } from './owners-pods.ts';
 import { wasNode } from './promotion.ts';
 import { isUntainted, type Join } from './run-join.ts';
 import { failJoin } from './undo-join.ts';
+import { stageSoftware } from './upgrade-software.ts';
 
 /** A lost connection is no reason to undo a join. */
 const CONNECT_ATTEMPTS = 4;
@@ -58,9 +60,11 @@ const installOnNewHosts: Phase = {
 async function install(ctx: Context, tools: Toolbox, observed: Observed, machine: MachineSpec): Promise<void> {
   const { fleet } = tools;
   const facts = observed.machines[machine.name]?.facts;
-  if (facts === undefined || isJoining(facts) || isMember(observed, machine.name)) return;
-  const { model } = await joinOf(ctx, tools, observed, machine);
-  await installSoftware(ctx, fleet, machine.name, model, await planSoftware(ctx, fleet, machine.name, facts, model));
+  if (facts === undefined || isMember(observed, machine.name)) return;
+  const { model, kubeadm, version } = await joinOf(ctx, tools, observed, machine);
+  if (!isJoining(facts))
+    await installSoftware(ctx, fleet, machine.name, model, await planSoftware(ctx, fleet, machine.name, facts, model));
+  if (kubeadm === STAGED_KUBEADM) await stageSoftware(ctx, tools, machine.name, model.facts.layout, version);
 }
 
 const joinControlPlanes: Phase = {
@@ -176,6 +180,7 @@ async function joinOf(ctx: Context, tools: Toolbox, observed: Observed, machine:
   const { cluster } = await readKubeadmConfig(await tools.kube(ctx));
   const model = modelFor(tools.fleet.spec, observed, machine, cluster.kubernetesVersion);
   const facts = observed.machines[machine.name]?.facts;
+  const installed = facts?.layout.programs.kubeadm?.path ?? 'kubeadm';
   return {
     machine,
     model,
@@ -183,7 +188,8 @@ async function joinOf(ctx: Context, tools: Toolbox, observed: Observed, machine:
     isPromotion: isMember(observed, machine.name) || (await wasNode(ctx, tools.fleet.machine(machine.name), facts)),
     device: facts?.interface,
     pods: ownersPods(tools.fleet.spec, observed).all,
-    kubeadm: facts?.layout.programs.kubeadm?.path ?? 'kubeadm',
+    // A held worker has an older kubeadm, and only one of the cluster's version may join it.
+    kubeadm: model.version === cluster.kubernetesVersion ? installed : STAGED_KUBEADM,
     apiVersion: cluster.apiVersion,
     isUntainted: isUntainted(observed.kube?.nodes ?? [], model.machine.name),
   };

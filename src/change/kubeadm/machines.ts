@@ -9,6 +9,7 @@ import type { MachineFacts } from '../../node/facts.ts';
 import { hasJoined } from '../../node/joined.ts';
 import type { Layout } from '../../node/layout.ts';
 import { JOINING_PATH, UPGRADING_ETCD_PATH, UPGRADING_PATH } from '../../node/paths.ts';
+import { versionOn } from '../../spec/held-workers.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import { refuseTaintedPromotions } from '../lifecycle/join.ts';
 import { splitImage } from './differences.ts';
@@ -109,19 +110,26 @@ export function refuseBrokenJoins(spec: ClusterSpec, observed: Observed): void {
 export interface Model {
   readonly machine: MachineSpec;
   readonly facts: MachineFacts;
+  readonly version: string;
 }
 
-/** The node whose software and files a new one gets: Ready, of the same role, and at the version that kubeadm joins. */
-export function modelFor(spec: ClusterSpec, observed: Observed, { role, name }: MachineSpec, version: string): Model {
+/**
+ * The node whose software and files a new one gets: Ready, of the same role, and at the version that kubeadm joins. A
+ * held worker prefers a node at its own version. Without one, it goes back to that version after it has joined.
+ */
+export function modelFor(spec: ClusterSpec, observed: Observed, joining: MachineSpec, version: string): Model {
+  const { role, name } = joining;
+  const held = versionOn(spec, joining) === spec.kubernetesVersion ? undefined : versionOn(spec, joining);
   const arch = observed.machines[name]?.facts?.arch;
   const candidates = spec.machines.flatMap((machine) => {
     const facts = observed.machines[machine.name]?.facts;
     const node = findByName(observed.kube?.nodes, machine.name);
     if (facts === undefined || node === undefined || !isMember(observed, machine.name) || isUpgrading(facts)) return [];
     const runs = apiVersionOf(facts.layout);
-    if ((role === 'control-plane' && runs === undefined) || (runs ?? node.version) !== version) return [];
-    const rank = [node.ready, facts.arch === arch, machine.role === role].reduce((sum, is) => 2 * sum + Number(is), 0);
-    return [{ machine, facts, rank }];
+    const has = runs ?? node.version;
+    if ((role === 'control-plane' && runs === undefined) || (has !== version && has !== held)) return [];
+    const merits = [has === held, node.ready, facts.arch === arch, machine.role === role];
+    return [{ machine, facts, version: has, rank: merits.reduce((sum, is) => 2 * sum + Number(is), 0) }];
   });
   const [best] = candidates.sort((a, b) => b.rank - a.rank);
   if (best !== undefined) return best;

@@ -1,8 +1,10 @@
 // What a new minor version needs of etcd, of the hosts and of the owner's add-ons.
+
 import type { V1Node } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { flagOf } from '../../node/layout.ts';
+import { versionOn } from '../../spec/held-workers.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import { isOlder } from '../../spec/versions.ts';
 import { someOf } from '../endpoint/addresses.ts';
@@ -19,8 +21,8 @@ export function versionObstacles(
   observed: Observed,
   { cluster, kubelet }: KubeadmConfig,
 ): Obstacle[] {
-  const to = spec.kubernetesVersion;
-  const ofHosts = spec.machines.filter(isNode).flatMap(({ name }): Obstacle | [] => {
+  const ofHosts = spec.machines.filter(isNode).flatMap((machine): Obstacle | [] => {
+    const [name, to] = [machine.name, versionOn(spec, machine)];
     const facts = observed.machines[name]?.facts;
     const allowsV1 =
       String(flagOf(facts?.layout.components.kubelet, 'fail-cgroupv1') ?? kubelet.failCgroupV1) === 'false';

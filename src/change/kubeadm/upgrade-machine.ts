@@ -6,13 +6,15 @@ import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import type { Layout } from '../../node/layout.ts';
 import restartKubeletScript from '../../node/scripts/kubeadm/restart-kubelet.sh';
+import { versionOn } from '../../spec/held-workers.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
-import { isOlder } from '../../spec/versions.ts';
+import { isOlder, isOlderMinor } from '../../spec/versions.ts';
 import type { Attempt, Change } from '../lifecycle/backend.ts';
 import { rollBack } from '../lifecycle/change.ts';
 import { componentsOf } from '../lifecycle/out-of-service.ts';
 import { type HealthyState, waitUntilHealthy } from '../machine/await-node.ts';
 import { prepareEtcdVersion } from '../machine/etcd-version.ts';
+import { removeKubeletState, STATE_FILES } from '../own/kubelet-state.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { STAGED_KUBEADM } from './apt.ts';
@@ -45,7 +47,7 @@ export function pendingUpgrade(spec: ClusterSpec, observed: Observed, machine: M
   const { name } = machine;
   const { facts, node, member } = clusterView(spec, observed).machine(name);
   if (!isNode(machine) || !facts || !node || !isMember(observed, name)) return undefined;
-  const to = spec.kubernetesVersion;
+  const to = versionOn(spec, machine);
   const { layout } = facts;
   const versions = { kubelet: node.version, apiServer: apiVersionOf(layout), etcd: member?.status?.version };
   const { record } = observed.kube ?? {};
@@ -66,7 +68,7 @@ export function pendingUpgrade(spec: ClusterSpec, observed: Observed, machine: M
     prepare: async (ctx, tools) => {
       await awaitKubeadm(ctx, tools.fleet.machine(name));
       if (!isSaved(await readFormerState(ctx, tools.fleet.machine(name))))
-        await stageSoftware(ctx, tools, name, layout);
+        await stageSoftware(ctx, tools, name, layout, to);
       return { components: componentsOf(spec, machine).filter((one) => one !== 'etcd' || layout.member !== undefined) };
     },
     begin: async (ctx, tools) => {
@@ -84,7 +86,7 @@ export function pendingUpgrade(spec: ClusterSpec, observed: Observed, machine: M
       const undo = undoOf(ctx, tools, { machine, layout }, former);
       return {
         ...undo,
-        apply: isSaved(saved) ? undo.rollBack : () => upgrade(ctx, tools, { machine, layout }, former),
+        apply: isSaved(saved) ? undo.rollBack : () => upgrade(ctx, tools, { machine, layout }, former, to),
       };
     },
   };
@@ -122,17 +124,25 @@ function healthyAt({ machine, layout }: Host, kubelet: string | undefined): Heal
   return { machine: machine.name, kubelet, pods: pods.length === 0 ? undefined : Object.fromEntries(pods) };
 }
 
-async function upgrade(ctx: Context, tools: Toolbox, { machine, layout }: Host, former: FormerState): Promise<void> {
-  const version = tools.fleet.spec.kubernetesVersion;
+async function upgrade(
+  ctx: Context,
+  tools: Toolbox,
+  { machine, layout }: Host,
+  former: FormerState,
+  version: string,
+): Promise<void> {
   const host = tools.fleet.machine(machine.name);
   const hasPatches = (await readFiles(ctx, host, [PATCHES_DIR])).length > 0;
-  await runKubeadm(ctx, host, [STAGED_KUBEADM, ...upgradeArguments(machine, version, hasPatches)]);
+  // kubeadm must have the control plane's version, and what it has written also suits an older kubelet.
+  if (version === tools.fleet.spec.kubernetesVersion)
+    await runKubeadm(ctx, host, [STAGED_KUBEADM, ...upgradeArguments(machine, version, hasPatches)]);
   await restoreConfigMaps(
     ctx,
     tools,
     former.configMaps?.filter(({ name }) => name === 'coredns'),
   );
   await installVersion(ctx, host, layout, version, former.held);
+  if (isOlderMinor(version, former.kubelet ?? '')) await removeKubeletState(ctx, host, STATE_FILES);
   await host.exec(ctx, ['sh', '-c', restartKubeletScript, 'restart-kubelet']);
   await waitUntilHealthy(ctx, tools, healthyAt({ machine, layout }, version));
 }

@@ -77,9 +77,14 @@ function stagedPath(name: string): string {
 }
 
 /** Puts kubeadm, and the programs that are plain files, beside the installed ones. Throws KUBEADM_UNFIT. */
-export async function stageSoftware(ctx: Context, tools: Toolbox, name: string, layout: Layout): Promise<void> {
-  const { spec } = tools.fleet;
-  const version = spec.kubernetesVersion;
+export async function stageSoftware(
+  ctx: Context,
+  tools: Toolbox,
+  name: string,
+  layout: Layout,
+  version: string = tools.fleet.spec.kubernetesVersion,
+): Promise<void> {
+  const spec = { ...tools.fleet.spec, kubernetesVersion: version };
   const host = tools.fleet.machine(name);
   for (const program of programsOf(layout)) {
     const path = stagedPath(program.name);

@@ -7,6 +7,7 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import type { Layout } from '../../node/layout.ts';
+import { versionOn } from '../../spec/held-workers.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
 import { isOlder, withVPrefix } from '../../spec/versions.ts';
 import { inRollOrder, rollSteps } from '../lifecycle/roll.ts';
@@ -79,10 +80,10 @@ async function checkUpgrade(ctx: Context, tools: Toolbox, observed: Observed): P
   const what = `changing to ${spec.kubernetesVersion}`;
   refuseUnequal(await compareWithKubeadm(ctx, fleet, observed, await tools.kube(ctx)), what);
   const machines = (['control-plane', 'worker'] as const).flatMap((role) => outdatedMachines(spec, observed, role));
-  const obstacles = await mapLimit(machines, MACHINES_AT_ONCE, async ({ name, layout }) =>
-    isUpgrading(observed.machines[name]?.facts)
+  const obstacles = await mapLimit(machines, MACHINES_AT_ONCE, async (machine) =>
+    isUpgrading(observed.machines[machine.name]?.facts)
       ? []
-      : softwareObstacles(ctx, fleet.machine(name), layout, spec.kubernetesVersion),
+      : softwareObstacles(ctx, fleet.machine(machine.name), machine.layout, versionOn(spec, machine)),
   );
   const config = await readKubeadmConfig(await tools.kube(ctx));
   const appliesAddons = machines.some(({ role }) => role === 'control-plane');

@@ -1,11 +1,13 @@
 // Discards what Kubernetes and quorate can make again on a node. That happens in a boot without the kubelet, so no
 // container runs and no volume is mounted, whatever was broken. Every function is idempotent.
+
 import { requiredArtifacts } from '../../artifacts/catalog.ts';
 import { forArch } from '../../artifacts/platform.ts';
 import { abbreviateNames } from '../../cluster/health/condition.ts';
 import { readMachineFacts } from '../../cluster/observe/machine-facts.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
+import { findByName } from '../../core/per-object.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { bytes } from '../../core/terminal/format.ts';
 import { shellJoin } from '../../core/text.ts';
@@ -18,6 +20,7 @@ import type { MachineFacts } from '../../node/facts.ts';
 import { KUBELET_STATE } from '../../node/known-entries.ts';
 import { renderScript } from '../../node/script.ts';
 import repairNode from '../../node/scripts/repair-node.sh';
+import { specOn } from '../../spec/held-workers.ts';
 import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { StepDetail } from '../step.ts';
@@ -82,7 +85,8 @@ async function replaceDamagedBinaries(
   const sums = stdout.split('\n');
   const damaged = [...deletedBinaries, ...paths.filter((path) => !sums.includes(`${binaries[path]?.sha256}  ${path}`))];
   // Another version needs the order of an upgrade. An interrupted installation has recorded no checksum.
-  const replacements = requiredArtifacts(tools.fleet.spec)
+  const { spec } = tools.fleet;
+  const replacements = requiredArtifacts(specOn(spec, findByName(spec.machines, remote.name)))
     .filter((one) => one.kind === 'binary')
     .filter(({ installPath }) => damaged.includes(installPath))
     .filter(({ installPath, version }) => !binaries[installPath]?.sha256 || binaries[installPath].version === version);

@@ -14,6 +14,7 @@ import { kubelet } from '../../node/components/kubelet.ts';
 import { staticPods } from '../../node/components/static-pods.ts';
 import type { RenderedFile } from '../../node/file.ts';
 import { API_SERVER_MANIFEST, ETCD_MANIFEST, MANIFESTS_DIR } from '../../node/paths.ts';
+import { specOn } from '../../spec/held-workers.ts';
 import { parseVersion } from '../../spec/versions.ts';
 import { nodeVersion } from '../engine/known-state.ts';
 import { applyFileGroupDiff, type FileGroupDiff } from '../files/managed-files.ts';
@@ -50,9 +51,9 @@ export async function applyChange(
       // containerd asks runc about running containers when it starts, so a broken runc must be found before that.
       const hasNewRunc = isResumed || binaries.some(({ name }) => name === 'runc');
       if (hasNewRunc && (await isRunning(ctx, remote, 'containerd')))
-        await requireWorkingRuntime(ctx, remote, input.spec);
+        await requireWorkingRuntime(ctx, remote, specOn(input.spec, input.machine));
       await startWithCri(ctx, remote, input, () => applyFileGroupDiff(ctx, remote, work));
-      if (isResumed || binaries.length > 0) await requireWorkingRuntime(ctx, remote, input.spec);
+      if (isResumed || binaries.length > 0) await requireWorkingRuntime(ctx, remote, specOn(input.spec, input.machine));
     } else if (component === kubelet && staleState.length > 0) {
       await removeKubeletState(ctx, remote, staleState);
       await applyFileGroupDiff(ctx, remote, withRestart(work, kubelet.units ?? []));

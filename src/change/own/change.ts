@@ -11,6 +11,7 @@ import { isPresent } from '../../core/reading.ts';
 import { staticPodDigests } from '../../node/components/static-pods.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { ADMISSION_CONFIG_PATH, API_SERVER_MANIFEST, ETCD_MANIFEST, LAST_GOOD_MARK } from '../../node/paths.ts';
+import { specOn, versionOn } from '../../spec/held-workers.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { isOlder, parseVersion } from '../../spec/versions.ts';
 import { nodeVersion } from '../engine/known-state.ts';
@@ -115,7 +116,7 @@ interface Patch {
 /** The components that get another version while Kubernetes keeps its own. */
 function patchesOf({ spec, observed, machine }: FileGroupInput, { binaries }: MachineChange): readonly Patch[] {
   if (binaries.length === 0 || binaries.some(({ name }) => name.startsWith('kube'))) return [];
-  return componentStates(spec, observed, [machine]).flatMap(({ name, wanted: to, machines }) =>
+  return componentStates(specOn(spec, machine), observed, [machine]).flatMap(({ name, wanted: to, machines }) =>
     machines.flatMap(({ version: from }) => (from === to || !parseVersion(from) ? [] : { name, from, to })),
   );
 }
@@ -135,8 +136,8 @@ function titleOf(input: FileGroupInput, change: MachineChange): string {
   if (patches.length > 0) return `change ${patches.join(', ')}`;
   const from = nodeVersion(observed, machine.name);
   const isUpgrade = change.binaries.some(({ name }) => name === 'kubelet') && from !== undefined;
-  if (isUpgrade && from !== spec.kubernetesVersion)
-    return `change Kubernetes from ${from} to ${spec.kubernetesVersion}`;
+  const to = versionOn(spec, machine);
+  if (isUpgrade && from !== to) return `change Kubernetes from ${from} to ${to}`;
   return change.onlyPart ?? `apply ${change.details.length} ${change.details.length === 1 ? 'change' : 'changes'}`;
 }
 
@@ -208,7 +209,7 @@ function wantedState(spec: ClusterSpec, machine: MachineSpec, input: FileGroupIn
       ? { etcd: componentVersions(spec.kubernetesVersion, spec.versions).etcd.slice(1) }
       : {}),
     ...(pods ? { pods } : {}),
-    ...(isNode(machine) ? { kubelet: spec.kubernetesVersion } : {}),
+    ...(isNode(machine) ? { kubelet: versionOn(spec, machine) } : {}),
     ...networkState(input),
   };
 }

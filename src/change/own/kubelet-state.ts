@@ -1,11 +1,15 @@
 // Settings of the kubelet that need more than a restart. Its CPU and memory managers keep their assignments in files,
 // and it does not start with files of other settings (kubernetes.io, "Control CPU Management Policies on the Node").
+
 import { isDeepStrictEqual } from 'node:util';
 import { parseDocument } from 'yaml';
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { KUBELET_CONFIG_PATH, kubelet, kubeletConfiguration } from '../../node/components/kubelet.ts';
+import { versionOn } from '../../spec/held-workers.ts';
 import { ownValue } from '../../spec/values.ts';
+import { isOlderMinor } from '../../spec/versions.ts';
+import { nodeVersion } from '../engine/known-state.ts';
 import { textOf } from '../files/changed-lines.ts';
 import type { FileGroupInput } from '../files/node-groups.ts';
 import type { MachineChange } from './machine-change.ts';
@@ -68,7 +72,11 @@ export async function findKubeletReset(
   { parts, isResumed }: MachineChange,
 ): Promise<KubeletReset> {
   if (!parts.some(({ component }) => component === kubelet)) return { fields: [], files: [] };
-  return await readKubeletReset(ctx, remote, input, isResumed);
+  const reset = await readKubeletReset(ctx, remote, input, isResumed);
+  const { spec, observed, machine } = input;
+  // An older kubelet may not read the format of a newer one.
+  const goesBack = isOlderMinor(versionOn(spec, machine), nodeVersion(observed, machine.name) ?? '');
+  return goesBack ? { ...reset, files: STATE_FILES } : reset;
 }
 
 /** Reads the machine, because files and flags may have been changed by hand. */

@@ -18,6 +18,7 @@ import { refuseNewNames } from './company-cas.ts';
 export const prepareMachines: RepairPhase = {
   id: 'prepare-machines',
   issuesCertificates: true,
+  waitsForLink: true,
   title: 'Prepare the machines',
   // Firewalls admit the nodes that the API knows.
   needs: 'best-effort',

@@ -1,5 +1,6 @@
 // The images of a cluster on its nodes. They are pinned: the kubelet would delete unused ones from a disk that fills
 // up, and a node may not reach a registry when it needs them.
+
 import { allArtifacts, requiredArtifacts } from '../../artifacts/catalog.ts';
 import { compressedCopy } from '../../artifacts/compressed.ts';
 import { forArch } from '../../artifacts/platform.ts';
@@ -13,6 +14,7 @@ import { type MachineFacts, PINNED_LABEL } from '../../node/facts.ts';
 import { renderScript } from '../../node/script.ts';
 import gunzipIntoScript from '../../node/scripts/gunzip-into.sh';
 import labelImagesScript from '../../node/scripts/label-images.sh';
+import { specOn } from '../../spec/held-workers.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import type { Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
@@ -29,8 +31,16 @@ const MAX_MACHINES_FOR_PARALLEL_IMPORTS = 8;
 
 const STATIC_PODS = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'etcd'];
 
+/** The control plane's version decides the images of pods, and the machine's own version that of the sandbox. */
+function imagesOn(spec: ClusterSpec, machine: MachineSpec): ImageArtifact[] {
+  const images = requiredArtifacts(spec).filter(isImage);
+  const own = specOn(spec, machine);
+  const sandbox = (own === spec ? [] : requiredArtifacts(own).filter(isImage)).filter(({ name }) => name === 'pause');
+  return [...images, ...sandbox.filter((one) => !images.some(({ reference }) => reference === one.reference))];
+}
+
 export function wantedImages(spec: ClusterSpec, machine: MachineSpec): ImageArtifact[] {
-  const images = isNode(machine) ? requiredArtifacts(spec).filter(isImage) : [];
+  const images = isNode(machine) ? imagesOn(spec, machine) : [];
   return machine.role === 'worker' ? images.filter(({ name }) => !STATIC_PODS.includes(name)) : images;
 }
 
@@ -62,7 +72,7 @@ export function imageSteps(spec: ClusterSpec, machine: MachineSpec, facts: Machi
 /** Unpins quorate's unused images, such as those of the previous version, so that the kubelet may delete them. */
 export function unpinSteps(spec: ClusterSpec, machine: MachineSpec, { pinnedImages }: MachineFacts): Step[] {
   if (pinnedImages.length === 0 || !isNode(machine)) return [];
-  const wanted = requiredArtifacts(spec).flatMap((one) => (isImage(one) ? [one.reference] : []));
+  const wanted = imagesOn(spec, machine).map(({ reference }) => reference);
   const repository = (reference: string) => reference.slice(0, reference.lastIndexOf(':'));
   const known = allArtifacts(spec.kubernetesVersion).flatMap((one) => (isImage(one) ? [one.reference] : []));
   // Users pin other tags of general images such as busybox for their own workloads.

@@ -19,6 +19,7 @@ import { containerShutdown, stopTimeouts } from '../../node/components/shutdown.
 import { tcpTimeouts } from '../../node/components/tcp-timeouts.ts';
 import { volumeExpiry } from '../../node/components/volume-expiry.ts';
 import { BINARIES_STAMP, damagedBinaries, isUnitUnread, type MachineFacts } from '../../node/facts.ts';
+import { specOn } from '../../spec/held-workers.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { isNode } from '../../spec/types.ts';
 import { componentSteps, type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
@@ -119,7 +120,7 @@ export function lacksSoftware(spec: ClusterSpec, observed: Observation, machine:
 }
 
 export function missingBinaries(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts): BinaryArtifact[] {
-  return requiredArtifacts(spec)
+  return requiredArtifacts(specOn(spec, machine))
     .filter(isBinary)
     .filter(({ name, optionalFor }) => optionalFor === undefined && needsBinary(machine, name))
     .filter((binary) => !isInstalled(facts, binary));

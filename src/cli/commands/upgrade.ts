@@ -3,44 +3,49 @@ import { knownArchitectures } from '../../artifacts/architectures.ts';
 import { newestPatch } from '../../artifacts/releases/patches.ts';
 import { lookUpReleases, type UpstreamReleases } from '../../artifacts/releases/upstream.ts';
 import { rehearseUpgrade } from '../../backup/rehearse-upgrade.ts';
-import { rebalanceReportOf } from '../../change/applications/rebalance.ts';
-import type { ChangeOptions, ChangeReport } from '../../change/change-cluster.ts';
-import { knownRecord } from '../../change/engine/known-state.ts';
 import { reachedVersion, rollbackVersion } from '../../change/engine/version-change.ts';
-import { climbTo } from '../../change/kubeadm/climb.ts';
 import { openCluster } from '../../change/open-cluster.ts';
 import type { DriverOptions } from '../../change/open-fleet.ts';
+import type { WorkerChoice } from '../../change/upgrade-stage/choose.ts';
 import { hasReadApi, type Observation } from '../../cluster/observe/observed.ts';
 import { componentStates } from '../../cluster/pinnable-versions.ts';
+import { describeHeld, nextStageCommand } from '../../cluster/upgrade-stage.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { ifPresent, isPresent } from '../../core/reading.ts';
 import { type Column, renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
-import { rewriteKubernetesVersion } from '../../spec/edit.ts';
-import { specWithVersion } from '../../spec/load.ts';
-import { isOurs, requireLevel } from '../../spec/owners.ts';
+import type { HeldWorkers } from '../../spec/held-workers.ts';
+import { isOurs } from '../../spec/owners.ts';
 import { endOfLifeDate, isoDate, testedRelease, whyUnsupported } from '../../spec/releases.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { withVPrefix } from '../../spec/versions.ts';
 import { bundleFromFlags } from '../bundle/options.ts';
-import { changeResult, confirmPlan } from '../change.ts';
+import { changeResult, confirmPlan, renderChange } from '../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
-import { up } from '../operations/up.ts';
+import { type UpgradeResult, upgrade } from '../operations/upgrade.ts';
 import { type ComponentReport, componentLines } from '../screens/component-versions.ts';
 import { renderUpgradeRehearsal } from '../screens/upgrade-rehearsal.ts';
 import { type UpgradeTarget, upgradeTargets } from '../upgrade-targets.ts';
 import { BACKUP_API_OPTIONS, type BackupApiFlags, backupApiOptions } from './backup/shared.ts';
 
+const WORKER_FLAGS = ['workers', 'zone', 'selector'] as const;
+
+function workerOption(name: (typeof WORKER_FLAGS)[number], flags: string, description: string): Option {
+  return new Option(flags, description).conflicts(['rehearse', ...WORKER_FLAGS.filter((other) => other !== name)]);
+}
+
 export const command: CommandDefinition = {
   kind: 'Upgrade',
   description:
-    'Without options it shows the running versions and the releases available upstream. With --to it saves an encrypted backup, then upgrades the control planes one at a time, then the workers. Each machine must be healthy before the next one follows; if it does not recover, it is rolled back and the upgrade stops. An adopted cluster climbs through the minor versions in between. The new version is written into the cluster file. --rollback returns to the previous version, as long as nothing irreversible has happened.',
+    'Without options it shows the running versions and the releases available upstream. With --to it saves an encrypted backup, then upgrades the control planes one at a time, then the workers. Each machine must be healthy before the next one follows; if it does not recover, it is rolled back and the upgrade stops. An adopted cluster climbs through the minor versions in between. The new version is written into the cluster file. --rollback returns to the previous version, as long as nothing irreversible has happened. To upgrade in stages, choose the workers: the others keep their version until a later quorate upgrade.',
   examples: [
     ['quorate upgrade', 'show versions'],
     ['quorate upgrade --to v1.37.3 --rehearse', 'try it beside the cluster; exits with 8 if it would fail'],
     ['quorate upgrade --to v1.37.3', ''],
+    ['quorate upgrade --to v1.37.3 --workers w1', 'the control planes and one worker; the others wait'],
+    ['quorate upgrade --rollback --workers w1', 'take that worker back'],
     ['quorate upgrade --rollback', 'undo an upgrade that stopped half-way, or the last patch release'],
   ],
   takes: ['cluster', 'act'],
@@ -50,74 +55,20 @@ export const command: CommandDefinition = {
     new Option('--rehearse', 'with --to: only try the new version on your settings and a new backup').conflicts(
       'rollback',
     ),
+    new Option('--control-planes-only', 'upgrade no worker').conflicts(['rollback', 'rehearse', ...WORKER_FLAGS]),
+    workerOption('workers', '--workers <machines...>', 'of the workers, only these'),
+    workerOption('zone', '--zone <zones...>', 'of the workers, only those in these zones'),
+    workerOption('selector', '-l, --selector <labels>', 'of the workers, only those whose Node matches: pool=canary'),
     ...BACKUP_API_OPTIONS,
   ],
 };
 
-export interface UpgradeOptions extends ChangeOptions {
-  /** A version to upgrade to, or a rollback to the previous version. */
-  readonly to: string | 'previous';
-}
-
-/**
- * `quorate up` with another version of Kubernetes, which is also written into cluster.yaml. Throws VERSION_SKEW when
- * that version cannot be reached, API_UNREACHABLE when the previous version is unknown, and up's errors.
- */
-export async function upgrade(ctx: Context, spec: ClusterSpec, options: UpgradeOptions): Promise<ChangeReport> {
-  requireLevel(spec, 'manage', 'quorate upgrade');
-  const { to } = options;
-  const climbs = to !== 'previous' && !isOurs(spec, 'control-plane');
-  const stops = climbs ? await climbTo(ctx, await openCluster(ctx, spec, options), to) : [];
-  if (stops.length > 0)
-    ctx.emit('note', {
-      text: `one minor version at a time, each with a plan and a backup: ${[...stops, to].join(', ')}`,
-    });
-  const reports: ChangeReport[] = [];
-  for (const stop of stops) reports.push(await changeVersion(ctx, spec, { ...options, to: stop }));
-  const last = await changeVersion(ctx, spec, options);
-  const total = (field: 'changes' | 'durationMs') => reports.reduce((sum, one) => sum + one[field], last[field]);
-  return {
-    ...last,
-    ...rebalanceReportOf([...reports, last]),
-    changes: total('changes'),
-    durationMs: total('durationMs'),
-    phases: [...reports, last].flatMap(({ phases }) => phases),
-  };
-}
-
-async function changeVersion(ctx: Context, spec: ClusterSpec, options: UpgradeOptions): Promise<ChangeReport> {
-  const isRollback = options.to === 'previous';
-  const version = isRollback ? await previousVersion(ctx, spec, options) : options.to;
-  const writeVersion = async () => {
-    if (spec.file !== undefined) await rewriteKubernetesVersion(spec.file, version);
-  };
-  const confirm: ChangeOptions['confirm'] = async (plan) => {
-    await options.confirm?.(plan);
-    // Write the version before the first change, so that `quorate up` resumes a killed upgrade.
-    await writeVersion();
-  };
-  const verb = isRollback ? 'upgrade --rollback' : 'upgrade';
-  const report = await up(ctx, await specWithVersion(spec, version), { ...options, confirm }, verb);
-  // An empty plan skips the confirmation callback, but cluster.yaml may still name another version.
-  await writeVersion();
-  return report;
-}
-
-async function previousVersion(ctx: Context, spec: ClusterSpec, options: DriverOptions): Promise<string> {
-  const { observed } = await openCluster(ctx, spec, options);
-  const previous = rollbackVersion(knownRecord(observed));
-  if (previous !== undefined) return previous;
-  if (!isPresent(observed.kube) && observed.stored?.record === undefined)
-    throw new QuorateError('API_UNREACHABLE', 'no API server responds, so the previous version is unknown');
-  throw new QuorateError('VERSION_SKEW', `cluster ${spec.name} has no upgrade to roll back`, {
-    hint: 'see its versions: quorate upgrade',
-  });
-}
-
 export interface UpgradeReport {
   readonly cluster: string;
-  /** The version that every machine has reached; absent if it cannot be read. */
+  /** The version that every machine has reached, except held workers; absent if it cannot be read. */
   readonly version?: string;
+  /** Between the stages of an upgrade. */
+  readonly heldWorkers?: HeldWorkers;
   /** Why the version cannot be read. */
   readonly problem?: string;
   /** The version in cluster.yaml. */
@@ -159,6 +110,7 @@ export async function upgradeReport(
   return {
     cluster: spec.name,
     ...(version === undefined ? { problem: whyUnknown(observed) } : { version }),
+    ...(record?.heldWorkers === undefined ? {} : { heldWorkers: record.heldWorkers }),
     wanted: spec.kubernetesVersion,
     ...(record?.upgradingTo === undefined ? {} : { upgradingTo: record.upgradingTo }),
     ...(record?.rollingBackTo === undefined ? {} : { rollingBackTo: record.rollingBackTo }),
@@ -191,6 +143,26 @@ interface UpgradeFlags extends BackupApiFlags {
   readonly rehearse?: boolean;
   readonly to?: string;
   readonly rollback?: boolean;
+  readonly controlPlanesOnly?: boolean;
+  readonly workers?: readonly string[];
+  readonly zone?: readonly string[];
+  readonly selector?: string;
+}
+
+/** Undefined: all workers. An unset variable in a script must not choose all of them. Throws USAGE. */
+export function workerChoice({ controlPlanesOnly, workers, zone, selector }: UpgradeFlags): WorkerChoice | undefined {
+  const empty = (flag: string) =>
+    new QuorateError('USAGE', `${flag} is empty`, { hint: 'to upgrade no worker, use --control-planes-only' });
+  const listed = (flag: string, values: readonly string[]) => {
+    const words = values.flatMap((value) => value.split(',')).flatMap((word) => word.trim() || []);
+    if (words.length === 0) throw empty(flag);
+    return words;
+  };
+  if (workers !== undefined) return { names: listed('--workers', workers) };
+  if (zone !== undefined) return { zones: listed('--zone', zone) };
+  if (selector?.trim() === '') throw empty('--selector');
+  if (selector !== undefined) return { selector };
+  return controlPlanesOnly ? { names: [] } : undefined;
 }
 
 export async function run(session: Session, { options }: Invocation<UpgradeFlags>): Promise<Result> {
@@ -198,7 +170,12 @@ export async function run(session: Session, { options }: Invocation<UpgradeFlags
   const spec = await session.spec({ showWarnings: true });
   if (options.rehearse && to === undefined)
     throw new QuorateError('USAGE', '--rehearse needs --to', { hint: 'list the versions: quorate upgrade' });
+  const workers = workerChoice(options);
   if (to === undefined && !rollback) {
+    if (workers !== undefined)
+      throw new QuorateError('USAGE', 'a stage needs --to or --rollback', {
+        hint: 'see the versions: quorate upgrade',
+      });
     const report = await upgradeReport(session.ctx, spec);
     const text = (theme: Theme) => renderVersions(report, theme);
     return { data: report, text, ...(report.problem === undefined ? {} : { exitCode: FAMILIES.connect }) };
@@ -216,10 +193,24 @@ export async function run(session: Session, { options }: Invocation<UpgradeFlags
   }
   const report = await upgrade(session.ctx, spec, {
     to: to === undefined ? 'previous' : withVPrefix(to),
+    workers,
     ...bundleFromFlags(options),
     confirm: confirmPlan(session),
   });
-  return changeResult(report);
+  return changeResult(report, renderUpgrade);
+}
+
+function renderUpgrade(report: UpgradeResult, theme: Theme): string {
+  return renderChange(report, theme, stageLines(report.heldWorkers, report.kubernetesVersion));
+}
+
+function stageLines(held: HeldWorkers | undefined, version: string): readonly string[] {
+  if (held === undefined) return [];
+  return [
+    describeHeld(held),
+    `to upgrade some: ${nextStageCommand(version)} --workers ${Object.keys(held)[0]}`,
+    `to upgrade all: ${nextStageCommand(version)}`,
+  ];
 }
 
 export function renderVersions(report: UpgradeReport, theme: Theme): string {
@@ -243,6 +234,7 @@ export function renderVersions(report: UpgradeReport, theme: Theme): string {
     ...componentLines(report.components, theme),
     style.cyan('Releases'),
     renderTargets(report.targets, theme),
+    ...stageLines(report.heldWorkers, upgradingTo ?? report.version ?? report.wanted),
     ...(recommended === undefined ? [] : [`recommended: quorate upgrade --to ${recommended.version}`]),
     ...(previous === undefined ? [] : [`to return to ${previous}: quorate upgrade --rollback`]),
   ].join('\n');

@@ -2,6 +2,7 @@ import { interruptionWarning } from '../../assess/drains.ts';
 import type { PlanReport, PlanStep } from '../../change/engine/plan.ts';
 import { type AffectedVolume, volumesIn } from '../../change/volumes/affected.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
+import { describeHeld } from '../../cluster/upgrade-stage.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { noteLines } from '../render/notes.ts';
@@ -21,7 +22,8 @@ export function renderPlan(report: PlanReport & Checked, theme: Theme): string {
   );
   const problems = renderProblems(report, theme);
   const warnings = planWarnings(report).map((text) => `${style.yellow(theme.glyphs.warning)} ${text}`);
-  const above = [head, ...skipped, ...problems, ...warnings, ...noteLines(report.notes ?? [], theme)];
+  const held = report.heldWorkers === undefined ? [] : [describeHeld(report.heldWorkers)];
+  const above = [head, ...held, ...skipped, ...problems, ...warnings, ...noteLines(report.notes ?? [], theme)];
   const failures = (report.checks ?? []).filter(({ state }) => state === 'failed').length;
   const until = `until ${count(failures, 'problem')} above ${failures === 1 ? 'is' : 'are'} solved`;
   if (report.changes === 0) return [...above, withoutSteps(report, failures > 0 ? until : undefined)].join('\n');

@@ -11,6 +11,7 @@ import { withRetry } from '../../cluster/observe/job-retries.ts';
 import { describePendingJoins } from '../../cluster/pending-joins.ts';
 import { poweredOffText } from '../../cluster/powered-off.ts';
 import type { BackupReport, EtcdRow, StatusReport } from '../../cluster/status.ts';
+import { describeHeld } from '../../cluster/upgrade-stage.ts';
 import { age, bytes, count } from '../../core/terminal/format.ts';
 import { type Column, renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
@@ -98,7 +99,8 @@ function observedSections(report: ShownStatus, theme: Theme): readonly string[] 
 }
 
 function headline(report: StatusReport, { style }: Theme): string {
-  return `${style.bold(report.cluster)}  Kubernetes ${report.kubernetesVersion}`;
+  const held = report.heldWorkers === undefined ? '' : `; ${describeHeld(report.heldWorkers)}`;
+  return `${style.bold(report.cluster)}  Kubernetes ${report.kubernetesVersion}${held}`;
 }
 
 export function section(title: string, lines: readonly string[], { style }: Theme): string {

@@ -14,6 +14,7 @@ import { foreignHolder } from '../observe/lease-holders.ts';
 import type { Observation } from '../observe/observed.ts';
 import { componentStates } from '../pinnable-versions.ts';
 import { type Note, policyNotes } from '../policies/notes.ts';
+import { stageNotes } from '../upgrade-stage.ts';
 import { unservedApplicationNotes } from './addon-checks.ts';
 import { abbreviateNames } from './condition.ts';
 import { diagnosisFor } from './diagnosis.ts';
@@ -26,6 +27,7 @@ import { type BootRisk, bootRisks } from './next-boot.ts';
 export function healthNotes(spec: ClusterSpec, observed: Observation): readonly Note[] {
   return [
     ...diagnosisFor(spec).healthNotes(spec, observed),
+    ...stageNotes(observed),
     ...maintenanceNotes(spec, observed),
     ...clockNotes(observed),
     ...leaseNotes(spec, observed),

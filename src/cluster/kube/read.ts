@@ -103,6 +103,7 @@ function staticPodsOf(pods: readonly V1Pod[]): KubeState['staticPods'] {
 
 interface Selector {
   readonly fieldSelector?: string;
+  readonly labelSelector?: string;
 }
 
 /** For steps that run once for each machine: listing all nodes there would grow with the square of their number. */

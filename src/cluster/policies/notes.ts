@@ -12,6 +12,7 @@ export interface Note {
     | 'workload-blocked'
     | 'limit-near'
     | 'lease-taken'
+    | 'upgrade-staged'
     | 'host-clock'
     | 'job-unfinished'
     | 'backups-removed-early'

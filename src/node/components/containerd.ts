@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { dirname } from 'node:path/posix';
 import { imageReference } from '../../artifacts/catalog.ts';
 import { RUNC_SHIM, type RuntimeSpec } from '../../spec/applications.ts';
+import { versionOn } from '../../spec/held-workers.ts';
 import { hostFilesOn } from '../../spec/host-settings.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
@@ -90,7 +91,7 @@ state = '/run/containerd'
 
 [${IMAGES}.pinned_images]
   # Never garbage-collected: without it no pod starts.
-  sandbox = '${imageReference('pause', spec.kubernetesVersion)}'
+  sandbox = '${imageReference('pause', versionOn(spec, machine))}'
 
 [${IMAGES}.registry]
   # Mirrors and authorities of registries, a folder each: the machine's owner writes them.

@@ -152,7 +152,11 @@ describe('joins', () => {
     expect(modelFor(SPEC, observe(), W1, OLD).machine.name).toBe('w1');
     const { machine, facts } = modelFor(SPEC, observe({ cp2: EMPTY }), CP2, OLD);
     const flags = flagsOf({ 'node-ip': '10.0.0.11', 'provider-id': 'i-1', address: '10.0.0.11', 'max-pods': '200' });
-    const model = { machine, facts: { ...facts, layout: { ...facts.layout, components: { kubelet: { flags } } } } };
+    const model = {
+      machine,
+      version: OLD,
+      facts: { ...facts, layout: { ...facts.layout, components: { kubelet: { flags } } } },
+    };
     const args = Object.entries({ address: '10.0.0.12', 'max-pods': '200', 'node-ip': '10.0.0.12' });
     expect(
       joinConfiguration({ machine: CP2, model, kubeadm: '', version: OLD, apiVersion: '', isUntainted: false }, false),
