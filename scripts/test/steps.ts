@@ -16,11 +16,12 @@ export const STEPS = {
     'https',
     'oidc',
   ],
-  'operations/changes': [
-    ...['drain', 'setting', 'machines', 'worker', 'replace-holder'],
-    ...['certificates', 'reboot-leader', 'repair', 'forbidden-edit'],
+  'life/years': [
+    ...['takeover', 'add-workers', 'minor-rollback', 'first-stage', 'between-stages', 'worker-back', 'last-stage'],
+    ...['remove-worker', 'reboot-repair', 'bgp', 'endpoint', 'monitoring', 'certificates', 'quorum', 'machines'],
   ],
-  'operations/outages': ['zone', 'two-zones', 'quorum', 'restore-secret', 'fence-disk', 'shutdown-late', 'move-site'],
+  'operations/changes': ['drain', 'setting', 'worker', 'replace-holder', 'reboot-leader', 'repair', 'forbidden-edit'],
+  'operations/outages': ['zone', 'two-zones', 'restore-secret', 'fence-disk', 'shutdown-late', 'move-site'],
   'operations/faults': [
     ...['peers', 'node-repair', 'api-repair'],
     ...['cp1-disk-slow', 'cp1-disk-hangs', 'cp1-disk-fails', 'cp1-lossy', 'cp1-flapping'],

@@ -26,12 +26,11 @@ export interface Suite {
 
 const SHARED = { cluster: 'e2e', isShared: true } as const;
 const BOTH_PATCHES = [VERSION, PREVIOUS_PATCH].map((version) => `--kubernetes-version ${version}`);
-const AT_SITE: Suite = { hasSite: true, bails: true, pulls: BOTH_PATCHES };
+const AT_SITE: Suite = { hasSite: true, pulls: BOTH_PATCHES };
 
 export const SUITES: Readonly<Record<string, Suite>> = {
   main: { cluster: 'main', bails: true, pulls: ['', 'agnhost'] },
-  // Its steps go on after a failed check, if the cluster recovers.
-  life: { cluster: 'life', ...AT_SITE, bails: false, pulls: [...BOTH_PATCHES, 'agnhost busybox'] },
+  life: { cluster: 'life', ...AT_SITE, pulls: [...BOTH_PATCHES, 'agnhost busybox'] },
   adopt: {},
   alerts: SHARED,
   arm64: { isApart: true },
@@ -51,7 +50,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   monitoring: { ...SHARED, borrows: ['test/browser/large.test.ts'] },
   operations: { cluster: 'operations', ...AT_SITE, pulls: [''] },
   policies: { cluster: 'policies', isShared: true },
-  power: { cluster: 'power', ...AT_SITE },
+  power: { cluster: 'power', ...AT_SITE, bails: true },
   reports: SHARED,
   systems: { cluster: 'debian-13', borrows: ['test/main/main.test.ts'] },
   upgrades: {},
@@ -74,6 +73,7 @@ const BOTH_MINORS = [VERSION, PREVIOUS_MINOR].map((version) => `--kubernetes-ver
 /** What a test needs besides the `pulls` of its suite. */
 export const PULLS: Readonly<Record<string, readonly string[]>> = {
   'adopt/life': BOTH_MINORS,
+  'life/years': [`--kubernetes-version ${PREVIOUS_MINOR}`, '--with-monitoring'],
   'upgrades/minor': BOTH_MINORS,
 };
 

@@ -63,6 +63,11 @@ export class ApiClient {
     return report;
   }
 
+  /** For writes that a restore takes back. */
+  forget(step: string): void {
+    this.#reports.delete(`life-${step}`);
+  }
+
   /** Stops it. */
   async expectNothingLost({ mayFail }: { readonly mayFail: boolean }): Promise<void> {
     await this.untilWritten();

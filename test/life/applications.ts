@@ -76,6 +76,16 @@ export async function readyPods(app: string): Promise<readonly V1Pod[]> {
   return items.filter((pod) => isReady(pod) && pod.metadata?.deletionTimestamp === undefined);
 }
 
+/** Those of the default namespace. */
+export async function runningContainers(): Promise<readonly string[]> {
+  const { items } = await get<List<V1Pod>>('pods');
+  return items.flatMap(({ metadata, status }) =>
+    (status?.containerStatuses ?? []).map(
+      ({ restartCount, state }) => `${metadata?.name} ${metadata?.uid} ${restartCount} ${JSON.stringify(state)}`,
+    ),
+  );
+}
+
 export async function untilReadyOn(app: string, nodes: readonly string[]): Promise<void> {
   const check = async () => expect((await readyPods(app)).map(({ spec }) => spec?.nodeName).sort()).toEqual(nodes);
   await until(`the pods of ${app} are ready on ${nodes}`, () => check().then(() => true), SLOWLY);

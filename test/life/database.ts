@@ -3,6 +3,7 @@ import { apply, kubectl } from '../support/kubectl.ts';
 import { postgresImage } from '../support/upstream/postgres-images.ts';
 import { until } from '../support/wait.ts';
 import { postgresContainer, readyPods } from './applications.ts';
+import { nodeNames } from './machines.ts';
 import { exposed, podsOf } from './objects.ts';
 import { san } from './san.ts';
 
@@ -28,12 +29,19 @@ export function databaseNode(): Promise<string> {
 
 /** Returns its new node. */
 export async function moveDatabase(): Promise<string> {
-  const from = await databaseNode();
-  await kubectl(['cordon', from]);
+  return restartAwayFrom([await databaseNode()]);
+}
+
+export async function moveDatabaseTo(node: string): Promise<void> {
+  if ((await databaseNode()) !== node) await restartAwayFrom((await nodeNames()).filter((name) => name !== node));
+}
+
+async function restartAwayFrom(nodes: readonly string[]): Promise<string> {
+  await kubectl(['cordon', ...nodes]);
   try {
     await kubectl(['delete', 'pod', `${DATABASE}-0`, '--wait=false']);
     return await databaseNode();
   } finally {
-    await kubectl(['uncordon', from]);
+    await kubectl(['uncordon', ...nodes]);
   }
 }

@@ -1,6 +1,7 @@
 // Builds a cluster on hosts over SSH and takes it through steps, while clients write to the API and to PostgreSQL.
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeEach, expect, it } from 'vitest';
+import type { Document } from 'yaml';
 import { formatTime } from '../../scripts/test/results.ts';
 import { BUILD, chooseSteps, STEPS } from '../../scripts/test/steps.ts';
 import { messageOf } from '../../src/core/errors.ts';
@@ -12,7 +13,7 @@ import { until } from '../support/wait.ts';
 import { ApiClient } from './api-client.ts';
 import { DatabaseClient, serviceAddress } from './applications.ts';
 import { printPods } from './evidence.ts';
-import { expectEmptyPlan, print, type Step, secondsSince, timeOfDay } from './step.ts';
+import { editFile, expectEmptyPlan, print, type Step, secondsSince, timeOfDay } from './step.ts';
 
 const ROWS = 'PostgreSQL has every acknowledged row';
 
@@ -23,6 +24,10 @@ export type Checks = Readonly<Record<string, () => Promise<void>>>;
 export interface Fixture {
   /** Hosts that get all artifacts over SSH. */
   readonly bare: readonly string[];
+  /** Edits cluster.yaml before the cluster is built. */
+  readonly describe?: (document: Document) => void;
+  /** Runs once the hosts are installed. */
+  readonly beforeBuild?: () => Promise<void>;
   /** For what runs in this process while the cluster exists. */
   readonly start?: () => Promise<void>;
   readonly stop?: () => Promise<void>;
@@ -43,7 +48,7 @@ export function runSteps(test: keyof typeof STEPS, fixture: Fixture, all: readon
     return;
   }
   const run = new Run(fixture);
-  beforeEach(({ skip }) => skip(run.isUnfinished, 'an earlier step has not finished'));
+  beforeEach(async ({ skip }) => skip(!(await run.mayGoOn()), 'the cluster has not recovered from an earlier step'));
   afterAll(() => run.close());
   if (IS_BUILT && !names.includes(BUILD)) it('the kept cluster gets this quorate', () => run.resume());
   else it(`${BUILD}: up creates the cluster, which runs a database and other applications`, () => run.build());
@@ -53,7 +58,9 @@ export function runSteps(test: keyof typeof STEPS, fixture: Fixture, all: readon
 
 class Run {
   /** The latest step has thrown, so the cluster may be in any state. */
-  isUnfinished = false;
+  #isUnfinished = false;
+  /** cluster.yaml before the latest step, until a recovery has been tried. */
+  #fileBefore: string | undefined;
   readonly #fixture: Fixture;
   readonly #api = new ApiClient();
   readonly #startMs = Date.now();
@@ -67,9 +74,13 @@ class Run {
 
   build(): Promise<void> {
     return this.#timed(BUILD, async () => {
+      if (!IS_BUILT && this.#fixture.describe) await editFile(this.#fixture.describe);
       await this.#openSite();
       print(`${timeOfDay()} the hosts are installed`);
-      if (!IS_BUILT) await onCluster('doctor');
+      if (!IS_BUILT) {
+        await this.#fixture.beforeBuild?.();
+        await onCluster('doctor');
+      }
       await onCluster('up', '--yes');
       print(`${timeOfDay()} up has ended`);
       await this.#fixture.start?.();
@@ -99,12 +110,34 @@ class Run {
         isChecked = true;
         return this.#checkNow();
       };
+      this.#fileBefore = await readFile(CLUSTER_FILE, 'utf8');
       await api.start(name);
       await run({ api, database, checkNow });
       if (!isChecked) await expectHealthy().then(checkNow);
       const ofApi = { "the API's client has lost nothing": () => api.expectNothingLost({ mayFail: isOutage }) };
       await this.#checkAfterStep(database, ofApi, { isFirst: false, isLast });
     });
+  }
+
+  /** After a step that threw, the later ones still get their results if `up` brings the cluster back. */
+  async mayGoOn(): Promise<boolean> {
+    const file = this.#fileBefore;
+    if (!this.#isUnfinished || file === undefined || this.#lasting.length > 0) return !this.#isUnfinished;
+    this.#fileBefore = undefined;
+    const recover = async (): Promise<void> => {
+      await this.#api.stop();
+      // An upgrade may have begun, and only its command can undo that.
+      const { kubernetesVersion } = (await loadSpec(CLUSTER_FILE)).spec;
+      await writeFile(CLUSTER_FILE, file);
+      await editFile((document) => document.setIn(['spec', 'kubernetesVersion'], kubernetesVersion));
+      await bootHosts();
+      await onCluster('up', '--yes');
+      await expectHealthy();
+    };
+    return this.#timed('the recovery', recover).then(
+      () => true,
+      () => false,
+    );
   }
 
   async close(): Promise<void> {
@@ -117,9 +150,7 @@ class Run {
 
   async #openSite(): Promise<void> {
     await openSite({ bare: this.#fixture.bare });
-    // A failed step may have left a kept host without power.
-    const { spec } = await loadSpec(CLUSTER_FILE);
-    await Promise.all(spec.machines.map(({ name }) => bootIfOff(name)));
+    await bootHosts();
   }
 
   async #connect(): Promise<DatabaseClient> {
@@ -131,10 +162,10 @@ class Run {
   async #timed(name: string, work: () => Promise<void>): Promise<void> {
     const startMs = Date.now();
     print(`${timeOfDay()} ${name} begins`);
-    this.isUnfinished = true;
+    this.#isUnfinished = true;
     try {
       await work();
-      this.isUnfinished = false;
+      this.#isUnfinished = false;
     } catch (error) {
       // The reporter shows only the first lines of a command's output.
       print(messageOf(error));
@@ -178,6 +209,12 @@ class Run {
     if (ROWS in failed) this.#lasting.push(ROWS);
     if (this.#lasting.length > 0) throw new Error(`these checks keep failing: ${this.#lasting.join('; ')}`);
   }
+}
+
+/** A failed step may have left a host without power. */
+async function bootHosts(): Promise<void> {
+  const { spec } = await loadSpec(CLUSTER_FILE);
+  await Promise.all(spec.machines.map(({ name }) => bootIfOff(name)));
 }
 
 /** Runs the checks side by side, and returns those that failed. They fail the test when it ends. */

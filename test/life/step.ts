@@ -17,7 +17,7 @@ export interface StepContext {
   readonly checkNow: () => Promise<void>;
 }
 
-/** It starts and ends with all machines of cluster.yaml running, so that any step can follow any other. */
+/** It starts and ends with all machines of cluster.yaml running. Only in life/years do steps need earlier ones. */
 export interface Step {
   readonly name: string;
   readonly title: string;

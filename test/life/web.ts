@@ -4,10 +4,10 @@ import { expect } from 'vitest';
 import type { V1Pod } from '../../src/cluster/kube/api-types.ts';
 import type { ObjectOf } from '../../src/cluster/kube/kinds.ts';
 import { messageOf } from '../../src/core/errors.ts';
-import { CONTROL_PLANES } from '../support/cli.ts';
 import { apply, get, kubectl } from '../support/kubectl.ts';
 import { readyPods } from './applications.ts';
 import { BUSYBOX } from './images.ts';
+import { nodeNames } from './machines.ts';
 import { exposed, podsOf, policyFor, twoReplicas } from './objects.ts';
 import requests from './requests.sh';
 
@@ -48,7 +48,7 @@ async function expectFromEachNode(wanted: RegExp, hostsFor: (others: readonly V1
     const isRight = output.split('\n').filter((line) => wanted.test(line)).length === urls.length;
     return isRight ? [] : [`${node}:\n${output}`];
   };
-  const problems = (await Promise.all(CONTROL_PLANES.map(problemsOn))).flat();
+  const problems = (await Promise.all((await nodeNames()).map(problemsOn))).flat();
   if (problems.length > 0) throw new Error(problems.join('\n'));
 }
 

@@ -1,19 +1,8 @@
 // Planned changes and repairs.
 import { runSteps } from '../life/run-steps.ts';
 import { MONITORED } from './monitored.ts';
-import { certificates } from './steps/certificates.ts';
 import { drain, reboot, setting } from './steps/changes.ts';
-import { machines, replace, worker } from './steps/machines.ts';
+import { replace, worker } from './steps/machines.ts';
 import { forbiddenEdit, repair } from './steps/repairs.ts';
 
-runSteps('operations/changes', MONITORED, [
-  drain,
-  setting,
-  machines,
-  worker,
-  replace,
-  certificates,
-  reboot,
-  repair,
-  forbiddenEdit,
-]);
+runSteps('operations/changes', MONITORED, [drain, setting, worker, replace, reboot, repair, forbiddenEdit]);

@@ -1,7 +1,8 @@
 // What runs on the cluster with flannel, two workers and monitoring.
+
+import { expectOnlyWatchdog } from '../life/alerts.ts';
 import { deployApplications } from '../life/applications.ts';
 import type { Fixture } from '../life/run-steps.ts';
-import { expectOnlyWatchdog } from './alerts.ts';
 
 export const MONITORED: Fixture = {
   bare: ['cp1', 'w1'],

@@ -1,10 +1,10 @@
-// Zones, the quorum, data and the whole site are lost, and return.
+// Zones, data and the whole site are lost, and return.
 import { runSteps } from '../life/run-steps.ts';
 import { MONITORED } from './monitored.ts';
 import { hungDisk } from './steps/fencing.ts';
-import { quorum, restore, twoZones, zone } from './steps/losses.ts';
+import { restore, twoZones, zone } from './steps/losses.ts';
 import { moveSite } from './steps/move.ts';
 import { shutdown } from './steps/shutdown.ts';
 
 // The move is last, because other steps expect the hosts in their first subnet.
-runSteps('operations/outages', MONITORED, [zone, twoZones, quorum, restore, hungDisk, shutdown, moveSite]);
+runSteps('operations/outages', MONITORED, [zone, twoZones, restore, hungDisk, shutdown, moveSite]);

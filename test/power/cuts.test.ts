@@ -8,7 +8,7 @@ import { Random } from '../helpers/drills/random.ts';
 import { ApiClient } from '../life/api-client.ts';
 import { DatabaseClient, deployDatabase } from '../life/applications.ts';
 import { expectSound, print, secondsSince } from '../life/step.ts';
-import { changedLeaves, leaves } from '../operations/steps/certificates.ts';
+import { changedLeaves, leaves } from '../life/steps/certificates.ts';
 import { CLUSTER_FILE, CONTROL_PLANES, json, onCluster, VERSION } from '../support/cli.ts';
 import { type Place, startUntil } from '../support/interrupt.ts';
 import { lastRun } from '../support/journal.ts';

@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { mustRun, ROOT } from './cli.ts';
 
+export const LAST_RELEASE = 'dc66ef3cffc93bc6a457f1947bbc5e846d1cb274';
+
 /** Returns the directory, which the caller removes. */
 export async function checkOutRelease(commit: string): Promise<string> {
   const checkout = await mkdtemp(join(tmpdir(), 'quorate-release-'));

@@ -6,17 +6,8 @@ import { silentContext } from '../../src/core/context.ts';
 import { exists } from '../../src/core/file.ts';
 import { signalQuietly } from '../../src/machines/local/cgroups.ts';
 import { loadSpec } from '../../src/spec/load.ts';
-import {
-  CHECKOUT_LAUNCHER,
-  CLUSTER,
-  CLUSTER_FILE,
-  IS_BUILT,
-  LAUNCHER,
-  PREVIOUS_PATCH,
-  SITE,
-  siteAddresses,
-  VERSION,
-} from './cli.ts';
+import { CHECKOUT_LAUNCHER, CLUSTER, CLUSTER_FILE, IS_BUILT, LAUNCHER, SITE, siteAddresses, VERSION } from './cli.ts';
+import { copyArtifacts } from './copy-cache.ts';
 import { LoopDisk } from './loop-disk.ts';
 import { AS_OPERATOR, giveToOperator, makeOperator } from './operator.ts';
 import ownBootUnit from './own-boot-unit.sh';
@@ -82,10 +73,20 @@ export async function forgetHostKeys(addresses: readonly string[]): Promise<void
     await execa('setpriv', [...AS_OPERATOR, 'ssh-keygen', '-f', knownHosts, '-R', address]);
 }
 
-async function installQuorate(directory: string): Promise<void> {
+/** Gives the operator the quorate of a checkout. */
+export async function installQuorate(checkout: string = dirname(CHECKOUT_LAUNCHER)): Promise<void> {
+  const directory = join(workstation.path, 'quorate');
   await rm(directory, { recursive: true, force: true });
-  await execa('node', ['scripts/build.mjs', join(directory, 'dist/package')], { cwd: dirname(CHECKOUT_LAUNCHER) });
-  await copyFile(CHECKOUT_LAUNCHER, join(directory, 'quorate'));
+  await execa('node', ['scripts/build.mjs', join(directory, 'dist/package')], { cwd: checkout });
+  await copyFile(join(checkout, 'quorate'), join(directory, 'quorate'));
+  await giveToOperator(directory);
+}
+
+/** Puts the artifacts of cluster.yaml into the operator's cache, which has no route to upstream. */
+export async function stockWorkstation(): Promise<void> {
+  const cache = join(workstation.path, '.cache');
+  await copyArtifacts(join(cache, 'quorate'), (await loadSpec(CLUSTER_FILE)).spec, { withCompressed: true });
+  await giveToOperator(cache);
 }
 
 /** Installs the hosts of cluster.yaml. With QUORATE_TEST_KEEP, an earlier run's site only gets this quorate. */
@@ -101,11 +102,11 @@ export async function openSite(installation: Installation): Promise<void> {
     const names = spec.machines.map(({ name }) => name);
     await installHosts(names, installation);
   }
-  const versions = spec.kubernetesVersion === PREVIOUS_PATCH ? [PREVIOUS_PATCH, VERSION] : [VERSION];
+  const versions = [...new Set([spec.kubernetesVersion, VERSION])];
   await makeOperator(CLUSTER, {
     home: workstation.path,
     key: KEY,
-    install: installQuorate,
+    install: () => installQuorate(),
     // Both ends share this host's cores, which have instructions for AES.
     sshConfig: 'User ops\nCiphers aes128-gcm@openssh.com\n',
     timeFactor: process.env.QUORATE_TIME_FACTOR,

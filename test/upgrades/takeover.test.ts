@@ -4,17 +4,23 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { imageReference } from '../../src/artifacts/catalog.ts';
 import type { CheckedPlan } from '../../src/cli/operations/plan.ts';
-import type { V1Pod } from '../../src/cluster/kube/api-types.ts';
 import type { Note } from '../../src/cluster/policies/notes.ts';
 import { messageOf } from '../../src/core/errors.ts';
-import { DatabaseClient, deployDatabase, readyPods, serviceAddress, untilReadyOn } from '../life/applications.ts';
+import {
+  DatabaseClient,
+  deployDatabase,
+  readyPods,
+  runningContainers,
+  serviceAddress,
+  untilReadyOn,
+} from '../life/applications.ts';
 import { exposed, podsOf } from '../life/objects.ts';
 import { podNotes } from '../life/pod-notes.ts';
 import { print, timeOfDay } from '../life/step.ts';
 import { addressOf, CLUSTER, CLUSTER_FILE, CONTROL_PLANES, json, onCluster, ROOT } from '../support/cli.ts';
 import { clustersOnHost } from '../support/host-state.ts';
-import { apply, get, kubectl, type List } from '../support/kubectl.ts';
-import { checkOutRelease, runRelease } from '../support/release.ts';
+import { apply, kubectl } from '../support/kubectl.ts';
+import { checkOutRelease, LAST_RELEASE, runRelease } from '../support/release.ts';
 import { postgresImage } from '../support/upstream/postgres-images.ts';
 import { until } from '../support/wait.ts';
 import { upUnderLoad } from './up-under-load.ts';
@@ -22,7 +28,6 @@ import { upUnderLoad } from './up-under-load.ts';
 // support/cli.ts reads it when it is imported.
 vi.hoisted(() => vi.stubEnv('QUORATE_TEST_CLUSTER', 'takeover'));
 
-const RELEASE = '6e363fd07e3a626240e8256879502261664a6288';
 const RELEASED_VERSION = 'v1.37.3';
 const IS_KEPT = process.env.QUORATE_TEST_KEEP !== undefined;
 const BACKUPS = join(ROOT, 'coverage/takeover');
@@ -77,15 +82,6 @@ async function untilPodsConnect(): Promise<void> {
   await until('new pods connect', () => expectPodsConnect().then(() => true), { everyMs: 3_000, deadlineMs: 120_000 });
 }
 
-async function runningContainers(): Promise<readonly string[]> {
-  const { items } = await get<List<V1Pod>>('pods');
-  return items.flatMap(({ metadata, status }) =>
-    (status?.containerStatuses ?? []).map(
-      ({ restartCount, state }) => `${metadata?.name} ${metadata?.uid} ${restartCount} ${JSON.stringify(state)}`,
-    ),
-  );
-}
-
 async function build(): Promise<void> {
   await onCluster('down', '--yes');
   await rm(BACKUPS, { recursive: true, force: true });
@@ -100,7 +96,7 @@ async function build(): Promise<void> {
 }
 
 beforeAll(async () => {
-  checkout = await checkOutRelease(RELEASE);
+  checkout = await checkOutRelease(LAST_RELEASE);
   const shape = ['--workers', '0', '--cni', 'cilium', '--kubernetes-version', RELEASED_VERSION];
   await released('init', '--force', '--name', CLUSTER, '--subnet', `${addressOf(0)}/24`, ...shape);
   if (IS_KEPT && (await clustersOnHost()).includes(CLUSTER) && (await savedBackup()) !== undefined) return;

@@ -7,6 +7,7 @@ const [ROUTER, CLIENT] = ['quorate-bgp-router', 'quorate-bgp-client'];
 export const IN_ROUTER: readonly string[] = ['ip', 'netns', 'exec', ROUTER];
 export const IN_CLIENT: readonly string[] = ['ip', 'netns', 'exec', CLIENT];
 export const POOL = '10.93.55.0/24';
+export const CLIENTS = '10.93.54.0/24';
 export const ROUTER_ASN = 64500;
 
 export interface Neighbour {

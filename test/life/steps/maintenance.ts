@@ -1,16 +1,16 @@
-// Hosts are rebooted, replaced and upgraded.
+// Hosts are rebooted, repaired, replaced and upgraded.
 import { expect } from 'vitest';
 import type { StoredArchive } from '../../../src/backup-archive/store.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { CONTROL_PLANES, json, onCluster, PREVIOUS_PATCH, VERSION } from '../../support/cli.ts';
-import { asFirmware } from '../../support/firmware.ts';
 import { expectHealthy } from '../../support/health.ts';
 import { kubectl } from '../../support/kubectl.ts';
-import { bootIfOff, installHosts, rack } from '../../support/site.ts';
+import { installHosts, rack } from '../../support/site.ts';
 import { upgradeState } from '../../support/upgrade.ts';
 import { expectCleanShutdown } from '../applications.ts';
-import { databaseNode } from '../database.ts';
-import { loadImages } from '../images.ts';
+import { databaseNode, moveDatabaseTo } from '../database.ts';
+import { atConsole } from '../host-settings.ts';
+import { joinWith, rebootMachine } from '../machines.ts';
 import { bootId, expectControlPlanesRolledInTurn, type Step } from '../step.ts';
 
 const ofNodes = (field: string, ...names: readonly string[]): Promise<string> =>
@@ -23,14 +23,29 @@ export const reboot: Step = {
     const host = await databaseNode();
     const before = await bootId(host);
     const startMs = Date.now();
-    const rebooting = onCluster('machine', 'reboot', host, '--yes');
-    await Promise.all([rebooting, asFirmware(rebooting, () => [bootIfOff(host)])]);
+    await rebootMachine(host);
     await expectHealthy();
     await checkNow();
     expect.soft(await bootId(host)).not.toBe(before);
     expect.soft(await ofNodes('spec.unschedulable')).toBe('');
     expect.soft(await databaseNode()).not.toBe(host);
     await expectCleanShutdown(startMs);
+  },
+};
+
+export const rebootRepair: Step = {
+  name: 'reboot-repair',
+  title: "the database's node discards the state of containerd, the kubelet and Cilium, and keeps the users' images",
+  run: async ({ checkNow }) => {
+    const host = await databaseNode();
+    const startMs = Date.now();
+    await atConsole(host, 'touch /var/lib/kubelet/before-the-repair');
+    await rebootMachine(host, '--repair');
+    await expectHealthy();
+    await checkNow();
+    expect.soft(await atConsole(host, 'ls /var/lib/kubelet')).not.toContain('before-the-repair');
+    await expectCleanShutdown(startMs);
+    await moveDatabaseTo(host);
   },
 };
 
@@ -42,8 +57,7 @@ export const replace: Step = {
     const host = await databaseNode();
     const before = await ofNodes('metadata.uid', host);
     await installHosts([host], { bare: [host] });
-    // The command first wipes the host, and then waits for its applications.
-    await Promise.all([onCluster('machine', 'replace', host, '--yes'), loadImages(host)]);
+    await joinWith([host], 'machine', 'replace', host, '--yes');
     await checkNow();
     expect.soft(await ofNodes('metadata.uid', host)).not.toBe(before);
   },

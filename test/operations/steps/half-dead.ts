@@ -5,6 +5,7 @@ import { expect } from 'vitest';
 import type { Situation } from '../../../src/cluster/health/finding.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import type { Diagnosis } from '../../../src/diagnosis/diagnose.ts';
+import { expectAlert } from '../../life/alerts.ts';
 import { putWebPodsOnW1, untilReadyOn } from '../../life/applications.ts';
 import { print, type Step, secondsSince } from '../../life/step.ts';
 import { CLUSTER_FILE, onCluster, quorate } from '../../support/cli.ts';
@@ -14,7 +15,6 @@ import { untilFailing } from '../../support/recover.ts';
 import { rack } from '../../support/site.ts';
 import { slowDisk } from '../../support/slow-disk.ts';
 import { until } from '../../support/wait.ts';
-import { expectAlert } from '../alerts.ts';
 
 interface Fault {
   readonly make: (machine: string) => Promise<Mend>;

@@ -1,25 +1,11 @@
-// Zones, the quorum and data are lost.
+// Zones and data are lost.
 import { expect } from 'vitest';
 import { putWebPodsOnW1, readyPods, untilReadyOn } from '../../life/applications.ts';
 import { print, type Step, secondsSince } from '../../life/step.ts';
-import {
-  ADDRESSES,
-  CLUSTER,
-  CLUSTER_FILE,
-  json,
-  mustOnMachine,
-  onCluster,
-  onMachine,
-  quorate,
-  start,
-} from '../../support/cli.ts';
-import { expectError } from '../../support/errors.ts';
-import { expectHealthy, untilStatus } from '../../support/health.ts';
-import { lastRun, stepsOf } from '../../support/journal.ts';
+import { ADDRESSES, CLUSTER, json, mustOnMachine, onCluster, onMachine } from '../../support/cli.ts';
+import { expectHealthy } from '../../support/health.ts';
 import { kubectl } from '../../support/kubectl.ts';
-import { RECOVER_QUORUM } from '../../support/loss.ts';
-import { untilSituation } from '../../support/recover.ts';
-import { installHosts, rack } from '../../support/site.ts';
+import { rack } from '../../support/site.ts';
 import { until } from '../../support/wait.ts';
 
 const AWAIT_ETCD = 'until curl -so /dev/null -m 1 http://127.0.0.1:2381/metrics; do sleep 0.3; done';
@@ -65,47 +51,6 @@ export const twoZones: Step = {
     // cp1's API server would have kept the first of these kubelets waiting, before it starts etcd.
     const logs = await Promise.all(['cp2', 'cp3'].map((name) => mustOnMachine(name, 'journalctl -b -u kubelet')));
     expect(logs.filter((log) => log.includes(REFUSED)).length).toBeGreaterThan(0);
-  },
-};
-
-async function killRecovery(): Promise<void> {
-  const run = start(RECOVER_QUORUM);
-  await until('a stand-in runs', async () => {
-    const { exitCode } = await onMachine('cp1', 'systemctl is-active --quiet "quorate-stand-in-*"');
-    return exitCode === 0 || undefined;
-  });
-  run.kill('SIGKILL');
-  await run;
-  expect((await quorate(['up', '--yes', '-f', CLUSTER_FILE])).stderr).toContain('code: QUORUM_RECOVERY_UNFINISHED');
-  await untilSituation('quorum-recovery-unfinished');
-}
-
-export const quorum: Step = {
-  name: 'quorum',
-  title: 'two control planes are lost for good, and the recovery is killed half-way',
-  isOutage: true,
-  run: async ({ database }) => {
-    expectError(await quorate(RECOVER_QUORUM), 'ETCD_QUORUM_AT_RISK', 6);
-    // Both at once, perhaps with the leader: cp1 may not know yet that its last entries are committed.
-    await rack.destroy('cp2', 'cp3');
-    // Over SSH, only an empty disk proves that a member is lost.
-    expect(await untilSituation('quorum-lost-for-good')).toMatchObject({ kind: 'inspect' });
-    await installHosts(['cp2', 'cp3']);
-    const { command } = await untilSituation('quorum-lost-for-good');
-    expect(command).toBe('quorate recover quorum --survivor cp1 --lost cp2,cp3');
-    const words = command.split(' ').slice(1);
-    expect((await quorate([...words, '--yes', '-f', CLUSTER_FILE])).stderr).toContain('code: CONFIRMATION_NEEDED');
-    await killRecovery();
-    await database.untilWritten();
-    await onCluster(...words, '--confirm', CLUSTER);
-    expect(
-      stepsOf(await lastRun(), 'member')
-        .map(({ machine }) => machine)
-        .sort(),
-    ).toEqual(['cp2', 'cp3']);
-    await untilStatus({ quorum: { voters: 3, up: 3 } });
-    const left = 'ls /etc/quorate/stand-in /var/lib/quorate/stand-in; nft list table inet quorate_stand_in';
-    expect((await onMachine('cp1', left)).stdout).toBe('');
   },
 };
 

@@ -3,13 +3,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import type { PowerReport } from '../../../src/cli/commands/machine/power.ts';
 import { silentContext } from '../../../src/core/context.ts';
+import { expectAlert } from '../../life/alerts.ts';
 import { expectCleanShutdown, readyPods, untilReadyOn } from '../../life/applications.ts';
 import { print, type Step, secondsSince } from '../../life/step.ts';
 import { json, onCluster } from '../../support/cli.ts';
 import { expectHealthy } from '../../support/health.ts';
 import { rack } from '../../support/site.ts';
 import { until } from '../../support/wait.ts';
-import { expectAlert } from '../alerts.ts';
 
 const HOSTS = ['cp1', 'cp2', 'cp3', 'w1', 'w2'];
 const LATE_MS = 120_000;

@@ -1,10 +1,10 @@
 // A healthy cluster pages nobody.
 import { expect } from 'vitest';
-import { print } from '../life/step.ts';
 import { CLUSTER_FILE } from '../support/cli.ts';
 import { IS_SLOW_HOST } from '../support/clusters.ts';
 import { askPrometheus, type SeenAlert } from '../support/prometheus.ts';
 import { until } from '../support/wait.ts';
+import { print } from './step.ts';
 
 /** All hosts share two cores and one physical disk. */
 const OF_SHARED_HOST = ['EtcdSlowDisk', 'EtcdSlowCommits', 'EtcdRequestsSlow', 'EtcdPeersSlow', 'ApiServerSlow'];

@@ -1,9 +1,9 @@
 // Certificates are renewed by the operator, and by a machine's own timer.
 import { expect } from 'vitest';
-import type { Step } from '../../life/step.ts';
 import { CLUSTER_FILE, CONTROL_PLANES, json, mustOnMachine, onCluster, quorate } from '../../support/cli.ts';
 import { expectOneAfterAnother, lastRun, stepsOf } from '../../support/journal.ts';
 import { until } from '../../support/wait.ts';
+import type { Step } from '../step.ts';
 
 interface Certificate {
   readonly machine: string;
