@@ -2,8 +2,11 @@
 
 import { MEMORY_LIMITS } from '../node/memory-limits.ts';
 import { DEFAULTS } from '../spec/defaults.ts';
-import { HOST_SETTING_FIELDS } from '../spec/host-settings.ts';
+import { machine as machineSchema } from '../spec/schema/machine.ts';
+import { fieldsWith, type NotedField } from '../spec/schema/notes.ts';
+import { specSchema } from '../spec/schema.ts';
 import type { ClusterSpec } from '../spec/types.ts';
+import { ownValue } from '../spec/values.ts';
 
 export interface UnrenderedSetting {
   /** Path below spec in cluster.yaml. */
@@ -14,22 +17,8 @@ export interface UnrenderedSetting {
 
 type IsSet = (spec: ClusterSpec) => boolean;
 
-const ELSEWHERE: readonly (UnrenderedSetting & { readonly isSet: IsSet })[] = [
-  {
-    setting: 'networking.cilium',
-    instead: 'a HelmChartConfig for rke2-cilium',
-    isSet: ({ networking }) => networking.cni === 'cilium',
-  },
-  {
-    setting: 'networking.vxlanPort',
-    instead: 'a HelmChartConfig for the pod network',
-    isSet: ({ networking }) => networking.vxlanPort !== undefined,
-  },
-  {
-    setting: 'addons',
-    instead: 'HelmChart objects and manifests in /var/lib/rancher/rke2/server/manifests',
-    isSet: ({ addons }) => addons !== undefined,
-  },
+/** For the fields with the note `rke2: 'combined'`. */
+const COMBINED: readonly (UnrenderedSetting & { readonly isSet: IsSet })[] = [
   {
     setting: 'apiServer',
     instead: 'kube-apiserver-arg and kube-apiserver-extra-mount (extraArgs are already in the rendered files)',
@@ -57,62 +46,6 @@ const ELSEWHERE: readonly (UnrenderedSetting & { readonly isSet: IsSet })[] = [
       kubelet !== undefined || machines.some((machine) => machine.kubelet !== undefined),
   },
   {
-    setting: 'security',
-    instead: 'pod-security-admission-config-file, and kube-apiserver-arg for tokens',
-    isSet: ({ security }) => security !== undefined,
-  },
-  { setting: 'kubeProxy', instead: 'kube-proxy-arg', isSet: ({ kubeProxy }) => kubeProxy !== undefined },
-  {
-    setting: 'featureGates',
-    instead: 'feature-gates in kube-apiserver-arg, kubelet-arg and the like',
-    isSet: ({ featureGates }) => featureGates !== undefined,
-  },
-  {
-    setting: 'failover',
-    instead: 'kube-controller-manager-arg, kube-scheduler-arg and etcd-arg',
-    isSet: ({ failover }) => failover !== 'default',
-  },
-  {
-    setting: 'applicationFailover',
-    instead: 'kube-controller-manager-arg, kube-apiserver-arg and kubelet-arg',
-    isSet: ({ applicationFailover }) => applicationFailover !== undefined,
-  },
-  {
-    setting: 'tcpTimeouts',
-    instead: 'the CNI plugin tuning',
-    isSet: ({ tcpTimeouts }) => tcpTimeouts === 'short',
-  },
-  {
-    setting: 'timeFactor',
-    instead: 'control-plane-probe-configuration',
-    isSet: ({ timeFactor }) => timeFactor !== undefined,
-  },
-  {
-    setting: 'versions',
-    instead: 'a release of RKE2 that has them',
-    isSet: ({ versions }) => versions !== undefined,
-  },
-  {
-    setting: 'rollingUpdate',
-    instead: "concurrency in the Plans of RKE2's system-upgrade-controller",
-    isSet: ({ rollingUpdate }) => rollingUpdate !== undefined,
-  },
-  {
-    setting: 'powerOffCommand',
-    instead: 'your own command, followed by the taint node.kubernetes.io/out-of-service',
-    isSet: ({ powerOffCommand }) => powerOffCommand !== undefined,
-  },
-  {
-    setting: 'fencing',
-    instead: "medik8s' Fence Agents Remediation",
-    isSet: ({ fencing }) => fencing !== undefined,
-  },
-  {
-    setting: 'etcd.snapshots.s3',
-    instead: 'the etcd-s3 keys of config.yaml',
-    isSet: ({ etcd }) => etcd.snapshots.s3 !== undefined,
-  },
-  {
     setting: 'etcd.snapshots',
     instead: 'the etcd-snapshot keys of config.yaml, which keep a number of snapshots and do not encrypt them',
     isSet: ({ etcd: { snapshots } }) =>
@@ -131,67 +64,76 @@ const ELSEWHERE: readonly (UnrenderedSetting & { readonly isSet: IsSet })[] = [
       machines.some(({ role }) => role === 'loadbalancer'),
   },
   {
-    setting: 'loadBalancer.detectionSeconds',
-    instead: 'shutdown-delay-duration in kube-apiserver-arg, which only a health check of /readyz notices',
-    isSet: ({ loadBalancer }) => loadBalancer.detectionSeconds !== undefined,
-  },
-  {
     setting: 'the port of controlPlaneEndpoint',
     instead: 'your load balancer, which passes it to port 6443',
     isSet: ({ endpoint }) => endpoint.port !== DEFAULTS.port,
   },
   {
-    setting: 'cloud',
-    instead: "cloud-provider-name, and your cloud provider's charts",
-    isSet: ({ cloud }) => cloud !== undefined,
-  },
-  {
-    setting: 'machines[].providerID',
-    instead: 'provider-id in kubelet-arg',
-    isSet: ({ machines }) => machines.some(({ providerID }) => providerID !== undefined),
-  },
-  { setting: 'pki', instead: "RKE2's custom CA certificates, in server/tls", isSet: ({ pki }) => pki !== undefined },
-  { setting: 'fips', instead: "the cryptographic module of RKE2's own builds", isSet: ({ fips }) => fips === true },
-  {
     setting: 'monitoring',
     instead: 'a chart of your choice',
     isSet: ({ monitoring }) => Object.values(monitoring).some(Boolean),
   },
-  {
-    setting: 'services',
-    instead: "MetalLB's chart, or enable-servicelb",
-    isSet: ({ services }) => services !== undefined,
-  },
-  { setting: 'storage', instead: "local-path-provisioner's chart", isSet: ({ storage }) => storage !== undefined },
-  { setting: 'gateway', instead: 'ingress-controller: traefik', isSet: ({ gateway }) => gateway === true },
-  { setting: 'traefik', instead: 'a HelmChartConfig for rke2-traefik', isSet: ({ traefik }) => traefik !== undefined },
-  { setting: 'dns', instead: 'a HelmChartConfig for rke2-coredns', isSet: ({ dns }) => dns !== undefined },
-  {
-    setting: 'containerd',
-    instead: "a template of containerd's configuration, and a RuntimeClass",
-    isSet: ({ containerd }) => containerd !== undefined,
-  },
-  {
-    setting: 'registries',
-    instead: '/etc/rancher/rke2/registries.yaml',
-    isSet: ({ registries }) => registries !== undefined,
-  },
-  {
-    setting: 'proxy',
-    instead: '/etc/default/rke2-server and /etc/default/rke2-agent',
-    isSet: ({ proxy }) => proxy !== undefined,
-  },
-  ...(['hostPackages', ...HOST_SETTING_FIELDS] as const).map((setting) => ({
-    setting,
-    instead: 'the image or the provisioning of the machines',
-    isSet: (spec: ClusterSpec) => spec[setting] !== undefined,
-  })),
+];
+
+/** These are reported first, in this order. Other settings follow in the order of the schema. */
+const FIRST: readonly string[] = [
+  'networking.cilium',
+  'networking.vxlanPort',
+  'addons',
+  'apiServer',
+  'controllerManager',
+  'scheduler',
+  'memoryLimit',
+  'kubelet',
+  'security',
+  'kubeProxy',
+  'featureGates',
+  'failover',
+  'applicationFailover',
+  'tcpTimeouts',
+  'timeFactor',
+  'versions',
+  'rollingUpdate',
+  'powerOffCommand',
+  'fencing',
+  'etcd.snapshots.s3',
+  'etcd.snapshots',
+  'loadBalancer',
+  'loadBalancer.detectionSeconds',
+  'the port of controlPlaneEndpoint',
+  'cloud',
+  'machines[].providerID',
+  'pki',
+  'fips',
+  'monitoring',
+  'services',
+  'storage',
+  'gateway',
+  'traefik',
+  'dns',
+  'containerd',
 ];
 
 function hasMoreThanArgs(settings: object = {}): boolean {
   return Object.keys(settings).some((field) => field !== 'extraArgs' && field !== 'memoryLimit');
 }
 
+/** The fields with an `instead` for RKE2 that one of `values` sets. */
+function setAmong(fields: readonly NotedField[], values: readonly object[], prefix = ''): readonly UnrenderedSetting[] {
+  return fields.flatMap(({ path, rke2, neutral }) => {
+    const isSet = values.map((value) => ownValue(value, path)).some((own) => own !== undefined && own !== neutral);
+    return isSet && typeof rke2 === 'object' ? [{ setting: prefix + path.join('.'), instead: rke2.instead }] : [];
+  });
+}
+
+function rankOf({ setting }: UnrenderedSetting): number {
+  return FIRST.includes(setting) ? FIRST.indexOf(setting) : FIRST.length;
+}
+
 export function unrenderedSettings(spec: ClusterSpec): readonly UnrenderedSetting[] {
-  return ELSEWHERE.filter(({ isSet }) => isSet(spec)).map(({ setting, instead }) => ({ setting, instead }));
+  return [
+    ...setAmong(fieldsWith('rke2', specSchema), [spec]),
+    ...setAmong(fieldsWith('rke2', machineSchema), spec.machines, 'machines[].'),
+    ...COMBINED.filter(({ isSet }) => isSet(spec)).map(({ setting, instead }) => ({ setting, instead })),
+  ].sort((a, b) => rankOf(a) - rankOf(b));
 }

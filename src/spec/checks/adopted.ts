@@ -3,6 +3,9 @@
 import { hostPort } from '../../core/host-port.ts';
 import { DEFAULTS } from '../defaults.ts';
 import { type Finding, formatPath, invalid, type SpecPath, warning } from '../problem.ts';
+import { machine } from '../schema/machine.ts';
+import { fieldsWith, type NotedField } from '../schema/notes.ts';
+import { specSchema } from '../schema.ts';
 import { isMap, ownValue } from '../values.ts';
 import { checkAddresses, checkEndpoint } from './addresses.ts';
 import { checkAddonList } from './charts.ts';
@@ -101,68 +104,23 @@ function* checkHosts(view: SpecView): Iterable<Finding> {
   }
 }
 
-const IN_KUBEADM = "set it in kubeadm's configuration: kubectl -n kube-system edit configmap kubeadm-config";
+const SPEC_FIELDS = fieldsWith('adopted', specSchema);
+const MACHINE_FIELDS = fieldsWith('adopted', machine);
 
-/** Settings that only quorate's own rendering honours: the path, what to do instead, and the value without effect. */
-type RenderedSetting = readonly [path: SpecPath, instead: string, neutral?: unknown];
-
-const RENDERED: readonly RenderedSetting[] = [
-  [['versions'], 'etcd follows kubeadm; for the runtime: quorate machine reboot --upgrade-packages --runtime patch'],
-  [['featureGates'], IN_KUBEADM],
-  [['apiServer'], IN_KUBEADM],
-  [['controllerManager'], IN_KUBEADM],
-  [['scheduler'], IN_KUBEADM],
-  [['etcd', 'extraArgs'], IN_KUBEADM],
-  [['etcd', 'memoryLimit'], 'set it with a patch in /etc/kubernetes/patches'],
-  [['failover'], IN_KUBEADM, 'default'],
-  [['applicationFailover'], IN_KUBEADM, 'default'],
-  [['tcpTimeouts'], 'chain the CNI plugin tuning to your pod network', 'kernel'],
-  [['kubelet'], 'set it in the ConfigMap kube-system/kubelet-config'],
-  [['kubeProxy'], 'set it in the ConfigMap kube-system/kube-proxy'],
-  [['networking', 'cni'], 'the pod network stays yours', 'none'],
-  [['networking', 'vxlanPort'], 'the pod network stays yours'],
-  [['networking', 'cilium'], 'the pod network stays yours'],
-  [['loadBalancer', 'preferLocal'], "kubeadm's control planes use their own API server", false],
-  [['loadBalancer', 'nodeLocal'], 'how nodes reach the API stays yours', false],
-  [['security'], 'list what to harden by hand: quorate security check'],
-  [['monitoring', 'enabled'], 'monitoring stays yours', false],
-  [['services', 'addresses'], 'install MetalLB from its chart'],
-  [['storage', 'local'], 'install a provisioner from its chart', false],
-  [['gateway'], 'install a gateway from its chart', false],
-  [['traefik'], 'install a gateway from its chart'],
-  [['dns', 'forward'], 'set it in the ConfigMap kube-system/coredns'],
-  [['containerd', 'runtimes'], 'configure the container runtime on the machines'],
-  [['cloud'], 'cloud controllers stay yours'],
-  [['fips'], 'it needs a cluster that quorate builds', false],
-  [['pki'], 'the CAs stay yours'],
-  [['registries'], 'configure the container runtime on the machines'],
-  [['hostPackages'], 'install the packages when you provision the machines'],
-  [['hostFiles'], 'write the files when you provision the machines'],
-  [['hostSysctls'], 'write a file in /etc/sysctl.d on the machines'],
-  [['hostModules'], 'write a file in /etc/modules-load.d on the machines'],
-  [['proxy'], 'configure the container runtime and the package manager on the machines'],
-];
-
-const RENDERED_OF_MACHINE: readonly RenderedSetting[] = [
-  [['labels'], 'use: kubectl label node'],
-  [['taints'], 'use: kubectl taint node'],
-  [['kubelet'], "use a patch in kubeadm's patches directory"],
-  [['address6'], "the kubelet's --node-ip stays yours"],
-  [['providerID'], 'your cloud controller sets it'],
-];
-
+/** Settings that only quorate's own rendering honours. */
 function* checkRenderedSettings({ spec, machines }: SpecView): Iterable<Finding> {
-  yield* refuseSettings(spec, ['spec'], RENDERED);
-  for (const { draft, path } of machines) yield* refuseSettings(draft, path, RENDERED_OF_MACHINE);
+  yield* refuseSettings(spec, ['spec'], SPEC_FIELDS);
+  for (const { draft, path } of machines) yield* refuseSettings(draft, path, MACHINE_FIELDS);
 }
 
-function* refuseSettings(root: unknown, base: SpecPath, settings: readonly RenderedSetting[]): Iterable<Finding> {
-  for (const [path, instead, neutral] of settings) {
+function* refuseSettings(root: unknown, base: SpecPath, fields: readonly NotedField[]): Iterable<Finding> {
+  for (const { path, adopted, neutral } of fields) {
+    if (typeof adopted !== 'object') continue;
     const value = ownValue(root, path);
     const isEmpty = (isMap(value) || Array.isArray(value)) && Object.keys(value).length === 0;
     if (value === undefined || value === null || value === neutral || isEmpty) continue;
     const place = [...base, ...path];
     const message = `${formatPath(place)} has no effect in an adopted cluster: quorate does not write that configuration`;
-    yield invalid(place, message, `remove it; ${instead}`, { at: 'key' });
+    yield invalid(place, message, `remove it; ${adopted.instead}`, { at: 'key' });
   }
 }

@@ -35,4 +35,5 @@ export const adopted = fieldDocs(
   'Written by quorate adopt for a cluster that kubeadm built. Machine names can then have dots, subnets can be dual-stack, ' +
     'and controlPlaneEndpoint can be absent. Settings of components are refused. See docs/guides/adopt.md.',
   { id: ID, ca: CA, level: 'manage' },
+  { adopted: 'allowed', rke2: 'ignored' },
 );

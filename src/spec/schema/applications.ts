@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { RETENTION } from '../syntax.ts';
 import { bgp } from './bgp.ts';
 import { fieldDocs, patternString, text } from './field.ts';
+import { type Elsewhere, IN_RUNTIME } from './notes.ts';
 
 const GUIDE = 'See docs/guides/storage-and-ingress.md.';
 const EXAMPLE_RANGE = '10.87.0.200-10.87.0.249';
@@ -13,6 +14,7 @@ const services = z.strictObject({
     'Free addresses. If there are any, MetalLB assigns them to Services of type LoadBalancer. Without bgp, it ' +
       `announces them by ARP, so they must be in the nodes' network. ${GUIDE}`,
     [EXAMPLE_RANGE],
+    { adopted: { instead: 'install MetalLB from its chart' } },
   ),
   bgp,
 });
@@ -23,12 +25,14 @@ const storage = z.strictObject({
     'true: a default StorageClass whose volumes are directories on one node. They do not move with their pod, and backups ' +
       `do not contain them. ${GUIDE}`,
     true,
+    { neutral: false, adopted: { instead: 'install a provisioner from its chart' } },
   ),
   keepDeleted: fieldDocs(
     patternString(RETENTION, 'is not a duration (a whole number with m, h, d or w)').optional(),
     'How long the data of a deleted local volume stays on its node, for quorate backup restore. It goes earlier if its ' +
       'disk is short of space. Default: it is deleted with its claim.',
     '1d',
+    { adopted: 'allowed' },
   ),
 });
 
@@ -38,6 +42,7 @@ const dns = z.strictObject({
     'DNS servers by zone, as ADDRESS or ADDRESS:PORT. The zone "." replaces the servers in the nodes\' resolv.conf. A change ' +
       'restarts CoreDNS.',
     { 'corp.example.com': ['192.0.2.53', '192.0.2.54'] },
+    { adopted: { instead: 'set it in the ConfigMap kube-system/coredns' } },
   ),
 });
 
@@ -74,6 +79,7 @@ const containerd = z.strictObject({
     z.record(z.string(), fieldDocs(runtime, 'A runtime.', EXAMPLE_RUNTIMES.nvidia)).default({}),
     'Runtimes besides runc, by the name of their RuntimeClass. A change drains the affected nodes in turn.',
     EXAMPLE_RUNTIMES,
+    { adopted: IN_RUNTIME },
   ),
 });
 
@@ -87,15 +93,43 @@ const traefik = z.strictObject({
   ),
 });
 
+const GATEWAY_CHART: Elsewhere = { instead: 'install a gateway from its chart' };
+
 export const applications = {
-  services: fieldDocs(services.optional(), 'Services of type LoadBalancer.', { addresses: [EXAMPLE_RANGE] }),
-  storage: fieldDocs(storage.optional(), 'Persistent volumes.', { local: true }),
+  services: fieldDocs(
+    services.optional(),
+    'Services of type LoadBalancer.',
+    { addresses: [EXAMPLE_RANGE] },
+    { rke2: { instead: "MetalLB's chart, or enable-servicelb" } },
+  ),
+  storage: fieldDocs(
+    storage.optional(),
+    'Persistent volumes.',
+    { local: true },
+    { rke2: { instead: "local-path-provisioner's chart" } },
+  ),
   gateway: fieldDocs(
     z.boolean().optional(),
     `true: two replicas of Traefik serve Gateway API and Ingress, behind a Service of type LoadBalancer. ${GUIDE}`,
     true,
+    { neutral: false, adopted: GATEWAY_CHART, rke2: { instead: 'ingress-controller: traefik' } },
   ),
-  traefik: fieldDocs(traefik.optional(), "The gateway's proxy.", { extraArgs: EXAMPLE_FLAGS }),
-  dns: fieldDocs(dns.optional(), 'The cluster DNS.', { forward: { 'corp.example.com': ['192.0.2.53'] } }),
-  containerd: fieldDocs(containerd.optional(), 'The container runtime.', { runtimes: EXAMPLE_RUNTIMES }),
+  traefik: fieldDocs(
+    traefik.optional(),
+    "The gateway's proxy.",
+    { extraArgs: EXAMPLE_FLAGS },
+    { adopted: GATEWAY_CHART, rke2: { instead: 'a HelmChartConfig for rke2-traefik' } },
+  ),
+  dns: fieldDocs(
+    dns.optional(),
+    'The cluster DNS.',
+    { forward: { 'corp.example.com': ['192.0.2.53'] } },
+    { rke2: { instead: 'a HelmChartConfig for rke2-coredns' } },
+  ),
+  containerd: fieldDocs(
+    containerd.optional(),
+    'The container runtime.',
+    { runtimes: EXAMPLE_RUNTIMES },
+    { rke2: { instead: "a template of containerd's configuration, and a RuntimeClass" } },
+  ),
 };

@@ -10,6 +10,7 @@ export const providerID = fieldDocs(
   "The cloud's ID of the machine. Becomes spec.providerID of its node, which never changes. `quorate import terraform` " +
     'writes it.',
   'aws:///eu-central-1a/i-0123456789abcdef0',
+  { adopted: { instead: 'your cloud controller sets it' }, rke2: { instead: 'provider-id in kubelet-arg' } },
 );
 
 export const cloud = z.strictObject({

@@ -3,6 +3,7 @@
 import * as z from 'zod';
 import { MEMORY_LIMIT } from '../syntax.ts';
 import { fieldDocs, label, patternString } from './field.ts';
+import { type FieldNotes, IN_KUBEADM } from './notes.ts';
 
 /** Flags by name, or fields of an upstream type. */
 const settings = () => z.record(z.string(), z.unknown());
@@ -23,17 +24,19 @@ function absolutePath() {
   return patternString(/^\/[^\0]*$/, 'is not an absolute path');
 }
 
-export const extraArgs = (component: string, example: object) =>
+export const extraArgs = (component: string, example: object, notes?: FieldNotes) =>
   fieldDocs(
     settings().optional(),
     `Flags of ${component}, by name without dashes. A list repeats the flag. They replace the flags that quorate sets.`,
     example,
+    notes,
   );
-export const memoryLimit = (component: string, example: string) =>
+export const memoryLimit = (component: string, example: string, notes?: FieldNotes) =>
   fieldDocs(
     patternString(MEMORY_LIMIT, 'is not a memory limit (a number with Mi or Gi, or none)').optional(),
     `Memory limit of the ${component} pod, or none. Default: it follows the machine's memory (docs/guides/settings.md#memory-limits).`,
     example,
+    notes,
   );
 const extraVolumes = () =>
   fieldDocs(
@@ -103,6 +106,7 @@ export const machineKubelet = fieldDocs(
   {
     maxPods: 200,
   },
+  { adopted: { instead: "use a patch in kubeadm's patches directory" }, rke2: 'combined' },
 );
 
 /** Fields of spec. */
@@ -111,18 +115,40 @@ export const components = {
     z.record(z.string(), z.boolean()).optional(),
     'Feature gates of Kubernetes, for the control plane, kubelets and kube-proxy.',
     { MemoryQoS: true },
+    { adopted: IN_KUBEADM, rke2: { instead: 'feature-gates in kube-apiserver-arg, kubelet-arg and the like' } },
   ),
-  apiServer: fieldDocs(apiServer.optional(), 'Settings of kube-apiserver.', { extraArgs: { 'event-ttl': '2h' } }),
-  controllerManager: fieldDocs(controllerManager.optional(), 'Settings of kube-controller-manager.', {
-    extraArgs: { 'terminated-pod-gc-threshold': 1000 },
-  }),
-  scheduler: fieldDocs(scheduler.optional(), 'Settings of kube-scheduler.', { extraArgs: { v: 3 } }),
-  kubelet: fieldDocs(settings().optional(), `${KUBELET} for all machines. Maps are merged with quorate's own.`, {
-    containerLogMaxSize: '50Mi',
-  }),
+  apiServer: fieldDocs(
+    apiServer.optional(),
+    'Settings of kube-apiserver.',
+    { extraArgs: { 'event-ttl': '2h' } },
+    { adopted: IN_KUBEADM, rke2: 'combined' },
+  ),
+  controllerManager: fieldDocs(
+    controllerManager.optional(),
+    'Settings of kube-controller-manager.',
+    {
+      extraArgs: { 'terminated-pod-gc-threshold': 1000 },
+    },
+    { adopted: IN_KUBEADM, rke2: 'combined' },
+  ),
+  scheduler: fieldDocs(
+    scheduler.optional(),
+    'Settings of kube-scheduler.',
+    { extraArgs: { v: 3 } },
+    { adopted: IN_KUBEADM, rke2: 'combined' },
+  ),
+  kubelet: fieldDocs(
+    settings().optional(),
+    `${KUBELET} for all machines. Maps are merged with quorate's own.`,
+    {
+      containerLogMaxSize: '50Mi',
+    },
+    { adopted: { instead: 'set it in the ConfigMap kube-system/kubelet-config' }, rke2: 'combined' },
+  ),
   kubeProxy: fieldDocs(
     settings().optional(),
     "Fields of KubeProxyConfiguration (kubeproxy.config.k8s.io/v1alpha1). Maps are merged with quorate's own.",
     { nodePortAddresses: ['primary'] },
+    { adopted: { instead: 'set it in the ConfigMap kube-system/kube-proxy' }, rke2: { instead: 'kube-proxy-arg' } },
   ),
 };

@@ -5,6 +5,7 @@ import { DEFAULTS } from '../defaults.ts';
 import * as syntax from '../syntax.ts';
 import { extraArgs, memoryLimit } from './components.ts';
 import { fieldDocs, patternString, text } from './field.ts';
+import { IN_KUBEADM } from './notes.ts';
 
 const s3 = z.strictObject({
   endpoint: fieldDocs(
@@ -41,6 +42,7 @@ const snapshots = z.strictObject({
     z.string().default(DEFAULTS.snapshotSchedule),
     'When backups are made: five cron fields, UTC. Control planes start one after the other.',
     '0 */6 * * *',
+    { rke2: 'combined' },
   ),
   retention: fieldDocs(
     patternString(syntax.RETENTION, 'is not a duration (a whole number with m, h, d or w)').default(
@@ -48,6 +50,7 @@ const snapshots = z.strictObject({
     ),
     'How long backups are kept. The oldest go earlier from a disk that is short of space. The latest is never removed.',
     '7d',
+    { rke2: 'combined' },
   ),
   recipients: fieldDocs(
     z
@@ -56,17 +59,24 @@ const snapshots = z.strictObject({
     'Public age keys; with fips, public P-384 keys in base64. A matching private key decrypts the backups. ' +
       "Default: a key that quorate creates on the operator's host.",
     ['age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p'],
+    { rke2: 'combined' },
   ),
   directory: fieldDocs(
     patternString(syntax.PLAIN_PATH, 'is not an absolute path of plain names').default(DEFAULTS.snapshotDirectory),
     'Directory for backups on each control plane.',
     '/var/lib/quorate/backups',
+    { rke2: 'combined' },
   ),
-  s3: fieldDocs(s3.optional(), 'A bucket of any S3-compatible store that gets a copy of every backup.', {
-    endpoint: 'https://s3.example.com',
-    bucket: 'backups',
-    credentialsFile: '~/.aws/credentials',
-  }),
+  s3: fieldDocs(
+    s3.optional(),
+    'A bucket of any S3-compatible store that gets a copy of every backup.',
+    {
+      endpoint: 'https://s3.example.com',
+      bucket: 'backups',
+      credentialsFile: '~/.aws/credentials',
+    },
+    { rke2: { instead: 'the etcd-s3 keys of config.yaml' } },
+  ),
 });
 
 export const etcd = z.strictObject({
@@ -74,11 +84,20 @@ export const etcd = z.strictObject({
     z.enum(['stacked', 'external']).default('stacked'),
     'stacked: an etcd member on each control plane. external: on machines of role etcd.',
     'stacked',
+    { adopted: 'allowed', rke2: 'rendered' },
   ),
-  snapshots: fieldDocs(snapshots.prefault({}), 'Scheduled backups of etcd, keys and configuration, encrypted.', {
-    schedule: '0 */6 * * *',
-    retention: '7d',
+  snapshots: fieldDocs(
+    snapshots.prefault({}),
+    'Scheduled backups of etcd, keys and configuration, encrypted.',
+    {
+      schedule: '0 */6 * * *',
+      retention: '7d',
+    },
+    { adopted: 'allowed' },
+  ),
+  extraArgs: extraArgs('etcd', { 'max-request-bytes': 2097152 }, { adopted: IN_KUBEADM, rke2: 'rendered' }),
+  memoryLimit: memoryLimit('etcd', '4Gi', {
+    adopted: { instead: 'set it with a patch in /etc/kubernetes/patches' },
+    rke2: 'combined',
   }),
-  extraArgs: extraArgs('etcd', { 'max-request-bytes': 2097152 }),
-  memoryLimit: memoryLimit('etcd', '4Gi'),
 });

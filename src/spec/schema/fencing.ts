@@ -56,6 +56,7 @@ export const fencing = fieldDocs(
     .optional(),
   'How quorate node fence switches machines off and on. Agents, options and password files are not copied to machines and backups. See docs/guides/fence.md.',
   { expectWatcher: true },
+  { adopted: 'allowed', rke2: { instead: "medik8s' Fence Agents Remediation" } },
 );
 
 const device = () => ({
@@ -78,4 +79,5 @@ export const machineFencing = fieldDocs(
   z.strictObject({ ...device(), fallback }).optional(),
   'The fence device of this machine, such as its BMC.',
   { agent: 'fence_ipmilan', options: { ip: '192.0.2.112' } },
+  { adopted: 'allowed', rke2: 'combined', isExported: false },
 );

@@ -1,10 +1,19 @@
-// What the fields of cluster.yaml have in common: a description, an example, and errors that name the right form.
+// What the fields of cluster.yaml have in common: a description, an example, notes, and errors that name the right form.
 import * as z from 'zod';
 import { DUAL_STACK_PATTERN } from '../cidr.ts';
 import * as syntax from '../syntax.ts';
+import { type FieldNotes, withNotes } from './notes.ts';
 
-export const fieldDocs = <T extends z.ZodType>(schema: T, description: string, example: unknown): T =>
-  schema.meta({ description, examples: [example] }) as T;
+/** Declares a field. The resolved specification and the export get it as it is, unless resolve.ts converts it. */
+export function fieldDocs<T extends z.ZodType>(
+  schema: T,
+  description: string,
+  example: unknown,
+  notes: FieldNotes = {},
+): T {
+  return withNotes(schema.meta({ description, examples: [example] }) as T, notes);
+}
+
 export const text = () => z.string().min(1);
 export const patternString = (pattern: RegExp, error: string) => z.string().regex(pattern, { error });
 

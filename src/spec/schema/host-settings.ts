@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { MAX_HOST_FILE_MIB } from '../host-settings.ts';
 import { fieldDocs, label, patternString, text } from './field.ts';
 import { machine } from './machine.ts';
+import { IN_PROVISIONING } from './notes.ts';
 
 /** Scripts take lists of these paths, so they have no spaces or wildcards. */
 const PATH = /^(\/\.?[\w@+=:,-][\w.@+=:,-]*){2,}$/;
@@ -71,15 +72,18 @@ export const hostSettings = {
     z.array(file).optional(),
     `Files for all machines or for some. Removing an entry restores the file that was there before. ${GUIDE}`,
     [{ path: '/etc/multipath.conf', source: './files/multipath.conf' }],
+    { adopted: { instead: 'write the files when you provision the machines' }, rke2: IN_PROVISIONING },
   ),
   hostSysctls: fieldDocs(
     z.array(sysctls).optional(),
     `Kernel settings, applied at once and at each boot. Removing a key restores its former value. ${GUIDE}`,
     [{ values: { 'net.core.somaxconn': 8192 } }],
+    { adopted: { instead: 'write a file in /etc/sysctl.d on the machines' }, rke2: IN_PROVISIONING },
   ),
   hostModules: fieldDocs(
     z.array(modules).optional(),
     `Kernel modules, loaded at once and at each boot. Removing a name unloads nothing. ${GUIDE}`,
     [{ names: ['iscsi_tcp'] }],
+    { adopted: { instead: 'write a file in /etc/modules-load.d on the machines' }, rke2: IN_PROVISIONING },
   ),
 };

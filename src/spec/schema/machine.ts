@@ -57,23 +57,29 @@ const fake = z.strictObject({
 });
 
 export const machine = z.strictObject({
-  name: fieldDocs(label(), 'Host name, node name and etcd member name. Unique.', 'cp1'),
+  name: fieldDocs(label(), 'Host name, node name and etcd member name. Unique.', 'cp1', {
+    adopted: 'allowed',
+    rke2: 'rendered',
+  }),
   role: fieldDocs(
     z.enum(['control-plane', 'worker', 'etcd', 'loadbalancer']),
     'control-plane: runs the API server, scheduler, controller manager and, with stacked etcd, an etcd member. worker: runs pods. ' +
       'loadbalancer: balances the API servers and can hold the virtual IP; without such machines, control planes do this. ' +
       'etcd: runs a member of external etcd.',
     'control-plane',
+    { adopted: 'allowed', rke2: 'rendered' },
   ),
   etcd: fieldDocs(
     z.boolean().optional(),
     'Only for a worker of an adopted cluster at level operate: it runs an etcd member beside those of the control planes.',
     true,
+    { adopted: 'allowed', rke2: 'ignored' },
   ),
   zone: fieldDocs(
     labelValue('zone').min(1).optional(),
     'Failure zone. Becomes the node label topology.kubernetes.io/zone.',
     'a',
+    { adopted: 'allowed', rke2: 'rendered' },
   ),
   address: fieldDocs(
     patternString(IPV4_PATTERN, 'is not an IPv4 address').optional(),
@@ -81,24 +87,45 @@ export const machine = z.strictObject({
       "endpoint's /24 in the order of this list: control planes from .11, workers from .21. So a machine added at the end never " +
       'changes the address of others, but a removed one can.',
     '10.87.0.11',
+    { adopted: 'allowed', rke2: 'rendered' },
   ),
   address6: fieldDocs(
     z.string().optional(),
     'IPv6 address of a node in a dual-stack cluster, on the interface that has address. Local machines get one by themselves.',
     '2001:db8::11',
+    { adopted: { instead: "the kubelet's --node-ip stays yours" }, rke2: 'rendered' },
   ),
   providerID,
   labels: fieldDocs(
     z.record(z.string(), labelValue('label value')).default({}),
     'Node labels in addition to those of the role.',
     { disk: 'ssd' },
+    { adopted: { instead: 'use: kubectl label node' }, rke2: 'rendered' },
   ),
-  taints: fieldDocs(z.array(taint).default([]), 'Node taints in addition to those of the role.', [
-    { key: 'dedicated', effect: 'NoSchedule' },
-  ]),
+  taints: fieldDocs(
+    z.array(taint).default([]),
+    'Node taints in addition to those of the role.',
+    [{ key: 'dedicated', effect: 'NoSchedule' }],
+    { adopted: { instead: 'use: kubectl taint node' }, rke2: 'rendered' },
+  ),
   kubelet: machineKubelet,
   fencing: machineFencing,
-  local: fieldDocs(local.optional(), 'quorate creates the machine on this host (systemd-nspawn).', {}),
-  ssh: fieldDocs(ssh.optional(), 'A machine of yours, reached over SSH.', { host: '192.0.2.12', user: 'ops' }),
-  fake: fieldDocs(fake.optional(), 'A simulated machine, for tests.', { latencyMs: 0 }),
+  local: fieldDocs(
+    local.optional(),
+    'quorate creates the machine on this host (systemd-nspawn).',
+    {},
+    { adopted: 'allowed', rke2: 'ignored' },
+  ),
+  ssh: fieldDocs(
+    ssh.optional(),
+    'A machine of yours, reached over SSH.',
+    { host: '192.0.2.12', user: 'ops' },
+    { adopted: 'allowed', rke2: 'rendered' },
+  ),
+  fake: fieldDocs(
+    fake.optional(),
+    'A simulated machine, for tests.',
+    { latencyMs: 0 },
+    { adopted: 'allowed', rke2: 'ignored' },
+  ),
 });

@@ -67,13 +67,23 @@ const rollingUpdate = z.strictObject({
 });
 
 export const maintenance = {
-  rollingUpdate: fieldDocs(rollingUpdate.optional(), 'The pace of upgrades, reboots and other rolling changes.', {
-    maxUnavailable: 2,
-  }),
+  rollingUpdate: fieldDocs(
+    rollingUpdate.optional(),
+    'The pace of upgrades, reboots and other rolling changes.',
+    {
+      maxUnavailable: 2,
+    },
+    { adopted: 'allowed', rke2: { instead: "concurrency in the Plans of RKE2's system-upgrade-controller" } },
+  ),
   powerOffCommand: fieldDocs(
     z.array(text()).min(1).optional(),
     "A program on the operator's host and its arguments, for quorate node fence. It switches off the machine named in " +
       'QUORATE_MACHINE, and exits with 0 only once the machine is off. It is not copied to machines or backups. See docs/guides/fence.md.',
     ['./power-off.sh'],
+    {
+      adopted: 'allowed',
+      rke2: { instead: 'your own command, followed by the taint node.kubernetes.io/out-of-service' },
+      isExported: false,
+    },
   ),
 };

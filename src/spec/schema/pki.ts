@@ -35,4 +35,5 @@ export const pki = fieldDocs(
   "CAs from your company's PKI, as files on the operator's host. Only the first quorate up and quorate certs rotate-ca " +
     'need the files. See docs/guides/certificates-and-keys.md.',
   { ca: filesOf('cluster-ca') },
+  { adopted: { instead: 'the CAs stay yours' }, rke2: { instead: "RKE2's custom CA certificates, in server/tls" } },
 );

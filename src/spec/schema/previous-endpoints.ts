@@ -15,4 +15,5 @@ export const previousEndpoints = fieldDocs(
     'them. If another kind of load balancer serves one, write `{ endpoint: host:port, type: external }`, or the type ' +
     "of quorate's. See docs/guides/change-the-endpoint.md.",
   ['10.87.0.9:6443'],
+  { adopted: 'allowed', rke2: 'rendered' },
 );

@@ -16,4 +16,10 @@ export const versions = fieldDocs(
   'Newer patch releases than those that come with kubernetesVersion. Each is a minimum: an upgrade that brings a ' +
     'later release overtakes it. See docs/guides/upgrade-kubernetes.md.',
   { runc: 'v1.5.4' },
+  {
+    adopted: {
+      instead: 'etcd follows kubeadm; for the runtime: quorate machine reboot --upgrade-packages --runtime patch',
+    },
+    rke2: { instead: 'a release of RKE2 that has them' },
+  },
 );

@@ -6,6 +6,9 @@ import { unrenderedSettings } from '../../../src/rke2/unrendered-settings.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { type JsonSchema, schemaAt } from '../../../src/spec/json-schema.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
+import { machine as machineSchema } from '../../../src/spec/schema/machine.ts';
+import { fieldsWith } from '../../../src/spec/schema/notes.ts';
+import { specSchema } from '../../../src/spec/schema.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { type Fields, nestAtPath } from '../../../src/spec/values.ts';
 import { clusterWith, problemsOf } from '../../helpers/follow-fix.ts';
@@ -42,13 +45,16 @@ it("the export has every field, but the command and the fence devices for the op
     });
 });
 
-it('render rke2 uses or names every field, but the sizes of local machines', () => {
+it('render rke2 uses or names every field, but those whose note says that it ignores them', () => {
   const rendered = (spec: ClusterSpec) => {
     const machines = rke2Machines(spec, []);
     const steps = installSteps(spec, machines, { directory: 'out', isNew: true });
     return JSON.stringify([machines.map((machine) => rke2Config(spec, machine)), steps, unrenderedSettings(spec)]);
   };
   const ignored = CHANGED.filter(([, spec]) => rendered(spec) === rendered(plain)).map(([name]) => name);
-  // RKE2's agents always balance on their node.
-  expect(ignored.filter((name) => !name.startsWith('machines[].local'))).toEqual(['loadBalancer.nodeLocal']);
+  const noted = [
+    ...fieldsWith('rke2', specSchema),
+    ...fieldsWith('rke2', machineSchema).map((field) => ({ ...field, path: ['machines[]', ...field.path] })),
+  ].flatMap(({ path, rke2 }) => (rke2 === 'ignored' ? [path.join('.')] : []));
+  expect(ignored.filter((name) => !noted.some((path) => `${name}.`.startsWith(`${path}.`)))).toEqual([]);
 });
