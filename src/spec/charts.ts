@@ -1,27 +1,10 @@
 // spec.addons: the user's Helm charts and manifests.
+import type { SpecField } from './schema.ts';
 
 export const DEFAULT_ADDON_TIMEOUT = '5m';
 
 /** An entry as written. It has either `chart` or `manifests`. Paths are relative to cluster.yaml. */
-export interface AddonEntry {
-  readonly name: string;
-  readonly namespace?: string;
-  readonly chart?: string;
-  readonly repository?: string;
-  readonly version?: string;
-  readonly values?: Readonly<Record<string, unknown>>;
-  readonly valuesFiles?: readonly string[];
-  readonly valuesOmitted?: boolean;
-  readonly credentialsFile?: string;
-  readonly caFile?: string;
-  readonly plainHTTP?: boolean;
-  readonly manifests?: readonly string[];
-  readonly timeout?: string;
-  readonly podSecurity?: 'restricted' | 'baseline' | 'privileged';
-  readonly podNetwork?: boolean;
-  readonly takeOver?: boolean;
-  readonly handOver?: boolean;
-}
+export type AddonEntry = SpecField<'addons'>[number];
 
 export interface RemoteChart {
   /** https://charts.example.com or oci://ghcr.io/example, without a slash at the end. */

@@ -1,5 +1,5 @@
 // Settings of Kubernetes' own components, as all other code reads them.
-import type { ClusterFile } from './schema.ts';
+import type { ClusterFile, SpecField } from './schema.ts';
 
 /** Flags by name, without dashes. A list repeats the flag. */
 export type ExtraArgs = Readonly<Record<string, string | readonly string[]>>;
@@ -7,55 +7,25 @@ export type ExtraArgs = Readonly<Record<string, string | readonly string[]>>;
 /** Fields of a configuration type of Kubernetes, as upstream spells them. */
 export type ConfigFields = Readonly<Record<string, unknown>>;
 
-export interface ExtraVolume {
-  readonly name: string;
-  readonly hostPath: string;
-  readonly mountPath: string;
-  readonly readOnly?: boolean;
-  readonly pathType?: 'Directory' | 'DirectoryOrCreate' | 'File' | 'FileOrCreate' | 'Socket';
-}
+export type ExtraVolume = NonNullable<SpecField<'apiServer'>['extraVolumes']>[number];
 
-interface PodSettings {
-  readonly extraArgs?: ExtraArgs;
-  readonly extraVolumes?: readonly ExtraVolume[];
-  /** A quantity, or `none`. Read it through node/memory-limits.ts. */
-  readonly memoryLimit?: string;
-}
+export type WithStringArgs<Section> = Omit<Section, 'extraArgs'> & { readonly extraArgs?: ExtraArgs };
 
 /** Absent fields were not written: the component then runs as quorate sets it up. */
 export interface ComponentSettings {
-  readonly featureGates?: Readonly<Record<string, boolean>>;
-  readonly apiServer?: PodSettings & {
-    /** AuthenticationConfiguration */
-    readonly authentication?: ConfigFields;
-    /** AdmissionConfiguration */
-    readonly admission?: ConfigFields;
-    /** Policy of audit.k8s.io */
-    readonly auditPolicy?: ConfigFields;
-  };
-  readonly controllerManager?: PodSettings;
-  readonly scheduler?: PodSettings & {
-    /** KubeSchedulerConfiguration */
-    readonly configuration?: ConfigFields;
-  };
-  /** KubeletConfiguration */
-  readonly kubelet?: ConfigFields;
-  /** KubeProxyConfiguration */
-  readonly kubeProxy?: ConfigFields;
+  readonly apiServer?: WithStringArgs<SpecField<'apiServer'>>;
+  readonly controllerManager?: WithStringArgs<SpecField<'controllerManager'>>;
+  readonly scheduler?: WithStringArgs<SpecField<'scheduler'>>;
 }
 
-export function resolveSettings(spec: ClusterFile['spec']): ComponentSettings {
-  const { featureGates, apiServer, controllerManager, scheduler, kubelet, kubeProxy } = spec;
+export function resolveSettings({ apiServer, controllerManager, scheduler }: ClusterFile['spec']): ComponentSettings {
   return {
-    featureGates,
     apiServer: apiServer && { ...apiServer, extraArgs: stringifyArgs(apiServer.extraArgs) },
     controllerManager: controllerManager && {
       ...controllerManager,
       extraArgs: stringifyArgs(controllerManager.extraArgs),
     },
     scheduler: scheduler && { ...scheduler, extraArgs: stringifyArgs(scheduler.extraArgs) },
-    kubelet,
-    kubeProxy,
   };
 }
 

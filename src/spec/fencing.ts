@@ -1,5 +1,5 @@
 // spec.fencing: the devices that switch machines off and on.
-import type { ClusterFile } from './schema.ts';
+import type { ClusterFile, SpecField } from './schema.ts';
 import { durationMs } from './upstream/kinds.ts';
 
 export interface FenceDevice {
@@ -14,7 +14,7 @@ export interface FenceDevice {
 interface FencingPolicy {
   readonly expectWatcher?: true;
   readonly bootTime?: string;
-  readonly unhealthy?: { readonly diskStalled?: string; readonly notReady?: string };
+  readonly unhealthy?: SpecField<'fencing'>['unhealthy'];
 }
 
 export interface FencingSpec extends FencingPolicy {
@@ -46,13 +46,6 @@ export const FENCING_YAML = `  # For quorate node fence --watch, which restarts 
 /** fence-agents reads - and _ alike. */
 export const optionName = (written: string): string => written.replaceAll('-', '_');
 
-export function powerSettings(spec: ClusterFile['spec']): {
-  powerOffCommand?: readonly string[];
-  fencing?: FencingSpec;
-} {
-  return { powerOffCommand: spec.powerOffCommand, fencing: resolveFencing(spec) };
-}
-
 function resolveDevice(fencing: ClusterFile['spec']['fencing'], own: WrittenDevice): FenceDevice {
   const shared = (own.agent ?? fencing?.agent) === fencing?.agent ? fencing : undefined;
   const written = [...Object.entries(shared?.options ?? {}), ...Object.entries(own.options)];
@@ -63,7 +56,7 @@ function resolveDevice(fencing: ClusterFile['spec']['fencing'], own: WrittenDevi
   };
 }
 
-function resolveFencing({ fencing, machines }: ClusterFile['spec']): FencingSpec | undefined {
+export function resolveFencing({ fencing, machines }: ClusterFile['spec']): FencingSpec | undefined {
   const devices = machines.flatMap(({ name, fencing: own }) => {
     if (own === undefined) return [];
     const fallback = own.fallback && resolveDevice(fencing, own.fallback);

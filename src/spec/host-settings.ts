@@ -1,38 +1,13 @@
 // spec.hostFiles, spec.hostSysctls and spec.hostModules, and which of their entries a machine gets.
-import type { MachineSpec, Role } from './types.ts';
-
-/** A machine must match every field that is set. */
-export interface MachineSelector {
-  readonly roles?: readonly Role[];
-  readonly machines?: readonly string[];
-  readonly nodeSelector?: Readonly<Record<string, string>>;
-}
+import type { SpecField, SpecFields } from './schema.ts';
+import type { MachineSpec } from './types.ts';
 
 /** It has one of `content`, `source` and `contentOmitted`. */
-export interface HostFile extends MachineSelector {
-  readonly path: string;
-  readonly content?: string;
-  readonly source?: string;
-  readonly contentOmitted?: boolean;
-  /** Octal. */
-  readonly mode: string;
-  /** `user:group`, by name or ID. */
-  readonly owner: string;
-}
+export type HostFile = SpecField<'hostFiles'>[number];
+/** A machine must match every field that is set. */
+export type MachineSelector = Pick<HostFile, 'roles' | 'machines' | 'nodeSelector'>;
 
-export interface HostSysctls extends MachineSelector {
-  readonly values: Readonly<Record<string, string | number>>;
-}
-
-export interface HostModules extends MachineSelector {
-  readonly names: readonly string[];
-}
-
-export interface HostSettings {
-  readonly hostFiles?: readonly HostFile[];
-  readonly hostSysctls?: readonly HostSysctls[];
-  readonly hostModules?: readonly HostModules[];
-}
+export type HostSettings = Pick<SpecFields, (typeof HOST_SETTING_FIELDS)[number]>;
 
 export const HOST_SETTING_FIELDS = ['hostFiles', 'hostSysctls', 'hostModules'] as const;
 

@@ -8,7 +8,7 @@ import { resolveSettings, stringifyArgs } from './component-settings.ts';
 import { DEFAULTS, defaultEndpointPort } from './defaults.ts';
 import { canonicalIPv6, localAddress6, parseCidr6 } from './dual-stack.ts';
 import { withEvictionRules } from './eviction.ts';
-import { powerSettings } from './fencing.ts';
+import { resolveFencing } from './fencing.ts';
 import { hostSettings } from './host-settings.ts';
 import { NODE_BALANCER } from './node-api.ts';
 import { resolvePreviousEndpoint, takenPortOf } from './previous-endpoints.ts';
@@ -26,7 +26,7 @@ import {
 } from './types.ts';
 import { withVPrefix } from './versions.ts';
 
-/** Fills in everything that can be derived. Only for files without problems. */
+/** Fills in what can be derived, and passes other fields on as they are. Only for files without problems. */
 export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
   const written = resolveEndpoint(spec);
   const network = written?.vip === undefined ? undefined : machineNetworkOf(written.vip);
@@ -45,10 +45,17 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
       takesWorkloads: (machine.role === 'control-plane' && spec.allowSchedulingOnControlPlanes) || undefined,
     })),
   );
+  const {
+    controlPlaneEndpoint: _endpoint,
+    previousEndpoints: _previous,
+    allowSchedulingOnControlPlanes: _scheduling,
+    ...fields
+  } = spec;
+  const { virtualIP: _address, ...loadBalancer } = spec.loadBalancer;
   return deepFreeze(
     withoutUndefined({
       name: metadata.name,
-      adopted: spec.adopted,
+      ...fields,
       kubernetesVersion: withVPrefix(spec.kubernetesVersion),
       versions:
         spec.versions &&
@@ -57,31 +64,22 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
       ...resolveNames(spec, endpoint, addresses),
       networking: resolveNetworking(spec.networking),
       loadBalancer: {
+        ...loadBalancer,
         type: endpoint.isDirect ? 'external' : balancerTypeOf(spec.loadBalancer.type),
         nodeLocal: isNodeLocal(spec) || undefined,
         preferLocal: spec.loadBalancer.preferLocal || undefined,
-        detectionSeconds: spec.loadBalancer.detectionSeconds,
       },
       etcd: { ...spec.etcd, extraArgs: stringifyArgs(spec.etcd.extraArgs) },
-      cloud: spec.cloud,
-      failover: spec.failover,
       applicationFailover: spec.applicationFailover === 'fast' ? spec.applicationFailover : undefined,
-      tcpTimeouts: spec.tcpTimeouts,
       timeFactor: spec.timeFactor === 1 ? undefined : spec.timeFactor,
-      rollingUpdate: spec.rollingUpdate,
-      ...powerSettings(spec),
-      monitoring: spec.monitoring,
+      fencing: resolveFencing(spec),
       ...applicationSettings(spec),
       ...resolveSettings(spec),
       machines: withEvictionRules(machines, spec),
-      security: spec.security,
       fips: spec.fips || undefined,
       pki: Object.keys(spec.pki ?? {}).length === 0 ? undefined : spec.pki,
-      registries: spec.registries,
-      proxy: spec.proxy,
       hostPackages: spec.hostPackages?.length ? [...new Set(spec.hostPackages)].sort() : undefined,
       ...hostSettings(spec),
-      addons: spec.addons,
       machineNetwork:
         hasLocal && network !== undefined
           ? { subnet: formatCidr(network), gateway: gatewayOf(network), prefixLength: network.prefixLength }
@@ -181,25 +179,19 @@ function driverOf(machine: MachineFile): DriverKind {
 }
 
 function resolveMachine(machine: MachineFile, address: string): MachineSpec {
-  const { name, role, zone, providerID, labels, taints, kubelet, local, ssh, fake } = machine;
-  const memoryBytes = local?.memory === undefined ? undefined : parseMemory(local.memory);
+  const { etcd, taints, local, fencing: _device, ...fields } = machine;
   return {
-    ...{
-      name,
-      role,
-      etcd: machine.etcd || undefined,
-      zone,
-      address,
-      providerID,
-      labels,
-      taints: taints.map(({ key, effect, value }) => ({ key, effect, value })),
-      kubelet,
-      driver: driverOf(machine),
-    },
-    local: local && { memoryBytes, cpus: local.cpus, os: local.os },
-    ssh,
-    fake,
+    ...fields,
+    etcd: etcd || undefined,
+    address,
+    taints: taints.map(({ key, effect, value }) => ({ key, effect, value })),
+    driver: driverOf(machine),
+    local: local && resolveLocal(local),
   };
+}
+
+function resolveLocal({ memory, ...fields }: NonNullable<MachineFile['local']>): MachineSpec['local'] {
+  return { memoryBytes: memory === undefined ? undefined : parseMemory(memory), ...fields };
 }
 
 /** Records compare specifications, so a missing field and an undefined one must be equal. */

@@ -1,27 +1,12 @@
 // spec.rollingUpdate: how fast machines change, and what a change waits for.
 import { type Timeout, unscaled } from '../core/time-factor.ts';
 import { DEFAULTS } from './defaults.ts';
+import type { SpecField } from './schema.ts';
 import { durationMs } from './upstream/kinds.ts';
 
+export type RollingUpdate = SpecField<'rollingUpdate'>;
 /** Objects that must satisfy a CEL expression before and after each machine. */
-export interface WaitRule {
-  readonly apiVersion: string;
-  readonly kind: string;
-  readonly namespace?: string;
-  readonly name?: string;
-  readonly labelSelector?: string;
-  readonly expr: string;
-  readonly timeout?: string;
-}
-
-export interface RollingUpdate {
-  /** Read it through change/lifecycle/worker-lanes.ts. */
-  readonly maxUnavailable?: number | string;
-  readonly waitForApplications?: boolean;
-  readonly rebalance?: boolean;
-  readonly timeout?: string;
-  readonly waitFor?: readonly WaitRule[];
-}
+export type WaitRule = NonNullable<RollingUpdate['waitFor']>[number];
 
 export function waitsForApplications({ rollingUpdate }: { readonly rollingUpdate?: RollingUpdate }): boolean {
   return rollingUpdate?.waitForApplications !== false;

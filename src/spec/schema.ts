@@ -47,8 +47,9 @@ const networking = z.strictObject({
     adopted: 'allowed',
     rke2: 'rendered',
   }),
-  // `none` comes first, so that it is suggested for the names of other CNI plugins.
+  /** Which pod network quorate brings: node/cni.ts. */
   cni: fieldDocs(
+    // `none` comes first, so that it is suggested for the names of other CNI plugins.
     z.enum(['none', 'flannel', 'cilium']).default('flannel'),
     'Pod network. flannel: small, does not enforce NetworkPolicy. cilium: enforces it, and shows connections. none: you ' +
       'install one, such as Calico, and configure it to use podSubnet. A running cluster can only change from ' +
@@ -56,6 +57,7 @@ const networking = z.strictObject({
     'flannel',
     { neutral: 'none', adopted: KEEP_POD_NETWORK, rke2: 'rendered' },
   ),
+  /** Ask vxlanPortOf what applies. */
   vxlanPort: fieldDocs(
     // Above are the NodePorts, and the ports that Linux gives to clients.
     z.number().int().min(1024).max(29_999).optional(),
@@ -108,12 +110,13 @@ const loadBalancer = z.strictObject({
     'haproxy',
     { adopted: 'allowed', rke2: 'combined' },
   ),
-  // RKE2's agents always balance on their node.
+  /** See node-api.ts. */
   nodeLocal: fieldDocs(
     z.boolean().optional(),
     `Each node runs HAProxy at ${NODE_BALANCER.authority} for its kubelet, kube-proxy and pod network, so nodes stay Ready ` +
       'while the endpoint is down. Changing it drains no node. Default: true with type none or applicationFailover fast, else false.',
     true,
+    // RKE2's agents always balance on their node.
     { neutral: false, adopted: { instead: 'how nodes reach the API stays yours' }, rke2: 'ignored' },
   ),
   virtualIP: fieldDocs(
@@ -129,6 +132,7 @@ const loadBalancer = z.strictObject({
     true,
     { neutral: false, adopted: { instead: "kubeadm's control planes use their own API server" }, rke2: 'combined' },
   ),
+  /** Read it through balancer-timing.ts. */
   detectionSeconds: fieldDocs(
     z.int().min(MIN_SHUTDOWN_DELAY_SECONDS).max(900).optional(),
     'With type external: how long your load balancer needs to notice that an API server is no longer ready, or ready again. ' +
@@ -208,6 +212,7 @@ export const specSchema = z.strictObject({
       rke2: { instead: 'kube-controller-manager-arg, kube-apiserver-arg and kubelet-arg' },
     },
   ),
+  /** Ask tcp-timeouts.ts what applies. */
   tcpTimeouts: fieldDocs(
     z.enum(['kernel', 'short']).optional(),
     "short: a pod's TCP connections to a dead machine fail within 30s, not after 15 minutes or more. Running pods keep their " +
@@ -342,3 +347,9 @@ export type ClusterInput = z.input<typeof adoptedSchema>;
 /** cluster.yaml with its defaults. */
 export type ClusterFile = z.output<typeof adoptedSchema>;
 export type MachineFile = ClusterFile['spec']['machines'][number];
+
+type DeepReadonly<T> = T extends object ? { readonly [Key in keyof T]: DeepReadonly<T[Key]> } : T;
+
+/** The types of the fields, from which those of the resolved specification derive. */
+export type SpecFields = DeepReadonly<ClusterFile['spec']>;
+export type SpecField<Name extends keyof SpecFields> = NonNullable<SpecFields[Name]>;

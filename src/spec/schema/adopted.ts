@@ -12,6 +12,7 @@ const fields = z.strictObject({
     'UID of the namespace kube-system. quorate changes no cluster that has another one.',
     ID,
   ),
+  /** The public key stays when the CA certificate is renewed. */
   ca: fieldDocs(
     patternString(/^sha256:[0-9a-f]{64}$/, 'is not a hash (sha256: and 64 hexadecimal digits)'),
     "Hash of the CA's public key, as in kubeadm's --discovery-token-ca-cert-hash. quorate changes no machine that has another CA.",

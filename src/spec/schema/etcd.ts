@@ -14,12 +14,14 @@ const s3 = z.strictObject({
     'https://s3.example.com',
   ),
   bucket: fieldDocs(patternString(syntax.BUCKET, 'is not a valid bucket name'), 'An existing bucket.', 'backups'),
+  /** Without a trailing slash. */
   prefix: fieldDocs(
     patternString(/^([A-Za-z0-9_.-]+(\/[A-Za-z0-9_.-]+)*)?$/, 'is not a prefix such as clusters/demo').default(''),
     'Prefix for the names of backups.',
     'clusters/demo',
   ),
   region: fieldDocs(text().default(DEFAULTS.s3Region), 'Region, if the store needs one.', 'eu-central-1'),
+  /** It can also be a .env file. */
   credentialsFile: fieldDocs(
     text(),
     "File on the operator's host with aws_access_key_id and aws_secret_access_key, in the format of the AWS CLI. quorate " +
@@ -52,6 +54,7 @@ const snapshots = z.strictObject({
     '7d',
     { rke2: 'combined' },
   ),
+  /** Their formats are in backup-ciphers.ts. */
   recipients: fieldDocs(
     z
       .array(patternString(syntax.RECIPIENT, `is not ${age.recipientTitle} or, for fips, ${cms.recipientTitle}`))

@@ -57,6 +57,7 @@ const fake = z.strictObject({
 });
 
 export const machine = z.strictObject({
+  /** In an adopted cluster, only the node name. */
   name: fieldDocs(label(), 'Host name, node name and etcd member name. Unique.', 'cp1', {
     adopted: 'allowed',
     rke2: 'rendered',

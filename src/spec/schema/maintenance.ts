@@ -36,6 +36,7 @@ const waitRule = z.strictObject({
 });
 
 const rollingUpdate = z.strictObject({
+  /** Read it through change/lifecycle/worker-lanes.ts. */
   maxUnavailable: fieldDocs(
     z.union([z.int().min(1), z.string().regex(/^([1-9]\d?|100)%$/, NOT_A_SHARE)], NOT_A_SHARE).optional(),
     'How many workers are changed or rebooted at the same time: a number, or a percentage of the workers, rounded down ' +
@@ -75,6 +76,7 @@ export const maintenance = {
     },
     { adopted: 'allowed', rke2: { instead: "concurrency in the Plans of RKE2's system-upgrade-controller" } },
   ),
+  /** It may name credentials, so it is not exported. */
   powerOffCommand: fieldDocs(
     z.array(text()).min(1).optional(),
     "A program on the operator's host and its arguments, for quorate node fence. It switches off the machine named in " +

@@ -14,7 +14,7 @@ export interface FieldNotes {
   readonly rke2?: 'rendered' | 'ignored' | 'combined' | Elsewhere;
   /** With this value, the field counts as not set. */
   readonly neutral?: unknown;
-  /** false: not in the copies on machines and in backups. It holds for the sections that export.ts takes apart. */
+  /** false: not in the copies on machines and in backups. Of the entries of lists, only machines honour it. */
   readonly isExported?: false;
 }
 

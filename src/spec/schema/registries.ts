@@ -21,6 +21,7 @@ export const registries = z.strictObject({
       "the mirror's API, as in Harbor: https://harbor.example.com/v2/hub.",
     { 'docker.io': ['https://mirror.example.com'] },
   ),
+  /** In the format of Docker's config.json. */
   credentialsFile: fieldDocs(
     text().optional(),
     "File on the operator's host with registry credentials, as docker login writes it. quorate copies all of its credentials to the nodes, " +
