@@ -24,11 +24,13 @@ import { textFile } from '../../../../src/node/file.ts';
 import { hostFactsRequest } from '../../../../src/node/host-facts.ts';
 import { CLUSTER_PATH, CONTAINERD_CONFIG_PATH as CONFIG, STAGED_HOST_FILE } from '../../../../src/node/paths.ts';
 import type { HostFile, HostSettings } from '../../../../src/spec/host-settings.ts';
+import { parseSpec } from '../../../../src/spec/load.ts';
 import { ChrootMachine, canChroot } from '../../../helpers/chroot-machine.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
 import { machineOf } from '../../node/helpers.ts';
+import stored from '../../repo/released/stored-dc66ef3c.json' with { type: 'json' };
 import { withFacts } from '../phases/scenario.ts';
 
 const PATH = '/etc/app/a.conf';
@@ -243,6 +245,34 @@ describe.runIf(canChroot())('on a machine', () => {
     await wipeMachine(ctx, tools.fleet, worker);
     expect([host.get(PATH), host.get(RMEM)]).toEqual(['original', '1\t2\t3\n']);
     expect(host.run(['grep', '-rl', SECRET, '/var', '/etc/app']).stdout).toBe('');
+  });
+
+  describe('with the files and sysctls of dc66ef3c,', () => {
+    beforeEach(() => {
+      for (const { path, content, mode, link } of stored.hostSettings) {
+        host.put(path, content);
+        if (link === undefined) chmodSync(at(path), mode);
+        else expect(host.run(['ln', '-sf', link, path]).exitCode).toBe(0);
+      }
+      host.put(CLUSTER_PATH, `${plain.name}\n`);
+      host.fake('modprobe', '');
+    });
+
+    it('its copy of cluster.yaml changes none of them', async () => {
+      const { hostFiles, hostSysctls, hostModules } = parseSpec(stored.clusterFile).spec;
+      const steps = await plan({ hostFiles, hostSysctls, hostModules });
+      expect(steps.map(({ id }) => id)).toEqual(['w1/late-sysctls']);
+    });
+
+    it.each([
+      ['removing the entries', () => up({})],
+      ['a wipe', () => wipeMachine(ctx, tools.fleet, worker)],
+    ])('%s restores the originals', async (_what, undo) => {
+      await undo();
+      expect([host.get(PATH), modeOf(PATH), host.get(RMEM)]).toEqual(['original', 0o644, '1\t2\t3\n']);
+      expect(readlinkSync(at('/etc/link'))).toBe('app/a.conf');
+      expect(host.existing(['/opt/new/b.conf', BOOT_FILE])).toEqual([]);
+    });
   });
 
   it("containerd's configuration gets the import unnoticed, and may be saved in another format", async () => {
