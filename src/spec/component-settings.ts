@@ -1,5 +1,5 @@
 // Settings of Kubernetes' own components, as all other code reads them.
-import type { ClusterFile, SpecField } from './schema.ts';
+import type { SpecField } from './schema.ts';
 
 /** Flags by name, without dashes. A list repeats the flag. */
 export type ExtraArgs = Readonly<Record<string, string | readonly string[]>>;
@@ -18,19 +18,14 @@ export interface ComponentSettings {
   readonly scheduler?: WithStringArgs<SpecField<'scheduler'>>;
 }
 
-export function resolveSettings({ apiServer, controllerManager, scheduler }: ClusterFile['spec']): ComponentSettings {
-  return {
-    apiServer: apiServer && { ...apiServer, extraArgs: stringifyArgs(apiServer.extraArgs) },
-    controllerManager: controllerManager && {
-      ...controllerManager,
-      extraArgs: stringifyArgs(controllerManager.extraArgs),
-    },
-    scheduler: scheduler && { ...scheduler, extraArgs: stringifyArgs(scheduler.extraArgs) },
-  };
+export function withStringArgs<Section extends { readonly extraArgs?: ConfigFields }>(
+  section: Section,
+): WithStringArgs<Section> {
+  return { ...section, extraArgs: stringifyArgs(section.extraArgs) };
 }
 
 /** cluster.yaml may have numbers and booleans as values of flags. */
-export function stringifyArgs(args: Readonly<Record<string, unknown>> | undefined): ExtraArgs | undefined {
+function stringifyArgs(args: Readonly<Record<string, unknown>> | undefined): ExtraArgs | undefined {
   if (args === undefined) return undefined;
   const textOf = (value: unknown) => (Array.isArray(value) ? value.map(String) : String(value));
   return Object.fromEntries(Object.entries(args).map(([name, value]) => [name, textOf(value)]));

@@ -4,7 +4,7 @@ import { hostPort } from '../core/host-port.ts';
 import { assignAddresses, gatewayOf, machineNetworkOf } from './addresses.ts';
 import { applicationSettings } from './applications.ts';
 import { formatCidr, nthAddress, parseCidr, parseIPv4, splitFamilies } from './cidr.ts';
-import { resolveSettings, stringifyArgs } from './component-settings.ts';
+import { withStringArgs } from './component-settings.ts';
 import { DEFAULTS, defaultEndpointPort } from './defaults.ts';
 import { canonicalIPv6, localAddress6, parseCidr6 } from './dual-stack.ts';
 import { withEvictionRules } from './eviction.ts';
@@ -69,12 +69,15 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
         nodeLocal: isNodeLocal(spec) || undefined,
         preferLocal: spec.loadBalancer.preferLocal || undefined,
       },
-      etcd: { ...spec.etcd, extraArgs: stringifyArgs(spec.etcd.extraArgs) },
+      etcd: withStringArgs(spec.etcd),
       applicationFailover: spec.applicationFailover === 'fast' ? spec.applicationFailover : undefined,
       timeFactor: spec.timeFactor === 1 ? undefined : spec.timeFactor,
       fencing: resolveFencing(spec),
       ...applicationSettings(spec),
-      ...resolveSettings(spec),
+      apiServer: spec.apiServer && withStringArgs(spec.apiServer),
+      controllerManager: spec.controllerManager && withStringArgs(spec.controllerManager),
+      scheduler: spec.scheduler && withStringArgs(spec.scheduler),
+
       machines: withEvictionRules(machines, spec),
       fips: spec.fips || undefined,
       pki: Object.keys(spec.pki ?? {}).length === 0 ? undefined : spec.pki,

@@ -1,4 +1,4 @@
-// What the fields of cluster.yaml have in common: a description, an example, notes, and errors that name the right form.
+// What the fields of cluster.yaml share: a description, an example, notes, and errors that name the right form.
 import * as z from 'zod';
 import { DUAL_STACK_PATTERN } from '../cidr.ts';
 import * as syntax from '../syntax.ts';
