@@ -1,6 +1,7 @@
 // Golden reports: what a person sees for each wrong file. Read a changed golden file as that person would.
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { loadSpec, parseSpec } from '../../../src/spec/load.ts';
@@ -82,11 +83,18 @@ describe('reports about wrong files', () => {
   });
 });
 
+/** The order of keys does not count: that of a specification follows from how resolve.ts is written. */
+async function expectGoldenValue(value: object, path: string): Promise<void> {
+  const text = `${JSON.stringify(value, null, 2)}\n`;
+  const recorded = existsSync(path) ? readFileSync(path, 'utf8') : text;
+  await expect(isDeepStrictEqual(JSON.parse(recorded), JSON.parse(text)) ? recorded : text).toMatchFileSnapshot(path);
+}
+
 describe('loadSpec', () => {
   it.each(fixtures('valid-'))('%s: resolves', async (name) => {
     const { spec, warnings } = await loadSpec(join(FIXTURES, name));
     const result = { spec: { ...spec, file: name }, warnings };
-    await expect(`${JSON.stringify(result, null, 2)}\n`).toMatchFileSnapshot(golden(name.replace('.yaml', '.json')));
+    await expectGoldenValue(result, golden(name.replace('.yaml', '.json')));
     expect(Object.isFrozen(spec) && Object.isFrozen(spec.machines[0])).toBe(true);
   });
 
