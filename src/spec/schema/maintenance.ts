@@ -36,6 +36,7 @@ const waitRule = z.strictObject({
 });
 
 const rollingUpdate = z.strictObject({
+  /** Read it through change/lifecycle/worker-lanes.ts. */
   maxUnavailable: fieldDocs(
     z.union([z.int().min(1), z.string().regex(/^([1-9]\d?|100)%$/, NOT_A_SHARE)], NOT_A_SHARE).optional(),
     'How many workers are changed or rebooted at the same time: a number, or a percentage of the workers, rounded down ' +
@@ -67,13 +68,24 @@ const rollingUpdate = z.strictObject({
 });
 
 export const maintenance = {
-  rollingUpdate: fieldDocs(rollingUpdate.optional(), 'The pace of upgrades, reboots and other rolling changes.', {
-    maxUnavailable: 2,
-  }),
+  rollingUpdate: fieldDocs(
+    rollingUpdate.optional(),
+    'The pace of upgrades, reboots and other rolling changes.',
+    {
+      maxUnavailable: 2,
+    },
+    { adopted: 'allowed', rke2: { instead: "concurrency in the Plans of RKE2's system-upgrade-controller" } },
+  ),
+  /** It may name credentials, so it is not exported. */
   powerOffCommand: fieldDocs(
     z.array(text()).min(1).optional(),
     "A program on the operator's host and its arguments, for quorate node fence. It switches off the machine named in " +
       'QUORATE_MACHINE, and exits with 0 only once the machine is off. It is not copied to machines or backups. See docs/guides/fence.md.',
     ['./power-off.sh'],
+    {
+      adopted: 'allowed',
+      rke2: { instead: 'your own command, followed by the taint node.kubernetes.io/out-of-service' },
+      isExported: false,
+    },
   ),
 };
