@@ -2,6 +2,7 @@ import { projects } from '../../src/artifacts/build/index.ts';
 import { allArtifacts, HELM_VERSION, supportedKubernetesVersions, testArtifacts } from '../../src/artifacts/catalog.ts';
 import type { Artifact } from '../../src/artifacts/types.ts';
 import { ADDONS } from '../../src/node/addons/catalogue.ts';
+import { FIXED_RUNC } from '../../src/spec/security-defaults.ts';
 import { code, page, table } from './markdown.ts';
 
 export function renderArtifactsPage(): string {
@@ -19,6 +20,7 @@ export function renderArtifactsPage(): string {
         ['binary', 'version', 'path'],
         of('binary').map(({ name, version, installPath }) => [name, version, code(installPath)]),
       ),
+      `A new cluster gets runc ${FIXED_RUNC} instead, which has [security fixes](../guides/upgrade-kubernetes.md#patch-runc-containerd-or-etcd).`,
       '## Container images',
       table(
         ['image', 'reference'],
@@ -39,7 +41,6 @@ export function renderArtifactsPage(): string {
         ]),
       ),
       `Helm ${HELM_VERSION} runs on the operator's host, and is fetched only for the charts of [add-ons](../guides/addons.md).`,
-      `Only quorate's own tests use ${forTests.map(code).join(', ')}.`,
       '## Builds from source',
       'quorate builds components from source if it cannot download them. These builds differ from the official ones:',
       [

@@ -3,9 +3,14 @@ import type { Command } from 'commander';
 import { ALIAS_OF, type CommandRuntime } from '../../src/cli/command.ts';
 import type { Io } from '../../src/cli/io.ts';
 import { buildProgram } from '../../src/cli/program.ts';
-import { fence, page } from './markdown.ts';
+import { code, fence, page, table } from './markdown.ts';
 
 const WIDTH = 100;
+const EVERYWHERE = ['--output', '--debug', '--no-color', '--time-factor', '--help'];
+const SHARED = [
+  ...['--file', '--cluster', '--timeout', '--yes'],
+  ...['--bundle', '--bundle-key', '--identity', '--passphrase-file', '--on', '--wipe-foreign'],
+];
 
 export async function renderCliPage(): Promise<string> {
   const written: string[] = [];
@@ -18,24 +23,78 @@ export async function renderCliPage(): Promise<string> {
     command.outputHelp();
     return written.join('');
   };
-  const sections = (command: Command, path: string): string[] => [
-    `## ${path}`,
-    fence(helpOf(command), 'text'),
+  const below = (command: Command, path: string): Help[] => [
+    { path, text: helpOf(command) },
     ...command.commands
       .filter((child) => !child.summary().startsWith(ALIAS_OF))
-      .flatMap((child) => sections(child, `${path} ${child.name()}`)),
+      .flatMap((child) => below(child, `${path} ${child.name()}`)),
   ];
-  const shown = program
+  const helps = program
     .createHelp()
     .visibleCommands(program)
-    .filter((command) => command.name() !== 'help');
+    .filter((command) => command.name() !== 'help')
+    .flatMap((command) => below(command, `quorate ${command.name()}`));
+  const options = helps.flatMap(({ text }) => optionsIn(text));
+  const shared = SHARED.map((flag) => commonest(options.filter((option) => flagOf(option) === flag)));
+  const global = optionsIn(helpOf(program)).filter((option) => EVERYWHERE.includes(flagOf(option)));
+  const rows = (list: readonly string[]) =>
+    table(
+      ['option', 'meaning'],
+      list.map((option) => option.split(GAP)).map(([flags = '', meaning = '']) => [code(flags), meaning]),
+    );
   return page(
     'Command line',
-    'The help text of every command. Results go to standard output, progress and errors to standard error. See also: [exit codes](errors.md), [JSON output](json-output.md).',
+    'Results go to standard output, progress and errors to standard error. See also: [exit codes](errors.md), [JSON output](json-output.md).',
     [
+      '## Global options',
+      'Every command but `kubectl` and `hubble observe` takes these options:',
+      rows(global),
+      'A command takes these options if its usage line names them:',
+      rows(shared),
       '## quorate',
-      fence(helpOf(program), 'text'),
-      ...shown.flatMap((command) => sections(command, `quorate ${command.name()}`)),
+      fence(helpOf(program).replace(/^Global options:\n(?:.+\n)+\n/m, ''), 'text'),
+      ...helps.flatMap(({ path, text }) => [`## ${path}`, fence(ownPart(text, global, shared), 'text')]),
     ],
   );
+}
+
+interface Help {
+  readonly path: string;
+  readonly text: string;
+}
+
+/** An option in a help text, with the lines that continue it. */
+const OPTION = /^ {2}-.*\n(?: {6,}\S.*\n)*/gm;
+const OPTION_LIST = /^(?:Global options|Options):\n(?:.+\n)+\n?/gm;
+/** Between an option's flags and its description. */
+const GAP = / {2,}/;
+
+/** Without the padding, which depends on the other options of the command. */
+const unpadded = (option: string) => option.trim().replace(/\n +/g, ' ').replace(GAP, '  ');
+const flagOf = (option: string) => /--[\w-]+/.exec(option)?.[0] ?? '';
+
+function optionsIn(help: string): readonly string[] {
+  return (help.match(OPTION_LIST) ?? []).flatMap((list) => list.match(OPTION) ?? []).map(unpadded);
+}
+
+function commonest(options: readonly string[]): string {
+  const count = (option: string) => options.filter((other) => other === option).length;
+  const [first] = [...options].sort((a, b) => count(b) - count(a));
+  if (first === undefined) throw new Error('no command has one of the shared options');
+  return first;
+}
+
+/**
+ * A help text without the options of the tables, and without its subcommands, which have sections of their own.
+ * An option stays if this command describes it differently.
+ */
+function ownPart(help: string, global: readonly string[], shared: readonly string[]): string {
+  const options = optionsIn(help);
+  const named = shared.filter((option) => options.includes(option)).map((option) => ` [${/^[\w-]+/.exec(option)}]`);
+  const isInTable = (option: string) => [...global, ...shared].includes(unpadded(option));
+  const own = (list: string) => list.replace(OPTION, (option) => (isInTable(option) ? '' : option));
+  return help
+    .replace(OPTION_LIST, (list) => (/^ {2}-/m.test(own(list)) ? own(list) : ''))
+    .replace(/^Commands:\n(?:.+\n)+\n?/m, '')
+    .replace(' [options]', `${named.join('')}${options.every(isInTable) ? '' : ' [options]'}`);
 }

@@ -1,6 +1,5 @@
-import { renderClusterYaml } from '../../src/spec/init.ts';
-import { specReference } from './fields.ts';
-import { code, fence, page, table } from './markdown.ts';
+import { type FieldReference, specReference } from './fields.ts';
+import { code, page, table } from './markdown.ts';
 import { ownedTable } from './owned.ts';
 
 const TEXT = `The file is YAML 1.2, in UTF-8 or UTF-16.
@@ -17,16 +16,51 @@ const TEXT = `The file is YAML 1.2, in UTF-8 or UTF-16.
   \`x-large: &large { role: worker, local: { memory: 8GiB } }\`, then \`{ name: worker1, <<: *large }\`.
 - Every machine and the endpoint have an IPv4 address. [Dual stack](../guides/dual-stack.md) adds IPv6.`;
 
+/** The fields below an object or a list, without the parent's path. */
+function below(fields: readonly FieldReference[], { path }: FieldReference): readonly FieldReference[] {
+  return fields
+    .filter((field) => field.path.startsWith(`${path}.`) || field.path.startsWith(`${path}[].`))
+    .map((field) => ({ ...field, path: field.path.slice(path.length) }));
+}
+
+/** Objects that have the same fields as an earlier one refer to it. */
+function withoutRepeats(fields: readonly FieldReference[]): readonly FieldReference[] {
+  const firstWith = new Map<string, string>();
+  const repeated = new Set<string>();
+  return fields.flatMap((field) => {
+    if (repeated.has(field.path)) return [];
+    const children = below(fields, field);
+    if (children.length < 2) return [field];
+    const key = JSON.stringify(children);
+    const first = firstWith.get(key);
+    if (first === undefined) {
+      firstWith.set(key, field.path);
+      return [field];
+    }
+    for (const child of children) repeated.add(field.path + child.path);
+    return [{ ...field, description: `${field.description} It has the fields of ${code(first)}.` }];
+  });
+}
+
+/** An example adds nothing if the type lists the values, or if a default or the rows below show one. */
+function meaning(fields: readonly FieldReference[], field: FieldReference): string {
+  const isObvious = /^(boolean|integer|".*"|.* \| .*)$/.test(field.type) || field.default === field.example;
+  return field.example === undefined || isObvious || below(fields, field).length > 0
+    ? field.description
+    : `${field.description} Example: ${code(field.example)}`;
+}
+
 export function renderClusterYamlPage(): string {
-  const rows = specReference().map((field) => [
+  const fields = specReference();
+  const rows = withoutRepeats(fields).map((field) => [
     code(field.path),
     `${field.type}${field.required ? ', required' : ''}`,
     code(field.default ?? ''),
-    field.example === undefined ? field.description : `${field.description} Example: ${code(field.example)}`,
+    meaning(fields, field),
   ]);
   return page(
     'cluster.yaml',
-    'This file describes one cluster. `quorate init` writes a commented file, and `quorate validate` checks it. Editors can complete the fields with [schema/cluster.schema.json](../../schema/cluster.schema.json): copy it beside your file, and add the first line `# yaml-language-server: $schema=cluster.schema.json`.',
+    'This file describes one cluster. `quorate init` writes a commented example, and `quorate validate` checks it. Editors can complete the fields with [schema/cluster.schema.json](../../schema/cluster.schema.json): copy it beside your file, and add the first line `# yaml-language-server: $schema=cluster.schema.json`.',
     [
       table(['field', 'type', 'default', 'meaning'], rows),
       ...[
@@ -35,7 +69,6 @@ export function renderClusterYamlPage(): string {
         ownedTable(),
       ],
       ...['## YAML', TEXT],
-      ...['## Example', fence(renderClusterYaml(), 'yaml')],
     ],
   );
 }

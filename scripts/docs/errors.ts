@@ -28,7 +28,7 @@ export function renderErrorsPage(): string {
   ]);
   const errors = Object.entries(ERRORS)
     .sort(([a], [b]) => a.localeCompare(b))
-    .map(([name, { family, meaning, hint }]) => [code(name), `${family} (${FAMILIES[family]})`, meaning, hint]);
+    .map(([name, { family, meaning, hint }]) => [code(name), String(FAMILIES[family]), meaning, hint]);
   return page(
     'Errors',
     'Every error has a code, a cause and a next step. Scripts can rely on the exit code and, with `-o json`, on `error.code`. Messages may change.',
@@ -37,7 +37,7 @@ export function renderErrorsPage(): string {
       '0 is success. Every other exit code stands for a family of errors.',
       table(['exit code', 'family', 'meaning'], families),
       '## Error codes',
-      table(['code', 'family', 'meaning', 'what to do'], errors),
+      table(['code', 'exit code', 'meaning', 'what to do'], errors),
     ],
   );
 }

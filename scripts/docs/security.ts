@@ -46,18 +46,17 @@ export function renderSecurityPage(): string {
   const sections = [...SECTIONS].flatMap(([section, title]) => [
     `## ${section} ${title}`,
     table(
-      ['control', 'what it asks for', 'quorate', 'decided by'],
+      ['control', 'what it asks for', 'quorate'],
       CONTROLS.filter((control) => sectionOf(control) === section).map((control) => [
-        control.cis,
+        control.owner === 'you' ? `${control.cis} (yours)` : control.cis,
         control.title,
         withCode(quorateValue(control, spec, machine)),
-        control.owner,
       ]),
     ),
   ]);
   return page(
     'Security controls',
-    `Every control of the ${BENCHMARK}, in our own words, with the value in a new cluster. \`quorate security check\` shows the values in a running cluster. Controls that **you** decide depend on your workloads and people; for these, the table shows the benchmark requirement or the value in a new cluster. [How to show a cluster to an auditor](../guides/hardening.md#audit-a-cluster)`,
+    `Every control of the ${BENCHMARK}, in our own words, with the value in a new cluster. \`quorate security check\` shows the values in a running cluster. You decide the controls marked **yours**, which depend on your workloads and people; for these, the table shows the benchmark requirement or the value in a new cluster. [How to show a cluster to an auditor](../guides/hardening.md#audit-a-cluster)`,
     sections,
   );
 }
