@@ -10,6 +10,7 @@ const EVERYWHERE = ['--output', '--debug', '--no-color', '--time-factor', '--hel
 const SHARED = [
   ...['--file', '--cluster', '--timeout', '--yes'],
   ...['--bundle', '--bundle-key', '--identity', '--passphrase-file', '--on', '--wipe-foreign'],
+  ...['--arch', '--with-monitoring', '--with-cilium', '--with-tests', '--fips'],
 ];
 
 export async function renderCliPage(): Promise<string> {
@@ -44,7 +45,7 @@ export async function renderCliPage(): Promise<string> {
     );
   return page(
     'Command line',
-    'Results go to standard output, progress and errors to standard error. See also: [exit codes](errors.md), [JSON output](json-output.md).',
+    '`quorate COMMAND --help` prints these texts, with examples. Results go to standard output, progress and errors to standard error. See also: [exit codes](errors.md), [JSON output](json-output.md).',
     [
       '## Global options',
       'Every command but `kubectl` and `hubble observe` takes these options:',
@@ -53,7 +54,9 @@ export async function renderCliPage(): Promise<string> {
       rows(shared),
       '## quorate',
       fence(helpOf(program).replace(/^Global options:\n(?:.+\n)+\n/m, ''), 'text'),
-      ...helps.flatMap(({ path, text }) => [`## ${path}`, fence(ownPart(text, global, shared), 'text')]),
+      ...withoutRepeats(helps.map(({ path, text }) => ({ path, text: ownPart(text, global, shared) }))).flatMap(
+        ({ path, text }) => [`## ${path}`, fence(text, 'text')],
+      ),
     ],
   );
 }
@@ -84,8 +87,27 @@ function commonest(options: readonly string[]): string {
   return first;
 }
 
+/** Shorter texts are easier to read again than to look up. */
+const LONG_TEXT = 80;
+/** The description below the usage line, or that of an option or argument. */
+const DESCRIPTION = /(?<=^Usage: .*\n\n)\S.*(?:\n.+)*|(?<=^ {2}\S+(?: \S+)* {2,})\S.*(?:\n {6,}\S.*)*/gm;
+
+/** A long description stands at the first command that has it. */
+function withoutRepeats(helps: readonly Help[]): readonly Help[] {
+  const firstWith = new Map<string, string>();
+  return helps.map(({ path, text }) => ({
+    path,
+    text: text.replace(DESCRIPTION, (description) => {
+      const key = description.replace(/\s+/g, ' ');
+      const first = firstWith.get(key) ?? path;
+      firstWith.set(key, first);
+      return first === path || key.length < LONG_TEXT ? description : `as for ${first}`;
+    }),
+  }));
+}
+
 /**
- * A help text without the options of the tables, and without its subcommands, which have sections of their own.
+ * A help text without the options of the tables, its examples, and its subcommands, which have their own sections.
  * An option stays if this command describes it differently.
  */
 function ownPart(help: string, global: readonly string[], shared: readonly string[]): string {
@@ -95,6 +117,6 @@ function ownPart(help: string, global: readonly string[], shared: readonly strin
   const own = (list: string) => list.replace(OPTION, (option) => (isInTable(option) ? '' : option));
   return help
     .replace(OPTION_LIST, (list) => (/^ {2}-/m.test(own(list)) ? own(list) : ''))
-    .replace(/^Commands:\n(?:.+\n)+\n?/m, '')
+    .replace(/^(?:Commands|Quorate itself|Examples):\n(?:.+\n)+\n?/gm, '')
     .replace(' [options]', `${named.join('')}${options.every(isInTable) ? '' : ' [options]'}`);
 }
