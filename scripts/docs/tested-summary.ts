@@ -10,12 +10,14 @@ const ROWS: Readonly<Record<string, string>> = {
   'Add and remove machines': 'added and removed machines',
   'Replace a machine': '`machine replace`',
   'Upgrade Kubernetes by a minor version': 'minor upgrade',
+  'Upgrade in stages': 'an upgrade in stages',
   'Upgrade Kubernetes by a patch release': 'patch upgrade',
   'Roll back a failed minor upgrade': 'automatic rollback of a minor upgrade',
   'Roll back a failed patch upgrade': 'automatic rollback of a patch upgrade',
   'Take over a cluster of an earlier quorate': 'a running cluster of an earlier quorate',
   'Change the endpoint': 'a changed endpoint',
   'Reboot machines': '`machine reboot`',
+  'Repair a node': '`machine reboot --repair`',
   'Renew certificates': 'certificate renewal',
   'Restore a backup': '`restore`',
   'Recover a lost quorum': 'a lost quorum',
@@ -26,7 +28,7 @@ const ROWS: Readonly<Record<string, string>> = {
   'Monitor and alert': 'monitoring and alerts',
   'Serve Service addresses and the gateway': 'addresses for Services, the gateway',
   'Span several subnets': 'several subnets without a load balancer',
-  'Announce the gateway across subnets by BGP': 'the gateway across subnets',
+  'Announce Service addresses by BGP': 'addresses by BGP',
   'Enforce network policies, which needs Cilium': 'Cilium and network policies',
   'Run dual stack': 'dual stack',
   'Install offline': 'offline bundles',
@@ -39,8 +41,8 @@ Clusters of one machine have also run in an emulated VM with Debian 13's own ker
 routes as their pod network.`;
 
 const LEGEND = `"Yes" means that the latest recorded run passed, possibly with an earlier version of quorate. "No" means that no run is
-recorded, and "n/a" that the operation does not apply. "Failed" means that a run which includes the operation
-failed, possibly at another operation. The [test record](../development/test-record.md) has every feature,
+recorded, and "n/a" that the operation does not apply. "Failed" means that the operation's step
+failed, or its test if that has no steps. The [test record](../development/test-record.md) has every feature,
 with its tests and gaps.`;
 
 const NEVER = `## Never run
@@ -52,7 +54,13 @@ const NEVER = `## Never run
 - A real cloud. The AWS module and the cloud controller manager have run against an emulator.
 - The gateway across subnets without BGP.
 - RKE2 itself.
-- NFS, Longhorn, Rook and the EBS driver. GPUs, gVisor and Kata.`;
+- NFS, iSCSI, Longhorn, Rook and the EBS driver. GPUs, gVisor and Kata. A service mesh.
+- Argo CD, Flux, Kyverno, NVIDIA's GPU Operator, and cert-manager's own images.
+- File systems other than ext4 in a power cut. A broken drive. An upgrade of the operating system in place.
+- Rotation of an expired CA. Fencing of a suspended VM. Loading a kernel module.
+- In adopted clusters: a shutdown, a repair, and dual stack.
+- A move to new addresses with Cilium, dual stack or external etcd. Retry rules with IPv6 Services or ClusterMesh.
+- The redirect to HTTPS in a cluster; it has run with Traefik alone.`;
 
 /** `names`: a cell of FEATURES. With `network`, only its tests count. */
 export function answerOf(names: string | undefined, { tests }: TestRecord, network?: Network): string {

@@ -1,5 +1,7 @@
 // docs/development/test-record.md: which tests run each feature, with their results from test/results.json.
+
 import { type TestRecord, UNKNOWN_COMMIT } from '../test/record.ts';
+import { type STEPS, stepKey } from '../test/steps.ts';
 import { page, table } from './markdown.ts';
 import { networksOf } from './tested-networks.ts';
 
@@ -13,10 +15,13 @@ export type Feature = { readonly [key in Environment]?: string } & { readonly ne
 export const NO = 'n/a';
 const ELSEWHERE = { ssh: NO, adopted: NO, vm: NO };
 const SSH = 'clusters/ssh';
-const LIFE = 'life/life';
-const CHANGES = 'operations/changes';
-const OUTAGES = 'operations/outages';
-const FAULTS = 'operations/faults';
+const stepsIn = (test: keyof typeof STEPS) => (names: string) => names.replace(/\S+/g, (step) => stepKey(test, step));
+const life = stepsIn('life/life');
+const extras = stepsIn('life/extras');
+const years = stepsIn('life/years');
+const changes = stepsIn('operations/changes');
+const outages = stepsIn('operations/outages');
+const faults = stepsIn('operations/faults');
 
 export const FEATURES: Readonly<Record<string, Feature>> = {
   '`up`, `health`, `down`': {
@@ -37,9 +42,13 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   'changed settings': { local: 'clusters/settings', ssh: SSH, adopted: 'adopt/joins' },
   'minor upgrade': {
     local: 'upgrades/minor',
-    ssh: 'clusters/offline',
+    ssh: `clusters/offline ${years('first-stage last-stage')}`,
     adopted: 'adopt/life adopt/upgrade',
     never: 'adopted: kubeadm v1.35, upgrades of plain files',
+  },
+  'an upgrade in stages': {
+    ssh: years('first-stage between-stages worker-back last-stage'),
+    adopted: 'adopt/stages',
   },
   'Kubernetes v1.30 to v1.33': {
     local: NO,
@@ -55,10 +64,10 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   },
   'a worker becomes a control plane': { local: 'clusters/promote', adopted: 'adopt/old adopt/oldest' },
   'an etcd member on a worker': { local: NO, ssh: NO, vm: NO, adopted: 'adopt/kubespray' },
-  'patch upgrade': { local: 'upgrades/patch', ssh: LIFE },
+  'patch upgrade': { local: 'upgrades/patch', ssh: life('upgrade') },
   'a power cut that loses unsynced data': {
     local: NO,
-    ssh: `power/cuts ${LIFE}`,
+    ssh: `power/cuts ${life('blackout')}`,
     never: 'during a restore or a CA rotation; XFS; a drive that loses its cache',
   },
   'patch of runc, containerd and etcd': {
@@ -68,25 +77,29 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   'automatic rollback of a patch upgrade': { local: 'upgrades/patch' },
   'automatic rollback of a minor upgrade': {
     local: 'upgrades/minor',
+    ssh: years('minor-rollback'),
     adopted: 'adopt/upgrade',
     never: 'adopted: of a control plane',
   },
-  '`upgrade --rollback`': { local: 'upgrades/minor upgrades/patch' },
-  'a running cluster of an earlier quorate': { local: 'upgrades/takeover upgrades/first-release upgrades/grown' },
+  '`upgrade --rollback`': { local: 'upgrades/minor upgrades/patch', ssh: years('minor-rollback') },
+  'a running cluster of an earlier quorate': {
+    local: 'upgrades/takeover upgrades/first-release upgrades/grown',
+    ssh: years('takeover'),
+  },
   'added and removed machines': {
     local: 'histories/walk',
-    ssh: `${CHANGES} clusters/terraform`,
+    ssh: `${years('add-workers remove-worker machines')} ${changes('worker')} clusters/terraform`,
     adopted: 'adopt/life adopt/joins',
     never: "adopted: cri-dockerd, joins with external etcd, copies of keepalived's static pod",
   },
   '`machine replace`': {
     local: 'clusters/settings',
-    ssh: `${LIFE} ${CHANGES} clusters/subnets`,
+    ssh: `${life('replace')} ${changes('replace-holder')} clusters/subnets`,
     adopted: 'adopt/joins adopt/restore',
   },
   'node-local load balancers': {
     local: 'clusters/node-local clusters/rotate upgrades/minor',
-    ssh: `${CHANGES} clusters/subnets`,
+    ssh: `${years('machines')} ${changes('worker')} clusters/subnets`,
     adopted: NO,
     never: 'more than five nodes; a node that was joined by hand',
   },
@@ -94,40 +107,47 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   'the gateway across subnets': { local: NO, ssh: 'clusters/bgp', adopted: NO, never: 'without BGP' },
   'addresses by BGP': {
     local: NO,
-    ssh: 'clusters/bgp',
+    ssh: `clusters/bgp ${years('bgp')}`,
     adopted: NO,
-    never: 'other routers than BIRD; iBGP; two routers for a node; Cilium',
+    never: 'other routers than BIRD; iBGP; two routers for a node; with Cilium, nodes in several subnets',
   },
   'a changed endpoint': {
     local: 'change/endpoint',
-    ssh: SSH,
+    ssh: `${SSH} ${years('endpoint')}`,
     adopted: 'adopt/life',
-    never: 'with Cilium or Calico; a DaemonSet with the variables of Cilium stands in',
+    never: "Calico; Cilium's kube-proxy replacement, for which a DaemonSet with its variables stands in",
   },
   '`machine reboot`': {
     local: 'clusters/reboot',
-    ssh: `${LIFE} ${CHANGES} ${SSH}`,
+    ssh: `${life('reboot')} ${changes('reboot-leader')} ${SSH}`,
     adopted: 'adopt/joins',
     never: 'a reboot into a new kernel',
   },
-  '`machine reboot --repair`': { local: 'clusters/repair', ssh: CHANGES, never: 'with Cilium or a CSI driver' },
+  '`machine reboot --repair`': {
+    local: 'clusters/repair',
+    ssh: `${years('reboot-repair')} ${faults('node-repair')}`,
+    never: 'an adopted cluster',
+  },
   '`applicationFailover`': {
     local: 'clusters/failover',
-    ssh: `${LIFE} ${OUTAGES}`,
+    ssh: `${life('power-cut')} ${outages('zone')}`,
     adopted: NO,
     vm: 'vm/service-retry',
     never: 'requests to the gateway during a failure, with Cilium; HTTP/2 backends of the gateway',
   },
-  '`init --workers 0`': { local: 'clusters/no-workers', ssh: LIFE },
-  '`node drain`': { ssh: CHANGES },
+  '`init --workers 0`': { local: 'clusters/no-workers', ssh: life('reboot') },
+  '`node drain`': { ssh: changes('drain') },
   '`node fence`': { local: 'clusters/reboot', ssh: SSH, never: 'a real `powerOffCommand`' },
-  '`machine stop` of a whole cluster': { ssh: `${LIFE} ${OUTAGES}`, never: 'a real UPS' },
-  'a move to another subnet': { ssh: `${OUTAGES} clusters/move`, never: 'Cilium, or dual stack' },
-  '`node fence --watch`': { ssh: `${LIFE} ${OUTAGES} ${FAULTS}`, never: 'a real BMC, PDU or hypervisor' },
-  'refusals with the API down, or a blocked etcd port': { ssh: CHANGES },
-  '`diagnose` on a bad disk or link': { ssh: FAULTS },
+  '`machine stop` of a whole cluster': { ssh: `${life('shutdown')} ${outages('shutdown-late')}`, never: 'a real UPS' },
+  'a move to another subnet': { ssh: `${outages('move-site')} clusters/move`, never: 'Cilium, or dual stack' },
+  '`node fence --watch`': {
+    ssh: `${life('power-cut')} ${outages('fence-disk')} ${faults('fence-lie fence-pdu fence-all-disks')}`,
+    never: 'a real BMC, PDU or hypervisor',
+  },
+  'refusals with the API down, or a blocked etcd port': { ssh: changes('forbidden-edit reboot-leader') },
+  '`diagnose` on a bad disk or link': { ssh: faults('cp1-disk-slow cp1-disk-fails w1-disk-hangs w1-lossy') },
   'operations with an attached volume and an admission webhook': {
-    ssh: LIFE,
+    ssh: life('reboot replace restore upgrade'),
     never: "a CSI driver other than the tests' own; Kyverno, Gatekeeper",
   },
   'etcd maintenance': { local: 'change/etcd', adopted: 'adopt/operate' },
@@ -136,7 +156,11 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     adopted: 'adopt/operate',
     never: 'adopted: a restore with external etcd',
   },
-  'certificate renewal': { local: 'histories/walk', ssh: `${CHANGES} power/cuts`, adopted: 'adopt/restore' },
+  'certificate renewal': {
+    local: 'histories/walk',
+    ssh: `${years('certificates')} power/cuts`,
+    adopted: 'adopt/restore',
+  },
   'rotation of CAs and keys': { local: 'clusters/rotate', adopted: NO },
   'access for people, join tokens': { local: 'look/access look/kubeadm' },
   backups: {
@@ -148,7 +172,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   },
   '`restore`': {
     local: 'main/main clusters/total-loss',
-    ssh: `${LIFE} ${SSH} clusters/second-writer`,
+    ssh: `${life('restore')} ${SSH} clusters/second-writer`,
     adopted: 'adopt/restore adopt/oldest adopt/second-writer',
   },
   '`backup restore`, `upgrade --rehearse`': {
@@ -163,32 +187,36 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   },
   'host files and sysctls': {
     local: 'clusters/host-files',
-    ssh: `${LIFE} life/extras`,
+    ssh: `${life('replace')} ${extras('host-settings')}`,
     adopted: NO,
     never: 'loading a kernel module',
   },
   'a setting that breaks a new machine': { local: 'clusters/corrections clusters/host-files', adopted: NO },
   'drop-ins of containerd': {
     local: 'clusters/host-files',
-    ssh: 'life/extras',
+    ssh: extras('drop-in nvidia'),
     adopted: NO,
     never: "a GPU, and NVIDIA's operator",
   },
-  'a lost zone, and two': { ssh: OUTAGES },
-  'a lost quorum': { local: 'histories/walk', ssh: `${OUTAGES} clusters/second-writer`, adopted: 'adopt/restore' },
+  'a lost zone, and two': { ssh: outages('zone two-zones') },
+  'a lost quorum': {
+    local: 'histories/walk',
+    ssh: `${years('quorum')} clusters/second-writer`,
+    adopted: 'adopt/restore',
+  },
   'a split etcd': { local: 'reports/split-brain' },
   drills: {
     local: 'drills/heal monitoring/alerts',
-    ssh: `life/extras ${SSH}`,
+    ssh: `${extras('drills')} ${SSH}`,
     adopted: 'adopt/operate',
     never: 'wrong clocks; adopted: all but `etcd-follower-kill`',
   },
-  'monitoring and alerts': { local: 'monitoring/alerts', ssh: `${CHANGES} ${OUTAGES}` },
+  'monitoring and alerts': { local: 'monitoring/alerts', ssh: `${years('monitoring')} ${outages('shutdown-late')}` },
   'a change from flannel to Cilium': { local: 'change/pod-network', adopted: NO },
   ClusterMesh: { local: 'clusters/mesh', never: "more than two clusters, a peer's return, a replaced CA" },
   'Cilium and network policies': {
     local: 'clusters/cilium clusters/cilium-alone policies/guide',
-    ssh: LIFE,
+    ssh: life('reboot'),
     never:
       "upstream's image; [features that need Envoy or further settings](../guides/pod-networks.md#ciliums-features)",
   },
@@ -200,18 +228,18 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   },
   'addresses for Services, the gateway': {
     local: 'manual/applications clusters/reboot',
-    ssh: LIFE,
+    ssh: life('reboot'),
     adopted: NO,
     never: "upstream's images; on a single machine",
   },
   'local volumes, DNS zones, runtimes': { local: 'manual/applications', adopted: NO, never: 'a GPU, gVisor, Kata' },
   'HTTPS with cert-manager': {
-    ssh: 'life/extras',
+    ssh: extras('https'),
     adopted: NO,
     never:
       "Let's Encrypt, for which Pebble stands in; cert-manager's images, for which v1.21.3 with a test's main function and newer Kubernetes libraries does; renewals, DNS-01",
   },
-  'OIDC with kubelogin': { ssh: 'life/extras', adopted: NO, never: 'a real provider or browser; refresh tokens' },
+  'OIDC with kubelogin': { ssh: extras('oidc'), adopted: NO, never: 'a real provider or browser; refresh tokens' },
   'charts and manifests': { local: 'clusters/addons' },
   'add-ons that run, but do not do their job': { local: 'clusters/jobs' },
   FIPS: { local: 'clusters/fips', adopted: NO },
@@ -278,7 +306,7 @@ built from source.
 - The **stock kernel** is Debian 13's, in [an emulated VM](../development/suites.md#virtual-machines) with systemd, cgroup v2, AppArmor
   and swap. Its clusters have one machine.
 
-Each cell names its tests and their pod networks, with the latest result in the
+Each cell names its tests or steps, and their pod networks, with the latest result in the
 [record of tests](../development/testing.md#the-record) and the
 commit that was checked out. **A result says nothing about later commits.** In a clone, \`make test-status\` shows which
 results are outdated.

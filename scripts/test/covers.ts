@@ -40,6 +40,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/change/recovery': `${RESTORES} reports/split-brain adopt/restore histories`,
   'src/change/rewind': `${RESTORES} clusters/second-writer adopt/second-writer reports/split-brain adopt/restore`,
   'src/change/transfer': `contract/transfers ${OVER_SSH}`,
+  'src/change/upgrade-stage': 'life/years adopt/stages',
   'src/change/volumes': 'main clusters/reboot clusters/volumes',
   'src/charts': 'clusters/addons clusters/volumes contract/helm',
   'src/cli': 'main manual install look',

@@ -12,13 +12,14 @@ import { parseBudget, renderWaiting, rotate } from './rotation.ts';
 import { readSources } from './sources.ts';
 import { pullArtifacts, run, stop, stoppedBy, vitest } from './stages.ts';
 import { renderStatus } from './status.ts';
-import { chooseSteps } from './steps.ts';
+import { chooseSteps, keysOf } from './steps.ts';
 import { allTests, isNightly, PROOF, PULLS, SUITES, type Test, targetOf, testsOf } from './suites.ts';
 import { coalesceTimers } from './timer-slack.ts';
 import { UNRECORDED } from './unrecorded.ts';
-import { UNUSUAL_VARIABLES } from './variables.ts';
+import { STEP_VARIABLES, UNUSUAL_VARIABLES } from './variables.ts';
 
 const UNUSUAL = UNUSUAL_VARIABLES.filter((name) => process.env[name]);
+const CHOOSING = STEP_VARIABLES.filter((name) => process.env[name]);
 const ONLY = (process.env.ONLY ?? '').split(/[\s,]+/).filter(Boolean);
 const TESTS = allTests('.');
 
@@ -30,7 +31,8 @@ const runner: Runner = {
     const args = ['--project', suite, path, ...(SUITES[suite]?.bails ? ['--bail=1'] : [])];
     return vitest(name, args, handsOver ? { QUORATE_TEST_HAND_OVER: '1' } : {});
   },
-  skippedIn: ({ name }) => readResults().filter(({ suite, state }) => suite === name && state === 'skipped').length,
+  resultsOf: ({ name }) => readResults().filter(({ suite }) => suite === name),
+  choosesSteps: CHOOSING.length > 0,
   keepsClusters: process.env.QUORATE_TEST_KEEP !== undefined,
   removeCluster: async (name) => {
     if (runner.keepsClusters || stoppedBy()) return;
@@ -38,7 +40,7 @@ const runner: Runner = {
   },
   save: ({ tests }) => {
     if (UNUSUAL.length > 0) return;
-    const existing = Object.entries(tests).filter(([name]) => TESTS.some((test) => test.name === name));
+    const existing = Object.entries(tests).filter(([name]) => TESTS.some((test) => keysOf(test.name).includes(name)));
     writeRecord('.', { tests: Object.fromEntries(existing) });
     for (const [path, text] of Object.entries(renderTestedPages(readRecord('.')))) writeFileSync(path, text);
     hasRecorded = true;
@@ -74,7 +76,7 @@ function printProof(): boolean {
 }
 
 function requireProvable(): void {
-  const variables = [...UNUSUAL, ...(runner.keepsClusters ? ['QUORATE_TEST_KEEP'] : [])].join(' ');
+  const variables = [...UNUSUAL, ...CHOOSING, ...(runner.keepsClusters ? ['QUORATE_TEST_KEEP'] : [])].join(' ');
   if (variables !== '') throw new Error(`a run with ${variables} proves no release. Run: unset ${variables}`);
   const reason = whyUncommitted(readSources('.'));
   if (reason !== undefined) throw new Error(`the run would prove no commit, because ${reason}. See: git status`);

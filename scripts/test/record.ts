@@ -1,4 +1,4 @@
-// test/results.json: the latest result of each test. It is committed, so that it outlasts an edit and a host.
+// test/results.json: the latest result of each test and step. It is committed, so it outlasts an edit and a host.
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 

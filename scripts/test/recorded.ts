@@ -1,8 +1,11 @@
 // Chooses recorded tests, runs them one file at a time, and records each result at once.
+
 import type { ClusterName } from '../../test/support/clusters.ts';
 import { type Entry, readRecord, type TestRecord } from './record.ts';
+import type { TestResult } from './results.ts';
 import { readSources } from './sources.ts';
 import { type State, stateOf } from './status.ts';
+import { stepKey, stepsOf } from './steps.ts';
 import { SUITES, sharedClusterOf, type Test } from './suites.ts';
 
 /** Words of ONLY that choose by state. */
@@ -36,8 +39,10 @@ export function choose(root: string, tests: readonly Test[], words: readonly str
 export interface Runner {
   /** Undefined if the run was stopped. With `handsOver`, the shared cluster stays for the next test. */
   run(test: Test, handsOver: boolean): Promise<Entry['outcome'] | undefined>;
-  /** How many cases of the test's run were skipped. */
-  skippedIn(test: Test): number;
+  /** The cases of the test's run. */
+  resultsOf(test: Test): readonly Pick<TestResult, 'name' | 'state' | 'durationMs'>[];
+  /** Only steps get a result then, and their test keeps its own. */
+  readonly choosesSteps?: boolean;
   /** A test may then find a cluster that other sources have built. */
   readonly keepsClusters: boolean;
   removeCluster(name: ClusterName): Promise<void>;
@@ -53,36 +58,54 @@ export async function runTests(root: string, tests: readonly Test[], runner: Run
       const handsOver = shared !== undefined && shared === sharedClusterOf(tests[started]);
       // A failed test or a killed run may have left it in any state.
       if (shared !== undefined && shared !== handedOver) await runner.removeCluster(shared);
-      const entry = await runTest(root, test, runner, handsOver);
+      const { entry, steps } = await runTest(root, test, runner, handsOver);
+      const added = { ...steps, ...(entry && !runner.choosesSteps && { [test.name]: entry }) };
+      if (Object.keys(added).length > 0) runner.save({ tests: { ...readRecord(root).tests, ...added } });
       if (entry === undefined) return;
       handedOver = handsOver && entry.outcome === 'passed' ? shared : undefined;
-      runner.save({ tests: { ...readRecord(root).tests, [test.name]: entry } });
     }
   };
   const width = Math.min(...tests.map(({ suite }) => SUITES[suite]?.width ?? 1), tests.length);
   await Promise.all(Array.from({ length: width }, work));
 }
 
-async function runTest(root: string, test: Test, runner: Runner, handsOver: boolean): Promise<Entry | undefined> {
+interface Entries {
+  /** Absent if the run was stopped. */
+  readonly entry?: Entry;
+  readonly steps: TestRecord['tests'];
+}
+
+async function runTest(root: string, test: Test, runner: Runner, handsOver: boolean): Promise<Entries> {
   const previous = readRecord(root).tests[test.name];
   const before = readSources(root);
   const [digest, startMs] = [before.digestFor(test), Date.now()];
   const outcome = await runner.run(test, handsOver);
-  if (outcome === undefined) return undefined;
-  const seconds = Math.round((Date.now() - startMs) / 1000);
   // The launcher rebuilds after an edit, so such a test ran against two versions.
   const after = readSources(root);
-  const tree = after.tree === before.tree && !runner.keepsClusters ? before.tree : undefined;
-  const isRetry = tree !== undefined && previous?.tree === tree && previous.outcome === 'failed';
-  const skipped = runner.skippedIn(test);
-  return {
-    outcome,
+  const entryOf = (state: Entry['outcome'], durationMs: number): Entry => ({
+    outcome: state,
     commit: before.commit,
-    seconds,
+    seconds: Math.round(durationMs / 1000),
     sources: after.digestFor(test) === digest ? digest : 'edited',
     date: new Date().toISOString().replace(/\.\d+/, ''),
+  });
+  const results = runner.resultsOf(test);
+  // A step that did not run keeps its earlier result, and so does one that a signal has cut short.
+  const ran = results.filter(({ state }) => state === 'passed' || (state === 'failed' && outcome !== undefined));
+  const ofSteps = stepsOf(test.name).flatMap((step) => {
+    const result = ran.find(({ name }) => name.startsWith(`${test.path}: ${step}: `));
+    return result === undefined ? [] : [[stepKey(test.name, step), entryOf(result.state, result.durationMs)]];
+  });
+  const steps = Object.fromEntries(ofSteps);
+  if (outcome === undefined) return { steps };
+  const tree = after.tree === before.tree && !runner.keepsClusters ? before.tree : undefined;
+  const isRetry = tree !== undefined && previous?.tree === tree && previous.outcome === 'failed';
+  const skipped = results.filter(({ state }) => state === 'skipped').length;
+  const entry = {
+    ...entryOf(outcome, Date.now() - startMs),
     ...(tree !== undefined && { tree }),
     ...(isRetry && { attempt: (previous?.attempt ?? 1) + 1 }),
     ...(skipped > 0 && { skipped }),
   };
+  return { entry, steps };
 }

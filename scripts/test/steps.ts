@@ -48,3 +48,14 @@ export function chooseSteps(env: NodeJS.ProcessEnv): ReadonlyMap<string, readonl
   const tests = Object.entries(STEPS).filter(([, names]) => names.some((name) => chosen.includes(name)));
   return new Map(tests.map(([test, names]) => [test, [BUILD, ...names].filter((name) => chosen.includes(name))]));
 }
+
+export const stepsOf = (test: string): readonly string[] => (STEPS as Record<string, readonly string[]>)[test] ?? [];
+
+/** The name of a step in the record and in the manual's tables. */
+export const stepKey = (test: string, step: string): string => `${test}:${step}`;
+
+/** `life/life` of `life/life:reboot`. */
+export const testOf = (key: string): string => key.replace(/:.*/, '');
+
+/** The test and its steps. */
+export const keysOf = (test: string): readonly string[] => [test, ...stepsOf(test).map((step) => stepKey(test, step))];

@@ -4,13 +4,14 @@
 export const UNUSUAL_VARIABLES: readonly string[] = [
   'CASES',
   'FOCUS',
-  'FROM',
   'QUORATE_TEST_BUILDER',
   'QUORATE_TEST_DATABASE_MIB',
   'QUORATE_TEST_LAB',
   'QUORATE_TEST_LAUNCHER',
   'QUORATE_TEST_SMALL',
-  'QUORATE_TEST_STEPS',
   'SEED',
   'STEPS',
 ];
+
+/** With these, only the chosen steps get a result. */
+export const STEP_VARIABLES: readonly string[] = ['FROM', 'QUORATE_TEST_STEPS'];

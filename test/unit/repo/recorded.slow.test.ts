@@ -56,7 +56,7 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
       },
       removeCluster: async () => void log.push('down'),
       save: writeRecord.bind(undefined, root),
-      skippedIn: () => 0,
+      resultsOf: () => [],
       keepsClusters: false,
       ...more,
     };
@@ -121,9 +121,35 @@ describe.skipIf(!hasProgram('git'))('a run', () => {
     expect(proof()).toContain('not all results count');
   });
 
-  it.each([{ keepsClusters: true }, { skippedIn: () => 1 }])('proves nothing with %o', async (more) => {
+  const SKIPPED = { name: 'a case', state: 'skipped', durationMs: 0 } as const;
+  it.each([{ keepsClusters: true }, { resultsOf: () => [SKIPPED] }])('proves nothing with %o', async (more) => {
     await run({}, TESTS, more);
     expect(left()).toEqual(TESTS);
+  });
+
+  it('keeps a result for each step that ran, also when steps are chosen or the run is stopped', async () => {
+    const life = { name: 'life/life', suite: 'life', path: 'test/life/life.test.ts' };
+    const ran = (states: Record<string, Entry['outcome']>) => ({
+      resultsOf: () =>
+        Object.entries(states).map(([step, state]) => ({
+          name: `${life.path}: ${step}: its title`,
+          state,
+          durationMs: 0,
+        })),
+    });
+    const outcomes = () => Object.entries(readRecord(root).tests).map(([key, { outcome }]) => `${key} ${outcome}`);
+    await run(
+      { 'life/life': () => 'failed' },
+      [life],
+      ran({ reboot: 'passed', replace: 'failed', upgrade: 'skipped' }),
+    );
+    expect(outcomes()).toEqual(['life/life failed', 'life/life:reboot passed', 'life/life:replace failed']);
+    await run({}, [life], { ...ran({ reboot: 'skipped', replace: 'passed' }), choosesSteps: true });
+    await run({ 'life/life': () => undefined }, [life], ran({ restore: 'passed', reboot: 'failed' }));
+    expect(outcomes()).toEqual([
+      'life/life failed',
+      ...['reboot', 'replace', 'restore'].map((step) => `life/life:${step} passed`),
+    ]);
   });
 
   it('reads entries without a date or a tree, and compares their time with the goal', () => {

@@ -1,10 +1,12 @@
 // What the manual says about a test agrees with the test's code, and no case is outside the record.
+
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { FEATURES, testsIn } from '../../../scripts/docs/tested.ts';
 import { networksOf } from '../../../scripts/docs/tested-networks.ts';
+import { stepsOf, testOf } from '../../../scripts/test/steps.ts';
 import { allTests, SUITES, type Test } from '../../../scripts/test/suites.ts';
-import { UNUSUAL_VARIABLES } from '../../../scripts/test/variables.ts';
+import { STEP_VARIABLES, UNUSUAL_VARIABLES } from '../../../scripts/test/variables.ts';
 import { planWalk, SPLIT_BRAIN_SEED } from '../../histories/plan.ts';
 import { CLUSTER_NAMES, type ClusterName, clusterYaml } from '../../support/clusters.ts';
 import { importsOf, ROOT, resolveImport, sourcesBelow } from './sources.ts';
@@ -42,17 +44,21 @@ describe('the manual', () => {
   const features = Object.values(FEATURES);
 
   it.each(['local', 'ssh', 'adopted', 'vm'] as const)('has only such tests in the column %s', (column) => {
-    const named = features.flatMap((feature) => feature[column]?.split(' ') ?? []);
+    const named = features.flatMap((feature) => feature[column]?.split(' ').map(testOf) ?? []);
     const misplaced = ALL.filter((test) => named.includes(test.name) && columnOf(test) !== column);
     // It also checks the host of local machines.
     expect(misplaced.map(({ name }) => name)).toEqual(column === 'local' ? ['contract/preflight'] : []);
   });
 
   it("names the pod network of each test's cluster", () => {
-    const named = features.flatMap(testsIn);
+    const named = features.flatMap(testsIn).map(testOf);
     const tests = ALL.filter(({ name }) => named.includes(name) && networksOf(name).length > 0);
     const claimed = tests.map(({ name }) => `${name}: ${networksOf(name)}`);
     expect(claimed).toEqual(tests.map((test) => `${test.name}: ${networksIn(test)}`));
+  });
+
+  it('credits a test that has steps only with a step', () => {
+    expect(features.flatMap(testsIn).filter((key) => stepsOf(key).length > 0)).toEqual([]);
   });
 
   it('credits the random walk only with operations of its fixed seed', () => {
@@ -103,7 +109,7 @@ describe('the record', () => {
       ({ text }) => text.match(/(?<=process\.env\.)\w+|(?<=\{ )\w+(?=.*\} = process\.env;)/g) ?? [],
     );
     const choosing = read.filter((name) => !harmless.some((pattern) => pattern.test(name)));
-    expect(choosing.filter((name) => !UNUSUAL_VARIABLES.includes(name))).toEqual([]);
+    expect(choosing.filter((name) => ![...UNUSUAL_VARIABLES, ...STEP_VARIABLES].includes(name))).toEqual([]);
   });
 
   it('has no case that only a variable turns on', () => {

@@ -1,4 +1,5 @@
 // The tables that must fit the tests and the sources.
+
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,6 +8,7 @@ import { cellOf, FEATURES, testsIn } from '../../../scripts/docs/tested.ts';
 import { answerOf } from '../../../scripts/docs/tested-summary.ts';
 import { COVERS, folderOf } from '../../../scripts/test/covers.ts';
 import { type Entry, readRecord, UNKNOWN_COMMIT } from '../../../scripts/test/record.ts';
+import { keysOf } from '../../../scripts/test/steps.ts';
 import { allTests, PROOF, PULLS, SUITES } from '../../../scripts/test/suites.ts';
 import { ROOT, sourcesBelow } from './sources.ts';
 
@@ -18,7 +20,8 @@ describe('the tables', () => {
 
   it('name only tests, suites and folders that exist', () => {
     const tests = [...PROOF, ...Object.keys(PULLS), ...Object.values(FEATURES).flatMap(testsIn)];
-    expect([...tests, ...Object.keys(readRecord(ROOT).tests)].filter((name) => !NAMES.includes(name))).toEqual([]);
+    const keys = NAMES.flatMap(keysOf);
+    expect([...tests, ...Object.keys(readRecord(ROOT).tests)].filter((name) => !keys.includes(name))).toEqual([]);
     expect(named.filter((name) => !NAMES.includes(name) && !(name in SUITES))).toEqual([]);
     expect(Object.keys(COVERS).filter((folder) => !existsSync(join(ROOT, folder)))).toEqual([]);
     expect(new Set(NAMES).size).toBe(NAMES.length);
