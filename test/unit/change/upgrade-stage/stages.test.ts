@@ -116,10 +116,10 @@ describe('between the stages', () => {
   });
 
   it('a held worker cannot become a control plane', () => {
-    const machines = SPEC.machines.map((one) => (one.name === 'w2' ? { ...one, role: 'control-plane' as const } : one));
-    expect(() => makePlan({ ...SPEC, machines, allowSchedulingOnControlPlanes: true }, staged)).toThrow(
-      'w2 cannot become a control plane',
+    const machines = SPEC.machines.map((one) =>
+      one.name === 'w2' ? { ...one, role: 'control-plane' as const, takesWorkloads: true } : one,
     );
+    expect(() => makePlan({ ...SPEC, machines }, staged)).toThrow('w2 cannot become a control plane');
   });
 
   it("without the API, etcd's record counts, and else what the workers have installed", () => {
