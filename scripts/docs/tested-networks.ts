@@ -16,11 +16,13 @@ const EXCEPTIONS: Readonly<Record<string, readonly Network[]>> = {
   'clusters/dual-stack': NETWORKS,
   'clusters/mesh': ['Cilium'],
   'clusters/node-local': ['Cilium'],
+  'clusters/online': ['Cilium'],
   'clusters/ssh-cilium': ['Cilium'],
   contract: [],
   life: ['Cilium'],
   policies: ['Cilium'],
   'upgrades/takeover': ['Cilium'],
+  'vm/cilium': ['Cilium'],
   'vm/service-retry': [],
 };
 

@@ -217,6 +217,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   'Cilium and network policies': {
     local: 'clusters/cilium clusters/cilium-alone policies/guide',
     ssh: life('reboot'),
+    vm: 'vm/cilium',
     never:
       "upstream's image; [features that need Envoy or further settings](../guides/pod-networks.md#ciliums-features)",
   },

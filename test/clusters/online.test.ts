@@ -1,5 +1,6 @@
 // The first `up` of a user with internet, and a disaster without it. Everything runs in a network namespace that has
 // no uplink, with a replica of upstream's servers on its loopback.
+
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -13,6 +14,7 @@ import { silentContext } from '../../src/core/context.ts';
 import { debianCodename } from '../../src/machines/debian.ts';
 import { findImagePart } from '../../src/machines/local/kept-images.ts';
 import { ensureBaseImage } from '../../src/machines/local/rootfs.ts';
+import { loadSpec } from '../../src/spec/load.ts';
 import { ROOT, VERSION } from '../support/cli.ts';
 import { clusterFile } from '../support/clusters.ts';
 import { buildTrusting, publishFromCache } from './online/upstream.ts';
@@ -69,7 +71,7 @@ async function stop(process: ResultPromise | undefined): Promise<void> {
 }
 
 beforeAll(async () => {
-  launcher = buildTrusting(join(dir, 'program'), await publishFromCache(dir));
+  launcher = buildTrusting(join(dir, 'program'), await publishFromCache(dir, (await loadSpec(FILE)).spec));
   // The replica has no Debian mirror, so the operating system of the machines is all that the cache starts with.
   const id = await ensureBaseImage(silentContext(), await debianCodename(undefined));
   const rootfs = join(env.QUORATE_CACHE_DIR, 'rootfs', id);

@@ -89,7 +89,7 @@ const CLUSTERS = {
     { ...SMALL, loadBalancer: 'nginx', cni: 'cilium' },
     { networking: { cilium: { kubeProxyReplacement: true } } },
   ],
-  'e2e-online': ['10.143.0', ALONE, { ...NO_APPLICATIONS, ...only('4GiB') }],
+  'e2e-online': ['10.143.0', { ...ALONE, cni: 'cilium' }, { ...NO_APPLICATIONS, ...only('4GiB') }],
   // Its pod network and its volumes come from the add-ons under test.
   helm: ['10.158.0', { ...ALONE, cni: 'none' }, NO_APPLICATIONS],
   'host-files': ['10.174.0', SMALL, NO_APPLICATIONS],
@@ -170,6 +170,17 @@ const CLUSTERS = {
     },
   ],
   unfit: ['10.93.41', { ...SSH, ...ALONE }],
+  'vm-cilium': [
+    '10.93.8',
+    { ...SSH, ...SMALL, cni: 'cilium' },
+    {
+      ...LOW_DISK_THRESHOLDS,
+      timeFactor: 10,
+      services: { addresses: ['10.93.8.200-10.93.8.209'] },
+      gateway: true,
+      allowSchedulingOnControlPlanes: true,
+    },
+  ],
   'vm-single': ['172.29.79', { ...SSH, ...ALONE }, LOW_DISK_THRESHOLDS],
   'vm-worker': ['10.93.7', { ...SSH, ...SMALL }, { ...LOW_DISK_THRESHOLDS, timeFactor: 10 }],
 } as const satisfies Record<string, readonly [string, InitOptions?, Differences?]>;

@@ -2,7 +2,7 @@
 import { rm } from 'node:fs/promises';
 import { afterAll, describe, expect, it } from 'vitest';
 import { makeLab } from '../contract/ssh-subject.ts';
-import { addImages } from './support/preload.ts';
+import { addImagesOf } from './support/preload.ts';
 import { useServer } from './support/server.ts';
 
 const PREFIX = '172.29.79';
@@ -12,7 +12,7 @@ const server = useServer('vm-single', {
   prefix: PREFIX,
   keyPath,
   clock: 'slow, dated',
-  add: addImages,
+  add: addImagesOf('vm-single'),
 });
 afterAll(() => rm(directory, { recursive: true }));
 

@@ -1,4 +1,5 @@
 // A replica of upstream with the real binaries of this host's cache, and a quorate that trusts its signatures.
+
 import { execFileSync } from 'node:child_process';
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,17 +9,20 @@ import { buildSource } from '../../../src/artifacts/build/index.ts';
 import { binaryKey, cachePath, withCacheLock } from '../../../src/artifacts/cache.ts';
 import { requiredArtifacts, withRehearsalPrograms } from '../../../src/artifacts/catalog.ts';
 import { downloadSource } from '../../../src/artifacts/download/releases.ts';
+import { blobPath } from '../../../src/artifacts/oci.ts';
 import { fetchBinaries } from '../../../src/artifacts/pull.ts';
 import { binariesFor } from '../../../src/artifacts/recipes.ts';
 import { RUNC_KEYS } from '../../../src/artifacts/signatures/runc-keys.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { type Entry, type Published, publish } from '../../helpers/replica/publish.ts';
+import type { ClusterSpec } from '../../../src/spec/types.ts';
+import { type Entry, type PackedImage, type Published, publish } from '../../helpers/replica/publish.ts';
+import { artifactPath } from '../../support/artifacts.ts';
 import { LAUNCHER, ROOT, VERSION } from '../../support/cli.ts';
 
 /** Writes what serve.ts serves. */
-export async function publishFromCache(dir: string): Promise<Published> {
+export async function publishFromCache(dir: string, spec: ClusterSpec): Promise<Published> {
   const ctx = silentContext();
-  const artifacts = withRehearsalPrograms(requiredArtifacts({ kubernetesVersion: VERSION }), VERSION);
+  const artifacts = withRehearsalPrograms(requiredArtifacts(spec), VERSION);
   const recipes = artifacts.flatMap(binariesFor);
   const distinct = [...new Map(recipes.map((recipe) => [recipe.name, recipe])).values()];
   await withCacheLock(ctx, () => fetchBinaries(ctx, distinct, [downloadSource(), buildSource()]));
@@ -27,9 +31,18 @@ export async function publishFromCache(dir: string): Promise<Published> {
     artifacts,
     binary: (recipe) => readFileSync(cachePath(binaryKey(recipe))),
     nft: nftEntries(),
+    packed: { cilium: packedImage(await artifactPath('cilium')) },
   });
   writeFileSync(join(dir, 'routes.json'), JSON.stringify([...published.routes]));
   return published;
+}
+
+/** Of an OCI archive with one layer. */
+function packedImage(archive: string): PackedImage {
+  const read = (name: string) => execFileSync('tar', ['-xOf', archive, name], { maxBuffer: 2 ** 31 });
+  const parsed = (name: string) => JSON.parse(read(name).toString());
+  const { config, layers } = parsed(blobPath(parsed('index.json').manifests[0]));
+  return { layer: read(blobPath(layers[0])), config: parsed(blobPath(config)).config };
 }
 
 function nftEntries(): readonly Entry[] {

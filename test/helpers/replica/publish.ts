@@ -33,6 +33,14 @@ export interface ReplicaContent {
   readonly binary: (recipe: BinaryRecipe, architecture: string) => Buffer;
   /** `nft` with its libraries, which the images of kube-proxy and flannel have. */
   readonly nft?: readonly Entry[];
+  /** By name: images that need more than their Go binaries to start. */
+  readonly packed?: Readonly<Record<string, PackedImage>>;
+}
+
+export interface PackedImage {
+  /** A tar. */
+  readonly layer: Buffer;
+  readonly config: object;
 }
 
 export interface Published {
@@ -48,7 +56,7 @@ interface Publisher extends Pick<Published, 'put'> {
   signerFor(signer: KeylessSigner): Promise<TestSigner>;
   signAsRunc(content: Buffer): string;
   /** The tar.gz of these entries, and the digest of the tar. Equal entries are compressed once. */
-  archive(entries: readonly Entry[]): Promise<{ readonly gzipped: Buffer; readonly diffId: string }>;
+  archive(entries: readonly Entry[] | Buffer): Promise<{ readonly gzipped: Buffer; readonly diffId: string }>;
 }
 
 const ARCHITECTURES: readonly string[] = ['amd64', 'arm64'];
@@ -70,11 +78,7 @@ export async function publish(directory: string, content: ReplicaContent): Promi
     signerFor: ({ identities: [identity = ''], issuer }) => ca.signer(identity, issuer),
     signAsRunc: (bytes) => runcKey.signatureOf(bytes).armored,
     archive: async (entries) => {
-      const tar = pack();
-      for (const { content: bytes = Buffer.alloc(0), ...header } of entries)
-        tar.entry({ mtime: new Date(0), ...header }, bytes);
-      tar.finalize();
-      const bytes = await buffer(tar);
+      const bytes = Buffer.isBuffer(entries) ? entries : await tarOf(entries);
       const diffId = digestOf(bytes);
       const gzipped = compressed.get(diffId) ?? gzipSync(bytes, { level: 1 });
       compressed.set(diffId, gzipped);
@@ -86,6 +90,13 @@ export async function publish(directory: string, content: ReplicaContent): Promi
   if (content.versions) await publishFiles(publisher, { ...content, artifacts: pinned }, content.versions);
   for (const image of content.artifacts) if (image.kind === 'image') await publishImage(publisher, image, content);
   return { routes, root: ca.root, runcKey, put: publisher.put };
+}
+
+function tarOf(entries: readonly Entry[]): Promise<Buffer> {
+  const tar = pack();
+  for (const { content = Buffer.alloc(0), ...header } of entries) tar.entry({ mtime: new Date(0), ...header }, content);
+  tar.finalize();
+  return buffer(tar);
 }
 
 async function publishFiles(
@@ -150,8 +161,10 @@ const BASE_LAYERS: readonly (readonly Entry[])[] = [
 /** cap_net_bind_service=ep, as struct vfs_cap_data of revision 2. */
 const MAY_BIND = { 'SCHILY.xattr.security.capability': '\x01\0\0\x02\0\x04'.padEnd(20, '\0') };
 
-async function publishImage(publisher: Publisher, artifact: ImageArtifact, { binary, nft = [] }: ReplicaContent) {
+async function publishImage(publisher: Publisher, artifact: ImageArtifact, content: ReplicaContent) {
   const { name, reference, version } = artifact;
+  const { binary, nft = [] } = content;
+  const packed = content.packed?.[name];
   const served = reference.replace(/^docker\.io\//, 'registry-1.docker.io/');
   const base = `https://${served.replace('/', '/v2/').replace(/:[^:]+$/, '')}`;
   const add = (kind: 'blobs' | 'manifests', mediaType: string, bytes: string | Buffer) => {
@@ -162,7 +175,7 @@ async function publishImage(publisher: Publisher, artifact: ImageArtifact, { bin
   const types = TYPES[isKubernetes ? 'docker' : 'oci'];
   const { image, binaries } = recipesOfImage(artifact);
   const pax = ['coredns', 'kube-apiserver'].includes(name) ? { pax: MAY_BIND } : {};
-  const config = {
+  const config = packed?.config ?? {
     Env: ['PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'],
     Entrypoint: name.startsWith('kube-') ? ['/go-runner'] : image.entrypoint,
     User: name === 'coredns' ? 'nonroot:nonroot' : image.user,
@@ -173,7 +186,8 @@ async function publishImage(publisher: Publisher, artifact: ImageArtifact, { bin
       { name: image.files[index]?.path.slice(1) ?? '', mode: 0o755, content: binary(recipe, architecture), ...pax },
     ]);
     const tools = ['kube-proxy', 'flannel'].includes(name) ? [nft] : [];
-    const archives = await Promise.all([...BASE_LAYERS, ...tools, ...own].map(publisher.archive));
+    const layers = packed === undefined ? [...BASE_LAYERS, ...tools, ...own] : [packed.layer];
+    const archives = await Promise.all(layers.map(publisher.archive));
     const rootfs = { type: 'layers', diff_ids: archives.map(({ diffId }) => diffId) };
     const manifest = {
       schemaVersion: 2,

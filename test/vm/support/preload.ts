@@ -1,4 +1,5 @@
 // What is on a disk before a test: a clone, a cache, images. Emulation is too slow to make them in the VM.
+
 import { mkdir } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { execa } from 'execa';
@@ -11,23 +12,27 @@ import { findImagePart } from '../../../src/machines/local/kept-images.ts';
 import type { NodeImage } from '../../../src/machines/local/node-image.ts';
 import { ensureBaseImage } from '../../../src/machines/local/rootfs.ts';
 import { demoSpec } from '../../../src/spec/init.ts';
+import { parseSpec } from '../../../src/spec/load.ts';
 import { ROOT } from '../../support/cli.ts';
-import { copy, copyArtifacts, OVER_SSH } from '../../support/copy-cache.ts';
+import { type ClusterName, clusterYaml } from '../../support/clusters.ts';
+import { copy, copyArtifacts } from '../../support/copy-cache.ts';
 import { RELEASE } from './system.ts';
 
 export const CLONE = '/root/quorate';
 const CACHE = '/var/cache/quorate';
 
-async function nodeImage(needs: ArtifactRequirements = OVER_SSH): Promise<NodeImage> {
+async function nodeImage(needs: ArtifactRequirements): Promise<NodeImage> {
   const ctx = silentContext();
   return bakeNodeImage(ctx, await pullArtifacts(ctx, requiredArtifacts(needs)));
 }
 
+export const needsOf = (cluster: ClusterName): ArtifactRequirements => parseSpec(clusterYaml(cluster)).spec;
+
 export const IMAGE_STORE = '/var/lib/containerd';
 
 /** Saves a server the minutes that an import takes under emulation. */
-export async function addImages(root: string): Promise<void> {
-  await copy((await nodeImage()).storeDir, join(root, IMAGE_STORE), '--link');
+export function addImagesOf(cluster: ClusterName): (root: string) => Promise<void> {
+  return async (root) => copy((await nodeImage(needsOf(cluster))).storeDir, join(root, IMAGE_STORE), '--link');
 }
 
 export async function addCloneAndCache(root: string): Promise<void> {

@@ -4,7 +4,7 @@ import { codeInText, page, section } from '../../helpers/pages.ts';
 import { type ClusterName, clusterYaml, type Machine } from '../../support/clusters.ts';
 import { makeOperator, type Operator } from '../../support/operator.ts';
 import { hostState, unpackagedPaths } from './host-state.ts';
-import { addClone, IMAGE_STORE } from './preload.ts';
+import { addClone, IMAGE_STORE, needsOf } from './preload.ts';
 import { stockTree } from './system.ts';
 import { startVm, TIME_FACTOR, type Vm, type VmOptions } from './vm.ts';
 import { busyboxArchive, expectWeb, startWeb } from './web.ts';
@@ -33,6 +33,7 @@ export function useServer(name: ClusterName, options: Omit<VmOptions, 'tree'>): 
     const operator = await makeOperator(`vm-${options.name}-operator`, {
       key: options.keyPath,
       install: addClone,
+      needs: [needsOf(name)],
       timeFactor: String(TIME_FACTOR),
     });
     const vm = await startVm({ ...options, tree: await stockTree() });
