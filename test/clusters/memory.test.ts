@@ -32,7 +32,7 @@ it('a used cluster raises no alarm, and has room', async () => {
   const pods = await on('kubectl', 'get', 'pods', '-A', '--field-selector=status.phase=Succeeded', '--no-headers');
   expect(pods.match(/^team-/gm)).toHaveLength(USUAL_PODS);
   expect(JSON.parse(await on('status', '-o', 'json'))).toMatchObject({
-    headroom: { nearest: { resource: 'memory' }, unread: [] },
+    headroom: { nearest: { isNear: false }, unread: [] },
     situations: [],
   });
   expect(await on('diagnose')).toContain('needs no recovery');

@@ -20,6 +20,7 @@ const OWNERS: Readonly<Record<string, string>> = {
 const LIMITS: Readonly<Record<string, string>> = {
   memory: 'memory limit',
   database: 'quota',
+  data: 'safe amount of data',
   disk: 'limit of disk space',
   files: 'limit of open files',
   subnets: "limit of nodes' pod subnets",
@@ -47,7 +48,7 @@ function nameOf({ machine, component, resource }: Gauge): string {
 
 /** `1.2 GiB of 2 GiB` */
 export function amountOf({ resource, used, limit }: Gauge): string {
-  const amount = ['memory', 'database', 'disk'].includes(resource) ? bytes : String;
+  const amount = ['memory', 'database', 'data', 'disk'].includes(resource) ? bytes : String;
   return `${amount(used)} of ${amount(limit)}`;
 }
 

@@ -6,7 +6,7 @@ import { ifPresent } from '../../core/reading.ts';
 import { diskThreshold } from '../../node/disk-thresholds.ts';
 import { ETCD_DATA_DIR } from '../../node/paths.ts';
 import { parseCidr } from '../../spec/cidr.ts';
-import type { ClusterSpec } from '../../spec/types.ts';
+import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 import type { Gauge, GaugeReports } from './types.ts';
 
 export function gaugesOf(spec: ClusterSpec, observed: Observation, reports: GaugeReports): readonly Gauge[] {
@@ -14,6 +14,7 @@ export function gaugesOf(spec: ClusterSpec, observed: Observation, reports: Gaug
   return [
     ...reported.map((gauge) => withLoss(gauge, reported)),
     ...etcdGauges(spec, observed),
+    ...dataGauges(spec, observed, reported),
     ...podSubnetGauges(spec, observed),
     ...(reports.serviceAddresses ? [{ component: 'cluster', resource: 'services', ...reports.serviceAddresses }] : []),
   ];
@@ -55,6 +56,22 @@ function etcdGauges(spec: ClusterSpec, observed: Observation): readonly Gauge[] 
       ...(database ? [{ ...about, resource: 'database', ...database }] : []),
       ...(disk ? [{ ...about, resource: 'disk', ...disk }] : []),
     ];
+  });
+}
+
+/** A control plane was killed when etcd's data reached an eighth of its memory (docs/reference/measurements.md). */
+const MEMORY_PER_DATA = 12;
+
+/** A large list takes memory only while it runs, so the memory in use warns too late. */
+function dataGauges(spec: ClusterSpec, observed: Observation, reported: readonly Gauge[]): readonly Gauge[] {
+  const used = Math.max(0, ...clusterView(spec, observed).members.map(({ status }) => status?.dbInUseBytes ?? 0));
+  return controlPlanes(spec).flatMap(({ name }) => {
+    const memory = reported.find(
+      (one) => one.machine === name && one.component === 'machine' && one.resource === 'memory',
+    );
+    if (memory === undefined || used === 0) return [];
+    const limit = Math.floor(memory.limit / MEMORY_PER_DATA);
+    return [{ machine: name, component: 'kube-apiserver', resource: 'data', used, limit }];
   });
 }
 

@@ -29,6 +29,7 @@ import type { Gauge, GaugeReports, Reports } from './types.ts';
 
 const REACHED = 0.95;
 const MORE = 'docs/runbooks/limit-reached.md';
+const COUNT_OBJECTS = `quorate kubectl get --raw /metrics | awk '/^apiserver_(storage|resource)_objects/ { print int($NF), $1 }' | sort -rn | head`;
 
 type Group = readonly [Gauge, ...Gauge[]];
 
@@ -44,7 +45,8 @@ function groupsOf(spec: ClusterSpec, observed: Observation, reports: GaugeReport
 
 /** What only refuses more, or has a finding of its own when it is full, stays a note. */
 function isReached([first]: Group): boolean {
-  const staysNote = ['machine', 'cluster'].includes(first.component) || ['database', 'disk'].includes(first.resource);
+  const staysNote =
+    ['machine', 'cluster'].includes(first.component) || ['database', 'data', 'disk'].includes(first.resource);
   return shareOf(first) >= REACHED && !staysNote;
 }
 
@@ -89,6 +91,11 @@ function stepOf(spec: ClusterSpec, observed: Observation, gauges: Group): NextSt
     return repairWith(
       'quorate etcd defrag',
       'frees the unused space; if too little is unused, delete objects, or raise quota-backend-bytes in etcd.extraArgs',
+    );
+  if (resource === 'data')
+    return inspectWith(
+      COUNT_OBJECTS,
+      'shows the kinds with the most objects; delete what is not needed, or give the control planes more memory',
     );
   if (resource === 'disk')
     return inspectWith(
@@ -174,8 +181,7 @@ export function moreMemory(
       onMachines(machines, 'free', '-h'),
       `shows whether there is memory for a higher limit; ${raise}`,
     );
-  const sizes = `quorate kubectl get --raw /metrics | awk '/^apiserver_(storage|resource)_objects/ { print int($NF), $1 }' | sort -rn | head`;
-  return inspectWith(sizes, `shows the kinds with the most objects; delete what is not needed, or ${raise}`);
+  return inspectWith(COUNT_OBJECTS, `shows the kinds with the most objects; delete what is not needed, or ${raise}`);
 }
 
 /** A full table or queue fails whatever needs it, so a limit comes before all that has no known cause. */

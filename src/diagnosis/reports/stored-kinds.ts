@@ -9,7 +9,7 @@ import type { StoredKind } from './types.ts';
 const HOLDERS = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'machine'];
 
 export function growsWithObjects(component: string, resource: string): boolean {
-  return HOLDERS.includes(component) && ['memory', 'database'].includes(resource);
+  return HOLDERS.includes(component) && ['memory', 'database', 'data'].includes(resource);
 }
 
 /** `secrets: about 730 MiB in 1100 objects; most are in default (1090), shop (8)` */

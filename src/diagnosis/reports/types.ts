@@ -120,7 +120,7 @@ export interface Gauge {
   readonly machine?: string;
   /** A program, or `kernel`, `pods`, `machine`, `cluster`. */
   readonly component: string;
-  /** `memory`, `files`, `tasks`, `connections`, `database`, `disk`, `subnets`, `services`, or a sysctl. */
+  /** `memory`, `files`, `tasks`, `connections`, `database`, `data`, `disk`, `subnets`, `services`, or a sysctl. */
   readonly resource: string;
   readonly used: number;
   /** 0: it has none. */

@@ -63,6 +63,23 @@ describe('API servers', () => {
   });
 });
 
+it("data gets a note before any list has taken the control planes' memory", () => {
+  const withData = (dbInUseBytes: number): Seen => {
+    const etcd = healthy.etcd ?? expect.fail('responds');
+    const members = etcd.members.map((one) => ({ ...one, status: one.status && { ...one.status, dbInUseBytes } }));
+    return { ...healthy, etcd: { ...etcd, members } };
+  };
+  const reports = reportsOf(() => [gauge('memory', 'machine', GIB, 12 * GIB)]);
+  expect(look(reports, withData(GIB / 2))).toMatchObject({
+    line: 'kube-apiserver data on cp1: 512 MiB of 1 GiB (50 %)',
+    notes: [],
+  });
+  expect(look(reports, withData(2 * GIB))).toMatchObject({
+    situations: [],
+    notes: [expect.stringMatching(/safe amount of data on cp1, cp2, cp3: 2 GiB of 1 GiB.*more memory/)],
+  });
+});
+
 it("a standby with a lower limit gets the holder's connections", () => {
   const records = (name: string) => [
     name === 'cp1' ? gauge('connections', 'haproxy', 900, 20_000) : gauge('connections', 'haproxy', 0, 1_000),
