@@ -1,3 +1,4 @@
+import { FLANNEL_EXCLUDED_BACKENDS } from '../../src/artifacts/addons/flannel.ts';
 import { projects } from '../../src/artifacts/build/index.ts';
 import { allArtifacts, HELM_VERSION, supportedKubernetesVersions, testArtifacts } from '../../src/artifacts/catalog.ts';
 import type { Artifact } from '../../src/artifacts/types.ts';
@@ -45,7 +46,7 @@ export function renderArtifactsPage(): string {
       [
         `- CoreDNS, flannel, metrics-server, MetalLB and local-path-provisioner use the library versions of Kubernetes. [Why](../adr/0016-source-builds.md)`,
         `- CoreDNS lacks the plugins ${projects.COREDNS_EXCLUDED_PLUGINS.map(code).join(', ')}.`,
-        `- flannel lacks the backends ${projects.FLANNEL_EXCLUDED_BACKENDS.map(code).join(', ')}.`,
+        `- flannel lacks the backends ${FLANNEL_EXCLUDED_BACKENDS.map(code).join(', ')}.`,
         '- Cilium has no Envoy, so HTTP rules in policies do not work. [Why](../adr/0019-cilium-image.md)',
         "- busybox is Debian's `busybox`, which lacks `printenv`, `nc -z` and more. Its `wget` is GNU Wget, because Debian's `busybox wget` crashes with `-T`.",
         '- Traefik has no dashboard, and no DNS providers for ACME.',

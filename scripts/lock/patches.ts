@@ -1,4 +1,5 @@
 // Compares pinned versions with the tags of the components' Go modules.
+import { ADDON_MODULES } from '../../src/artifacts/addons/index.ts';
 import type { ComponentVersions } from '../../src/artifacts/components.ts';
 import { messageOf } from '../../src/core/errors.ts';
 
@@ -10,16 +11,7 @@ const MODULES: Readonly<Record<Exclude<keyof ComponentVersions, 'pause' | 'busyb
   runc: 'github.com/opencontainers/runc',
   cniPlugins: 'github.com/containernetworking/plugins',
   coredns: 'github.com/coredns/coredns',
-  flannel: 'github.com/flannel-io/flannel',
-  cilium: 'github.com/cilium/cilium',
-  metricsServer: 'sigs.k8s.io/metrics-server',
-  prometheus: 'github.com/prometheus/prometheus',
-  alertmanager: 'github.com/prometheus/alertmanager',
-  nodeExporter: 'github.com/prometheus/node_exporter',
-  metallb: 'go.universe.tf/metallb',
-  localPathProvisioner: 'github.com/rancher/local-path-provisioner',
-  traefik: 'github.com/traefik/traefik/v3',
-  gatewayApi: 'sigs.k8s.io/gateway-api',
+  ...ADDON_MODULES,
 };
 
 const minorOf = (version: string) => version.replace(/\.\d+$/, '');

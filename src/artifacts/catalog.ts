@@ -1,11 +1,20 @@
 // Every file that clusters need, by name and version. recipes.ts says where each comes from.
 
 import type { PinnedVersions } from '../spec/pinned-versions.ts';
-import { setsPodSysctls, type TcpTimeoutSettings } from '../spec/tcp-timeouts.ts';
-import { type ComponentVersions, componentVersions, supportedKubernetesVersions } from './components.ts';
+import { setsPodSysctls } from '../spec/tcp-timeouts.ts';
+import type { ManifestName } from './addons/index.ts';
+import { ADDON_IMAGES, ADDON_MANIFESTS, ADDON_RECORDS, type AddonName } from './addons/index.ts';
+import type { AddonRecord, ArtifactRequirements } from './addons/record.ts';
+import {
+  type ComponentVersions,
+  componentVersions,
+  requireSupported,
+  supportedKubernetesVersions,
+} from './components.ts';
 import { archOf, forArchitectures, forThisHost, isLinuxHost, platformOf } from './platform.ts';
-import type { Artifact, BinaryArtifact, FipsModule, ImageArtifact, ManifestArtifact, ManifestName } from './types.ts';
+import type { Artifact, BinaryArtifact, FipsModule, ImageArtifact, ManifestArtifact } from './types.ts';
 
+export type { ArtifactRequirements } from './addons/record.ts';
 export { type ComponentVersions, componentVersions, supportedKubernetesVersions } from './components.ts';
 
 /** The end-to-end test image (test/images/agnhost/VERSION in k8s.io/kubernetes v1.37.3). */
@@ -19,11 +28,8 @@ export const OPERATOR_TOOLS: readonly string[] = ['kubectl', 'etcdutl', 'helm'];
 /** CMVP certificate 5247. Every Go 1.26 ships this module; the module with the newer certificate needs Go 1.26.12. */
 const FIPS_MODULE: FipsModule = 'v1.0.0';
 
-/**
- * The reference of each image. The first seven have kubeadm's names (cmd/kubeadm/app/images): etcd's tag has no v and
- * ends in -0.
- */
-const IMAGES = {
+/** With kubeadm's names (cmd/kubeadm/app/images): etcd's tag has no v and ends in -0. */
+const KUBEADM_IMAGES = {
   'kube-apiserver': (v) => `registry.k8s.io/kube-apiserver:${v.kubernetes}`,
   'kube-controller-manager': (v) => `registry.k8s.io/kube-controller-manager:${v.kubernetes}`,
   'kube-scheduler': (v) => `registry.k8s.io/kube-scheduler:${v.kubernetes}`,
@@ -31,34 +37,22 @@ const IMAGES = {
   etcd: (v) => `registry.k8s.io/etcd:${v.etcd.slice(1)}-0`,
   coredns: (v) => `registry.k8s.io/coredns/coredns:${v.coredns}`,
   pause: (v) => `registry.k8s.io/pause:${v.pause}`,
-  flannel: (v) => `ghcr.io/flannel-io/flannel:${v.flannel}`,
-  cilium: (v) => `quay.io/cilium/cilium:${v.cilium}`,
-  'cilium-operator': (v) => `quay.io/cilium/operator-generic:${v.cilium}`,
-  'clustermesh-apiserver': (v) => `quay.io/cilium/clustermesh-apiserver:${v.cilium}`,
-  'metrics-server': (v) => `registry.k8s.io/metrics-server/metrics-server:${v.metricsServer}`,
-  prometheus: (v) => `quay.io/prometheus/prometheus:${v.prometheus}`,
-  alertmanager: (v) => `quay.io/prometheus/alertmanager:${v.alertmanager}`,
-  'metallb-controller': (v) => `quay.io/metallb/controller:${v.metallb}`,
-  'metallb-speaker': (v) => `quay.io/metallb/speaker:${v.metallb}`,
-  'local-path-provisioner': (v) => `docker.io/rancher/local-path-provisioner:${v.localPathProvisioner}`,
-  busybox: (v) => `docker.io/library/busybox:${v.busybox}`,
-  traefik: (v) => `docker.io/library/traefik:${v.traefik}`,
-  agnhost: () => `registry.k8s.io/e2e-test-images/agnhost:${AGNHOST_VERSION}`,
 } as const satisfies Record<string, (versions: ComponentVersions) => string>;
 
-export type ImageName = keyof typeof IMAGES;
+const OTHER_IMAGES = {
+  ...ADDON_IMAGES,
+  agnhost: { reference: `registry.k8s.io/e2e-test-images/agnhost:${AGNHOST_VERSION}` },
+} as const;
 
-const MANIFEST_VERSIONS: Readonly<Record<ManifestName, keyof ComponentVersions>> = {
-  'metallb-manifest': 'metallb',
-  'local-path-manifest': 'localPathProvisioner',
-  'gateway-api-manifest': 'gatewayApi',
-};
+export type ImageName = keyof typeof KUBEADM_IMAGES | keyof typeof OTHER_IMAGES;
 
-/** The definitions in gateway-api-manifest: the standard channel. */
-export const GATEWAY_API_RESOURCES: readonly string[] = [
-  ...['backendtlspolicies', 'gatewayclasses', 'gateways', 'grpcroutes'],
-  ...['httproutes', 'listenersets', 'referencegrants', 'tlsroutes'],
-];
+const IMAGE_NAMES = Object.keys({ ...KUBEADM_IMAGES, ...OTHER_IMAGES }) as readonly ImageName[];
+
+const isOfKubeadm = (name: ImageName): name is keyof typeof KUBEADM_IMAGES => name in KUBEADM_IMAGES;
+
+function referenceOf(name: ImageName, versions: ComponentVersions): string {
+  return isOfKubeadm(name) ? KUBEADM_IMAGES[name](versions) : OTHER_IMAGES[name].reference;
+}
 
 /** When a cluster has an add-on, and the files that it then needs. */
 export interface AddonFiles {
@@ -67,65 +61,38 @@ export interface AddonFiles {
   readonly manifests?: readonly ManifestName[];
 }
 
-function hasNetwork(name: string): AddonFiles['isWanted'] {
-  return ({ networking = { cni: 'flannel' } }) => networking.cni === name || networking.former === name;
+const KUBE_PROXY: AddonFiles = {
+  isWanted: ({ networking }) => !networking?.cilium?.kubeProxyReplacement,
+  images: ['kube-proxy'],
+};
+
+function filesOf({ isWanted, images, manifests }: AddonRecord): AddonFiles {
+  const named = manifests && { manifests: Object.keys(manifests) as ManifestName[] };
+  return { isWanted, images: Object.keys(images) as ImageName[], ...named };
 }
 
-/** The files that only some clusters need. The catalogue of add-ons (node/addons/catalogue.ts) builds on this table. */
-export const ADDON_FILES = {
-  'kube-proxy': { isWanted: ({ networking }) => !networking?.cilium?.kubeProxyReplacement, images: ['kube-proxy'] },
-  flannel: { isWanted: hasNetwork('flannel'), images: ['flannel'] },
-  cilium: { isWanted: hasNetwork('cilium'), images: ['cilium', 'cilium-operator'] },
-  clustermesh: {
-    isWanted: ({ networking }) => networking?.cilium?.mesh !== undefined,
-    images: ['clustermesh-apiserver'],
-  },
-  monitoring: { isWanted: ({ monitoring }) => monitoring?.enabled === true, images: ['prometheus', 'alertmanager'] },
-  metallb: {
-    isWanted: ({ services }) => (services?.addresses.length ?? 0) > 0,
-    images: ['metallb-controller', 'metallb-speaker'],
-    manifests: ['metallb-manifest'],
-  },
-  'local-path': {
-    isWanted: ({ storage }) => storage?.local === true,
-    images: ['local-path-provisioner', 'busybox'],
-    manifests: ['local-path-manifest'],
-  },
-  gateway: { isWanted: ({ gateway }) => gateway === true, images: ['traefik'], manifests: ['gateway-api-manifest'] },
-} as const satisfies Record<string, AddonFiles>;
+/** The catalogue of add-ons (node/addons/catalogue.ts) builds on this table. */
+export const ADDON_FILES = Object.fromEntries([
+  ['kube-proxy', KUBE_PROXY],
+  ...Object.entries(ADDON_RECORDS).map(([name, record]) => [name, filesOf(record)]),
+]) as Readonly<Record<AddonName | 'kube-proxy', AddonFiles>>;
 
 const OPTIONAL: readonly AddonFiles[] = Object.values(ADDON_FILES);
 
-/** The part of a ClusterSpec that decides which artifacts a cluster needs. */
-export interface ArtifactRequirements extends TcpTimeoutSettings {
-  readonly kubernetesVersion: string;
-  readonly versions?: PinnedVersions;
-  readonly monitoring?: { readonly enabled: boolean };
-  readonly fips?: boolean;
-  /** The pod network. Default: flannel. */
-  readonly networking?: {
-    readonly cni: string;
-    readonly former?: string;
-    readonly cilium?: { readonly kubeProxyReplacement: boolean; readonly mesh?: object };
-  };
-  readonly services?: { readonly addresses: readonly string[] };
-  readonly storage?: { readonly local: boolean };
-  readonly gateway?: boolean;
-}
-
 /** For manifests: registry.k8s.io/pause:3.10.2. Throws SPEC_UNSUPPORTED. */
 export function imageReference(name: ImageName, kubernetesVersion: string): string {
-  return IMAGES[name](componentVersions(kubernetesVersion));
+  return referenceOf(name, componentVersions(kubernetesVersion));
 }
 
 /** The image of a cluster's own members, which follows spec.versions. Throws SPEC_UNSUPPORTED. */
 export function etcdImage({ kubernetesVersion, versions }: ArtifactRequirements): string {
-  return IMAGES.etcd(componentVersions(kubernetesVersion, versions));
+  return KUBEADM_IMAGES.etcd(componentVersions(kubernetesVersion, versions));
 }
 
 /** Throws SPEC_UNSUPPORTED. */
 export function manifestArtifact(name: ManifestName, kubernetesVersion: string): ManifestArtifact {
-  return { kind: 'manifest', name, version: componentVersions(kubernetesVersion)[MANIFEST_VERSIONS[name]] };
+  requireSupported(kubernetesVersion);
+  return { kind: 'manifest', name, version: ADDON_MANIFESTS[name].project.version };
 }
 
 /** Everything that a cluster needs, binaries first. Throws SPEC_UNSUPPORTED. */
@@ -134,7 +101,7 @@ export function requiredArtifacts(needs: ArtifactRequirements): readonly Artifac
   const versions = componentVersions(kubernetesVersion, needs.versions);
   const isMonitored = ADDON_FILES.monitoring.isWanted(needs);
   const unused = ['agnhost', ...OPTIONAL.flatMap(({ isWanted, images }) => (isWanted(needs) ? [] : images))];
-  const names = (Object.keys(IMAGES) as ImageName[]).filter((name) => !unused.includes(name));
+  const names = IMAGE_NAMES.filter((name) => !unused.includes(name));
   const manifests = OPTIONAL.flatMap(({ isWanted, manifests = [] }) => (isWanted(needs) ? manifests : []));
   const cni = ['bridge', 'ptp', 'loopback', 'host-local', 'portmap', 'bandwidth'];
   const artifacts = [
@@ -262,6 +229,6 @@ function binaries(names: readonly string[], version: string, directory = '/usr/l
 }
 
 function imageOf(name: ImageName, versions: ComponentVersions): ImageArtifact {
-  const reference = IMAGES[name](versions);
+  const reference = referenceOf(name, versions);
   return { kind: 'image', name, version: reference.slice(reference.lastIndexOf(':') + 1), reference };
 }

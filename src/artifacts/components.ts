@@ -2,12 +2,13 @@
 
 import { QuorateError } from '../core/errors.ts';
 import { type PinnedVersions, withPins } from '../spec/pinned-versions.ts';
-import { type ComponentVersions, listedComponents, type Parts, releaseOf } from '../spec/release-components.ts';
+import { listedComponents, type Parts, type ReleaseVersions, releaseOf } from '../spec/release-components.ts';
 import { isOnlyAdopted, KUBERNETES_VERSIONS, testedRelease, whyUnsupported } from '../spec/releases.ts';
 import { isOlder } from '../spec/versions.ts';
+import { ADDON_VERSIONS } from './addons/index.ts';
 import { cachedKubeadmVersions, type KubeadmVersions } from './releases/store.ts';
 
-export type { ComponentVersions };
+export type ComponentVersions = ReleaseVersions & typeof ADDON_VERSIONS;
 
 /** The first is the default. */
 export function supportedKubernetesVersions(): readonly string[] {
@@ -22,7 +23,7 @@ export function componentVersions(kubernetes: string, pins?: PinnedVersions): Co
   requireSupported(kubernetes);
   const listed = listedComponents(kubernetes);
   const learned = releaseOf(kubernetes) || isOnlyAdopted(kubernetes) ? undefined : cachedKubeadmVersions(kubernetes);
-  return withPins({ kubernetes, ...listed, ...newerParts(listed, learned) }, pins);
+  return withPins({ kubernetes, ...listed, ...newerParts(listed, learned), ...ADDON_VERSIONS }, pins);
 }
 
 /** True if the component versions of a release are known for certain. */
@@ -31,11 +32,6 @@ export function isKnownRelease(kubernetesVersion: string): boolean {
     isOnlyAdopted(kubernetesVersion) ||
     (releaseOf(kubernetesVersion) ?? cachedKubeadmVersions(kubernetesVersion)) !== undefined
   );
-}
-
-/** The h1: hash of k8s.io/kubernetes; undefined for a release that is not listed. */
-export function kubernetesModuleSum(kubernetesVersion: string): string | undefined {
-  return releaseOf(kubernetesVersion)?.moduleSum;
 }
 
 /** Throws SPEC_UNSUPPORTED for a version that no cluster can run. */

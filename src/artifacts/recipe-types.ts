@@ -1,4 +1,5 @@
-// The form of a binary's recipe, which recipes.ts fills in and every source reads.
+// The forms of the recipes for binaries, images and manifests.
+import type { ImageConfig } from './oci.ts';
 import type { FileSigning } from './signatures/signers.ts';
 import type { FipsModule, Platform } from './types.ts';
 
@@ -67,4 +68,46 @@ export interface BinaryRecipe {
   readonly release?: ReleaseFile;
   readonly fips?: FipsModule;
   readonly platform?: Platform;
+}
+
+export interface ImageRecipe extends Pick<ImageConfig, 'entrypoint' | 'cmd' | 'env' | 'user'> {
+  readonly name: string;
+  /** Binaries by the names of their recipes, and their absolute paths in the image. */
+  readonly files: readonly { readonly binary: string; readonly path: string }[];
+  /** Empty directories, in addition to the directories that every image has. */
+  readonly directories?: readonly string[];
+  /** Programs of this host that upstream's image has too, with their shared libraries. */
+  readonly hostTools?: readonly string[];
+  /** Debian packages whose programs the image contains, with their shared libraries. */
+  readonly packages?: readonly string[];
+  /** Links each command of the package busybox into /usr/bin. */
+  readonly hasApplets?: boolean;
+  /** Files and directories to copy from the source tree of the image's first binary. */
+  readonly sources?: readonly SourceFiles[];
+  /** Symbolic links: target by absolute path. */
+  readonly links?: Readonly<Record<string, string>>;
+  /** Small files of upstream's base image: content by absolute path. */
+  readonly texts?: Readonly<Record<string, string>>;
+}
+
+export interface SourceFiles {
+  /** Path in the main module. */
+  readonly from: string;
+  /** Absolute path in the image. */
+  readonly to: string;
+  /** Mode of a single file. Default: 0644, because Go modules store no file modes. */
+  readonly mode?: number;
+  /** Entries of a directory to leave out of the image. */
+  readonly except?: readonly string[];
+}
+
+/** Files of a project's source tree, joined into one YAML stream. */
+export interface ManifestRecipe {
+  /** On GitHub. */
+  readonly repository: string;
+  /** Its version is the manifest's. */
+  readonly project: SourceProject;
+  readonly files: readonly string[];
+  /** Of the joined files. */
+  readonly sha256: string;
 }

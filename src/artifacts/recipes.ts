@@ -1,9 +1,11 @@
-// Where each binary comes from: its official release, and the project to build it from.
+// Where each binary comes from: its official release, and the project to build it from. Add-ons are in addons/.
 
 import { QuorateError } from '../core/errors.ts';
 import type { PinnedVersions } from '../spec/pinned-versions.ts';
 import { ADOPTED_VERSIONS, whyUnsupported } from '../spec/releases.ts';
-import { type ImageRecipe, imageRecipe, projects } from './build/index.ts';
+import { ADDON_LIST } from './addons/index.ts';
+import { promtool } from './addons/monitoring.ts';
+import { imageRecipe, projects } from './build/index.ts';
 import {
   AGNHOST_VERSION,
   allArtifacts,
@@ -16,7 +18,8 @@ import {
   VERSITYGW_VERSION,
 } from './catalog.ts';
 import { archOf, goArch, isNative, osOf, platformOf } from './platform.ts';
-import type { BinaryRecipe, ReleaseFile, SourceProject } from './recipe-types.ts';
+import { github, recipe } from './recipe-parts.ts';
+import type { BinaryRecipe, ImageRecipe } from './recipe-types.ts';
 import { discoveredReleases } from './releases/store.ts';
 import { containerdSigning, KUBERNETES_SIGNING, RUNC_SIGNING } from './signatures/signers.ts';
 import type { Artifact, BinaryArtifact, ImageArtifact } from './types.ts';
@@ -61,15 +64,14 @@ export function binaryRecipes(
   const versions = componentVersions(kubernetesVersion, pins);
   const recipes = [
     ...nodePrograms(versions, arch, os),
-    ...addOns(versions, arch),
-    ...podNetworks(versions),
-    ...forApplications(versions, arch),
+    ...dnsAndPause(versions, arch),
+    ...ADDON_LIST.flatMap(({ binaries }) => binaries(kubernetesVersion, arch)),
     recipe('helm', projects.helm(HELM_VERSION), 'helm.sh/helm/v4/cmd/helm', {
       url: `https://get.helm.sh/helm-${HELM_VERSION}-${os}-${arch}.tar.gz`,
       checksum: '.sha256sum',
       entry: `${os}-${arch}/helm`,
     }),
-    ...forTests(versions, arch),
+    ...forTests(arch),
   ];
   return os === 'linux' ? recipes : recipes.filter(({ name }) => OPERATOR_TOOLS.includes(name));
 }
@@ -122,7 +124,8 @@ function nodePrograms(versions: ComponentVersions, arch: string, os: string): re
   ];
 }
 
-function addOns(versions: ComponentVersions, arch: string): readonly BinaryRecipe[] {
+/** Like the programs of nodes, these follow the Kubernetes release. */
+function dnsAndPause(versions: ComponentVersions, arch: string): readonly BinaryRecipe[] {
   const { kubernetes, coredns } = versions;
   return [
     recipe('coredns', projects.coredns(coredns, kubernetes), 'github.com/coredns/coredns', {
@@ -130,105 +133,16 @@ function addOns(versions: ComponentVersions, arch: string): readonly BinaryRecip
       checksum: '.sha256',
       entry: 'coredns',
     }),
-    recipe(
-      'metrics-server',
-      projects.metricsServer(versions.metricsServer, kubernetes),
-      'sigs.k8s.io/metrics-server/cmd/metrics-server',
-    ),
-    ofPrometheus('prometheus', projects.prometheus(versions.prometheus), 'prometheus', '/cmd/prometheus', arch),
-    ofPrometheus(
-      'alertmanager',
-      projects.alertmanager(versions.alertmanager),
-      'alertmanager',
-      '/cmd/alertmanager',
-      arch,
-    ),
-    ofPrometheus('node_exporter', projects.nodeExporter(versions.nodeExporter), 'node_exporter', '', arch),
     recipe('pause', projects.pause(versions.pause), 'build/pause/linux/pause.c'),
   ];
 }
 
-const CILIUM_PACKAGES = {
-  'cilium-agent': 'daemon',
-  'cilium-bugtool': 'bugtool',
-  'cilium-cni': 'plugins/cilium-cni',
-  'cilium-dbg': 'cilium-dbg',
-  'cilium-health': 'cilium-health',
-  'cilium-health-responder': 'cilium-health/responder',
-  'cilium-operator': 'operator',
-  'clustermesh-apiserver': 'clustermesh-apiserver',
-  hubble: 'hubble',
-};
-
-function podNetworks({ kubernetes, flannel, cilium }: ComponentVersions): readonly BinaryRecipe[] {
+function forTests(arch: string): readonly BinaryRecipe[] {
   return [
-    recipe('flanneld', projects.flannel(flannel, kubernetes), 'github.com/flannel-io/flannel'),
-    ...Object.entries(CILIUM_PACKAGES).map(([name, path]) =>
-      recipe(name, projects.cilium(cilium), `github.com/cilium/cilium/${path}`),
-    ),
-  ];
-}
-
-function forApplications(versions: ComponentVersions, arch: string): readonly BinaryRecipe[] {
-  const { kubernetes, metallb, localPathProvisioner, traefik } = versions;
-  return [
-    ...['controller', 'speaker'].map((name) =>
-      recipe(`metallb-${name}`, projects.metallb(metallb, kubernetes), `go.universe.tf/metallb/${name}`),
-    ),
-    recipe(
-      'local-path-provisioner',
-      projects.localPathProvisioner(localPathProvisioner, kubernetes),
-      'github.com/rancher/local-path-provisioner',
-    ),
-    recipe('traefik', projects.traefik(traefik), 'github.com/traefik/traefik/v3/cmd/traefik', {
-      url: github('traefik/traefik', traefik, `traefik_${traefik}_linux_${arch}.tar.gz`),
-      checksum: `traefik_${traefik}_checksums.txt`,
-      entry: 'traefik',
-    }),
-  ];
-}
-
-function forTests({ prometheus }: ComponentVersions, arch: string): readonly BinaryRecipe[] {
-  return [
-    ofPrometheus('prometheus', projects.prometheus(prometheus), 'promtool', '/cmd/promtool', arch),
+    promtool(arch),
     recipe('agnhost', projects.agnhost(AGNHOST_VERSION), 'k8s.io/kubernetes/test/images/agnhost'),
     recipe('versitygw', projects.versitygw(VERSITYGW_VERSION), 'github.com/versity/versitygw/cmd/versitygw'),
   ];
-}
-
-/** `checksum` is the name of a file beside the release file, or a suffix for the release file's URL. */
-function recipe(
-  name: string,
-  project: SourceProject,
-  source: string,
-  release?: Omit<ReleaseFile, 'checksumUrl'> & { readonly checksum: string },
-): BinaryRecipe {
-  const { version } = project;
-  if (release === undefined) return { name, version, project, source };
-  const { url, checksum, entry, signing } = release;
-  const checksumUrl = checksum.startsWith('.') ? url + checksum : new URL(checksum, url).href;
-  return { name, version, project, source, release: { url, checksumUrl, entry, signing } };
-}
-
-/** Each release of the Prometheus project is an archive with a directory of the same name. */
-function ofPrometheus(
-  repository: string,
-  project: SourceProject,
-  name: string,
-  source: string,
-  arch: string,
-): BinaryRecipe {
-  const { version } = project;
-  const base = `${repository}-${version.slice(1)}.linux-${arch}`;
-  return recipe(name, project, `github.com/prometheus/${repository}${source}`, {
-    url: github(`prometheus/${repository}`, version, `${base}.tar.gz`),
-    checksum: 'sha256sums.txt',
-    entry: `${base}/${name}`,
-  });
-}
-
-function github(repository: string, version: string, file: string): string {
-  return `https://github.com/${repository}/releases/download/${version}/${file}`;
 }
 
 /** Throws ARTIFACT_UNAVAILABLE for an artifact that is not in the catalog. */

@@ -24,12 +24,10 @@ export interface ImageArtifact {
   readonly platform?: Platform;
 }
 
-export type ManifestName = 'metallb-manifest' | 'local-path-manifest' | 'gateway-api-manifest';
-
 /** Upstream's YAML for an add-on. It stays on the operator's host. */
 export interface ManifestArtifact {
   readonly kind: 'manifest';
-  readonly name: ManifestName;
+  readonly name: string;
   readonly version: string;
   /** The same file serves clusters with and without FIPS. */
   readonly fips?: undefined;

@@ -2,8 +2,8 @@
 import { isOnlyAdopted, KUBERNETES_VERSIONS } from './releases.ts';
 import { isOlder } from './versions.ts';
 
-/** Versions as upstream's tags spell them. */
-export interface ComponentVersions {
+/** Versions as upstream's tags spell them. Other add-ons than CoreDNS have theirs in artifacts/addons/. */
+export interface ReleaseVersions {
   readonly kubernetes: string;
   readonly etcd: string;
   readonly containerd: string;
@@ -11,23 +11,9 @@ export interface ComponentVersions {
   readonly cniPlugins: string;
   readonly coredns: string;
   readonly pause: string;
-  readonly flannel: string;
-  readonly cilium: string;
-  readonly metricsServer: string;
-  /** Its Go module has another version: v0.315.0 for v3.15.0. */
-  readonly prometheus: string;
-  readonly alertmanager: string;
-  readonly nodeExporter: string;
-  readonly metallb: string;
-  readonly localPathProvisioner: string;
-  /** Creates and deletes the directories of local volumes. */
-  readonly busybox: string;
-  readonly traefik: string;
-  /** Traefik v3.7 supports v1.5. */
-  readonly gatewayApi: string;
 }
 
-export type Parts = Omit<ComponentVersions, 'kubernetes'>;
+export type Parts = Omit<ReleaseVersions, 'kubernetes'>;
 
 interface Release {
   /** h1: hash of the module k8s.io/kubernetes, as in the Go checksum database. */
@@ -67,17 +53,6 @@ const COMPONENTS: Parts = {
   cniPlugins: 'v1.9.1',
   coredns: 'v1.14.6',
   pause: '3.10.2',
-  flannel: 'v0.28.4',
-  cilium: 'v1.20.5',
-  metricsServer: 'v0.9.0',
-  prometheus: 'v3.15.0',
-  alertmanager: 'v0.34.2',
-  nodeExporter: 'v1.12.1',
-  metallb: 'v0.16.2',
-  localPathProvisioner: 'v0.0.37',
-  busybox: '1.37.0-musl',
-  traefik: 'v3.7.10',
-  gatewayApi: 'v1.5.1',
 };
 
 /** An unlisted release has the components of the previous listed release. */

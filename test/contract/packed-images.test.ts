@@ -1,10 +1,12 @@
 // Images that are packed from Debian packages: their programs run with nothing else around them.
+
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, vi } from 'vitest';
-import { fetchSourceCode, imageRecipe, prepareImage, projects } from '../../src/artifacts/build/index.ts';
+import { CILIUM_PROJECT } from '../../src/artifacts/addons/cilium.ts';
+import { fetchSourceCode, imageRecipe, prepareImage } from '../../src/artifacts/build/index.ts';
 import { componentVersions, imageReference } from '../../src/artifacts/catalog.ts';
 import { archiveDigest, blobPath } from '../../src/artifacts/oci.ts';
 import type { ImageArtifact } from '../../src/artifacts/types.ts';
@@ -38,7 +40,7 @@ async function pack(name: 'cilium' | 'busybox', system: LocalSystem) {
   const reference = imageReference(name, DEFAULT_KUBERNETES_VERSION);
   const image: ImageArtifact = { kind: 'image', name, version: VERSIONS[name], reference };
   const recipe = { ...(imageRecipe(name) ?? expect.fail(name)), files: [] };
-  const finish = await prepareImage(ctx, image, recipe, () => fetchSourceCode(ctx, projects.cilium(VERSIONS.cilium)));
+  const finish = await prepareImage(ctx, image, recipe, () => fetchSourceCode(ctx, CILIUM_PROJECT));
   const { path } = await finish(new Map());
   const digest = (await archiveDigest(path)) ?? '';
   const read = (blob: string) => JSON.parse(execFileSync('tar', ['-xOf', path, blob]).toString());

@@ -7,12 +7,13 @@ import type { CacheEntry } from '../cache.ts';
 import { fileEntry, imageArchive, linkEntry, storeArchive, type TarEntry, textEntry } from '../oci.ts';
 import { archOf } from '../platform.ts';
 import { withProgress } from '../progress.ts';
+import type { ImageRecipe, SourceFiles } from '../recipe-types.ts';
 import type { ImageArtifact } from '../types.ts';
 import { appletLinks } from './busybox.ts';
 import { extractPackagePrograms } from './debian-programs.ts';
 import { listFilesRecursively, treeEntries } from './file-tree.ts';
 import { hostToolEntries } from './host-tools.ts';
-import { type ImageRecipe, imageRecipe, type SourceFiles } from './image-recipes.ts';
+import { imageRecipe } from './image-recipes.ts';
 
 /** Increase it when the packer's output changes. */
 const FORMAT = 1;

@@ -20,7 +20,7 @@ import { describeMissing, installCommand, missingTools } from './tools.ts';
 
 export { GO_VERSION, moduleProxies, toolchainUrls } from './go-toolchain.ts';
 export { missingHostTools } from './host-tools.ts';
-export { type ImageRecipe, imageRecipe } from './image-recipes.ts';
+export { imageRecipe } from './image-recipes.ts';
 export { imageRecipeHash, prepareImage } from './images.ts';
 export * as projects from './projects.ts';
 export { findGo } from './tools.ts';

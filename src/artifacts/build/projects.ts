@@ -1,10 +1,12 @@
-// The upstream projects as source code: their Go modules, pinned by checksum, and how they are compiled.
+// Upstream projects as source code: their pinned Go modules, and how they are compiled. Add-ons are in ../addons/.
 import { DEFAULT_KUBERNETES_VERSION } from '../../spec/releases.ts';
-import { kubernetesModuleSum } from '../components.ts';
+import { goProject, kubernetes, kubernetesModule, moduleOf, withoutPlugins } from '../go-project.ts';
 import { archOf, gnuTriplet } from '../platform.ts';
-import type { BinaryRecipe, BuildTool, GoModule, SourceEdit, SourceProject } from '../recipe-types.ts';
+import type { BinaryRecipe, BuildTool, GoModule, SourceProject } from '../recipe-types.ts';
 import { groupBy } from '../source.ts';
 import type { FipsModule, Platform } from '../types.ts';
+
+export { kubernetes };
 
 /** The variant of this project that is built with Go's FIPS module. */
 export function withFips(project: SourceProject, fips: FipsModule): SourceProject {
@@ -39,37 +41,6 @@ export function forPlatform(project: SourceProject, platform: Platform): SourceP
     builtWith: project.builtWith && forPlatform(project.builtWith, platform),
     tools: project.tools.map((tool) => cross.get(tool) ?? tool),
   };
-}
-
-function goProject(name: string, modules: readonly GoModule[], extra: Partial<SourceProject> = {}): SourceProject {
-  const version = modules[0]?.version ?? '';
-  const base = { version, compiler: 'go', modules, cgo: false, tags: [], flags: [], tools: [] } as const;
-  return { id: `${name}-${extra.version ?? version}`, ...base, ...extra };
-}
-
-/** Removes imports that only register a plugin: `_ "example.org/plugin/x"`. */
-function withoutPlugins(...names: readonly string[]): SourceEdit {
-  const isPlugin = (line: string) => names.some((name) => new RegExp(`^\\s*_ ".*/${name}"$`).test(line));
-  return (content) =>
-    content
-      .split('\n')
-      .filter((line) => !isPlugin(line))
-      .join('\n');
-}
-
-function kubernetesModule(version: string): GoModule {
-  return moduleOf('k8s.io/kubernetes', version, kubernetesModuleSum(version));
-}
-
-/** Version flags as in hack/lib/version.sh of Kubernetes; the second package makes the User-Agent. */
-export function kubernetes(version: string): SourceProject {
-  const [major = '', minor = ''] = version.slice(1).split('.');
-  const values = { gitVersion: version, gitMajor: major, gitMinor: minor, gitTreeState: 'clean' };
-  const flags = ['k8s.io/component-base/version', 'k8s.io/client-go/pkg/version'].flatMap((name) =>
-    Object.entries(values).map(([key, value]) => `-X ${name}.${key}=${value}`),
-  );
-  const stagingVersion = version.replace(/^v1\./, 'v0.');
-  return goProject('kubernetes', [kubernetesModule(version)], { flags, stagingVersion });
 }
 
 /** pause and agnhost are built from the default release, whatever version the cluster runs. */
@@ -109,26 +80,12 @@ const SUMS: Readonly<Record<string, string>> = {
   'github.com/coredns/coredns@v1.14.6': 'h1:V2g2JdCWJVqYGdX8tlBiK0iQo23Pnt8xs8gHqKyFYs8=',
   'github.com/coredns/coredns@v1.14.2': 'h1:L6ECLwm4Fjg7NJamtGBFDBjk/uqvCJjfgAEhrxh5zJo=',
   'github.com/coredns/coredns@v1.13.1': 'h1:yhYvf/QVwHNjBK65RkC8d9VW91dP9XKem3BOon4eokg=',
-  'github.com/flannel-io/flannel@v0.28.4': 'h1:6O4wGCrCTl0Gf5BBpxfOJgOstkxZhEx3ZXzcKRopH8Q=',
-  'github.com/cilium/cilium@v1.20.5': 'h1:kqhMiKzzcSm6rScvoNW4E6Ev3qoXR9xsxiBhNGucNn4=',
   'helm.sh/helm/v4@v4.3.3': 'h1:vg9PIJylWMmDbodbGctjtV+BOwRk+wzXLcJvRvCecGA=',
   'github.com/versity/versitygw@v1.8.0': 'h1:au+wI+aybno/STsQiSm35Uu6Q6iK5MWReQxgO6SEMFc=',
-  'sigs.k8s.io/metrics-server@v0.9.0': 'h1:nlqqZ2H0Xfko8eJC/1qaNVVT17hu4rxndkOi22KTZ4w=',
-  'go.universe.tf/metallb@v0.16.2': 'h1:RCSAGoZmqcvTg0e56+Okbwz8iTuQVX30JpKX5mYEPUM=',
-  'github.com/rancher/local-path-provisioner@v0.0.37': 'h1:xRGhYXH31HtfbYWA9Qe8zAqCmHuw4dDRZNrDlWe0OQg=',
-  'github.com/traefik/traefik/v3@v3.7.10': 'h1:M1nA8OnQy59LqfDtEpsmXfAtth9NrmXdC2i+miAWgI4=',
-  'sigs.k8s.io/gateway-api@v1.5.1': 'h1:RqVRIlkhLhUO8wOHKTLnTJA6o/1un4po4/6M1nRzdd0=',
-  'github.com/prometheus/prometheus@v0.315.0': 'h1:sFGZWmC2Hk9N1NBJGCnXYZb5hyLCq8yuAMoEjLAg6ac=',
-  'github.com/prometheus/alertmanager@v0.34.2': 'h1:4oOnHs4J41X9n+7MucFjA3I5i5MtasjWTnIY27q5Qkw=',
-  'github.com/prometheus/node_exporter@v1.12.1': 'h1:LzcZ6SqJRH2EULBz3Paa1t1uzQaaoo9domuz8FQDkiY=',
 };
 
 function goModule(path: string, version: string): GoModule {
   return moduleOf(path, version, SUMS[`${path}@${version}`]);
-}
-
-function moduleOf(path: string, version: string, sum: string | undefined): GoModule {
-  return { path, version, ...(sum === undefined ? {} : { sum }) };
 }
 
 export function etcd(version: string): SourceProject {
@@ -171,87 +128,6 @@ export function coredns(version: string, kubernetesVersion: string): SourceProje
   });
 }
 
-export function metricsServer(version: string, kubernetesVersion: string): SourceProject {
-  return goProject('metrics-server', [goModule('sigs.k8s.io/metrics-server', version)], {
-    builtWith: kubernetes(kubernetesVersion),
-    flags: [`-X k8s.io/client-go/pkg/version.gitVersion=${version}`],
-  });
-}
-
-export function metallb(version: string, kubernetesVersion: string = DEFAULT_KUBERNETES_VERSION): SourceProject {
-  return goProject('metallb', [goModule('go.universe.tf/metallb', version)], {
-    builtWith: kubernetes(kubernetesVersion),
-    // The older release does not compile with Kubernetes' version of github.com/mdlayher/socket.
-    edits: { 'go.mod': (text) => text.replace('mdlayher/packet v1.0.0', 'mdlayher/packet v1.1.2') },
-  });
-}
-
-export function localPathProvisioner(
-  version: string,
-  kubernetesVersion: string = DEFAULT_KUBERNETES_VERSION,
-): SourceProject {
-  return goProject('local-path-provisioner', [goModule('github.com/rancher/local-path-provisioner', version)], {
-    builtWith: kubernetes(kubernetesVersion),
-    flags: [`-X main.VERSION=${version}`],
-  });
-}
-
-/** Only its definitions are used. */
-export function gatewayApi(version: string): SourceProject {
-  return goProject('gateway-api', [goModule('sigs.k8s.io/gateway-api', version)]);
-}
-
-/**
- * Its module lacks the one of the commercial edition's two empty structs. A build from source has no dashboard, and no
- * DNS providers for ACME, which bring the clients of more than a hundred services.
- */
-export function traefik(version: string): SourceProject {
-  const path = 'github.com/traefik/traefik/v3';
-  const withoutExtension: SourceEdit = (content) => content.replace(/^.*(?:dynamic\/ext\b|\text\.[A-Z]).*\n/gm, '');
-  const noProvider = 'challenge.Provider(nil), errors.New("this build has no DNS providers")';
-  return goProject('traefik', [goModule(path, version)], {
-    flags: [`-X ${path}/pkg/version.Version=${version.slice(1)}`],
-    edits: {
-      'go.mod': withoutExtension,
-      'pkg/config/dynamic/http_config.go': withoutExtension,
-      'pkg/config/dynamic/zz_generated.deepcopy.go': (content) =>
-        content.replace(/^\tout\.(HTTP|Router) = in\.\1\n/gm, ''),
-      'pkg/provider/acme/provider.go': (content) =>
-        content.replace(/^.*\/providers\/dns"\n/m, '').replace(/dns\.NewDNSChallengeProviderByName\(.*\)/, noProvider),
-    },
-  });
-}
-
-const prometheusVersionFlag = (version: string) =>
-  `-X github.com/prometheus/common/version.Version=${version.slice(1)}`;
-
-/**
- * Prometheus and promtool, with discovery by DNS only: the other kinds bring the clients of a dozen clouds. A build
- * from source has the API and no web UI, which need npm. The module of v3.15.0 is v0.315.0.
- */
-export function prometheus(version: string): SourceProject {
-  const [major = '', minor = '', patch = ''] = version.slice(1).split('.');
-  const moduleVersion = `v0.${major}${minor.padStart(2, '0')}.${patch}`;
-  return goProject('prometheus', [goModule('github.com/prometheus/prometheus', moduleVersion)], {
-    version,
-    tags: ['remove_all_sd', 'enable_dns_sd'],
-    flags: [prometheusVersionFlag(version)],
-  });
-}
-
-/** Alertmanager's module has no web UI either, and does not compile without a placeholder file. */
-export function alertmanager(version: string): SourceProject {
-  return goProject('alertmanager', [goModule('github.com/prometheus/alertmanager', version)], {
-    flags: [prometheusVersionFlag(version)],
-    edits: { 'ui/app/dist/README': () => 'Built from source, without the pages. The API is complete.\n' },
-  });
-}
-
-export function nodeExporter(version: string): SourceProject {
-  const module = goModule('github.com/prometheus/node_exporter', version);
-  return goProject('node-exporter', [module], { flags: [prometheusVersionFlag(version)] });
-}
-
 export function helm(version: string): SourceProject {
   const path = 'helm.sh/helm/v4';
   return goProject('helm', [goModule(path, version)], { flags: [`-X ${path}/internal/version.version=${version}`] });
@@ -261,31 +137,6 @@ export function helm(version: string): SourceProject {
 export function versitygw(version: string): SourceProject {
   return goProject('versitygw', [goModule('github.com/versity/versitygw', version)], {
     flags: [`-X main.Version=${version}`],
-  });
-}
-
-/** Backends that a build from source lacks: udp is C, and tencentvpc needs modules that the module proxy lacks. */
-export const FLANNEL_EXCLUDED_BACKENDS = ['tencentvpc', 'udp'] as const;
-
-export function flannel(version: string, kubernetesVersion: string): SourceProject {
-  const path = 'github.com/flannel-io/flannel';
-  return goProject('flannel', [goModule(path, version)], {
-    builtWith: kubernetes(kubernetesVersion),
-    flags: [`-X ${path}/pkg/version.Version=${version}`],
-    edits: { 'main.go': withoutPlugins(...FLANNEL_EXCLUDED_BACKENDS) },
-  });
-}
-
-/** The agent, its tools and the operator. Upstream's version string has three fields: release, commit, commit date. */
-export function cilium(version: string): SourceProject {
-  const path = 'github.com/cilium/cilium';
-  return goProject('cilium', [goModule(path, version)], {
-    // The operator's tag is that of upstream's operator-generic.
-    tags: ['osusergo', 'ipam_provider_operator'],
-    flags: [
-      `-X '${path}/pkg/version.ciliumVersion=${version.slice(1)} source -'`,
-      `-X ${path}/hubble/pkg.Version=${version}`,
-    ],
   });
 }
 

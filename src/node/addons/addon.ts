@@ -1,6 +1,8 @@
 // What an add-on is, and the marks on its objects that change how they are applied.
+
+import type { ManifestName } from '../../artifacts/addons/index.ts';
 import { type AddonFiles, manifestArtifact } from '../../artifacts/catalog.ts';
-import type { ManifestArtifact, ManifestName } from '../../artifacts/types.ts';
+import type { ManifestArtifact } from '../../artifacts/types.ts';
 import type { Part } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { KubeObject } from '../object.ts';

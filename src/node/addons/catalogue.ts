@@ -1,4 +1,4 @@
-// Every add-on, in the order of the plan. A new add-on is an entry here; its images are in artifacts/catalog.ts.
+// Every add-on, in the order of the plan. A new add-on is an entry here; its images are in artifacts/addons/.
 
 import { ADDON_FILES } from '../../artifacts/catalog.ts';
 import { appliesIn } from '../../spec/owners.ts';
@@ -86,7 +86,7 @@ const metrics: Addon = {
   id: 'metrics',
   about: 'metrics-server',
   part: 'addons',
-  images: ['metrics-server'],
+  images: ADDON_FILES['metrics-server'].images,
   objects: metricsServerObjects,
   step: { id: 'metrics-objects', lane: 'serving-certificates', after: 'certificates' },
   kinds: [['apiregistration.k8s.io/v1', 'APIService']],

@@ -1,5 +1,7 @@
 // Traefik for Gateway API and Ingress, behind one Service of type LoadBalancer. Upstream has only a Helm chart for it.
-import { ADDON_FILES, GATEWAY_API_RESOURCES, imageReference } from '../../artifacts/catalog.ts';
+
+import { GATEWAY_API_RESOURCES } from '../../artifacts/addons/gateway.ts';
+import { ADDON_FILES, imageReference } from '../../artifacts/catalog.ts';
 import { type ClusterSpec, workloadMachines } from '../../spec/types.ts';
 import { http2KeepaliveEnv } from '../failover.ts';
 import type { KubeObject } from '../object.ts';

@@ -1,0 +1,32 @@
+import { goProject, kubernetes } from '../go-project.ts';
+import { oneBinary, recipe } from '../recipe-parts.ts';
+import type { GoModule, SourceProject } from '../recipe-types.ts';
+import type { AddonRecord } from './record.ts';
+
+const MODULE: GoModule = {
+  path: 'sigs.k8s.io/metrics-server',
+  version: 'v0.9.0',
+  sum: 'h1:nlqqZ2H0Xfko8eJC/1qaNVVT17hu4rxndkOi22KTZ4w=',
+};
+
+function project(kubernetesVersion: string): SourceProject {
+  return goProject('metrics-server', [MODULE], {
+    builtWith: kubernetes(kubernetesVersion),
+    flags: [`-X k8s.io/client-go/pkg/version.gitVersion=${MODULE.version}`],
+  });
+}
+
+export const metricsServer = {
+  isWanted: () => true,
+  versions: { metricsServer: MODULE.version },
+  modules: { metricsServer: MODULE.path },
+  images: {
+    'metrics-server': {
+      reference: `registry.k8s.io/metrics-server/metrics-server:${MODULE.version}`,
+      recipe: oneBinary('metrics-server', '/metrics-server', { user: '65534' }),
+    },
+  },
+  binaries: (kubernetesVersion) => [
+    recipe('metrics-server', project(kubernetesVersion), `${MODULE.path}/cmd/metrics-server`),
+  ],
+} as const satisfies AddonRecord;
