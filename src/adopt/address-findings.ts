@@ -3,7 +3,7 @@
 import { clientsOf, isDns } from '../assess/model/clients.ts';
 import { indexCluster, keyOf } from '../assess/model/cluster.ts';
 import { configMap, hostsIn, isLoopback } from '../assess/model/layout.ts';
-import { abbreviateNames } from '../cluster/health/condition.ts';
+import { abbreviateNames } from '../core/text.ts';
 import { parseIPv4 } from '../spec/cidr.ts';
 import { hasLevel } from '../spec/owners.ts';
 import type { ClusterSpec } from '../spec/types.ts';

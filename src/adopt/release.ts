@@ -14,7 +14,7 @@ import { etcdctl, queryAnyMember } from '../cluster/etcd/etcdctl.ts';
 import { apiOf, unlessMissing } from '../cluster/kube/client.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
 import { observe } from '../cluster/observe/observe.ts';
-import { mapLimit } from '../core/concurrency.ts';
+import { MACHINES_AT_ONCE, mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { findByName } from '../core/per-object.ts';
@@ -42,8 +42,6 @@ export interface ReleaseReport {
   /** What could not be reached. Running the command again removes the rest. */
   readonly skipped: readonly { readonly name: string; readonly reason: string }[];
 }
-
-const PARALLEL = 16;
 
 /** Throws USAGE, LOCKED, FOREIGN_MACHINE, DELETE_REFUSED. */
 export function release(ctx: Context, spec: ClusterSpec, options: ReleaseOptions): Promise<ReleaseReport> {
@@ -107,11 +105,11 @@ async function removeAll(
 ): Promise<Pick<ReleaseReport, 'released' | 'kept' | 'skipped'>> {
   const { fleet } = cluster;
   // No timer stops while any machine has an unfinished change.
-  await mapLimit(marked, PARALLEL, (name) => stopTimers(ctx, fleet, name, 'check'));
+  await mapLimit(marked, MACHINES_AT_ONCE, (name) => stopTimers(ctx, fleet, name, 'check'));
   await healBeforeLeaving(ctx, fleet);
-  await mapLimit(marked, PARALLEL, (name) => stopTimers(ctx, fleet, name, 'stop'));
+  await mapLimit(marked, MACHINES_AT_ONCE, (name) => stopTimers(ctx, fleet, name, 'stop'));
   const skipped = isOwnApi ? await removeStored(ctx, cluster) : [];
-  const kept = await mapLimit(marked, PARALLEL, async (machine) =>
+  const kept = await mapLimit(marked, MACHINES_AT_ONCE, async (machine) =>
     (await releaseMachine(ctx, fleet, machine)).map((what) => ({ machine, what })),
   );
   return { released: marked, kept: kept.flat(), skipped };

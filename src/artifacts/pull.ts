@@ -2,6 +2,7 @@
 // order.
 import type { Context } from '../core/context.ts';
 import { QuorateError, toQuorateError } from '../core/errors.ts';
+import { groupBy } from '../core/group-by.ts';
 import { aptInstall } from '../core/package-hints.ts';
 import { count } from '../core/terminal/format.ts';
 import { throwIfAborted } from '../core/wait.ts';
@@ -36,7 +37,7 @@ import { fetchManifest, manifestUrls } from './manifests.ts';
 import type { BinaryRecipe } from './recipe-types.ts';
 import { binariesFor, recipeOfBinary, recipesOfImage, unknownArtifactError } from './recipes.ts';
 import { refuseBuild } from './refuse-build.ts';
-import { type BinarySource, groupBy, type SourceFailure } from './source.ts';
+import type { BinarySource, SourceFailure } from './source.ts';
 import { type Artifact, type CachedArtifact, type ImageArtifact, optionalFor } from './types.ts';
 
 export interface PullOptions {
@@ -290,7 +291,7 @@ function unavailable(
 ): QuorateError {
   const reasonsOf = (recipe: BinaryRecipe) =>
     (attempts.get(recipe) ?? []).map(({ reason }) => `\n    ${reason}`).join('');
-  const groups = groupBy(missing, (recipe) => `${recipe.project.id}${reasonsOf(recipe)}`);
+  const groups = [...groupBy(missing, (recipe) => `${recipe.project.id}${reasonsOf(recipe)}`).values()];
   const lines = groups.map((group) => {
     const [first] = group;
     return first ? `  ${group.map(({ name }) => name).join(', ')} ${first.version}${reasonsOf(first)}` : '';

@@ -45,10 +45,3 @@ export function failAll(
 ): [BinaryRecipe, SourceFailure][] {
   return wanted.map((recipe) => [recipe, { reason, remedy }]);
 }
-
-/** Groups items by a key, in order of first appearance. */
-export function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): readonly (readonly T[])[] {
-  const groups = new Map<string, T[]>();
-  for (const item of items) groups.set(keyOf(item), [...(groups.get(keyOf(item)) ?? []), item]);
-  return [...groups.values()];
-}

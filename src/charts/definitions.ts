@@ -1,5 +1,5 @@
 // CustomResourceDefinitions that exist already. The API drops from stored objects what a new schema lacks.
-import { abbreviateNames } from '../cluster/health/condition.ts';
+import { abbreviateNames } from '../core/text.ts';
 import { waitFor } from '../core/wait.ts';
 import type { KubeObject } from '../node/object.ts';
 import { isMap } from '../spec/values.ts';

@@ -46,3 +46,9 @@ export function parseJson(text: string | undefined): unknown {
     return undefined;
   }
 }
+
+/** `w1, w2, w3, w4, w5 and 495 more` */
+export function abbreviateNames(names: readonly string[], shown = 5): string {
+  const more = names.length - shown;
+  return `${names.slice(0, shown).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+}

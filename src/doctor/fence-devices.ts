@@ -1,7 +1,8 @@
 // Asks each fence device for its status. Problems are warnings, because `up` needs no device.
+
 import { describeDevice, readPower, sharedDevices } from '../change/fencing/agent.ts';
 import type { Observation } from '../cluster/observe/observed.ts';
-import { mapLimit } from '../core/concurrency.ts';
+import { MACHINES_AT_ONCE, mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { toQuorateError } from '../core/errors.ts';
 import { throwIfAborted } from '../core/wait.ts';
@@ -9,7 +10,6 @@ import { allFenceDevices, type FenceDevice } from '../spec/fencing.ts';
 import { type ClusterSpec, workloadMachines } from '../spec/types.ts';
 import type { MachineResult } from './machines/index.ts';
 
-const PARALLEL = 16;
 const RESPOND = { id: 'fence-devices', title: 'every fence device responds' };
 const DISTINCT = { id: 'fence-devices-distinct', title: 'every worker has a fence device of its own' };
 
@@ -21,7 +21,7 @@ export async function checkFenceDevices(
 ): Promise<readonly MachineResult[]> {
   const devices = allFenceDevices(spec);
   if (devices.length === 0) return [];
-  const results = await mapLimit(devices, PARALLEL, ([name, device]) =>
+  const results = await mapLimit(devices, MACHINES_AT_ONCE, ([name, device]) =>
     checkDevice(ctx, spec, name, device, machines[name]?.facts !== undefined),
   );
   const names = [...new Set(devices.map(([name]) => name))];

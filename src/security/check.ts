@@ -11,11 +11,11 @@ import type { Fleet } from '../machines/fleet.ts';
 import { appliesIn } from '../spec/owners.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import {
-  abbreviateNames,
   BENCHMARK,
   type ClusterFacts,
   type Control,
   type ControlFinding,
+  firstNames,
   unknownFinding,
 } from './control.ts';
 import { PROGRAM_MACHINES, unreadableFileFinding } from './controls/flags.ts';
@@ -201,9 +201,7 @@ function findInCluster(control: Exclude<Control, { on: unknown }>, seen: Collect
   if (empty.length > 0) return unknownFinding(`the API listed no ${empty.join(' and no ')}`);
   const finding = control.check({ ...seen, objects });
   const unread = control.reads === undefined || finding.state !== 'ok' ? [] : unreadOn(seen, ...control.reads);
-  return unread.length === 0
-    ? finding
-    : unknownFinding(`the active configuration is unknown on ${abbreviateNames(unread)}`);
+  return unread.length === 0 ? finding : unknownFinding(`the active configuration is unknown on ${firstNames(unread)}`);
 }
 
 /** Every cluster has objects of these kinds, so an empty list is a faulty response. */

@@ -2,6 +2,7 @@
 // page docs/reference/security.md.
 
 import type { CheckState } from '../core/check.ts';
+import { abbreviateNames } from '../core/text.ts';
 import type { OfPart } from '../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../spec/types.ts';
 import type { ProgramName, SecurityFacts } from './machine.ts';
@@ -81,8 +82,7 @@ export function unknownFinding(found: string): ControlFinding {
   return { state: 'unknown', found };
 }
 
-/** The first names, and how many more there are. */
-export function abbreviateNames(names: readonly string[], shown = 3): string {
-  const rest = names.length - shown;
-  return rest <= 0 ? names.join(', ') : `${names.slice(0, shown).join(', ')} and ${rest} more`;
+/** A finding has room for three names. */
+export function firstNames(names: readonly string[]): string {
+  return abbreviateNames(names, 3);
 }

@@ -1,9 +1,10 @@
 // Upstream projects as source code: their pinned Go modules, and how they are compiled. Add-ons are in ../addons/.
+
+import { groupBy } from '../../core/group-by.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../spec/releases.ts';
 import { goProject, kubernetes, kubernetesModule, moduleOf, withoutPlugins } from '../go-project.ts';
 import { archOf, gnuTriplet } from '../platform.ts';
 import type { BinaryRecipe, BuildTool, GoModule, SourceProject } from '../recipe-types.ts';
-import { groupBy } from '../source.ts';
 import type { FipsModule, Platform } from '../types.ts';
 
 export { kubernetes };
@@ -150,8 +151,10 @@ export interface SourceBuild {
 
 export function planBuilds(wanted: readonly BinaryRecipe[]): readonly SourceBuild[] {
   const leadOf = (project: SourceProject) => project.builtWith ?? project;
-  return groupBy(wanted, ({ project }) => leadOf(project).id).flatMap((recipes) => {
-    const projects = groupBy(recipes, ({ project }) => project.id).flatMap(([first]) => first?.project ?? []);
+  return [...groupBy(wanted, ({ project }) => leadOf(project).id).values()].flatMap((recipes) => {
+    const projects = [...groupBy(recipes, ({ project }) => project.id).values()].flatMap(
+      ([first]) => first?.project ?? [],
+    );
     const [first] = projects;
     return first ? [{ lead: leadOf(first), projects, recipes }] : [];
   });

@@ -1,7 +1,7 @@
 // Merges the machines' settings into cluster.yaml: shared ones, per-machine ones and conflicts. Pure.
 import { isDeepStrictEqual } from 'node:util';
 import { hasCode } from '../../core/errors.ts';
-import { groupBy } from '../../spec/checks/view.ts';
+import { groupBy } from '../../core/group-by.ts';
 import { type Edit, valueAt, withValues } from '../../spec/edit.ts';
 import { assignment } from '../../spec/fixes.ts';
 import { parseSpec } from '../../spec/load.ts';

@@ -1,6 +1,7 @@
 // What the fence watcher does about one node. Pure.
-import { abbreviateNames } from '../../cluster/health/condition.ts';
+
 import { mayDisrupt, type QuorumView } from '../../cluster/quorum.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { formatDuration } from '../../core/wait.ts';
 import type { Fault } from './faults.ts';
 import type { Progress } from './records.ts';

@@ -1,9 +1,9 @@
 // Tells what the fence watcher did and refused: to its operator, in Events on the Node, and in the cluster's history.
-import { abbreviateNames } from '../../cluster/health/condition.ts';
+
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
-import { firstLine } from '../../core/text.ts';
+import { abbreviateNames, firstLine } from '../../core/text.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import { operatorName, recordMoment } from '../engine/history.ts';
 import { type Action, NEEDS_PERSON, type Refusal, type RefusalReason } from './decide.ts';

@@ -1,10 +1,11 @@
 // Reads what the fence watcher decides from in every round, and times what it sees.
+
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { fencedBootOf, isFenced, isUnreachable } from '../../cluster/kube/fence.ts';
 import { readNodes } from '../../cluster/kube/read.ts';
 import type { ObservedNode } from '../../cluster/kube/types.ts';
 import { readDiskWrites } from '../../cluster/observe/disk-writes.ts';
-import { mapLimit } from '../../core/concurrency.ts';
+import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { withOwnSignal } from '../../core/own-signal.ts';
 import { findByName } from '../../core/per-object.ts';
@@ -25,7 +26,6 @@ const SHUTTING_DOWN = 'node is shutting down';
 const DEVICE_OUTAGE_MS = 60_000;
 /** A device may take one session at a time, so an early request must end before the regular one. */
 const EARLY_STATUS_MS = 10_000;
-const PARALLEL = 16;
 
 export interface Sample extends Situation {
   readonly fleet: Fleet;
@@ -79,7 +79,7 @@ export class Sampler {
   /** For later samples, if cluster.yaml has fencing.unhealthy. */
   async readDisks(ctx: Context, { fleet, nodes }: Sample): Promise<void> {
     if (fleet.spec.fencing?.unhealthy === undefined) return;
-    await mapLimit(nodes, PARALLEL, async (node) => {
+    await mapLimit(nodes, MACHINES_AT_ONCE, async (node) => {
       const isAsked = !isExplained(node) && findByName(fleet.machines, node.name) !== undefined;
       if (isAsked) this.#disks.set(node.name, await readDiskWrites(ctx, fleet, node.name));
       else this.#disks.delete(node.name);
@@ -89,7 +89,7 @@ export class Sampler {
   /** For later samples: asks the first trusted device of each node that is unreachable for `offAfterMs`, once. */
   async readPowerEarly(ctx: Context, { nodes }: Sample, offAfterMs: number): Promise<void> {
     const due = nodes.filter((node) => (node.unreachableMs ?? -1) >= offAfterMs && !isExplained(node));
-    await mapLimit(due, PARALLEL, async ({ name, trusted: [device] }) => {
+    await mapLimit(due, MACHINES_AT_ONCE, async ({ name, trusted: [device] }) => {
       if (device === undefined || this.#earlyReadings.has(name)) return;
       const reading = { isOff: false };
       this.#earlyReadings.set(name, reading);

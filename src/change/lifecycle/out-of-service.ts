@@ -1,6 +1,5 @@
 // Takes a machine out of service, and brings it back. All of it is idempotent. ADR 0023.
 
-import { abbreviateNames } from '../../cluster/health/condition.ts';
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import { CORDON_MARK, cordonNode, uncordonNode } from '../../cluster/kube/cordon.ts';
 import type { DrainOptions, DrainReport } from '../../cluster/kube/drain.ts';
@@ -13,6 +12,7 @@ import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { findByName } from '../../core/per-object.ts';
 import { isPresent } from '../../core/reading.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { sleep } from '../../core/wait.ts';
 import { withLeavingMachines } from '../../machines/fleet.ts';
 import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_DRAIN, EXCLUDED_FOR_REBOOT } from '../../node/node-labels.ts';

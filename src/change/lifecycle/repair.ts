@@ -1,10 +1,11 @@
 // How the repair of a node differs from a reboot: its drain, its plan, and what must work afterwards.
-import { abbreviateNames } from '../../cluster/health/condition.ts';
+
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import { workloadKey } from '../../cluster/kube/pod-trouble.ts';
 import { drainActionFor, hasEnded, isReady, podName, podsOnNode } from '../../cluster/kube/pods.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { scaled } from '../../core/time-factor.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import type { StepDetail } from '../step.ts';

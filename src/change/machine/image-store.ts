@@ -1,5 +1,5 @@
 // What containerd has on a node, and which of it a repair has to save because nothing makes it again. Pure.
-import { abbreviateNames } from '../../cluster/health/condition.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { PINNED_LABEL } from '../../node/facts.ts';
 
 type Labels = Readonly<Record<string, string>>;

@@ -2,13 +2,12 @@
 // container runs and no volume is mounted, whatever was broken. Every function is idempotent.
 import { requiredArtifacts } from '../../artifacts/catalog.ts';
 import { forArch } from '../../artifacts/platform.ts';
-import { abbreviateNames } from '../../cluster/health/condition.ts';
 import { readMachineFacts } from '../../cluster/observe/machine-facts.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { bytes } from '../../core/terminal/format.ts';
-import { shellJoin } from '../../core/text.ts';
+import { abbreviateNames, shellJoin } from '../../core/text.ts';
 import { timeoutSignal } from '../../core/time-factor.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { runsThere } from '../../node/component.ts';

@@ -1,7 +1,6 @@
 // Takes a node out of the routers' paths. MetalLB ignores a cordon, and announces a terminating pod until it has gone.
 import { type Offer, readOffers } from '../../cluster/bgp/offers.ts';
 import { hasSession, readSessions } from '../../cluster/bgp/sessions.ts';
-import { abbreviateNames } from '../../cluster/health/condition.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { patchNode } from '../../cluster/kube/nodes.ts';
 import { named, readNodes } from '../../cluster/kube/read.ts';
@@ -9,6 +8,7 @@ import type { Context } from '../../core/context.ts';
 import { amended, hasCode } from '../../core/errors.ts';
 import { isUnread } from '../../core/reading.ts';
 import { Semaphore } from '../../core/semaphore.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { sleep, waitFor } from '../../core/wait.ts';
 import { RECONNECT_MS } from '../../node/addons/metallb-bgp.ts';
 import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_DRAIN, EXCLUDED_FOR_REBOOT } from '../../node/node-labels.ts';

@@ -1,9 +1,10 @@
 // Keeps pods from starting on an empty directory in place of their volume.
+
 import { readNodes } from '../../cluster/kube/read.ts';
 import { isOnNode, readVolumes } from '../../cluster/kube/volumes.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
-import { mapLimit } from '../../core/concurrency.ts';
+import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { findByName } from '../../core/per-object.ts';
 import { KUBELET_CONF_PATH } from '../../pki/names.ts';
@@ -14,8 +15,6 @@ import { type AffectedVolume, affected, volumeDetail } from '../volumes/affected
 import { restoreKept } from '../volumes/kept.ts';
 import { missingVolumes } from '../volumes/missing.ts';
 import { findAllVolumes, findDirectories } from '../volumes/removal.ts';
-
-const PARALLEL = 16;
 
 /** Before a kubelet starts on a machine that may have a new disk. */
 export const guardVolumes: Phase = {
@@ -55,7 +54,7 @@ async function findLost(
 ): Promise<readonly AffectedVolume[]> {
   const kube = await tools.kube(ctx);
   const [volumes, known] = await Promise.all([readVolumes(kube), readNodes(kube)]);
-  const lost = await mapLimit(nodes, PARALLEL, async ({ name }) => {
+  const lost = await mapLimit(nodes, MACHINES_AT_ONCE, async ({ name }) => {
     const own = volumes.filter((volume) => isOnNode(volume, name, findByName(known, name)));
     const isNew = machines[name]?.state === 'absent';
     const missing = isNew ? own : await missingVolumes(ctx, tools.fleet.machine(name), own, mode);

@@ -4,15 +4,14 @@ import { buildModel } from '../../assess/model/build.ts';
 import { simulateColdStart } from '../../assess/model/cold-start.ts';
 import type { Remedy } from '../../assess/model/effects.ts';
 import type { Recording } from '../../assess/recording.ts';
-import { abbreviateNames } from '../../cluster/health/condition.ts';
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { hasEnded, podName } from '../../cluster/kube/pods.ts';
 import { listWebhooks } from '../../cluster/kube/webhooks.ts';
 import type { Context } from '../../core/context.ts';
+import { groupBy } from '../../core/group-by.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
-import { shellJoin } from '../../core/text.ts';
-import { groupBy } from '../../spec/checks/view.ts';
+import { abbreviateNames, shellJoin } from '../../core/text.ts';
 
 /** Only reads. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function warnOfConsequences(ctx: Context, kube: KubeClient): Promise<void> {

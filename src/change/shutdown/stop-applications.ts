@@ -1,5 +1,5 @@
 // Stops the applications of all nodes while storage and network still run. A kubelet orders only its own node's pods.
-import { abbreviateNames } from '../../cluster/health/condition.ts';
+
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { deletePod, drainActionFor, evictPod, hasEnded, isCritical, podName } from '../../cluster/kube/pods.ts';
@@ -8,6 +8,7 @@ import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
 import { count } from '../../core/terminal/format.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { sleep, waitFor } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';

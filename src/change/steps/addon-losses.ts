@@ -3,9 +3,9 @@
 import { addressOf, listMetallb, readBalancedServices } from '../../cluster/addon-checks/addresses.ts';
 import { listCustom, type Named, nameOf } from '../../cluster/addon-checks/check.ts';
 import { readRoutes } from '../../cluster/addon-checks/routes.ts';
-import { abbreviateNames } from '../../cluster/health/condition.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import type { Context } from '../../core/context.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import type { ObjectName } from '../../node/addons/addon.ts';
 import { GATEWAY_NAME } from '../../node/addons/gateway.ts';
 import { METALLB_POOL } from '../../node/addons/metallb.ts';

@@ -1,5 +1,5 @@
 // What a change of the node timings does not reach: pods get their toleration when they are created.
-import { abbreviateNames } from '../../cluster/health/condition.ts';
+
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { readNodeLossTimings } from '../../cluster/kube/node-timings.ts';
@@ -7,6 +7,7 @@ import { hasEnded, podName } from '../../cluster/kube/pods.ts';
 import { manuallyJoinedNodes } from '../../cluster/observe/joined-by-hand.ts';
 import { hasReadApi, type Observation } from '../../cluster/observe/observed.ts';
 import { count } from '../../core/terminal/format.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { type NodeLossTimings, nodeLossOf } from '../../spec/node-timings.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { incompletePlan } from '../plan-warnings.ts';

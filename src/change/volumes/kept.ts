@@ -1,8 +1,9 @@
 // The data of deleted local volumes, which stays on its node for storage.keepDeleted.
+
 import { resolve } from 'node:path/posix';
 import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
 import type { ClaimedVolume } from '../../cluster/kube/volumes.ts';
-import { mapLimit } from '../../core/concurrency.ts';
+import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { firstLine, shellJoin } from '../../core/text.ts';
@@ -15,7 +16,6 @@ import script from '../../node/scripts/kept-volumes.sh';
 import { isNode } from '../../spec/types.ts';
 import { missingVolumes } from './missing.ts';
 
-const PARALLEL = 16;
 /** The provisioner gives a helper pod two minutes before it tries another. */
 const TEARDOWN_DEADLINE_MS = 180_000;
 const PURGE_TIMEOUT_MS = 3_600_000;
@@ -66,7 +66,7 @@ export async function listAllKept(
   names: readonly string[] = fleet.spec.machines.filter(isNode).map(({ name }) => name),
 ): Promise<{ readonly volumes: readonly KeptVolume[]; readonly problems: readonly MachineProblem[] }> {
   const problems: MachineProblem[] = [];
-  const lists = await mapLimit(names, PARALLEL, (machine) =>
+  const lists = await mapLimit(names, MACHINES_AT_ONCE, (machine) =>
     listKept(ctx, fleet.machine(machine)).catch((error: unknown) => {
       throwIfAborted(ctx);
       problems.push({ machine, problem: firstLine(messageOf(error)) });

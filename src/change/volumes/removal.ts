@@ -1,9 +1,10 @@
 // Which volumes the removal of a machine, or of a whole cluster, deletes or orphans.
+
 import { basename } from 'node:path/posix';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import type { ObservedNode } from '../../cluster/kube/types.ts';
 import { type ClaimedVolume, isOnNode, readVolumes } from '../../cluster/kube/volumes.ts';
-import { mapLimit } from '../../core/concurrency.ts';
+import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { bytes } from '../../core/terminal/format.ts';
 import { scaledTimeout } from '../../core/time-factor.ts';
@@ -21,7 +22,6 @@ import { listAllKept } from './kept.ts';
 
 /** An API server that is down takes half a minute to time out. */
 const API_DEADLINE_MS = 8_000;
-const PARALLEL = 16;
 
 /** `deletes`: directories, or `/` for the whole disk. */
 export function isDeleted({ path = '' }: Listed, deletes: readonly string[]): boolean {
@@ -107,7 +107,7 @@ export async function findDirectories(
   names: readonly string[] = fleet.spec.machines.filter(isNode).map(({ name }) => name),
 ): Promise<{ readonly volumes: readonly PlacedVolume[]; readonly unseen: readonly string[] }> {
   const argv = ['sh', '-c', renderScript(listVolumes), 'list-volumes'];
-  const results = await mapLimit(names, PARALLEL, (name) =>
+  const results = await mapLimit(names, MACHINES_AT_ONCE, (name) =>
     fleet
       .machine(name)
       .exec(ctx, argv)

@@ -9,7 +9,7 @@ import { wipeMachine } from '../../change/own/wipe-machine.ts';
 import { type AffectedVolume, affected } from '../../change/volumes/affected.ts';
 import { findAllVolumes, findKeptData, isDeleted } from '../../change/volumes/removal.ts';
 import { observe } from '../../cluster/observe/observe.ts';
-import { mapLimit } from '../../core/concurrency.ts';
+import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { healBeforeLeaving } from '../../drills/heal.ts';
@@ -39,9 +39,6 @@ export interface DownReport {
   readonly volumes?: readonly AffectedVolume[];
   readonly durationMs: number;
 }
-
-/** Hosts that are cleaned at the same time. */
-const PARALLEL = 16;
 
 /** Throws LOCKED, FOREIGN_MACHINE, ADOPTED_CLUSTER. */
 export function down(ctx: Context, spec: ClusterSpec, options: DownOptions): Promise<DownReport> {
@@ -75,7 +72,7 @@ async function destroy(ctx: Context, fleet: Fleet, confirm: DownOptions['confirm
   );
   if (names.length > 0) await confirm(names, volumes, warning);
   const gone = new Set<string>();
-  await mapLimit(spec.machines, PARALLEL, async (machine) => {
+  await mapLimit(spec.machines, MACHINES_AT_ONCE, async (machine) => {
     if (await wipeMachine(ctx, fleet, machine)) gone.add(machine.name);
   });
   await provider?.releaseHost(ctx, spec);

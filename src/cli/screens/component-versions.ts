@@ -1,8 +1,9 @@
 // runc, containerd and etcd in the output of `quorate upgrade`.
-import { abbreviateNames } from '../../cluster/health/condition.ts';
+
 import type { ComponentState } from '../../cluster/pinnable-versions.ts';
 import { type Column, renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { isOlder } from '../../spec/versions.ts';
 
 export interface ComponentReport extends ComponentState {

@@ -1,9 +1,10 @@
 // Draws how a broken machine differs from its peers, and its last resorts.
-import { abbreviateNames } from '../../cluster/health/condition.ts';
+
+import { groupBy } from '../../core/group-by.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import type { SuspectReport } from '../../diagnosis/advice/suspects.ts';
-import { groupBy } from '../../spec/checks/view.ts';
 
 const LABELS = {
   reboot: 'if nothing else helps, reboot it',

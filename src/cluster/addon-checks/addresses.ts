@@ -1,8 +1,8 @@
 // MetalLB gives each Service of type LoadBalancer an address, and nodes announce it.
 import { createHash } from 'node:crypto';
 import { count } from '../../core/terminal/format.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { METALLB_NAMESPACE, metallb } from '../../node/addons/metallb.ts';
-import { abbreviateNames } from '../health/condition.ts';
 import type { V1Service } from '../kube/api-types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { lastWarning } from '../kube/pod-trouble.ts';

@@ -4,14 +4,13 @@ import { QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import { isUnread, type Unread, unread } from '../../core/reading.ts';
 import { count } from '../../core/terminal/format.ts';
-import { firstLine } from '../../core/text.ts';
+import { abbreviateNames, firstLine } from '../../core/text.ts';
 import { METALLB_NAMESPACE } from '../../node/addons/metallb.ts';
 import { holdSecondsOf, peersOf } from '../../node/addons/metallb-bgp.ts';
 import type { BgpPeer } from '../../spec/applications.ts';
 import { type Offer, readOffers } from '../bgp/offers.ts';
 import { hasSession, readSessions, type Sessions } from '../bgp/sessions.ts';
 import { lastPeerError, readSpeakerLog } from '../bgp/speaker-log.ts';
-import { abbreviateNames } from '../health/condition.ts';
 import { type AddonCheckInput, type AddonCheckResult, type AddonNote, type AddonProblem, logsOf } from './check.ts';
 
 const NODES_AT_ONCE = 32;

@@ -1,7 +1,7 @@
 // local-path-provisioner makes a volume once the scheduler has chosen a node for the claim's first pod.
 import { count } from '../../core/terminal/format.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { LOCAL_PATH_NAME, LOCAL_PATH_NAMESPACE, localPath } from '../../node/addons/local-path.ts';
-import { abbreviateNames } from '../health/condition.ts';
 import type { V1PersistentVolumeClaim } from '../kube/api-types.ts';
 import { lastWarning, oneLine } from '../kube/pod-trouble.ts';
 import { type AddonCheck, type AddonProblem, isOverdue, logsOf, nameOf } from './check.ts';

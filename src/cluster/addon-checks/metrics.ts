@@ -2,7 +2,7 @@
 import { hasCode, messageOf } from '../../core/errors.ts';
 import { hostPort } from '../../core/host-port.ts';
 import { count } from '../../core/terminal/format.ts';
-import { firstLine, parseJson } from '../../core/text.ts';
+import { abbreviateNames, firstLine, parseJson } from '../../core/text.ts';
 import {
   ALERTMANAGER_PORT,
   JOBS,
@@ -10,7 +10,6 @@ import {
   monitoringServiceIps,
   PROMETHEUS_PORT,
 } from '../../node/monitoring/names.ts';
-import { abbreviateNames } from '../health/condition.ts';
 import { hasJustStarted } from '../health/starting.ts';
 import { httpStatus } from '../kube/client.ts';
 import { readyNodes } from '../observe/network.ts';

@@ -1,7 +1,7 @@
 // Traefik reads the routes of its Gateways, and answers at its Service.
 import { count } from '../../core/terminal/format.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { GATEWAY_CONTROLLER, GATEWAY_NAME, GATEWAY_NAMESPACE, gateway } from '../../node/addons/gateway.ts';
-import { abbreviateNames } from '../health/condition.ts';
 import { askFromMachine } from './ask.ts';
 import {
   type AddonCheck,

@@ -1,5 +1,5 @@
 // Compares a node's copies with the API. Whether a difference is a fault is decided in judge.ts.
-import { abbreviateNames } from '../health/condition.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import type { Copies } from './copies.ts';
 import type { Frontend, Wanted } from './wanted.ts';
 

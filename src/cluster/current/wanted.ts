@@ -1,7 +1,7 @@
 // What every node's copies should say, according to the API.
 import { isIPv4 } from 'node:net';
+import { groupBy } from '../../core/group-by.ts';
 import { hostPort } from '../../core/host-port.ts';
-import { groupBy } from '../../spec/checks/view.ts';
 import { nameOf } from '../addon-checks/check.ts';
 import type { V1EndpointSlice, V1Service } from '../kube/api-types.ts';
 import { type KubeClient, unlessMissing } from '../kube/client.ts';

@@ -1,6 +1,6 @@
 // What `plan`, `health` and `diagnose` say of edited objects, whether a check fails or not.
-import { groupBy } from '../../spec/checks/view.ts';
-import { abbreviateNames } from '../health/condition.ts';
+import { groupBy } from '../../core/group-by.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import type { Observation } from '../observe/observed.ts';
 import type { Note } from '../policies/notes.ts';
 import { describeEdit, type ObjectEdit, objectName, restoreCommand } from './edit.ts';

@@ -1,12 +1,12 @@
 // Weaknesses of an adopted cluster that are its owner's choice, and so fail no condition.
 import { ifPresent } from '../../core/reading.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { type ClusterSpec, controlPlanes, isNode, machinesOf } from '../../spec/types.ts';
 import { peerAddress } from '../etcd/members.ts';
 import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
 import type { Observation } from '../observe/observed.ts';
 import type { Note } from '../policies/notes.ts';
 import { clusterView } from '../view.ts';
-import { abbreviateNames } from './condition.ts';
 import { observedDeadVoters } from './dead-voters.ts';
 
 type Found = Omit<Note, 'more'>;

@@ -2,8 +2,9 @@
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
+import { groupBy } from '../../core/group-by.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
-import { firstLine } from '../../core/text.ts';
+import { abbreviateNames, firstLine } from '../../core/text.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { CNI_DIR, NETWORK_NAMES } from '../../node/chained-plugin.ts';
@@ -12,13 +13,11 @@ import { POD_RETRY_SCRIPT_PATH, podRetry, podRetryScript } from '../../node/comp
 import { tcpTimeouts } from '../../node/components/tcp-timeouts.ts';
 import { renderScript } from '../../node/script.ts';
 import firstNetwork from '../../node/scripts/first-network.sh';
-import { groupBy } from '../../spec/checks/view.ts';
 import { RETRIES_SYSCTL, SHORT_TCP_SYSCTLS, setsPodSysctls } from '../../spec/tcp-timeouts.ts';
 import { onMachines } from '../next-step.ts';
 import { PROBE_CONCURRENCY, readyNodes } from '../observe/network.ts';
 import type { Observation } from '../observe/observed.ts';
 import type { Note } from '../policies/notes.ts';
-import { abbreviateNames } from './condition.ts';
 
 const RETRY = { id: 'pod-retry', more: 'docs/guides/connections.md#pods-without-the-retry-rules' } as const;
 const DISPLACED = { id: 'network-displaced', more: 'docs/reference/differences-from-kubeadm.md#multus' } as const;

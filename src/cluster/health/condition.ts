@@ -2,7 +2,7 @@
 
 import { type CheckState, type Published, published } from '../../core/check.ts';
 import type { Unread } from '../../core/reading.ts';
-import { firstLine } from '../../core/text.ts';
+import { abbreviateNames, firstLine } from '../../core/text.ts';
 import { shortenError } from '../../machines/last-error.ts';
 import { appliesIn, type OfPart } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
@@ -139,14 +139,6 @@ export function unchecked({ inspection }: Observation, part: InspectionPart): Co
 
 export function expectNoProblems(problems: readonly Problem[], okDetail: string): ConditionResult {
   return problems.length === 0 ? ok(okDetail) : failedWith(problems);
-}
-
-const NAMED_MACHINES = 5;
-
-/** `w1, w2, w3, w4, w5 and 495 more` */
-export function abbreviateNames(names: readonly string[]): string {
-  const more = names.length - NAMED_MACHINES;
-  return `${names.slice(0, NAMED_MACHINES).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }
 
 /** Turns `ok` into `unknown` if some machines were not checked. */

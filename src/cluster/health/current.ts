@@ -1,22 +1,15 @@
 // What health and diagnose say of nodes that respond, but serve an old state of the cluster.
 
+import { groupBy } from '../../core/group-by.ts';
 import { count } from '../../core/terminal/format.ts';
-import { groupBy } from '../../spec/checks/view.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { isNode } from '../../spec/types.ts';
 import { excludeNode, restartSpeaker } from '../addon-checks/addresses.ts';
 import type { Difference } from '../current/differences.ts';
 import type { Currency } from '../current/inspect.ts';
 import type { NodeCurrency } from '../current/judge.ts';
 import { allOf, inspectWith, type NextStep, onMachine, onMachines, repairWith } from '../next-step.ts';
-import {
-  abbreviateNames,
-  type Condition,
-  failedWith,
-  ok,
-  unchecked,
-  unknown,
-  unknownIfUnchecked,
-} from './condition.ts';
+import { type Condition, failedWith, ok, unchecked, unknown, unknownIfUnchecked } from './condition.ts';
 import { explainsOn } from './explains.ts';
 import type { Finding, SituationRule } from './finding.ts';
 import { problemOf } from './finding.ts';

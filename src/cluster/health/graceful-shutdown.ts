@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { findByName } from '../../core/per-object.ts';
 import { ifPresent } from '../../core/reading.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { LOGIND_DROP_IN_PATH, logindSettings } from '../../node/components/kubelet.ts';
 import type { MachineFacts } from '../../node/facts.ts';
 import { WRITTEN_DIR } from '../../node/paths.ts';
@@ -11,7 +12,6 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import { onMachines } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
 import type { Note } from '../policies/notes.ts';
-import { abbreviateNames } from './condition.ts';
 
 const ABOUT = { id: 'graceful-shutdown', more: 'docs/guides/shutdown.md' } as const;
 

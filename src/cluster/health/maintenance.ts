@@ -2,6 +2,7 @@
 
 import { findByName } from '../../core/per-object.ts';
 import { ifPresent } from '../../core/reading.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_DRAIN, EXCLUDED_FOR_REBOOT } from '../../node/node-labels.ts';
 import { devicesOf } from '../../spec/fencing.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -10,7 +11,6 @@ import type { Cover } from '../kube/fence-watcher.ts';
 import type { ObservedNode } from '../kube/types.ts';
 import type { Observation, ObservedMachine } from '../observe/observed.ts';
 import type { Note } from '../policies/notes.ts';
-import { abbreviateNames } from './condition.ts';
 
 const REBOOT_PAGE = 'docs/runbooks/reboot-required.md';
 const FENCE_PAGE = 'docs/guides/fence.md';

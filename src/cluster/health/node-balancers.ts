@@ -1,13 +1,13 @@
 // The paths to the API that need no shared load balancer: each node's own, and DNS records for other clients.
 
+import { groupBy } from '../../core/group-by.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { NODE_BALANCER_UNIT } from '../../node/components/node-balancer.ts';
-import { groupBy } from '../../spec/checks/view.ts';
 import { NODE_BALANCER } from '../../spec/node-api.ts';
 import { type ClusterSpec, controlPlanes, isNode } from '../../spec/types.ts';
 import { allOf, inspectWith, type NextStep, onMachine, repairWith, repairWithUp } from '../next-step.ts';
 import type { Observation } from '../observe/observed.ts';
 import {
-  abbreviateNames,
   type Condition,
   clusterProblem,
   expectNoProblems,

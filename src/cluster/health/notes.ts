@@ -1,7 +1,8 @@
 // What `health` and `status` mention although no condition fails.
 
+import { groupBy } from '../../core/group-by.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { isRetryUnsupported, RETRY_UNIT } from '../../node/components/service-retry.ts';
-import { groupBy } from '../../spec/checks/view.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { caNotes } from '../company-ca/notes.ts';
 import { editNotes } from '../edits/notes.ts';
@@ -15,7 +16,6 @@ import type { Observation } from '../observe/observed.ts';
 import { componentStates } from '../pinnable-versions.ts';
 import { type Note, policyNotes } from '../policies/notes.ts';
 import { unservedApplicationNotes } from './addon-checks.ts';
-import { abbreviateNames } from './condition.ts';
 import { diagnosisFor } from './diagnosis.ts';
 import { shutdownNotes } from './graceful-shutdown.ts';
 import { jobNotes, removedBackupNotes } from './jobs.ts';

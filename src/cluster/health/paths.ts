@@ -1,6 +1,7 @@
 // Whether nodes reach each other. Skipped unless the cluster was inspected (inspectCluster).
 
 import { count } from '../../core/terminal/format.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { podNetworkOf } from '../../node/cni.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import { inspectWith, type NextStep, onMachine } from '../next-step.ts';
@@ -9,7 +10,6 @@ import { type ProbedConnection, readyNodes } from '../observe/network.ts';
 import type { Observation } from '../observe/observed.ts';
 import type { PathFault } from '../observe/path-faults.ts';
 import {
-  abbreviateNames,
   type Condition,
   expectNoProblems,
   notApplicable,

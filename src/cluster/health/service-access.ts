@@ -1,6 +1,7 @@
 // Whether workloads can use the cluster: Services and DNS, from every node.
 
 import { ifPresent } from '../../core/reading.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import { adviceFor } from '../advice.ts';
 import { inspectWith, type NextStep, onMachine } from '../next-step.ts';
@@ -8,7 +9,6 @@ import type { Observation } from '../observe/observed.ts';
 import { isAttemptSuccessful, type NodeAccess, type ServiceAttempt } from '../observe/service-access.ts';
 import type { PolicyCoverage } from '../policies/reach.ts';
 import {
-  abbreviateNames,
   type Condition,
   failedWith,
   notApplicable,

@@ -1,6 +1,7 @@
 // The smallest change to a user's webhook, policy or quota that lets the cluster write again. Pure.
+
+import { groupBy } from '../../core/group-by.ts';
 import { shellJoin } from '../../core/text.ts';
-import { groupBy } from '../../spec/checks/view.ts';
 import { type NextStep, repairWith } from '../next-step.ts';
 
 /** An object that rejects writes, as kubectl names it. */

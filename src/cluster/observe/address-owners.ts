@@ -2,11 +2,11 @@
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
+import { groupBy } from '../../core/group-by.ts';
 import { firstLine } from '../../core/text.ts';
 import { sleep, throwIfAborted } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import askByArp from '../../node/scripts/ask-by-arp.pl';
-import { groupBy } from '../../spec/checks/view.ts';
 import { cidrContains, parseCidr, parseIPv4 } from '../../spec/cidr.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { announceAddresses, readBalancedServices } from '../addon-checks/addresses.ts';

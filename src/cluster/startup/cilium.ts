@@ -2,10 +2,10 @@
 // have its identity from its CiliumEndpoint; until then, their policies drop its packets.
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { renderScript } from '../../node/script.ts';
 import readCilium from '../../node/scripts/read-cilium.sh';
-import { abbreviateNames } from '../health/condition.ts';
 import type { V1Pod } from '../kube/api-types.ts';
 import { hasPodNetworkIp, isReady, podName } from '../kube/pods.ts';
 

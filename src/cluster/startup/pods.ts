@@ -1,6 +1,7 @@
 // The pods that are on their way after a node has started, as opposed to those that waiting does not help.
+
+import { groupBy } from '../../core/group-by.ts';
 import { scaled } from '../../core/time-factor.ts';
-import { groupBy } from '../../spec/checks/view.ts';
 import type { V1ContainerStatus, V1ObjectMeta, V1Pod } from '../kube/api-types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { isCritical, isReady } from '../kube/pods.ts';

@@ -2,7 +2,6 @@
 // node-faults.ts puts the repair of a node between them.
 import { backendOf } from '../../change/backends.ts';
 import { isDeleted } from '../../change/volumes/removal.ts';
-import { abbreviateNames } from '../../cluster/health/condition.ts';
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import { drainActionFor, podName } from '../../cluster/kube/pods.ts';
 import type { ClaimedVolume } from '../../cluster/kube/volumes.ts';
@@ -11,6 +10,7 @@ import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import { isPresent } from '../../core/reading.ts';
 import { count } from '../../core/terminal/format.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { hasLevel } from '../../spec/owners.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';

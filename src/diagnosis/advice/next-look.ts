@@ -2,13 +2,13 @@
 
 import { FIND_MACHINE } from '../../cluster/evidence.ts';
 import type { ConditionId, ConditionProblem } from '../../cluster/health/condition.ts';
-import { abbreviateNames } from '../../cluster/health/condition.ts';
 import { hasJustStarted, isRecent } from '../../cluster/health/starting.ts';
 import { kubectl } from '../../cluster/kube/admission-fix.ts';
 import type { NextStep } from '../../cluster/next-step.ts';
 import { inspectWith, onMachine, onMachines } from '../../cluster/next-step.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { isPresent } from '../../core/reading.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { loadBalancers } from '../../spec/types.ts';
 

@@ -2,7 +2,7 @@
 
 import { ADDON_CHECKS } from '../../cluster/addon-checks/index.ts';
 import { describeEdit, type ObjectEdit, restoreCommand } from '../../cluster/edits/edit.ts';
-import { abbreviateNames, type ConditionId, type Problem } from '../../cluster/health/condition.ts';
+import type { ConditionId, Problem } from '../../cluster/health/condition.ts';
 import { type Explanation, explainsAll, NEEDS_POD_NETWORK } from '../../cluster/health/explains.ts';
 import type { Situation } from '../../cluster/health/finding.ts';
 import { isAbsent } from '../../cluster/health/objects.ts';
@@ -14,6 +14,7 @@ import { isDamagedImage } from '../../cluster/kube/sandbox-failures.ts';
 import { repairWithUp } from '../../cluster/next-step.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { ifPresent } from '../../core/reading.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { addonGroups } from '../../node/addons/index.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Cause } from '../fold.ts';

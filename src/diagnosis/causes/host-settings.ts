@@ -1,11 +1,12 @@
 // Turns a setting of machines that explains symptoms into one finding, with one fix for all machines that have it.
 
-import { abbreviateNames, type ConditionId, type ConditionProblem } from '../../cluster/health/condition.ts';
+import type { ConditionId, ConditionProblem } from '../../cluster/health/condition.ts';
 import { explainsAll, explainsOn } from '../../cluster/health/explains.ts';
 import type { Situation } from '../../cluster/health/finding.ts';
 import { machinesOf } from '../../cluster/health/finding.ts';
 import { onMachines, repairWith } from '../../cluster/next-step.ts';
-import { groupBy } from '../../spec/checks/view.ts';
+import { groupBy } from '../../core/group-by.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { isSymptom, symptomsOf } from '../advice/suspects.ts';
 import type { Cause } from '../fold.ts';

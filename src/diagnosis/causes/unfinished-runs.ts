@@ -1,7 +1,6 @@
 // A run that has begun with a machine leaves it half broken. The one next command is the one that finishes the run.
 
 import type { RebootProgress } from '../../change/lifecycle/reboot-progress.ts';
-import { abbreviateNames } from '../../cluster/health/condition.ts';
 import { explainsAll, explainsOn, NEEDS_MACHINE } from '../../cluster/health/explains.ts';
 import type { Situation } from '../../cluster/health/finding.ts';
 import { machinesOf } from '../../cluster/health/finding.ts';
@@ -11,6 +10,7 @@ import { repairWith, repairWithUp } from '../../cluster/next-step.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
 import { clusterView } from '../../cluster/view.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { HOLD_CONFLIST_PATH, LAST_GOOD_MARK } from '../../node/paths.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { fold } from '../fold.ts';

@@ -5,8 +5,8 @@ import type { KubeClient } from '../../cluster/kube/client.ts';
 import { RESOURCES } from '../../cluster/kube/kinds.ts';
 import { timeOf } from '../../cluster/kube/pod-trouble.ts';
 import { objectPath } from '../../cluster/kube/resources.ts';
+import { groupBy } from '../../core/group-by.ts';
 import { isErrorLine, withoutHeader } from '../../machines/last-error.ts';
-import { groupBy } from '../../spec/checks/view.ts';
 import type { Claim } from '../reports/types.ts';
 
 const PAGE = 300;

@@ -6,15 +6,13 @@ import type { Situation } from '../../cluster/health/finding.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { type ClaimedVolume, claimsOf, isOnNode, readVolumes } from '../../cluster/kube/volumes.ts';
 import { hasReadApi, type Observation, type Observed } from '../../cluster/observe/observed.ts';
-import { mapLimit } from '../../core/concurrency.ts';
+import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { findByName } from '../../core/per-object.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { shellJoin } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { localPath } from '../../node/addons/local-path.ts';
-
-const PARALLEL = 16;
 
 /** Throws API_UNREACHABLE, KUBE_FAILED, COMMAND_FAILED. */
 export async function lostVolumes(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Situation[]> {
@@ -29,7 +27,7 @@ export async function lostVolumes(ctx: Context, fleet: Fleet, observed: Observat
     (one) => podsOf(one).length > 0 || (one.phase === 'Bound' && one.provisioner === localPath.provisioner),
   );
   const reached = observed.kube.nodes.filter(({ name }) => observed.machines[name]?.facts !== undefined);
-  const missing = await mapLimit(reached, PARALLEL, async (node) => {
+  const missing = await mapLimit(reached, MACHINES_AT_ONCE, async (node) => {
     const own = expected.filter((volume) => isOnNode(volume, node.name, node));
     return own.length === 0 ? [] : await missingVolumes(ctx, fleet.machine(node.name), own, 'check');
   });

@@ -4,13 +4,13 @@ import type { Observation } from '../../cluster/observe/observed.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
+import { groupBy } from '../../core/group-by.ts';
 import { sharedValue } from '../../core/sharing.ts';
 import { firstLine } from '../../core/text.ts';
 import { throwIfAborted } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { renderScript } from '../../node/script.ts';
 import describeHost from '../../node/scripts/describe-host.sh';
-import { groupBy } from '../../spec/checks/view.ts';
 import { isNode, type MachineSpec } from '../../spec/types.ts';
 import { type Difference, differences, type Profile, profileOf, type Symptoms, uncomparedAreas } from './compare.ts';
 

@@ -1,11 +1,11 @@
 // Notes on machines that pass every check, and have something that could cut them off or stop them.
 
-import { abbreviateNames } from '../../cluster/health/condition.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
 import type { Context } from '../../core/context.ts';
+import { groupBy } from '../../core/group-by.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { groupBy } from '../../spec/checks/view.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import { type Difference, hazards, unreadAreas } from './compare.ts';
 import { isProfile, type ProfileReading, peersOf, readProfiles, whyUncompared } from './gather.ts';

@@ -1,15 +1,15 @@
 // One finding for each cause that controllers complain of. What only blocks a workload is a note. Pure.
 
-import { abbreviateNames } from '../../cluster/health/condition.ts';
 import type { Situation } from '../../cluster/health/finding.ts';
 import { kubectl } from '../../cluster/kube/admission-fix.ts';
 import type { NextStep } from '../../cluster/next-step.ts';
 import { allOf, inspectWith } from '../../cluster/next-step.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
+import { groupBy } from '../../core/group-by.ts';
 import { ifPresent } from '../../core/reading.ts';
 import { count } from '../../core/terminal/format.ts';
-import { groupBy } from '../../spec/checks/view.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { isAboveMachines } from '../causes/api-objects.ts';
 import type { Cause } from '../fold.ts';
 import type { Complaint, ObjectName, Reports } from './types.ts';

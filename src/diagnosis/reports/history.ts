@@ -1,6 +1,5 @@
 // What happened in the last hour, and replicas that have failed together. Pure.
 
-import { abbreviateNames } from '../../cluster/health/condition.ts';
 import type { Situation } from '../../cluster/health/finding.ts';
 import { machinesOf } from '../../cluster/health/finding.ts';
 import { kubectl } from '../../cluster/kube/admission-fix.ts';
@@ -8,10 +7,11 @@ import type { NextStep } from '../../cluster/next-step.ts';
 import { inspectWith, onMachine } from '../../cluster/next-step.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
+import { groupBy } from '../../core/group-by.ts';
 import { age, count } from '../../core/terminal/format.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { scaled } from '../../core/time-factor.ts';
 import { MEMORY_LIMITS } from '../../node/memory-limits.ts';
-import { groupBy } from '../../spec/checks/view.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { isSymptom } from '../advice/suspects.ts';
 import type { Cause } from '../fold.ts';

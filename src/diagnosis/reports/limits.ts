@@ -1,6 +1,5 @@
 // Limits that a component has reached, or is close to. Pure.
 
-import { abbreviateNames } from '../../cluster/health/condition.ts';
 import { explainsAll } from '../../cluster/health/explains.ts';
 import type { Situation } from '../../cluster/health/finding.ts';
 import { alteredFiles } from '../../cluster/health/layers/machine.ts';
@@ -10,12 +9,13 @@ import { inspectWith, onMachine, onMachines, repairWith, repairWithUp } from '..
 import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
 import { clusterView } from '../../cluster/view.ts';
+import { groupBy } from '../../core/group-by.ts';
 import { isPresent } from '../../core/reading.ts';
 import { count } from '../../core/terminal/format.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import type { ControlPlaneComponent } from '../../node/memory-limits.ts';
 import { defaultMemoryLimit, MEMORY_LIMITS, memoryLimit } from '../../node/memory-limits.ts';
 import { HAPROXY_CONFIG_PATH, NODE_BALANCER_CONFIG_PATH } from '../../node/paths.ts';
-import { groupBy } from '../../spec/checks/view.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { NODE_BALANCER_PORT } from '../../spec/ports.ts';
 import type { ClusterSpec } from '../../spec/types.ts';

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { adviceFor } from '../../cluster/advice.ts';
-import { abbreviateNames, type Problem } from '../../cluster/health/condition.ts';
+import type { Problem } from '../../cluster/health/condition.ts';
 import { diagnosisFor } from '../../cluster/health/diagnosis.ts';
 import { fullDisks } from '../../cluster/health/disks.ts';
 import { explainsAll, explainsOn, NEEDS_KUBELET, NEEDS_MEMBER } from '../../cluster/health/explains.ts';
@@ -24,7 +24,7 @@ import type { ProbedConnection } from '../../cluster/observe/network.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { findByName } from '../../core/per-object.ts';
 import { ifPresent, isPresent } from '../../core/reading.ts';
-import { shellQuote } from '../../core/text.ts';
+import { abbreviateNames, shellQuote } from '../../core/text.ts';
 import { driftOn } from '../../node/catalogue.ts';
 import { machineList } from '../../node/components/approval.ts';
 import { MACHINES_PATH } from '../../node/paths.ts';

@@ -2,7 +2,7 @@
 // its duration (client-go, tools/leaderelection).
 
 import { MAX_CLOCK_SKEW_MS } from '../../cluster/observe/clocks.ts';
-import { groupBy } from '../../spec/checks/view.ts';
+import { groupBy } from '../../core/group-by.ts';
 import { clockStep } from '../faults/clock.ts';
 import { type History, type LeaseValue, leaseOf, type StateRecord } from '../history/history.ts';
 import type { Anomaly, CheckResult } from '../judging/report-model.ts';

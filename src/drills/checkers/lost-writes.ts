@@ -1,5 +1,5 @@
 // At the end every acknowledged element is there, and no element that was never added.
-import { groupBy } from '../../spec/checks/view.ts';
+import { groupBy } from '../../core/group-by.ts';
 import type { FinalRecord, History, OperationRecord } from '../history/history.ts';
 import type { Anomaly, CheckResult } from '../judging/report-model.ts';
 import { operationLine, pluralize, quoted, seconds, toCheckResult } from './evidence.ts';

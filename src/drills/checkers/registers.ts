@@ -1,7 +1,7 @@
 // Registers are linearizable: every read sees the latest write, in an order that agrees with real time. Decided
 // exactly, because no value is written twice: Gibbons and Korach, "Testing Shared Memories", SIAM J. Comput. 26(4),
 // 1997.
-import { groupBy } from '../../spec/checks/view.ts';
+import { groupBy } from '../../core/group-by.ts';
 import type { FinalRecord, History, OperationRecord } from '../history/history.ts';
 import type { Anomaly, CheckResult } from '../judging/report-model.ts';
 import { probingEnd } from '../judging/windows.ts';

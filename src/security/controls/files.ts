@@ -4,10 +4,10 @@ import { shellJoin } from '../../core/text.ts';
 import { ETCD_DATA_DIR, MANIFESTS_DIR } from '../../node/paths.ts';
 import { certificatePath, KUBELET_CONF_PATH, PKI_DIR } from '../../pki/names.ts';
 import {
-  abbreviateNames,
   CONTROL_PLANES,
   ETCD_MACHINES,
   FIX_RUN_UP,
+  firstNames,
   KUBE_PROXY_NODES,
   type MachineControl,
   type MachineSelector,
@@ -98,7 +98,7 @@ function fileControl(
         user === undefined ? command : `create the user ${user} if it is missing, then run: ${command}`;
       return {
         adoptedFix,
-        ...toFinding(false, abbreviateNames(wrong.map((file) => `${file.path} has ${shown(file)}`)), command),
+        ...toFinding(false, firstNames(wrong.map((file) => `${file.path} has ${shown(file)}`)), command),
       };
     },
   };

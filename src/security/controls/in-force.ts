@@ -3,10 +3,10 @@
 import { MANIFESTS_DIR } from '../../node/paths.ts';
 import { ETCD_CLIENT_PORT, KUBELET_PORT } from '../../spec/ports.ts';
 import {
-  abbreviateNames,
   CONTROL_PLANES,
   ETCD_MACHINES,
   FIX_RUN_UP,
+  firstNames,
   type MachineControl,
   toFinding,
   unknownFinding,
@@ -61,7 +61,7 @@ function asWritten(program: ProgramName, on: MachineControl['on']): MachineContr
       const different = differingFlags(running, written);
       if (different.length === 0) return toFinding(true, 'the flags match');
       const adoptedFix = removeCopies(name);
-      const found = `the flags differ: ${abbreviateNames(different)}`;
+      const found = `the flags differ: ${firstNames(different)}`;
       return { ...toFinding(false, found, `${adoptedFix}; then run: ${FIX_RUN_UP}`), adoptedFix };
     },
   };

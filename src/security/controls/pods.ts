@@ -1,7 +1,7 @@
 // Controls 5.2: what Pod Security lets into your namespaces, and what runs there already.
 import type { V1Container } from '../../cluster/kube/api-types.ts';
 import { count } from '../../core/terminal/format.ts';
-import { abbreviateNames, type ClusterControl, type ClusterFacts, toFinding } from '../control.ts';
+import { type ClusterControl, type ClusterFacts, firstNames, toFinding } from '../control.ts';
 import { type Pod, userNamespaces, userPods } from '../objects.ts';
 import { type ControlHeader, fieldOf } from './flags.ts';
 
@@ -74,8 +74,8 @@ function podControl([cis, id, title]: ControlHeader, { level, breaks }: PodRule)
       const use =
         pods.length === 0
           ? 'no pod would be refused'
-          : `${count(pods.length, 'pod')} would be refused: ${abbreviateNames(pods)}`;
-      return toFinding(false, `not enforced in ${abbreviateNames(open)}; ${use}`, labelling(open, level));
+          : `${count(pods.length, 'pod')} would be refused: ${firstNames(pods)}`;
+      return toFinding(false, `not enforced in ${firstNames(open)}; ${use}`, labelling(open, level));
     },
   };
 }
@@ -98,7 +98,7 @@ const policyInForce: ClusterControl = {
   reads: ADMISSION,
   check: (cluster) => {
     const open = openNamespaces(cluster, 'baseline');
-    const found = open.length === 0 ? 'all of your namespaces' : `no policy in ${abbreviateNames(open)}`;
+    const found = open.length === 0 ? 'all of your namespaces' : `no policy in ${firstNames(open)}`;
     return toFinding(open.length === 0, found, labelling(open, 'baseline'));
   },
 };

@@ -2,7 +2,7 @@
 
 import { count } from '../../core/terminal/format.ts';
 import { SYSTEM_MASTERS } from '../../pki/names.ts';
-import { abbreviateNames, type ClusterControl, type ClusterFacts, toFinding } from '../control.ts';
+import { type ClusterControl, type ClusterFacts, firstNames, toFinding } from '../control.ts';
 import { type Pod, userPods } from '../objects.ts';
 import { type Permission, subjectsBoundTo, subjectsWithPermission, wildcardRoles } from '../permissions.ts';
 import type { ControlHeader } from './flags.ts';
@@ -32,7 +32,7 @@ export function expectNoneControl(
     adoptedFix,
     check: (cluster) => {
       const found = find(cluster);
-      return toFinding(found.length === 0, found.length === 0 ? none : abbreviateNames(found));
+      return toFinding(found.length === 0, found.length === 0 ? none : firstNames(found));
     },
   };
 }
@@ -112,7 +112,7 @@ export const RBAC_CONTROLS: readonly ClusterControl[] = [
       const pods = podsWithToken(cluster).map(nameOf);
       return toFinding(
         pods.length === 0,
-        pods.length === 0 ? 'no pod' : `${count(pods.length, 'pod')}: ${abbreviateNames(pods)}`,
+        pods.length === 0 ? 'no pod' : `${count(pods.length, 'pod')}: ${firstNames(pods)}`,
       );
     },
   },

@@ -1,6 +1,6 @@
 // Controls 5.3 to 5.6: network policies, Secrets, images and workloads.
 import { POLICY_ENFORCERS } from '../../cluster/policies/unenforced.ts';
-import { abbreviateNames, type ClusterControl, type ClusterFacts, type Control, toFinding } from '../control.ts';
+import { type ClusterControl, type ClusterFacts, type Control, firstNames, toFinding } from '../control.ts';
 import { type Pod, userNamespaces, userPods } from '../objects.ts';
 import { flagControl, flagList } from './flags.ts';
 import { expectNoneControl } from './rbac.ts';
@@ -111,7 +111,7 @@ export const WORKLOAD_CONTROLS: readonly Control[] = [
     fix: 'quorate kubectl create namespace NAME',
     check: ({ spec, objects }: ClusterFacts) => {
       const names = userNamespaces(spec, objects).map(({ metadata }) => metadata?.name ?? '');
-      return toFinding(false, `your namespaces: ${abbreviateNames(names)}`);
+      return toFinding(false, `your namespaces: ${firstNames(names)}`);
     },
   },
   {

@@ -1,6 +1,7 @@
+import { groupBy } from '../../core/group-by.ts';
 import { type Finding, invalid, warning } from '../problem.ts';
 import { isQualifiedName, parseMemory } from '../syntax.ts';
-import { type CheckedMachine, driversOf, groupBy, listNames, MACHINES_FIELD, type SpecView } from './view.ts';
+import { type CheckedMachine, driversOf, listNames, MACHINES_FIELD, type SpecView } from './view.ts';
 
 /** Each machine has exactly one driver, and all machines use the same driver. */
 export function* checkDrivers({ machines }: SpecView): Iterable<Finding> {

@@ -1,5 +1,6 @@
 // The number of machines in each role, and their zones.
 
+import { groupBy } from '../../core/group-by.ts';
 import { count as counted } from '../../core/terminal/format.ts';
 import { SHUTDOWN_DELAY_FLAG } from '../balancer-timing.ts';
 import { DEFAULTS } from '../defaults.ts';
@@ -9,7 +10,7 @@ import { durationMs } from '../upstream/kinds.ts';
 import { failureTolerance, MAX_VOTERS, quorum } from '../voters.ts';
 import { checkNoBalancer, hasNoBalancer } from './no-balancer.ts';
 import { previousEndpointsOf } from './previous-endpoints.ts';
-import { type CheckedMachine, groupBy, listNames, MACHINES_FIELD, PREFER_LOCAL_FIELD, type SpecView } from './view.ts';
+import { type CheckedMachine, listNames, MACHINES_FIELD, PREFER_LOCAL_FIELD, type SpecView } from './view.ts';
 
 /** With stacked etcd, each control plane is a voter. */
 export function* checkControlPlaneCount(view: SpecView): Iterable<Finding> {

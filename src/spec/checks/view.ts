@@ -1,4 +1,3 @@
-// What the checks need to know about a file that may be unfinished.
 import { type AddressableMachine, assignAddresses, gatewayOf, machineNetworkOf } from '../addresses.ts';
 import { type Cidr, parseIPv4 } from '../cidr.ts';
 import { defaultEndpointPort } from '../defaults.ts';
@@ -134,19 +133,4 @@ function machineView(
 export function listNames(names: readonly string[]): string {
   const last = names.at(-1) ?? '';
   return names.length < 2 ? last : `${names.slice(0, -1).join(', ')} and ${last}`;
-}
-
-/** Map.groupBy needs Node 21. */
-export function groupBy<Item, Key>(
-  items: readonly Item[],
-  keyOf: (item: Item) => Key,
-): ReadonlyMap<Key, readonly Item[]> {
-  const groups = new Map<Key, Item[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [item]);
-    else group.push(item);
-  }
-  return groups;
 }

@@ -10,8 +10,8 @@ import type { BinaryRecipe } from '../../../src/artifacts/recipe-types.ts';
 import { binaryRecipes, recipesOfImage } from '../../../src/artifacts/recipes.ts';
 import type { OpenPgpKey } from '../../../src/artifacts/signatures/openpgp.ts';
 import { type FileSigning, type KeylessSigner, signerOfImage } from '../../../src/artifacts/signatures/signers.ts';
-import { groupBy } from '../../../src/artifacts/source.ts';
 import type { Artifact, ImageArtifact } from '../../../src/artifacts/types.ts';
+import { groupBy } from '../../../src/core/group-by.ts';
 import type { PinnedVersions } from '../../../src/spec/pinned-versions.ts';
 import { newOpenPgpKey } from '../openpgp.ts';
 import { digestOf, TYPES } from '../registry.ts';
@@ -100,7 +100,7 @@ async function publishFiles(
     const recipes = binaryRecipes(kubernetesVersion, architecture, 'linux', pins).filter((recipe) =>
       artifacts.some(({ kind, name }) => kind === 'binary' && name === recipe.name),
     );
-    for (const group of groupBy(recipes, ({ release }) => release?.url ?? '')) {
+    for (const group of groupBy(recipes, ({ release }) => release?.url ?? '').values()) {
       const [first] = group;
       if (first?.release === undefined) continue;
       const { url, checksumUrl, entry, signing } = first.release;

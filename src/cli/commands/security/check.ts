@@ -9,7 +9,7 @@ import {
   STATES,
   type State,
 } from '../../../security/check.ts';
-import { abbreviateNames, BENCHMARK } from '../../../security/control.ts';
+import { BENCHMARK, firstNames } from '../../../security/control.ts';
 import { SECTIONS } from '../../../security/controls/index.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 
@@ -130,7 +130,7 @@ function headOf({ cis, title, state, evidence }: CheckedControl, { style, glyphs
 function detailsOf({ state, evidence, fixes }: CheckedControl, { style }: Theme): readonly string[] {
   if (!isOpen(state)) return [];
   return [
-    ...evidence.map(({ found, machines }) => `    ${machines ? `${abbreviateNames(machines)}: ` : ''}${found}`),
+    ...evidence.map(({ found, machines }) => `    ${machines ? `${firstNames(machines)}: ` : ''}${found}`),
     ...fixes.map((fix) => `    ${style.dim('fix:')} ${fix}`),
   ];
 }

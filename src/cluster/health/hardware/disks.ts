@@ -1,20 +1,12 @@
 // Disks that take no writes, or take them slowly.
 
 import { formatDuration } from '../../../core/terminal/format.ts';
+import { abbreviateNames } from '../../../core/text.ts';
 import { type DiskWrites, describeStall, isFrozenForSnapshot, stalledDisk } from '../../../node/disk-writes.ts';
 import type { MachineSpec } from '../../../spec/types.ts';
 import type { NextStep } from '../../next-step.ts';
 import type { Observation } from '../../observe/observed.ts';
-import {
-  abbreviateNames,
-  type Condition,
-  failedWith,
-  notApplicable,
-  ok,
-  problemOn,
-  requireAllMachines,
-  unknown,
-} from '../condition.ts';
+import { type Condition, failedWith, notApplicable, ok, problemOn, requireAllMachines, unknown } from '../condition.ts';
 import { explainsOn, NEEDS_MACHINE, NEEDS_MEMBER } from '../explains.ts';
 import type { Situation, SituationRule } from '../finding.ts';
 import { AWAIT_THAW, CHECK_SHARED_STORAGE, cutPower, takeOutOfService } from './advice.ts';

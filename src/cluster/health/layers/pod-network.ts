@@ -2,6 +2,7 @@
 
 import { basename } from 'node:path/posix';
 import { ifPresent } from '../../../core/reading.ts';
+import { abbreviateNames } from '../../../core/text.ts';
 import { runsThere } from '../../../node/component.ts';
 import { containerd } from '../../../node/components/containerd.ts';
 import { podNetwork } from '../../../node/components/pod-network.ts';
@@ -9,7 +10,6 @@ import { damagedBinaries } from '../../../node/facts.ts';
 import { CONFLIST_PATH, IPAM_DIR } from '../../../node/paths.ts';
 import { isOurs } from '../../../spec/owners.ts';
 import { inspectWith, repairWithUp } from '../../next-step.ts';
-import { abbreviateNames } from '../condition.ts';
 import { isUnrunnable } from '../error-places.ts';
 import { explainsOn, NEEDS_POD_NETWORK } from '../explains.ts';
 import type { SituationRule } from '../finding.ts';

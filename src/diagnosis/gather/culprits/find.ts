@@ -1,6 +1,5 @@
 // Looks at the object that a message blames: is it still in the way, and what is the smallest change to it?
 
-import { abbreviateNames } from '../../../cluster/health/condition.ts';
 import { apiFix } from '../../../cluster/health/notes.ts';
 import { serverTimeout } from '../../../cluster/kube/admission.ts';
 import { kubectl, patchCommand } from '../../../cluster/kube/admission-fix.ts';
@@ -12,6 +11,7 @@ import { collectionPath } from '../../../cluster/kube/resources.ts';
 import { inspectWith, onMachine, repairWith } from '../../../cluster/next-step.ts';
 import type { Observation } from '../../../cluster/observe/observed.ts';
 import { clusterView } from '../../../cluster/view.ts';
+import { abbreviateNames } from '../../../core/text.ts';
 import type { Kind } from '../../../node/addons/addon.ts';
 import { nodeTaints } from '../../../node/node-labels.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
