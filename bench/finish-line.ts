@@ -1,7 +1,7 @@
 // When a cluster counts as highly available. Checked from outside, the same way for both tools.
 
 import { etcdctl } from '../src/cluster/etcd/etcdctl.ts';
-import { COMPONENT_LEASES } from '../src/cluster/kube/read.ts';
+import { COMPONENT_LEASES } from '../src/cluster/kube/elections.ts';
 import type { Context } from '../src/core/context.ts';
 import { waitFor } from '../src/core/wait.ts';
 import { apiClient } from '../src/drills/probes/api.ts';

@@ -1,7 +1,6 @@
 // Puts the leaders where an event is to hit them, and counts how often they move.
 import { moveLeader, readMemberStatus } from '../src/cluster/etcd/membership.ts';
-import { machineOfHolder } from '../src/cluster/kube/elections.ts';
-import { COMPONENT_LEASES } from '../src/cluster/kube/read.ts';
+import { COMPONENT_LEASES, machineOfHolder } from '../src/cluster/kube/elections.ts';
 import type { Context } from '../src/core/context.ts';
 import { waitFor } from '../src/core/wait.ts';
 import type { Fleet } from '../src/machines/fleet.ts';

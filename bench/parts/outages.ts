@@ -1,6 +1,5 @@
 // What clients notice when a control plane reboots, loses a process, or loses power.
-import { machineOfHolder } from '../../src/cluster/kube/elections.ts';
-import { COMPONENT_LEASES } from '../../src/cluster/kube/read.ts';
+import { COMPONENT_LEASES, machineOfHolder } from '../../src/cluster/kube/elections.ts';
 import type { Context } from '../../src/core/context.ts';
 import { sleep, waitFor } from '../../src/core/wait.ts';
 import { apiClient } from '../../src/drills/probes/api.ts';

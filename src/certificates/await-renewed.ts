@@ -3,8 +3,9 @@
 import { SERIAL_LANE, type Step } from '../change/step.ts';
 import type { Toolbox } from '../change/toolbox.ts';
 import { readMemberStatus } from '../cluster/etcd/membership.ts';
+import { COMPONENT_LEASES } from '../cluster/kube/elections.ts';
 import { whyNotReady } from '../cluster/kube/probe.ts';
-import { COMPONENT_LEASES, readLeases, readNodeHeartbeat } from '../cluster/kube/read.ts';
+import { readLeases, readNodeHeartbeat } from '../cluster/kube/read.ts';
 import type { Observation } from '../cluster/observe/observed.ts';
 import { runsEtcd } from '../cluster/view.ts';
 import type { Context } from '../core/context.ts';

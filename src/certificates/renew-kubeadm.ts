@@ -3,7 +3,7 @@ import type { ChangePlan } from '../change/change-cluster.ts';
 import { awaitReloaded } from '../change/machine/await-certificates.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../change/step.ts';
 import type { Toolbox } from '../change/toolbox.ts';
-import { COMPONENT_LEASES } from '../cluster/kube/read.ts';
+import { COMPONENT_LEASES } from '../cluster/kube/elections.ts';
 import type { Observation } from '../cluster/observe/observed.ts';
 import { clusterView } from '../cluster/view.ts';
 import type { Context } from '../core/context.ts';

@@ -2,8 +2,9 @@
 import { createToolbox } from '../change/engine/toolbox.ts';
 import { type ConditionResult, describeConditions, evaluate, failed, ok } from '../cluster/health/condition.ts';
 import { connectTo, readOperatorKubeconfig } from '../cluster/kube/connect.ts';
+import { COMPONENT_LEASES } from '../cluster/kube/elections.ts';
 import { applyObject } from '../cluster/kube/objects.ts';
-import { COMPONENT_LEASES, readLeases } from '../cluster/kube/read.ts';
+import { readLeases } from '../cluster/kube/read.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode } from '../core/errors.ts';

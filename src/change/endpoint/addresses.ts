@@ -2,6 +2,7 @@
 
 import { type ApiUser, addressOfUrl } from '../../cluster/kube/api-users.ts';
 import { parseClusterConfiguration } from '../../cluster/kube/cluster-configuration.ts';
+import { isJoining } from '../../cluster/kubeadm-joins.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { hostPort } from '../../core/host-port.ts';
 import { findByName, memoizeByObject } from '../../core/per-object.ts';
@@ -11,7 +12,6 @@ import { NODE_BALANCER } from '../../spec/node-api.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { splitEndpoint } from '../../spec/syntax.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
-import { isJoining } from '../kubeadm/machines.ts';
 
 /** controlPlaneEndpoint of kubeadm-config, as host:port. It is changed last, so it names the endpoint being left. */
 export const recordedEndpoint: (observed: Observed) => string | undefined = memoizeByObject(({ kube, machines }) => {

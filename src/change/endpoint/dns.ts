@@ -3,11 +3,11 @@
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { evictPod, isReady } from '../../cluster/kube/pods.ts';
+import { isWorkerToPromote } from '../../cluster/kubeadm-joins.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { waitFor } from '../../core/wait.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
-import { isWorkerToPromote } from '../kubeadm/machines.ts';
 import { SERIAL_LANE, type Step } from '../step.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { isCurrent, isJoined, recordedEndpoint, type SeenMachine, seenMachines } from './addresses.ts';

@@ -9,7 +9,6 @@ import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { type ClusterSpec, etcdMachines, publicUrl } from '../../spec/types.ts';
-import { PHASES } from '../phases/index.ts';
 import { incompletePlan } from '../plan-warnings.ts';
 import { isPhaseDue, type Phase, type Step, whyUnplanned, withObserved } from '../step.ts';
 import type { Disruption } from '../toolbox.ts';
@@ -28,7 +27,7 @@ interface PlannedStep extends Step, Pick<PlanStep, 'reverts' | 'warnings' | 'int
 export function makePlan(
   wanted: ClusterSpec,
   observed: Observation,
-  phases: readonly Phase[] = PHASES,
+  phases: readonly Phase[],
   earlier: readonly Phase[] = [],
 ): PlannedPhase[] {
   refuseImpossibleChanges(wanted, observed, [...earlier, ...phases]);

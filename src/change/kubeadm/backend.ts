@@ -1,5 +1,6 @@
 // The backend of an adopted cluster. Only `reset` and `machine replace` remove its machines, by name.
 import { hasBackends, ownersEndpoint } from '../../cluster/failover/owners-endpoint.ts';
+import { isJoining, isMember } from '../../cluster/kubeadm-joins.ts';
 import { hasReadApi, type Observation, type Observed, requireApi } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
@@ -13,7 +14,7 @@ import type { Backend } from '../lifecycle/backend.ts';
 import { STOPPED_MANIFESTS } from '../lifecycle/stop-api.ts';
 import { SERIAL_LANE } from '../step.ts';
 import { KUBELET_DIR, readFiles } from './host.ts';
-import { isJoining, isMember, isUpgrading } from './machines.ts';
+import { isUpgrading } from './machines.ts';
 import { releaseMachine } from './release-machine.ts';
 import { resetNode } from './reset-node.ts';
 import { pendingUpgrade } from './upgrade-machine.ts';

@@ -1,5 +1,6 @@
 // Everything that can be known about new hosts before the first change.
 
+import { isJoining, isMember } from '../../cluster/kubeadm-joins.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import { mapLimit } from '../../core/concurrency.ts';
@@ -22,7 +23,7 @@ import { networkObstacles, runtimeObstacles } from './check-peers.ts';
 import { compareWithKubeadm, type Obstacle, refuseObstacles, refuseUnequal } from './compare.ts';
 import { type KubeadmConfig, readKubeadmConfig } from './config.ts';
 import { hostsLine, planFiles } from './join-files.ts';
-import { isJoining, isMember, joiningMachines, type Model, modelFor } from './machines.ts';
+import { joiningMachines, type Model, modelFor } from './machines.ts';
 import { planSoftware, programVersion } from './node-software.ts';
 
 const MACHINES_AT_ONCE = 8;

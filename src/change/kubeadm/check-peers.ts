@@ -1,4 +1,6 @@
 // Tries a new machine against its peers: their network and their cgroup driver.
+
+import { isMember } from '../../cluster/kubeadm-joins.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -10,7 +12,6 @@ import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { isOlder } from '../../spec/versions.ts';
 import type { Obstacle } from './comparison.ts';
 import type { KubeadmConfig } from './config.ts';
-import { isMember } from './machines.ts';
 
 function contains(cidr: string, address: string): boolean {
   const [network, number] = [parseCidr(cidr), parseIPv4(address)];

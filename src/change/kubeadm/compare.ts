@@ -1,6 +1,7 @@
 // The entry test for joins and upgrades: kubeadm must write what runs, or it would drop the owner's changes.
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { unlessMissing } from '../../cluster/kube/client.ts';
+import { isMember } from '../../cluster/kubeadm-joins.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
@@ -16,7 +17,7 @@ import { parseVersion } from '../../spec/versions.ts';
 import type { Comparison, Difference, NodeChanges, Obstacle, Survey } from './comparison.ts';
 import { type Json, type KubeadmConfig, NAMESPACE, readConfigMapKey, readKubeadmConfig } from './config.ts';
 import { compareObjects, nameOf, splitImage, type Target } from './differences.ts';
-import { isChangingVersion, isMember, isUpgrading } from './machines.ts';
+import { isChangingVersion, isUpgrading } from './machines.ts';
 import { imageOf, type NodeState, readNode, render, replaceCoreDns, versionOf } from './render.ts';
 import { correctSettings } from './settings.ts';
 

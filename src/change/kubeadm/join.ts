@@ -2,6 +2,7 @@
 
 import { hasBackends } from '../../cluster/failover/owners-endpoint.ts';
 import { endpointMachineOf } from '../../cluster/failover/topology.ts';
+import { isJoining, isMember, isWorkerToPromote } from '../../cluster/kubeadm-joins.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
@@ -15,7 +16,7 @@ import type { Toolbox } from '../toolbox.ts';
 import { checkJoins, refuseTwoMembers } from './check-joins.ts';
 import { readKubeadmConfig } from './config.ts';
 import { finishJoins, joinEtcd, prepareHost, startNode } from './join-steps.ts';
-import { isJoining, isMember, isWorkerToPromote, joiningMachines, modelFor, refuseBrokenJoins } from './machines.ts';
+import { joiningMachines, modelFor, refuseBrokenJoins } from './machines.ts';
 import { installSoftware, planSoftware, programVersion } from './node-software.ts';
 import { backendAdvice } from './owners-balancer.ts';
 import { describeOwnersPods, ownersPods } from './owners-pods.ts';

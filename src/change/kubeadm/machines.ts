@@ -1,21 +1,17 @@
 // What each machine of cluster.yaml is to a kubeadm cluster. Pure.
 
+import { hasJoinedBefore, isJoining, isMember, isWorkerToPromote } from '../../cluster/kubeadm-joins.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import { isPresent } from '../../core/reading.ts';
 import type { MachineFacts } from '../../node/facts.ts';
-import { hasJoined } from '../../node/joined.ts';
 import type { Layout } from '../../node/layout.ts';
-import { JOINING_PATH, UPGRADING_ETCD_PATH, UPGRADING_PATH } from '../../node/paths.ts';
+import { UPGRADING_ETCD_PATH, UPGRADING_PATH } from '../../node/paths.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import { refuseTaintedPromotions } from '../lifecycle/join.ts';
 import { splitImage } from './differences.ts';
-
-export function isJoining(facts: MachineFacts | undefined): boolean {
-  return facts?.files[JOINING_PATH] !== undefined;
-}
 
 export function isUpgrading(facts: MachineFacts | undefined): boolean {
   return facts?.files[UPGRADING_PATH] !== undefined;
@@ -34,30 +30,9 @@ export function isChangingVersion({ kube }: Observed): boolean {
   return (kube?.record?.upgradingTo ?? kube?.record?.rollingBackTo) !== undefined;
 }
 
-function hasJoinedBefore(facts: MachineFacts): boolean {
-  return hasJoined(facts) || facts.hasEtcdData;
-}
-
-type Membership = Pick<Observed, 'machines' | 'kube' | 'etcd'>;
-
-/** It responds, and has finished joining. */
-export function isMember(observed: Membership, name: string): boolean {
-  const facts = observed.machines[name]?.facts;
-  if (facts === undefined || isJoining(facts)) return false;
-  return hasJoinedBefore(facts) && findByName(observed.kube?.nodes, name) !== undefined;
-}
-
 /** The version in its API server's image. */
 export function apiVersionOf(layout: Layout): string | undefined {
   return splitImage(layout.components['kube-apiserver']?.image).tag || undefined;
-}
-
-/** A working node that cluster.yaml has as a control plane. */
-export function isWorkerToPromote(spec: ClusterSpec, observed: Membership, { name, role }: MachineSpec): boolean {
-  const { facts, node, member } = clusterView(spec, observed).machine(name);
-  const isPlain =
-    facts?.layout.apiServer === undefined && !facts?.hasEtcdData && !node?.roles.includes('control-plane');
-  return role === 'control-plane' && isMember(observed, name) && isPlain && member === undefined;
 }
 
 /** Machines that are empty, half joined, or workers to promote. A plan also has those that an earlier phase resets. */

@@ -1,6 +1,7 @@
 // The owner's static pods. What every control plane has, a new one gets, with the settings that it mounts.
 import { ownersEndpoint } from '../../cluster/failover/owners-endpoint.ts';
 import { isReady, podsOnNode } from '../../cluster/kube/pods.ts';
+import { isMember } from '../../cluster/kubeadm-joins.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
@@ -14,7 +15,6 @@ import { STATIC_PODS } from './differences.ts';
 import { forHost } from './for-host.ts';
 import { readFiles } from './host.ts';
 import { copyFiles, hostPathsOf } from './join-files.ts';
-import { isMember } from './machines.ts';
 import type { Join } from './run-join.ts';
 
 const BALANCER_POD = /kube-vip|haproxy|keepalived|nginx/;

@@ -1,5 +1,6 @@
 // A worker becomes a control plane in place. Nothing is drained or reset, so its pods keep their volumes.
 import { mergePatch } from '../../cluster/kube/resources.ts';
+import { isJoining } from '../../cluster/kubeadm-joins.ts';
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { MachineFacts } from '../../node/facts.ts';
@@ -9,7 +10,6 @@ import { renderScript } from '../../node/script.ts';
 import demoteScript from '../../node/scripts/kubeadm/demote.sh';
 import type { Toolbox } from '../toolbox.ts';
 import { runWithFiles } from './host.ts';
-import { isJoining } from './machines.ts';
 
 export const CONTROL_PLANE = 'node-role.kubernetes.io/control-plane';
 /** kubeadm sets it. MetalLB and cloud load balancers would leave the node out. */

@@ -1,5 +1,6 @@
 // A failed join leaves no etcd member, no Node and no keys, and a host that can try again.
 
+import { isJoining } from '../../cluster/kubeadm-joins.ts';
 import { describeQuorum } from '../../cluster/quorum.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
@@ -12,7 +13,7 @@ import { leaveEtcd, removeNode } from '../lifecycle/retire.ts';
 import { stopApi } from '../lifecycle/stop-api.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { lastWords } from './logs.ts';
-import { isJoining, type Model } from './machines.ts';
+import type { Model } from './machines.ts';
 import { demote, wasNode } from './promotion.ts';
 import { resetNode } from './reset-node.ts';
 import type { Join } from './run-join.ts';

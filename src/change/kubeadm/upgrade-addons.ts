@@ -2,6 +2,7 @@
 
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { jsonPatch } from '../../cluster/kube/resources.ts';
+import { isMember } from '../../cluster/kubeadm-joins.ts';
 import { requireApi } from '../../cluster/observe/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
@@ -13,7 +14,6 @@ import { readAddons } from './compare.ts';
 import { type Json, NAMESPACE, readKubeadmConfig } from './config.ts';
 import { splitImage } from './differences.ts';
 import { runKubeadm } from './host.ts';
-import { isMember } from './machines.ts';
 import { imageOf, readNode, render, replaceCoreDns } from './render.ts';
 import { hasApplyPhases } from './upgrade-without-phases.ts';
 

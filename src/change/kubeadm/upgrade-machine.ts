@@ -1,5 +1,6 @@
 // Upgrades one node with kubeadm, or rolls it back.
 
+import { isMember } from '../../cluster/kubeadm-joins.ts';
 import type { Observed } from '../../cluster/observe/observed.ts';
 import { clusterView } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
@@ -19,7 +20,7 @@ import { STAGED_KUBEADM } from './apt.ts';
 import { STATIC_PODS } from './differences.ts';
 import { awaitKubeadm, PATCHES_DIR, readFiles, runKubeadm } from './host.ts';
 import { lastWords } from './logs.ts';
-import { apiVersionOf, isMember, isUpgrading } from './machines.ts';
+import { apiVersionOf, isUpgrading } from './machines.ts';
 import { TOLERATED_CHECKS } from './run-join.ts';
 import { interruptedEtcd } from './upgrade-etcd.ts';
 import { installVersion, stageSoftware } from './upgrade-software.ts';

@@ -3,9 +3,10 @@
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import { CORDON_MARK, cordonNode, uncordonNode } from '../../cluster/kube/cordon.ts';
 import type { DrainOptions, DrainReport } from '../../cluster/kube/drain.ts';
+import { COMPONENT_LEASES } from '../../cluster/kube/elections.ts';
 import { patchNode } from '../../cluster/kube/nodes.ts';
 import { drainActionFor } from '../../cluster/kube/pods.ts';
-import { COMPONENT_LEASES, named, readNodes } from '../../cluster/kube/read.ts';
+import { named, readNodes } from '../../cluster/kube/read.ts';
 import type { ObservedNode } from '../../cluster/kube/types.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';

@@ -1,7 +1,7 @@
 // Stops all of a control plane except etcd, so that clients move away before its member is gone.
 
+import { COMPONENT_LEASES } from '../../cluster/kube/elections.ts';
 import { isShuttingDown } from '../../cluster/kube/probe.ts';
-import { COMPONENT_LEASES } from '../../cluster/kube/read.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { sleep, waitFor } from '../../core/wait.ts';

@@ -2,8 +2,7 @@
 import { readEtcd } from '../../cluster/etcd/etcdctl.ts';
 import { moveLeader, readMemberStatus } from '../../cluster/etcd/membership.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
-import { machineOfHolder } from '../../cluster/kube/elections.ts';
-import { COMPONENT_LEASES } from '../../cluster/kube/read.ts';
+import { COMPONENT_LEASES, machineOfHolder } from '../../cluster/kube/elections.ts';
 import { jsonPatch } from '../../cluster/kube/resources.ts';
 import { machineOfHost } from '../../cluster/observe/lease-holders.ts';
 import type { Context } from '../../core/context.ts';

@@ -6,8 +6,7 @@ import { abbreviateNames, firstLine } from '../../core/text.ts';
 import { shortenError } from '../../machines/last-error.ts';
 import { appliesIn, type OfPart } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import type { InspectionPart } from '../observe/inspect-cluster.ts';
-import type { Observation } from '../observe/observed.ts';
+import type { InspectionPart, Observation } from '../observe/observed.ts';
 
 export type ConditionId =
   | 'machines'

@@ -11,12 +11,13 @@ import { cronPeriodMs } from '../../spec/cron.ts';
 import { type ClusterSpec, controlPlanes, isNode } from '../../spec/types.ts';
 import { adviceFor } from '../advice.ts';
 import { listedAddonsRun } from '../charts/condition.ts';
-import { COMPONENT_LEASES } from '../kube/read.ts';
+import { COMPONENT_LEASES } from '../kube/elections.ts';
 import { nodesWithoutNetwork } from '../kube/without-network.ts';
 import { clusterBackups } from '../observe/backup-attempts.ts';
 import { clocksOf, MAX_CLOCK_SKEW_MS } from '../observe/clocks.ts';
 import { withRetry } from '../observe/job-retries.ts';
 import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
+import { staleLeases } from '../observe/lease-holders.ts';
 import type { Observation } from '../observe/observed.ts';
 import { ADDON_CONDITIONS } from './addon-checks.ts';
 import { dnsSpread, monitoringRunning, workloadsReady } from './addons.ts';
@@ -82,9 +83,6 @@ export const backupsRecent: Condition = {
     );
   },
 };
-
-/** Leases are renewed every 2 s and expire after 15 s (Kubernetes' defaults). */
-const LEASE_DURATION_MS = 15_000;
 
 const machinesAnswer: Condition = {
   id: 'machines',
@@ -196,17 +194,6 @@ const apiServersReady: Condition = {
     return expectNoProblems(problems, `${apiServers.length} of ${apiServers.length}`);
   },
 };
-
-/** Leases that the scheduler or the controller-manager does not renew, with the reason. */
-export function staleLeases({ kube, takenAtMs }: Observation): Readonly<Record<string, string>> {
-  const free = COMPONENT_LEASES.flatMap((name): [string, string][] => {
-    const lease = ifPresent(kube)?.leases[name];
-    if (!lease || lease.holder === '') return [[name, `no machine holds ${name}`]];
-    const ageMs = takenAtMs - lease.renewedMs;
-    return ageMs > LEASE_DURATION_MS ? [[name, `${name} was last renewed ${Math.round(ageMs / 1000)} s ago`]] : [];
-  });
-  return Object.fromEntries(free);
-}
 
 /** After its holder exits, a lease looks held until it expires, although there is no leader. */
 function abandonedLeases({ kube, machines }: Observation): Readonly<Record<string, string>> {

@@ -7,7 +7,7 @@ import type { ClusterSpec } from '../../spec/types.ts';
 import { caNotes } from '../company-ca/notes.ts';
 import { editNotes } from '../edits/notes.ts';
 import type { UnavailableApi } from '../kube/api-services.ts';
-import { COMPONENT_LEASES } from '../kube/read.ts';
+import { COMPONENT_LEASES } from '../kube/elections.ts';
 import { meshNotes } from '../mesh/notes.ts';
 import { onMachines } from '../next-step.ts';
 import { hostClockProblem } from '../observe/clocks.ts';

@@ -16,3 +16,6 @@ export function componentOfLease(name = ''): string | undefined {
 export function machineOfHolder(identity = ''): string {
   return identity.includes('_') ? identity.replace(/_.*/, '') : identity.replace(/-[a-z0-9]{10}$/, '');
 }
+
+/** The leases that kube-scheduler and kube-controller-manager elect their leaders with. */
+export const COMPONENT_LEASES = ['kube-controller-manager', 'kube-scheduler'] as const;

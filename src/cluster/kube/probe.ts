@@ -34,11 +34,6 @@ export function isShuttingDown(probe: ApiProbe): boolean {
   return probe.failedChecks?.join() === 'shutdown';
 }
 
-/** Without etcd's leader, /readyz fails its etcd checks, or waits for them longer than the probe does. */
-export function mayLackEtcd(probe: ApiProbe): boolean {
-  return probe.timedOut === true || (probe.failedChecks ?? []).some((name) => name.startsWith('etcd'));
-}
-
 /** Twice HAProxy's own check time-out leaves room for a busy machine; longer would hold up `status`. */
 const PROBE_TIMEOUT_MS = 2_000;
 /** Longer, because an SSH command has to start first. */

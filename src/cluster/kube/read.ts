@@ -18,8 +18,6 @@ import type { KubeState, ObservedKube, ObservedNode, ObservedStaticPod } from '.
 import { readWorkloads } from './workloads.ts';
 
 const ROLE_PREFIX = 'node-role.kubernetes.io/';
-/** The leases that kube-scheduler and kube-controller-manager elect their leaders with. */
-export const COMPONENT_LEASES = ['kube-controller-manager', 'kube-scheduler'] as const;
 
 /** Beside the observation and not in it, because Secrets are among the objects. */
 const addonsByDigests = new WeakMap<ObservedKube['addons'], readonly KubernetesObject[]>();

@@ -1,9 +1,9 @@
 // The writes that a cluster cannot do without, as the components send them.
 import { asKubelet, POD_TIMEOUT_MS } from './admission.ts';
 import { type KubeClient, unlessMissing } from './client.ts';
+import { COMPONENT_LEASES } from './elections.ts';
 import { RESOURCES } from './kinds.ts';
 import { lacksReadyReplicas, workloadKey } from './pod-trouble.ts';
-import { COMPONENT_LEASES } from './read.ts';
 import { collectionPath, mergePatch, objectPath } from './resources.ts';
 import type { ApiRequest } from './transport.ts';
 import type { KubeState } from './types.ts';

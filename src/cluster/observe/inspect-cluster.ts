@@ -36,7 +36,7 @@ import { withHardwareReports } from './disk-writes.ts';
 import { type KubeletFailure, probeKubelets } from './kubelets.ts';
 import { inspectNetwork, type ProbedConnection, withOpenKubeletPort } from './network.ts';
 import { type ObserveOptions, observe } from './observe.ts';
-import type { Observation, ObservedMachine } from './observed.ts';
+import type { InspectionPart, Observation, ObservedMachine } from './observed.ts';
 import type { InspectionProgress } from './progress.ts';
 import { probeServicesFromNodes, type ServiceAccess } from './service-access.ts';
 
@@ -72,8 +72,6 @@ export interface ClusterInspection {
   /** Why parts that were tried are absent. */
   readonly errors?: Readonly<Partial<Record<InspectionPart, string>>>;
 }
-
-export type InspectionPart = Exclude<keyof ClusterInspection, 'errors'>;
 
 export interface InspectOptions extends Pick<ObserveOptions, 'onMachine' | 'skipPins'> {
   /** Called when the machines, etcd and the API have been read, and the probes start. */

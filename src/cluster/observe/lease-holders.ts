@@ -2,6 +2,7 @@ import { ifPresent } from '../../core/reading.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
+import { COMPONENT_LEASES } from '../kube/elections.ts';
 import type { KubeState } from '../kube/types.ts';
 import type { Observation } from './observed.ts';
 
@@ -40,4 +41,18 @@ export function machineOfHost(spec: ClusterSpec, host: string, machines: Observa
     names.find((name) => name.split('.')[0] === host.toLowerCase().split('.')[0]) ??
     host
   );
+}
+
+/** Leases are renewed every 2 s and expire after 15 s (Kubernetes' defaults). */
+const LEASE_DURATION_MS = 15_000;
+
+/** Leases that the scheduler or the controller-manager does not renew, with the reason. */
+export function staleLeases({ kube, takenAtMs }: Observation): Readonly<Record<string, string>> {
+  const free = COMPONENT_LEASES.flatMap((name): [string, string][] => {
+    const lease = ifPresent(kube)?.leases[name];
+    if (!lease || lease.holder === '') return [[name, `no machine holds ${name}`]];
+    const ageMs = takenAtMs - lease.renewedMs;
+    return ageMs > LEASE_DURATION_MS ? [[name, `${name} was last renewed ${Math.round(ageMs / 1000)} s ago`]] : [];
+  });
+  return Object.fromEntries(free);
 }

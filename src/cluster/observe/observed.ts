@@ -14,7 +14,7 @@ import type { ObservedBgpPassword } from '../bgp/password.ts';
 import type { ChartFiles, InstalledCharts } from '../charts/observe.ts';
 import type { NamedCertificates } from '../company-ca/files.ts';
 import type { ObservedEtcd } from '../etcd/types.ts';
-import { mayLackEtcd } from '../kube/probe.ts';
+import type { ApiProbe } from '../kube/probe.ts';
 import type { EndpointProbe } from '../kube/probe-endpoint.ts';
 import type { ObservedApiServer, ObservedKube } from '../kube/types.ts';
 import type { MeshCaFile } from '../mesh/ca.ts';
@@ -148,3 +148,10 @@ export const EMPTY_OBSERVATION: Omit<Observed, 'etcd'> = {
   apiServers: [],
   vipHolders: [],
 };
+
+export type InspectionPart = Exclude<keyof ClusterInspection, 'errors'>;
+
+/** Without etcd's leader, /readyz fails its etcd checks, or waits for them longer than the probe does. */
+export function mayLackEtcd(probe: ApiProbe): boolean {
+  return probe.timedOut === true || (probe.failedChecks ?? []).some((name) => name.startsWith('etcd'));
+}

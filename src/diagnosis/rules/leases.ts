@@ -2,10 +2,9 @@
 
 import { explainsAll } from '../../cluster/health/explains.ts';
 import type { SituationRule } from '../../cluster/health/finding.ts';
-import { staleLeases } from '../../cluster/health/health.ts';
 import { kubectl } from '../../cluster/kube/admission-fix.ts';
 import { repairWith } from '../../cluster/next-step.ts';
-import { foreignHolder } from '../../cluster/observe/lease-holders.ts';
+import { foreignHolder, staleLeases } from '../../cluster/observe/lease-holders.ts';
 import { isPresent } from '../../core/reading.ts';
 
 /** A component that crashes, or whose RBAC permissions were removed. */

@@ -1,8 +1,8 @@
 // Which connections a change adds. Only those can make `up` refuse, and only in an intact cluster. Pure.
 import { isCurrent } from '../../change/endpoint/addresses.ts';
-import { isWorkerToPromote } from '../../change/kubeadm/machines.ts';
 import type { Connection } from '../../cluster/connections/required.ts';
 import { addressOfUrl } from '../../cluster/kube/api-users.ts';
+import { isWorkerToPromote } from '../../cluster/kubeadm-joins.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import { memoizeByObject } from '../../core/per-object.ts';
 import { ifPresent, isUnread } from '../../core/reading.ts';

@@ -1,10 +1,12 @@
 // A cluster under a company's CA: its files, plans, notes, rotations and backups.
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { archivedKeys } from '../../../src/backup/restore.ts';
 import { nextCas } from '../../../src/certificates/next-cas.ts';
 import { predictObserved } from '../../../src/certificates/rotation-files.ts';
 import { makePlan } from '../../../src/change/engine/plan.ts';
 import { checkCompanyCas, refuseNewNames } from '../../../src/change/phases/company-cas.ts';
+import { PHASES } from '../../../src/change/phases/index.ts';
 import { nodeBalancerSteps } from '../../../src/change/phases/node-balancers.ts';
 import { caNotes } from '../../../src/cluster/company-ca/notes.ts';
 import { NODE_TRUST_ANCHORS_PATH } from '../../../src/node/components/haproxy.ts';
@@ -52,7 +54,7 @@ afterAll(() => pki.remove());
 
 const factsOf = (observed: Seen, name = 'cp1') => observed.machines[name]?.facts ?? expect.fail(name);
 const namesIn = (pem = ''): readonly string[] => certificatesIn(pem).map((one) => inspectCertificate(one).commonName);
-const stepsOf = (spec: ClusterSpec, observed: Seen) => makePlan(spec, observed).flatMap(({ steps }) => steps);
+const stepsOf = (spec: ClusterSpec, observed: Seen) => makePlan(spec, observed, PHASES).flatMap(({ steps }) => steps);
 const rootCaFile = (observed: Seen) =>
   /--root-ca-file=([^"]+)/.exec(JSON.stringify(controllerManagerPod(first, factsOf(observed))))?.[1];
 const contentsOf = ({ material }: HealthyFleet): SharedContents => byPath(sharedFiles(material));

@@ -4,6 +4,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { completeStage, predictObserved, writeStage } from '../../../src/certificates/rotation-files.ts';
 import { makePlan } from '../../../src/change/engine/plan.ts';
 import { currentRotation } from '../../../src/change/files/rotation-state.ts';
+import { PHASES } from '../../../src/change/phases/index.ts';
 import { ENCRYPTION_CONFIG_PATH } from '../../../src/pki/names.ts';
 import {
   type RotationMaterial,
@@ -34,7 +35,7 @@ beforeAll(async () => {
 const state = (stage: RotationStage): RotationState => ({ kind: 'authorities', stage });
 const written = (stage: RotationStage, from = healthy) => predictObserved(spec, from, state(stage), material);
 const ids = (observed: Seen) =>
-  makePlan(spec, observed).flatMap(({ phase, steps }) => steps.map(({ id }) => `${phase.id} ${id}`));
+  makePlan(spec, observed, PHASES).flatMap(({ phase, steps }) => steps.map(({ id }) => `${phase.id} ${id}`));
 
 describe('the stage trust', () => {
   it('is written to every machine that shares the files, whole', () => {
@@ -58,7 +59,7 @@ describe('the stage trust', () => {
 
 describe('the stage reissue', () => {
   it('issues every certificate of the control planes anew', () => {
-    const steps = makePlan(spec, written('reissue')).flatMap((phase) => phase.steps);
+    const steps = makePlan(spec, written('reissue'), PHASES).flatMap((phase) => phase.steps);
     const issue = steps.find(({ id }) => id === 'cp1/certificates');
     for (const name of ['apiserver', 'etcd-peer', 'admin.conf', 'kubelet-client']) expect(issue?.title).toContain(name);
   });
@@ -68,14 +69,14 @@ describe('a rotation that was ended half-way', () => {
   it('is named by every other verb, with the command that goes on', () => {
     const whole = written('trust');
     const half: Seen = { ...whole, machines: { ...whole.machines, cp3: healthy.machines.cp3 ?? expect.fail() } };
-    expect(() => makePlan(spec, half)).toThrowError(
+    expect(() => makePlan(spec, half, PHASES)).toThrowError(
       expect.objectContaining({ code: 'ROTATION_UNFINISHED', hint: 'resume it: quorate certs rotate-ca' }),
     );
-    expect(() => makePlan(spec, written('trust', half))).not.toThrow();
+    expect(() => makePlan(spec, written('trust', half), PHASES)).not.toThrow();
   });
 
   it('is no reason to refuse anything once all machines agree', () => {
-    expect(() => makePlan(spec, written('trusted'))).not.toThrow();
+    expect(() => makePlan(spec, written('trusted'), PHASES)).not.toThrow();
   });
 
   it('gives a machine that joins what the others keep', () => {

@@ -1,4 +1,5 @@
 // Which runc a cluster gets if its file names none.
+
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { BundleOpener } from '../../../src/artifacts/bundle/open.ts';
 import { componentVersions, requiredArtifacts } from '../../../src/artifacts/catalog.ts';
@@ -7,6 +8,7 @@ import { pullArtifacts } from '../../../src/artifacts/pull.ts';
 import { type RuncOptions, withDefaultRunc } from '../../../src/change/default-runc.ts';
 import { makePlan } from '../../../src/change/engine/plan.ts';
 import { openFleet } from '../../../src/change/open-fleet.ts';
+import { PHASES } from '../../../src/change/phases/index.ts';
 import { createDrivers } from '../../../src/machines/drivers.ts';
 import { writeClusterRecord } from '../../../src/machines/local/records.ts';
 import type { MachineDriver } from '../../../src/machines/machine.ts';
@@ -78,7 +80,7 @@ describe.each([
     const seen = { ...(await healthyCluster(built)), hostPrepared: built === SPEC };
     const { spec, observed } = await open(seen, { drivers: () => preparedFor(built) });
     expect(spec).toEqual(built);
-    expect(makePlan(spec, observed)).toEqual([]);
+    expect(makePlan(spec, observed, PHASES)).toEqual([]);
   });
 
   it('gives it to a replaced machine', async () => {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '../../../src/change/engine/plan.ts';
+import { PHASES } from '../../../src/change/phases/index.ts';
 import { diagnoseConnectivity } from '../../../src/cluster/health/paths.ts';
 import { clocksOf, hostClockProblem } from '../../../src/cluster/observe/clocks.ts';
 import { waitFor } from '../../../src/core/wait.ts';
@@ -45,11 +46,11 @@ describe('clocks', () => {
   });
 
   it('stop a plan that issues certificates, and no other', () => {
-    expect(makePlan(spec, skewed(-7_200_000))).toEqual([]);
-    expect(() => makePlan({ ...spec, certSANs: ['new.test'] }, skewed(-7_200_000))).toThrow(
+    expect(makePlan(spec, skewed(-7_200_000), PHASES)).toEqual([]);
+    expect(() => makePlan({ ...spec, certSANs: ['new.test'] }, skewed(-7_200_000), PHASES)).toThrow(
       'cannot issue certificates',
     );
-    expect(makePlan({ ...spec, certSANs: ['new.test'] }, skewed(-60_000))).not.toEqual([]);
+    expect(makePlan({ ...spec, certSANs: ['new.test'] }, skewed(-60_000), PHASES)).not.toEqual([]);
   });
 });
 

@@ -1,6 +1,8 @@
 // Metrics of controller manager and scheduler at the machine's address, while both listen on 127.0.0.1.
+
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '../../../src/change/engine/plan.ts';
+import { PHASES } from '../../../src/change/phases/index.ts';
 import { SERIAL_LANE } from '../../../src/change/step.ts';
 import { controllerManagerMetrics, schedulerMetrics } from '../../../src/node/components/metrics-sockets.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
@@ -25,7 +27,7 @@ describe('metrics sockets', () => {
 
   it('start and go right after the static pods of a machine have changed', async () => {
     const idsOf = async (seen: ClusterSpec, wanted: ClusterSpec) =>
-      makePlan(wanted, await healthyCluster(seen))
+      makePlan(wanted, await healthyCluster(seen), PHASES)
         .flatMap(({ steps }) => steps)
         .filter(({ lane }) => lane === SERIAL_LANE)
         .map(({ id }) => id);

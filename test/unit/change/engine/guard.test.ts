@@ -3,6 +3,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { refuseImpossibleChanges } from '../../../../src/change/engine/guard.ts';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
+import { PHASES } from '../../../../src/change/phases/index.ts';
 import { wipeForeign } from '../../../../src/change/phases/wipe-foreign.ts';
 import type { ClusterSpec, MachineSpec } from '../../../../src/spec/types.ts';
 import { absentCluster, healthyCluster, type Seen } from '../../../helpers/observed.ts';
@@ -97,7 +98,7 @@ describe('what a running cluster cannot change', () => {
   it('is said of everything at once, and by the plan', () => {
     const change = { name: 'other', networking: { ...networking, podSubnet: '10.99.0.0/16' } };
     expect(refusal(change).message?.split('\n')).toHaveLength(3);
-    expect(() => makePlan({ ...spec, ...change }, healthy)).toThrowError(
+    expect(() => makePlan({ ...spec, ...change }, healthy, PHASES)).toThrowError(
       expect.objectContaining({ code: 'IMMUTABLE_CHANGE' }),
     );
   });

@@ -2,6 +2,7 @@
 
 import { beforeAll, describe, expect, it } from 'vitest';
 import { makePlan, planReport, skippedMachines } from '../../../../src/change/engine/plan.ts';
+import { PHASES } from '../../../../src/change/phases/index.ts';
 import type { Phase, Step } from '../../../../src/change/step.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec.ts';
@@ -66,7 +67,7 @@ describe('the plan of a cluster that is not there yet', () => {
   it('leaves out what only changes running clusters', () => {
     const { etcd: _etcd, kube: _kube, ...rest } = healthy;
     const machines = Object.fromEntries(spec.machines.map(({ name }) => [name, { name, state: 'absent' as const }]));
-    const ids = makePlan(spec, { ...rest, machines, apiServers: [] }).map(({ phase }) => phase.id);
+    const ids = makePlan(spec, { ...rest, machines, apiServers: [] }, PHASES).map(({ phase }) => phase.id);
     expect(ids).toEqual(['start-machines', 'prepare-machines', 'start-control-plane', 'form-cluster']);
   });
 });

@@ -1,8 +1,10 @@
 // Making a source unreadable never removes a refusal or a backup, and never blocks the repair.
+
 import { describe, expect, it } from 'vitest';
 import { knownRecord } from '../../../../src/change/engine/known-state.ts';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
 import { rollbackVersion } from '../../../../src/change/engine/version-change.ts';
+import { PHASES } from '../../../../src/change/phases/index.ts';
 import type { Observation, ObservedMachine } from '../../../../src/cluster/observe/observed.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import { unread } from '../../../../src/core/reading.ts';
@@ -107,7 +109,7 @@ function without(spec: ClusterSpec, seen: Seen, lost: readonly string[]): Observ
 
 function outcome(spec: ClusterSpec, observed: Observation): { refusal?: string; steps: readonly string[] } {
   try {
-    return { steps: makePlan(spec, observed).flatMap(({ steps }) => steps.map(({ id }) => id)) };
+    return { steps: makePlan(spec, observed, PHASES).flatMap(({ steps }) => steps.map(({ id }) => id)) };
   } catch (error) {
     if (error instanceof QuorateError) return { refusal: error.code, steps: [] };
     throw error;

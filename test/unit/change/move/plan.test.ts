@@ -5,6 +5,7 @@ import { planOf } from '../../../../src/change/change-cluster.ts';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
 import { holdsNodeAddress } from '../../../../src/change/move/pods.ts';
 import { moveWarnings } from '../../../../src/change/move/warnings.ts';
+import { PHASES } from '../../../../src/change/phases/index.ts';
 import { withObserved } from '../../../../src/change/step.ts';
 import { MOVE_PLAN, upPlan } from '../../../../src/change/up-plan.ts';
 import { changedAddressHint } from '../../../../src/cluster/health/address.ts';
@@ -94,7 +95,7 @@ it.each([certificatePath('etcd/peer'), KUBELET_CLIENT_LINK.path])("another machi
     certificates: { ...factsOf(healthy, 'cp2').certificates, [path]: copied },
   });
   expect(findMove(old, observed)).toBeUndefined();
-  expect(makePlan(old, observed).flatMap((one) => one.steps)).toMatchObject([{ id: 'cp2/certificates' }]);
+  expect(makePlan(old, observed, PHASES).flatMap((one) => one.steps)).toMatchObject([{ id: 'cp2/certificates' }]);
 });
 
 describe('all hosts are in another subnet', () => {
@@ -124,7 +125,7 @@ describe('all hosts are in another subnet', () => {
   });
 
   it('other commands point to up', () => {
-    expect(() => makePlan(away, observed)).toThrow(refusal('IMMUTABLE_CHANGE', 'address of cp1', 'quorate up'));
+    expect(() => makePlan(away, observed, PHASES)).toThrow(refusal('IMMUTABLE_CHANGE', 'address of cp1', 'quorate up'));
   });
 
   it('a missing host is refused, and the hint works', () => {
@@ -191,7 +192,7 @@ describe('after an interruption', async () => {
   });
 
   it('other changes wait', () => {
-    expect(() => makePlan(away, observed)).toThrow(refusal('MACHINE_UNFIT', 'unfinished', 'quorate up'));
+    expect(() => makePlan(away, observed, PHASES)).toThrow(refusal('MACHINE_UNFIT', 'unfinished', 'quorate up'));
   });
 });
 
@@ -219,7 +220,9 @@ describe('two hosts have swapped their addresses', () => {
   it('every change is refused, and works once cluster.yaml agrees', () => {
     const spec = edited(old, { cp3: '10.88.0.21', w1: '10.88.0.13' });
     const observed = withFacts(withFacts(healthy, 'cp3', factsOf(at(spec), 'w1')), 'w1', factsOf(at(spec), 'cp3'));
-    expect(() => makePlan(old, observed)).toThrow(refusal('FOREIGN_MACHINE', 'is w1, not cp3', '10.88.0.13 for w1'));
+    expect(() => makePlan(old, observed, PHASES)).toThrow(
+      refusal('FOREIGN_MACHINE', 'is w1, not cp3', '10.88.0.13 for w1'),
+    );
     expect(advice(old, observed).join()).not.toContain('replace');
     expect(machinesWith('start', spec, at(spec))).toEqual(['cp3', 'w1']);
   });

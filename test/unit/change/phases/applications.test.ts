@@ -2,6 +2,7 @@
 
 import { beforeAll, expect, it } from 'vitest';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
+import { PHASES } from '../../../../src/change/phases/index.ts';
 import { retireObjectSteps } from '../../../../src/change/steps/cluster-objects.ts';
 import { unpinSteps } from '../../../../src/change/steps/images.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
@@ -18,7 +19,7 @@ beforeAll(async () => {
   [without, withAll] = await Promise.all([healthyCluster(plain), healthyCluster(on)]);
 });
 
-const steps = (spec: ClusterSpec, observed: Seen) => makePlan(spec, observed).flatMap((phase) => phase.steps);
+const steps = (spec: ClusterSpec, observed: Seen) => makePlan(spec, observed, PHASES).flatMap((phase) => phase.steps);
 const deleted = (spec: ClusterSpec) => retireObjectSteps(spec, withAll)[0]?.title ?? '';
 
 it('a cluster that has them needs no step', () => {

@@ -5,6 +5,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { refuseCordoned } from '../../../../src/change/engine/gate.ts';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
 import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
+import { PHASES } from '../../../../src/change/phases/index.ts';
 import { prepareMachines } from '../../../../src/change/phases/prepare-machines.ts';
 import { rollWorkers } from '../../../../src/change/phases/roll-workers.ts';
 import { CORDON_MARK } from '../../../../src/cluster/kube/cordon.ts';
@@ -40,7 +41,7 @@ const withRecord = (observed: Seen, of: ClusterSpec): Seen => ({
 
 describe('a change while a control plane is cordoned', () => {
   const refusal = (observed: Seen) => {
-    const steps = makePlan(spec, observed).flatMap((phase) => phase.steps);
+    const steps = makePlan(spec, observed, PHASES).flatMap((phase) => phase.steps);
     try {
       refuseCordoned(spec, observed, steps);
       return undefined;

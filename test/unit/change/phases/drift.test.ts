@@ -1,8 +1,10 @@
 // What `plan` makes of a machine that differs from what `up` has set.
+
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
 import { diffFileGroup } from '../../../../src/change/files/managed-files.ts';
 import { fileGroupInput, fileGroupOf } from '../../../../src/change/files/node-groups.ts';
+import { PHASES } from '../../../../src/change/phases/index.ts';
 import { overridingDropIns } from '../../../../src/cluster/health/drop-ins.ts';
 import { kubelet } from '../../../../src/node/components/kubelet.ts';
 import type { FileState, MachineFacts } from '../../../../src/node/facts.ts';
@@ -21,7 +23,7 @@ async function observedWith(name: string, change: Change): Promise<Seen> {
 }
 
 async function planned(name: string, change: Change): Promise<readonly string[]> {
-  const steps = makePlan(spec, await observedWith(name, change)).flatMap((phase) => phase.steps);
+  const steps = makePlan(spec, await observedWith(name, change), PHASES).flatMap((phase) => phase.steps);
   return steps.map(({ title, why, details = [] }) => [title, why, ...details].join('; '));
 }
 

@@ -2,6 +2,7 @@
 
 import { beforeAll, describe, expect, it } from 'vitest';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
+import { PHASES } from '../../../../src/change/phases/index.ts';
 import { addonKey } from '../../../../src/cluster/kube/addons.ts';
 import { alertmanagerSecret } from '../../../../src/node/monitoring/alertmanager.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
@@ -17,7 +18,7 @@ beforeAll(async () => {
 });
 
 const steps = (spec: ClusterSpec, observed: Seen) =>
-  makePlan(spec, observed).flatMap((phase) => phase.steps.map((step) => ({ ...step, phase: phase.phase.id })));
+  makePlan(spec, observed, PHASES).flatMap((phase) => phase.steps.map((step) => ({ ...step, phase: phase.phase.id })));
 const ids = (spec: ClusterSpec, observed: Seen) => steps(spec, observed).map(({ id }) => id);
 
 describe('monitoring', () => {

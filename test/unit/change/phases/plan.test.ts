@@ -1,6 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { explainPlan, makePlan, planReport, skippedMachines } from '../../../../src/change/engine/plan.ts';
 import { writtenCopyPath } from '../../../../src/change/files/written.ts';
+import { PHASES } from '../../../../src/change/phases/index.ts';
 import { renderPlan } from '../../../../src/cli/screens/plan-screen.ts';
 import type { ObservedMachine } from '../../../../src/cluster/observe/observed.ts';
 import { type Context, silentContext } from '../../../../src/core/context.ts';
@@ -38,12 +39,12 @@ function withoutStatus(name: string) {
   return { alarms: [], members };
 }
 
-const steps = (observed: Seen) => makePlan(spec, observed).flatMap((phase) => phase.steps);
+const steps = (observed: Seen) => makePlan(spec, observed, PHASES).flatMap((phase) => phase.steps);
 
 describe('the plan', () => {
   it('is readable for a new cluster', async () => {
     const observed = absentCluster(spec);
-    const text = renderPlan(planReport(spec, observed, makePlan(spec, observed)), PLAIN_THEME);
+    const text = renderPlan(planReport(spec, observed, makePlan(spec, observed, PHASES)), PLAIN_THEME);
     await expect(`${text}\n`).toMatchFileSnapshot('../../../golden/plan/new-cluster.txt');
   });
 
@@ -73,7 +74,7 @@ describe('the plan', () => {
     const text: Readonly<Record<string, string>> = { [path]: '--v=4\n', [writtenCopyPath(path)]: '--v=2\n' };
     const machine = () => ({ readFile: async (_ctx: Context, file: string) => Buffer.from(text[file] ?? '') });
     const fleet = { spec, machine, leaving: [] } as unknown as Fleet;
-    const planned = await explainPlan(silentContext(), fleet, makePlan(spec, observed));
+    const planned = await explainPlan(silentContext(), fleet, makePlan(spec, observed, PHASES));
     const report = planReport(spec, observed, planned);
     expect(report.phases.flatMap((phase) => phase.steps)).toMatchObject([{ id: 'cp2/roll', reverts: [path] }]);
     expect(renderPlan(report, PLAIN_THEME)).toContain(

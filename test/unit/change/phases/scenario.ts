@@ -2,6 +2,7 @@
 
 import { expect } from 'vitest';
 import { makePlan, type PlanStep, planReport } from '../../../../src/change/engine/plan.ts';
+import { PHASES } from '../../../../src/change/phases/index.ts';
 import { renderPlan } from '../../../../src/cli/screens/plan-screen.ts';
 import type { ObservedMember } from '../../../../src/cluster/etcd/types.ts';
 import type { ObservedNode } from '../../../../src/cluster/kube/types.ts';
@@ -73,7 +74,7 @@ export function ledBy(observed: Seen, name: string): Seen {
 
 /** The steps of the plan as data, each with its phase. */
 export function planned(spec: ClusterSpec, observed: Seen): (PlanStep & { readonly phase: string })[] {
-  const report = planReport(spec, observed, makePlan(spec, observed));
+  const report = planReport(spec, observed, makePlan(spec, observed, PHASES));
   return report.phases.flatMap(({ id, steps }) => steps.map((step) => ({ ...step, phase: id })));
 }
 
@@ -84,5 +85,5 @@ export function outline(spec: ClusterSpec, observed: Seen): string[] {
 
 /** The plan as people read it. */
 export function screen(spec: ClusterSpec, observed: Seen): string {
-  return `${renderPlan(planReport(spec, observed, makePlan(spec, observed)), PLAIN_THEME)}\n`;
+  return `${renderPlan(planReport(spec, observed, makePlan(spec, observed, PHASES)), PLAIN_THEME)}\n`;
 }

@@ -1,7 +1,9 @@
 // What a new cluster starts first.
+
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
 import { writtenCopyPath } from '../../../../src/change/files/written.ts';
+import { PHASES } from '../../../../src/change/phases/index.ts';
 import { objectSteps } from '../../../../src/change/steps/cluster-objects.ts';
 import { dnsWaitOf } from '../../../../src/change/steps/dns-first.ts';
 import type { KubeClient } from '../../../../src/cluster/kube/client.ts';
@@ -20,7 +22,7 @@ skipPauses(10);
 const ctx = silentContext();
 const spec = makeSpec();
 const healthy = await healthyCluster(spec);
-const stepsOf = (observed: Seen) => makePlan(spec, observed).flatMap(({ steps }) => steps);
+const stepsOf = (observed: Seen) => makePlan(spec, observed, PHASES).flatMap(({ steps }) => steps);
 
 describe('controller manager and scheduler', () => {
   const manifests = ['kube-controller-manager', 'kube-scheduler'].map((name) => `${MANIFESTS_DIR}/${name}.yaml`);

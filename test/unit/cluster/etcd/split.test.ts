@@ -2,6 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
+import { PHASES } from '../../../../src/change/phases/index.ts';
 import { chosenSide } from '../../../../src/change/recovery/recover-split.ts';
 import { findSplitSides, splitSides } from '../../../../src/cluster/etcd/split.ts';
 import type { SplitSide } from '../../../../src/cluster/etcd/types.ts';
@@ -57,7 +58,7 @@ describe('etcd counts as started over', () => {
   it('if the cluster has served, and none of its objects is left', () => {
     const empty = { ...healthy, kube: { ...kube, record: undefined, addons: {} } };
     expect(advice(empty)).toEqual([['etcd-split', 'quorate recover split --discard cp1,cp2,cp3']]);
-    expect(() => makePlan(spec, empty)).toThrow('etcd has started over');
+    expect(() => makePlan(spec, empty, PHASES)).toThrow('etcd has started over');
   });
 
   it('except when only the cluster record was deleted', () => {
@@ -67,7 +68,9 @@ describe('etcd counts as started over', () => {
 
 describe('in a split cluster', () => {
   it('no plan is made', () => {
-    expect(() => makePlan(spec, splitInto(REFOUNDED, REAL))).toThrow(expect.objectContaining({ code: 'ETCD_SPLIT' }));
+    expect(() => makePlan(spec, splitInto(REFOUNDED, REAL), PHASES)).toThrow(
+      expect.objectContaining({ code: 'ETCD_SPLIT' }),
+    );
   });
 
   it('recover gives up the side that started without data, and nothing else', () => {
