@@ -8,7 +8,7 @@ import { parseIPv4 } from '../spec/cidr.ts';
 import { hasLevel } from '../spec/owners.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { endpointOf, planeAt, planesOf } from './cluster-file.ts';
-import { type Finding, fault, note } from './finding.ts';
+import { type AdoptionFinding, fault, note } from './finding.ts';
 import type { Survey } from './surveyed.ts';
 
 /** As with kubespray: each worker has a load balancer of its own, and nothing uses the endpoint after a join. */
@@ -19,7 +19,7 @@ function balancesOnEachNode({ machines, api }: Survey): boolean {
 }
 
 /** quorate moves clients only at level manage. */
-export function* addressFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
+export function* addressFindings(survey: Survey, spec: ClusterSpec): Iterable<AdoptionFinding> {
   const level = hasLevel(spec, 'manage') ? '' : 'set spec.adopted.level to manage; then ';
   const endpoint = endpointOf(survey);
   const single = endpoint && planeAt(survey, endpoint);
@@ -45,7 +45,7 @@ export function* addressFindings(survey: Survey, spec: ClusterSpec): Iterable<Fi
 }
 
 /** A conversion that was begun by hand. A control plane's kubelet is meant to use its own API server. */
-function* staleFindings(survey: Survey, endpoint: string, isLocal: boolean, next: string): Iterable<Finding> {
+function* staleFindings(survey: Survey, endpoint: string, isLocal: boolean, next: string): Iterable<AdoptionFinding> {
   const instead = (host: string) =>
     `${host}, the address of ${planeAt(survey, { host })}, not the endpoint ${endpoint}`;
   const cluster = survey.api && indexCluster(survey.api.recording);
@@ -66,7 +66,7 @@ function* staleFindings(survey: Survey, endpoint: string, isLocal: boolean, next
 }
 
 /** A kubelet starts no static pod while its first request hangs, as it does on an API server without a quorum. */
-function* bootFindings(survey: Survey): Iterable<Finding> {
+function* bootFindings(survey: Survey): Iterable<AdoptionFinding> {
   const planes = planesOf(survey);
   const balanced = planes.filter(({ facts }) =>
     hostsIn(facts?.layout.node?.server).some((host) => !isLoopback(host) && planeAt(survey, { host }) === undefined),
@@ -81,7 +81,7 @@ function* bootFindings(survey: Survey): Iterable<Finding> {
 }
 
 /** Reported before there is an endpoint too: they are the clients that a conversion forgets. */
-function* podFindings(survey: Survey, endpoint: string | undefined): Iterable<Finding> {
+function* podFindings(survey: Survey, endpoint: string | undefined): Iterable<AdoptionFinding> {
   const clients = survey.api ? clientsOf(indexCluster(survey.api.recording)) : [];
   for (const { kind, subject, host, source } of clients) {
     const plane = planeAt(survey, { host });
@@ -93,7 +93,7 @@ function* podFindings(survey: Survey, endpoint: string | undefined): Iterable<Fi
   }
 }
 
-function* dnsFindings({ api }: Survey): Iterable<Finding> {
+function* dnsFindings({ api }: Survey): Iterable<AdoptionFinding> {
   if (api === undefined || api.nodes.length < 2) return;
   const pods = indexCluster(api.recording)
     .groups.filter(isDns)

@@ -9,21 +9,21 @@ import type { Context } from '../core/context.ts';
 import { ifPresent, isPresent } from '../core/reading.ts';
 import { judge } from '../diagnosis/judge.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { blocker, type Finding, fault } from './finding.ts';
+import { type AdoptionFinding, blocker, fault } from './finding.ts';
 
 /** Changes nothing. Throws only ABORTED. */
 export async function diagnosisFindings(
   ctx: Context,
   spec: ClusterSpec,
   options: DriverOptions,
-): Promise<readonly Finding[]> {
+): Promise<readonly AdoptionFinding[]> {
   const fleet = openFleet(ctx, spec, options);
   const seen = await observe(ctx, fleet, { skipPins: true });
   const observed = await inspectCluster(ctx, fleet, seen, ['workloads', 'paths', 'network', 'kubelets']);
   return findingsOfDiagnosis(spec, observed);
 }
 
-export function findingsOfDiagnosis(spec: ClusterSpec, observed: Observation): readonly Finding[] {
+export function findingsOfDiagnosis(spec: ClusterSpec, observed: Observation): readonly AdoptionFinding[] {
   // A host whose etcd is a service may have no etcdctl yet. The API shows that etcd works.
   if (!isPresent(observed.etcd) && hasReadApi(observed)) return [];
   // The survey names the machines that cannot be used. What `up` repairs comes with the adoption.

@@ -1,7 +1,7 @@
 // One thing that is in the way of an adoption.
 import type { CheckState } from '../core/check.ts';
 
-export interface Finding {
+export interface AdoptionFinding {
   /** For scripts. */
   readonly id: string;
   /** blocker: stops the adoption. fault: stops a command later, or hurts when a machine fails. note: neither. */
@@ -16,7 +16,7 @@ const SEVERITIES = { failed: 'blocker', unknown: 'fault', warning: 'fault', ok: 
 
 const finding =
   (state: Exclude<CheckState, 'not-applicable'>) =>
-  (id: string, text: string, next: string): Finding => ({
+  (id: string, text: string, next: string): AdoptionFinding => ({
     id,
     severity: SEVERITIES[state],
     ...(state === 'unknown' ? { unchecked: true } : {}),

@@ -19,12 +19,12 @@ import type { ClusterSpec } from '../spec/types.ts';
 import { isOlder } from '../spec/versions.ts';
 import { addressFindings } from './address-findings.ts';
 import { endpointOf, planesOf, toolOf } from './cluster-file.ts';
-import { blocker, type Finding, fault, note, unknown } from './finding.ts';
+import { type AdoptionFinding, blocker, fault, note, unknown } from './finding.ts';
 import { loginHint } from './hosts.ts';
 import { caKeyPathOf } from './survey.ts';
 import type { Survey, SurveyedMachine } from './surveyed.ts';
 
-export type Finder = (survey: Survey, spec: ClusterSpec) => Iterable<Finding>;
+export type Finder = (survey: Survey, spec: ClusterSpec) => Iterable<AdoptionFinding>;
 
 /** The Node, the etcd member and the host disagree on who a machine is. */
 const DISPUTED = 'identity-disputed';
@@ -36,7 +36,7 @@ function reached(machines: readonly SurveyedMachine[]): readonly (SurveyedMachin
   return machines.flatMap((machine) => (machine.facts ? [{ ...machine, facts: machine.facts }] : []));
 }
 
-function* accessFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
+function* accessFindings(survey: Survey, spec: ClusterSpec): Iterable<AdoptionFinding> {
   const seen = survey.machines.map(({ name, facts }) => ({ name, state: 'running' as const, facts }));
   const judged = withOwnFacts({ spec, wipeForeign: [] }, seen);
   for (const [index, { name, error, node }] of survey.machines.entries()) {
@@ -72,7 +72,7 @@ function* accessFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
     );
 }
 
-function* apiFindings(survey: Survey): Iterable<Finding> {
+function* apiFindings(survey: Survey): Iterable<AdoptionFinding> {
   const { api, apiProblem, kubeconfigProblem, unreachableServer } = survey;
   if (api === undefined) {
     const text = `the API cannot be read, so the file lacks every node that --host does not name: ${apiProblem}`;
@@ -104,7 +104,7 @@ function* apiFindings(survey: Survey): Iterable<Finding> {
   }
 }
 
-function* versionFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
+function* versionFindings(survey: Survey, spec: ClusterSpec): Iterable<AdoptionFinding> {
   const { version, takenAtMs } = survey;
   const ended = endOfLifeDate(version, isoDate(new Date(takenAtMs)));
   if (whyUnsupported(version, true) !== undefined) {
@@ -131,7 +131,7 @@ function* versionFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> 
 }
 
 /** `up` upgrades an older kubelet, and leaves a newer one alone. */
-function* skewFindings({ api, version }: Survey, spec: ClusterSpec): Iterable<Finding> {
+function* skewFindings({ api, version }: Survey, spec: ClusterSpec): Iterable<AdoptionFinding> {
   const nodes = (api?.nodes ?? []).map(({ name, version: has }) => ({ name: `${name} (${has})`, has }));
   const older = nodes.filter(({ has }) => isOlder(has, version));
   const newer = nodes.filter(({ has }) => isOlder(version, has));
@@ -145,7 +145,7 @@ function* skewFindings({ api, version }: Survey, spec: ClusterSpec): Iterable<Fi
   }
 }
 
-function* certificateFindings({ machines, takenAtMs }: Survey): Iterable<Finding> {
+function* certificateFindings({ machines, takenAtMs }: Survey): Iterable<AdoptionFinding> {
   for (const { name, role, facts } of reached(machines)) {
     const due = daysLeftByPath(facts.certificates, takenAtMs)
       // A kubelet renews its own certificates in time. The diagnosis names those that have expired.
@@ -160,7 +160,7 @@ function* certificateFindings({ machines, takenAtMs }: Survey): Iterable<Finding
   }
 }
 
-function* keyFindings(survey: Survey): Iterable<Finding> {
+function* keyFindings(survey: Survey): Iterable<AdoptionFinding> {
   const planes = reached(planesOf(survey)).filter(({ facts }) => facts.layout.apiServer !== undefined);
   const keyless = planes.filter(({ hasCaKey }) => hasCaKey === false);
   if (keyless[0] !== undefined) {
@@ -182,7 +182,7 @@ function* keyFindings(survey: Survey): Iterable<Finding> {
   }
 }
 
-function* manifestFindings({ machines }: Survey): Iterable<Finding> {
+function* manifestFindings({ machines }: Survey): Iterable<AdoptionFinding> {
   for (const { name, facts } of reached(machines)) {
     for (const path of facts.layout.strayManifests) {
       const text = `the kubelet on ${name} reads ${path} as a manifest, and a copy can win over the real file`;
@@ -198,7 +198,7 @@ function hostOf({ machines }: Survey, member: ObservedMember): SurveyedMachine |
   );
 }
 
-function* memberFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
+function* memberFindings(survey: Survey, spec: ClusterSpec): Iterable<AdoptionFinding> {
   const { members } = survey;
   const grow =
     toolOf(survey) && !hasLevel(spec, 'manage')
@@ -236,7 +236,7 @@ function* memberFindings(survey: Survey, spec: ClusterSpec): Iterable<Finding> {
 }
 
 /** The diagnosis has those that are down, and learners. */
-function* oddMembers(survey: Survey, spec: ClusterSpec, voting: readonly ObservedMember[]): Iterable<Finding> {
+function* oddMembers(survey: Survey, spec: ClusterSpec, voting: readonly ObservedMember[]): Iterable<AdoptionFinding> {
   const { members = [], machines } = survey;
   const update = 'etcdctl member update, and the same address in its manifest';
   const lacking = planesOf(survey).filter((plane) => !members.some((member) => hostOf(survey, member) === plane));
@@ -278,10 +278,14 @@ const FINDERS: readonly Finder[] = [
   versionFindings,
 ];
 
-const ORDER: readonly Finding['severity'][] = ['blocker', 'fault', 'note'];
+const ORDER: readonly AdoptionFinding['severity'][] = ['blocker', 'fault', 'note'];
 
 /** The most serious first. */
-export function findingsOf(survey: Survey, spec: ClusterSpec, more: readonly Finding[] = []): readonly Finding[] {
+export function findingsOf(
+  survey: Survey,
+  spec: ClusterSpec,
+  more: readonly AdoptionFinding[] = [],
+): readonly AdoptionFinding[] {
   const found = [...more, ...FINDERS.flatMap((find) => [...find(survey, spec)])];
   const dispute = found.find(({ id }) => id === DISPUTED);
   const all = found.map((one) => (dispute && REMOVES.test(one.next) ? { ...one, next: dispute.next } : one));

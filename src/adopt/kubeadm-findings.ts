@@ -13,7 +13,7 @@ import { firstLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/wait.ts';
 import { hasLevel } from '../spec/owners.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { type Finding, fault, unknown } from './finding.ts';
+import { type AdoptionFinding, fault, unknown } from './finding.ts';
 import { caKeyPathOf } from './survey.ts';
 import type { Survey } from './surveyed.ts';
 
@@ -25,7 +25,7 @@ export async function kubeadmFindings(
   survey: Survey,
   spec: ClusterSpec,
   options: DriverOptions,
-): Promise<readonly Finding[]> {
+): Promise<readonly AdoptionFinding[]> {
   if (!hasLevel(spec, 'manage') || survey.api?.kubeadm === undefined) return [];
   try {
     const fleet = openFleet(ctx, spec, options);
@@ -39,7 +39,10 @@ export async function kubeadmFindings(
   }
 }
 
-export function comparisonFindings({ machines }: Survey, { differences, obstacles }: Comparison): readonly Finding[] {
+export function comparisonFindings(
+  { machines }: Survey,
+  { differences, obstacles }: Comparison,
+): readonly AdoptionFinding[] {
   // These have findings of their own.
   const paths = machines.flatMap(({ facts }) => (facts ? [caKeyPathOf(facts), ...facts.layout.strayManifests] : []));
   const others = obstacles.filter(({ path }) => path === undefined || !paths.includes(path));

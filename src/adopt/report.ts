@@ -6,7 +6,7 @@ import { abbreviateNames } from '../core/text.ts';
 import { adoptionLevelOf, isOurs } from '../spec/owners.ts';
 import type { AdoptionLevel, ClusterSpec, Role } from '../spec/types.ts';
 import { endpointOf } from './cluster-file.ts';
-import type { Finding } from './finding.ts';
+import type { AdoptionFinding } from './finding.ts';
 import { findingsOf } from './findings.ts';
 import type { Survey } from './surveyed.ts';
 
@@ -27,7 +27,7 @@ export interface AdoptionReport {
   readonly machines: readonly { name: string; role: Role; address: string; reached: boolean }[];
   readonly abilities: readonly Ability[];
   readonly leftAlone: readonly string[];
-  readonly findings: readonly Finding[];
+  readonly findings: readonly AdoptionFinding[];
 }
 
 const KUBEADM_FAULTS = [
@@ -60,7 +60,11 @@ const ABILITIES: readonly (readonly [string, string, readonly string[]])[] = [
   ],
 ];
 
-export function adoptionReport(survey: Survey, spec: ClusterSpec, more: readonly Finding[] = []): AdoptionReport {
+export function adoptionReport(
+  survey: Survey,
+  spec: ClusterSpec,
+  more: readonly AdoptionFinding[] = [],
+): AdoptionReport {
   const findings = findingsOf(survey, spec, more);
   const level = adoptionLevelOf(spec);
   const present = [...findings.map(({ id }) => id), ...(level === 'manage' ? [] : ['level'])];

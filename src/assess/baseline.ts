@@ -58,15 +58,15 @@ const WHEN: Readonly<Record<string, string>> = {
 /** What stops with a node also stops with its zone, and in its drain. */
 const IMPLIED: Readonly<Record<string, readonly string[]>> = { node: ['zone', 'drain'] };
 
-interface Finding {
+interface BaselineFinding {
   readonly words: string;
   /** The keys of findings that are no worse. */
   readonly covers: readonly string[];
   readonly isUnknown?: boolean;
 }
 
-function findingsIn({ scenarios, risks, unknowns }: Baseline): Map<string, Finding> {
-  const all = new Map<string, Finding>();
+function findingsIn({ scenarios, risks, unknowns }: Baseline): Map<string, BaselineFinding> {
+  const all = new Map<string, BaselineFinding>();
   for (const { kind, impacts } of scenarios) {
     for (const one of impacts.filter((each) => each.accepted === undefined)) {
       const levels = ['may stop', 'stops', 'stays down'];
@@ -121,10 +121,11 @@ function comparable(now: Baseline, { revision = 0, applications = [], unknowns }
 
 export function compare(now: Baseline, before: Baseline): Comparison {
   const [every, present, former] = [findingsIn(now), findingsIn(comparable(now, before)), findingsIn(before)];
-  const covered = (all: ReadonlyMap<string, Finding>) => new Set([...all.values()].flatMap(({ covers }) => covers));
+  const covered = (all: ReadonlyMap<string, BaselineFinding>) =>
+    new Set([...all.values()].flatMap(({ covers }) => covers));
   const [known, remaining] = [covered(former), covered(every)];
   const fresh = [...present].flatMap(([key, finding]) => (known.has(key) ? [] : finding));
-  const isCertain = ({ isUnknown }: Finding) => !isUnknown;
+  const isCertain = ({ isUnknown }: BaselineFinding) => !isUnknown;
   const added = fresh.filter(isCertain).map(({ words }) => words);
   return {
     added,

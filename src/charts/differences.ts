@@ -5,13 +5,13 @@ import { formatPath, type SpecPath } from '../spec/problem.ts';
 import { isMap } from '../spec/values.ts';
 import { droppedFrom, keptOf, keyOf, refOf } from './objects.ts';
 
-interface Difference {
+interface ValueDifference {
   readonly path: SpecPath;
   readonly before: unknown;
   readonly after: unknown;
 }
 
-function differences(before: unknown, after: unknown, path: SpecPath = []): readonly Difference[] {
+function differences(before: unknown, after: unknown, path: SpecPath = []): readonly ValueDifference[] {
   if (Array.isArray(before) && Array.isArray(after)) {
     const longer = before.length > after.length ? before : after;
     return longer.flatMap((_item, index) => differences(before[index], after[index], [...path, index]));
@@ -22,7 +22,7 @@ function differences(before: unknown, after: unknown, path: SpecPath = []): read
   return JSON.stringify(before) === JSON.stringify(after) ? [] : [{ path, before, after }];
 }
 
-function signOf({ before, after }: Pick<Difference, 'before' | 'after'>): string {
+function signOf({ before, after }: Pick<ValueDifference, 'before' | 'after'>): string {
   return before === undefined ? '+' : after === undefined ? '-' : '~';
 }
 
@@ -33,7 +33,7 @@ export function valueLines(before: object, after: object): readonly string[] {
 /** Fields of Kubernetes' own kinds whose values people look for in a plan, and that hold no secret. */
 const SHOWN = /^spec\.(replicas|type|ports\[\d+\]\.\w+|.*[cC]ontainers\[\d+\]\.(image|resources\.\w+\.\w+))$/;
 
-function fieldLine({ apiVersion }: KubeObject, difference: Difference): string {
+function fieldLine({ apiVersion }: KubeObject, difference: ValueDifference): string {
   const path = formatPath(difference.path);
   const values = [difference.before, difference.after].filter((value) => value !== undefined);
   const isShown =

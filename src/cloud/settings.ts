@@ -7,7 +7,7 @@ import { type Fields, isMap, ownValue } from '../spec/values.ts';
 /** Who wins where both have changed a setting, or where the file has no record. */
 export type Side = 'file' | 'terraform';
 
-export interface Difference {
+export interface SettingDifference {
   /** Machines are keyed by name: spec, machines, cp1, labels. */
   readonly path: readonly string[];
   /** Undefined: that side does not have the setting. */
@@ -15,13 +15,13 @@ export interface Difference {
   readonly terraform: unknown;
 }
 
-export interface OpenDifference extends Difference {
+export interface OpenDifference extends SettingDifference {
   /** Why no import writes it. Absent: the user can choose a side. */
   readonly manual?: string;
 }
 
 export interface SettingsMerge {
-  readonly carried: readonly Difference[];
+  readonly carried: readonly SettingDifference[];
   /** Not written. Each is found again until the file has Terraform's value, or the user has chosen a side. */
   readonly open: readonly OpenDifference[];
   /** The next record. */
@@ -61,7 +61,7 @@ export function mergeSettings(
   moduleYaml: string,
   { prefer, added = [] }: MergeOptions = {},
 ): SettingsMerge {
-  const carried: Difference[] = [];
+  const carried: SettingDifference[] = [];
   const open: OpenDifference[] = [];
   /** Returns the next record of `path`. */
   const visit = (path: readonly string[], last: unknown, file: unknown, terraform: unknown): unknown => {
@@ -166,7 +166,7 @@ export function withSettings(text: string, { carried, record }: Omit<SettingsMer
   return insertLines(changed, { at: changed.length, indent: '' }, `${RECORD_START}${json}`);
 }
 
-function editsOf(text: string, { path, terraform: value }: Difference): readonly Edit[] {
+function editsOf(text: string, { path, terraform: value }: SettingDifference): readonly Edit[] {
   const [spec = '', machines = '', name, ...rest] = path;
   if (machines !== 'machines') return [{ path, value }];
   const listed = valueAt(text, [spec, machines]) as readonly Fields[];

@@ -13,25 +13,25 @@ export type Loss =
   | { readonly what: 'machine'; readonly machine: string; readonly error?: string }
   | { readonly what: 'unlisted-member'; readonly member: MemberView };
 
-const OF_THE_PATH =
+const NETWORK_ERROR =
   /time(d )?out|deadline exceeded|no route to|unreachable|connection (refused|reset)|no such host|stopped posting/i;
 /** These say nothing against the data, and a new member would meet them too. */
-const OF_THE_HOST = /no space left|permission denied|read-only file|too many open|cannot allocate|already in use/i;
+const HOST_ERROR = /no space left|permission denied|read-only file|too many open|cannot allocate|already in use/i;
 /** How bbolt reports a damaged file. etcd and containerd both use it. */
 const BOLT_DAMAGE =
   /page expected to be|invalid database|checksum error|freepages: failed|already freed|invalid (freelist page|page type)|file size too small|unexpected type\/flags/i;
 const ETCD_DAMAGE =
   /(crc|checksum) mismatch|data inconsistency|failed to (recover v3 backend|find database snapshot|(open|read) WAL)|raft log corrupted|wal: (file not found|max entry|slice bounds)/i;
 
-export const isOfThePath = (error: string): boolean => OF_THE_PATH.test(error);
+export const isNetworkError = (error: string): boolean => NETWORK_ERROR.test(error);
 
-export const isOfTheHost = (error: string): boolean => OF_THE_HOST.test(error);
+export const isHostError = (error: string): boolean => HOST_ERROR.test(error);
 
-export const isDamagedDatabase = (error: string): boolean => BOLT_DAMAGE.test(error) && !OF_THE_HOST.test(error);
+export const isDamagedDatabase = (error: string): boolean => BOLT_DAMAGE.test(error) && !HOST_ERROR.test(error);
 
 /** For an error of etcd. */
 export function namesDamagedData(error: string): boolean {
-  return (BOLT_DAMAGE.test(error) || ETCD_DAMAGE.test(error)) && !OF_THE_HOST.test(error) && !OF_THE_PATH.test(error);
+  return (BOLT_DAMAGE.test(error) || ETCD_DAMAGE.test(error)) && !HOST_ERROR.test(error) && !NETWORK_ERROR.test(error);
 }
 
 /** What shows that the thing itself is broken, after its name: `has lost its data`. */
@@ -44,7 +44,7 @@ export function evidenceOf(spec: ClusterSpec, observed: Observation, loss: Loss)
   const { state, facts, member } = clusterView(spec, observed).machine(loss.machine);
   if (state === 'absent') return 'does not exist';
   if (facts === undefined) return undefined;
-  const error = loss.error !== undefined && !OF_THE_PATH.test(loss.error) ? loss.error : undefined;
+  const error = loss.error !== undefined && !NETWORK_ERROR.test(loss.error) ? loss.error : undefined;
   if (loss.what === 'machine') return error === undefined ? undefined : 'has a component that fails by itself';
   if (member?.alarms.includes('CORRUPT')) return 'has data that differs from the other members (alarm CORRUPT)';
   if (!facts.hasEtcdData) return 'has lost its data';
@@ -52,7 +52,7 @@ export function evidenceOf(spec: ClusterSpec, observed: Observation, loss: Loss)
   if (observed.damagedMembers?.includes(loss.machine)) return 'has damaged data';
   if (error === undefined) return undefined;
   // Any panic counts against one member, because the others run the same binary.
-  const isPanic = error.startsWith('panic: ') && !OF_THE_HOST.test(error);
+  const isPanic = error.startsWith('panic: ') && !HOST_ERROR.test(error);
   return isPanic || namesDamagedData(error) ? 'has damaged data' : undefined;
 }
 

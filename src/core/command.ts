@@ -171,12 +171,12 @@ export function emitFinished(
   });
 }
 
-interface Problem {
+interface CommandProblem {
   readonly code: 'COMMAND_FAILED' | 'COMMAND_TIMED_OUT' | 'COMMAND_NOT_FOUND';
   readonly how: string;
 }
 
-function problemOf(ended: Ended, timeoutMs: number, { allowFailure }: ExecOptions): Problem | undefined {
+function problemOf(ended: Ended, timeoutMs: number, { allowFailure }: ExecOptions): CommandProblem | undefined {
   const { exitCode, signal } = ended;
   if (ended.timedOut) return { code: 'COMMAND_TIMED_OUT', how: timedOutAfter(timeoutMs) };
   if (exitCode === undefined && signal === undefined) {
@@ -195,7 +195,12 @@ export function describeExit({ exitCode, signal }: Pick<ExecResult, 'exitCode' |
 }
 
 /** Names the machine, the command and how it ended, with the last output. */
-export function commandError(ctx: Context, code: Problem['code'], result: ExecResult, how: string): QuorateError {
+export function commandError(
+  ctx: Context,
+  code: CommandProblem['code'],
+  result: ExecResult,
+  how: string,
+): QuorateError {
   const command = ctx.redactor.redact(shellJoin(result.argv)).replace(/\s+/g, ' ');
   const shown = command.length <= 160 ? command : `${command.slice(0, 157)}...`;
   const where = result.machine === null ? '' : ` on ${result.machine}`;

@@ -1,10 +1,10 @@
 // Reports invisible and lookalike characters in cluster.yaml, instead of the errors that they cause.
 import { hiddenCharacter, normalizeCharacters, suspiciousCharacters } from '../core/yaml-characters.ts';
-import { type Finding, mayBeSecret, type Problem, type SpecPath, warning } from './problem.ts';
+import { mayBeSecret, type SpecFinding, type SpecPath, type SpecProblem, warning } from './problem.ts';
 import { formatValue } from './shape.ts';
 
 /** Warns of invisible characters in values that may have them, such as paths. */
-export function* checkCharacters(value: unknown, path: SpecPath = []): Iterable<Finding> {
+export function* checkCharacters(value: unknown, path: SpecPath = []): Iterable<SpecFinding> {
   if (mayBeSecret(path)) return;
   if (typeof value === 'string') {
     const hidden = hiddenCharacter(value);
@@ -21,9 +21,9 @@ const MAX_SHOWN = 20;
 /** Undefined if no character is to blame. `check` finds the problems of another text. */
 export function attributeToBadCharacters(
   text: string,
-  problems: readonly Problem[],
-  check: (text: string) => readonly Problem[],
-): readonly Problem[] | undefined {
+  problems: readonly SpecProblem[],
+  check: (text: string) => readonly SpecProblem[],
+): readonly SpecProblem[] | undefined {
   const errors = problems.filter(isError);
   if (errors.length === 0) return undefined;
   // A syntax error has no path, and any line may have caused it.
@@ -40,7 +40,7 @@ export function attributeToBadCharacters(
   const shown = blamed.filter((each) => !each.isUnreadable || each === blamed.find(({ isUnreadable }) => isUnreadable));
   const others = isBetter ? problemsAsMeant : problems;
   return [
-    ...shown.slice(0, MAX_SHOWN).map(({ line, column, what, fix }): Problem => {
+    ...shown.slice(0, MAX_SHOWN).map(({ line, column, what, fix }): SpecProblem => {
       const place = { path: '', line, column, length: 1 };
       return { kind: 'invalid', code: 'SPEC_INVALID', ...place, message: `${what} in column ${column}`, fix };
     }),
@@ -48,6 +48,6 @@ export function attributeToBadCharacters(
   ];
 }
 
-function isError({ kind }: Problem): boolean {
+function isError({ kind }: SpecProblem): boolean {
   return kind !== 'warning';
 }

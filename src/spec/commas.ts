@@ -1,7 +1,7 @@
 // In braces, a comma ends a value: { ports: 80,443 } has the value 80, and the key 443 without a value.
 import { isMap, isScalar, type Pair, Scalar } from 'yaml';
 import { schemaAt } from './json-schema.ts';
-import { type Finding, formatPath, invalid, mayBeSecret, type SpecPath, warning } from './problem.ts';
+import { formatPath, invalid, mayBeSecret, type SpecFinding, type SpecPath, warning } from './problem.ts';
 import type { Written } from './written.ts';
 
 interface CutValue {
@@ -13,10 +13,13 @@ interface CutValue {
 }
 
 /** Replaces the findings about the parts of such a value with one. A file that is valid stays valid. */
-export function attributeToCommas(written: readonly Written[], findings: readonly Finding[]): readonly Finding[] {
+export function attributeToCommas(
+  written: readonly Written[],
+  findings: readonly SpecFinding[],
+): readonly SpecFinding[] {
   return written.flatMap(cutValues).reduce((rest, { path, text, parts }) => {
     const names = new Set([path, ...parts].map(formatPath));
-    const isAbout = (finding: Finding) => names.has(formatPath(finding.path));
+    const isAbout = (finding: SpecFinding) => names.has(formatPath(finding.path));
     const report = rest.some((finding) => isAbout(finding) && finding.kind !== 'warning') ? invalid : warning;
     const message = `${formatPath(path)} ends at its first comma, because it is in braces`;
     const fix = mayBeSecret(path)

@@ -6,7 +6,7 @@ import { type Cidr, cidrOf, cidrsOverlap, formatCidr, nthAddress, parseCidr } fr
 import { DEFAULTS, DEMO, FIRST_MACHINE_OFFSET, LOCAL_PREFIX_LENGTH, VIP_OFFSET } from './defaults.ts';
 import { FENCING_YAML } from './fencing.ts';
 import { parseSpec } from './load.ts';
-import type { Problem } from './problem.ts';
+import type { SpecProblem } from './problem.ts';
 import { DEFAULT_KUBERNETES_VERSION } from './releases.ts';
 import { SECURITY_DEFAULTS_YAML } from './security-defaults.ts';
 import { hasIPv6, IPV6_UNSUPPORTED } from './syntax.ts';
@@ -57,7 +57,7 @@ export function renderClusterYaml(options: InitOptions = {}): string {
   try {
     parseSpec(text, 'cluster.yaml', { unsupported: 'allow' });
   } catch (cause) {
-    const problems = cause instanceof QuorateError ? ((cause.data.problems as Problem[] | undefined) ?? []) : [];
+    const problems = cause instanceof QuorateError ? ((cause.data.problems as SpecProblem[] | undefined) ?? []) : [];
     const wrong = problems.filter(({ kind }) => kind !== 'warning');
     if (wrong.length === 0) throw cause;
     throw new QuorateError('USAGE', wrong.map(({ message }) => message).join('\n'), {

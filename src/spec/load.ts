@@ -13,7 +13,7 @@ import { withValues } from './edit.ts';
 import { clusterFileText } from './export.ts';
 import { checkMisreadings } from './misreadings.ts';
 import { detectOtherToolFile } from './other-tools.ts';
-import { type Finding, formatPath, formatReport, type Problem } from './problem.ts';
+import { formatPath, formatReport, type SpecFinding, type SpecProblem } from './problem.ts';
 import { isoDate } from './releases.ts';
 import { resolveSpec } from './resolve.ts';
 import type { ClusterFile } from './schema.ts';
@@ -27,17 +27,17 @@ export interface ParseOptions {
   /** allow: unsupported features become warnings, for tools that only read a file. Default: refuse. */
   readonly unsupported?: 'refuse' | 'allow';
   /** The results of checks outside the file. */
-  readonly findings?: readonly Finding[];
+  readonly findings?: readonly SpecFinding[];
 }
 
 interface LoadOptions extends ParseOptions {
   /** Checks more than the file. It also gets the usable part of an invalid file. */
-  readonly inspect?: (draft: ClusterDraft) => Promise<readonly Finding[]>;
+  readonly inspect?: (draft: ClusterDraft) => Promise<readonly SpecFinding[]>;
 }
 
 export interface LoadedSpec {
   readonly spec: ClusterSpec;
-  readonly warnings: readonly Problem[];
+  readonly warnings: readonly SpecProblem[];
 }
 
 /** Throws SPEC_NOT_FOUND, SPEC_INVALID, and SPEC_UNSUPPORTED if a valid file uses an unsupported feature. */
@@ -98,7 +98,9 @@ function refuseOtherFile(text: string, file: string): void {
   if (other === undefined) return;
   const message = `${file} is ${other.what}, not a quorate cluster.yaml`;
   const place = { path: '', line: 1, column: 1, length: 1 };
-  const problems: readonly Problem[] = [{ kind: 'invalid', code: 'SPEC_INVALID', ...place, message, fix: other.hint }];
+  const problems: readonly SpecProblem[] = [
+    { kind: 'invalid', code: 'SPEC_INVALID', ...place, message, fix: other.hint },
+  ];
   throw new QuorateError('SPEC_INVALID', message, { hint: other.hint, data: { file, problems } });
 }
 
@@ -134,16 +136,16 @@ function check(text: string, options: ParseOptions): Checked & { readonly file?:
 }
 
 /** One mistake gets one message. */
-function unlessReported(findings: readonly Finding[], reported: readonly Finding[]): readonly Finding[] {
+function unlessReported(findings: readonly SpecFinding[], reported: readonly SpecFinding[]): readonly SpecFinding[] {
   const paths = new Set(reported.map(({ path }) => formatPath(path)));
   return findings.filter(({ path }) => !paths.has(formatPath(path)));
 }
 
-function soften(finding: Finding, options: ParseOptions): Finding {
+function soften(finding: SpecFinding, options: ParseOptions): SpecFinding {
   return finding.kind === 'unsupported' && options.unsupported === 'allow' ? { ...finding, kind: 'warning' } : finding;
 }
 
-function syntaxProblems(document: SpecDocument): readonly Problem[] {
+function syntaxProblems(document: SpecDocument): readonly SpecProblem[] {
   return document.syntax.map(({ isUnsupported, breaksStructure: _, ...problem }) =>
     isUnsupported
       ? { kind: 'unsupported', code: 'SPEC_UNSUPPORTED', ...problem }
@@ -152,13 +154,13 @@ function syntaxProblems(document: SpecDocument): readonly Problem[] {
 }
 
 /** A syntax error can cut off a map or a list above it, or change the last value. Other values can be trusted. */
-function aboveLine(line: number, document: SpecDocument, findings: readonly ShapeFinding[]): readonly Problem[] {
+function aboveLine(line: number, document: SpecDocument, findings: readonly ShapeFinding[]): readonly SpecProblem[] {
   return findings
     .filter(({ path, isLayout }) => !isLayout && document.has(path) && document.lastLine(path) < line)
     .map((finding) => problemOf(document, finding));
 }
 
-function problemOf(document: SpecDocument, finding: Finding): Problem {
+function problemOf(document: SpecDocument, finding: SpecFinding): SpecProblem {
   const { kind, code, path, fallback, at, message, fix } = finding;
   const where = fallback !== undefined && !document.has(path) ? fallback : path;
   return {
@@ -172,9 +174,9 @@ function problemOf(document: SpecDocument, finding: Finding): Problem {
 }
 
 /** In file order, without duplicates caused by aliases. */
-function sortProblems(problems: readonly Problem[]): readonly Problem[] {
+function sortProblems(problems: readonly SpecProblem[]): readonly SpecProblem[] {
   const seen = new Set<string>();
-  const isNew = ({ line, column, fix }: Problem) => {
+  const isNew = ({ line, column, fix }: SpecProblem) => {
     const id = `${line}:${column} ${fix}`;
     return !seen.has(id) && seen.add(id);
   };

@@ -2,7 +2,7 @@
 // both. docs/reference/machines.md shows this table.
 import type { MachineSpec } from './types.ts';
 
-interface Difference {
+interface LocalDifference {
   readonly local: string;
   readonly ssh: string;
   readonly reason: string;
@@ -44,7 +44,7 @@ export const LOCAL_DIFFERENCES = {
     ssh: 'they run',
     reason: "containers share this host's clock",
   },
-} as const satisfies Record<string, Difference>;
+} as const satisfies Record<string, LocalDifference>;
 
 /** True for a local machine. The topic ties each special case to its row above. */
 export function differsIn(_topic: keyof typeof LOCAL_DIFFERENCES, { driver }: Pick<MachineSpec, 'driver'>): boolean {

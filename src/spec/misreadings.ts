@@ -2,7 +2,7 @@
 import { isCollection, isScalar, type Node, Scalar } from 'yaml';
 import { readAsKubernetes } from '../core/kubernetes-yaml.ts';
 import { decimalMode } from './meant.ts';
-import { type Finding, formatPath, mayBeSecret, type SpecPath, warning } from './problem.ts';
+import { formatPath, mayBeSecret, type SpecFinding, type SpecPath, warning } from './problem.ts';
 import { type Reader, readerOf } from './readers.ts';
 import type { Written } from './written.ts';
 
@@ -13,7 +13,7 @@ const VARIABLE = /(?<!\$)\$\{[A-Za-z_]\w*(?::?[-=?+][^}]*)?\}|^\$[A-Z][A-Z_]*[A-
 /** As in Helm's messages, longer values are not shown. */
 const LONGEST_SHOWN = 5;
 
-export function* checkMisreadings(values: readonly Written[]): Iterable<Finding> {
+export function* checkMisreadings(values: readonly Written[]): Iterable<SpecFinding> {
   for (const { path, node, key, isMergedOver } of values) {
     const reader = readerOf(path);
     const ofValue = checkTag(path, node) ?? (isScalar(node) ? checkScalar(path, node, reader) : undefined);
@@ -24,7 +24,7 @@ export function* checkMisreadings(values: readonly Written[]): Iterable<Finding>
   }
 }
 
-function checkKey(path: SpecPath, key: Node, reader?: Reader): Finding | undefined {
+function checkKey(path: SpecPath, key: Node, reader?: Reader): SpecFinding | undefined {
   const parent = path.slice(0, -1);
   if (isCollection(key)) {
     const message = `${formatPath(parent)} has a map or list as a key, as an unquoted {{ template }} has`;
@@ -50,7 +50,7 @@ function keyInKubernetes(source: string): string | undefined {
 }
 
 /** A password that begins with ! is a tag without a value, so the tag is not shown. */
-function checkTag(path: SpecPath, node: Node): Finding | undefined {
+function checkTag(path: SpecPath, node: Node): SpecFinding | undefined {
   const name = node.tag?.replace(TAG_PREFIX, '');
   if (name === undefined || ['str', 'map', 'seq'].includes(name)) return undefined;
   const isUnderstood = isScalar(node) && node.value === readAsKubernetes(node.source ?? '');
@@ -63,14 +63,14 @@ function checkTag(path: SpecPath, node: Node): Finding | undefined {
   );
 }
 
-function checkScalar(path: SpecPath, scalar: Scalar, reader?: Reader): Finding | undefined {
+function checkScalar(path: SpecPath, scalar: Scalar, reader?: Reader): SpecFinding | undefined {
   if (scalar.tag !== undefined) return undefined;
   const isPlain = reader !== undefined && scalar.type === Scalar.PLAIN;
   const found = isPlain ? (checkDialect(path, scalar, reader) ?? checkSpelling(path, scalar, reader)) : undefined;
   return found ?? checkMode(path, scalar.value) ?? checkVariable(path, scalar.value);
 }
 
-function checkMode(path: SpecPath, value: unknown): Finding | undefined {
+function checkMode(path: SpecPath, value: unknown): SpecFinding | undefined {
   const isMode = path[1] === 'hostFiles' && path[3] === 'mode' && typeof value === 'string';
   const meant = isMode ? decimalMode(value) : undefined;
   if (meant === undefined) return undefined;
@@ -80,7 +80,7 @@ function checkMode(path: SpecPath, value: unknown): Finding | undefined {
 
 const isShown = (path: SpecPath, source: string): boolean => source.length <= LONGEST_SHOWN || !mayBeSecret(path);
 
-function checkDialect(path: SpecPath, { source = '', value }: Scalar, reader: Reader): Finding | undefined {
+function checkDialect(path: SpecPath, { source = '', value }: Scalar, reader: Reader): SpecFinding | undefined {
   const theirs = readAsKubernetes(source);
   if (!reader.hasOldYaml || theirs === value || Object.is(theirs, value)) return undefined;
   const name = formatPath(path);
@@ -108,7 +108,7 @@ function describe(value: unknown): string {
 }
 
 /** Numbers that lose characters: 1.20 as a version, 007 in a flag, or the last digits of a long ID. */
-function checkSpelling(path: SpecPath, { source = '', value }: Scalar, reader: Reader): Finding | undefined {
+function checkSpelling(path: SpecPath, { source = '', value }: Scalar, reader: Reader): SpecFinding | undefined {
   if (typeof value !== 'number' || source === String(value)) return undefined;
   const isRounded = /^[-+]?[0-9]+$/.test(source) && !Number.isSafeInteger(value);
   if (!reader.getsText && !isRounded && !/(?:^t|T)ag$|(?:^v|V)ersion$/.test(String(path.at(-1)))) return undefined;
@@ -118,7 +118,7 @@ function checkSpelling(path: SpecPath, { source = '', value }: Scalar, reader: R
   return warning(path, `${name} is the number ${value}, not ${source}`, `put it in quotes: "${source}"`);
 }
 
-function checkVariable(path: SpecPath, value: unknown): Finding | undefined {
+function checkVariable(path: SpecPath, value: unknown): SpecFinding | undefined {
   // Scripts and configuration files have variables of their own.
   if (path[1] === 'powerOffCommand' || (path[1] === 'hostFiles' && path[3] === 'content')) return undefined;
   const [variable] = (typeof value === 'string' ? VARIABLE.exec(value) : null) ?? [];

@@ -8,7 +8,7 @@ export type SpecPath = readonly (string | number)[];
 type ProblemKind = 'invalid' | 'unsupported' | 'warning';
 
 /** A problem without a place in the file. */
-export interface Finding {
+export interface SpecFinding {
   readonly kind: ProblemKind;
   readonly code?: 'SPEC_INVALID' | 'SPEC_UNSUPPORTED';
   readonly path: SpecPath;
@@ -20,7 +20,7 @@ export interface Finding {
   readonly fix: string;
 }
 
-export interface Problem {
+export interface SpecProblem {
   readonly kind: ProblemKind;
   /** Absent for plain warnings. A warning about an unsupported feature has SPEC_UNSUPPORTED. */
   readonly code?: 'SPEC_INVALID' | 'SPEC_UNSUPPORTED';
@@ -35,15 +35,20 @@ export interface Problem {
   readonly fix: string;
 }
 
-export function invalid(path: SpecPath, message: string, fix: string, place: Partial<Finding> = {}): Finding {
+export function invalid(path: SpecPath, message: string, fix: string, place: Partial<SpecFinding> = {}): SpecFinding {
   return { kind: 'invalid', code: 'SPEC_INVALID', path, message, fix, ...place };
 }
 
-export function unsupported(path: SpecPath, message: string, fix: string, place: Partial<Finding> = {}): Finding {
+export function unsupported(
+  path: SpecPath,
+  message: string,
+  fix: string,
+  place: Partial<SpecFinding> = {},
+): SpecFinding {
   return { kind: 'unsupported', code: 'SPEC_UNSUPPORTED', path, message, fix, ...place };
 }
 
-export function warning(path: SpecPath, message: string, fix: string, place: Partial<Finding> = {}): Finding {
+export function warning(path: SpecPath, message: string, fix: string, place: Partial<SpecFinding> = {}): SpecFinding {
   return { kind: 'warning', path, message, fix, ...place };
 }
 
@@ -80,14 +85,14 @@ export function mayBeSecret([, field, , part]: SpecPath): boolean {
 /** Longer lines are cut around the caret. */
 const MAX_EXCERPT = 110;
 
-export function formatReport(file: string, text: string, problems: readonly Problem[]): string {
+export function formatReport(file: string, text: string, problems: readonly SpecProblem[]): string {
   const warnings = problems.filter(({ kind }) => kind === 'warning').length;
   const more = warnings === 0 ? '' : ` and ${count(warnings, 'warning')}`;
   const head = `${file} has ${count(problems.length - warnings, 'problem')}${more}:`;
   return [head, ...problems.map((problem) => formatProblem(file, text, problem))].join('\n\n');
 }
 
-export function formatProblem(file: string, text: string, problem: Problem): string {
+export function formatProblem(file: string, text: string, problem: SpecProblem): string {
   const { line, column, message, fix, kind } = problem;
   const label = kind === 'invalid' ? '' : kind === 'unsupported' ? 'unsupported: ' : 'warning: ';
   const shown = mayShowContent(text, problem) ? [] : excerpt(text, problem);
@@ -95,12 +100,12 @@ export function formatProblem(file: string, text: string, problem: Problem): str
 }
 
 /** Host files and values can be secret. A syntax error has no path, so any later line may be such content. */
-function mayShowContent(text: string, { path, line }: Problem): boolean {
+function mayShowContent(text: string, { path, line }: SpecProblem): boolean {
   const isAfter = text.split('\n', line).some((earlier) => /^[^#]*\b(?:hostFiles|values)\b/.test(earlier));
   return /^spec\.(?:hostFiles|addons\[\d+\]\.values\b)/.test(path) || (path === '' && isAfter);
 }
 
-function excerpt(text: string, { line, column, length }: Problem): readonly string[] {
+function excerpt(text: string, { line, column, length }: SpecProblem): readonly string[] {
   const source = visible(text.split(/\r?\n/)[line - 1] ?? '');
   if (source.trim() === '') return [];
   const start = Math.max(0, Math.min(column - 1 - 30, source.length - MAX_EXCERPT));

@@ -5,7 +5,7 @@ import type { SpecDocument } from './document.ts';
 import { assignment, formatFix, formFix, removalFix, typeFix } from './fixes.ts';
 import { findFieldPaths, schemaAt } from './json-schema.ts';
 import { meantValue } from './meant.ts';
-import { type Finding, formatPath, invalid, mayBeSecret, type SpecPath, unsupported } from './problem.ts';
+import { formatPath, invalid, mayBeSecret, type SpecFinding, type SpecPath, unsupported } from './problem.ts';
 import { adoptedSchema, type ClusterFile, type ClusterInput, clusterSchema } from './schema.ts';
 import { didYouMean } from './suggest.ts';
 import { ADDRESS_PATTERNS, hasIPv6, IPV6_UNSUPPORTED } from './syntax.ts';
@@ -50,7 +50,7 @@ export function checkSchema(source: Source): Shape {
 
 type Issue = z.core.$ZodIssue;
 
-export interface ShapeFinding extends Finding {
+export interface ShapeFinding extends SpecFinding {
   /** A key in the wrong place, or a map or list where none belongs, or the reverse. */
   readonly isLayout?: boolean;
   readonly isMissing?: boolean;

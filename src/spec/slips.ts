@@ -1,11 +1,11 @@
 // One slip, such as a space too many, causes many errors. Tries small repairs, and names the one that works.
 import { isDeepStrictEqual } from 'node:util';
 import { withoutComments } from '../core/yaml-characters.ts';
-import type { Problem } from './problem.ts';
+import type { SpecProblem } from './problem.ts';
 
 export interface Checked {
   readonly value: unknown;
-  readonly problems: readonly Problem[];
+  readonly problems: readonly SpecProblem[];
   /** Part of the file was not checked. */
   readonly isBroken: boolean;
   /** The lines of errors that a slip in the layout can cause. */
@@ -25,14 +25,14 @@ interface Repair {
 /** Each repair costs a check of the whole file. */
 const MOST_SUSPECTS = 3;
 
-const errorsOf = ({ problems }: Checked): readonly Problem[] => problems.filter(({ kind }) => kind !== 'warning');
+const errorsOf = ({ problems }: Checked): readonly SpecProblem[] => problems.filter(({ kind }) => kind !== 'warning');
 
 /** Undefined unless one repair is clearly the best. */
 export function attributeToSlip(
   text: string,
   found: Checked,
   check: (text: string) => Checked,
-): readonly Problem[] | undefined {
+): readonly SpecProblem[] | undefined {
   const errors = errorsOf(found);
   const lines = text.split('\n');
   const tried = repairsOf(withoutComments(text).split('\n'), found.suspects).flatMap((repair) => {
@@ -42,7 +42,8 @@ export function attributeToSlip(
     const result = check(lines.with(repair.line - 1, repair.text).join('\n'));
     if (result.isBroken) return [];
     const left = errorsOf(result);
-    const isKnown = ({ line, message }: Problem) => errors.some((old) => old.line === line && old.message === message);
+    const isKnown = ({ line, message }: SpecProblem) =>
+      errors.some((old) => old.line === line && old.message === message);
     // What a syntax error hid is new, but must have nothing to do with the repair.
     const works = found.isBroken
       ? left.every(({ line }) => Math.abs(line - repair.line) > 1) && result.suspects.length === 0

@@ -4,7 +4,7 @@ import { QuorateError } from '../../src/core/errors.ts';
 import { writeYaml } from '../../src/core/yaml.ts';
 import { schemaAt } from '../../src/spec/json-schema.ts';
 import { parseSpec } from '../../src/spec/load.ts';
-import type { Problem } from '../../src/spec/problem.ts';
+import type { SpecProblem } from '../../src/spec/problem.ts';
 import { deepMerge, type Fields, isMap, ownValue } from '../../src/spec/values.ts';
 import { VERSION } from '../support/versions.ts';
 
@@ -19,11 +19,11 @@ export function clusterWith(settings: Fields, worker: Fields = {}): Fields {
   return { apiVersion: 'quorate/v1alpha1', kind: 'Cluster', metadata: { name: 'demo' }, spec };
 }
 
-export function problemsOf(file: Fields | string): readonly Problem[] {
+export function problemsOf(file: Fields | string): readonly SpecProblem[] {
   try {
     return parseSpec(typeof file === 'string' ? file : JSON.stringify(file, null, 1)).warnings;
   } catch (error) {
-    if (error instanceof QuorateError) return error.data.problems as readonly Problem[];
+    if (error instanceof QuorateError) return error.data.problems as readonly SpecProblem[];
     throw error;
   }
 }

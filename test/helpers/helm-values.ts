@@ -1,9 +1,9 @@
 // Texts for a chart's values, and what quorate makes of them in cluster.yaml.
 import { parseSpec } from '../../src/spec/load.ts';
-import type { Problem } from '../../src/spec/problem.ts';
+import type { SpecProblem } from '../../src/spec/problem.ts';
 import { clusterText } from './follow-fix.ts';
 
-export function inlineValues(text: string): { readonly values: unknown; readonly warnings: readonly Problem[] } {
+export function inlineValues(text: string): { readonly values: unknown; readonly warnings: readonly SpecProblem[] } {
   const indented = text.replace(/^/gm, '        ');
   const { spec, warnings } = parseSpec(clusterText(`addons:\n  - name: a\n    chart: ./a\n    values:\n${indented}`));
   return { values: spec.addons?.[0]?.values, warnings };

@@ -6,7 +6,7 @@ import { RUNS_NAME } from '../../node/cluster-record.ts';
 import { objectsOf, type Served, type StoredObject, servedKinds, type Unreadable, unreadableOf } from './catalogue.ts';
 import { changedFields, contentOf, isDerived, isPassing } from './content.ts';
 
-export interface Difference {
+export interface ObjectDifference {
   readonly change: 'deleted' | 'changed' | 'created';
   readonly kind: string;
   /** For kubectl: `deployments.apps`. */
@@ -17,7 +17,7 @@ export interface Difference {
 }
 
 export interface Differences {
-  readonly differences: readonly Difference[];
+  readonly differences: readonly ObjectDifference[];
   readonly unreadable: readonly Unreadable[];
 }
 
@@ -40,7 +40,7 @@ const digestOf = (object: StoredObject): string =>
 export async function diffObjects(backup: KubeClient, live: KubeClient, namespace?: string): Promise<Differences> {
   const unreadable: Unreadable[] = [];
   const [before, after] = await Promise.all([servedKinds(backup, unreadable), servedKinds(live, unreadable)]);
-  const differences: Difference[] = [];
+  const differences: ObjectDifference[] = [];
   for (const id of new Set([...before, ...after].map((one) => one.id))) {
     const [old, current] = [before, after].map((kinds) => kinds.find((one) => one.id === id));
     // An API group that did not answer may have had it.
@@ -62,9 +62,9 @@ async function diffKind(
   old: Served | undefined,
   current: Served | undefined,
   only: string | undefined,
-): Promise<Difference[]> {
-  const found: Difference[] = [];
-  const add = (change: Difference['change'], key: string, fields?: readonly string[]) => {
+): Promise<ObjectDifference[]> {
+  const found: ObjectDifference[] = [];
+  const add = (change: ObjectDifference['change'], key: string, fields?: readonly string[]) => {
     const { kind = '', id: resource = '' } = old ?? current ?? {};
     const [namespace, name = ''] = key.split('/');
     found.push({ change, kind, resource, namespace: namespace || undefined, name, fields });

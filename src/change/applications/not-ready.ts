@@ -11,7 +11,7 @@ import { formatDuration, throwIfAborted, waitFor } from '../../core/wait.ts';
 const SHOWN = 3;
 const LISTED = 20;
 
-export interface Problem {
+export interface ReadinessProblem {
   /** Absent if no object could accept the outage. */
   readonly object?: {
     readonly apiVersion: string;
@@ -28,9 +28,9 @@ export async function awaitNoProblem(
   ctx: Context,
   condition: string,
   deadlineMs: Timeout,
-  look: () => Promise<readonly Problem[]>,
+  look: () => Promise<readonly ReadinessProblem[]>,
 ): Promise<void> {
-  let problems: readonly Problem[] = [];
+  let problems: readonly ReadinessProblem[] = [];
   try {
     await waitFor(ctx, { condition, deadlineMs, intervalMs: 1_000 }, async () => {
       problems = await look();
@@ -43,11 +43,11 @@ export async function awaitNoProblem(
   }
 }
 
-function textsOf(problems: readonly Problem[]): readonly string[] {
+function textsOf(problems: readonly ReadinessProblem[]): readonly string[] {
   return escapeControlCharacters(problems.map(({ text }) => text));
 }
 
-export function notReady(condition: string, deadlineMs: Timeout, problems: readonly Problem[]): QuorateError {
+export function notReady(condition: string, deadlineMs: Timeout, problems: readonly ReadinessProblem[]): QuorateError {
   const texts = textsOf(problems);
   const more = texts.length > LISTED ? [`and ${texts.length - LISTED} more`] : [];
   const lines = [...texts.slice(0, LISTED), ...more].map((text) => `\n  ${text}`).join('');

@@ -10,7 +10,7 @@ import { compileExpression } from '../../spec/cel.ts';
 import { type WaitRule, waitsForApplications } from '../../spec/rolling-update.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { StepDetail } from '../step.ts';
-import type { Problem } from './not-ready.ts';
+import type { ReadinessProblem } from './not-ready.ts';
 import { acceptingNamespaces, isAccepted, nameOf } from './workloads.ts';
 
 export interface Rule extends WaitRule {
@@ -124,7 +124,7 @@ export async function rulesInForce(kube: KubeClient, spec: ClusterSpec, stopsPod
   return [...own, ...candidates.filter((_rule, index) => served[index] !== undefined)];
 }
 
-export interface ObjectProblem extends Problem {
+export interface ObjectProblem extends ReadinessProblem {
   readonly isBeyondRepair: boolean;
   readonly isDown?: boolean;
   readonly replicas?: Replicas;

@@ -8,7 +8,7 @@ import { throwIfAborted } from '../../core/wait.ts';
 import { waitsForApplications, waitTimeout } from '../../spec/rolling-update.ts';
 import type { Toolbox } from '../toolbox.ts';
 import { evictionOrder } from './eviction-order.ts';
-import { notReady, type Problem } from './not-ready.ts';
+import { notReady, type ReadinessProblem } from './not-ready.ts';
 import type { WorkloadBaseline } from './record.ts';
 import { readAbsent } from './recovery.ts';
 import { isStuck, keptCount, safeCount, serves, troubleOf } from './replicas.ts';
@@ -32,13 +32,13 @@ export async function pacedDrain(
   const condition = `the workloads of ${node} can spare their pods there`;
   const warned = new Set<string>();
   const unavoidable = new Map<WorkloadBaseline, string>();
-  let problems: Problem[] = [];
+  let problems: ReadinessProblem[] = [];
   let heldSinceMs = Date.now();
   const holdBack = async (candidates: readonly V1Pod[]): Promise<ReadonlyMap<V1Pod, string>> => {
     const ready = candidates.filter(serves);
     const concerned = workloads.filter((workload) => ready.some((pod) => belongsTo(pod, workload)));
     const held = new Map<V1Pod, string>();
-    const found: Problem[] = [];
+    const found: ReadinessProblem[] = [];
     unavoidable.clear();
     for (const [before, state] of await readWorkloads(await tools.kube(ctx), concerned)) {
       const own = ready.filter((pod) => belongsTo(pod, before));

@@ -5,7 +5,7 @@ import type { Context } from '../../core/context.ts';
 import { waitsForApplications, waitTimeout } from '../../spec/rolling-update.ts';
 import { rulesOf } from '../modes.ts';
 import type { Toolbox } from '../toolbox.ts';
-import { awaitNoProblem, type Problem } from './not-ready.ts';
+import { awaitNoProblem, type ReadinessProblem } from './not-ready.ts';
 import { objectProblems, type Rule, rulesInForce } from './objects.ts';
 import { AWAITED, type PendingRecovery, type WorkloadBaseline } from './record.ts';
 import { isStuck, serves, shortfall, troubleOf } from './replicas.ts';
@@ -70,7 +70,7 @@ async function awaitWorkloads(ctx: Context, tools: Toolbox, machine: string, ent
   });
 }
 
-type DegradedWorkload = Problem & { readonly object: WorkloadBaseline };
+type DegradedWorkload = ReadinessProblem & { readonly object: WorkloadBaseline };
 
 async function degradedWorkloads(
   ctx: Context,
@@ -131,7 +131,7 @@ export async function awaitObjects(
     const condition = `${rule.name ?? 'each'} ${rule.kind} (${rule.apiVersion}) is healthy ${when}`;
     await awaitNoProblem(ctx, condition, waitTimeout(tools.fleet.spec.rollingUpdate, rule), async () => {
       const problems = await objectProblems(await tools.kube(ctx), rule, polls);
-      return problems.flatMap((problem): Problem[] => {
+      return problems.flatMap((problem): ReadinessProblem[] => {
         const { object, isDown, text } = problem;
         if (isDown || object === undefined || !alreadyUnhealthy.includes(nameOf(object))) return [problem];
         const before = replicas?.[nameOf(object)] ?? 0;

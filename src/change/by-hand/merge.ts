@@ -5,7 +5,7 @@ import { groupBy } from '../../core/group-by.ts';
 import { type Edit, valueAt, withValues } from '../../spec/edit.ts';
 import { assignment } from '../../spec/fixes.ts';
 import { parseSpec } from '../../spec/load.ts';
-import { formatPath, type Problem, type SpecPath } from '../../spec/problem.ts';
+import { formatPath, type SpecPath, type SpecProblem } from '../../spec/problem.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import { minorOf } from '../../spec/upstream/table.ts';
 import { ownValue } from '../../spec/values.ts';
@@ -27,7 +27,7 @@ export interface SettingsImport {
   readonly settings: readonly ImportedSetting[];
   readonly left: readonly UnimportedChange[];
   /** What `quorate validate` says about the new settings. */
-  readonly warnings: readonly Problem[];
+  readonly warnings: readonly SpecProblem[];
   /** cluster.yaml with the settings. */
   readonly text: string;
 }
@@ -136,16 +136,16 @@ function byName(known: unknown, entries: readonly Named[]): readonly Named[] {
 }
 
 /** Returns the errors, or the warnings if there are no errors. */
-function problemsOf(text: string): readonly Problem[] {
+function problemsOf(text: string): readonly SpecProblem[] {
   try {
     return parseSpec(text).warnings;
   } catch (error) {
     if (!hasCode(error, 'SPEC_INVALID', 'SPEC_UNSUPPORTED')) throw error;
-    return (error.data as { problems: readonly Problem[] }).problems.filter(isError);
+    return (error.data as { problems: readonly SpecProblem[] }).problems.filter(isError);
   }
 }
 
-const isError = ({ kind }: Problem) => kind !== 'warning';
+const isError = ({ kind }: SpecProblem) => kind !== 'warning';
 
 interface Checked {
   readonly settings: readonly Placed[];

@@ -34,7 +34,7 @@ export async function stopsOnTheWay(
 }
 
 /** Changes nothing. Throws KUBEADM_UNFIT. */
-export function climbTo(ctx: Context, { fleet, observed }: OpenCluster, to: string): Promise<string[]> {
+export function upgradePathTo(ctx: Context, { fleet, observed }: OpenCluster, to: string): Promise<string[]> {
   const inFile = fleet.spec.kubernetesVersion;
   // Without the API, the version in the file is finished first, which may bring the API back.
   const reached = (hasReadApi(observed) && reachedVersion(observed)) || `v1.${minorOf(inFile) - 1}.0`;

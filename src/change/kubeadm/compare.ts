@@ -14,7 +14,7 @@ import { MANIFESTS_DIR } from '../../node/paths.ts';
 import missingFilesScript from '../../node/scripts/kubeadm/missing-files.sh';
 import { isNode } from '../../spec/types.ts';
 import { parseVersion } from '../../spec/versions.ts';
-import type { Comparison, Difference, NodeChanges, Obstacle, Survey } from './comparison.ts';
+import type { Comparison, KubeadmDifference, NodeChanges, Obstacle, Survey } from './comparison.ts';
 import { type Json, type KubeadmConfig, NAMESPACE, readConfigMapKey, readKubeadmConfig } from './config.ts';
 import { compareObjects, nameOf, splitImage, type Target } from './differences.ts';
 import { isChangingVersion, isUpgrading } from './machines.ts';
@@ -58,7 +58,7 @@ export function refuseObstacles(obstacles: readonly Obstacle[], what: string): v
   });
 }
 
-export function describeDifference({ machines, component, what, running, kubeadm }: Difference): string {
+export function describeDifference({ machines, component, what, running, kubeadm }: KubeadmDifference): string {
   const place = machines.length === 0 ? '' : ` on ${machines.join(', ')}`;
   const runs = running === undefined ? 'is not set' : `is ${running}`;
   return `${component}${place}: ${what} ${runs}; kubeadm would ${kubeadm === undefined ? 'drop it' : `write ${kubeadm}`}`;
@@ -195,8 +195,8 @@ const COMPONENT_NAMES: Partial<Record<Target, string>> = {
 };
 
 /** One entry for a change that several machines have. */
-export function differencesOf(found: readonly Pick<NodeChanges, 'node' | 'changes'>[]): readonly Difference[] {
-  const merged = new Map<string, Difference>();
+export function differencesOf(found: readonly Pick<NodeChanges, 'node' | 'changes'>[]): readonly KubeadmDifference[] {
+  const merged = new Map<string, KubeadmDifference>();
   for (const { node, changes } of found) {
     for (const change of changes) {
       const { target } = change;

@@ -3,7 +3,7 @@ import type { Json, KubeadmConfig } from './config.ts';
 import type { Change, Objects } from './differences.ts';
 import type { NodeState } from './render.ts';
 
-export interface Difference {
+export interface KubeadmDifference {
   /** Empty for a setting of the whole cluster. */
   readonly machines: readonly string[];
   readonly component: string;
@@ -23,7 +23,7 @@ export interface Obstacle {
 }
 
 export interface Comparison {
-  readonly differences: readonly Difference[];
+  readonly differences: readonly KubeadmDifference[];
   /** What keeps kubeadm from joining and upgrading machines, and cannot be imported. */
   readonly obstacles: readonly Obstacle[];
   readonly notes: readonly string[];

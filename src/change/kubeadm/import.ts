@@ -5,7 +5,7 @@ import type { Context } from '../../core/context.ts';
 import { writeYaml } from '../../core/yaml.ts';
 import { KUBERNETES_DIR } from '../../pki/names.ts';
 import { changesOf, comparisonOf, differencesOf } from './compare.ts';
-import type { Comparison, Difference, Survey } from './comparison.ts';
+import type { Comparison, KubeadmDifference, Survey } from './comparison.ts';
 import { CONFIG_MAPS, inItsFormat, type KubeadmConfig, writeConfigPart } from './config.ts';
 import { type TextFile, textFile, writeFiles } from './host.ts';
 import type { NodeState } from './render.ts';
@@ -22,7 +22,7 @@ export interface KubeadmImport extends Comparison {
   /** Only machines whose imported patches change. */
   readonly patches: readonly { readonly node: NodeState; readonly files: readonly TextFile[] }[];
   /** Differences that remain after the import. */
-  readonly left: readonly Difference[];
+  readonly left: readonly KubeadmDifference[];
 }
 
 /** Changes nothing. kubeadm itself renders the result, so `left` is what an import really leaves. */

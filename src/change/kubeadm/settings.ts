@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { hideSecrets } from '../../core/secret-patterns.ts';
 import { writeYaml } from '../../core/yaml.ts';
-import type { Difference, NodeChanges, Survey } from './comparison.ts';
+import type { KubeadmDifference, NodeChanges, Survey } from './comparison.ts';
 import {
   type ClusterConfiguration,
   type ComponentSettings,
@@ -52,10 +52,10 @@ function isOwnValue(flag: string, values: readonly string[], { host }: NodeState
 }
 
 /** Corrects what kubeadm-config says about the whole cluster. */
-export function correctSettings(survey: Survey): { config: KubeadmConfig; differences: readonly Difference[] } {
+export function correctSettings(survey: Survey): { config: KubeadmConfig; differences: readonly KubeadmDifference[] } {
   const cluster = structuredClone(survey.config.cluster);
   const planes = survey.nodes.filter(({ isControlPlane }) => isControlPlane);
-  const differences: Difference[] = [];
+  const differences: KubeadmDifference[] = [];
   const differs = (what: string, running: string, kubeadm: string, component = 'kubeadm-config') =>
     differences.push({ machines: [], component, what, running, kubeadm });
   const [version, other] = new Set(planes.map(versionOf));

@@ -7,7 +7,7 @@ import { rebalanceReportOf } from '../../change/applications/rebalance.ts';
 import type { ChangeOptions, ChangeReport } from '../../change/change-cluster.ts';
 import { knownRecord } from '../../change/engine/known-state.ts';
 import { reachedVersion, rollbackVersion } from '../../change/engine/version-change.ts';
-import { climbTo } from '../../change/kubeadm/climb.ts';
+import { upgradePathTo } from '../../change/kubeadm/climb.ts';
 import { openCluster } from '../../change/open-cluster.ts';
 import type { DriverOptions } from '../../change/open-fleet.ts';
 import { hasReadApi, type Observation } from '../../cluster/observe/observed.ts';
@@ -67,7 +67,7 @@ export async function upgrade(ctx: Context, spec: ClusterSpec, options: UpgradeO
   requireLevel(spec, 'manage', 'quorate upgrade');
   const { to } = options;
   const climbs = to !== 'previous' && !isOurs(spec, 'control-plane');
-  const stops = climbs ? await climbTo(ctx, await openCluster(ctx, spec, options), to) : [];
+  const stops = climbs ? await upgradePathTo(ctx, await openCluster(ctx, spec, options), to) : [];
   if (stops.length > 0)
     ctx.emit('note', {
       text: `one minor version at a time, each with a plan and a backup: ${[...stops, to].join(', ')}`,

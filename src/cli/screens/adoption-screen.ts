@@ -1,5 +1,5 @@
 import type { AdoptedReport } from '../../adopt/adopt.ts';
-import type { Finding } from '../../adopt/finding.ts';
+import type { AdoptionFinding } from '../../adopt/finding.ts';
 import type { Ability, AdoptionReport } from '../../adopt/report.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
@@ -60,7 +60,10 @@ function abilityLine({ what, command, stoppedBy }: Ability, all: readonly Abilit
   return style.dim(`  ${glyphs.skipped} ${title}  ${why}`);
 }
 
-function findingLines({ id, severity, unchecked, text, next }: Finding, { style, glyphs }: Theme): readonly string[] {
+function findingLines(
+  { id, severity, unchecked, text, next }: AdoptionFinding,
+  { style, glyphs }: Theme,
+): readonly string[] {
   const glyph = { blocker: style.red(glyphs.failed), fault: style.yellow(glyphs.warning), note: glyphs.bullet }[
     severity
   ];

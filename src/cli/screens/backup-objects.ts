@@ -1,7 +1,7 @@
 // Draws what differs from a backup, and what comes back from it.
 import { listOf } from '../../assess/report/words.ts';
 import type { Unreadable } from '../../backup/objects/catalogue.ts';
-import type { Difference, Differences } from '../../backup/objects/diff.ts';
+import type { Differences, ObjectDifference } from '../../backup/objects/diff.ts';
 import type { Readiness } from '../../backup/objects/readiness.ts';
 import type { ObjectResult, ObjectsReport } from '../../backup/objects/restore.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
@@ -13,7 +13,7 @@ import { shellJoin } from '../../core/text.ts';
 const SHOWN_FIELDS = 3;
 const SHOWN_WORKLOADS = 6;
 
-const nameOf = ({ namespace, name }: Pick<Difference, 'namespace' | 'name'>): string =>
+const nameOf = ({ namespace, name }: Pick<ObjectDifference, 'namespace' | 'name'>): string =>
   namespace ? `${namespace}/${name}` : name;
 
 function fieldsText(fields: readonly string[] = []): string {
@@ -42,7 +42,7 @@ export function renderDifferences(
     lost?.kind === 'Namespace'
       ? ['-n', lost.name]
       : [...(lost?.namespace ? ['-n', lost.namespace] : []), `${lost?.resource}/${lost?.name}`];
-  const table = renderTable<Difference>(
+  const table = renderTable<ObjectDifference>(
     [
       { header: 'CHANGE', value: ({ change }) => change, paint: (text, { change }) => paints[change](text) },
       { header: 'KIND', value: ({ kind }) => kind },

@@ -79,7 +79,7 @@ function verdictSections(report: ShownStatus, theme: Theme): readonly string[] {
     section('Quorum', [quorumLine(report, theme), ...caveats], theme),
     section('Workloads', [...workloadLines(report, theme), ...crowdedLines(report, theme)], theme),
     section('Headroom', headroomLines(report, theme), theme),
-    section('To fix', wayOutLines(report, theme), theme),
+    section('To fix', nextCommandLines(report, theme), theme),
   ];
 }
 
@@ -313,7 +313,7 @@ function rehearsalLine({ rehearsal, unread }: BackupReport, style: Theme['style'
   return `${style.green(`restore rehearsed ${age(ageMs)} ago`)}: ${archive} was restored${took}`;
 }
 
-function wayOutLines({ situations = [] }: ShownStatus, { style }: Theme): string[] {
+function nextCommandLines({ situations = [] }: ShownStatus, { style }: Theme): string[] {
   return situations.flatMap(({ title, kind, command, does }) => [
     title,
     `${STEP_LABELS[kind]}: ${style.bold(command)}`,

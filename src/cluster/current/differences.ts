@@ -3,7 +3,7 @@ import { abbreviateNames } from '../../core/text.ts';
 import type { Copies } from './copies.ts';
 import type { Frontend, Wanted } from './wanted.ts';
 
-export interface Difference {
+export interface StaleEntry {
   /** proxy: kube-proxy's own health. */
   readonly copy: 'proxy' | 'rules' | 'records' | 'resolvers' | 'addresses';
   /** The same in two reads of the same difference. */
@@ -16,7 +16,7 @@ export interface Difference {
   readonly pod?: string;
 }
 
-export function differencesOn(node: string, copies: Copies, wanted: Wanted): readonly Difference[] {
+export function differencesOn(node: string, copies: Copies, wanted: Wanted): readonly StaleEntry[] {
   return [
     ...ofProxy(copies),
     ...wanted.frontends.flatMap((frontend) => ofRules(node, copies, frontend)),
@@ -26,7 +26,7 @@ export function differencesOn(node: string, copies: Copies, wanted: Wanted): rea
   ];
 }
 
-function ofProxy({ proxy }: Copies): readonly Difference[] {
+function ofProxy({ proxy }: Copies): readonly StaleEntry[] {
   if (proxy !== 'hangs' && proxy !== 'overdue') return [];
   const text = proxy === 'hangs' ? 'does not respond at /livez' : 'reports at /livez that its sync is overdue';
   return [{ copy: 'proxy', key: proxy, text }];
@@ -37,7 +37,7 @@ const lacking = (all: readonly string[], some: readonly string[]): readonly stri
   return [...new Set(all)].filter((one) => !present.has(one));
 };
 
-function ofRules(node: string, { rules }: Copies, frontend: Frontend): readonly Difference[] {
+function ofRules(node: string, { rules }: Copies, frontend: Frontend): readonly StaleEntry[] {
   const { key, service, backends, uses, isExternal, changedMs } = frontend;
   const isIPv6 = key.startsWith('[');
   const table = rules[isIPv6 ? 'ip6' : 'ip'];
@@ -70,9 +70,9 @@ function ofRules(node: string, { rules }: Copies, frontend: Frontend): readonly 
 const podsOf = ({ request }: Copies, { dnsPods }: Wanted) =>
   request.dnsPods.filter(({ uid }) => dnsPods.some((pod) => pod.uid === uid));
 
-function ofRecords(copies: Copies, wanted: Wanted): readonly Difference[] {
+function ofRecords(copies: Copies, wanted: Wanted): readonly StaleEntry[] {
   return podsOf(copies, wanted).flatMap(({ uid, name: pod }) =>
-    copies.request.names.flatMap((name, index): Difference[] => {
+    copies.request.names.flatMap((name, index): StaleEntry[] => {
       const [record, result] = [wanted.records.find((one) => one.name === name), copies.records[uid]?.[index]];
       if (record === undefined || result === undefined) return [];
       const about = { copy: 'records', key: `${pod} ${name}`, pod, changedMs: record.changedMs } as const;
@@ -90,12 +90,12 @@ function ofRecords(copies: Copies, wanted: Wanted): readonly Difference[] {
 const MOST_RESOLVERS = 3;
 
 /** A pod keeps the resolv.conf that it started with. */
-function ofResolvers(copies: Copies, wanted: Wanted): readonly Difference[] {
+function ofResolvers(copies: Copies, wanted: Wanted): readonly StaleEntry[] {
   const { path, servers: listed = [] } = copies.machineResolvers ?? {};
   const servers = listed.slice(0, MOST_RESOLVERS);
   // With these, a new CoreDNS pod would not start.
   if (servers.length === 0 || servers.some((address) => /^(127\.|::1$)/.test(address))) return [];
-  return podsOf(copies, wanted).flatMap(({ uid, name: pod }): Difference[] => {
+  return podsOf(copies, wanted).flatMap(({ uid, name: pod }): StaleEntry[] => {
     const used = copies.resolvers[uid];
     if (used === undefined || lacking(used, servers).length + lacking(servers, used).length === 0) return [];
     const text = `forwards to ${used.join(', ')}, but ${path} of the machine has ${servers.join(', ')}`;
@@ -103,7 +103,7 @@ function ofResolvers(copies: Copies, wanted: Wanted): readonly Difference[] {
   });
 }
 
-function ofAddresses(node: string, { announcements }: Wanted): readonly Difference[] {
+function ofAddresses(node: string, { announcements }: Wanted): readonly StaleEntry[] {
   return announcements
     .filter((one) => one.node === node && one.isMisplaced)
     .map(({ service, address, changedMs }) => ({

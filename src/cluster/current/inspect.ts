@@ -12,12 +12,12 @@ import { type KubeClient, unlessMissing } from '../kube/client.ts';
 import { PROBE_CONCURRENCY } from '../observe/network.ts';
 import type { Observation } from '../observe/observed.ts';
 import { type Copies, type CopyRequest, readCopies } from './copies.ts';
-import { type Difference, differencesOn } from './differences.ts';
-import { type Circumstances, isDue, isIntended, judgeNode, type NodeCurrency } from './judge.ts';
+import { differencesOn, type StaleEntry } from './differences.ts';
+import { type Circumstances, isDue, isIntended, judgeNode, type NodeFreshness } from './judge.ts';
 import { readObjects, type Wanted, wantedOf } from './wanted.ts';
 
-export interface Currency {
-  readonly nodes: readonly NodeCurrency[];
+export interface Freshness {
+  readonly nodes: readonly NodeFreshness[];
   /** On how many nodes kube-proxy runs, and on how many of them its rules were compared. */
   readonly proxies: number;
   readonly compared: number;
@@ -34,16 +34,16 @@ const PAUSE_MS = 2_000;
 interface Suspect {
   readonly node: string;
   readonly copies: Copies;
-  readonly differences: readonly Difference[];
+  readonly differences: readonly StaleEntry[];
 }
 
 /** Also on nodes that are not Ready: they still forward traffic. Throws API_UNREACHABLE, KUBE_FAILED, ABORTED. */
-export async function inspectCurrency(
+export async function inspectFreshness(
   ctx: Context,
   fleet: Fleet,
   observed: Observation,
   kube: KubeClient,
-): Promise<Currency> {
+): Promise<Freshness> {
   const usesBgp = fleet.spec.services?.bgp !== undefined;
   const readWanted = async () => wantedOf(await readObjects(kube, usesBgp), fleet.spec.networking);
   const wanted = await readWanted();
@@ -80,7 +80,7 @@ async function confirm(
   first: readonly Suspect[],
   about: Circumstances,
   readWanted: () => Promise<Wanted>,
-): Promise<readonly NodeCurrency[]> {
+): Promise<readonly NodeFreshness[]> {
   const suspects = first.filter(
     ({ copies, differences }) =>
       unread(copies).length > 0 || differences.some((one) => !isIntended(observed, one, about)),

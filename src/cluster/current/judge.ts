@@ -6,7 +6,7 @@ import { hasJustStarted, isRecent } from '../health/starting.ts';
 import type { V1Node, V1Pod } from '../kube/api-types.ts';
 import type { Observation } from '../observe/observed.ts';
 import type { Copies } from './copies.ts';
-import type { Difference } from './differences.ts';
+import type { StaleEntry } from './differences.ts';
 import type { Wanted } from './wanted.ts';
 
 /** What can explain a difference. Read only if there is one. */
@@ -16,10 +16,10 @@ export interface Circumstances {
   readonly corefile: string;
 }
 
-export interface NodeCurrency {
+export interface NodeFreshness {
   readonly node: string;
   /** The differences that count. */
-  readonly stale: readonly Difference[];
+  readonly stale: readonly StaleEntry[];
   /** Why its differences cannot be judged yet. */
   readonly catchingUp?: string;
   /** What could not be read. */
@@ -40,14 +40,14 @@ const readiness = (node: V1Node | undefined) => node?.status?.conditions?.find((
 const nodeNamed = ({ nodes }: Circumstances, name: string) => nodes.find(({ metadata }) => metadata?.name === name);
 
 /** A node that is not Ready may not be waiting for the change at all. */
-export function isDue(observed: Observation, { changedMs }: Difference, isReady: boolean): boolean {
+export function isDue(observed: Observation, { changedMs }: StaleEntry, isReady: boolean): boolean {
   return changedMs === undefined || !isReady || isOverdue(observed, new Date(changedMs));
 }
 
 /** True if the owner's settings for CoreDNS intend it. */
 export function isIntended(
   observed: Observation,
-  difference: Difference,
+  difference: StaleEntry,
   { corefile, dnsPods }: Circumstances,
 ): boolean {
   const { copy, pod, changedMs = 0 } = difference;
@@ -79,13 +79,13 @@ function whyCatchingUp(observed: Observation, name: string, about: Circumstances
 export function judgeNode(
   observed: Observation,
   node: string,
-  { copies, wanted, lasting }: { copies: Copies; wanted: Wanted; lasting: readonly Difference[] },
+  { copies, wanted, lasting }: { copies: Copies; wanted: Wanted; lasting: readonly StaleEntry[] },
   about: Circumstances,
-): NodeCurrency {
+): NodeFreshness {
   const isReady = readiness(nodeNamed(about, node))?.status === 'True';
   const due = lasting.filter((one) => isDue(observed, one, isReady) && !isIntended(observed, one, about));
   // A kube-proxy that hangs does not catch up.
-  const mayWait = ({ copy, changedMs }: Difference) =>
+  const mayWait = ({ copy, changedMs }: StaleEntry) =>
     changedMs !== undefined && !(copy === 'rules' && copies.proxy === 'hangs');
   const catchingUp = due.some(mayWait) ? whyCatchingUp(observed, node, about) : undefined;
   const stale = catchingUp === undefined ? due : due.filter((one) => !mayWait(one));

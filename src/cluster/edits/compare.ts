@@ -5,7 +5,7 @@ import type { KubernetesObject } from '../kube/api-types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { FIELD_MANAGER } from '../kube/objects.ts';
 import type { EditedField, ObjectEdit } from './edit.ts';
-import { type Difference, differences, managersOf, pathText } from './fields.ts';
+import { differences, type FieldDifference, managersOf, pathText } from './fields.ts';
 import { tryApply, tryReplace } from './write.ts';
 
 export type Comparison = Pick<ObjectEdit, 'changed' | 'added' | 'method'>;
@@ -24,11 +24,12 @@ export function hasEditor({ metadata }: KubernetesObject): boolean {
 /** `wanted` is complete and stamped. Throws the errors of KubeClient. */
 export async function compareObject(kube: KubeClient, wanted: KubeObject, live: KubernetesObject): Promise<Comparison> {
   const against = (other: KubernetesObject) => differences(contentOf(other, wanted), contentOf(live, wanted));
-  const managers = ({ path }: Difference) => managersOf(live.metadata ?? {}, path);
-  const isByEditor = (one: Difference) => managers(one).some((name) => !AUTOMATIC_MANAGERS.includes(name));
-  const describe = (one: Difference) => fieldOf(one, managers(one));
+  const managers = ({ path }: FieldDifference) => managersOf(live.metadata ?? {}, path);
+  const isByEditor = (one: FieldDifference) => managers(one).some((name) => !AUTOMATIC_MANAGERS.includes(name));
+  const describe = (one: FieldDifference) => fieldOf(one, managers(one));
   // The API omits empty values. They keep their manager, unless somebody has removed them.
-  const isOwn = (one: Difference) => managers(one).length > 0 && managers(one).every((name) => name === FIELD_MANAGER);
+  const isOwn = (one: FieldDifference) =>
+    managers(one).length > 0 && managers(one).every((name) => name === FIELD_MANAGER);
   const local = against(wanted).filter((one) => one.wanted !== undefined && !isOwn(one));
   // Managers alone prove nothing: removing a field adds none.
   if (local.length === 0 && !hasEditor(live)) return { changed: [], added: [], method: 'apply' };
@@ -60,12 +61,12 @@ function contentOf(object: KubernetesObject & { readonly status?: unknown }, wan
   return { ...content, metadata: { labels: shipped('labels'), annotations: shipped('annotations') } };
 }
 
-function fieldOf(difference: Difference, managers: readonly string[]): EditedField {
+function fieldOf(difference: FieldDifference, managers: readonly string[]): EditedField {
   const manager = managers.findLast((name) => name !== FIELD_MANAGER);
   return { path: pathText(difference.path), change: changeOf(difference), ...(manager && { manager }) };
 }
 
-function changeOf({ path, wanted, actual }: Difference): string {
+function changeOf({ path, wanted, actual }: FieldDifference): string {
   if (actual === undefined || actual === null) return 'was removed';
   if (wanted === undefined) return 'was added';
   const isShown = (value: unknown) =>

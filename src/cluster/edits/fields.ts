@@ -6,7 +6,7 @@ import type { V1ObjectMeta } from '../kube/api-types.ts';
 type Segment = string | { readonly label: string; readonly item: unknown };
 export type FieldPath = readonly Segment[];
 
-export interface Difference {
+export interface FieldDifference {
   readonly path: FieldPath;
   readonly wanted: unknown;
   readonly actual: unknown;
@@ -14,7 +14,7 @@ export interface Difference {
 
 type NamedItem = { readonly name: string };
 
-export function differences(wanted: unknown, actual: unknown, path: FieldPath = []): readonly Difference[] {
+export function differences(wanted: unknown, actual: unknown, path: FieldPath = []): readonly FieldDifference[] {
   if (isMap(wanted) && isMap(actual))
     return Object.keys({ ...wanted, ...actual }).flatMap((key) =>
       differences(wanted[key], actual[key], [...path, key]),

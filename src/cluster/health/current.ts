@@ -5,9 +5,9 @@ import { count } from '../../core/terminal/format.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import { isNode } from '../../spec/types.ts';
 import { excludeNode, restartSpeaker } from '../addon-checks/addresses.ts';
-import type { Difference } from '../current/differences.ts';
-import type { Currency } from '../current/inspect.ts';
-import type { NodeCurrency } from '../current/judge.ts';
+import type { StaleEntry } from '../current/differences.ts';
+import type { Freshness } from '../current/inspect.ts';
+import type { NodeFreshness } from '../current/judge.ts';
 import { allOf, inspectWith, type NextStep, onMachine, onMachines, repairWith } from '../next-step.ts';
 import { type Condition, failedWith, ok, unchecked, unknown, unknownIfUnchecked } from './condition.ts';
 import { explainsOn } from './explains.ts';
@@ -21,14 +21,14 @@ const SHOWN = 3;
 interface Lag {
   readonly node: string;
   readonly cause: keyof typeof CAUSES;
-  readonly differences: readonly Difference[];
+  readonly differences: readonly StaleEntry[];
 }
 
 interface Cause {
   readonly program: string;
   /** Reads after "kube-proxy on w1". */
   readonly what: string;
-  next(lags: readonly Lag[], currency: Currency): NextStep;
+  next(lags: readonly Lag[], freshness: Freshness): NextStep;
 }
 
 function restartProxy([first, ...more]: readonly Lag[]): NextStep {
@@ -54,7 +54,7 @@ const showProxyLog =
     );
 
 /** Deleting most of the pods at once would interrupt DNS. */
-function restartDns(lags: readonly Lag[], { dnsPods }: Currency): NextStep {
+function restartDns(lags: readonly Lag[], { dnsPods }: Freshness): NextStep {
   const pods = [...new Set(lags.flatMap(({ differences }) => differences.flatMap(({ pod }) => pod ?? [])))];
   return pods.length <= SHOWN && pods.length < dnsPods
     ? repairWith(`${KUBECTL} delete pod ${pods.join(' ')}`, 'replaces them; the other CoreDNS pods serve meanwhile')
@@ -82,7 +82,7 @@ const CAUSES = {
   },
 } as const satisfies Readonly<Record<string, Cause>>;
 
-function lagsOn({ node, stale, isCutOff }: NodeCurrency): readonly Lag[] {
+function lagsOn({ node, stale, isCutOff }: NodeFreshness): readonly Lag[] {
   const health = stale.find(({ copy }) => copy === 'proxy')?.key;
   const ofProxy = health === 'hangs' || health === 'overdue' ? health : isCutOff ? 'cut-off' : 'rules';
   const groups = groupBy(stale, ({ copy }): Lag['cause'] => (copy === 'proxy' || copy === 'rules' ? ofProxy : copy));
@@ -90,8 +90,8 @@ function lagsOn({ node, stale, isCutOff }: NodeCurrency): readonly Lag[] {
 }
 
 /** One for each cause. */
-function findingsOf(currency: Currency): readonly Finding[] {
-  return [...groupBy(currency.nodes.flatMap(lagsOn), ({ cause }) => cause)].map(([cause, lags]) => {
+function findingsOf(freshness: Freshness): readonly Finding[] {
+  return [...groupBy(freshness.nodes.flatMap(lagsOn), ({ cause }) => cause)].map(([cause, lags]) => {
     const { program, what, next }: Cause = CAUSES[cause];
     const on = lags.map(({ node }) => node);
     const all = lags.flatMap(({ node, differences }) =>
@@ -103,12 +103,12 @@ function findingsOf(currency: Currency): readonly Finding[] {
     const layer =
       cause === 'resolvers' ? {} : ({ layer: program === 'kube-proxy' ? 'pod-network' : 'add-ons' } as const);
     const explains = explainsOn(on, ['nodes-current']);
-    return { id: 'services-unreachable', title, found, on, machines: on, explains, ...layer, ...next(lags, currency) };
+    return { id: 'services-unreachable', title, found, on, machines: on, explains, ...layer, ...next(lags, freshness) };
   });
 }
 
 /** It has no layer: the address has a repair of its own, whatever has cut the node off. */
-function heldAddresses({ node, holds, isCutOff }: NodeCurrency): readonly Finding[] {
+function heldAddresses({ node, holds, isCutOff }: NodeFreshness): readonly Finding[] {
   if (holds === undefined || !isCutOff) return [];
   const { command, does } = excludeNode(node);
   return [
@@ -125,9 +125,11 @@ function heldAddresses({ node, holds, isCutOff }: NodeCurrency): readonly Findin
 }
 
 export const staleNodes: SituationRule = (_spec, { inspection }) =>
-  inspection?.currency ? [...findingsOf(inspection.currency), ...inspection.currency.nodes.flatMap(heldAddresses)] : [];
+  inspection?.freshness
+    ? [...findingsOf(inspection.freshness), ...inspection.freshness.nodes.flatMap(heldAddresses)]
+    : [];
 
-function summarize({ proxies, compared, dnsPods }: Currency): string {
+function summarize({ proxies, compared, dnsPods }: Freshness): string {
   const sample = compared < proxies ? ` of ${proxies}, sampled at random` : '';
   const rules = proxies === 0 ? 'no kube-proxy runs' : `kube-proxy on ${count(compared, 'node')}${sample}`;
   return `${rules}; ${count(dnsPods, 'CoreDNS pod')}`;
@@ -138,11 +140,11 @@ export const nodesCurrent: Condition = {
   title: "every node's Service rules and DNS are current",
   isReportedOnly: true,
   check: (spec, observed) => {
-    const { currency } = observed.inspection ?? {};
-    if (currency === undefined) return unchecked(observed, 'currency');
+    const { freshness } = observed.inspection ?? {};
+    if (freshness === undefined) return unchecked(observed, 'freshness');
     const problems = staleNodes(spec, observed).map((one) => problemOf(one, `${one.title}: ${one.found[0]}`));
     if (problems.length > 0) return failedWith(problems);
-    const open = currency.nodes.flatMap(({ node, errors: [error], catchingUp }) => {
+    const open = freshness.nodes.flatMap(({ node, errors: [error], catchingUp }) => {
       if (error !== undefined) return { node, why: `cannot check: ${error}` };
       return catchingUp === undefined ? [] : { node, why: `still catching up, because ${catchingUp}` };
     });
@@ -150,8 +152,8 @@ export const nodesCurrent: Condition = {
       ([why, some]) => `${abbreviateNames(some.map(({ node }) => node))}: ${why}`,
     );
     if (reasons.length > 0) return unknown(reasons.join('; '));
-    const asked = new Set(currency.nodes.map(({ node }) => node));
+    const asked = new Set(freshness.nodes.map(({ node }) => node));
     const others = spec.machines.flatMap((one) => (isNode(one) && !asked.has(one.name) ? one.name : []));
-    return unknownIfUnchecked(others, ok(summarize(currency)));
+    return unknownIfUnchecked(others, ok(summarize(freshness)));
   },
 };

@@ -1,7 +1,7 @@
 // Where an error says that its cause lies. It knows paths and the system's errors, not components. Pure.
 import { createHash } from 'node:crypto';
 import { damagedBinaries, type MachineFacts } from '../../node/facts.ts';
-import { isOfTheHost, isOfThePath } from '../evidence.ts';
+import { isHostError, isNetworkError } from '../evidence.ts';
 import type { Place } from '../remedies.ts';
 import { alteredFiles } from './layers/machine.ts';
 
@@ -45,8 +45,10 @@ export function placeOfError(facts: MachineFacts, error: string): PlacedError | 
   // Go wraps errors, so the last path is closest to the cause.
   const path = [...error.matchAll(PATH)].at(-1)?.[1];
   const place = path === undefined ? undefined : placeOfPath(facts, path);
-  if (isOfTheHost(error) && place !== 'managed-settings')
+  if (isHostError(error) && place !== 'managed-settings')
     return { place: 'host', about: path ?? 'a resource of the host' };
   if (path !== undefined && place !== undefined) return { place, about: path };
-  return isOfThePath(error) && /https:|\btcp\b/.test(error) ? { place: 'network', about: 'a connection' } : undefined;
+  return isNetworkError(error) && /https:|\btcp\b/.test(error)
+    ? { place: 'network', about: 'a connection' }
+    : undefined;
 }

@@ -14,7 +14,7 @@ import { meshOf } from '../../spec/mesh.ts';
 import { etcdMachines } from '../../spec/types.ts';
 import { type AddonCheckResults, checkAddons } from '../addon-checks/index.ts';
 import { clusterBackend } from '../backend.ts';
-import { type Currency, inspectCurrency } from '../current/inspect.ts';
+import { type Freshness, inspectFreshness } from '../current/inspect.ts';
 import type { ObjectEdits } from '../edits/edit.ts';
 import { findEdits } from '../edits/find.ts';
 import { readSurvivors } from '../etcd/survivors.ts';
@@ -63,7 +63,7 @@ export interface ClusterInspection {
   readonly sandboxes?: readonly SandboxFailure[];
   readonly services?: ServiceAccess;
   /** Whether the nodes' Service rules and DNS match the API. */
-  readonly currency?: Currency;
+  readonly freshness?: Freshness;
   readonly unavailableApis?: readonly UnavailableApi[];
   /** Whether the built-in add-ons work. */
   readonly addonChecks?: AddonCheckResults;
@@ -149,7 +149,7 @@ const PARTS: readonly InspectionPart[] = [
   'kubelets',
   'paths',
   'services',
-  'currency',
+  'freshness',
   'unavailableApis',
   'unenforcedPolicies',
   'addonChecks',
@@ -198,7 +198,7 @@ export async function inspectCluster<O extends Observation>(
     kubelets: async () => probeKubelets(ctx, await connect(), withOpenKubeletPort(inspection.network)),
     paths: () => probeFailoverPaths(ctx, fleet, observed),
     services: () => probeServicesFromNodes(ctx, fleet, observed, connect),
-    currency: async () => inspectCurrency(ctx, fleet, observed, await connect()),
+    freshness: async () => inspectFreshness(ctx, fleet, observed, await connect()),
     unavailableApis: async () => readUnavailableApis(await connect()),
     unenforcedPolicies: async () => readUnenforcedPolicies(await connect(), fleet.spec),
     addonChecks: async () => checkAddons({ ctx, fleet, observed, seen, kube: await connect() }),

@@ -13,13 +13,13 @@ import type { Observation } from './observed.ts';
  * control planes last admitted, so that no firewall closes for a node that may still run pods.
  */
 export function manuallyJoinedNodes(spec: ClusterSpec, observed: Membership): readonly MachineSpec[] {
-  return guestsOf(observed)(spec);
+  return cachedManualNodes(observed)(spec);
 }
 
 type Membership = Pick<Observation, 'kube' | 'leaving' | 'machines'>;
 
 /** Cached, because every machine's files depend on these nodes. */
-const guestsOf = memoizeByObject((observed: Membership) =>
+const cachedManualNodes = memoizeByObject((observed: Membership) =>
   memoizeByObject((spec: ClusterSpec) => findManualNodes(spec, observed)),
 );
 

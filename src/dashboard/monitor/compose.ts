@@ -18,7 +18,7 @@ export function buildClusterState(spec: ClusterSpec, observed: Observation, aler
 }
 
 /** Values that change constantly. They do not count as a change; the charts show them. */
-const RESTLESS = [
+const VOLATILE_FIELDS = [
   'takenAtMs',
   'recordedAt',
   'renewedAgoMs',
@@ -32,5 +32,7 @@ const RESTLESS = [
 
 /** A fingerprint of the picture that changes only when something has happened, not merely as time passes. */
 export function stateFingerprint(picture: ClusterState): string {
-  return JSON.stringify(picture, (key, value) => ((RESTLESS as readonly string[]).includes(key) ? undefined : value));
+  return JSON.stringify(picture, (key, value) =>
+    (VOLATILE_FIELDS as readonly string[]).includes(key) ? undefined : value,
+  );
 }

@@ -23,7 +23,7 @@ export interface LastResort {
 }
 
 /** What a node holds. */
-export interface Holdings {
+export interface PodsAndVolumes {
   readonly pods: readonly V1Pod[];
   readonly volumes: readonly ClaimedVolume[];
 }
@@ -37,7 +37,7 @@ export function isVoteNeeded(spec: ClusterSpec, observed: Observation, name: str
 type Site = Pick<Fleet, 'spec' | 'provider'>;
 
 /** Pure. */
-export function reboot(site: Site, observed: Observation, machine: MachineSpec, held?: Holdings): LastResort {
+export function reboot(site: Site, observed: Observation, machine: MachineSpec, held?: PodsAndVolumes): LastResort {
   const { name } = machine;
   const { node, member } = clusterView(site.spec, observed).machine(name);
   if (isVoteNeeded(site.spec, observed, name))
@@ -63,7 +63,7 @@ export function reboot(site: Site, observed: Observation, machine: MachineSpec, 
 }
 
 /** Call it only with evidence against the machine. Pure. */
-export function rebuild(fleet: Fleet, observed: Observation, machine: MachineSpec, held?: Holdings): LastResort {
+export function rebuild(fleet: Fleet, observed: Observation, machine: MachineSpec, held?: PodsAndVolumes): LastResort {
   const { spec } = fleet;
   const view = clusterView(spec, observed);
   const { facts, member } = view.machine(machine.name);
@@ -86,7 +86,7 @@ export function rebuild(fleet: Fleet, observed: Observation, machine: MachineSpe
   return { action: 'rebuild', command, cost: costs.join('; ') };
 }
 
-const movedPods = ({ pods }: Holdings): number => pods.filter((pod) => drainActionFor(pod) !== 'skip').length;
+const movedPods = ({ pods }: PodsAndVolumes): number => pods.filter((pod) => drainActionFor(pod) !== 'skip').length;
 
 function claims(volumes: readonly ClaimedVolume[]): string {
   const names = abbreviateNames(volumes.map(({ claim, size }) => `${claim} (${size})`));

@@ -17,7 +17,7 @@ import { throwIfAborted } from '../../core/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { isNode } from '../../spec/types.ts';
-import type { Holdings } from '../advice/last-resort.ts';
+import type { PodsAndVolumes } from '../advice/last-resort.ts';
 import { reboot, rebuild } from '../advice/last-resort.ts';
 import type { ComparedMachines, SuspectReport } from '../advice/suspects.ts';
 import { errorsOf, isSymptom, machinesToCompare, symptomsOf } from '../advice/suspects.ts';
@@ -52,7 +52,7 @@ export async function examineSuspects(
       const own = about(machine).filter((one) => machinesOf(one).length === 1);
       const comparison = comparisons[at] as Comparison;
       if (own.length === 0) return { ...comparison, lastResorts: [] };
-      const held = await readHoldings(ctx, fleet, observed, machine);
+      const held = await readPodsAndVolumes(ctx, fleet, observed, machine);
       // If no other machine works, a new one would fail too.
       const isBroken = comparison.peers.length > 0 && own.some((one) => blames(spec, observed, one, machine.name));
       const lastResorts = [reboot, ...(isBroken ? [rebuild] : [])].map((one) => one(fleet, observed, machine, held));
@@ -73,12 +73,12 @@ function blames(spec: ClusterSpec, observed: Observation, situation: Situation, 
 }
 
 /** Undefined if the API does not tell. Throws only ABORTED. */
-async function readHoldings(
+async function readPodsAndVolumes(
   ctx: Context,
   fleet: Fleet,
   observed: Observation,
   machine: MachineSpec,
-): Promise<Holdings | undefined> {
+): Promise<PodsAndVolumes | undefined> {
   if (!isNode(machine)) return { pods: [], volumes: [] };
   if (!isPresent(observed.kube)) return undefined;
   const { node } = clusterView(fleet.spec, observed).machine(machine.name);

@@ -34,7 +34,7 @@ export interface Profile {
   readonly traits: ReadonlyMap<string, ReadonlyMap<string, Trait>>;
 }
 
-export interface Difference {
+export interface PeerDifference {
   /** firewall, routes, links, free space, mounts, resolvers, kernel settings, files, services or kernel. */
   readonly area: string;
   readonly text: string;
@@ -84,13 +84,13 @@ export interface Group {
 }
 
 /** The most likely cause first. */
-export function differences(own: Profile, peers: readonly Profile[], symptoms: Symptoms): readonly Difference[] {
+export function differences(own: Profile, peers: readonly Profile[], symptoms: Symptoms): readonly PeerDifference[] {
   const groups = SOURCES.flatMap((source) => groupsOf(source, own, peers));
   return groups.sort((a, b) => rankOf(b, symptoms) - rankOf(a, symptoms)).map((group) => differenceOf(own, group));
 }
 
 /** The differences that could cut the machine off, or stop it. */
-export function hazards(own: Profile, peers: readonly Profile[]): readonly Difference[] {
+export function hazards(own: Profile, peers: readonly Profile[]): readonly PeerDifference[] {
   const groups = SOURCES.flatMap((source) => groupsOf(source, own, peers));
   return groups.filter(({ deviations }) => deviations.some(isHazard)).map((group) => differenceOf(own, group));
 }
@@ -118,7 +118,7 @@ function rankOf({ source, name, deviations }: Group, symptoms: Symptoms): number
   return (deviations[0]?.trait.weight ?? 0) + (isNamed ? 3 : 0) + (source.isNetwork && symptoms.isNetwork ? 2 : 0);
 }
 
-function differenceOf({ machine }: Profile, { source, name, deviations }: Group): Difference {
+function differenceOf({ machine }: Profile, { source, name, deviations }: Group): PeerDifference {
   return escapeControlCharacters({ area: source.area, ...describe(machine.name, name, deviations) });
 }
 
@@ -126,7 +126,7 @@ const SHOWN_LINES = 2;
 const LONGEST = 160;
 const LABELS = { extra: 'only here', missing: 'missing here' } as const;
 
-export function describe(machine: string, name: string, group: readonly Deviation[]): Omit<Difference, 'area'> {
+export function describe(machine: string, name: string, group: readonly Deviation[]): Omit<PeerDifference, 'area'> {
   const whole = group.find(({ trait }) => trait.partOf === undefined);
   const [first] = group as [Deviation];
   const { kind, trait, expected } = whole ?? first;

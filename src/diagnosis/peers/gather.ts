@@ -12,7 +12,14 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { renderScript } from '../../node/script.ts';
 import describeHost from '../../node/scripts/describe-host.sh';
 import { isNode, type MachineSpec } from '../../spec/types.ts';
-import { type Difference, differences, type Profile, profileOf, type Symptoms, uncomparedAreas } from './compare.ts';
+import {
+  differences,
+  type PeerDifference,
+  type Profile,
+  profileOf,
+  type Symptoms,
+  uncomparedAreas,
+} from './compare.ts';
 
 export const DESCRIBE_HOST_SCRIPT: string = renderScript(describeHost);
 const PEERS_PER_ROLE = 3;
@@ -25,7 +32,7 @@ export interface Comparison {
   /** The healthy machines that it was compared with. Empty if no comparison was possible. */
   readonly peers: readonly string[];
   /** The most likely cause first. */
-  readonly differences: readonly Difference[];
+  readonly differences: readonly PeerDifference[];
   /** How many less likely differences are not listed. */
   readonly omitted: number;
   /** What could not be compared, and why. */

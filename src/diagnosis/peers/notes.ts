@@ -7,7 +7,7 @@ import { groupBy } from '../../core/group-by.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { MachineSpec } from '../../spec/types.ts';
-import { type Difference, hazards, unreadAreas } from './compare.ts';
+import { hazards, type PeerDifference, unreadAreas } from './compare.ts';
 import { isProfile, type ProfileReading, peersOf, readProfiles, whyUncompared } from './gather.ts';
 
 /** What cannot be read is a warning. Throws only ABORTED. */
@@ -36,7 +36,7 @@ function gapOf(profile: ProfileReading): string {
   return isProfile(profile) ? whyUncompared(unreadAreas(profile)).join() : profile;
 }
 
-function noteOf({ name }: MachineSpec, { area, text, undo }: Difference): Note {
+function noteOf({ name }: MachineSpec, { area, text, undo }: PeerDifference): Note {
   return {
     id: 'differs-from-peers',
     text: `${name} differs from its peers in its ${area}, which could cut it off or stop it: ${text}`,

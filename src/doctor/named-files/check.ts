@@ -9,7 +9,7 @@ import { messageOf, QuorateError } from '../../core/errors.ts';
 import { exists, findProgram } from '../../core/file.ts';
 import { expandHome } from '../../core/paths.ts';
 import { assignment } from '../../spec/fixes.ts';
-import { type Finding, formatPath, type SpecPath, warning } from '../../spec/problem.ts';
+import { formatPath, type SpecFinding, type SpecPath, warning } from '../../spec/problem.ts';
 import type { ClusterDraft } from '../../spec/shape.ts';
 import { type Fields, isMap } from '../../spec/values.ts';
 import { FILE_FIELDS, type FileField } from './fields.ts';
@@ -24,8 +24,12 @@ interface NamedFile {
 type Fault = readonly [message: string, fix: string];
 
 /** `file` is the path of cluster.yaml. */
-export async function checkNamedFiles(ctx: Context, file: string, draft: ClusterDraft): Promise<readonly Finding[]> {
-  const findings: Finding[] = [];
+export async function checkNamedFiles(
+  ctx: Context,
+  file: string,
+  draft: ClusterDraft,
+): Promise<readonly SpecFinding[]> {
+  const findings: SpecFinding[] = [];
   // Twenty machines with the same missing key have one mistake.
   const said = new Set<string>();
   for (const [name, kind] of Object.entries(FILE_FIELDS)) {
@@ -83,8 +87,12 @@ async function faultOf(ctx: Context, file: string, kind: FileField, named: Named
 }
 
 /** Manifests that are right one by one can still have an object twice. */
-async function checkWholeEntries(file: string, draft: ClusterDraft, found: readonly Finding[]): Promise<Finding[]> {
-  const findings: Finding[] = [];
+async function checkWholeEntries(
+  file: string,
+  draft: ClusterDraft,
+  found: readonly SpecFinding[],
+): Promise<SpecFinding[]> {
+  const findings: SpecFinding[] = [];
   for (const [index, entry] of (draft?.spec?.addons ?? []).entries()) {
     const manifests = (entry?.manifests ?? []).map((path) => path && entryPath({ file }, path));
     const isReported = found.some(({ path }) => path[1] === 'addons' && path[2] === index);

@@ -66,9 +66,9 @@ interface Link {
   readonly fips: boolean;
 }
 
-type Problem = readonly [predicate: string, hint: string];
+type CaProblem = readonly [predicate: string, hint: string];
 
-const RULES: readonly ((link: Link) => Problem | undefined)[] = [
+const RULES: readonly ((link: Link) => CaProblem | undefined)[] = [
   notCa,
   outsideValidity,
   unusableKey,
@@ -77,7 +77,7 @@ const RULES: readonly ((link: Link) => Problem | undefined)[] = [
   unreadableForGo,
 ];
 
-function notCa({ x509, pem, parsed, depth }: Link): Problem | undefined {
+function notCa({ x509, pem, parsed, depth }: Link): CaProblem | undefined {
   // Old roots are of version 1, which has no extensions.
   const isOldRoot = depth > 0 && parsed.extensions.length === 0 && isSelfSigned(pem);
   if (!parseCertificate(pem).ca && !isOldRoot)
@@ -87,7 +87,7 @@ function notCa({ x509, pem, parsed, depth }: Link): Problem | undefined {
   return [`allows ${limit} CAs below it (pathlen), and the chain has ${depth}`, 'ask for a CA from a higher issuer'];
 }
 
-function outsideValidity({ pem, nowMs }: Link): Problem | undefined {
+function outsideValidity({ pem, nowMs }: Link): CaProblem | undefined {
   const info = inspectCertificate(pem);
   if (info.notBefore.getTime() > nowMs)
     return [`is not valid before ${info.notBefore.toISOString()}`, "wait until then, or correct this host's clock"];
@@ -97,7 +97,7 @@ function outsideValidity({ pem, nowMs }: Link): Problem | undefined {
   return [when, 'ask for a chain that is valid for longer'];
 }
 
-function unusableKey({ pem, depth, fips }: Link): Problem | undefined {
+function unusableKey({ pem, depth, fips }: Link): CaProblem | undefined {
   const { publicKey } = parseCertificate(pem);
   const hint = 'ask for a CA with ECDSA on P-256, P-384 or P-521, or with RSA of 2048 bits or more and exponent 65537';
   const forbidden = fips ? whatFipsForbids(publicKey) : undefined;
@@ -118,7 +118,7 @@ function whatFipsForbids({ asymmetricKeyDetails }: KeyObject): string | undefine
 }
 
 /** Nobody verifies the signature of a root. */
-function weakSignature({ pem, parsed }: Link): Problem | undefined {
+function weakSignature({ pem, parsed }: Link): CaProblem | undefined {
   const { name, hash } = parsed.signatureAlgorithm as { name: string; hash?: { name: string } };
   if (isSelfSigned(pem) || name === 'Ed25519' || /^SHA-(256|384|512)$/.test(hash?.name ?? '')) return undefined;
   return [`is signed with ${hash?.name ?? name}, which kubectl rejects`, 'ask for a signature with SHA-256 or better'];
@@ -127,7 +127,7 @@ function weakSignature({ pem, parsed }: Link): Problem | undefined {
 const ANY_USAGE = '2.5.29.37.0';
 
 /** Go applies the extended key usage of a CA to everything below it. */
-function missingUsage({ x509, parsed, name }: Link): Problem | undefined {
+function missingUsage({ x509, parsed, name }: Link): CaProblem | undefined {
   const usages = parsed.getExtension(x509.ExtendedKeyUsageExtension)?.usages;
   if (usages === undefined || usages.includes(ANY_USAGE)) return undefined;
   const needed = name === 'front-proxy-ca' ? (['clientAuth'] as const) : (['serverAuth', 'clientAuth'] as const);
@@ -141,7 +141,7 @@ const KNOWN_TO_GO = [NAME_CONSTRAINTS, ...[15, 17, 19, 31, 32, 33, 36, 37, 54].m
 /** With a named curve, a public key of P-521 has 158 bytes. */
 const MAX_NAMED_CURVE_BYTES = 158;
 
-function unreadableForGo({ pem, parsed }: Link): Problem | undefined {
+function unreadableForGo({ pem, parsed }: Link): CaProblem | undefined {
   const { serialNumber, publicKey } = parseCertificate(pem);
   const unknown = parsed.extensions.find(({ critical, type }) => critical && !KNOWN_TO_GO.includes(type));
   const isExplicit =

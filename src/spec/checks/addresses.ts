@@ -2,7 +2,7 @@ import { hostPort } from '../../core/host-port.ts';
 import { cidrContains, formatCidr, formatIPv4, parseIPv4 } from '../cidr.ts';
 import { DEFAULTS, FIRST_MACHINE_OFFSET, VIP_OFFSET } from '../defaults.ts';
 import { PORTS_IN_USE } from '../ports.ts';
-import { type Finding, invalid } from '../problem.ts';
+import { invalid, type SpecFinding } from '../problem.ts';
 import { hasIPv6 } from '../syntax.ts';
 import { isHostName } from './names.ts';
 import { containingNetwork } from './networks.ts';
@@ -10,7 +10,7 @@ import { hasNoBalancer } from './no-balancer.ts';
 import { isExternalLoadBalancer } from './roles.ts';
 import { type CheckedMachine, ENDPOINT_FIELD, type SpecView, VIRTUAL_IP_FIELD } from './view.ts';
 
-export function* checkEndpoint(view: SpecView): Iterable<Finding> {
+export function* checkEndpoint(view: SpecView): Iterable<SpecFinding> {
   const { endpoint, vip } = view;
   if (endpoint === undefined) return;
   const { host, port } = endpoint;
@@ -34,7 +34,7 @@ export function* checkEndpoint(view: SpecView): Iterable<Finding> {
 }
 
 /** loadBalancer.virtualIP applies only if the endpoint is a DNS name. */
-function* checkVirtualIP(view: SpecView, host: string): Iterable<Finding> {
+function* checkVirtualIP(view: SpecView, host: string): Iterable<SpecFinding> {
   const written = view.spec.loadBalancer?.virtualIP;
   if (typeof written !== 'string' || written === host) return;
   if (isExternalLoadBalancer(view)) {
@@ -47,7 +47,7 @@ function* checkVirtualIP(view: SpecView, host: string): Iterable<Finding> {
 }
 
 /** Only an external load balancer allows a DNS name as endpoint without a virtual IP. */
-function* checkEndpointName(view: SpecView, host: string): Iterable<Finding> {
+function* checkEndpointName(view: SpecView, host: string): Iterable<SpecFinding> {
   const isLocal = view.machines.some(({ driver }) => driver === 'local');
   if (isExternalLoadBalancer(view) && !isLocal) return;
   const message = isExternalLoadBalancer(view)
@@ -59,7 +59,7 @@ function* checkEndpointName(view: SpecView, host: string): Iterable<Finding> {
   yield invalid(ENDPOINT_FIELD, message, fix);
 }
 
-function* checkVip(view: SpecView, vip: string): Iterable<Finding> {
+function* checkVip(view: SpecView, vip: string): Iterable<SpecFinding> {
   const inside = containingNetwork(view, vip);
   // With local machines, checkNetworks reports the overlap.
   if (inside !== undefined && view.machineNetwork === undefined) {
@@ -82,7 +82,7 @@ function* checkVip(view: SpecView, vip: string): Iterable<Finding> {
 }
 
 /** Each machine needs an address of its own. */
-export function* checkAddresses(view: SpecView): Iterable<Finding> {
+export function* checkAddresses(view: SpecView): Iterable<SpecFinding> {
   const owners = new Map<string, CheckedMachine>();
   const suggest = addressSuggester(view);
   for (const machine of view.machines) {
@@ -113,7 +113,7 @@ function clash(machine: CheckedMachine, owner: CheckedMachine, address: string):
   return `address ${address} of ${machine.title} is already the address of ${owner.title}${how}`;
 }
 
-function* missingAddress(view: SpecView, machine: CheckedMachine): Iterable<Finding> {
+function* missingAddress(view: SpecView, machine: CheckedMachine): Iterable<SpecFinding> {
   const { driver, path, title, role } = machine;
   if (driver === 'ssh' && typeof machine.draft.ssh?.host === 'string') {
     const { host } = machine.draft.ssh;

@@ -2,7 +2,7 @@
 
 import { hostPort } from '../../core/host-port.ts';
 import { DEFAULTS } from '../defaults.ts';
-import { type Finding, formatPath, invalid, type SpecPath, warning } from '../problem.ts';
+import { formatPath, invalid, type SpecFinding, type SpecPath, warning } from '../problem.ts';
 import { isMap, ownValue } from '../values.ts';
 import { checkAddresses, checkEndpoint } from './addresses.ts';
 import { checkAddonList } from './charts.ts';
@@ -43,20 +43,20 @@ const CHECKS: readonly Check[] = [
   checkRenderedSettings,
 ];
 
-export function checkAdopted(view: SpecView): readonly Finding[] {
+export function checkAdopted(view: SpecView): readonly SpecFinding[] {
   // Addresses must not be compared with the subnets that quorate would choose.
   const networking = { podSubnet: null, serviceSubnet: null, ...view.spec.networking };
   return CHECKS.flatMap((check) => [...check({ ...view, spec: { ...view.spec, networking } })]);
 }
 
-function* checkVersion(view: SpecView): Iterable<Finding> {
+function* checkVersion(view: SpecView): Iterable<SpecFinding> {
   for (const { path, message } of checkKubernetesVersion(view)) {
     yield warning(path, message, 'list the available upgrades: quorate upgrade');
   }
 }
 
 /** An even or large number of members is a fact here. A missing role is still an error. */
-function* checkCounts(view: SpecView): Iterable<Finding> {
+function* checkCounts(view: SpecView): Iterable<SpecFinding> {
   const has = (wanted: string) => view.machines.some(({ role }) => role === wanted);
   if (view.areRolesKnown && !has('control-plane')) {
     yield invalid(MACHINES_FIELD, 'spec.machines has no control plane', 'write the file again: quorate adopt', {
@@ -71,7 +71,7 @@ function* checkCounts(view: SpecView): Iterable<Finding> {
   }
 }
 
-function* checkOwnBalancer(view: SpecView): Iterable<Finding> {
+function* checkOwnBalancer(view: SpecView): Iterable<SpecFinding> {
   const { spec, endpoint } = view;
   const { type, virtualIP } = spec.loadBalancer ?? {};
   if (spec.controlPlaneEndpoint === undefined && (type === 'haproxy' || type === 'nginx' || virtualIP !== undefined)) {
@@ -92,7 +92,7 @@ function* checkOwnBalancer(view: SpecView): Iterable<Finding> {
   );
 }
 
-function* checkHosts(view: SpecView): Iterable<Finding> {
+function* checkHosts(view: SpecView): Iterable<SpecFinding> {
   yield* checkAddresses(view);
   for (const { driver, path, title } of view.machines) {
     if (driver !== 'local') continue;
@@ -151,12 +151,12 @@ const RENDERED_OF_MACHINE: readonly RenderedSetting[] = [
   [['providerID'], 'your cloud controller sets it'],
 ];
 
-function* checkRenderedSettings({ spec, machines }: SpecView): Iterable<Finding> {
+function* checkRenderedSettings({ spec, machines }: SpecView): Iterable<SpecFinding> {
   yield* refuseSettings(spec, ['spec'], RENDERED);
   for (const { draft, path } of machines) yield* refuseSettings(draft, path, RENDERED_OF_MACHINE);
 }
 
-function* refuseSettings(root: unknown, base: SpecPath, settings: readonly RenderedSetting[]): Iterable<Finding> {
+function* refuseSettings(root: unknown, base: SpecPath, settings: readonly RenderedSetting[]): Iterable<SpecFinding> {
   for (const [path, instead, neutral] of settings) {
     const value = ownValue(root, path);
     const isEmpty = (isMap(value) || Array.isArray(value)) && Object.keys(value).length === 0;

@@ -3,7 +3,7 @@ import { type AddressRange, parseRange } from '../address-range.ts';
 import { canonicalZone, RUNC_SHIM } from '../applications.ts';
 import { formatCidr, hasHostBits, nthAddress, parseCidr, parseIPv4 } from '../cidr.ts';
 import { DEFAULTS } from '../defaults.ts';
-import { type Finding, invalid, type SpecPath, warning } from '../problem.ts';
+import { invalid, type SpecFinding, type SpecPath, warning } from '../problem.ts';
 import { hasIPv6, IPV6_UNSUPPORTED, LABEL_NAME, LABEL_VALUE } from '../syntax.ts';
 import { checkBgp } from './bgp.ts';
 import { RESERVED } from './networks.ts';
@@ -12,7 +12,7 @@ import type { SpecView } from './view.ts';
 const ADDRESSES: SpecPath = ['spec', 'services', 'addresses'];
 const RANGE_FIX = 'write FIRST-LAST, a network or one address, for example: 10.87.0.200-10.87.0.249';
 
-export function* checkApplications(view: SpecView): Iterable<Finding> {
+export function* checkApplications(view: SpecView): Iterable<SpecFinding> {
   yield* checkRanges(view);
   yield* checkBgp(view);
   yield* checkGateway(view);
@@ -38,7 +38,7 @@ function takenAddresses({ spec, machines, vip, gateway }: SpecView): readonly Ta
   ];
 }
 
-function* checkRanges(view: SpecView): Iterable<Finding> {
+function* checkRanges(view: SpecView): Iterable<SpecFinding> {
   const taken = [...takenAddresses(view)];
   for (const [index, text] of (view.spec.services?.addresses ?? []).entries()) {
     if (typeof text !== 'string') continue;
@@ -65,7 +65,7 @@ function* checkRanges(view: SpecView): Iterable<Finding> {
   }
 }
 
-function* checkReachable(view: SpecView, path: SpecPath, text: string, range: AddressRange): Iterable<Finding> {
+function* checkReachable(view: SpecView, path: SpecPath, text: string, range: AddressRange): Iterable<SpecFinding> {
   const network = view.spec.services?.bgp ? undefined : view.machineNetwork;
   // MetalLB is told to skip addresses that end in .0 or .255.
   if (range.last - range.first < 2 && [range.first, range.last].every((one) => [0, 255].includes(one % 256))) {
@@ -79,7 +79,7 @@ function* checkReachable(view: SpecView, path: SpecPath, text: string, range: Ad
   }
 }
 
-function* checkGateway({ spec }: SpecView): Iterable<Finding> {
+function* checkGateway({ spec }: SpecView): Iterable<SpecFinding> {
   if (spec.gateway !== true) return;
   const path = ['spec', 'gateway'];
   if (spec.fips === true) {
@@ -101,7 +101,7 @@ const RISKY_FLAGS: Readonly<Record<string, string>> = {
   'providers.kubernetescrd': "quorate installs neither Traefik's own definitions nor the permissions for them",
 };
 
-function* checkTraefik({ spec }: SpecView): Iterable<Finding> {
+function* checkTraefik({ spec }: SpecView): Iterable<SpecFinding> {
   for (const [name, value] of Object.entries(spec.traefik?.extraArgs ?? {})) {
     const [path, flag] = [['spec', 'traefik', 'extraArgs', name], name.toLowerCase()];
     const risk = String(value) === 'false' ? undefined : RISKY_FLAGS[flag];
@@ -123,7 +123,7 @@ const ZONE = /^(?:\.|(?=.{1,253}$)[a-z0-9_-]{1,63}(?:\.[a-z0-9_-]{1,63})*)$/;
 /** The limit of CoreDNS's forward plugin. */
 const MAX_SERVERS = 15;
 
-function* checkForwarding(view: SpecView): Iterable<Finding> {
+function* checkForwarding(view: SpecView): Iterable<SpecFinding> {
   const domain = view.spec.networking?.dnsDomain ?? DEFAULTS.dnsDomain;
   const seen = new Set<string>();
   for (const [written, servers] of Object.entries(view.spec.dns?.forward ?? {})) {
@@ -148,7 +148,7 @@ function* checkForwarding(view: SpecView): Iterable<Finding> {
   }
 }
 
-function* checkServer({ spec }: SpecView, path: SpecPath, server: string): Iterable<Finding> {
+function* checkServer({ spec }: SpecView, path: SpecPath, server: string): Iterable<SpecFinding> {
   const [, host = '', port = '53'] = /^([0-9.]+)(?::([1-9][0-9]{0,4}))?$/.exec(server) ?? [];
   const services = parseCidr(spec.networking?.serviceSubnet ?? DEFAULTS.serviceSubnet);
   if (parseIPv4(host) === undefined || Number(port) > 65535) {
@@ -165,7 +165,7 @@ function* checkServer({ spec }: SpecView, path: SpecPath, server: string): Itera
 /** An optional DNS name and a slash, then a name. */
 const LABEL_KEY = /^(?:[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?\/)?[A-Za-z0-9](?:[\w.-]{0,61}[A-Za-z0-9])?$/;
 
-function* checkRuntimes({ spec, machines }: SpecView): Iterable<Finding> {
+function* checkRuntimes({ spec, machines }: SpecView): Iterable<SpecFinding> {
   for (const [name, runtime] of Object.entries(spec.containerd?.runtimes ?? {})) {
     const path = ['spec', 'containerd', 'runtimes', name];
     const refuse = (message: string, fix: string) => invalid(path, message, fix, { at: 'key' });

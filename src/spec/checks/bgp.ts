@@ -2,13 +2,13 @@
 import { parseRange } from '../address-range.ts';
 import { ZONE_LABEL } from '../applications.ts';
 import { parseIPv4 } from '../cidr.ts';
-import { type Finding, invalid, type SpecPath, warning } from '../problem.ts';
+import { invalid, type SpecFinding, type SpecPath, warning } from '../problem.ts';
 import { hasIPv6 } from '../syntax.ts';
 import { type CheckedMachine, listNames, type SpecView } from './view.ts';
 
 const BGP: SpecPath = ['spec', 'services', 'bgp'];
 
-export function* checkBgp(view: SpecView): Iterable<Finding> {
+export function* checkBgp(view: SpecView): Iterable<SpecFinding> {
   const { services } = view.spec;
   if (!services?.bgp) return;
   if (services.addresses !== null && (services.addresses ?? []).length === 0) {
@@ -19,7 +19,7 @@ export function* checkBgp(view: SpecView): Iterable<Finding> {
   yield* checkZones(view);
 }
 
-function* checkAddresses({ spec: { services } }: SpecView): Iterable<Finding> {
+function* checkAddresses({ spec: { services } }: SpecView): Iterable<SpecFinding> {
   const addresses = (services?.bgp?.peers ?? []).map((peer) => peer?.address);
   const pool = (services?.addresses ?? []).flatMap((text) => parseRange(text ?? '') ?? []);
   for (const [index, address] of addresses.entries()) {
@@ -42,7 +42,7 @@ function zoneOf({ draft }: CheckedMachine): string {
 }
 
 /** Only warnings: a rack may be empty for a while, or be meant to get no traffic. */
-function* checkZones({ spec, machines }: SpecView): Iterable<Finding> {
+function* checkZones({ spec, machines }: SpecView): Iterable<SpecFinding> {
   const peers = spec.services?.bgp?.peers ?? [];
   for (const [index, peer] of peers.entries()) {
     for (const [place, zone] of (peer?.zones ?? []).entries()) {

@@ -1,5 +1,5 @@
 import { OCI_SCHEME } from '../charts.ts';
-import { type Finding, formatPath, invalid, type SpecPath } from '../problem.ts';
+import { formatPath, invalid, type SpecFinding, type SpecPath } from '../problem.ts';
 import type { SpecView } from './view.ts';
 
 type Entry = NonNullable<NonNullable<SpecView['spec']['addons']>[number]>;
@@ -10,7 +10,7 @@ const CHART_NAME = /^[A-Za-z0-9][\w.-]*$/;
 const OCI_REFERENCE = /^oci:\/\/[A-Za-z0-9.-]+(:[0-9]{1,5})?(\/[a-z0-9][\w.-]*)+$/;
 const AT_KEY = { at: 'key' } as const;
 
-export function* checkAddonList({ spec }: SpecView): Iterable<Finding> {
+export function* checkAddonList({ spec }: SpecView): Iterable<SpecFinding> {
   const names = new Set<string>();
   for (const [index, entry] of (spec.addons ?? []).entries()) {
     if (!entry) continue;
@@ -22,7 +22,7 @@ export function* checkAddonList({ spec }: SpecView): Iterable<Finding> {
   }
 }
 
-export function* checkListedPodNetwork({ spec }: SpecView): Iterable<Finding> {
+export function* checkListedPodNetwork({ spec }: SpecView): Iterable<SpecFinding> {
   for (const [index, entry] of (spec.addons ?? []).entries()) {
     if (!entry?.podNetwork || spec.networking?.cni === 'none') continue;
     const path = ['spec', 'addons', index];
@@ -31,7 +31,7 @@ export function* checkListedPodNetwork({ spec }: SpecView): Iterable<Finding> {
   }
 }
 
-function* checkManifests(entry: Entry, path: SpecPath): Iterable<Finding> {
+function* checkManifests(entry: Entry, path: SpecPath): Iterable<SpecFinding> {
   if (entry.manifests === undefined || entry.manifests?.length === 0) {
     const fix = 'add, for example: chart: ./charts/shop, or manifests: [shop.yaml]';
     yield invalid(path, `${formatPath(path)} has neither a chart nor manifests`, fix);
@@ -42,7 +42,7 @@ function* checkManifests(entry: Entry, path: SpecPath): Iterable<Finding> {
   }
 }
 
-function* checkChart(entry: Entry, path: SpecPath): Iterable<Finding> {
+function* checkChart(entry: Entry, path: SpecPath): Iterable<SpecFinding> {
   const { chart, repository, version } = entry;
   const name = formatPath(path);
   if (entry.manifests !== undefined)
@@ -69,7 +69,7 @@ function* unused(
   fields: readonly (keyof Entry)[],
   what: string,
   fix = 'remove it',
-): Iterable<Finding> {
+): Iterable<SpecFinding> {
   for (const field of fields.filter((one) => entry[one] !== undefined))
     yield invalid([...path, field], `${formatPath([...path, field])} applies only to ${what}`, fix, AT_KEY);
 }

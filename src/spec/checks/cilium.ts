@@ -1,7 +1,7 @@
 // networking.cilium, compared with what the pinned Cilium accepts. Cilium itself ignores keys that it does not know.
 import { DEFAULTS } from '../defaults.ts';
 import { assignment } from '../fixes.ts';
-import { type Finding, invalid, type SpecPath, warning } from '../problem.ts';
+import { invalid, type SpecFinding, type SpecPath, warning } from '../problem.ts';
 import { didYouMean } from '../suggest.ts';
 import { CILIUM_UPSTREAM, MAX_CLUSTERS, MAX_CLUSTERS_KEY } from '../upstream/cilium.ts';
 import { isMap, isScalar } from '../values.ts';
@@ -15,7 +15,7 @@ const EXTRA_CONFIG: SpecPath = [...CILIUM, 'extraConfig'];
 
 type Config = Readonly<Record<string, unknown>>;
 
-export function* checkCilium({ spec, clusterName: ownName }: SpecView): Iterable<Finding> {
+export function* checkCilium({ spec, clusterName: ownName }: SpecView): Iterable<SpecFinding> {
   const { extraConfig, clusterName = DEFAULTS.ciliumClusterName, clusterID } = spec.networking?.cilium ?? {};
   const config = isMap(extraConfig) ? extraConfig : {};
   for (const [key, value] of Object.entries(config)) yield* checkKey(config, key, value);
@@ -33,7 +33,7 @@ export function* checkCilium({ spec, clusterName: ownName }: SpecView): Iterable
   }
 }
 
-function* checkKey(config: Config, key: string, value: unknown): Iterable<Finding> {
+function* checkKey(config: Config, key: string, value: unknown): Iterable<SpecFinding> {
   const path = [...EXTRA_CONFIG, key];
   const [owned, kind] = [entryOf(OWNED_CILIUM_KEYS, key), entryOf(CILIUM_UPSTREAM.settings, key)];
   if (owned !== undefined) {
@@ -55,7 +55,7 @@ function* checkKey(config: Config, key: string, value: unknown): Iterable<Findin
 }
 
 /** Warnings only: the cluster's owner can add some of these objects. */
-function* checkFeature(key: string, path: SpecPath): Iterable<Finding> {
+function* checkFeature(key: string, path: SpecPath): Iterable<SpecFinding> {
   const needed = entryOf(CILIUM_KEY_NEEDS, key);
   if (needed !== undefined) {
     const message = `${key} also needs ${needed}, which quorate does not install`;

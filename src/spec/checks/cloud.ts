@@ -1,11 +1,11 @@
-import { type Finding, invalid, type SpecPath } from '../problem.ts';
+import { invalid, type SpecFinding, type SpecPath } from '../problem.ts';
 import { type CheckedMachine, listNames, type SpecView } from './view.ts';
 
 const CLOUD: SpecPath = ['spec', 'cloud'];
 const INSTANCE = /^aws:\/\/\/([^/]+)\/i-[0-9a-f]+$/;
 
 /** AWS's controllers delete nodes whose instance they cannot find, and its volumes belong to a zone. */
-export function* checkCloud({ spec, machines }: SpecView): Iterable<Finding> {
+export function* checkCloud({ spec, machines }: SpecView): Iterable<SpecFinding> {
   const { provider, volumes } = spec.cloud ?? {};
   if (provider === 'external' && typeof volumes === 'boolean') {
     const message = 'cloud.volumes has no effect with provider external';
@@ -24,7 +24,7 @@ export function* checkCloud({ spec, machines }: SpecView): Iterable<Finding> {
   for (const node of nodes) yield* checkInstance(node);
 }
 
-function* checkInstance({ draft, path, title }: CheckedMachine): Iterable<Finding> {
+function* checkInstance({ draft, path, title }: CheckedMachine): Iterable<SpecFinding> {
   if (typeof draft.providerID !== 'string') return;
   const zone = INSTANCE.exec(draft.providerID)?.[1];
   if (zone === undefined) {

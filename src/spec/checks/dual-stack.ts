@@ -2,7 +2,7 @@
 import { splitFamilies } from '../cidr.ts';
 import { DEFAULTS } from '../defaults.ts';
 import { type Cidr6, canonicalIPv6, cidr6Contains, localAddress6, parseCidr6 } from '../dual-stack.ts';
-import { type Finding, invalid, type SpecPath, unsupported } from '../problem.ts';
+import { invalid, type SpecFinding, type SpecPath, unsupported } from '../problem.ts';
 import type { CheckedMachine, SpecView } from './view.ts';
 
 /** Each node gets a /64, and the controller manager tracks 2^16 of them. The limit for Services is kubeadm's. */
@@ -21,7 +21,7 @@ const pathOf = (field: Field): SpecPath => ['spec', 'networking', field];
 const isNode = ({ role }: CheckedMachine): boolean => role === 'control-plane' || role === 'worker';
 
 /** `view`: with the subnets as they are written. */
-export function* checkDualStack(view: SpecView): Iterable<Finding> {
+export function* checkDualStack(view: SpecView): Iterable<SpecFinding> {
   const { networking, cloud } = view.spec;
   if (networking === null || FIELDS.some((field) => networking?.[field] === null)) return;
   const halves = FIELDS.map((field) => splitFamilies(networking?.[field] ?? '').v6);
@@ -39,7 +39,7 @@ export function* checkDualStack(view: SpecView): Iterable<Finding> {
   yield* checkMachines(view, [pods ?? [], services ?? []].flat());
 }
 
-function* checkSingleStack({ machines }: SpecView): Iterable<Finding> {
+function* checkSingleStack({ machines }: SpecView): Iterable<SpecFinding> {
   for (const { draft, path, title } of machines) {
     if (typeof draft.address6 !== 'string') continue;
     const fix = 'remove it, or add IPv6 networks to podSubnet and serviceSubnet';
@@ -47,7 +47,7 @@ function* checkSingleStack({ machines }: SpecView): Iterable<Finding> {
   }
 }
 
-function* checkSubnet({ spec, machines }: SpecView, field: Field): Iterable<Finding> {
+function* checkSubnet({ spec, machines }: SpecView, field: Field): Iterable<SpecFinding> {
   const { shortest, longest, example } = SUBNETS[field];
   const written = spec.networking?.[field] ?? DEFAULTS[field];
   const { v4, v6 } = splitFamilies(written);
@@ -66,7 +66,7 @@ function* checkSubnet({ spec, machines }: SpecView, field: Field): Iterable<Find
   else if (!cidr.network.startsWith(`${cidr.address}/`)) yield problem(`${v6} has host bits set`, cidr.network);
 }
 
-function* checkMachines({ machines }: SpecView, subnets: readonly Cidr6[]): Iterable<Finding> {
+function* checkMachines({ machines }: SpecView, subnets: readonly Cidr6[]): Iterable<SpecFinding> {
   const owners = new Map<string | undefined, string>();
   for (const machine of machines.filter(isNode)) {
     const { draft, path, title, driver } = machine;

@@ -1,6 +1,6 @@
 // A cluster.yaml can come from elsewhere, and `doctor` runs its fence agents. So no option may run a program.
 import { optionName } from '../fencing.ts';
-import { type Finding, invalid, type SpecPath } from '../problem.ts';
+import { invalid, type SpecFinding, type SpecPath } from '../problem.ts';
 import { durationMs } from '../upstream/kinds.ts';
 import type { SpecView } from './view.ts';
 
@@ -22,7 +22,7 @@ const SHORTEST_FAULT_MS = 60_000;
 /** Agents paste values into command lines. */
 const WORD = /^[\w@/~[][\w@./:+=,~!\\[\]-]*$/;
 
-export function* checkFencing({ spec, machines }: SpecView): Iterable<Finding> {
+export function* checkFencing({ spec, machines }: SpecView): Iterable<SpecFinding> {
   yield* checkOptions(['spec', 'fencing', 'options'], spec.fencing?.options);
   for (const [key, value] of Object.entries(spec.fencing?.unhealthy ?? {})) {
     if ((durationMs(value) ?? Infinity) >= SHORTEST_FAULT_MS) continue;
@@ -44,7 +44,7 @@ export function* checkFencing({ spec, machines }: SpecView): Iterable<Finding> {
   }
 }
 
-function* checkOptions(path: SpecPath, options: object | null | undefined): Iterable<Finding> {
+function* checkOptions(path: SpecPath, options: object | null | undefined): Iterable<SpecFinding> {
   for (const [key, value] of Object.entries(options ?? {})) {
     const [, why, fix = ''] = REFUSED.find(([names]) => names.test(optionName(key))) ?? [];
     if (why !== undefined) yield invalid([...path, key], `the fence option ${key} ${why}`, fix, { at: 'key' });

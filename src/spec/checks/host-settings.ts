@@ -6,7 +6,7 @@ import {
   selects,
   sysctlValue,
 } from '../host-settings.ts';
-import { type Finding, formatPath, invalid, type SpecPath, warning } from '../problem.ts';
+import { formatPath, invalid, type SpecFinding, type SpecPath, warning } from '../problem.ts';
 import type { Draft } from '../shape.ts';
 import { modeRisk } from './host-file-modes.ts';
 import { portRisk, refusalOfPath, whyHarmful } from './host-limits.ts';
@@ -17,7 +17,7 @@ const SYSCTL_KEY = /^[a-z]\w*\.[\w-]+([./][\w-]+)*$/;
 const AT_KEY = { at: 'key' } as const;
 const SHARED_KERNEL = "local machines share this host's kernel";
 
-export function* checkHostSettings(view: SpecView): Iterable<Finding> {
+export function* checkHostSettings(view: SpecView): Iterable<SpecFinding> {
   yield* checkSelectors(view);
   yield* checkFiles(view);
   yield* checkSysctls(view);
@@ -33,7 +33,7 @@ function selectsLocal(view: SpecView, entry: Draft<MachineSelector>): boolean {
 }
 
 /** Only warnings: commands remove machines from cluster.yaml, and the file must stay valid. */
-function* checkSelectors(view: SpecView): Iterable<Finding> {
+function* checkSelectors(view: SpecView): Iterable<SpecFinding> {
   const names = view.machines.map(({ draft }) => draft.name);
   for (const field of HOST_SETTING_FIELDS) {
     for (const [index, entry] of (view.spec[field] ?? []).entries()) {
@@ -47,7 +47,7 @@ function* checkSelectors(view: SpecView): Iterable<Finding> {
   }
 }
 
-function* checkFiles({ spec }: SpecView): Iterable<Finding> {
+function* checkFiles({ spec }: SpecView): Iterable<SpecFinding> {
   const entries = spec.hostFiles ?? [];
   for (const [index, entry] of entries.entries()) {
     if (!entry?.path) continue;
@@ -66,7 +66,7 @@ function* checkFiles({ spec }: SpecView): Iterable<Finding> {
   }
 }
 
-function* checkSysctls(view: SpecView): Iterable<Finding> {
+function* checkSysctls(view: SpecView): Iterable<SpecFinding> {
   for (const [index, entry] of (view.spec.hostSysctls ?? []).entries()) {
     for (const [key, value] of Object.entries(entry?.values ?? {})) {
       const place = ['spec', 'hostSysctls', index, 'values', key];
@@ -83,7 +83,7 @@ function* checkSysctls(view: SpecView): Iterable<Finding> {
   }
 }
 
-function* checkValue({ spec }: SpecView, place: SpecPath, key: string, value: string): Iterable<Finding> {
+function* checkValue({ spec }: SpecView, place: SpecPath, key: string, value: string): Iterable<SpecFinding> {
   const why = whyHarmful(key, value, spec.networking?.podSubnet?.includes(':') ?? false);
   if (why !== undefined) yield invalid(place, `${key} = ${value} would break the cluster: ${why}`, 'remove it');
   const keys = (spec.hostSysctls ?? []).flatMap((entry) => Object.keys(entry?.values ?? {}));
@@ -91,7 +91,7 @@ function* checkValue({ spec }: SpecView, place: SpecPath, key: string, value: st
   if (risk !== undefined) yield warning(place, `with ${key} = ${value}, ${risk.why}`, risk.fix);
 }
 
-function* checkModules(view: SpecView): Iterable<Finding> {
+function* checkModules(view: SpecView): Iterable<SpecFinding> {
   for (const [index, entry] of (view.spec.hostModules ?? []).entries()) {
     if (!entry?.names?.length || !selectsLocal(view, entry)) continue;
     const fix = `remove the entry, and run on this host: sudo modprobe --all ${entry.names.join(' ')}`;

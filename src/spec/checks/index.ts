@@ -1,4 +1,4 @@
-import type { Finding } from '../problem.ts';
+import type { SpecFinding } from '../problem.ts';
 import type { ClusterDraft } from '../shape.ts';
 import { checkAddresses, checkEndpoint } from './addresses.ts';
 import { checkAdopted } from './adopted.ts';
@@ -70,7 +70,7 @@ const CHECKS: readonly Check[] = [
 ];
 
 /** Second part of the checks: rules that need more than one value. Also runs on unfinished files. */
-export function checkSemantics(draft: ClusterDraft, today?: string): readonly Finding[] {
+export function checkSemantics(draft: ClusterDraft, today?: string): readonly SpecFinding[] {
   const view = viewOf(draft, today);
   if (view.spec.adopted !== undefined) return checkAdopted(view);
   const ipv4 = withoutIPv6(view);

@@ -1,10 +1,10 @@
 import { groupBy } from '../../core/group-by.ts';
-import { type Finding, invalid, warning } from '../problem.ts';
+import { invalid, type SpecFinding, warning } from '../problem.ts';
 import { isQualifiedName, parseMemory } from '../syntax.ts';
 import { type CheckedMachine, driversOf, listNames, MACHINES_FIELD, type SpecView } from './view.ts';
 
 /** Each machine has exactly one driver, and all machines use the same driver. */
-export function* checkDrivers({ machines }: SpecView): Iterable<Finding> {
+export function* checkDrivers({ machines }: SpecView): Iterable<SpecFinding> {
   for (const { draft, path, title } of machines) {
     const drivers = driversOf(draft);
     if (drivers.length === 1) continue;
@@ -26,7 +26,7 @@ export function* checkDrivers({ machines }: SpecView): Iterable<Finding> {
   yield invalid(MACHINES_FIELD, message, 'use the same driver for all machines', { at: 'key' });
 }
 
-export function* checkLabelsAndTaints({ machines }: SpecView): Iterable<Finding> {
+export function* checkLabelsAndTaints({ machines }: SpecView): Iterable<SpecFinding> {
   for (const machine of machines) {
     yield* checkLabels(machine);
     yield* checkTaints(machine);
@@ -39,7 +39,7 @@ const OWN_FIELDS: ReadonlyMap<string, string> = new Map([
   ['kubernetes.io/hostname', 'name'],
 ]);
 
-function* checkLabels({ draft, path, title }: CheckedMachine): Iterable<Finding> {
+function* checkLabels({ draft, path, title }: CheckedMachine): Iterable<SpecFinding> {
   for (const key of Object.keys(draft.labels ?? {})) {
     const place = [...path, 'labels', key];
     const field = OWN_FIELDS.get(key);
@@ -55,7 +55,7 @@ function* checkLabels({ draft, path, title }: CheckedMachine): Iterable<Finding>
 
 const KEY_FIX = 'write name or example.com/name: a name of at most 63 letters, digits, -, _ and .';
 
-function* checkTaints({ draft, path, title }: CheckedMachine): Iterable<Finding> {
+function* checkTaints({ draft, path, title }: CheckedMachine): Iterable<SpecFinding> {
   const seen = new Set<string>();
   for (const [index, taint] of (draft.taints ?? []).entries()) {
     if (typeof taint?.key !== 'string') continue;
@@ -76,7 +76,7 @@ export const MIN_CONTROL_PLANE_MEMORY_BYTES = 1700 * 2 ** 20;
 /** An idle worker needs 0.23 GB. */
 export const MIN_MEMORY_BYTES = 256 * 2 ** 20;
 
-export function* checkResources({ machines }: SpecView): Iterable<Finding> {
+export function* checkResources({ machines }: SpecView): Iterable<SpecFinding> {
   for (const { draft, path, role, title } of machines) {
     const text = draft.local?.memory;
     const bytes = typeof text === 'string' ? parseMemory(text) : undefined;

@@ -10,7 +10,7 @@ import {
   splitFamilies,
 } from '../cidr.ts';
 import { DEFAULTS } from '../defaults.ts';
-import { type Finding, invalid, type SpecPath } from '../problem.ts';
+import { invalid, type SpecFinding, type SpecPath } from '../problem.ts';
 import type { Draft } from '../shape.ts';
 import type { MeshPeer } from '../types.ts';
 import { MAX_CLUSTERS, MAX_CLUSTERS_KEY } from '../upstream/cilium.ts';
@@ -20,7 +20,7 @@ const MESH: SpecPath = ['spec', 'networking', 'cilium', 'mesh'];
 
 type Peer = NonNullable<Draft<MeshPeer>> & { readonly path: SpecPath; readonly title: string };
 
-export function* checkMesh(view: SpecView): Iterable<Finding> {
+export function* checkMesh(view: SpecView): Iterable<SpecFinding> {
   const { cilium, podSubnet } = view.spec.networking ?? {};
   if (!cilium?.mesh) return;
   const needs = (what: string, fix: string) => invalid(MESH, `a mesh needs ${what}`, fix, { at: 'key' });
@@ -42,7 +42,7 @@ export function* checkMesh(view: SpecView): Iterable<Finding> {
   yield* checkOverlaps(view, peers);
 }
 
-function* checkIdentity(peer: Peer, others: readonly Peer[], highest: number): Iterable<Finding> {
+function* checkIdentity(peer: Peer, others: readonly Peer[], highest: number): Iterable<SpecFinding> {
   const { path, title, clusterName, clusterID } = peer;
   for (const key of ['clusterName', 'clusterID'] as const) {
     const same = peer[key] && others.find((other) => other[key] === peer[key]);
@@ -59,7 +59,10 @@ function* checkIdentity(peer: Peer, others: readonly Peer[], highest: number): I
     yield invalid([...path, 'clusterID'], `the clusterID of ${title} is above ${highest}`, `use 1 to ${highest}`);
 }
 
-function* checkAddresses({ machines }: SpecView, { path, title, addresses, nodeNetworks }: Peer): Iterable<Finding> {
+function* checkAddresses(
+  { machines }: SpecView,
+  { path, title, addresses, nodeNetworks }: Peer,
+): Iterable<SpecFinding> {
   const networks = (nodeNetworks ?? []).flatMap((text) => parseCidr(text ?? '') ?? []);
   for (const [index, address] of (addresses ?? []).entries()) {
     const [value, at] = [parseIPv4(address ?? ''), [...path, 'addresses', index]];
@@ -89,7 +92,7 @@ function network(title: string, text: Draft<string>, hasNodes: boolean, path?: S
   return cidr === undefined ? [] : [{ title: `${title} (${text})`, cidr, hasNodes, path }];
 }
 
-function* checkOverlaps({ spec, machines }: SpecView, peers: readonly Peer[]): Iterable<Finding> {
+function* checkOverlaps({ spec, machines }: SpecView, peers: readonly Peer[]): Iterable<SpecFinding> {
   const { podSubnet = DEFAULTS.podSubnet, serviceSubnet = DEFAULTS.serviceSubnet } = spec.networking ?? {};
   const networks = [
     ...network("this cluster's pod subnet", podSubnet, false),

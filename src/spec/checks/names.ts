@@ -1,12 +1,12 @@
 import { parseIPv4 } from '../cidr.ts';
 import { MAX_CLUSTER_NAME } from '../defaults.ts';
-import { type Finding, invalid, type SpecPath } from '../problem.ts';
+import { invalid, type SpecFinding, type SpecPath } from '../problem.ts';
 import { isCertSAN, isSubdomain } from '../syntax.ts';
 import { ENDPOINT_FIELD, type SpecView } from './view.ts';
 
 const CLUSTER_NAME: SpecPath = ['metadata', 'name'];
 
-export function* checkNames(view: SpecView): Iterable<Finding> {
+export function* checkNames(view: SpecView): Iterable<SpecFinding> {
   const name = view.clusterName;
   if (name !== undefined && name.length > MAX_CLUSTER_NAME) {
     yield invalid(
@@ -18,7 +18,7 @@ export function* checkNames(view: SpecView): Iterable<Finding> {
   yield* checkMachineNames(view);
 }
 
-function* checkMachineNames({ machines }: SpecView): Iterable<Finding> {
+function* checkMachineNames({ machines }: SpecView): Iterable<SpecFinding> {
   const first = new Map<string, number>();
   for (const { draft, path } of machines) {
     const name = draft.name;
@@ -50,7 +50,7 @@ function freeName(name: string, taken: ReadonlySet<unknown>): string {
 /** api.example.com for https://API.example.com.:6443/ */
 const bareHost = (text: string): string => text.toLowerCase().replace(/^https?:\/\/|^\.|\.?(?::\d+)?\/?$/g, '');
 
-export function* checkDnsNames({ spec, endpoint }: SpecView): Iterable<Finding> {
+export function* checkDnsNames({ spec, endpoint }: SpecView): Iterable<SpecFinding> {
   for (const [index, name] of (spec.certSANs ?? []).entries()) {
     if (typeof name !== 'string' || isCertSAN(name)) continue;
     yield invalid(

@@ -10,7 +10,7 @@ import {
   parseIPv4,
 } from '../cidr.ts';
 import { DEFAULTS, NODE_CIDR_PREFIX_LENGTH } from '../defaults.ts';
-import { type Finding, invalid, type SpecPath } from '../problem.ts';
+import { invalid, type SpecFinding, type SpecPath } from '../problem.ts';
 import { ENDPOINT_FIELD, type SpecView } from './view.ts';
 
 const POD_SUBNET: SpecPath = ['spec', 'networking', 'podSubnet'];
@@ -32,7 +32,7 @@ export const RESERVED: readonly (readonly [string, string])[] = [
 ];
 
 /** Networks must overlap neither each other nor reserved ones. */
-export function* checkNetworks(view: SpecView): Iterable<Finding> {
+export function* checkNetworks(view: SpecView): Iterable<SpecFinding> {
   const networks = networksOf(view);
   for (const network of networks) {
     if (isSubnet(network) && hasHostBits(network.cidr)) {
@@ -84,7 +84,7 @@ const EXAMPLES: ReadonlyMap<SpecPath, string> = new Map([
   [SERVICE_SUBNET, DEFAULTS.serviceSubnet],
 ]);
 
-function* checkReserved({ title, path, cidr }: Network): Iterable<Finding> {
+function* checkReserved({ title, path, cidr }: Network): Iterable<SpecFinding> {
   for (const [text, meaning] of RESERVED) {
     const reserved = parseCidr(text);
     if (reserved === undefined || !cidrsOverlap(cidr, reserved)) continue;
@@ -96,7 +96,7 @@ function* checkReserved({ title, path, cidr }: Network): Iterable<Finding> {
 }
 
 /** kubeadm's limits. */
-export function* checkServiceSubnet({ spec }: SpecView): Iterable<Finding> {
+export function* checkServiceSubnet({ spec }: SpecView): Iterable<SpecFinding> {
   const cidr = parseCidr(spec.networking?.serviceSubnet ?? '');
   if (cidr === undefined) return;
   if (cidr.prefixLength < 12) {
@@ -112,7 +112,7 @@ export function* checkServiceSubnet({ spec }: SpecView): Iterable<Finding> {
 const MAX_NODE_BITS = 16;
 
 /** Every node needs a /24. */
-export function* checkPodSubnet({ spec, machines }: SpecView): Iterable<Finding> {
+export function* checkPodSubnet({ spec, machines }: SpecView): Iterable<SpecFinding> {
   const cidr = parseCidr(spec.networking?.podSubnet ?? '');
   if (cidr === undefined) return;
   const text = formatCidr(cidr);

@@ -2,14 +2,14 @@
 import { hostPort } from '../../core/host-port.ts';
 import { parseIPv4 } from '../cidr.ts';
 import { API_SERVER_PORT } from '../ports.ts';
-import { type Finding, invalid } from '../problem.ts';
+import { invalid, type SpecFinding } from '../problem.ts';
 import { ENDPOINT_FIELD, type SpecView } from './view.ts';
 
 const field = (name: string): string[] => ['spec', 'loadBalancer', name];
 
 export const hasNoBalancer = ({ spec }: SpecView): boolean => spec.loadBalancer?.type === 'none';
 
-export function* checkNoBalancer({ spec, endpoint, machines }: SpecView): Iterable<Finding> {
+export function* checkNoBalancer({ spec, endpoint, machines }: SpecView): Iterable<SpecFinding> {
   if (spec.adopted !== undefined) {
     const message = 'type none needs a load balancer on each node, which quorate does not add to an adopted cluster';
     yield invalid(field('type'), message, 'write: type: external');

@@ -1,5 +1,5 @@
 import { isSameMinor, PINNABLE, type Pinnable } from '../pinned-versions.ts';
-import { type Finding, unsupported, warning } from '../problem.ts';
+import { type SpecFinding, unsupported, warning } from '../problem.ts';
 import { listedComponents } from '../release-components.ts';
 import { KUBERNETES_VERSIONS, whyUnsupported } from '../releases.ts';
 import { isOlder, withVPrefix } from '../versions.ts';
@@ -11,7 +11,7 @@ const ANOTHER_MINOR: Readonly<Record<Pinnable, string>> = {
   etcd: 'it has other flags and another storage version, so it changes only with Kubernetes',
 };
 
-export function* checkPinnedVersions({ spec }: SpecView): Iterable<Finding> {
+export function* checkPinnedVersions({ spec }: SpecView): Iterable<SpecFinding> {
   const kubernetes = withVPrefix(spec.kubernetesVersion ?? '');
   if (whyUnsupported(kubernetes) !== undefined) return;
   for (const name of PINNABLE) {

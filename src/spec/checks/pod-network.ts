@@ -1,12 +1,12 @@
 import { MEMBERLIST_PORT, SECOND_VXLAN_PORT } from '../ports.ts';
-import { type Finding, invalid, type SpecPath, warning } from '../problem.ts';
+import { invalid, type SpecFinding, type SpecPath, warning } from '../problem.ts';
 import { wantsShortTcpTimeouts } from '../tcp-timeouts.ts';
 import type { SpecView } from './view.ts';
 
 const CILIUM: SpecPath = ['spec', 'networking', 'cilium'];
 
 /** Reports settings for a component that the cluster does not run. */
-export function* checkPodNetwork({ spec }: SpecView): Iterable<Finding> {
+export function* checkPodNetwork({ spec }: SpecView): Iterable<SpecFinding> {
   const { cni = 'flannel', cilium } = spec.networking ?? {};
   const network = cni === 'none' ? 'your own' : cni;
   if (cni !== 'cilium' && spec.security?.networkPolicy?.default === 'deny') {
@@ -30,7 +30,7 @@ const RESERVED_UDP_PORTS: Readonly<Record<number, string>> = {
   [SECOND_VXLAN_PORT]: 'a migration from flannel to Cilium',
 };
 
-export function* checkVxlanPort({ spec }: SpecView): Iterable<Finding> {
+export function* checkVxlanPort({ spec }: SpecView): Iterable<SpecFinding> {
   const { cni, cilium, vxlanPort } = spec.networking ?? {};
   if (typeof vxlanPort !== 'number') return;
   const path = ['spec', 'networking', 'vxlanPort'];
@@ -44,7 +44,7 @@ export function* checkVxlanPort({ spec }: SpecView): Iterable<Finding> {
 }
 
 /** Names the parts of a fast failover that the pod network cannot have. */
-export function* checkFailoverLimits({ spec }: SpecView): Iterable<Finding> {
+export function* checkFailoverLimits({ spec }: SpecView): Iterable<SpecFinding> {
   const path = ['spec', 'networking', 'cni'];
   const guide = 'docs/guides/connections.md#with-another-pod-network';
   if (spec.networking?.cilium?.kubeProxyReplacement === true && spec.applicationFailover === 'fast') {

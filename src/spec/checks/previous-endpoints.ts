@@ -1,7 +1,7 @@
 import { cidrContains, formatCidr, parseIPv4 } from '../cidr.ts';
 import { PORTS_IN_USE } from '../ports.ts';
 import { type PreviousEndpointEntry, resolvePreviousEndpoint, takenPortOf } from '../previous-endpoints.ts';
-import { type Finding, invalid } from '../problem.ts';
+import { invalid, type SpecFinding } from '../problem.ts';
 import { balancerTypeOf, type PreviousEndpoint } from '../types.ts';
 import { isHostName } from './names.ts';
 import { containingNetwork } from './networks.ts';
@@ -23,7 +23,7 @@ export function previousEndpointsOf({ spec, machines }: SpecView): readonly (Pre
   );
 }
 
-export function* checkPreviousEndpoints(view: SpecView): Iterable<Finding> {
+export function* checkPreviousEndpoints(view: SpecView): Iterable<SpecFinding> {
   const entries = previousEndpointsOf(view);
   if (entries.length > 0 && view.spec.controlPlaneEndpoint === undefined) {
     const message = 'spec.previousEndpoints needs spec.controlPlaneEndpoint';
@@ -39,9 +39,9 @@ export function* checkPreviousEndpoints(view: SpecView): Iterable<Finding> {
   }
 }
 
-type Problem = readonly [what: string, fix: string];
+type EndpointProblem = readonly [what: string, fix: string];
 
-function problemOf(view: SpecView, entry: PreviousEndpoint): Problem | undefined {
+function problemOf(view: SpecView, entry: PreviousEndpoint): EndpointProblem | undefined {
   const { host, port, type } = entry;
   const example = 'write the old controlPlaneEndpoint, for example: 10.87.0.9:6443';
   if (parseIPv4(host) === undefined && !isHostName(host))

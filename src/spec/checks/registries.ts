@@ -1,5 +1,5 @@
 import { assignment } from '../fixes.ts';
-import { type Finding, invalid, type SpecPath, warning } from '../problem.ts';
+import { invalid, type SpecFinding, type SpecPath, warning } from '../problem.ts';
 import { DOCKER_HUB, registryOf } from '../registries.ts';
 import { REGISTRY } from '../syntax.ts';
 import type { SpecView } from './view.ts';
@@ -7,7 +7,7 @@ import type { SpecView } from './view.ts';
 const REGISTRIES: SpecPath = ['spec', 'registries'];
 const PROXY: SpecPath = ['spec', 'proxy'];
 
-export function* checkRegistries({ spec }: SpecView): Iterable<Finding> {
+export function* checkRegistries({ spec }: SpecView): Iterable<SpecFinding> {
   const { default: own, mirrors, caFiles } = spec.registries ?? {};
   for (const [field, entries] of Object.entries({ mirrors, caFiles })) {
     for (const [name, value] of Object.entries(entries ?? {})) yield* checkName([...REGISTRIES, field], name, value);
@@ -20,7 +20,7 @@ export function* checkRegistries({ spec }: SpecView): Iterable<Finding> {
 }
 
 /** containerd selects a registry by the host part of an image name. */
-function* checkName(parent: SpecPath, name: string, value: unknown): Iterable<Finding> {
+function* checkName(parent: SpecPath, name: string, value: unknown): Iterable<SpecFinding> {
   const meant = registryOf(name);
   if (name === meant && REGISTRY.test(name)) return;
   const path = [...parent, name];
@@ -43,7 +43,7 @@ function wrongName(name: string, isName: boolean): string {
   return `"${name}" is not the name of a registry, as in docker.io/library/nginx`;
 }
 
-export function* checkProxy({ spec: { proxy } }: SpecView): Iterable<Finding> {
+export function* checkProxy({ spec: { proxy } }: SpecView): Iterable<SpecFinding> {
   if (!proxy) return;
   if (proxy.http === undefined && proxy.https === undefined) {
     const message = 'spec.proxy names no proxy';

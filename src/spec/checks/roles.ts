@@ -4,7 +4,7 @@ import { groupBy } from '../../core/group-by.ts';
 import { count as counted } from '../../core/terminal/format.ts';
 import { SHUTDOWN_DELAY_FLAG } from '../balancer-timing.ts';
 import { DEFAULTS } from '../defaults.ts';
-import { type Finding, invalid, warning } from '../problem.ts';
+import { invalid, type SpecFinding, warning } from '../problem.ts';
 import { balancerTypeOf } from '../types.ts';
 import { durationMs } from '../upstream/kinds.ts';
 import { failureTolerance, MAX_VOTERS, quorum } from '../voters.ts';
@@ -13,7 +13,7 @@ import { previousEndpointsOf } from './previous-endpoints.ts';
 import { type CheckedMachine, listNames, MACHINES_FIELD, PREFER_LOCAL_FIELD, type SpecView } from './view.ts';
 
 /** With stacked etcd, each control plane is a voter. */
-export function* checkControlPlaneCount(view: SpecView): Iterable<Finding> {
+export function* checkControlPlaneCount(view: SpecView): Iterable<SpecFinding> {
   const count = controlPlanesOf(view).length;
   if (!view.areRolesKnown || (count > 0 && view.spec.etcd?.topology === 'external')) return;
   const place = { at: 'key' } as const;
@@ -60,7 +60,7 @@ function evenMessage(count: number): string {
 }
 
 /** Control planes have taints, unless they may run workloads. */
-export function* checkWorkers(view: SpecView): Iterable<Finding> {
+export function* checkWorkers(view: SpecView): Iterable<SpecFinding> {
   if (!view.areRolesKnown || view.machines.length === 0 || view.machines.some(({ role }) => role === 'worker')) return;
   const isAllowed = view.spec.allowSchedulingOnControlPlanes;
   if (isAllowed === true || isAllowed === null) return;
@@ -76,7 +76,7 @@ function isAlone({ machines, spec }: SpecView): boolean {
 }
 
 /** The loss of one zone must leave a quorum. */
-export function* checkZones(view: SpecView): Iterable<Finding> {
+export function* checkZones(view: SpecView): Iterable<SpecFinding> {
   const members = controlPlanesOf(view);
   const { length: count } = members;
   if (!view.areRolesKnown || count < 3 || count % 2 === 0) return;
@@ -98,7 +98,7 @@ function controlPlanesOf(view: SpecView): readonly CheckedMachine[] {
 }
 
 /** Machines of role etcd require external etcd, and their number must be odd. */
-export function* checkEtcdMachines({ spec, machines, areRolesKnown }: SpecView): Iterable<Finding> {
+export function* checkEtcdMachines({ spec, machines, areRolesKnown }: SpecView): Iterable<SpecFinding> {
   if (!areRolesKnown) return;
   const members = machines.filter(({ role }) => role === 'etcd');
   if (spec.etcd?.topology !== 'external') {
@@ -125,7 +125,7 @@ export function* checkEtcdMachines({ spec, machines, areRolesKnown }: SpecView):
 }
 
 /** Machines of role loadbalancer need a managed load balancer type, and there should be at least two. */
-export function* checkLoadBalancers(view: SpecView): Iterable<Finding> {
+export function* checkLoadBalancers(view: SpecView): Iterable<SpecFinding> {
   if (view.spec.loadBalancer?.preferLocal === true && !isExternalLoadBalancer(view)) {
     const message =
       "loadBalancer.preferLocal has no effect: quorate's own load balancers send every client to any API server";
@@ -154,7 +154,7 @@ export function* checkLoadBalancers(view: SpecView): Iterable<Finding> {
   }
 }
 
-function* checkDetection(view: SpecView): Iterable<Finding> {
+function* checkDetection(view: SpecView): Iterable<SpecFinding> {
   const written = view.spec.loadBalancer?.detectionSeconds;
   if (!isExternalLoadBalancer(view)) {
     if (typeof written !== 'number') return;
@@ -171,7 +171,7 @@ function* checkDetection(view: SpecView): Iterable<Finding> {
   yield warning(['spec', 'apiServer', 'extraArgs', SHUTDOWN_DELAY_FLAG], message, fix);
 }
 
-function* checkBalancerZones(balancers: readonly CheckedMachine[], { machines }: SpecView): Iterable<Finding> {
+function* checkBalancerZones(balancers: readonly CheckedMachine[], { machines }: SpecView): Iterable<SpecFinding> {
   const planes = machines.filter(({ role }) => role === 'control-plane');
   const zonesOf = (group: readonly CheckedMachine[]) => groupBy(group, ({ draft }) => draft.zone ?? undefined);
   const [zone, ...others] = zonesOf(balancers).keys();
@@ -188,7 +188,7 @@ export function isExternalLoadBalancer({ spec }: SpecView): boolean {
 }
 
 /** kubeadm could neither join nor upgrade such a member. */
-export function* checkEtcdWorkers({ spec, machines }: SpecView): Iterable<Finding> {
+export function* checkEtcdWorkers({ spec, machines }: SpecView): Iterable<SpecFinding> {
   const isOperated = spec.adopted?.level === 'operate' && spec.etcd?.topology !== 'external';
   for (const { draft, path, role, title } of machines) {
     if (draft.etcd !== true || (role === 'worker' && isOperated)) continue;

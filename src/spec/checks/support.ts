@@ -1,12 +1,12 @@
 import { CIPHER_FORMATS, cipherNameOf } from '../backup-ciphers.ts';
 import { cronProblem } from '../cron.ts';
-import { type Finding, invalid, type SpecPath, unsupported, warning } from '../problem.ts';
+import { invalid, type SpecFinding, type SpecPath, unsupported, warning } from '../problem.ts';
 import { endOfLifeDate, testedRelease, whyUnsupported } from '../releases.ts';
 import { withVPrefix } from '../versions.ts';
 import type { SpecView } from './view.ts';
 
 /** Any patch release of a known minor version is accepted. The download shows whether the release exists. */
-export function* checkKubernetesVersion({ spec, today }: SpecView): Iterable<Finding> {
+export function* checkKubernetesVersion({ spec, today }: SpecView): Iterable<SpecFinding> {
   if (typeof spec.kubernetesVersion !== 'string') return;
   const path: SpecPath = ['spec', 'kubernetesVersion'];
   const version = withVPrefix(spec.kubernetesVersion);
@@ -21,7 +21,7 @@ export function* checkKubernetesVersion({ spec, today }: SpecView): Iterable<Fin
   yield warning(path, message, 'list the available upgrades: quorate upgrade');
 }
 
-export function* checkSnapshots({ spec }: SpecView): Iterable<Finding> {
+export function* checkSnapshots({ spec }: SpecView): Iterable<SpecFinding> {
   const snapshots = spec.etcd?.snapshots;
   if (snapshots === undefined || snapshots === null) return;
   const path: SpecPath = ['spec', 'etcd', 'snapshots'];
@@ -34,7 +34,7 @@ export function* checkSnapshots({ spec }: SpecView): Iterable<Finding> {
 }
 
 /** The schema accepts the keys of every cipher, so check the cluster's cipher here. */
-export function* checkRecipients({ spec }: SpecView): Iterable<Finding> {
+export function* checkRecipients({ spec }: SpecView): Iterable<SpecFinding> {
   const { recipientPrefix, recipientTitle } = CIPHER_FORMATS[cipherNameOf(spec)];
   for (const [index, key] of (spec.etcd?.snapshots?.recipients ?? []).entries()) {
     if (typeof key !== 'string' || key.startsWith(recipientPrefix)) continue;

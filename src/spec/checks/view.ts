@@ -1,7 +1,7 @@
 import { type AddressableMachine, assignAddresses, gatewayOf, machineNetworkOf } from '../addresses.ts';
 import { type Cidr, parseIPv4 } from '../cidr.ts';
 import { defaultEndpointPort } from '../defaults.ts';
-import type { Finding, SpecPath } from '../problem.ts';
+import type { SpecFinding, SpecPath } from '../problem.ts';
 import type { ClusterInput } from '../schema.ts';
 import type { ClusterDraft, Draft } from '../shape.ts';
 import { splitEndpoint } from '../syntax.ts';
@@ -43,7 +43,7 @@ export interface SpecView {
   readonly today: string | undefined;
 }
 
-export type Check = (view: SpecView) => Iterable<Finding>;
+export type Check = (view: SpecView) => Iterable<SpecFinding>;
 
 /** Each driver's field in cluster.yaml is named after the driver. */
 const DRIVERS: readonly DriverKind[] = ['local', 'ssh', 'fake'];

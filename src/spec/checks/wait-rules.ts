@@ -1,8 +1,8 @@
 import { CEL_VARIABLES, expressionProblem } from '../cel.ts';
-import { type Finding, formatPath, invalid } from '../problem.ts';
+import { formatPath, invalid, type SpecFinding } from '../problem.ts';
 import type { SpecView } from './view.ts';
 
-export function* checkWaitRules({ spec }: SpecView): Iterable<Finding> {
+export function* checkWaitRules({ spec }: SpecView): Iterable<SpecFinding> {
   for (const [index, rule] of (spec.rollingUpdate?.waitFor ?? []).entries()) {
     const problem = rule?.expr ? expressionProblem(rule.expr) : undefined;
     if (problem === undefined) continue;

@@ -7,7 +7,7 @@ import { findSpec } from '../../../src/cli/cluster-file.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { checkNamedFiles } from '../../../src/doctor/named-files/check.ts';
 import { FILE_FIELDS } from '../../../src/doctor/named-files/fields.ts';
-import type { Problem } from '../../../src/spec/problem.ts';
+import type { SpecProblem } from '../../../src/spec/problem.ts';
 import type { ClusterDraft } from '../../../src/spec/shape.ts';
 import { useDirectory } from '../../helpers/directory.ts';
 import { clusterText } from '../../helpers/follow-fix.ts';
@@ -30,7 +30,7 @@ function project(lines: string, files: Readonly<Record<string, string>> = {}): s
 async function warningsOf(file: string): Promise<readonly string[]> {
   const { stdout, exitCode } = await cli(['validate', file, '-o', 'json']);
   expect(exitCode, stdout).toBe(0);
-  const { problems } = JSON.parse(stdout) as { problems: readonly Problem[] };
+  const { problems } = JSON.parse(stdout) as { problems: readonly SpecProblem[] };
   return problems.map(({ message, fix }) => `${message} | ${fix}`.replaceAll(dirname(file), 'DIR'));
 }
 

@@ -8,7 +8,7 @@ import { MANIFESTS_DIR } from '../../../src/node/paths.ts';
 import { unrenderedSettings } from '../../../src/rke2/unrendered-settings.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
-import type { Problem } from '../../../src/spec/problem.ts';
+import type { SpecProblem } from '../../../src/spec/problem.ts';
 import { parseQuantity } from '../../../src/spec/upstream/kinds.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
 import { page, section } from '../../helpers/pages.ts';
@@ -43,11 +43,11 @@ function limitsOf(settings: string, component: string): { pod?: string; go?: str
   return { pod: resources.limits?.memory, go: env.find(({ name }: { name: string }) => name === 'GOMEMLIMIT')?.value };
 }
 
-function problemsOf(text: string): readonly Problem[] {
+function problemsOf(text: string): readonly SpecProblem[] {
   try {
     return parseSpec(text).warnings;
   } catch (error) {
-    if (error instanceof QuorateError) return error.data.problems as readonly Problem[];
+    if (error instanceof QuorateError) return error.data.problems as readonly SpecProblem[];
     throw error;
   }
 }

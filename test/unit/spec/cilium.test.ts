@@ -7,7 +7,7 @@ import { ciliumConfig, configChecksumAnnotation } from '../../../src/node/addons
 import { CILIUM_KEY_NEEDS, OWNED_CILIUM_KEYS } from '../../../src/spec/checks/cilium-keys.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
-import type { Problem } from '../../../src/spec/problem.ts';
+import type { SpecProblem } from '../../../src/spec/problem.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { CILIUM_UPSTREAM } from '../../../src/spec/upstream/cilium.ts';
 import { ciliumNetworking, makeSpec } from '../../helpers/spec.ts';
@@ -25,11 +25,11 @@ function parse(cilium: object): ReturnType<typeof parseSpec> {
 }
 
 function problems(cilium: object): readonly string[] {
-  const lines = (all: readonly Problem[]) => all.map(({ kind, message, fix }) => `${kind}: ${message} | ${fix}`);
+  const lines = (all: readonly SpecProblem[]) => all.map(({ kind, message, fix }) => `${kind}: ${message} | ${fix}`);
   try {
     return lines(parse(cilium).warnings);
   } catch (error) {
-    if (error instanceof QuorateError) return lines(error.data.problems as readonly Problem[]);
+    if (error instanceof QuorateError) return lines(error.data.problems as readonly SpecProblem[]);
     throw error;
   }
 }

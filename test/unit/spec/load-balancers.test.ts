@@ -5,7 +5,7 @@ import { QuorateError } from '../../../src/core/errors.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { renderClusterYaml } from '../../../src/spec/init.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
-import type { Problem } from '../../../src/spec/problem.ts';
+import type { SpecProblem } from '../../../src/spec/problem.ts';
 import { loadBalancers } from '../../../src/spec/types.ts';
 
 type Machine = Readonly<Record<string, unknown>>;
@@ -29,11 +29,12 @@ function check(spec: object): string {
       ...spec,
     },
   };
-  const text = (problems: readonly Problem[]) => problems.map(({ kind, message }) => `${kind}: ${message}`).join('\n');
+  const text = (problems: readonly SpecProblem[]) =>
+    problems.map(({ kind, message }) => `${kind}: ${message}`).join('\n');
   try {
     return text(parseSpec(stringify(whole, { lineWidth: 0 })).warnings);
   } catch (error) {
-    if (error instanceof QuorateError) return text(error.data.problems as readonly Problem[]);
+    if (error instanceof QuorateError) return text(error.data.problems as readonly SpecProblem[]);
     throw error;
   }
 }

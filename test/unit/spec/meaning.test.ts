@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
-import type { Problem } from '../../../src/spec/problem.ts';
+import type { SpecProblem } from '../../../src/spec/problem.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../../src/spec/releases.ts';
 
 interface Machine {
@@ -16,7 +16,7 @@ const controlPlanes = (count: number, more: (index: number) => object = () => ({
 const worker: Machine = { name: 'worker1', role: 'worker', local: {} };
 
 /** All problems of a demo-like file with some fields of spec replaced. */
-function check(spec: object, name = 'demo', today?: string): readonly Problem[] {
+function check(spec: object, name = 'demo', today?: string): readonly SpecProblem[] {
   const whole = {
     apiVersion: 'quorate/v1alpha1',
     kind: 'Cluster',
@@ -31,12 +31,12 @@ function check(spec: object, name = 'demo', today?: string): readonly Problem[] 
   try {
     return parseSpec(stringify(whole, { lineWidth: 0 }), 'cluster.yaml', { today }).warnings;
   } catch (error) {
-    if (error instanceof QuorateError) return error.data.problems as readonly Problem[];
+    if (error instanceof QuorateError) return error.data.problems as readonly SpecProblem[];
     throw error;
   }
 }
 
-const messages = (problems: readonly Problem[]) =>
+const messages = (problems: readonly SpecProblem[]) =>
   problems.map(({ kind, message }) => `${kind}: ${message}`).join('\n');
 
 describe('number of control planes', () => {

@@ -3,7 +3,7 @@ import { requiredArtifacts } from '../../../src/artifacts/catalog.ts';
 import type { QuorateError } from '../../../src/core/errors.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
-import type { Problem } from '../../../src/spec/problem.ts';
+import type { SpecProblem } from '../../../src/spec/problem.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { VERSION } from '../../support/versions.ts';
 
@@ -29,7 +29,7 @@ function errors(peers: readonly object[], settings?: object): readonly string[] 
     parse(peers, settings);
     return [];
   } catch (error) {
-    const problems = (error as QuorateError).data?.problems as readonly Problem[];
+    const problems = (error as QuorateError).data?.problems as readonly SpecProblem[];
     return problems.filter(({ kind }) => kind !== 'warning').map(({ message }) => message);
   }
 }

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { renderClusterYaml } from '../../../src/spec/init.ts';
 import { loadSpec, parseSpec } from '../../../src/spec/load.ts';
-import type { Problem } from '../../../src/spec/problem.ts';
+import type { SpecProblem } from '../../../src/spec/problem.ts';
 import { useDirectory } from '../../helpers/directory.ts';
 
 const CONTROL_PLANES = ['cp1', 'cp2', 'cp3'].map((name) => `    - { name: ${name}, role: control-plane, local: {} }\n`);
@@ -24,11 +24,11 @@ ${CONTROL_PLANES.join('')}    - ${worker}
 
 const workerWith = (fields: string) => `{ name: worker1, role: worker, local: {}, ${fields} }`;
 
-function problemsOf(text: string): readonly Problem[] {
+function problemsOf(text: string): readonly SpecProblem[] {
   try {
     return parseSpec(text).warnings;
   } catch (error) {
-    if (error instanceof QuorateError) return error.data.problems as readonly Problem[];
+    if (error instanceof QuorateError) return error.data.problems as readonly SpecProblem[];
     throw error;
   }
 }

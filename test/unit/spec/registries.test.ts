@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
-import type { Problem } from '../../../src/spec/problem.ts';
+import type { SpecProblem } from '../../../src/spec/problem.ts';
 import { apiRoot, apiRootOf, mirrorsOf, registryOf } from '../../../src/spec/registries.ts';
 
 const fileWith = (field: string) => `apiVersion: quorate/v1alpha1
@@ -18,11 +18,11 @@ ${['cp1', 'cp2', 'cp3'].map((name) => `    - { name: ${name}, role: control-plan
     - { name: worker1, role: worker, local: {} }
 `;
 
-function problemsOf(text: string): readonly Problem[] {
+function problemsOf(text: string): readonly SpecProblem[] {
   try {
     return parseSpec(text).warnings;
   } catch (error) {
-    if (error instanceof QuorateError) return error.data.problems as readonly Problem[];
+    if (error instanceof QuorateError) return error.data.problems as readonly SpecProblem[];
     throw error;
   }
 }

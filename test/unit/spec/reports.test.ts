@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { loadSpec, parseSpec } from '../../../src/spec/load.ts';
-import { formatProblem, type Problem } from '../../../src/spec/problem.ts';
+import { formatProblem, type SpecProblem } from '../../../src/spec/problem.ts';
 
 const FIXTURES = join(import.meta.dirname, 'fixtures');
 const golden = (name: string) => join(import.meta.dirname, '../../golden/spec', name);
@@ -21,7 +21,7 @@ function errorOf(text: string, file = 'cluster.yaml'): QuorateError {
   throw new Error('the file was accepted');
 }
 
-const problemsOf = (error: QuorateError) => error.data.problems as readonly Problem[];
+const problemsOf = (error: QuorateError) => error.data.problems as readonly SpecProblem[];
 
 describe('reports about wrong files', () => {
   it.each(fixtures('invalid-'))('%s: names place, problem and fix of everything', async (name) => {
@@ -77,7 +77,7 @@ describe('reports about wrong files', () => {
   });
 
   it('puts the caret under the wrong value, after tabs too', () => {
-    const problem: Problem = { kind: 'invalid', path: 'a', line: 1, column: 4, length: 3, message: 'm', fix: 'f' };
+    const problem: SpecProblem = { kind: 'invalid', path: 'a', line: 1, column: 4, length: 3, message: 'm', fix: 'f' };
     expect(formatProblem('c.yaml', 'a:\tabc\n', problem)).toBe('c.yaml:1:4: m\n   1 | a: abc\n     |    ^~~\n  fix: f');
   });
 });

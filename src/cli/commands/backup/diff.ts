@@ -1,6 +1,6 @@
 import { Option } from 'commander';
 import { withBackupApi } from '../../../backup/objects/backup-api.ts';
-import { type Difference, diffObjects } from '../../../backup/objects/diff.ts';
+import { diffObjects, type ObjectDifference } from '../../../backup/objects/diff.ts';
 import { openFleet } from '../../../change/open-fleet.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
@@ -21,7 +21,7 @@ export const command: CommandDefinition = {
   options: [new Option('-n, --namespace <name>', 'only this namespace'), ...BACKUP_API_OPTIONS],
 };
 
-const ORDER: readonly Difference['change'][] = ['deleted', 'changed', 'created'];
+const ORDER: readonly ObjectDifference['change'][] = ['deleted', 'changed', 'created'];
 
 export async function run(
   session: Session,
@@ -32,7 +32,7 @@ export async function run(
   const live = await connectKube(ctx, fleet);
   const report = await withBackupApi(ctx, fleet, wanted, backupApiOptions(options), async ({ api, archive, meta }) => {
     const { differences, unreadable } = await diffObjects(api, live, options.namespace);
-    const place = ({ namespace = '' }: Difference) => namespace;
+    const place = ({ namespace = '' }: ObjectDifference) => namespace;
     const sorted = differences.toSorted(
       (a, b) => ORDER.indexOf(a.change) - ORDER.indexOf(b.change) || place(a).localeCompare(place(b)),
     );

@@ -1,7 +1,7 @@
 import { Option } from 'commander';
 import { changeCluster } from '../../../change/change-cluster.ts';
 import { describeDifference, refuseObstacles, surveyCluster } from '../../../change/kubeadm/compare.ts';
-import type { Comparison, Difference } from '../../../change/kubeadm/comparison.ts';
+import type { Comparison, KubeadmDifference } from '../../../change/kubeadm/comparison.ts';
 import { CONFIG_MAPS } from '../../../change/kubeadm/config.ts';
 import { PATCHES_DIR } from '../../../change/kubeadm/host.ts';
 import { applyImport, type KubeadmImport, planImport } from '../../../change/kubeadm/import.ts';
@@ -31,7 +31,7 @@ export interface KubeadmImportReport extends Pick<Comparison, 'differences' | 'n
   /** `ConfigMap kubeadm-config`, or `cp1:PATH`. */
   readonly targets: readonly string[];
   /** Differences that cannot be imported. */
-  readonly left: readonly Difference[];
+  readonly left: readonly KubeadmDifference[];
   /** Copies of the former ConfigMaps, as `cp1:PATH`. */
   readonly saved: readonly string[];
   /** false: nothing to write, or --dry-run. */

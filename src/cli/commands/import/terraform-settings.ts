@@ -1,11 +1,11 @@
 // The settings in an import from Terraform: what is written, and what is only named.
 import type { TerraformChange } from '../../../cloud/machine-changes.ts';
 import {
-  type Difference,
   type MergeOptions,
   mergeSettings,
   type OpenDifference,
   recordIn,
+  type SettingDifference,
   type SettingsMerge,
   withSettings,
 } from '../../../cloud/settings.ts';
@@ -68,7 +68,7 @@ function notesOn(open: readonly OpenDifference[], same: string): readonly string
   ];
 }
 
-function describe({ path, file, terraform }: Difference): string {
+function describe({ path, file, terraform }: SettingDifference): string {
   return `${path.join('.')}: ${showValue(terraform)} in Terraform, ${showValue(file)} in the file`;
 }
 
@@ -78,7 +78,7 @@ export function showValue(value: unknown): string {
 }
 
 /** Fields are named as for the endpoint and the machines: without `spec`. */
-function asChange({ path, file, terraform: to }: Difference): TerraformChange {
+function asChange({ path, file, terraform: to }: SettingDifference): TerraformChange {
   const [, section, machine, ...rest] = path;
   const isOfMachine = section === 'machines' && machine !== undefined;
   const field = (isOfMachine ? rest : path.slice(path[0] === 'spec' ? 1 : 0)).join('.');

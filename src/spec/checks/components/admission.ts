@@ -1,6 +1,6 @@
 // Admission plugins: their names, and the configuration of each.
 import { assignment } from '../../fixes.ts';
-import { type Finding, formatPath, invalid, type SpecPath, warning } from '../../problem.ts';
+import { formatPath, invalid, type SpecFinding, type SpecPath, warning } from '../../problem.ts';
 import { didYouMean } from '../../suggest.ts';
 import { PLUGIN_CONFIGURATIONS } from '../../upstream/admission.ts';
 import { findEntry, namesIn, UPSTREAM } from '../../upstream/table.ts';
@@ -10,7 +10,7 @@ import { checkValue } from './fields.ts';
 
 const API_SERVER: SpecPath = ['spec', 'apiServer'];
 
-export function* checkAdmission({ spec }: SpecView, minor: number): Iterable<Finding> {
+export function* checkAdmission({ spec }: SpecView, minor: number): Iterable<SpecFinding> {
   const { extraArgs, admission } = spec.apiServer ?? {};
   for (const flag of ['enable-admission-plugins', 'disable-admission-plugins']) {
     const path = [...API_SERVER, 'extraArgs', flag];
@@ -37,7 +37,7 @@ export function* checkAdmission({ spec }: SpecView, minor: number): Iterable<Fin
   }
 }
 
-function* checkPlugin(name: string, path: SpecPath, minor: number): Iterable<Finding> {
+function* checkPlugin(name: string, path: SpecPath, minor: number): Iterable<SpecFinding> {
   const { kind, absence } = findEntry(UPSTREAM.admissionPlugins, name, minor);
   if (kind !== undefined) return;
   const removal = path.at(-1) === 'name' ? 'remove this plugin' : `remove ${name} from the list`;
@@ -50,7 +50,7 @@ function* checkPluginConfiguration(
   { name, configuration, path: file }: Readonly<Record<string, unknown>>,
   path: SpecPath,
   minor: number,
-): Iterable<Finding> {
+): Iterable<SpecFinding> {
   if (configuration === undefined) {
     if (file !== undefined) return;
     const message = `plugin ${name} has no configuration`;

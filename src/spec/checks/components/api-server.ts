@@ -1,7 +1,7 @@
 // Rules of the API server's configuration that its types do not express (k8s.io/apiserver, pkg/apis/*/validation).
 import { DEFAULTS } from '../../defaults.ts';
 import { assignment, withDroppedFields } from '../../fixes.ts';
-import { type Finding, formatPath, invalid, type SpecPath } from '../../problem.ts';
+import { formatPath, invalid, type SpecFinding, type SpecPath } from '../../problem.ts';
 import { isMap } from '../../values.ts';
 import type { SpecView } from '../view.ts';
 
@@ -12,7 +12,7 @@ const entriesOf = (value: unknown, field: string): readonly unknown[] => {
   return Array.isArray(list) ? list : [];
 };
 
-export function* checkAuthentication({ spec }: SpecView): Iterable<Finding> {
+export function* checkAuthentication({ spec }: SpecView): Iterable<SpecFinding> {
   for (const [index, provider] of entriesOf(spec.apiServer?.authentication, 'jwt').entries()) {
     if (!isMap(provider)) continue;
     const path = [...API_SERVER, 'authentication', 'jwt', index];
@@ -23,7 +23,7 @@ export function* checkAuthentication({ spec }: SpecView): Iterable<Finding> {
   }
 }
 
-function* checkIssuer(issuer: unknown, path: SpecPath): Iterable<Finding> {
+function* checkIssuer(issuer: unknown, path: SpecPath): Iterable<SpecFinding> {
   if (!isMap(issuer)) {
     const example = { url: 'https://login.example.com', audiences: ['kubernetes'] };
     yield invalid(path, `${formatPath(path)} is missing`, `add: ${assignment(['issuer'], example)}`);
@@ -54,7 +54,7 @@ function* checkIssuer(issuer: unknown, path: SpecPath): Iterable<Finding> {
   }
 }
 
-function* checkMapping(mapping: unknown, path: SpecPath, isRequired: boolean): Iterable<Finding> {
+function* checkMapping(mapping: unknown, path: SpecPath, isRequired: boolean): Iterable<SpecFinding> {
   const name = String(path.at(-1));
   const { claim, expression, prefix } = isMap(mapping) ? mapping : {};
   if (claim === undefined && expression === undefined) {
@@ -70,7 +70,7 @@ function* checkMapping(mapping: unknown, path: SpecPath, isRequired: boolean): I
 }
 
 /** Kubelets need Node, and everything that quorate installs needs RBAC. */
-export function* checkAuthorization({ spec }: SpecView): Iterable<Finding> {
+export function* checkAuthorization({ spec }: SpecView): Iterable<SpecFinding> {
   const written = spec.apiServer?.extraArgs?.['authorization-mode'];
   if (written === undefined || written === null || isMap(written)) return;
   const modes = [written].flat().flatMap((text) => String(text).split(','));
@@ -82,7 +82,7 @@ export function* checkAuthorization({ spec }: SpecView): Iterable<Finding> {
 }
 
 /** Pods get a new token every hour. Until then, they present a token from the previous issuer. */
-export function* checkTokenIssuer({ spec }: SpecView): Iterable<Finding> {
+export function* checkTokenIssuer({ spec }: SpecView): Iterable<SpecFinding> {
   const written = spec.apiServer?.extraArgs?.['service-account-issuer'];
   if (written === undefined || written === null || isMap(written)) return;
   const issuers = [written].flat().map(String);
@@ -93,7 +93,7 @@ export function* checkTokenIssuer({ spec }: SpecView): Iterable<Finding> {
   yield invalid([...API_SERVER, 'extraArgs', 'service-account-issuer'], message, fix);
 }
 
-export function* checkAuditRules({ spec }: SpecView): Iterable<Finding> {
+export function* checkAuditRules({ spec }: SpecView): Iterable<SpecFinding> {
   const policy = spec.apiServer?.auditPolicy;
   if (!isMap(policy)) return;
   const path = [...API_SERVER, 'auditPolicy'];

@@ -14,14 +14,14 @@ import {
   MESH_NODE_PORT,
   PORTS_IN_USE,
 } from '../../ports.ts';
-import { type Finding, type SpecPath, warning } from '../../problem.ts';
+import { type SpecFinding, type SpecPath, warning } from '../../problem.ts';
 import { durationMs } from '../../upstream/kinds.ts';
 import { isScalar, ownValue } from '../../values.ts';
 import { listNames, type SpecView } from '../view.ts';
 import type { NodeSettings } from './node-settings.ts';
 import { checkSafeguards } from './safeguards.ts';
 
-export function* checkAgainstCluster(view: SpecView, nodes: readonly NodeSettings[]): Iterable<Finding> {
+export function* checkAgainstCluster(view: SpecView, nodes: readonly NodeSettings[]): Iterable<SpecFinding> {
   for (const node of nodes) {
     yield* checkClusterDns(view, node);
     yield* checkKubeletAccess(view, node);
@@ -48,7 +48,7 @@ function portsInUse({ endpoint, machines }: SpecView): readonly number[] {
   return [...new Set([...PORTS_IN_USE, ...others.filter((port) => typeof port === 'number')])].sort((a, b) => a - b);
 }
 
-function* checkClusterDns({ spec }: SpecView, { config, placeOf }: NodeSettings): Iterable<Finding> {
+function* checkClusterDns({ spec }: SpecView, { config, placeOf }: NodeSettings): Iterable<SpecFinding> {
   const subnet = spec.networking?.serviceSubnet;
   const services = subnet === null ? undefined : parseCidr(subnet ?? DEFAULTS.serviceSubnet);
   const service = services && nthAddress(services, 10);
@@ -61,7 +61,7 @@ function* checkClusterDns({ spec }: SpecView, { config, placeOf }: NodeSettings)
   yield warning(placeOf('clusterDNS'), message, 'remove it, unless you run a DNS server of your own there');
 }
 
-function* checkKubeletAccess(view: SpecView, { machine, config, placeOf }: NodeSettings): Iterable<Finding> {
+function* checkKubeletAccess(view: SpecView, { machine, config, placeOf }: NodeSettings): Iterable<SpecFinding> {
   const { address, healthzPort, readOnlyPort, podLogsDir } = config;
   if (typeof address === 'string' && ![...EVERY_ADDRESS, machine.address ?? address].includes(address)) {
     const message = `API servers reach a kubelet at its machine's address, not at ${address}: kubectl logs, kubectl exec and metrics would fail`;
@@ -83,7 +83,7 @@ function* checkKubeletAccess(view: SpecView, { machine, config, placeOf }: NodeS
 }
 
 /** A kubelet renews its lease after a quarter of its duration. */
-function* checkHeartbeat({ spec }: SpecView, { config, placeOf }: NodeSettings): Iterable<Finding> {
+function* checkHeartbeat({ spec }: SpecView, { config, placeOf }: NodeSettings): Iterable<SpecFinding> {
   const flag = flagPath('controllerManager', 'node-monitor-grace-period');
   const written = { grace: durationMs(ownValue({ spec }, flag)), lease: config.nodeLeaseDurationSeconds };
   const own = nodeTimingsOf(spec) ?? UPSTREAM_NODE_TIMINGS;
@@ -95,7 +95,7 @@ function* checkHeartbeat({ spec }: SpecView, { config, placeOf }: NodeSettings):
 }
 
 /** `30000-32767`, `30000+2767` or one port. */
-function* checkNodePorts(view: SpecView): Iterable<Finding> {
+function* checkNodePorts(view: SpecView): Iterable<SpecFinding> {
   const path = flagPath('apiServer', 'service-node-port-range');
   const [, from, sign, more] = /^(\d+)(?:([-+])(\d+))?$/.exec(wordsOf(ownValue(view, path)).at(-1) ?? '') ?? [];
   if (from === undefined) return;
@@ -138,7 +138,7 @@ const FLAG_RULES: readonly FlagRule[] = [
   },
 ];
 
-function* checkFlags(view: SpecView): Iterable<Finding> {
+function* checkFlags(view: SpecView): Iterable<SpecFinding> {
   for (const { path, isFine, message } of FLAG_RULES) {
     const words = wordsOf(ownValue(view, path));
     if (words.length === 0 || isFine(words)) continue;
@@ -148,7 +148,7 @@ function* checkFlags(view: SpecView): Iterable<Finding> {
 }
 
 /** Settings of the API server win over spec.security. */
-function* checkPodSecurity(view: SpecView): Iterable<Finding> {
+function* checkPodSecurity(view: SpecView): Iterable<SpecFinding> {
   const { security, apiServer } = view.spec;
   const tokens = flagPath('apiServer', 'service-account-extend-token-expiration');
   if (security?.longLivedTokens === false && String(ownValue(view, tokens)) === 'true') {
@@ -170,7 +170,7 @@ function* checkPodSecurity(view: SpecView): Iterable<Finding> {
   yield warning(['spec', 'apiServer', 'admission', 'plugins', index], message, 'keep only one of the two');
 }
 
-function* checkKubeProxy({ spec, machines }: SpecView): Iterable<Finding> {
+function* checkKubeProxy({ spec, machines }: SpecView): Iterable<SpecFinding> {
   const ports = { healthzBindAddress: KUBE_PROXY_HEALTH_PORT, metricsBindAddress: KUBE_PROXY_METRICS_PORT };
   for (const [field, port] of Object.entries(ports)) {
     const [, host = '', written] = /^(.*[^:]):(\d+)$/.exec(String(spec.kubeProxy?.[field])) ?? [];

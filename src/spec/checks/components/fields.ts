@@ -1,7 +1,7 @@
 // Checks fields of Kubernetes' configuration types: unknown fields, fields that quorate sets, and wrong types.
 import { isDeepStrictEqual } from 'node:util';
 import { assignment, parseKeyValuePairs, removalFix, valuesByName, withDroppedFields } from '../../fixes.ts';
-import { type Finding, formatPath, invalid, type SpecPath } from '../../problem.ts';
+import { formatPath, invalid, type SpecFinding, type SpecPath } from '../../problem.ts';
 import { describeValue } from '../../shape.ts';
 import { didYouMean } from '../../suggest.ts';
 import { kindNamed } from '../../upstream/kinds.ts';
@@ -21,7 +21,7 @@ interface Place {
 }
 
 /** `kind` as in the table: `int`, `list text`, `KubeletConfiguration`. */
-export function* checkValue(value: unknown, kind: string, place: Place): Iterable<Finding> {
+export function* checkValue(value: unknown, kind: string, place: Place): Iterable<SpecFinding> {
   const [, collection, item = ''] = /^(list|map) (.+)$/.exec(kind) ?? [];
   const { path, minor } = place;
   if (kind === 'any' || (value === null && place.hasNulls && place.inner !== undefined)) return;
@@ -58,14 +58,20 @@ function listAsMap(value: unknown, kind: string): unknown {
   return isTexts && isMap(map) && Object.keys(map).length >= value.length ? map : undefined;
 }
 
-function* checkScalar(value: unknown, name: string, path: SpecPath): Iterable<Finding> {
+function* checkScalar(value: unknown, name: string, path: SpecPath): Iterable<SpecFinding> {
   const kind = kindNamed(name);
   if (kind === undefined || kind.accepts(value)) return;
   const meant = isScalar(value) ? kind.repair?.(String(value)) : undefined;
   yield wrongType(value, kind.what, path, meant, kind.example);
 }
 
-export function wrongType(value: unknown, what: string, path: SpecPath, meant?: unknown, example?: unknown): Finding {
+export function wrongType(
+  value: unknown,
+  what: string,
+  path: SpecPath,
+  meant?: unknown,
+  example?: unknown,
+): SpecFinding {
   const found =
     typeof value === 'number' || typeof value === 'boolean' ? `the ${typeof value} ${value}` : describeValue(value);
   const instead =
@@ -77,7 +83,7 @@ export function wrongType(value: unknown, what: string, path: SpecPath, meant?: 
   );
 }
 
-function* checkFields(value: Readonly<Record<string, unknown>>, type: string, place: Place): Iterable<Finding> {
+function* checkFields(value: Readonly<Record<string, unknown>>, type: string, place: Place): Iterable<SpecFinding> {
   const { minor, owned = {}, inner = '' } = place;
   for (const [name, field] of Object.entries(value)) {
     const at = { ...below(place, name), inner: inner === '' ? name : `${inner}.${name}` };

@@ -1,6 +1,6 @@
 // Checks extraArgs: unknown flags, flags that quorate sets, and values that the component would reject.
 import { assignment, withDroppedFields } from '../../fixes.ts';
-import { type Finding, formatPath, invalid, type SpecPath } from '../../problem.ts';
+import { formatPath, invalid, type SpecFinding, type SpecPath } from '../../problem.ts';
 import { describeValue } from '../../shape.ts';
 import { didYouMean } from '../../suggest.ts';
 import { kindNamed } from '../../upstream/kinds.ts';
@@ -31,7 +31,7 @@ export const EXTRA_ARGS: Readonly<Record<ComponentName, SpecPath>> = {
 };
 
 /** `hasProviders`: apiServer.authentication has OIDC providers. */
-export function* checkFlags(flags: FlagSet, hasProviders: boolean): Iterable<Finding> {
+export function* checkFlags(flags: FlagSet, hasProviders: boolean): Iterable<SpecFinding> {
   const oidc = flags.component === 'kube-apiserver' ? Object.keys(flags.args).filter(isOidcFlag) : [];
   if (oidc.length > 0) yield oidcFinding(flags, oidc, hasProviders);
   for (const [name, value] of Object.entries(flags.args)) {
@@ -39,7 +39,7 @@ export function* checkFlags(flags: FlagSet, hasProviders: boolean): Iterable<Fin
   }
 }
 
-function* checkFlag(flags: FlagSet, name: string, value: unknown): Iterable<Finding> {
+function* checkFlag(flags: FlagSet, name: string, value: unknown): Iterable<SpecFinding> {
   const { component, minor } = flags;
   const path = [...flags.path, name];
   const owned = OWNED_FLAGS[component] ?? {};
@@ -79,7 +79,7 @@ function fixOf({ component, minor, args }: FlagSet, name: string, value: unknown
   return meant === undefined ? `remove it; see ${component} --help` : `did you mean ${meant}?`;
 }
 
-export function* checkArgument(component: string, value: unknown, type: string, path: SpecPath): Iterable<Finding> {
+export function* checkArgument(component: string, value: unknown, type: string, path: SpecPath): Iterable<SpecFinding> {
   const isList = type === 'list' || type === 'any';
   if (isMap(value)) {
     const text = Object.entries(value).map(

@@ -1,5 +1,5 @@
 // Checks feature gates: unknown gates and locked gates.
-import { type Finding, invalid, type SpecPath } from '../../problem.ts';
+import { invalid, type SpecFinding, type SpecPath } from '../../problem.ts';
 import { didYouMean } from '../../suggest.ts';
 import { type Entries, findEntry, namesIn, UPSTREAM } from '../../upstream/table.ts';
 import { isMap, isScalar } from '../../values.ts';
@@ -10,7 +10,7 @@ export function* checkFeatureGates(
   path: SpecPath,
   minor: number,
   known: Entries = UPSTREAM.gates.kubernetes,
-): Iterable<Finding> {
+): Iterable<SpecFinding> {
   if (!isMap(gates)) return;
   for (const [name, value] of Object.entries(gates)) {
     yield* checkGate({ name, value: String(value) }, [...path, name], minor, known);
@@ -18,7 +18,7 @@ export function* checkFeatureGates(
 }
 
 /** `--feature-gates=A=true,B=false` */
-export function* checkFeatureGatesFlag({ component, args, path, minor }: FlagSet): Iterable<Finding> {
+export function* checkFeatureGatesFlag({ component, args, path, minor }: FlagSet): Iterable<SpecFinding> {
   const value = args['feature-gates'];
   const known = component === 'etcd' ? UPSTREAM.gates.etcd : UPSTREAM.gates.kubernetes;
   const place = [...path, 'feature-gates'];
@@ -43,7 +43,7 @@ function* checkGate(
   path: SpecPath,
   minor: number,
   known: Entries,
-): Iterable<Finding> {
+): Iterable<SpecFinding> {
   const place = path.at(-1) === name ? ({ at: 'key' } as const) : {};
   const removal = path.at(-1) === name ? 'remove it' : `remove ${name} from the list`;
   const { kind, absence } = findEntry(known, name, minor);

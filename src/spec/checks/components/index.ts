@@ -1,6 +1,6 @@
 // Settings of Kubernetes' components, compared with what the pinned version accepts.
 import { assignment } from '../../fixes.ts';
-import { type Finding, formatPath, invalid, type SpecPath, warning } from '../../problem.ts';
+import { formatPath, invalid, type SpecFinding, type SpecPath, warning } from '../../problem.ts';
 import { minorOf, NEWEST_MINOR } from '../../upstream/table.ts';
 import { isMap } from '../../values.ts';
 import { parseVersion } from '../../versions.ts';
@@ -27,7 +27,7 @@ interface Configuration {
   readonly value: unknown;
 }
 
-export function* checkComponents(view: SpecView): Iterable<Finding> {
+export function* checkComponents(view: SpecView): Iterable<SpecFinding> {
   const { spec } = view;
   const minor = minorOf(spec.kubernetesVersion);
   const flagSets = flagSetsOf(view, minor);
@@ -104,7 +104,7 @@ function configurationsOf({ spec, machines }: SpecView): readonly Configuration[
   ];
 }
 
-function* checkConfiguration({ path, type, apiVersion, value }: Configuration, minor: number): Iterable<Finding> {
+function* checkConfiguration({ path, type, apiVersion, value }: Configuration, minor: number): Iterable<SpecFinding> {
   yield* checkValue(value, type, {
     path,
     minor,
@@ -126,7 +126,7 @@ function* checkConfiguration({ path, type, apiVersion, value }: Configuration, m
 }
 
 /** Upstream has deprecated ipvs in v1.35. */
-function* checkMode(mode: unknown, path: SpecPath): Iterable<Finding> {
+function* checkMode(mode: unknown, path: SpecPath): Iterable<SpecFinding> {
   if (typeof mode !== 'string' || ['', 'nftables', 'iptables'].includes(mode)) return;
   const message = `${formatPath(path)} must be nftables or iptables: machines lack the tools for ${mode}`;
   yield invalid(path, message, 'leave mode out');
@@ -135,14 +135,14 @@ function* checkMode(mode: unknown, path: SpecPath): Iterable<Finding> {
 /** A /24 minus the network, bridge and broadcast addresses. */
 const POD_ADDRESSES = 253;
 
-function* checkMaxPods(maxPods: unknown, path: SpecPath): Iterable<Finding> {
+function* checkMaxPods(maxPods: unknown, path: SpecPath): Iterable<SpecFinding> {
   if (typeof maxPods !== 'number' || maxPods <= POD_ADDRESSES) return;
   const message = `each node has ${POD_ADDRESSES} addresses for pods, fewer than maxPods ${maxPods}: the last pods would not start`;
   yield invalid(path, message, `write: maxPods: ${POD_ADDRESSES}, or use more nodes`);
 }
 
 /** A Kubernetes release that is newer than this quorate may have other flags and fields. */
-function* checkKnownVersion({ spec }: SpecView): Iterable<Finding> {
+function* checkKnownVersion({ spec }: SpecView): Iterable<SpecFinding> {
   const minor = parseVersion(spec.kubernetesVersion ?? '')?.minor ?? 0;
   if (minor <= NEWEST_MINOR) return;
   const message = `quorate knows the flags and fields of Kubernetes up to v1.${NEWEST_MINOR}, and checks settings against that version`;

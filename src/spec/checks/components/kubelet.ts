@@ -3,13 +3,13 @@
 
 import { assignment } from '../../fixes.ts';
 import { NO_SHUTDOWN } from '../../kubelet-values.ts';
-import { type Finding, formatPath, invalid } from '../../problem.ts';
+import { formatPath, invalid, type SpecFinding } from '../../problem.ts';
 import { didYouMean } from '../../suggest.ts';
 import { durationMs, kindNamed, parseQuantity } from '../../upstream/kinds.ts';
 import { type Fields, isMap, isScalar, ownValue } from '../../values.ts';
 import type { NodeSettings } from './node-settings.ts';
 
-export function* checkKubelet(node: NodeSettings): Iterable<Finding> {
+export function* checkKubelet(node: NodeSettings): Iterable<SpecFinding> {
   yield* checkChoices(node);
   yield* checkAmounts(node);
   yield* checkEviction(node);
@@ -34,7 +34,7 @@ const CHOICES: Readonly<Record<string, readonly string[]>> = {
   'memorySwap.swapBehavior': ['NoSwap', 'LimitedSwap'],
 };
 
-function* checkChoices({ config, placeOf }: NodeSettings): Iterable<Finding> {
+function* checkChoices({ config, placeOf }: NodeSettings): Iterable<SpecFinding> {
   for (const [name, known] of Object.entries(CHOICES)) {
     const [field = '', ...inner] = name.split('.');
     const value = ownValue(config, [field, ...inner]);
@@ -49,7 +49,7 @@ function* checkChoices({ config, placeOf }: NodeSettings): Iterable<Finding> {
 const THRESHOLDS = ['evictionHard', 'evictionSoft', 'evictionMinimumReclaim'];
 
 /** Quantities that upstream declares as plain strings. */
-function* checkAmounts({ config, placeOf }: NodeSettings): Iterable<Finding> {
+function* checkAmounts({ config, placeOf }: NodeSettings): Iterable<SpecFinding> {
   const amounts = [
     { path: placeOf('containerLogMaxSize'), value: config.containerLogMaxSize || undefined, isThreshold: false },
     ...['kubeReserved', 'systemReserved', ...THRESHOLDS].flatMap((field) =>
@@ -73,7 +73,7 @@ const SIGNALS = [
   ...['nodefs', 'imagefs', 'containerfs'].flatMap((disk) => [`${disk}.available`, `${disk}.inodesFree`]),
 ];
 
-function* checkEviction({ config, placeOf }: NodeSettings): Iterable<Finding> {
+function* checkEviction({ config, placeOf }: NodeSettings): Iterable<SpecFinding> {
   for (const field of [...THRESHOLDS, 'evictionSoftGracePeriod']) {
     for (const [signal] of entriesOf(config[field]).filter(([name]) => !SIGNALS.includes(name))) {
       const meant = didYouMean(signal, SIGNALS);
@@ -88,7 +88,7 @@ function* checkEviction({ config, placeOf }: NodeSettings): Iterable<Finding> {
 const DEFAULT_MEMORY_THRESHOLD = '100Mi';
 const MIB = 2 ** 20;
 
-function* checkMemoryManager({ config, placeOf }: NodeSettings): Iterable<Finding> {
+function* checkMemoryManager({ config, placeOf }: NodeSettings): Iterable<SpecFinding> {
   if (config.memoryManagerPolicy !== 'Static') return;
   const hasDefault = config.evictionHard === undefined || config.mergeDefaultEvictionSettings !== false;
   const parts = [

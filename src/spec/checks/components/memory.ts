@@ -1,13 +1,13 @@
 // The memory limits of the control plane's pods.
 import { assignment } from '../../fixes.ts';
-import { type Finding, formatPath, invalid } from '../../problem.ts';
+import { formatPath, invalid, type SpecFinding } from '../../problem.ts';
 import { parseQuantity } from '../../upstream/kinds.ts';
 import type { SpecView } from '../view.ts';
 
 /** An API server takes 400 MiB when idle, and etcd's response to a backup can take 750 MiB (etcd-keys.ts). */
 const LEAST = { apiServer: '1Gi', etcd: '1Gi', controllerManager: '256Mi', scheduler: '256Mi' } as const;
 
-export function* checkMemoryLimits({ spec }: SpecView): Iterable<Finding> {
+export function* checkMemoryLimits({ spec }: SpecView): Iterable<SpecFinding> {
   for (const [section, least] of Object.entries(LEAST)) {
     const limit = spec[section as keyof typeof LEAST]?.memoryLimit;
     const bytes = parseQuantity(limit);

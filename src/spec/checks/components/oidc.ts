@@ -1,7 +1,7 @@
 // The API server refuses --oidc-* beside its AuthenticationConfiguration, so the fix is their translation. It follows
 // k8s.io/kubernetes, pkg/kubeapiserver/options/authentication.go.
 import { assignment, withDroppedFields } from '../../fixes.ts';
-import { type Finding, invalid } from '../../problem.ts';
+import { invalid, type SpecFinding } from '../../problem.ts';
 import { didYouMean } from '../../suggest.ts';
 import { type Fields, isMap, isScalar } from '../../values.ts';
 import type { FlagSet } from './flags.ts';
@@ -20,7 +20,7 @@ export const isOidcFlag = (name: string): boolean => /^-*oidc-/.test(name);
 type OidcFlags = ReadonlyMap<string, readonly unknown[]>;
 
 /** `hasProviders`: apiServer.authentication already has providers, which must be kept. */
-export function oidcFinding({ args, path }: FlagSet, names: readonly string[], hasProviders: boolean): Finding {
+export function oidcFinding({ args, path }: FlagSet, names: readonly string[], hasProviders: boolean): SpecFinding {
   const flags = new Map<string, readonly unknown[]>();
   for (const name of names) {
     const [key, value] = [name.replace(/^-*oidc-/, ''), args[name]];

@@ -1,11 +1,11 @@
 // Pasted settings that replace one of quorate's safeguards. Only warnings: they may be intended.
-import { type Finding, warning } from '../../problem.ts';
+import { type SpecFinding, warning } from '../../problem.ts';
 import { ownValue } from '../../values.ts';
 import type { SpecView } from '../view.ts';
 
 const PLUGINS = ['spec', 'apiServer', 'admission', 'plugins'];
 
-export function* checkSafeguards(view: SpecView): Iterable<Finding> {
+export function* checkSafeguards(view: SpecView): Iterable<SpecFinding> {
   const plugins = ownValue(view, PLUGINS);
   for (const [index, plugin] of (Array.isArray(plugins) ? plugins : []).entries()) {
     const path = [...PLUGINS, index];

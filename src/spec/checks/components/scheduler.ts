@@ -1,10 +1,10 @@
 // Arguments of the scheduler's plugins. Their type follows from the plugin's name.
-import type { Finding, SpecPath } from '../../problem.ts';
+import type { SpecFinding, SpecPath } from '../../problem.ts';
 import { UPSTREAM } from '../../upstream/table.ts';
 import { isMap } from '../../values.ts';
 import { checkValue } from './fields.ts';
 
-export function* checkPluginArguments(configuration: unknown, path: SpecPath, minor: number): Iterable<Finding> {
+export function* checkPluginArguments(configuration: unknown, path: SpecPath, minor: number): Iterable<SpecFinding> {
   for (const [index, profile] of listIn(configuration, 'profiles').entries()) {
     for (const [number, plugin] of listIn(profile, 'pluginConfig').entries()) {
       const type = isMap(plugin) ? `${plugin.name}Args` : '';

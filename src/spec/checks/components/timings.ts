@@ -1,5 +1,5 @@
 // Checks timings that must be consistent for the component to start, and timings that slow down failover.
-import { type Finding, invalid, warning } from '../../problem.ts';
+import { invalid, type SpecFinding, warning } from '../../problem.ts';
 import { durationMs } from '../../upstream/kinds.ts';
 import type { FlagSet } from './flags.ts';
 
@@ -32,7 +32,7 @@ const SLOW: Readonly<Record<string, readonly [limitMs: number, consequence: stri
   'node-monitor-grace-period': [50_000, 'pods of a lost node are replaced only after this period'],
 };
 
-export function* checkTimings({ component, path, args }: FlagSet): Iterable<Finding> {
+export function* checkTimings({ component, path, args }: FlagSet): Iterable<SpecFinding> {
   for (const [name, [limit, consequence]] of Object.entries(SLOW)) {
     const value = millisecondsOf(args[name]);
     if (value === undefined || value <= limit) continue;

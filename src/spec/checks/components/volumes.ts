@@ -1,7 +1,7 @@
 // extraVolumes, and files that flags and configurations name: a component sees only what is mounted.
 import { basename, dirname } from 'node:path/posix';
 import { assignment } from '../../fixes.ts';
-import { type Finding, invalid, type SpecPath, warning } from '../../problem.ts';
+import { invalid, type SpecFinding, type SpecPath, warning } from '../../problem.ts';
 import { findEntry, UPSTREAM } from '../../upstream/table.ts';
 import { isMap } from '../../values.ts';
 import type { SpecView } from '../view.ts';
@@ -35,7 +35,7 @@ const COMPONENTS: Readonly<Record<Section, string>> = {
   scheduler: 'kube-scheduler',
 };
 
-export function* checkVolumes({ spec }: SpecView, minor: number): Iterable<Finding> {
+export function* checkVolumes({ spec }: SpecView, minor: number): Iterable<SpecFinding> {
   for (const section of Object.keys(OWN_MOUNTS) as Section[]) {
     const settings = spec[section];
     if (!settings) continue;
@@ -67,7 +67,11 @@ export function* checkVolumes({ spec }: SpecView, minor: number): Iterable<Findi
   yield* checkEtcdFiles(spec);
 }
 
-function* checkFiles(section: Section, named: readonly NamedFile[], mounts: Map<string, string>): Iterable<Finding> {
+function* checkFiles(
+  section: Section,
+  named: readonly NamedFile[],
+  mounts: Map<string, string>,
+): Iterable<SpecFinding> {
   const present = [...mounts.values()];
   for (const { at, file, isOptional } of named) {
     if (present.some((mount) => isBelow(file, mount))) continue;
@@ -91,7 +95,7 @@ function volumeFor(file: string, mounts: Map<string, string>): object {
 }
 
 /** The etcd pod mounts only its data and certificates. External etcd members see all files of their machine. */
-function* checkEtcdFiles({ etcd }: SpecView['spec']): Iterable<Finding> {
+function* checkEtcdFiles({ etcd }: SpecView['spec']): Iterable<SpecFinding> {
   if (etcd?.topology === 'external') return;
   for (const [name, value] of Object.entries(etcd?.extraArgs ?? {})) {
     if (Object.hasOwn(OWNED_FLAGS.etcd ?? {}, name)) continue;

@@ -2,7 +2,7 @@
 // most kinds. Then the API was cut off, and the endpoints changed to those of `after`. `@resolvers uid` was added.
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { inspectCurrency } from '../../../../src/cluster/current/inspect.ts';
+import { inspectFreshness } from '../../../../src/cluster/current/inspect.ts';
 import { parseIpvs } from '../../../../src/cluster/current/proxy-rules.ts';
 import { nodesCurrent, staleNodes } from '../../../../src/cluster/health/current.ts';
 import type { KubeClient } from '../../../../src/cluster/kube/client.ts';
@@ -51,7 +51,10 @@ async function verdict({ reads, api = before, secondsLater = 100, apiStartedSeco
     return { stdout: text.replace(/^@records.*/m, ['@records', ...(results ?? [])].join('\t')), stderr: '' };
   };
   const fleet = { spec, machine: () => ({ exec }) } as unknown as Fleet;
-  const seen = { ...observed, inspection: { currency: await inspectCurrency(silentContext(), fleet, observed, kube) } };
+  const seen = {
+    ...observed,
+    inspection: { freshness: await inspectFreshness(silentContext(), fleet, observed, kube) },
+  };
   const { state, detail } = nodesCurrent.check(spec, seen);
   const findings = staleNodes(spec, seen).flatMap(({ title, found, command }) => [title, ...found, command]);
   return [state, ...(findings.length > 0 ? findings : [detail])].join('\n');

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import { parseSpec, specWithVersion } from '../../../../src/spec/load.ts';
-import type { Problem } from '../../../../src/spec/problem.ts';
+import type { SpecProblem } from '../../../../src/spec/problem.ts';
 
 function fileWith(settings: string, version = 'v1.36.3'): string {
   return `apiVersion: quorate/v1alpha1
@@ -23,11 +23,11 @@ ${settings.replace(/^/gm, '  ')}
 `;
 }
 
-function problemsOf(settings: string, version?: string): readonly Problem[] {
+function problemsOf(settings: string, version?: string): readonly SpecProblem[] {
   try {
     return parseSpec(fileWith(settings, version)).warnings;
   } catch (error) {
-    if (error instanceof QuorateError) return error.data.problems as readonly Problem[];
+    if (error instanceof QuorateError) return error.data.problems as readonly SpecProblem[];
     throw error;
   }
 }
