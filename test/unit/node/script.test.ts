@@ -1,22 +1,21 @@
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { renderScript } from '../../../src/node/script.ts';
+import { ROOT, scriptPaths } from '../repo/sources.ts';
 
-const DIRECTORY = join(import.meta.dirname, '../../../src/node/scripts');
-const names = readdirSync(DIRECTORY).filter((name) => name.endsWith('.sh'));
+const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
+const SHELL = scriptPaths().filter((path) => path.endsWith('.sh'));
+const names = SHELL.filter((path) => !path.includes('/lib/'));
 /** Some scripts choose among the library's files by the owner of a part. */
 const library = Object.fromEntries(
-  readdirSync(join(DIRECTORY, 'lib')).map((file) => [
-    file.replace(/\.sh$/, ''),
-    readFileSync(join(DIRECTORY, 'lib', file), 'utf8'),
-  ]),
+  SHELL.filter((path) => path.includes('/lib/')).map((path) => [basename(path, '.sh'), read(path)]),
 );
 
 describe('scripts for machines', () => {
   it.each(names)('%s is valid shell, and whole in one file', (name) => {
-    const text = renderScript(readFileSync(join(DIRECTORY, name), 'utf8'), {}, library);
+    const text = renderScript(read(name), {}, library);
     expect(text).not.toMatch(/^\. lib\//m);
     const shell = text.startsWith('#!/bin/bash') ? 'bash' : 'sh';
     expect(spawnSync(shell, ['-n'], { input: text, encoding: 'utf8' })).toMatchObject({ status: 0, stderr: '' });

@@ -1,19 +1,29 @@
 // Scripts that are too short for a test file of their own. Each runs in a chroot without a network.
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import * as paths from '../../../src/node/paths.ts';
 import { renderScript, type ScriptConstants } from '../../../src/node/script.ts';
 import dialFromPods from '../../../src/node/scripts/dial-from-pods.sh';
 import { ChrootMachine, canChroot, type Outcome } from '../../helpers/chroot-machine.ts';
 import { hasProgram } from '../../helpers/programs.ts';
-import { ROOT } from '../repo/sources.ts';
+import { ROOT, scriptPaths } from '../repo/sources.ts';
 
 const CONTAINER_ID = 'ab'.repeat(32);
 let host: ChrootMachine;
 
+/** The drills have a power-off.sh of their own. */
+const SCRIPTS = scriptPaths().filter((path) => !/\/lib\/|\/drills\/.*\/power-off/.test(path));
+
+/** `kubeadm/NAME` is the script NAME anywhere below a folder kubeadm. */
+function pathOf(name: string): string {
+  const paths = SCRIPTS.filter((path) => path.endsWith(`/${basename(name)}.sh`) && path.includes(dirname(name)));
+  expect(paths).toHaveLength(1);
+  return join(ROOT, ...paths);
+}
+
 function run(name: string, args: readonly string[] = [], constants: ScriptConstants = {}): Outcome {
-  const text = readFileSync(join(ROOT, 'src/node/scripts', `${name}.sh`), 'utf8');
+  const text = readFileSync(pathOf(name), 'utf8');
   const shell = text.startsWith('#!/bin/bash') ? 'bash' : 'sh';
   return host.run([shell, '-c', renderScript(text, constants), name, ...args]);
 }

@@ -21,6 +21,14 @@ export function sourcesBelow(folder: string): readonly SourceFile[] {
     .map((path) => ({ path: relative(ROOT, path), text: readFileSync(path, 'utf8') }));
 }
 
+/** The paths of the scripts for machines and their libraries, from the top of the checkout. */
+export function scriptPaths(): readonly string[] {
+  return readdirSync(join(ROOT, 'src'), { recursive: true, encoding: 'utf8' })
+    .filter((name) => /\.(sh|awk|pl|lua)$/.test(name))
+    .map((name) => `src/${name}`)
+    .sort();
+}
+
 /** One import or re-export of another file. */
 export interface Import {
   readonly specifier: string;
