@@ -1,3 +1,4 @@
+// What the checks need to know about a file that may be unfinished.
 import { type AddressableMachine, assignAddresses, gatewayOf, machineNetworkOf } from '../addresses.ts';
 import { type Cidr, parseIPv4 } from '../cidr.ts';
 import { defaultEndpointPort } from '../defaults.ts';
