@@ -40,6 +40,6 @@ describe('untested uses of coreutils', () => {
     const found = ['quorate', ...paths].flatMap((path) =>
       untested(readFileSync(join(ROOT, path), 'utf8')).map((use) => `${path}: ${use}`),
     );
-    expect(found.sort()).toEqual(EXCEPTIONS);
+    expect(found.sort()).toEqual([...EXCEPTIONS].sort());
   });
 });
