@@ -1,7 +1,7 @@
 // Questions and operations on a cluster with data in it.
 
 import { readEtcd } from '../../src/cluster/etcd/etcdctl.ts';
-import { COMPONENT_LEASES } from '../../src/cluster/kube/read.ts';
+import { COMPONENT_LEASES } from '../../src/cluster/kube/elections.ts';
 import { runCommand } from '../../src/core/command.ts';
 import type { Context } from '../../src/core/context.ts';
 import type { Fleet } from '../../src/machines/fleet.ts';

@@ -1,8 +1,9 @@
 // What `status`, `health`, `plan` and `upgrade` say between the stages of an upgrade. Pure.
+
+import { groupBy } from '../core/group-by.ts';
 import { ifPresent } from '../core/reading.ts';
-import { groupBy } from '../spec/checks/view.ts';
+import { abbreviateNames } from '../core/text.ts';
 import type { HeldWorkers } from '../spec/held-workers.ts';
-import { abbreviateNames } from './health/condition.ts';
 import type { Observation } from './observe/observed.ts';
 import type { Note } from './policies/notes.ts';
 

@@ -1,18 +1,19 @@
 // Takes a machine out of service, and brings it back. All of it is idempotent. ADR 0023.
 
-import { abbreviateNames } from '../../cluster/health/condition.ts';
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import { CORDON_MARK, cordonNode, uncordonNode } from '../../cluster/kube/cordon.ts';
 import type { DrainOptions, DrainReport } from '../../cluster/kube/drain.ts';
+import { COMPONENT_LEASES } from '../../cluster/kube/elections.ts';
 import { patchNode } from '../../cluster/kube/nodes.ts';
 import { drainActionFor } from '../../cluster/kube/pods.ts';
-import { COMPONENT_LEASES, named, readNodes } from '../../cluster/kube/read.ts';
+import { named, readNodes } from '../../cluster/kube/read.ts';
 import type { ObservedNode } from '../../cluster/kube/types.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import type { Context } from '../../core/context.ts';
 import { findByName } from '../../core/per-object.ts';
 import { isPresent } from '../../core/reading.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { sleep } from '../../core/wait.ts';
 import { withLeavingMachines } from '../../machines/fleet.ts';
 import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_DRAIN, EXCLUDED_FOR_REBOOT } from '../../node/node-labels.ts';

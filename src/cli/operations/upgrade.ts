@@ -3,7 +3,7 @@ import { rebalanceReportOf } from '../../change/applications/rebalance.ts';
 import type { ChangeOptions, ChangeReport } from '../../change/change-cluster.ts';
 import { knownRecord } from '../../change/engine/known-state.ts';
 import { rollbackVersion } from '../../change/engine/version-change.ts';
-import { climbTo } from '../../change/kubeadm/climb.ts';
+import { upgradePathTo } from '../../change/kubeadm/climb.ts';
 import { type OpenCluster, openCluster } from '../../change/open-cluster.ts';
 import { type ChosenStage, chooseStage, type WorkerChoice } from '../../change/upgrade-stage/choose.ts';
 import { recordStage } from '../../change/upgrade-stage/record.ts';
@@ -43,7 +43,7 @@ export async function upgrade(ctx: Context, spec: ClusterSpec, options: UpgradeO
     ? await chooseStage(ctx, await cluster(), to, workers)
     : { version: to === 'previous' ? previousVersion(spec, await cluster()) : to, held: {} };
   const climbs = to !== 'previous' && !isOurs(spec, 'control-plane');
-  const stops = climbs ? await climbTo(ctx, await cluster(), to) : [];
+  const stops = climbs ? await upgradePathTo(ctx, await cluster(), to) : [];
   if (stops.length > 0)
     ctx.emit('note', {
       text: `one minor version at a time, each with a plan and a backup: ${[...stops, to].join(', ')}`,

@@ -1,12 +1,13 @@
 // What `health` and `status` mention although no condition fails.
 
+import { groupBy } from '../../core/group-by.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import { isRetryUnsupported, RETRY_UNIT } from '../../node/components/service-retry.ts';
-import { groupBy } from '../../spec/checks/view.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { caNotes } from '../company-ca/notes.ts';
 import { editNotes } from '../edits/notes.ts';
 import type { UnavailableApi } from '../kube/api-services.ts';
-import { COMPONENT_LEASES } from '../kube/read.ts';
+import { COMPONENT_LEASES } from '../kube/elections.ts';
 import { meshNotes } from '../mesh/notes.ts';
 import { onMachines } from '../next-step.ts';
 import { hostClockProblem } from '../observe/clocks.ts';
@@ -16,7 +17,6 @@ import { componentStates } from '../pinnable-versions.ts';
 import { type Note, policyNotes } from '../policies/notes.ts';
 import { stageNotes } from '../upgrade-stage.ts';
 import { unservedApplicationNotes } from './addon-checks.ts';
-import { abbreviateNames } from './condition.ts';
 import { diagnosisFor } from './diagnosis.ts';
 import { shutdownNotes } from './graceful-shutdown.ts';
 import { jobNotes, removedBackupNotes } from './jobs.ts';

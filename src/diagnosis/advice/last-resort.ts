@@ -2,7 +2,6 @@
 // node-faults.ts puts the repair of a node between them.
 import { backendOf } from '../../change/backends.ts';
 import { isDeleted } from '../../change/volumes/removal.ts';
-import { abbreviateNames } from '../../cluster/health/condition.ts';
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import { drainActionFor, podName } from '../../cluster/kube/pods.ts';
 import type { ClaimedVolume } from '../../cluster/kube/volumes.ts';
@@ -11,6 +10,7 @@ import type { Observation } from '../../cluster/observe/observed.ts';
 import { clusterView, runsEtcd } from '../../cluster/view.ts';
 import { isPresent } from '../../core/reading.ts';
 import { count } from '../../core/terminal/format.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { hasLevel } from '../../spec/owners.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
@@ -23,7 +23,7 @@ export interface LastResort {
 }
 
 /** What a node holds. */
-export interface Holdings {
+export interface PodsAndVolumes {
   readonly pods: readonly V1Pod[];
   readonly volumes: readonly ClaimedVolume[];
 }
@@ -37,7 +37,7 @@ export function isVoteNeeded(spec: ClusterSpec, observed: Observation, name: str
 type Site = Pick<Fleet, 'spec' | 'provider'>;
 
 /** Pure. */
-export function reboot(site: Site, observed: Observation, machine: MachineSpec, held?: Holdings): LastResort {
+export function reboot(site: Site, observed: Observation, machine: MachineSpec, held?: PodsAndVolumes): LastResort {
   const { name } = machine;
   const { node, member } = clusterView(site.spec, observed).machine(name);
   if (isVoteNeeded(site.spec, observed, name))
@@ -63,7 +63,7 @@ export function reboot(site: Site, observed: Observation, machine: MachineSpec, 
 }
 
 /** Call it only with evidence against the machine. Pure. */
-export function rebuild(fleet: Fleet, observed: Observation, machine: MachineSpec, held?: Holdings): LastResort {
+export function rebuild(fleet: Fleet, observed: Observation, machine: MachineSpec, held?: PodsAndVolumes): LastResort {
   const { spec } = fleet;
   const view = clusterView(spec, observed);
   const { facts, member } = view.machine(machine.name);
@@ -86,7 +86,7 @@ export function rebuild(fleet: Fleet, observed: Observation, machine: MachineSpe
   return { action: 'rebuild', command, cost: costs.join('; ') };
 }
 
-const movedPods = ({ pods }: Holdings): number => pods.filter((pod) => drainActionFor(pod) !== 'skip').length;
+const movedPods = ({ pods }: PodsAndVolumes): number => pods.filter((pod) => drainActionFor(pod) !== 'skip').length;
 
 function claims(volumes: readonly ClaimedVolume[]): string {
   const names = abbreviateNames(volumes.map(({ claim, size }) => `${claim} (${size})`));

@@ -1,13 +1,13 @@
 // Notes on machines that pass every check, and have something that could cut them off or stop them.
 
-import { abbreviateNames } from '../../cluster/health/condition.ts';
 import type { Observation } from '../../cluster/observe/observed.ts';
 import type { Note } from '../../cluster/policies/notes.ts';
 import type { Context } from '../../core/context.ts';
+import { groupBy } from '../../core/group-by.ts';
+import { abbreviateNames } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { groupBy } from '../../spec/checks/view.ts';
 import type { MachineSpec } from '../../spec/types.ts';
-import { type Difference, hazards, unreadAreas } from './compare.ts';
+import { hazards, type PeerDifference, unreadAreas } from './compare.ts';
 import { isProfile, type ProfileReading, peersOf, readProfiles, whyUncompared } from './gather.ts';
 
 /** What cannot be read is a warning. Throws only ABORTED. */
@@ -36,7 +36,7 @@ function gapOf(profile: ProfileReading): string {
   return isProfile(profile) ? whyUncompared(unreadAreas(profile)).join() : profile;
 }
 
-function noteOf({ name }: MachineSpec, { area, text, undo }: Difference): Note {
+function noteOf({ name }: MachineSpec, { area, text, undo }: PeerDifference): Note {
   return {
     id: 'differs-from-peers',
     text: `${name} differs from its peers in its ${area}, which could cut it off or stop it: ${text}`,

@@ -2,7 +2,7 @@
 
 import { hostPort } from '../../core/host-port.ts';
 import { DEFAULTS } from '../defaults.ts';
-import { type Finding, formatPath, invalid, type SpecPath, warning } from '../problem.ts';
+import { formatPath, invalid, type SpecFinding, type SpecPath, warning } from '../problem.ts';
 import { machine } from '../schema/machine.ts';
 import { fieldsWith, type NotedField } from '../schema/notes.ts';
 import { specSchema } from '../schema.ts';
@@ -46,20 +46,20 @@ const CHECKS: readonly Check[] = [
   checkRenderedSettings,
 ];
 
-export function checkAdopted(view: SpecView): readonly Finding[] {
+export function checkAdopted(view: SpecView): readonly SpecFinding[] {
   // Addresses must not be compared with the subnets that quorate would choose.
   const networking = { podSubnet: null, serviceSubnet: null, ...view.spec.networking };
   return CHECKS.flatMap((check) => [...check({ ...view, spec: { ...view.spec, networking } })]);
 }
 
-function* checkVersion(view: SpecView): Iterable<Finding> {
+function* checkVersion(view: SpecView): Iterable<SpecFinding> {
   for (const { path, message } of checkKubernetesVersion(view)) {
     yield warning(path, message, 'list the available upgrades: quorate upgrade');
   }
 }
 
 /** An even or large number of members is a fact here. A missing role is still an error. */
-function* checkCounts(view: SpecView): Iterable<Finding> {
+function* checkCounts(view: SpecView): Iterable<SpecFinding> {
   const has = (wanted: string) => view.machines.some(({ role }) => role === wanted);
   if (view.areRolesKnown && !has('control-plane')) {
     yield invalid(MACHINES_FIELD, 'spec.machines has no control plane', 'write the file again: quorate adopt', {
@@ -74,7 +74,7 @@ function* checkCounts(view: SpecView): Iterable<Finding> {
   }
 }
 
-function* checkOwnBalancer(view: SpecView): Iterable<Finding> {
+function* checkOwnBalancer(view: SpecView): Iterable<SpecFinding> {
   const { spec, endpoint } = view;
   const { type, virtualIP } = spec.loadBalancer ?? {};
   if (spec.controlPlaneEndpoint === undefined && (type === 'haproxy' || type === 'nginx' || virtualIP !== undefined)) {
@@ -95,7 +95,7 @@ function* checkOwnBalancer(view: SpecView): Iterable<Finding> {
   );
 }
 
-function* checkHosts(view: SpecView): Iterable<Finding> {
+function* checkHosts(view: SpecView): Iterable<SpecFinding> {
   yield* checkAddresses(view);
   for (const { driver, path, title } of view.machines) {
     if (driver !== 'local') continue;
@@ -108,12 +108,12 @@ const SPEC_FIELDS = fieldsWith('adopted', specSchema);
 const MACHINE_FIELDS = fieldsWith('adopted', machine);
 
 /** Settings that only quorate's own rendering honours. */
-function* checkRenderedSettings({ spec, machines }: SpecView): Iterable<Finding> {
+function* checkRenderedSettings({ spec, machines }: SpecView): Iterable<SpecFinding> {
   yield* refuseSettings(spec, ['spec'], SPEC_FIELDS);
   for (const { draft, path } of machines) yield* refuseSettings(draft, path, MACHINE_FIELDS);
 }
 
-function* refuseSettings(root: unknown, base: SpecPath, fields: readonly NotedField[]): Iterable<Finding> {
+function* refuseSettings(root: unknown, base: SpecPath, fields: readonly NotedField[]): Iterable<SpecFinding> {
   for (const { path, adopted, neutral } of fields) {
     if (typeof adopted !== 'object') continue;
     const value = ownValue(root, path);

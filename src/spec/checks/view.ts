@@ -2,7 +2,7 @@
 import { type AddressableMachine, assignAddresses, gatewayOf, machineNetworkOf } from '../addresses.ts';
 import { type Cidr, parseIPv4 } from '../cidr.ts';
 import { defaultEndpointPort } from '../defaults.ts';
-import type { Finding, SpecPath } from '../problem.ts';
+import type { SpecFinding, SpecPath } from '../problem.ts';
 import type { ClusterInput } from '../schema.ts';
 import type { ClusterDraft, Draft } from '../shape.ts';
 import { splitEndpoint } from '../syntax.ts';
@@ -44,7 +44,7 @@ export interface SpecView {
   readonly today: string | undefined;
 }
 
-export type Check = (view: SpecView) => Iterable<Finding>;
+export type Check = (view: SpecView) => Iterable<SpecFinding>;
 
 /** Each driver's field in cluster.yaml is named after the driver. */
 const DRIVERS: readonly DriverKind[] = ['local', 'ssh', 'fake'];
@@ -134,19 +134,4 @@ function machineView(
 export function listNames(names: readonly string[]): string {
   const last = names.at(-1) ?? '';
   return names.length < 2 ? last : `${names.slice(0, -1).join(', ')} and ${last}`;
-}
-
-/** Map.groupBy needs Node 21. */
-export function groupBy<Item, Key>(
-  items: readonly Item[],
-  keyOf: (item: Item) => Key,
-): ReadonlyMap<Key, readonly Item[]> {
-  const groups = new Map<Key, Item[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [item]);
-    else group.push(item);
-  }
-  return groups;
 }

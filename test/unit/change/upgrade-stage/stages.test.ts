@@ -2,6 +2,7 @@
 
 import { beforeAll, describe, expect, it } from 'vitest';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
+import { PHASES } from '../../../../src/change/phases/index.ts';
 import { stageBack, stageForward } from '../../../../src/change/upgrade-stage/choose.ts';
 import { heldByMachines, heldWorkers } from '../../../../src/change/upgrade-stage/find.ts';
 import { recordStage } from '../../../../src/change/upgrade-stage/record.ts';
@@ -38,7 +39,7 @@ function recorded(seen: Seen, fields: Partial<ClusterRecord>): Seen {
 }
 
 const changesOf = (spec: ClusterSpec, seen: Seen): readonly string[] =>
-  makePlan(spec, seen).flatMap(({ steps }) =>
+  makePlan(spec, seen, PHASES).flatMap(({ steps }) =>
     steps.flatMap(({ id, title }) => (/\/roll$/.test(id) ? `${id} ${title}` : [])),
   );
 
@@ -117,9 +118,9 @@ describe('between the stages', () => {
 
   it('a held worker cannot become a control plane', () => {
     const machines = SPEC.machines.map((one) =>
-      one.name === 'w2' ? { ...one, role: 'control-plane' as const, takesWorkloads: true } : one,
+      one.name === 'w2' ? { ...one, role: 'control-plane' as const, takesWorkloads: true as const } : one,
     );
-    expect(() => makePlan({ ...SPEC, machines }, staged)).toThrow('w2 cannot become a control plane');
+    expect(() => makePlan({ ...SPEC, machines }, staged, PHASES)).toThrow('w2 cannot become a control plane');
   });
 
   it("without the API, etcd's record counts, and else what the workers have installed", () => {
