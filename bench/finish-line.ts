@@ -3,10 +3,10 @@
 import { etcdctl } from '../src/cluster/etcd/etcdctl.ts';
 import { COMPONENT_LEASES } from '../src/cluster/kube/elections.ts';
 import type { Context } from '../src/core/context.ts';
-import { waitFor } from '../src/core/wait.ts';
+import { waitFor } from '../src/core/time/wait.ts';
 import { apiClient } from '../src/drills/probes/api.ts';
 import type { Fleet } from '../src/machines/fleet.ts';
-import { API_SERVER_PORT } from '../src/spec/ports.ts';
+import { API_SERVER_PORT } from '../src/spec/network/ports.ts';
 import { machinesOf } from '../src/spec/types.ts';
 import { type Api, endpointClient, openApi, read, readLease, send, writeRequest } from './api.ts';
 import { cpuTimeMs } from './host.ts';

@@ -2,7 +2,7 @@
 import { cpus, release, totalmem } from 'node:os';
 import type { Context } from '../src/core/context.ts';
 import { QuorateError } from '../src/core/errors.ts';
-import { sleep } from '../src/core/wait.ts';
+import { sleep } from '../src/core/time/wait.ts';
 import { PAGE } from './report.ts';
 
 const SAMPLE_MS = 2_000;

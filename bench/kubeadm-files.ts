@@ -1,9 +1,9 @@
 // Services as in kubeadm's documentation: "Creating Highly Available Clusters with kubeadm"
 // (kubernetes.io), and docs/ha-considerations.md in kubernetes/kubeadm for HAProxy and keepalived as services of the
 // operating system.
-import type { FileContent } from '../src/core/file.ts';
-import { KUBELET_DEFAULTS_PATH } from '../src/node/components/kubelet.ts';
-import type { MachineFacts } from '../src/node/facts.ts';
+import type { FileContent } from '../src/core/files/file.ts';
+import type { MachineFacts } from '../src/node/facts/facts.ts';
+import { KUBELET_DEFAULTS_PATH } from '../src/node/kubelet/kubelet.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../src/spec/types.ts';
 
 /** API servers' own port; the load balancer is on the same machines and has the endpoint's. */

@@ -1,16 +1,22 @@
 // What a careful engineer sets in kubeadm, HAProxy and keepalived. Every value is that of quorate's cluster.
-import type { FileContent } from '../src/core/file.ts';
+import type { FileContent } from '../src/core/files/file.ts';
 import type { ConfigAdditions } from '../src/lab/kubeadm/config.ts';
 import { kubeadmClusterConfiguration } from '../src/node/addons/kubeadm-config.ts';
 import { nodeBackend } from '../src/node/backend.ts';
-import { maxConnections } from '../src/node/balancing.ts';
 import { filesOf } from '../src/node/component.ts';
-import { checkIntervals, defaultsSection, globalSection, haproxy, httpCheck } from '../src/node/components/haproxy.ts';
-import { keepalived } from '../src/node/components/keepalived.ts';
-import { clusterKubeletConfiguration, controlPlaneSettings } from '../src/node/components/kubelet.ts';
-import type { MachineFacts } from '../src/node/facts.ts';
+import type { MachineFacts } from '../src/node/facts/facts.ts';
+import { clusterKubeletConfiguration, controlPlaneSettings } from '../src/node/kubelet/kubelet.ts';
+import { maxConnections } from '../src/node/load-balancers/balancing.ts';
+import {
+  checkIntervals,
+  defaultsSection,
+  globalSection,
+  haproxy,
+  httpCheck,
+} from '../src/node/load-balancers/haproxy.ts';
+import { keepalived } from '../src/node/load-balancers/keepalived.ts';
 import { HAPROXY_CONFIG_PATH, HAPROXY_STATS_SOCKET } from '../src/node/paths.ts';
-import { API_SERVER_PORT } from '../src/spec/ports.ts';
+import { API_SERVER_PORT } from '../src/spec/network/ports.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../src/spec/types.ts';
 import { benchCluster } from './spec.ts';
 

@@ -2,10 +2,10 @@
 import { requiredArtifacts } from '../src/artifacts/catalog.ts';
 import { componentVersions } from '../src/artifacts/components.ts';
 import { pullArtifacts } from '../src/artifacts/pull.ts';
-import { withoutBalancerTraffic } from '../src/change/machine/balancer-rotation.ts';
+import { withoutBalancerTraffic } from '../src/change/load-balancers/balancer-rotation.ts';
 import { runningApiServer } from '../src/change/machine/processes.ts';
 import type { Context } from '../src/core/context.ts';
-import { sleep, waitFor } from '../src/core/wait.ts';
+import { sleep, waitFor } from '../src/core/time/wait.ts';
 import { COMMAND_TIMEOUT_MS, runOn } from '../src/lab/kubeadm/machine.ts';
 import type { Fleet } from '../src/machines/fleet.ts';
 import type { ClusterSpec, MachineSpec } from '../src/spec/types.ts';

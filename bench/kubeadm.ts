@@ -1,5 +1,5 @@
 // kubeadm by its own documentation: prerequisites, `kubeadm init`, the pod network, and the joins.
-import { readMachineFacts } from '../src/cluster/observe/machine-facts.ts';
+import { readMachineFacts } from '../src/cluster/machines/machine-facts.ts';
 import type { Context } from '../src/core/context.ts';
 import { installPodNetwork, kubeadmInit, kubeadmJoin, writeInitConfig } from '../src/lab/kubeadm/commands.ts';
 import { type ConfigAdditions, newJoinSecrets } from '../src/lab/kubeadm/config.ts';

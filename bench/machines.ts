@@ -1,8 +1,8 @@
 // Machines for a measurement: booted by quorate's own driver, with binaries and images in them, and nothing else.
 import { requiredArtifacts } from '../src/artifacts/catalog.ts';
 import { pullArtifacts } from '../src/artifacts/pull.ts';
-import { changeCluster } from '../src/change/change-cluster.ts';
-import { openFleet } from '../src/change/open-fleet.ts';
+import { changeCluster } from '../src/change/engine/change-cluster.ts';
+import { openFleet } from '../src/change/open/open-fleet.ts';
 import { mapLimit } from '../src/core/concurrency.ts';
 import { type Context, silentContext } from '../src/core/context.ts';
 import { QuorateError } from '../src/core/errors.ts';

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { messageOf, QuorateError } from '../src/core/errors.ts';
-import { isOlder } from '../src/spec/versions.ts';
+import { isOlder } from '../src/spec/versions/versions.ts';
 import { USUAL_PODS } from '../test/support/used-cluster.ts';
 import { PAGE } from './report.ts';
 import { PREVIOUS_MINOR, VERSION } from './spec.ts';

@@ -5,7 +5,7 @@ import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Context } from '../src/core/context.ts';
 import { QuorateError } from '../src/core/errors.ts';
-import { throwIfAborted } from '../src/core/wait.ts';
+import { throwIfAborted } from '../src/core/time/wait.ts';
 import type { Tool } from './tool.ts';
 import { ownCpuMs, peakMemory } from './usage.ts';
 

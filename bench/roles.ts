@@ -2,7 +2,7 @@
 import { moveLeader, readMemberStatus } from '../src/cluster/etcd/membership.ts';
 import { COMPONENT_LEASES, machineOfHolder } from '../src/cluster/kube/elections.ts';
 import type { Context } from '../src/core/context.ts';
-import { waitFor } from '../src/core/wait.ts';
+import { waitFor } from '../src/core/time/wait.ts';
 import type { Fleet } from '../src/machines/fleet.ts';
 import { controlPlanes, type MachineSpec } from '../src/spec/types.ts';
 import { type Api, endpointClient, openApi, readLease } from './api.ts';

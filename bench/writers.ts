@@ -1,7 +1,7 @@
 // Two clients that write through the virtual IP while something happens. Neither retries a failed request.
 import type { Context } from '../src/core/context.ts';
 import { messageOf } from '../src/core/errors.ts';
-import { sleep, waitFor } from '../src/core/wait.ts';
+import { sleep, waitFor } from '../src/core/time/wait.ts';
 import type { Client } from '../src/drills/probes/operation.ts';
 import { type Api, endpointClient, read, send, writeRequest } from './api.ts';
 import { say } from './report.ts';

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { assess } from '../src/assess/model/index.ts';
 import { largeCluster, PODS_PER_NODE } from '../test/helpers/assess/large-cluster.ts';
-import { cpuTimeOf } from '../test/helpers/cpu-time.ts';
+import { cpuTimeOf } from '../test/helpers/system/cpu-time.ts';
 import { writeKubectlOutput } from './bench-assess-file.ts';
 
 const TARGET = { nodes: 500, seconds: 10, megabytes: 500, factorForTenfold: 15 };

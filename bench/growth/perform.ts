@@ -2,14 +2,14 @@
 // find nothing to do.
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { createJournal } from '../../src/change/engine/journal.ts';
+import { createJournal } from '../../src/change/records/journal.ts';
 import { status } from '../../src/cli/commands/status.ts';
 import { plan } from '../../src/cli/operations/plan.ts';
 import { up } from '../../src/cli/operations/up.ts';
 import { renderStatus } from '../../src/cli/screens/status.ts';
 import type { Context } from '../../src/core/context.ts';
 import { EventBus } from '../../src/core/events.ts';
-import { Redactor } from '../../src/core/redact.ts';
+import { Redactor } from '../../src/core/secrets/redact.ts';
 import { PLAIN_THEME } from '../../src/core/terminal/theme.ts';
 import type { MachineDriver } from '../../src/machines/machine.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';

@@ -6,15 +6,15 @@ import { join } from 'node:path';
 import { COPIES_SCRIPT } from '../../src/cluster/current/copies.ts';
 import type { ObservedEtcd } from '../../src/cluster/etcd/types.ts';
 import { PROBE_PATHS_SCRIPT } from '../../src/cluster/failover/probe.ts';
-import { FACTS_SCRIPT } from '../../src/cluster/observe/machine-facts.ts';
-import { SERVICES_SCRIPT } from '../../src/cluster/observe/service-access.ts';
+import { FACTS_SCRIPT } from '../../src/cluster/machines/machine-facts.ts';
+import askByArp from '../../src/cluster/network/ask-by-arp.pl';
+import { SERVICES_SCRIPT } from '../../src/cluster/network/service-access.ts';
 import type { Context } from '../../src/core/context.ts';
-import { SYSCTL_PATH, wantedSysctls } from '../../src/node/kernel-settings.ts';
-import askByArp from '../../src/node/scripts/ask-by-arp.pl';
+import { SYSCTL_PATH, wantedSysctls } from '../../src/node/host/kernel-settings.ts';
 import { type ClusterSpec, controlPlanes } from '../../src/spec/types.ts';
-import { clockText } from '../../test/helpers/facts-text.ts';
 import { createFakeDriver, type FakeDriver } from '../../test/helpers/fake-machines/driver.ts';
 import type { FakeCommand, FakeRule } from '../../test/helpers/fake-machines/fake-machine.ts';
+import { clockText } from '../../test/helpers/machines/facts-text.ts';
 import { ETCD_FILE, FACTS_DIR, OPERATOR_FILE, OPERATOR_KUBECONFIG, SPEC_FILE } from './directory.ts';
 
 export interface Players {

@@ -1,7 +1,7 @@
 // Clusters of any size: three control planes, the rest workers.
 
 import { supportedKubernetesVersions } from '../../src/artifacts/catalog.ts';
-import { SECURITY_DEFAULTS_YAML } from '../../src/spec/security-defaults.ts';
+import { SECURITY_DEFAULTS_YAML } from '../../src/spec/settings/security-defaults.ts';
 import type { ClusterSpec, MachineSpec, Role } from '../../src/spec/types.ts';
 
 const CONTROL_PLANES = 3;

@@ -2,16 +2,16 @@
 // addresses.
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Observed } from '../../src/cluster/observe/observed.ts';
-import type { MachineFacts } from '../../src/node/facts.ts';
+import type { Observed } from '../../src/cluster/observed.ts';
+import type { MachineFacts } from '../../src/node/facts/facts.ts';
 import { loadCa } from '../../src/pki/certificate.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, keyPath } from '../../src/pki/names.ts';
 import type { SharedMaterial } from '../../src/pki/shared.ts';
-import { API_SERVER_PORT } from '../../src/spec/ports.ts';
+import { API_SERVER_PORT } from '../../src/spec/network/ports.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../src/spec/types.ts';
-import { factsText } from '../../test/helpers/facts-text.ts';
-import { healthyApi } from '../../test/helpers/healthy-api.ts';
-import { startTlsApi } from '../../test/helpers/kube-server.ts';
+import { healthyApi } from '../../test/helpers/api/healthy-api.ts';
+import { startTlsApi } from '../../test/helpers/api/kube-server.ts';
+import { factsText } from '../../test/helpers/machines/facts-text.ts';
 import { type HealthyFleet, healthyFleet } from '../../test/helpers/observed.ts';
 import { ETCD_FILE, FACTS_DIR, OPERATOR_FILE, OPERATOR_KUBECONFIG, SPEC_FILE, YAML_FILE } from './directory.ts';
 import { growthYaml } from './spec.ts';

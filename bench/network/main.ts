@@ -3,11 +3,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { runCommand } from '../../src/core/command.ts';
 import { type Context, silentContext } from '../../src/core/context.ts';
+import { runCommand } from '../../src/core/processes/command.ts';
 import { parseSpec } from '../../src/spec/load.ts';
-import { DEFAULT_KUBERNETES_VERSION } from '../../src/spec/releases.ts';
-import { SECURITY_DEFAULTS_YAML } from '../../src/spec/security-defaults.ts';
+import { SECURITY_DEFAULTS_YAML } from '../../src/spec/settings/security-defaults.ts';
+import { DEFAULT_KUBERNETES_VERSION } from '../../src/spec/versions/releases.ts';
 import { describeSetup, requireQuietHost } from '../host.ts';
 import { onMachines } from '../machines.ts';
 import { type Built, buildCluster } from '../parts/build.ts';

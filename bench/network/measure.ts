@@ -3,7 +3,7 @@
 import { connectKube } from '../../src/cluster/kube/connect.ts';
 import { applyObject } from '../../src/cluster/kube/objects.ts';
 import type { Context } from '../../src/core/context.ts';
-import { waitFor } from '../../src/core/wait.ts';
+import { waitFor } from '../../src/core/time/wait.ts';
 import type { Fleet } from '../../src/machines/fleet.ts';
 import type { KubeObject } from '../../src/node/object.ts';
 import { machinesOf } from '../../src/spec/types.ts';

@@ -1,8 +1,8 @@
 // One control plane, filled until the kernel kills its API server or etcd.
 
 import { readEtcd } from '../../src/cluster/etcd/etcdctl.ts';
-import { runCommand } from '../../src/core/command.ts';
 import type { Context } from '../../src/core/context.ts';
+import { runCommand } from '../../src/core/processes/command.ts';
 import type { Machine } from '../../src/machines/machine.ts';
 import { apiWriter, filling } from '../../test/support/api-writer.ts';
 import { KUBECONFIG } from '../api.ts';

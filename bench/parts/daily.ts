@@ -2,9 +2,9 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { requiredArtifacts } from '../../src/artifacts/catalog.ts';
 import { listArtifacts } from '../../src/artifacts/list.ts';
-import { runCommand } from '../../src/core/command.ts';
 import type { Context } from '../../src/core/context.ts';
-import { sleep } from '../../src/core/wait.ts';
+import { runCommand } from '../../src/core/processes/command.ts';
+import { sleep } from '../../src/core/time/wait.ts';
 import type { Fleet } from '../../src/machines/fleet.ts';
 import { onMachines, providerOf } from '../machines.ts';
 import { CLUSTER_FILE, runQuorate } from '../quorate.ts';

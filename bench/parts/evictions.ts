@@ -1,9 +1,9 @@
 // Whose pods move when several workers are lost. These rows belong to the part `applications`.
 import { imageReference } from '../../src/artifacts/catalog.ts';
 import type { V1Pod } from '../../src/cluster/kube/api-types.ts';
-import { isReady } from '../../src/cluster/kube/pods.ts';
+import { isReady } from '../../src/cluster/pods/pods.ts';
 import type { Context } from '../../src/core/context.ts';
-import { sleep } from '../../src/core/wait.ts';
+import { sleep } from '../../src/core/time/wait.ts';
 import { machinesOf } from '../../src/spec/types.ts';
 import { type Admin, adminOf } from '../../test/support/admin.ts';
 import { deploymentAt, isAtHome } from '../../test/support/home-pods.ts';

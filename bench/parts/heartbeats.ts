@@ -2,11 +2,11 @@
 import { availableParallelism } from 'node:os';
 import { imageReference } from '../../src/artifacts/catalog.ts';
 import type { V1Node, V1Pod } from '../../src/cluster/kube/api-types.ts';
-import { MIRROR_ANNOTATION } from '../../src/cluster/kube/pods.ts';
+import { MIRROR_ANNOTATION } from '../../src/cluster/pods/pods.ts';
 import type { Context } from '../../src/core/context.ts';
-import { sleep } from '../../src/core/wait.ts';
+import { sleep } from '../../src/core/time/wait.ts';
 import type { Fleet } from '../../src/machines/fleet.ts';
-import { nodeLossOf } from '../../src/spec/node-timings.ts';
+import { nodeLossOf } from '../../src/spec/settings/node-timings.ts';
 import { type MachineSpec, machinesOf } from '../../src/spec/types.ts';
 import { adminOf } from '../../test/support/admin.ts';
 import { type Api, endpointClient, openApi, read } from '../api.ts';

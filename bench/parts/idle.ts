@@ -1,6 +1,6 @@
 // What a cluster costs while nobody uses it.
 import type { Context } from '../../src/core/context.ts';
-import { sleep } from '../../src/core/wait.ts';
+import { sleep } from '../../src/core/time/wait.ts';
 import { busyCores } from '../host.ts';
 import type { Figures } from '../report.ts';
 

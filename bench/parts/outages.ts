@@ -1,10 +1,10 @@
 // What clients notice when a control plane reboots, loses a process, or loses power.
 import { COMPONENT_LEASES, machineOfHolder } from '../../src/cluster/kube/elections.ts';
 import type { Context } from '../../src/core/context.ts';
-import { sleep, waitFor } from '../../src/core/wait.ts';
+import { sleep, waitFor } from '../../src/core/time/wait.ts';
 import { apiClient } from '../../src/drills/probes/api.ts';
 import type { Fleet } from '../../src/machines/fleet.ts';
-import { API_SERVER_PORT } from '../../src/spec/ports.ts';
+import { API_SERVER_PORT } from '../../src/spec/network/ports.ts';
 import type { MachineSpec } from '../../src/spec/types.ts';
 import { type Api, openApi, readLease } from '../api.ts';
 import { watchFinish } from '../finish-line.ts';

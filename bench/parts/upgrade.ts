@@ -1,6 +1,6 @@
 // An upgrade of five machines, while clients write.
 import type { Context } from '../../src/core/context.ts';
-import { waitFor } from '../../src/core/wait.ts';
+import { waitFor } from '../../src/core/time/wait.ts';
 import { type Api, endpointClient, openApi, read } from '../api.ts';
 import { watchFinish } from '../finish-line.ts';
 import { cpuTimeMs } from '../host.ts';

@@ -2,8 +2,8 @@
 
 import { readEtcd } from '../../src/cluster/etcd/etcdctl.ts';
 import { COMPONENT_LEASES } from '../../src/cluster/kube/elections.ts';
-import { runCommand } from '../../src/core/command.ts';
 import type { Context } from '../../src/core/context.ts';
+import { runCommand } from '../../src/core/processes/command.ts';
 import type { Fleet } from '../../src/machines/fleet.ts';
 import type { Machine } from '../../test/support/clusters.ts';
 import { upUsed } from '../../test/support/used-cluster.ts';

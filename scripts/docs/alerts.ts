@@ -1,6 +1,6 @@
-import { inhibitions } from '../../src/node/monitoring/rules/inhibitions.ts';
-import type { AlertRule } from '../../src/node/monitoring/rules.ts';
-import { alertsOf } from '../../src/node/monitoring/rules.ts';
+import { inhibitions } from '../../src/node/addons/monitoring/rules/inhibitions.ts';
+import type { AlertRule } from '../../src/node/addons/monitoring/rules.ts';
+import { alertsOf } from '../../src/node/addons/monitoring/rules.ts';
 import { demoSpec } from '../../src/spec/init.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
 import { drillArguments, FIRED_BY } from './fired-by.ts';

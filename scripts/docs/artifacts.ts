@@ -3,7 +3,7 @@ import { projects } from '../../src/artifacts/build/index.ts';
 import { allArtifacts, HELM_VERSION, supportedKubernetesVersions, testArtifacts } from '../../src/artifacts/catalog.ts';
 import type { Artifact } from '../../src/artifacts/types.ts';
 import { ADDONS } from '../../src/node/addons/catalogue.ts';
-import { FIXED_RUNC } from '../../src/spec/security-defaults.ts';
+import { FIXED_RUNC } from '../../src/spec/settings/security-defaults.ts';
 import { code, page, table } from './markdown.ts';
 
 export function renderArtifactsPage(): string {

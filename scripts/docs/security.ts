@@ -1,4 +1,4 @@
-import { parseMachineFacts } from '../../src/cluster/observe/machine-facts.ts';
+import { parseMachineFacts } from '../../src/cluster/machines/machine-facts.ts';
 import { addonObjects } from '../../src/node/addons/index.ts';
 import { CATALOGUE } from '../../src/node/catalogue.ts';
 import { filesOf } from '../../src/node/component.ts';

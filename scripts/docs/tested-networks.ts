@@ -1,4 +1,4 @@
-// The pod network of each test in the manual's tables. test/unit/repo/test-claims.test.ts compares it with the test.
+// The pod network of each test in the manual's tables. unit/repo/suites/test-claims.test.ts compares it with the test.
 
 export const NETWORKS = ['flannel', 'Cilium'] as const;
 export type Network = (typeof NETWORKS)[number];

@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { supportedKubernetesVersions } from '../../src/artifacts/catalog.ts';
 import { readLock } from '../../src/artifacts/lock.ts';
 import { discoverRelease } from '../../src/artifacts/releases/learn.ts';
-import { writeAtomic } from '../../src/core/atomic-file.ts';
 import { silentContext } from '../../src/core/context.ts';
+import { writeAtomic } from '../../src/core/files/atomic-file.ts';
 import { loadSpec } from '../../src/spec/load.ts';
-import { SECURITY_DEFAULTS } from '../../src/spec/security-defaults.ts';
+import { SECURITY_DEFAULTS } from '../../src/spec/settings/security-defaults.ts';
 import { updateLock } from './update.ts';
 
 const listed = supportedKubernetesVersions();

@@ -1,6 +1,6 @@
 // `make newer`: the components that have a newer patch release. Exits with 1 for one, or for an unreadable list.
 import { componentVersions, supportedKubernetesVersions } from '../../src/artifacts/components.ts';
-import { SECURITY_DEFAULTS } from '../../src/spec/security-defaults.ts';
+import { SECURITY_DEFAULTS } from '../../src/spec/settings/security-defaults.ts';
 import { newerPatches } from './patches.ts';
 
 const [proxy = 'https://proxy.golang.org'] = (process.env.GOPROXY ?? '')

@@ -10,7 +10,7 @@ import { hostFile } from '../../src/artifacts/bundle/write.ts';
 import { unpack } from '../../src/artifacts/download/unpack.ts';
 import { NODE_PATH, nodeComponent, ownComponent } from '../../src/cli/bundle/own-files.ts';
 import type { Context } from '../../src/core/context.ts';
-import { TAR_OWNER } from '../../src/core/tar.ts';
+import { TAR_OWNER } from '../../src/core/formats/tar.ts';
 import { fetchNode, NODE_VERSION, type Platform } from './node.ts';
 
 export interface ReleaseRequest {

@@ -1,9 +1,9 @@
 // `make release`: writes what users download. Usage: main.ts DIRECTORY NODE_FROM [PLATFORM…]
 import { mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { runCommand } from '../../src/core/command.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { messageOf } from '../../src/core/errors.ts';
+import { runCommand } from '../../src/core/processes/command.ts';
 import { writeRelease } from './archives.ts';
 import { NODE_DOWNLOADS, PLATFORMS, type Platform } from './node.ts';
 

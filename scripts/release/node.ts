@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { releaseNetwork } from '../../src/artifacts/download/http.ts';
 import { downloadPublished } from '../../src/artifacts/download/releases.ts';
 import { unpack } from '../../src/artifacts/download/unpack.ts';
-import { runCommand } from '../../src/core/command.ts';
 import type { Context } from '../../src/core/context.ts';
-import { exists } from '../../src/core/file.ts';
+import { exists } from '../../src/core/files/file.ts';
+import { runCommand } from '../../src/core/processes/command.ts';
 
 export const NODE_VERSION = 'v24.18.1';
 export const NODE_DOWNLOADS = 'https://nodejs.org/dist';

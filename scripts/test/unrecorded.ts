@@ -1,6 +1,6 @@
 // The suites that need no cluster. Every `make test` runs them, so their results are not recorded.
 import { spawnSync } from 'node:child_process';
-import { isInstalled } from '../../test/helpers/programs.ts';
+import { isInstalled } from '../../test/helpers/machines/programs.ts';
 import { Recorder } from './results.ts';
 import { uncheckedScripts } from './shell-scripts.ts';
 import { command, pullArtifacts, vitest } from './stages.ts';

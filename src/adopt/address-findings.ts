@@ -1,10 +1,10 @@
 // Clients that reach the API at one control plane's own address, and lose it with that machine. Pure.
 
-import { clientsOf, isDns } from '../assess/model/clients.ts';
 import { indexCluster, keyOf } from '../assess/model/cluster.ts';
-import { configMap, hostsIn, isLoopback } from '../assess/model/layout.ts';
+import { clientsOf, isDns } from '../assess/model/control-plane/clients.ts';
+import { configMap, hostsIn, isLoopback } from '../assess/model/control-plane/layout.ts';
 import { abbreviateNames } from '../core/text.ts';
-import { parseIPv4 } from '../spec/cidr.ts';
+import { parseIPv4 } from '../spec/network/cidr.ts';
 import { hasLevel } from '../spec/owners.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { endpointOf, planeAt, planesOf } from './cluster-file.ts';

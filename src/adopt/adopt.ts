@@ -2,12 +2,12 @@
 
 import { uncopiedKey } from '../backup/uncopied-key.ts';
 import type { UncopiedKey } from '../backup-archive/keys.ts';
-import { type ChangeOptions, type ChangeReport, changeCluster } from '../change/change-cluster.ts';
-import { openFleet } from '../change/open-fleet.ts';
-import { ADOPTION_PHASES } from '../change/phases/index.ts';
-import { recordCluster } from '../change/phases/record-cluster.ts';
+import { type ChangeOptions, type ChangeReport, changeCluster } from '../change/engine/change-cluster.ts';
+import { openFleet } from '../change/open/open-fleet.ts';
+import { ADOPTION_PHASES } from '../change/up/phases.ts';
+import { recordCluster } from '../change/up/record-cluster.ts';
 import { observe } from '../cluster/observe/observe.ts';
-import { whyUnread } from '../cluster/observe/observed.ts';
+import { whyUnread } from '../cluster/observed.ts';
 import type { Context } from '../core/context.ts';
 import { isPresent } from '../core/reading.ts';
 import type { ClusterSpec } from '../spec/types.ts';

@@ -3,14 +3,14 @@
 import { parse } from 'yaml';
 import { recordCluster } from '../assess/collect/record.ts';
 import { indexCluster, itemsOf } from '../assess/model/cluster.ts';
-import { hostsIn, type Instance, layoutOf } from '../assess/model/layout.ts';
+import { hostsIn, type Instance, layoutOf } from '../assess/model/control-plane/layout.ts';
 import type { Recording } from '../assess/recording.ts';
 import type { V1ConfigMap, V1NodeList } from '../cluster/kube/api-types.ts';
 import { apiOf, type KubeClient, unlessMissing } from '../cluster/kube/client.ts';
 import { readClusterId } from '../cluster/kube/cluster-id.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
-import { hashesIn } from '../node/joined.ts';
+import { hashesIn } from '../node/facts/joined.ts';
 
 export interface ApiNode {
   readonly name: string;

@@ -1,10 +1,10 @@
 // Writes the cluster.yaml of a surveyed cluster. It states only what was seen.
-import { isLoopback } from '../assess/model/layout.ts';
-import { hostPort } from '../core/host-port.ts';
-import { writeYaml } from '../core/yaml.ts';
-import { apiPortOf, flagOf } from '../node/layout.ts';
-import { DUAL_STACK_PATTERN, parseIPv4 } from '../spec/cidr.ts';
+import { isLoopback } from '../assess/model/control-plane/layout.ts';
+import { writeYaml } from '../core/formats/yaml.ts';
+import { hostPort } from '../core/network/host-port.ts';
+import { apiPortOf, flagOf } from '../node/facts/layout.ts';
 import { DEFAULTS, MAX_CLUSTER_NAME } from '../spec/defaults.ts';
+import { DUAL_STACK_PATTERN, parseIPv4 } from '../spec/network/cidr.ts';
 import { splitEndpoint, toLabelName } from '../spec/syntax.ts';
 import type { AdoptionLevel } from '../spec/types.ts';
 import { declined } from './api.ts';

@@ -1,10 +1,10 @@
 // What `quorate diagnose` finds in a cluster, as findings of its adoption.
 
-import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
-import type { Situation } from '../cluster/health/finding.ts';
+import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
+import type { Situation } from '../cluster/findings/finding.ts';
 import { inspectCluster } from '../cluster/observe/inspect-cluster.ts';
 import { observe } from '../cluster/observe/observe.ts';
-import { hasReadApi, type Observation } from '../cluster/observe/observed.ts';
+import { hasReadApi, type Observation } from '../cluster/observed.ts';
 import type { Context } from '../core/context.ts';
 import { ifPresent, isPresent } from '../core/reading.ts';
 import { judge } from '../diagnosis/judge.ts';

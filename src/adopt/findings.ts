@@ -1,22 +1,22 @@
 // What is in the way in a surveyed cluster, each with the next command. Pure.
 
-import { hostsIn, isLoopback } from '../assess/model/layout.ts';
-import { releaseOf } from '../change/engine/guard-adopted.ts';
+import { hostsIn, isLoopback } from '../assess/model/control-plane/layout.ts';
+import { releaseOf } from '../change/engine/guards/adopted.ts';
 import { peerAddress } from '../cluster/etcd/members.ts';
 import type { ObservedMember } from '../cluster/etcd/types.ts';
-import { withOwnFacts } from '../cluster/observe/foreign.ts';
+import { withOwnFacts } from '../cluster/machines/foreign.ts';
 import { count } from '../core/terminal/format.ts';
 import { abbreviateNames, firstLine, shellJoin } from '../core/text.ts';
 import { describeForeign } from '../machines/foreign.ts';
-import { floatingAddresses } from '../node/endpoint-facts.ts';
-import type { MachineFacts } from '../node/facts.ts';
-import { flagOf } from '../node/layout.ts';
+import { floatingAddresses } from '../node/facts/endpoint-facts.ts';
+import type { MachineFacts } from '../node/facts/facts.ts';
+import { flagOf } from '../node/facts/layout.ts';
 import { daysLeftByPath, describeExpiry } from '../pki/inspect.ts';
 import { RENEW_BELOW_DAYS } from '../pki/problems.ts';
 import { hasLevel } from '../spec/owners.ts';
-import { ADOPTED_VERSIONS, endOfLifeDate, isoDate, whyUnsupported } from '../spec/releases.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { isOlder } from '../spec/versions.ts';
+import { ADOPTED_VERSIONS, endOfLifeDate, isoDate, whyUnsupported } from '../spec/versions/releases.ts';
+import { isOlder } from '../spec/versions/versions.ts';
 import { addressFindings } from './address-findings.ts';
 import { endpointOf, planesOf, toolOf } from './cluster-file.ts';
 import { type AdoptionFinding, blocker, fault, note, unknown } from './finding.ts';

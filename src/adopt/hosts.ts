@@ -1,15 +1,15 @@
 // Finds the way to each host over SSH, and reads its facts.
 
-import type { DriverOptions } from '../change/open-fleet.ts';
-import { readMachineFacts } from '../cluster/observe/machine-facts.ts';
+import type { DriverOptions } from '../change/open/open-fleet.ts';
+import { readMachineFacts } from '../cluster/machines/machine-facts.ts';
 import type { Context } from '../core/context.ts';
 import { errorData, QuorateError } from '../core/errors.ts';
 import type { ErrorData } from '../core/events.ts';
-import { throwIfAborted } from '../core/wait.ts';
+import { throwIfAborted } from '../core/time/wait.ts';
 import type { Machine } from '../machines/machine.ts';
 import { hostNameOf } from '../machines/ssh/driver.ts';
-import { floatingAddresses } from '../node/endpoint-facts.ts';
-import type { MachineFacts } from '../node/facts.ts';
+import { floatingAddresses } from '../node/facts/endpoint-facts.ts';
+import type { MachineFacts } from '../node/facts/facts.ts';
 import { DEFAULTS } from '../spec/defaults.ts';
 import { demoSpec } from '../spec/init.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';

@@ -1,10 +1,10 @@
 // Which host each Node is, and which address is its own. An address that moves between machines is never one.
-import { hostsIn, isLoopback } from '../assess/model/layout.ts';
+import { hostsIn, isLoopback } from '../assess/model/control-plane/layout.ts';
 import { mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
-import { floatingAddresses } from '../node/endpoint-facts.ts';
-import type { MachineFacts } from '../node/facts.ts';
-import { parseIPv4 } from '../spec/cidr.ts';
+import { floatingAddresses } from '../node/facts/endpoint-facts.ts';
+import type { MachineFacts } from '../node/facts/facts.ts';
+import { parseIPv4 } from '../spec/network/cidr.ts';
 import { type ApiNode, type ApiView, declined } from './api.ts';
 import { type AccessOptions, findHost, type ReachedHost } from './hosts.ts';
 import type { SurveyedMachine } from './surveyed.ts';

@@ -2,15 +2,15 @@
 
 import { compareWithKubeadm, describeDifference } from '../change/kubeadm/compare.ts';
 import type { Comparison } from '../change/kubeadm/comparison.ts';
-import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
+import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
 import { observe } from '../cluster/observe/observe.ts';
-import { hasReadApi, whyUnread } from '../cluster/observe/observed.ts';
+import { hasReadApi, whyUnread } from '../cluster/observed.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf } from '../core/errors.ts';
 import { count } from '../core/terminal/format.ts';
 import { firstLine } from '../core/text.ts';
-import { throwIfAborted } from '../core/wait.ts';
+import { throwIfAborted } from '../core/time/wait.ts';
 import { hasLevel } from '../spec/owners.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { type AdoptionFinding, fault, unknown } from './finding.ts';

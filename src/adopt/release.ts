@@ -1,15 +1,15 @@
 // Removes what quorate has added to an adopted cluster. The cluster keeps running.
 
-import { AWAITED } from '../change/applications/record.ts';
 import { SPREAD } from '../change/applications/spread-record.ts';
-import { changeCluster } from '../change/change-cluster.ts';
-import { refuseOtherCluster } from '../change/engine/guard-adopted.ts';
+import { changeCluster } from '../change/engine/change-cluster.ts';
+import { refuseOtherCluster } from '../change/engine/guards/adopted.ts';
 import { createToolbox } from '../change/engine/toolbox.ts';
 import { releaseMachine, stopTimers } from '../change/kubeadm/release-machine.ts';
-import { REBOOTS } from '../change/lifecycle/reboot-progress.ts';
-import type { OpenCluster } from '../change/open-cluster.ts';
-import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
-import { deleteRecord, readRecords } from '../cluster/charts/record.ts';
+import type { OpenCluster } from '../change/open/open-cluster.ts';
+import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
+import { AWAITED } from '../change/plan/workload-record.ts';
+import { REBOOTS } from '../change/power/reboot/reboot-progress.ts';
+import { deleteRecord, readRecords } from '../cluster/addons/charts/record.ts';
 import { etcdctl, queryAnyMember } from '../cluster/etcd/etcdctl.ts';
 import { apiOf, unlessMissing } from '../cluster/kube/client.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
@@ -20,10 +20,10 @@ import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { findByName } from '../core/per-object.ts';
 import { ifPresent, isUnread } from '../core/reading.ts';
 import { firstLine } from '../core/text.ts';
-import { throwIfAborted } from '../core/wait.ts';
+import { throwIfAborted } from '../core/time/wait.ts';
 import { healBeforeLeaving } from '../drills/heal.ts';
 import { RECORD_NAME, RUNS_NAME } from '../node/cluster-record.ts';
-import { sharedFilesPrefix } from '../node/components/machine-files.ts';
+import { sharedFilesPrefix } from '../node/jobs/machine-files.ts';
 import { identityOf } from '../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, loadBalancers } from '../spec/types.ts';
 

@@ -1,7 +1,8 @@
 // What quorate does with a surveyed cluster, and what it leaves alone. Pure.
-import { isKubeProxy, isPodNetwork } from '../assess/model/clients.ts';
+
 import { indexCluster } from '../assess/model/cluster.ts';
-import { hostPort } from '../core/host-port.ts';
+import { isKubeProxy, isPodNetwork } from '../assess/model/control-plane/clients.ts';
+import { hostPort } from '../core/network/host-port.ts';
 import { abbreviateNames } from '../core/text.ts';
 import { adoptionLevelOf, isOurs } from '../spec/owners.ts';
 import type { AdoptionLevel, ClusterSpec, Role } from '../spec/types.ts';

@@ -1,7 +1,7 @@
 // Collects everything that adoption knows about a cluster. It changes nothing.
 
-import { hostsIn, isLoopback } from '../assess/model/layout.ts';
-import { releaseOf } from '../change/engine/guard-adopted.ts';
+import { hostsIn, isLoopback } from '../assess/model/control-plane/layout.ts';
+import { releaseOf } from '../change/engine/guards/adopted.ts';
 import { readEtcd } from '../cluster/etcd/etcdctl.ts';
 import { peerAddress } from '../cluster/etcd/members.ts';
 import type { KubeClient } from '../cluster/kube/client.ts';
@@ -9,10 +9,10 @@ import { mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { firstLine } from '../core/text.ts';
-import { throwIfAborted } from '../core/wait.ts';
+import { throwIfAborted } from '../core/time/wait.ts';
 import { withDiscoveredEtcdctl } from '../machines/etcdctl.ts';
-import type { MachineFacts } from '../node/facts.ts';
-import { caHashesOf } from '../node/joined.ts';
+import type { MachineFacts } from '../node/facts/facts.ts';
+import { caHashesOf } from '../node/facts/joined.ts';
 import { isSubdomain } from '../spec/syntax.ts';
 import { type ApiView, declined, readApi } from './api.ts';
 import {

@@ -1,9 +1,9 @@
 // The architectures of a cluster's machines. This host remembers them for commands that contact no machine.
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { writeAtomic } from '../core/atomic-file.ts';
-import { readTextOrUndefined } from '../core/file.ts';
-import { cacheDir } from '../core/paths.ts';
+import { writeAtomic } from '../core/files/atomic-file.ts';
+import { readTextOrUndefined } from '../core/files/file.ts';
+import { cacheDir } from '../core/files/paths.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { ARCHITECTURES, goArch } from './platform.ts';
 

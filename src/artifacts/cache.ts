@@ -3,12 +3,12 @@
 import { chmod, chown, mkdir, readFile, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
-import { moveFile, writeAtomic } from '../core/atomic-file.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
-import { sha256File } from '../core/file.ts';
-import { type LockBusyPolicy, withLock } from '../core/lock.ts';
-import { cacheDir } from '../core/paths.ts';
+import { moveFile, writeAtomic } from '../core/files/atomic-file.ts';
+import { sha256File } from '../core/files/file.ts';
+import { type LockBusyPolicy, withLock } from '../core/files/lock.ts';
+import { cacheDir } from '../core/files/paths.ts';
 import { bytes } from '../core/terminal/format.ts';
 import { isNative, platformOf } from './platform.ts';
 import type { Artifact, FipsModule, Platform } from './types.ts';

@@ -1,7 +1,7 @@
-// Every file that clusters need, by name and version. recipes.ts says where each comes from.
+// Every file that clusters need, by name and version. recipes/recipes.ts says where each comes from.
 
-import type { PinnedVersions } from '../spec/pinned-versions.ts';
-import { setsPodSysctls } from '../spec/tcp-timeouts.ts';
+import { setsPodSysctls } from '../spec/network/tcp-timeouts.ts';
+import type { PinnedVersions } from '../spec/versions/pinned-versions.ts';
 import type { ManifestName } from './addons/index.ts';
 import { ADDON_IMAGES, ADDON_MANIFESTS, ADDON_RECORDS, type AddonName } from './addons/index.ts';
 import type { AddonRecord, ArtifactRequirements } from './addons/record.ts';

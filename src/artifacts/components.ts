@@ -1,10 +1,10 @@
 // The version of every component of a Kubernetes release.
 
 import { QuorateError } from '../core/errors.ts';
-import { type PinnedVersions, withPins } from '../spec/pinned-versions.ts';
-import { listedComponents, type Parts, type ReleaseVersions, releaseOf } from '../spec/release-components.ts';
-import { isOnlyAdopted, KUBERNETES_VERSIONS, testedRelease, whyUnsupported } from '../spec/releases.ts';
-import { isOlder } from '../spec/versions.ts';
+import { type PinnedVersions, withPins } from '../spec/versions/pinned-versions.ts';
+import { listedComponents, type Parts, type ReleaseVersions, releaseOf } from '../spec/versions/release-components.ts';
+import { isOnlyAdopted, KUBERNETES_VERSIONS, testedRelease, whyUnsupported } from '../spec/versions/releases.ts';
+import { isOlder } from '../spec/versions/versions.ts';
 import { ADDON_VERSIONS } from './addons/index.ts';
 import { cachedKubeadmVersions, type KubeadmVersions } from './releases/store.ts';
 

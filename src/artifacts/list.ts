@@ -2,7 +2,7 @@
 import { mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
-import { throwIfAborted } from '../core/wait.ts';
+import { throwIfAborted } from '../core/time/wait.ts';
 import { imageRecipeHash } from './build/index.ts';
 import { type CacheState, fileKey, lookUpCache, type Origin, verifyCacheEntry } from './cache.ts';
 import { pulledRecipe } from './download/images.ts';

@@ -1,7 +1,7 @@
 // The interface of a source of binaries. pull.ts lists the sources.
 import type { Context } from '../core/context.ts';
 import { hasCode } from '../core/errors.ts';
-import type { BinaryRecipe } from './recipe-types.ts';
+import type { BinaryRecipe } from './recipes/recipe-types.ts';
 
 export interface SourceFailure {
   readonly reason: string;

@@ -6,15 +6,15 @@ import { messageOf } from '../core/errors.ts';
 import { escapeControlCharacters } from '../core/terminal/escape.ts';
 import { count } from '../core/terminal/format.ts';
 import { firstLine } from '../core/text.ts';
-import { scaledTimeout } from '../core/time-factor.ts';
-import { throwIfAborted } from '../core/wait.ts';
+import { scaledTimeout } from '../core/time/time-factor.ts';
+import { throwIfAborted } from '../core/time/wait.ts';
 import { recordCluster } from './collect/record.ts';
 import type { Impact } from './findings.ts';
 import { buildModel } from './model/build.ts';
 import { type Cluster, servingPods } from './model/cluster.ts';
-import { scenarioOf, simulate } from './model/failures.ts';
+import { scenarioOf, simulate } from './model/failures/failures.ts';
 import { memberSetOf, neededBy } from './model/patterns.ts';
-import { poolOf } from './model/pools.ts';
+import { poolOf } from './model/scheduler/pools.ts';
 import { isOutage, listOf, objectName, outcomeOf, reasonOf } from './report/words.ts';
 
 /** All texts are safe for a terminal. */

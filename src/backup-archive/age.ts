@@ -2,7 +2,7 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Context } from '../core/context.ts';
-import { decodeText } from '../core/user-text.ts';
+import { decodeText } from '../core/files/user-text.ts';
 import { type Cipher, type Decryption, damagedArchiveError, lockedArchiveError, runDecryptor } from './cipher.ts';
 
 /** The first line of every binary age file (C2SP age.md). */

@@ -1,16 +1,16 @@
 // Archives in an S3 bucket, through rclone on this host.
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readCa, readCredentials } from '../cluster/observe/bucket-credentials.ts';
-import { type ExecOptions, type ExecResult, runCommand } from '../core/command.ts';
+import { readCa, readCredentials } from '../cluster/named-files/bucket-credentials.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
+import { expandHome, workDir } from '../core/files/paths.ts';
+import { createScratchDir } from '../core/files/scratch.ts';
 import { hostInstall } from '../core/package-hints.ts';
-import { expandHome, workDir } from '../core/paths.ts';
-import { createScratchDir } from '../core/scratch.ts';
+import { type ExecOptions, type ExecResult, runCommand } from '../core/processes/command.ts';
 import { lastLine } from '../core/text.ts';
-import { scaledFlags } from '../core/time-factor.ts';
-import { ARCHIVE_SUFFIXES } from '../spec/backup-ciphers.ts';
+import { scaledFlags } from '../core/time/time-factor.ts';
+import { ARCHIVE_SUFFIXES } from '../spec/settings/backup-ciphers.ts';
 import type { S3Spec } from '../spec/types.ts';
 import { LABEL_SUFFIX, withoutSuffix } from './format.ts';
 

@@ -1,10 +1,11 @@
 // The interface of a backup cipher. An identity is a private key, and a recipient is its public key.
-import { describeExit, type ExecOptions, type ExecResult, runCommand } from '../core/command.ts';
+
 import type { Context } from '../core/context.ts';
 import { hasCode, QuorateError } from '../core/errors.ts';
 import { hostInstall } from '../core/package-hints.ts';
-import { scaled } from '../core/time-factor.ts';
-import { formatDuration } from '../core/wait.ts';
+import { describeExit, type ExecOptions, type ExecResult, runCommand } from '../core/processes/command.ts';
+import { scaled } from '../core/time/time-factor.ts';
+import { formatDuration } from '../core/time/wait.ts';
 
 export interface CipherKeys {
   /** Ends the name of a cluster's key file on this host. */

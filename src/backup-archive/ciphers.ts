@@ -3,7 +3,7 @@ import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
-import type { CipherName } from '../spec/backup-ciphers.ts';
+import type { CipherName } from '../spec/settings/backup-ciphers.ts';
 import { age } from './age.ts';
 import { type Cipher, type Decryption, lockedArchiveError } from './cipher.ts';
 import { cms } from './cms.ts';

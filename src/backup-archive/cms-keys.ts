@@ -2,7 +2,7 @@
 import { createCipheriv, createPrivateKey, createPublicKey, generateKeyPair, pbkdf2, randomBytes } from 'node:crypto';
 import { promisify } from 'node:util';
 import { QuorateError } from '../core/errors.ts';
-import { decodeText } from '../core/user-text.ts';
+import { decodeText } from '../core/files/user-text.ts';
 import type { CipherKeys } from './cipher.ts';
 import { integer, NULL, objectId, octets, sequence } from './der.ts';
 

@@ -5,7 +5,7 @@ import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
 import { lastLine, shellJoin } from '../core/text.ts';
 import type { Machine } from '../machines/machine.ts';
-import { KEYSPACE_QUERY, KEYSPACE_SUMMARY_AWK } from '../node/etcd-keys.ts';
+import { KEYSPACE_QUERY, KEYSPACE_SUMMARY_AWK } from '../node/jobs/etcd-keys.ts';
 
 /** Covers all keys without a lease. */
 export interface KeyspaceSummary {

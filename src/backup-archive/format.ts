@@ -2,7 +2,7 @@
 // functions here read the label and meta.json and compare them.
 import * as z from 'zod';
 import { QuorateError } from '../core/errors.ts';
-import { ARCHIVE_SUFFIXES } from '../spec/backup-ciphers.ts';
+import { ARCHIVE_SUFFIXES } from '../spec/settings/backup-ciphers.ts';
 
 /** Raised when older readers cannot read an archive any more. */
 const ARCHIVE_FORMAT = 1;

@@ -1,11 +1,11 @@
 import { chmod, mkdir, readFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { createFile, writeAtomic } from '../core/atomic-file.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
-import { stateDir } from '../core/paths.ts';
-import { decodeText } from '../core/user-text.ts';
-import type { CipherName } from '../spec/backup-ciphers.ts';
+import { createFile, writeAtomic } from '../core/files/atomic-file.ts';
+import { stateDir } from '../core/files/paths.ts';
+import { decodeText } from '../core/files/user-text.ts';
+import type { CipherName } from '../spec/settings/backup-ciphers.ts';
 import { ALL_CIPHERS, CIPHERS, cipherOfIdentity } from './ciphers.ts';
 
 type Secrets = Pick<Context, 'redactor'>;

@@ -3,8 +3,8 @@ import { buffer } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
 import { extract } from 'tar-stream';
 import { messageOf, QuorateError } from '../core/errors.ts';
-import { HOST_ENTRY, LAYOUT_ENTRY } from '../node/components/machine-files.ts';
-import { type InstalledProgram, type Layout, parseLayoutText } from '../node/layout.ts';
+import { type InstalledProgram, type Layout, parseLayoutText } from '../node/facts/layout.ts';
+import { HOST_ENTRY, LAYOUT_ENTRY } from '../node/jobs/machine-files.ts';
 import { isPlainName } from './read-tar.ts';
 
 export interface SavedFile {

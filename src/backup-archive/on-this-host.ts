@@ -1,9 +1,9 @@
 // Copies of backups on the operator's host, for clusters in which no second control plane can keep one.
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { stateDir } from '../core/paths.ts';
-import { fileSize } from '../core/scratch.ts';
-import { ARCHIVE_SUFFIXES } from '../spec/backup-ciphers.ts';
+import { stateDir } from '../core/files/paths.ts';
+import { fileSize } from '../core/files/scratch.ts';
+import { ARCHIVE_SUFFIXES } from '../spec/settings/backup-ciphers.ts';
 import type { ListedArchive } from './bucket.ts';
 import { LABEL_SUFFIX } from './format.ts';
 

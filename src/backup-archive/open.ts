@@ -5,14 +5,14 @@ import { readFile, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
-import { runCommand } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
-import { sha256File } from '../core/file.ts';
-import { createScratchDir } from '../core/scratch.ts';
+import { sha256File } from '../core/files/file.ts';
+import { createScratchDir } from '../core/files/scratch.ts';
+import { runCommand } from '../core/processes/command.ts';
 import { lastLine } from '../core/text.ts';
-import { throwIfAborted } from '../core/wait.ts';
-import { MACHINE_FILES_SUFFIX } from '../node/components/machine-files.ts';
+import { throwIfAborted } from '../core/time/wait.ts';
+import { MACHINE_FILES_SUFFIX } from '../node/jobs/machine-files.ts';
 import { CIPHERS, cipherOfArchive, decryptArchive } from './ciphers.ts';
 import {
   type ArchiveLabel,

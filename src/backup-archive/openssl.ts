@@ -2,10 +2,10 @@
 import { createPrivateKey } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
-import { type ExecOptions, runCommand } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode } from '../core/errors.ts';
 import { hostInstall } from '../core/package-hints.ts';
+import { type ExecOptions, runCommand } from '../core/processes/command.ts';
 import { firstLine, shellQuote } from '../core/text.ts';
 
 /** A P-384 key (RFC 5915) whose bytes are all 1. It protects nothing. */

@@ -1,16 +1,16 @@
 // Starts the backup unit of a control plane, as its timer does, and waits for its result.
-import type { Observation } from '../cluster/observe/observed.ts';
-import { clusterView } from '../cluster/view.ts';
+import type { Observation } from '../cluster/observed.ts';
+import { clusterView } from '../cluster/view/view.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
-import type { Timeout } from '../core/time-factor.ts';
-import { sleep, waitFor } from '../core/wait.ts';
+import type { Timeout } from '../core/time/time-factor.ts';
+import { sleep, waitFor } from '../core/time/wait.ts';
 import type { Machine } from '../machines/machine.ts';
-import { BACKUP_DEADLINE_S, BACKUP_SERVICE } from '../node/backup-units.ts';
-import type { BackupState } from '../node/facts.ts';
-import { renderScript } from '../node/script.ts';
-import backupStatusScript from '../node/scripts/backup-status.sh';
+import type { BackupState } from '../node/facts/facts.ts';
+import { BACKUP_DEADLINE_S, BACKUP_SERVICE } from '../node/jobs/backup-units.ts';
+import { renderScript } from '../node/scripts/script.ts';
 import { type ClusterSpec, controlPlanes } from '../spec/types.ts';
+import backupStatusScript from './backup-status.sh';
 
 const DEADLINE_MS = (BACKUP_DEADLINE_S + 60) * 1000;
 const POLL_MS = 500;

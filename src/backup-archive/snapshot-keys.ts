@@ -2,7 +2,7 @@
 // bucket `key` has one mvccpb.KeyValue for each revision (etcd, server/storage/mvcc).
 import { type FileHandle, open } from 'node:fs/promises';
 import { QuorateError } from '../core/errors.ts';
-import { protobufFields, protobufText } from '../core/protobuf.ts';
+import { protobufFields, protobufText } from '../core/formats/protobuf.ts';
 
 const MAGIC = 0xed0cdaed;
 const [HEADER_BYTES, ELEMENT_BYTES, META_BYTES] = [16, 16, 80];

@@ -2,20 +2,20 @@
 
 import { copyFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { moveFile } from '../core/atomic-file.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
-import { fileSize } from '../core/scratch.ts';
+import { moveFile } from '../core/files/atomic-file.ts';
+import { fileSize } from '../core/files/scratch.ts';
 import { lastLine } from '../core/text.ts';
-import { throwIfAborted } from '../core/wait.ts';
+import { throwIfAborted } from '../core/time/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { Machine } from '../machines/machine.ts';
-import { renderScript } from '../node/script.ts';
-import listBackups from '../node/scripts/list-backups.sh';
-import { ARCHIVE_SUFFIXES } from '../spec/backup-ciphers.ts';
+import { renderScript } from '../node/scripts/script.ts';
+import { ARCHIVE_SUFFIXES } from '../spec/settings/backup-ciphers.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { type ListedArchive, listBucket, readFromBucket, removeFromBucket } from './bucket.ts';
 import { type ArchiveLabel, LABEL_SUFFIX, parseLabel, withoutSuffix } from './format.ts';
+import listBackups from './list-backups.sh';
 import { copiesDirectory, listCopies, removeCopies } from './on-this-host.ts';
 import { verifyAgainstLabel } from './open.ts';
 

@@ -1,17 +1,17 @@
 // The backup key (ADR 0012): who can decrypt backups, and the passphrase-protected identity stored with them.
 
 import { encryptIdentity, ensureIdentity, findIdentities, identityPath, recipientOf } from '../backup-archive/keys.ts';
-import { changeCluster } from '../change/change-cluster.ts';
-import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
-import { refreshMachineFiles } from '../change/phases/share-files.ts';
+import { refreshMachineFiles } from '../change/backups/share-files.ts';
+import { changeCluster } from '../change/engine/change-cluster.ts';
+import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import type { Fleet } from '../machines/fleet.ts';
-import { encryptedIdentityPath, recipientsFile } from '../node/components/backup.ts';
 import { rootFile } from '../node/file.ts';
+import { encryptedIdentityPath, recipientsFile } from '../node/jobs/backup.ts';
 import { RECIPIENTS_PATH } from '../node/paths.ts';
-import { CIPHER_FORMATS, cipherNameOf } from '../spec/backup-ciphers.ts';
+import { CIPHER_FORMATS, cipherNameOf } from '../spec/settings/backup-ciphers.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 /** Contains no secret. */

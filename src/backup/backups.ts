@@ -13,8 +13,8 @@ import {
   type StoredArchive,
   type StoreProblem,
 } from '../backup-archive/store.ts';
-import { changeCluster } from '../change/change-cluster.ts';
-import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
+import { changeCluster } from '../change/engine/change-cluster.ts';
+import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
 import type { Context } from '../core/context.ts';
 import { errorData, hasCode, messageOf, QuorateError, toQuorateError } from '../core/errors.ts';
 import type { ErrorData } from '../core/events.ts';

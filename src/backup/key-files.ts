@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { decryptIdentity, findAllIdentities, identitiesIn, isEncryptedKeyFile } from '../backup-archive/keys.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
-import { decodeText, readUserText } from '../core/user-text.ts';
+import { decodeText, readUserText } from '../core/files/user-text.ts';
 
 export interface KeyFiles {
   /** age identities, or private keys in PEM. Default: those of the cluster on this host. */

@@ -7,8 +7,8 @@ import { type OpenArchive, openArchive, readArchiveLabel } from '../backup-archi
 import { chooseArchive, fetchArchive, listArchives, type StoredArchive } from '../backup-archive/store.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
-import { workDir } from '../core/paths.ts';
-import { createScratchDir } from '../core/scratch.ts';
+import { workDir } from '../core/files/paths.ts';
+import { createScratchDir } from '../core/files/scratch.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import { type KeyFiles, readKeys } from './key-files.ts';
 import { etcdutlFor, isFromKubeadm } from './programs.ts';

@@ -10,9 +10,9 @@ import type { BinaryArtifact } from '../artifacts/types.ts';
 import { type ArchiveLabel, type ArchiveMeta, minorVersionNumber } from '../backup-archive/format.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf } from '../core/errors.ts';
-import { machinesWithOwnFiles } from '../node/components/machine-files.ts';
-import { ADOPTED_VERSIONS, nearestRelease } from '../spec/releases.ts';
+import { machinesWithOwnFiles } from '../node/jobs/machine-files.ts';
 import type { ClusterSpec } from '../spec/types.ts';
+import { ADOPTED_VERSIONS, nearestRelease } from '../spec/versions/releases.ts';
 
 /** Paths of the binaries that a rehearsal runs. */
 export type BackupPrograms = Readonly<Record<'etcd' | 'etcdctl' | 'etcdutl' | 'kube-apiserver', string>>;

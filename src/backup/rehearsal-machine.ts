@@ -2,20 +2,20 @@
 import { parseDocument } from 'yaml';
 import { isLinuxHost } from '../artifacts/platform.ts';
 import { openTunnel } from '../cluster/kube/tunnel.ts';
-import { type BackgroundProcess, inBackground } from '../core/background.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
-import { hasProcFilesystem } from '../core/process.ts';
-import { waitFor } from '../core/wait.ts';
+import { type BackgroundProcess, inBackground } from '../core/processes/background.ts';
+import { hasProcFilesystem } from '../core/processes/process.ts';
+import { waitFor } from '../core/time/wait.ts';
 import { readArch } from '../machines/commands.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { Machine } from '../machines/machine.ts';
-import { KUBELET_CONFIG_PATH } from '../node/components/kubelet.ts';
-import { deleteCommand } from '../node/delete.ts';
-import { diskThreshold } from '../node/disk-thresholds.ts';
+import { diskThreshold } from '../node/kubelet/disk-thresholds.ts';
+import { KUBELET_CONFIG_PATH } from '../node/kubelet/kubelet.ts';
 import { REHEARSAL_DIR } from '../node/paths.ts';
-import { renderScript } from '../node/script.ts';
-import siteScript from '../node/scripts/rehearsal-site.sh';
+import { deleteCommand } from '../node/scripts/delete.ts';
+import { renderScript } from '../node/scripts/script.ts';
+import siteScript from './rehearsal-site.sh';
 import { LOOPBACK, type RehearsalSite, siteOnThisHost } from './rehearsal-site.ts';
 
 const BINARIES_KIB = 256 * 1024;

@@ -2,11 +2,11 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
-import { type BackgroundProcess, startBackground } from '../core/background.ts';
-import { runCommand } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
-import { workDir } from '../core/paths.ts';
-import { createScratchDir } from '../core/scratch.ts';
+import { workDir } from '../core/files/paths.ts';
+import { createScratchDir } from '../core/files/scratch.ts';
+import { type BackgroundProcess, startBackground } from '../core/processes/background.ts';
+import { runCommand } from '../core/processes/command.ts';
 import type { Machine } from '../machines/machine.ts';
 
 export const LOOPBACK = '127.0.0.1';

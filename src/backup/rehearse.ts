@@ -7,16 +7,16 @@ import {
   readKeyspaceSummary,
   resourceName,
 } from '../backup-archive/content.ts';
-import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
-import { DEFAULT_ETCD_PREFIX } from '../change/rewind/older-api.ts';
+import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
+import { DEFAULT_ETCD_PREFIX } from '../change/recovery/rewind/older-api.ts';
 import { type HashKV, hashKVArguments, parseHashKV } from '../cluster/etcd/hash-kv.ts';
-import type { CheckedCondition } from '../cluster/health/condition.ts';
+import type { CheckedCondition } from '../cluster/findings/condition.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
-import { timeoutSignal } from '../core/time-factor.ts';
-import { formatDuration, throwIfAborted } from '../core/wait.ts';
+import { timeoutSignal } from '../core/time/time-factor.ts';
+import { formatDuration, throwIfAborted } from '../core/time/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
-import type { RehearsalState } from '../node/facts.ts';
+import type { RehearsalState } from '../node/facts/facts.ts';
 import { BACKUP_STATE_DIR } from '../node/paths.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { findBackup, type OpenBackup, type OpenBackupOptions, withOpenBackup } from './open-backup.ts';

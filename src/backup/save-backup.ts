@@ -2,21 +2,21 @@
 
 import { LABEL_SUFFIX, parseLabel, withoutSuffix } from '../backup-archive/format.ts';
 import { healthyMachines, runBackupUnit } from '../backup-archive/run-unit.ts';
-import { observeAfterBoot } from '../change/await-boot.ts';
-import { changeCluster } from '../change/change-cluster.ts';
-import { copyBackup } from '../change/machine/copy-backup.ts';
-import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
-import { refreshMachineFiles } from '../change/phases/share-files.ts';
+import { copyBackup } from '../change/backups/copy-backup.ts';
+import { refreshMachineFiles } from '../change/backups/share-files.ts';
+import { changeCluster } from '../change/engine/change-cluster.ts';
+import { observeAfterBoot } from '../change/open/await-boot.ts';
+import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
 import { refuseSplit } from '../cluster/etcd/split.ts';
-import { earlyRemoval } from '../cluster/observe/backup-attempts.ts';
+import { earlyRemoval } from '../cluster/machines/backup-attempts.ts';
 import { observe } from '../cluster/observe/observe.ts';
-import type { Observation } from '../cluster/observe/observed.ts';
+import type { Observation } from '../cluster/observed.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
-import type { Timeout } from '../core/time-factor.ts';
+import type { Timeout } from '../core/time/time-factor.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { Machine } from '../machines/machine.ts';
-import { machinesWithOwnFiles } from '../node/components/machine-files.ts';
+import { machinesWithOwnFiles } from '../node/jobs/machine-files.ts';
 import { type ClusterSpec, controlPlanes } from '../spec/types.ts';
 import { fetchBackup } from './backups.ts';
 

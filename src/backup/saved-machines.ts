@@ -2,11 +2,11 @@
 import { parse } from 'yaml';
 import { type SavedMachine, savedFile } from '../backup-archive/machine-files.ts';
 import type { OpenArchive } from '../backup-archive/open.ts';
-import { etcdPrefixIn } from '../change/rewind/older-api.ts';
+import { etcdPrefixIn } from '../change/recovery/rewind/older-api.ts';
 import type { V1Pod } from '../cluster/kube/api-types.ts';
 import { QuorateError } from '../core/errors.ts';
 import { count } from '../core/terminal/format.ts';
-import { machinesWithOwnFiles } from '../node/components/machine-files.ts';
+import { machinesWithOwnFiles } from '../node/jobs/machine-files.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 type Backup = Pick<OpenArchive, 'meta' | 'machines'>;

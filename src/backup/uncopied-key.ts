@@ -1,7 +1,7 @@
 import { findUncopiedKey, type UncopiedKey } from '../backup-archive/keys.ts';
-import type { Observation } from '../cluster/observe/observed.ts';
-import { encryptedIdentityPath } from '../node/components/backup.ts';
-import { cipherNameOf } from '../spec/backup-ciphers.ts';
+import type { Observation } from '../cluster/observed.ts';
+import { encryptedIdentityPath } from '../node/jobs/backup.ts';
+import { cipherNameOf } from '../spec/settings/backup-ciphers.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 /**

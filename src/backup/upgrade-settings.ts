@@ -2,19 +2,19 @@
 
 import { someOf } from '../change/endpoint/addresses.ts';
 import { bytesOf, KUBELET_DIR, readFiles } from '../change/kubeadm/host.ts';
-import { KUBEADM_ETCD_FLAGS } from '../change/kubeadm/upgrade-etcd.ts';
-import type { Observation } from '../cluster/observe/observed.ts';
-import { runsEtcd } from '../cluster/view.ts';
+import { KUBEADM_ETCD_FLAGS } from '../change/kubeadm/upgrade/etcd.ts';
+import type { Observation } from '../cluster/observed.ts';
+import { runsEtcd } from '../cluster/view/view.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode } from '../core/errors.ts';
 import type { Fleet } from '../machines/fleet.ts';
-import { kubeletConfiguration } from '../node/components/kubelet.ts';
-import { etcdExtraFlags } from '../node/etcd.ts';
-import type { MachineFacts } from '../node/facts.ts';
-import { apiServerExtraFlags } from '../node/kube-apiserver.ts';
-import { flagOf, type LayoutComponentName } from '../node/layout.ts';
-import { controllerManagerExtraFlags, schedulerExtraFlags } from '../node/leader-elected.ts';
+import { etcdExtraFlags } from '../node/control-plane/etcd.ts';
+import { apiServerExtraFlags } from '../node/control-plane/kube-apiserver.ts';
+import { controllerManagerExtraFlags, schedulerExtraFlags } from '../node/control-plane/leader-elected.ts';
+import type { MachineFacts } from '../node/facts/facts.ts';
+import { flagOf, type LayoutComponentName } from '../node/facts/layout.ts';
+import { kubeletConfiguration } from '../node/kubelet/kubelet.ts';
 import { isOurs } from '../spec/owners.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../spec/types.ts';
 import {

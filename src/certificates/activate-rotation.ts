@@ -1,8 +1,8 @@
 // Activates new keys where a control plane restart is not enough: pods get the new CA bundle or new tokens, API
 // servers load the encryption keys, and Secrets are re-encrypted.
 import { createHash } from 'node:crypto';
-import type { Phase, Step } from '../change/step.ts';
-import type { Toolbox } from '../change/toolbox.ts';
+import type { Phase, Step } from '../change/plan/step.ts';
+import type { Toolbox } from '../change/plan/toolbox.ts';
 import { countByEncryption } from '../cluster/etcd/raw-prefixes.ts';
 import { rewriteSecrets } from '../cluster/kube/rewrite-secrets.ts';
 import {
@@ -16,17 +16,17 @@ import {
   staleAddons,
   type Workload,
   workloadsWithStaleCa,
-} from '../cluster/kube/stale-pods.ts';
+} from '../cluster/pods/stale-pods.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
-import { hostPort } from '../core/host-port.ts';
+import { hostPort } from '../core/network/host-port.ts';
 import { lastLine } from '../core/text.ts';
-import { scaled } from '../core/time-factor.ts';
-import { waitFor } from '../core/wait.ts';
-import loadedEncryptionScript from '../node/scripts/loaded-encryption.sh';
+import { scaled } from '../core/time/time-factor.ts';
+import { waitFor } from '../core/time/wait.ts';
 import { ENCRYPTION_CONFIG_PATH } from '../pki/names.ts';
-import { API_SERVER_PORT } from '../spec/ports.ts';
+import { API_SERVER_PORT } from '../spec/network/ports.ts';
 import { controlPlanes, etcdMachines, type MachineSpec } from '../spec/types.ts';
+import loadedEncryptionScript from './loaded-encryption.sh';
 
 /**
  * The controller-manager publishes the CA bundle once it is the leader again; a lease that was not released expires

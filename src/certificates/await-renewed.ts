@@ -1,16 +1,16 @@
 // Waits until a machine, or a cluster whose certificates had expired, works after a renewal.
 
-import { SERIAL_LANE, type Step } from '../change/step.ts';
-import type { Toolbox } from '../change/toolbox.ts';
+import { SERIAL_LANE, type Step } from '../change/plan/step.ts';
+import type { Toolbox } from '../change/plan/toolbox.ts';
 import { readMemberStatus } from '../cluster/etcd/membership.ts';
 import { COMPONENT_LEASES } from '../cluster/kube/elections.ts';
 import { whyNotReady } from '../cluster/kube/probe.ts';
-import { readLeases, readNodeHeartbeat } from '../cluster/kube/read.ts';
-import type { Observation } from '../cluster/observe/observed.ts';
-import { runsEtcd } from '../cluster/view.ts';
+import { readLeases, readNodeHeartbeat } from '../cluster/observe/read-kube.ts';
+import type { Observation } from '../cluster/observed.ts';
+import { runsEtcd } from '../cluster/view/view.ts';
 import type { Context } from '../core/context.ts';
 import { isPresent } from '../core/reading.ts';
-import { waitFor } from '../core/wait.ts';
+import { waitFor } from '../core/time/wait.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../spec/types.ts';
 
 /** Usually seconds; a component that was stopped twice within ten minutes waits up to a minute for its start. */

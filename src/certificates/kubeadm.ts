@@ -1,17 +1,17 @@
 // The certificates of a machine that kubeadm set up: which it has, and how they are renewed there.
 import type { Context } from '../core/context.ts';
 import type { Machine } from '../machines/machine.ts';
-import { renewNowScript } from '../node/components/renewal.ts';
+import type { Layout } from '../node/facts/layout.ts';
+import { renewNowScript } from '../node/jobs/renewal.ts';
 import { KUBEADM_CERTIFICATES, kubeletCertificatePath } from '../node/kubeadm-pki.ts';
-import type { Layout } from '../node/layout.ts';
-import { renderScript } from '../node/script.ts';
-import replaceScript from '../node/scripts/replace-kubelet-certificate.sh';
+import { renderScript } from '../node/scripts/script.ts';
 import { type KeyPair, loadCa } from '../pki/certificate.ts';
 import type { ExpectedCertificate } from '../pki/expected.ts';
 import { tryParseCertificate } from '../pki/inspect.ts';
 import type { CaName } from '../pki/names.ts';
 import { certificateProblems } from '../pki/problems.ts';
 import type { ClusterSpec } from '../spec/types.ts';
+import replaceScript from './replace-kubelet-certificate.sh';
 
 /** A machine as it is observed, or as a backup has it. */
 export interface HostPki {

@@ -1,14 +1,14 @@
 // The mesh's part of `quorate certs`. Its certificates are Secrets, so unlike the others they need the API.
-import { issueMeshSteps } from '../change/phases/mesh-certificates.ts';
-import type { Phase } from '../change/step.ts';
-import type { ClusterCertificates } from '../cluster/health/certificates.ts';
+import { issueMeshSteps } from '../change/addons/cilium/mesh-certificates.ts';
+import type { Phase } from '../change/plan/step.ts';
+import type { ClusterCertificates } from '../cluster/certificates/conditions.ts';
+import { readMeshCertificates } from '../cluster/cilium/mesh/ca.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
-import { readMeshCertificates } from '../cluster/mesh/ca.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf } from '../core/errors.ts';
 import { isUnread } from '../core/reading.ts';
 import { firstLine } from '../core/text.ts';
-import { throwIfAborted } from '../core/wait.ts';
+import { throwIfAborted } from '../core/time/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import { isIssuedBy, tryParseCertificate } from '../pki/inspect.ts';
 import { type CertificateRow, certificateFields, type MissingCertificate } from '../pki/inventory.ts';
@@ -20,7 +20,7 @@ import {
   meshLeafProblems,
   meshLeaves,
 } from '../pki/mesh.ts';
-import { meshOf } from '../spec/mesh.ts';
+import { meshOf } from '../spec/network/mesh.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 /** In place of a machine's name. */

@@ -1,5 +1,5 @@
 // Chooses the CAs that a rotation moves to: those that cluster.yaml names, and new self-signed ones for the others.
-import { namedCas, readNamedCas } from '../cluster/company-ca/files.ts';
+import { namedCas, readNamedCas } from '../cluster/certificates/files.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
 import { type Ca, createCa } from '../pki/certificate.ts';

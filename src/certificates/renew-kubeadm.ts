@@ -1,17 +1,18 @@
 // `quorate certs renew` on a kubeadm cluster: each machine's own kubeadm renews, one machine at a time.
-import type { ChangePlan } from '../change/change-cluster.ts';
-import { awaitReloaded } from '../change/machine/await-certificates.ts';
-import { type Phase, SERIAL_LANE, type Step } from '../change/step.ts';
-import type { Toolbox } from '../change/toolbox.ts';
+
+import { awaitReloaded } from '../change/certificates/await-certificates.ts';
+import type { ChangePlan } from '../change/engine/change-cluster.ts';
+import { type Phase, SERIAL_LANE, type Step } from '../change/plan/step.ts';
+import type { Toolbox } from '../change/plan/toolbox.ts';
 import { COMPONENT_LEASES } from '../cluster/kube/elections.ts';
-import type { Observation } from '../cluster/observe/observed.ts';
-import { clusterView } from '../cluster/view.ts';
+import type { Observation } from '../cluster/observed.ts';
+import { clusterView } from '../cluster/view/view.ts';
 import type { Context } from '../core/context.ts';
 import { count } from '../core/terminal/format.ts';
-import { throwIfAborted } from '../core/wait.ts';
-import type { MachineFacts } from '../node/facts.ts';
+import { throwIfAborted } from '../core/time/wait.ts';
+import type { MachineFacts } from '../node/facts/facts.ts';
+import { flagOf } from '../node/facts/layout.ts';
 import { kubeadmPorts } from '../node/kubeadm-pki.ts';
-import { flagOf } from '../node/layout.ts';
 import type { KeyPair } from '../pki/certificate.ts';
 import type { ExpectedCertificate } from '../pki/expected.ts';
 import { daysLeft, tryParseCertificate } from '../pki/inspect.ts';

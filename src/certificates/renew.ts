@@ -1,27 +1,27 @@
 // `quorate certs renew`: issues certificates again, one machine at a time. It needs nothing from the API, so it also
 // works after every certificate has expired.
 
+import { awaitReloaded } from '../change/certificates/await-certificates.ts';
+import { issueLeafCertificates } from '../change/certificates/certificates.ts';
+import { refuseNewNames } from '../change/certificates/company-cas.ts';
 import {
   type ChangeOptions,
   type ChangePlan,
   type ChangeReport,
   changeCluster,
   MACHINES_ONLY,
-} from '../change/change-cluster.ts';
-import { awaitReloaded } from '../change/machine/await-certificates.ts';
-import { observeWithRetries } from '../change/open-cluster.ts';
-import { openFleet } from '../change/open-fleet.ts';
-import { refuseNewNames } from '../change/phases/company-cas.ts';
-import { type Phase, SERIAL_LANE, type Step } from '../change/step.ts';
-import { issueLeafCertificates } from '../change/steps/certificates.ts';
+} from '../change/engine/change-cluster.ts';
+import { observeWithRetries } from '../change/open/open-cluster.ts';
+import { openFleet } from '../change/open/open-fleet.ts';
+import { type Phase, SERIAL_LANE, type Step } from '../change/plan/step.ts';
 import { observe } from '../cluster/observe/observe.ts';
-import type { Observation } from '../cluster/observe/observed.ts';
-import { clusterView } from '../cluster/view.ts';
+import type { Observation } from '../cluster/observed.ts';
+import { clusterView } from '../cluster/view/view.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
 import { count } from '../core/terminal/format.ts';
-import { renewingMachines } from '../node/components/renewal.ts';
-import type { MachineFacts } from '../node/facts.ts';
+import type { MachineFacts } from '../node/facts/facts.ts';
+import { renewingMachines } from '../node/jobs/renewal.ts';
 import { type ExpectedCertificate, leafCertificatesOf } from '../pki/expected.ts';
 import { daysLeft, tryParseCertificate } from '../pki/inspect.ts';
 import { CA_NAMES, certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../pki/names.ts';

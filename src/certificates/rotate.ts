@@ -1,24 +1,24 @@
 // `quorate certs rotate-…`: replaces CAs and keys, stage after stage.
 
-import { type ChangeOptions, type ChangePlan, changeCluster } from '../change/change-cluster.ts';
+import { refusePkiConflicts } from '../change/certificates/certificates.ts';
+import { currentRotation, ROTATION_COMMANDS } from '../change/certificates/rotation-state.ts';
+import { type ChangeOptions, type ChangePlan, changeCluster } from '../change/engine/change-cluster.ts';
 import type { PlanReport } from '../change/engine/plan.ts';
-import { currentRotation, ROTATION_COMMANDS } from '../change/files/rotation-state.ts';
-import { openCluster } from '../change/open-cluster.ts';
-import { PHASES } from '../change/phases/index.ts';
-import type { Phase } from '../change/step.ts';
-import { refusePkiConflicts } from '../change/steps/certificates.ts';
+import { openCluster } from '../change/open/open-cluster.ts';
+import type { Phase } from '../change/plan/step.ts';
+import { PHASES } from '../change/up/phases.ts';
 import type { KubeClient } from '../cluster/kube/client.ts';
 import { awaitKube } from '../cluster/kube/connect.ts';
+import type { Observation } from '../cluster/observed.ts';
 import {
   describeWorkload,
   type StaleWorkloads,
   workloadsWithOldTokens,
   workloadsWithStaleCa,
-} from '../cluster/kube/stale-pods.ts';
-import type { Observation } from '../cluster/observe/observed.ts';
+} from '../cluster/pods/stale-pods.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
-import { formatDuration } from '../core/wait.ts';
+import { formatDuration } from '../core/time/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import { ENCRYPTION_CONFIG_PATH, SA_PUB_PATH } from '../pki/names.ts';
 import {

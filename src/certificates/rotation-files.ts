@@ -2,18 +2,17 @@
 // records that it is complete.
 
 import { createHash, randomBytes } from 'node:crypto';
+import { currentRotation } from '../change/certificates/rotation-state.ts';
 import { isFileOutdated } from '../change/files/managed-files.ts';
-import { currentRotation } from '../change/files/rotation-state.ts';
-import type { Phase, Step } from '../change/step.ts';
-import type { Observation } from '../cluster/observe/observed.ts';
+import type { Phase, Step } from '../change/plan/step.ts';
+import type { Observation } from '../cluster/observed.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
-import type { FileContent } from '../core/file.ts';
+import type { FileContent } from '../core/files/file.ts';
 import { count } from '../core/terminal/format.ts';
 import type { Fleet } from '../machines/fleet.ts';
-import type { MachineFacts } from '../node/facts.ts';
-import { renderScript } from '../node/script.ts';
-import endRotationScript from '../node/scripts/end-rotation.sh';
+import type { MachineFacts } from '../node/facts/facts.ts';
+import { renderScript } from '../node/scripts/script.ts';
 import { newPrivateKey, publicKeyOf } from '../pki/certificate.ts';
 import {
   CA_NAMES,
@@ -44,6 +43,7 @@ import {
 } from '../pki/rotation.ts';
 import { heldPathsOf, machinesWithSharedPki } from '../pki/shared.ts';
 import type { ClusterSpec } from '../spec/types.ts';
+import endRotationScript from './end-rotation.sh';
 import { nextCas } from './next-cas.ts';
 
 /** The keys of an unfinished rotation, or new ones. Writes nothing. Throws PKI_LOST, and nextCas's errors. */

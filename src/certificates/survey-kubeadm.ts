@@ -1,7 +1,7 @@
 // What `quorate certs check` expects of a machine that kubeadm set up.
-import type { MachineCertificates } from '../cluster/health/certificates.ts';
-import type { MachineFacts } from '../node/facts.ts';
-import { flagOf } from '../node/layout.ts';
+import type { MachineCertificates } from '../cluster/certificates/conditions.ts';
+import type { MachineFacts } from '../node/facts/facts.ts';
+import { flagOf } from '../node/facts/layout.ts';
 import { CA_NAMES } from '../pki/names.ts';
 import { type ClusterSpec, controlPlanes, isNode, type MachineSpec } from '../spec/types.ts';
 import { caKeyPathOf, caPathOf, describeNotRenewable, kubeadmLeaves } from './kubeadm.ts';

@@ -1,20 +1,20 @@
 // Inspects every certificate, on disk and as served, for `quorate certs list` and `check`. Machines need no API.
 
-import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
+import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
 import {
   type ClusterCertificates,
   checkCertificates,
   type MachineCertificates,
-} from '../cluster/health/certificates.ts';
-import type { CheckedCondition } from '../cluster/health/condition.ts';
+} from '../cluster/certificates/conditions.ts';
+import { readServingFacts } from '../cluster/certificates/served.ts';
+import type { CheckedCondition } from '../cluster/findings/condition.ts';
 import { observe } from '../cluster/observe/observe.ts';
-import { readServingFacts } from '../cluster/observe/served.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import { nodeBackend } from '../node/backend.ts';
-import type { MachineFacts } from '../node/facts.ts';
+import type { MachineFacts } from '../node/facts/facts.ts';
 import { leafCertificatesOf } from '../pki/expected.ts';
 import {
   type CertificateRow,

@@ -1,15 +1,15 @@
 // The parsed values and manifests of an entry.
 import { relative } from 'node:path';
-import { type EntryFile, readEntryFiles } from '../cluster/charts/files.ts';
-import { type AddonRecord, describeObject, packObjects } from '../cluster/charts/record.ts';
+import { type AddonRecord, describeObject, packObjects } from '../cluster/addons/charts/record.ts';
+import { type EntryFile, readEntryFiles } from '../cluster/named-files/files.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
+import { decodeText } from '../core/files/user-text.ts';
+import { writeYaml } from '../core/formats/yaml.ts';
 import { fromBase64 } from '../core/text.ts';
-import { decodeText } from '../core/user-text.ts';
-import { writeYaml } from '../core/yaml.ts';
 import type { KubeObject } from '../node/object.ts';
-import { type AddonEntry, namespaceOf } from '../spec/charts.ts';
+import { type AddonEntry, namespaceOf } from '../spec/settings/charts.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { isMap } from '../spec/values.ts';
+import { isMap } from '../spec/yaml/values.ts';
 import { keyOf, parseDocuments, parseObjects, refOf } from './objects.ts';
 
 export type Mask = (text: string) => string;

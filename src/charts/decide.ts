@@ -1,11 +1,11 @@
 // What `up` has to do with each entry of spec.addons. Pure.
 
-import { entryDigest } from '../cluster/charts/files.ts';
-import { type ChartFiles, type InstalledCharts, workloadsOf } from '../cluster/charts/observe.ts';
-import { type AddonRecord, releaseName } from '../cluster/charts/record.ts';
-import { historyOf, type Revision } from '../cluster/charts/releases.ts';
+import { type ChartFiles, type InstalledCharts, workloadsOf } from '../cluster/addons/charts/observe.ts';
+import { type AddonRecord, releaseName } from '../cluster/addons/charts/record.ts';
+import { historyOf, type Revision } from '../cluster/addons/charts/releases.ts';
+import { entryDigest } from '../cluster/named-files/files.ts';
 import { QuorateError } from '../core/errors.ts';
-import { type AddonEntry, describeSource } from '../spec/charts.ts';
+import { type AddonEntry, describeSource } from '../spec/settings/charts.ts';
 import { invalidEntry } from './content.ts';
 import { foreignRelease } from './release.ts';
 import { isSameRelease } from './rename.ts';

@@ -1,8 +1,8 @@
 // CustomResourceDefinitions that exist already. The API drops from stored objects what a new schema lacks.
 import { abbreviateNames } from '../core/text.ts';
-import { waitFor } from '../core/wait.ts';
+import { waitFor } from '../core/time/wait.ts';
 import type { KubeObject } from '../node/object.ts';
-import { isMap } from '../spec/values.ts';
+import { isMap } from '../spec/yaml/values.ts';
 import { refOf } from './objects.ts';
 import { firstUnready } from './ready.ts';
 import type { AddonTools } from './run.ts';

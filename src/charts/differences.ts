@@ -1,8 +1,8 @@
 // What a change of an add-on does, as lines of a plan. Any text may be a password, so only field names are shown.
-import { describeObject } from '../cluster/charts/record.ts';
+import { describeObject } from '../cluster/addons/charts/record.ts';
 import type { KubeObject } from '../node/object.ts';
 import { formatPath, type SpecPath } from '../spec/problem.ts';
-import { isMap } from '../spec/values.ts';
+import { isMap } from '../spec/yaml/values.ts';
 import { droppedFrom, keptOf, keyOf, refOf } from './objects.ts';
 
 interface ValueDifference {

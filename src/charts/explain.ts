@@ -1,9 +1,9 @@
 // The details of a plan: which values and objects change. It changes nothing in the cluster.
-import { type AddonRecord, describeObject, readAppliedObjects } from '../cluster/charts/record.ts';
-import { type Revision, readRelease } from '../cluster/charts/releases.ts';
+import { type AddonRecord, describeObject, readAppliedObjects } from '../cluster/addons/charts/record.ts';
+import { type Revision, readRelease } from '../cluster/addons/charts/releases.ts';
 import { hasCode, messageOf } from '../core/errors.ts';
 import { firstLine } from '../core/text.ts';
-import { namespaceOf } from '../spec/charts.ts';
+import { namespaceOf } from '../spec/settings/charts.ts';
 import { readContent } from './content.ts';
 import type { EntryState } from './decide.ts';
 import { definitionWarnings, missingDefinitions } from './definitions.ts';

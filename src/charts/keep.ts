@@ -1,7 +1,7 @@
 // Keeps definitions and volumes when an add-on is removed, or drops them in a new version.
 
-import { listObjects } from '../cluster/charts/live-objects.ts';
-import type { ObjectRef } from '../cluster/charts/record.ts';
+import { listObjects } from '../cluster/addons/charts/live-objects.ts';
+import type { ObjectRef } from '../cluster/addons/charts/record.ts';
 import { mergePatch } from '../cluster/kube/resources.ts';
 import type { KubeObject } from '../node/object.ts';
 import { keptOf, refOf } from './objects.ts';

@@ -1,6 +1,6 @@
 // Applies manifests on the server side, deletes the objects that they drop, and rolls back after a failure.
 
-import type { LiveObject } from '../cluster/charts/live-objects.ts';
+import type { LiveObject } from '../cluster/addons/charts/live-objects.ts';
 import {
   type AddonRecord,
   describeObject,
@@ -9,15 +9,15 @@ import {
   readAppliedObjects,
   readRecords,
   writeRecord,
-} from '../cluster/charts/record.ts';
+} from '../cluster/addons/charts/record.ts';
 import { DIGEST_ANNOTATION } from '../cluster/kube/addons.ts';
 import { httpStatus } from '../cluster/kube/client.ts';
 import { applyPatch, mergePatch } from '../cluster/kube/resources.ts';
 import { hasCode, messageOf, type QuorateError } from '../core/errors.ts';
 import { firstLine } from '../core/text.ts';
-import { throwIfAborted, waitFor } from '../core/wait.ts';
+import { throwIfAborted, waitFor } from '../core/time/wait.ts';
 import type { KubeObject } from '../node/object.ts';
-import { type AddonEntry, namespaceOf, timeoutOf, withRollbackTimeout } from '../spec/charts.ts';
+import { type AddonEntry, namespaceOf, timeoutOf, withRollbackTimeout } from '../spec/settings/charts.ts';
 import { addonFailure, type Mask, readContent } from './content.ts';
 import { disownClaims, KEPT_ANNOTATION, markAsKept } from './keep.ts';
 import { prepareNamespace } from './namespace.ts';

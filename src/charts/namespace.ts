@@ -1,9 +1,9 @@
-import type { LiveObject } from '../cluster/charts/live-objects.ts';
-import type { AddonRecord } from '../cluster/charts/record.ts';
+import type { LiveObject } from '../cluster/addons/charts/live-objects.ts';
+import type { AddonRecord } from '../cluster/addons/charts/record.ts';
 import { unlessMissing } from '../cluster/kube/client.ts';
 import type { Api } from '../cluster/kube/resources.ts';
 import { mergePatch } from '../cluster/kube/resources.ts';
-import type { AddonEntry } from '../spec/charts.ts';
+import type { AddonEntry } from '../spec/settings/charts.ts';
 import { recordOf } from './run.ts';
 
 const ENFORCE = 'pod-security.kubernetes.io/enforce';

@@ -1,7 +1,7 @@
 // Kubernetes objects in YAML: the user's manifests, and what Helm has rendered.
 import { LineCounter, parseAllDocuments, type ScalarTag } from 'yaml';
-import type { ObjectRef } from '../cluster/charts/record.ts';
-import { readAsKubernetes } from '../core/kubernetes-yaml.ts';
+import type { ObjectRef } from '../cluster/addons/charts/record.ts';
+import { readAsKubernetes } from '../core/formats/kubernetes-yaml.ts';
 import type { KubeObject } from '../node/object.ts';
 
 /** Decides the type of every value without quotes or a tag. `<<` is left to the tag for merges. */

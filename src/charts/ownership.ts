@@ -1,11 +1,11 @@
 // Which objects of a chart exist already, and whether its release may have them.
-import type { LiveObject } from '../cluster/charts/live-objects.ts';
-import { type AddonRecord, describeObject, type ObjectRef, releaseName } from '../cluster/charts/record.ts';
+import type { LiveObject } from '../cluster/addons/charts/live-objects.ts';
+import { type AddonRecord, describeObject, type ObjectRef, releaseName } from '../cluster/addons/charts/record.ts';
 import { DIGEST_ANNOTATION } from '../cluster/kube/addons.ts';
 import { mergePatch } from '../cluster/kube/resources.ts';
 import { QuorateError } from '../core/errors.ts';
 import type { KubeObject } from '../node/object.ts';
-import type { AddonEntry } from '../spec/charts.ts';
+import type { AddonEntry } from '../spec/settings/charts.ts';
 import { KEPT_ANNOTATION } from './keep.ts';
 import { refOf } from './objects.ts';
 import type { AddonTools } from './run.ts';

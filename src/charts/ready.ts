@@ -1,13 +1,13 @@
 // Whether the objects of an add-on are ready, by the rules of kubectl rollout status and kubectl wait.
 
-import type { LiveObject } from '../cluster/charts/live-objects.ts';
-import { listObjects } from '../cluster/charts/live-objects.ts';
-import { WORKLOAD_KINDS } from '../cluster/charts/observe.ts';
-import { describeObject, type ObjectRef } from '../cluster/charts/record.ts';
+import type { LiveObject } from '../cluster/addons/charts/live-objects.ts';
+import { listObjects } from '../cluster/addons/charts/live-objects.ts';
+import { WORKLOAD_KINDS } from '../cluster/addons/charts/observe.ts';
+import { describeObject, type ObjectRef } from '../cluster/addons/charts/record.ts';
 import type { V1Pod } from '../cluster/kube/api-types.ts';
 import type { KubeClient } from '../cluster/kube/client.ts';
-import { podNotReadyReason } from '../cluster/kube/pod-trouble.ts';
-import { isReady } from '../cluster/kube/pods.ts';
+import { podNotReadyReason } from '../cluster/pods/pod-trouble.ts';
+import { isReady } from '../cluster/pods/pods.ts';
 import type { Resources } from './resources.ts';
 
 type Count =

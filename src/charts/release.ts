@@ -1,6 +1,12 @@
 // Installs, upgrades and removes the release of a chart.
-import { WORKLOAD_KINDS } from '../cluster/charts/observe.ts';
-import { type AddonRecord, ENTRY_LABEL, type ObjectRef, releaseName, writeRecord } from '../cluster/charts/record.ts';
+import { WORKLOAD_KINDS } from '../cluster/addons/charts/observe.ts';
+import {
+  type AddonRecord,
+  ENTRY_LABEL,
+  type ObjectRef,
+  releaseName,
+  writeRecord,
+} from '../cluster/addons/charts/record.ts';
 import {
   historyOf,
   isPending,
@@ -8,13 +14,13 @@ import {
   type Revision,
   readRelease,
   rewriteRelease,
-} from '../cluster/charts/releases.ts';
+} from '../cluster/addons/charts/releases.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
-import { scaled } from '../core/time-factor.ts';
-import { waitFor } from '../core/wait.ts';
-import { writeYaml } from '../core/yaml.ts';
+import { writeYaml } from '../core/formats/yaml.ts';
+import { scaled } from '../core/time/time-factor.ts';
+import { waitFor } from '../core/time/wait.ts';
 import type { KubeObject } from '../node/object.ts';
-import { type AddonEntry, namespaceOf, timeoutOf, withRollbackTimeout } from '../spec/charts.ts';
+import { type AddonEntry, namespaceOf, timeoutOf, withRollbackTimeout } from '../spec/settings/charts.ts';
 import { addonFailure, type EntryContent, type Mask, maskOf, readContent } from './content.ts';
 import { createDefinitions, missingDefinitions } from './definitions.ts';
 import { obtainChart } from './fetch.ts';

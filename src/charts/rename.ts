@@ -1,10 +1,11 @@
 // Tells a renamed chart from one that replaces another. Pure.
-import { entryDigest } from '../cluster/charts/files.ts';
-import type { InstalledCharts } from '../cluster/charts/observe.ts';
-import { type AddonRecord, releaseName } from '../cluster/charts/record.ts';
-import { historyOf } from '../cluster/charts/releases.ts';
+
+import type { InstalledCharts } from '../cluster/addons/charts/observe.ts';
+import { type AddonRecord, releaseName } from '../cluster/addons/charts/record.ts';
+import { historyOf } from '../cluster/addons/charts/releases.ts';
+import { entryDigest } from '../cluster/named-files/files.ts';
 import { QuorateError } from '../core/errors.ts';
-import { type AddonEntry, describeSource, remoteChartOf } from '../spec/charts.ts';
+import { type AddonEntry, describeSource, remoteChartOf } from '../spec/settings/charts.ts';
 
 export interface Rename {
   readonly from: string;

@@ -1,8 +1,8 @@
 // The objects of a chart, as Helm would apply them. It changes nothing in the cluster.
-import { type AddonRecord, releaseName } from '../cluster/charts/record.ts';
+import { type AddonRecord, releaseName } from '../cluster/addons/charts/record.ts';
 import { messageOf } from '../core/errors.ts';
 import type { KubeObject } from '../node/object.ts';
-import type { AddonEntry } from '../spec/charts.ts';
+import type { AddonEntry } from '../spec/settings/charts.ts';
 import type { EntryContent } from './content.ts';
 import { obtainChart } from './fetch.ts';
 import { valueArguments, withHelm } from './helm.ts';

@@ -1,7 +1,7 @@
 // Where the API serves an object of any kind.
 
-import type { LiveObject } from '../cluster/charts/live-objects.ts';
-import { describeObject, type ObjectRef } from '../cluster/charts/record.ts';
+import type { LiveObject } from '../cluster/addons/charts/live-objects.ts';
+import { describeObject, type ObjectRef } from '../cluster/addons/charts/record.ts';
 import { unlessMissing } from '../cluster/kube/client.ts';
 import { discovery } from '../cluster/kube/objects.ts';
 import type { Api } from '../cluster/kube/resources.ts';

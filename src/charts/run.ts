@@ -1,11 +1,11 @@
 // What applying an entry needs, and what it writes into the entry's record.
 
-import { entryDigest } from '../cluster/charts/files.ts';
-import type { AddonRecord } from '../cluster/charts/record.ts';
+import type { AddonRecord } from '../cluster/addons/charts/record.ts';
 import type { KubeClient } from '../cluster/kube/client.ts';
 import { apiOf } from '../cluster/kube/client.ts';
+import { entryDigest } from '../cluster/named-files/files.ts';
 import type { Context } from '../core/context.ts';
-import { type AddonEntry, describeSource, namespaceOf } from '../spec/charts.ts';
+import { type AddonEntry, describeSource, namespaceOf } from '../spec/settings/charts.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import type { ChartSources } from './fetch.ts';
 import { type Resources, resourcesOf } from './resources.ts';

@@ -1,9 +1,9 @@
 // A StatefulSet never replaces a pod that is not ready, not even for a rollback (kubernetes/kubernetes#67250).
-import { listObjects } from '../cluster/charts/live-objects.ts';
-import type { ObjectRef } from '../cluster/charts/record.ts';
+import { listObjects } from '../cluster/addons/charts/live-objects.ts';
+import type { ObjectRef } from '../cluster/addons/charts/record.ts';
 import type { V1Pod } from '../cluster/kube/api-types.ts';
-import { isReady } from '../cluster/kube/pods.ts';
-import { sleep } from '../core/wait.ts';
+import { isReady } from '../cluster/pods/pods.ts';
+import { sleep } from '../core/time/wait.ts';
 import type { Progressing } from './ready.ts';
 import type { AddonTools } from './run.ts';
 

@@ -1,11 +1,11 @@
 // Finds out whether an entry can be applied, before another one is removed. It changes nothing in the cluster.
-import type { LiveObject } from '../cluster/charts/live-objects.ts';
-import { type AddonRecord, describeObject, ENTRY_LABEL } from '../cluster/charts/record.ts';
+import type { LiveObject } from '../cluster/addons/charts/live-objects.ts';
+import { type AddonRecord, describeObject, ENTRY_LABEL } from '../cluster/addons/charts/record.ts';
 import { httpStatus } from '../cluster/kube/client.ts';
 import { applyPatch } from '../cluster/kube/resources.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import { firstLine } from '../core/text.ts';
-import { throwIfAborted } from '../core/wait.ts';
+import { throwIfAborted } from '../core/time/wait.ts';
 import type { KubeObject } from '../node/object.ts';
 import { addonFailure, maskOf, readContent } from './content.ts';
 import type { EntryState } from './decide.ts';

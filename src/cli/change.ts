@@ -2,12 +2,12 @@
 
 import type { ComponentOrigins } from '../artifacts/stock.ts';
 import type { UncopiedKey } from '../backup-archive/keys.ts';
-import type { ChangeReport } from '../change/change-cluster.ts';
+import type { ChangeReport } from '../change/engine/change-cluster.ts';
 import type { PlanReport } from '../change/engine/plan.ts';
 import { FAMILIES } from '../core/error-codes.ts';
 import { count } from '../core/terminal/format.ts';
 import type { Theme } from '../core/terminal/theme.ts';
-import { formatDuration } from '../core/wait.ts';
+import { formatDuration } from '../core/time/wait.ts';
 import type { Result } from './command.ts';
 import type { ConfirmationPrompt } from './confirm.ts';
 import { originsLine } from './screens/origins.ts';

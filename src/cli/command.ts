@@ -2,19 +2,19 @@
 
 import { type Argument, Command, type Option } from 'commander';
 import { hasCode, toQuorateError } from '../core/errors.ts';
-import { workDir } from '../core/paths.ts';
-import { removeStaleScratchDirs } from '../core/scratch.ts';
+import { workDir } from '../core/files/paths.ts';
+import { removeStaleScratchDirs } from '../core/files/scratch.ts';
 import type { Theme } from '../core/terminal/theme.ts';
-import { withTimeFactor } from '../core/time-factor.ts';
-import { isTimeout } from '../core/timeout-error.ts';
-import { abortError } from '../core/wait.ts';
+import { withTimeFactor } from '../core/time/time-factor.ts';
+import { isTimeout } from '../core/time/timeout-error.ts';
+import { abortError } from '../core/time/wait.ts';
 import { reportError, warningEvents } from './error-report.ts';
-import { addGlobalOptions, type GlobalOptions, globalOptionsOf, type OptionSet } from './global-options.ts';
 import type { Io } from './io.ts';
+import { addGlobalOptions, type GlobalOptions, globalOptionsOf, type OptionSet } from './options/global-options.ts';
 import { leftUndoneLines } from './screens/left-undone.ts';
 import { type OpenSession, openSession, type Session } from './session.ts';
-import { withStallCause } from './stalled-waits.ts';
-import { withTimeoutHint } from './timeout-hint.ts';
+import { withStallCause } from './waits/stalled-waits.ts';
+import { withTimeoutHint } from './waits/timeout-hint.ts';
 
 export type { Session } from './session.ts';
 

@@ -2,8 +2,8 @@
 import { type QuorateError, toQuorateError } from '../core/errors.ts';
 import type { ErrorData } from '../core/events.ts';
 import { makeTheme, type Theme } from '../core/terminal/theme.ts';
-import type { OutputFormat } from './global-options.ts';
 import type { Io } from './io.ts';
+import type { OutputFormat } from './options/global-options.ts';
 
 export interface ErrorReportOptions {
   readonly output: OutputFormat;

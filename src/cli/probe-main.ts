@@ -2,10 +2,10 @@
 // to its parent.
 
 import { createToolbox } from '../change/engine/toolbox.ts';
-import { runCommand } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { errorData } from '../core/errors.ts';
-import { Redactor } from '../core/redact.ts';
+import { runCommand } from '../core/processes/command.ts';
+import { Redactor } from '../core/secrets/redact.ts';
 import type { HistoryRecord } from '../drills/history/history.ts';
 import { sinceOrigin } from '../drills/history/recorder.ts';
 import type { ProbeRequest, ProbeResponse } from '../drills/probes/probe-process.ts';

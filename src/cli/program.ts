@@ -2,7 +2,7 @@ import { Command, Help, type Option } from 'commander';
 import { type CommandRuntime, makeCommand } from './command.ts';
 import { completeCommand } from './commands/complete.ts';
 import { COMMANDS } from './commands/index.ts';
-import { addGlobalOptions, GLOBAL_GROUP } from './global-options.ts';
+import { addGlobalOptions, GLOBAL_GROUP } from './options/global-options.ts';
 import { VERSION } from './version.ts';
 
 const ABOUT =

@@ -1,10 +1,10 @@
 import { type Command, CommanderError } from 'commander';
 import type { CommandRuntime } from './command.ts';
 import { reportError } from './error-report.ts';
-import { asksForJson } from './global-options.ts';
 import type { Io } from './io.ts';
-import { overview } from './overview.ts';
+import { asksForJson } from './options/global-options.ts';
 import { buildProgram } from './program.ts';
+import { overview } from './screens/overview.ts';
 import { calledCommands, refuseUnknownArguments, usageError } from './usage.ts';
 import { requireNode } from './version.ts';
 

@@ -1,21 +1,21 @@
 // What a command works with: events, the terminal, questions, and the cluster that it is about.
-import { createJournal } from '../change/engine/journal.ts';
+import { createJournal } from '../change/records/journal.ts';
 import type { Context } from '../core/context.ts';
 import { DeadlineError } from '../core/errors.ts';
 import { EventBus } from '../core/events.ts';
-import { proxyPasswords } from '../core/proxy.ts';
-import { Redactor } from '../core/redact.ts';
+import { proxyPasswords } from '../core/network/proxy.ts';
+import { Redactor } from '../core/secrets/redact.ts';
 import { makeTheme, type Theme } from '../core/terminal/theme.ts';
-import { defaultTimeFactor } from '../core/time-factor.ts';
+import { defaultTimeFactor } from '../core/time/time-factor.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { type ConfirmationPrompt, confirm, confirmName, type PromptContext, showPrompt } from './confirm.ts';
-import type { GlobalOptions } from './global-options.ts';
-import { type InProgress, watchInProgress } from './in-progress.ts';
 import type { Io } from './io.ts';
+import type { GlobalOptions } from './options/global-options.ts';
 import { makeRenderer } from './render/renderer.ts';
 import { handleSignals, leaveSignalsToChild } from './signals.ts';
-import { type FindCause, type StalledWaits, watchStalledWaits } from './stalled-waits.ts';
-import { watchTimeouts } from './timeout-hint.ts';
+import { type InProgress, watchInProgress } from './waits/in-progress.ts';
+import { type FindCause, type StalledWaits, watchStalledWaits } from './waits/stalled-waits.ts';
+import { watchTimeouts } from './waits/timeout-hint.ts';
 
 export interface Session {
   readonly ctx: Context;
@@ -63,7 +63,7 @@ export interface OpenSession {
 
 /**
  * `isInteractive`: the command hands the terminal to another program, which gets Ctrl-C. `diagnosesWaits`: see
- * stalled-waits.ts.
+ * waits/stalled-waits.ts.
  */
 export function openSession(
   io: Io,
@@ -155,7 +155,7 @@ function diagnosisOf(cluster: () => ClusterSpec | undefined, { machines, isRun }
     if (spec === undefined) return undefined;
     const [{ diagnose }, { causeOfStall }] = await Promise.all([
       import('../diagnosis/diagnose.ts'),
-      import('./stall-cause.ts'),
+      import('./waits/stall-cause.ts'),
     ]);
     return causeOfStall(await diagnose(ctx, spec, { isOfRun: isRun() }), machines());
   };
@@ -198,7 +198,7 @@ async function readSpec(
   { ctx, options }: Session,
   { showWarnings, warnIfLab = showWarnings, single = false }: SpecSettings = {},
 ): Promise<ClusterSpec> {
-  const { findSpec } = await import('./cluster-file.ts');
+  const { findSpec } = await import('./options/cluster-file.ts');
   const { spec, warnings } = await findSpec({ ...options, single });
   defaultTimeFactor(spec.timeFactor);
   const { http: HTTP_PROXY, https: HTTPS_PROXY } = spec.proxy ?? {};

@@ -14,7 +14,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Script } from 'node:vm';
-import { cacheDir } from '../core/paths.ts';
+import { cacheDir } from '../core/files/paths.ts';
 
 /** Several versions of quorate and Node.js may take turns. */
 const KEPT = 24;

@@ -1,10 +1,10 @@
 // Writes the first cluster.yaml for machines that Terraform created.
-import { writeYaml } from '../core/yaml.ts';
-import { type Edit, valueAt } from '../spec/edit.ts';
-import { FENCING_YAML, NEW_UNHEALTHY } from '../spec/fencing.ts';
+import { writeYaml } from '../core/formats/yaml.ts';
 import { APPLICATION_FAILOVER_YAML } from '../spec/init.ts';
-import { DEFAULT_KUBERNETES_VERSION } from '../spec/releases.ts';
-import { SECURITY_DEFAULTS, SECURITY_DEFAULTS_YAML } from '../spec/security-defaults.ts';
+import { FENCING_YAML, NEW_UNHEALTHY } from '../spec/settings/fencing.ts';
+import { SECURITY_DEFAULTS, SECURITY_DEFAULTS_YAML } from '../spec/settings/security-defaults.ts';
+import { DEFAULT_KUBERNETES_VERSION } from '../spec/versions/releases.ts';
+import { type Edit, valueAt } from '../spec/yaml/edit.ts';
 import type { TerraformOutputs } from './terraform.ts';
 
 /** As with kubeadm. */

@@ -1,11 +1,11 @@
 // Compares cluster.yaml with the machines that Terraform has made, and writes the difference into its text.
 import { isDeepStrictEqual } from 'node:util';
-import { hostPort } from '../core/host-port.ts';
+import { hostPort } from '../core/network/host-port.ts';
 import { DEFAULTS } from '../spec/defaults.ts';
-import { type Edit, valueAt, withValues } from '../spec/edit.ts';
-import { withEntry, withoutEntry } from '../spec/edit-list.ts';
 import { splitEndpoint } from '../spec/syntax.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
+import { type Edit, valueAt, withValues } from '../spec/yaml/edit.ts';
+import { withEntry, withoutEntry } from '../spec/yaml/edit-list.ts';
 import type { KnownMachine } from './plan-resources.ts';
 import type { TerraformMachine, TerraformOutputs } from './terraform.ts';
 

@@ -2,10 +2,10 @@
 import { open, readFile, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { runCommand } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
-import { decodeText } from '../core/user-text.ts';
+import { decodeText } from '../core/files/user-text.ts';
+import { runCommand } from '../core/processes/command.ts';
 import { parseTerraform, type TerraformOutputs, type TerraformPlan } from './terraform.ts';
 
 /** A remote state can be slow. */

@@ -1,8 +1,8 @@
 // Carries changes of a module's output `cluster_yaml` over to a cluster.yaml that people edit too. A comment in the
 // file records the module's last settings, so that Terraform's changes can be told from theirs.
 import { isDeepStrictEqual } from 'node:util';
-import { type Edit, insertLines, parseYamlData, valueAt, withValues } from '../spec/edit.ts';
-import { type Fields, isMap, ownValue } from '../spec/values.ts';
+import { type Edit, insertLines, parseYamlData, valueAt, withValues } from '../spec/yaml/edit.ts';
+import { type Fields, isMap, ownValue } from '../spec/yaml/values.ts';
 
 /** Who wins where both have changed a setting, or where the file has no record. */
 export type Side = 'file' | 'terraform';

@@ -5,7 +5,7 @@ import { KUBELET_CONF_PATH } from '../pki/names.ts';
 import { byBackend } from '../spec/owners.ts';
 import { type ClusterSpec, type MachineSpec, machinesOf } from '../spec/types.ts';
 import { placeMembers } from './etcd/placement.ts';
-import type { Observation } from './observe/observed.ts';
+import type { Observation } from './observed.ts';
 
 interface ClusterBackend {
   /** quorate's own credentials on a control plane, in the order in which to try them. */

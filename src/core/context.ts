@@ -1,5 +1,5 @@
 import type { Emit } from './events.ts';
-import { Redactor } from './redact.ts';
+import { Redactor } from './secrets/redact.ts';
 import type { Shared } from './sharing.ts';
 
 /** Passed to every operation below cli/. */

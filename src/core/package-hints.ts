@@ -1,4 +1,4 @@
-// The commands that errors give for installing packages. machines/distribution.ts says which a machine understands.
+// The commands that errors give for installing packages. packages/distribution.ts says which a machine understands.
 import { shellJoin } from './text.ts';
 
 export interface InstallHint {

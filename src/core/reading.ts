@@ -1,7 +1,7 @@
 // What was looked for is present, absent (undefined), or unknown.
 import { errorData, toQuorateError } from './errors.ts';
 import type { ErrorData } from './events.ts';
-import { isTimeout } from './timeout-error.ts';
+import { isTimeout } from './time/timeout-error.ts';
 
 /** It may or may not exist. It has no field of the value, so no reader can mistake it for an empty one. */
 export interface Unread {

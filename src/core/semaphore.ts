@@ -1,4 +1,4 @@
-import { abortError } from './wait.ts';
+import { abortError } from './time/wait.ts';
 
 /** Limits how many tasks run in parallel. The others wait in order. */
 export class Semaphore {

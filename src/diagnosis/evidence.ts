@@ -1,9 +1,9 @@
 // All that a diagnosis is made from. Commands differ only in how much of it they gather.
 
-import type { RebootProgress } from '../change/lifecycle/reboot-progress.ts';
-import type { Situation } from '../cluster/health/finding.ts';
-import type { Observation } from '../cluster/observe/observed.ts';
-import type { PathFault } from '../cluster/observe/path-faults.ts';
+import type { RebootProgress } from '../change/power/reboot/reboot-progress.ts';
+import type { Situation } from '../cluster/findings/finding.ts';
+import type { PathFault } from '../cluster/network/path-faults.ts';
+import type { Observation } from '../cluster/observed.ts';
 import type { LogSource } from '../machines/last-error.ts';
 import type { SuspectReport } from './advice/suspects.ts';
 import type { Hosts } from './causes/host-settings.ts';

@@ -1,6 +1,6 @@
 // The one place where a finding becomes the consequence of another, and gets its rank. causes/ declares what follows.
 
-import type { Finding, Situation } from '../cluster/health/finding.ts';
+import type { Finding, Situation } from '../cluster/findings/finding.ts';
 
 export interface Cause {
   readonly finding: Situation;

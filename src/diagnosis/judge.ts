@@ -1,9 +1,9 @@
 // The diagnosis of every command. Pure.
 
-import type { ConditionProblem } from '../cluster/health/condition.ts';
-import type { Situation, SituationId } from '../cluster/health/finding.ts';
-import { machinesOf } from '../cluster/health/finding.ts';
-import type { Note } from '../cluster/policies/notes.ts';
+import type { ConditionProblem } from '../cluster/findings/condition.ts';
+import type { Situation, SituationId } from '../cluster/findings/finding.ts';
+import { machinesOf } from '../cluster/findings/finding.ts';
+import type { Note } from '../cluster/findings/notes.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { withLastErrors } from './advice/last-errors.ts';
 import { withAdvice } from './advice/node-faults.ts';

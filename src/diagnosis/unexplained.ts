@@ -1,10 +1,10 @@
 // The problems that no situation explains. Pure.
 
-import { type ConditionProblem, findProblems } from '../cluster/health/condition.ts';
-import type { Explanation } from '../cluster/health/explains.ts';
-import type { Situation } from '../cluster/health/finding.ts';
+import { type ConditionProblem, findProblems } from '../cluster/findings/condition.ts';
+import type { Explanation } from '../cluster/findings/explains.ts';
+import type { Situation } from '../cluster/findings/finding.ts';
 import { HEALTH_CONDITIONS } from '../cluster/health/health.ts';
-import type { Observation } from '../cluster/observe/observed.ts';
+import type { Observation } from '../cluster/observed.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 /** A problem that is explained on some of its machines keeps only the others. */

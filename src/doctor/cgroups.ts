@@ -1,5 +1,5 @@
 // Why a host lacks cgroup controllers, and the fix. For this host and for machines.
-import type { CgroupFacts } from '../node/cgroup-facts.ts';
+import type { CgroupFacts } from '../node/facts/cgroup-facts.ts';
 
 export interface CgroupProblem {
   /** `cgroup v2 without memory: …` */

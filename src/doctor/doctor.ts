@@ -1,9 +1,9 @@
 // Checks this host and the machines of a cluster.
 
-import { needsDiscovery } from '../change/known-release.ts';
-import { type OpenCluster, openCluster } from '../change/open-cluster.ts';
-import type { DriverOptions } from '../change/open-fleet.ts';
-import { type Observation, whyUnread } from '../cluster/observe/observed.ts';
+import { needsDiscovery } from '../change/open/known-release.ts';
+import { type OpenCluster, openCluster } from '../change/open/open-cluster.ts';
+import type { DriverOptions } from '../change/open/open-fleet.ts';
+import { type Observation, whyUnread } from '../cluster/observed.ts';
 import { published, stateOf, worstOf } from '../core/check.ts';
 import type { Context } from '../core/context.ts';
 import { isOurs } from '../spec/owners.ts';

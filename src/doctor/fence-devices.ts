@@ -1,12 +1,12 @@
 // Asks each fence device for its status. Problems are warnings, because `up` needs no device.
 
 import { describeDevice, readPower, sharedDevices } from '../change/fencing/agent.ts';
-import type { Observation } from '../cluster/observe/observed.ts';
+import type { Observation } from '../cluster/observed.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { toQuorateError } from '../core/errors.ts';
-import { throwIfAborted } from '../core/wait.ts';
-import { allFenceDevices, type FenceDevice } from '../spec/fencing.ts';
+import { throwIfAborted } from '../core/time/wait.ts';
+import { allFenceDevices, type FenceDevice } from '../spec/settings/fencing.ts';
 import { type ClusterSpec, workloadMachines } from '../spec/types.ts';
 import type { MachineResult } from './machines/index.ts';
 

@@ -1,10 +1,10 @@
 // Everything that `quorate up` would refuse. `up`, `plan` and `doctor` all ask here, so they agree.
 
-import { type ChangePlan, planOrRefuse, runPrechecks } from '../change/change-cluster.ts';
+import { type ChangePlan, planOrRefuse, runPrechecks } from '../change/engine/change-cluster.ts';
 import type { PlannedPhase } from '../change/engine/plan.ts';
 import type { ToolboxOptions } from '../change/engine/toolbox.ts';
-import type { OpenCluster } from '../change/open-cluster.ts';
-import { upPlan } from '../change/up-plan.ts';
+import type { OpenCluster } from '../change/open/open-cluster.ts';
+import { upPlan } from '../change/up/up-plan.ts';
 import type { Context } from '../core/context.ts';
 import type { ErrorCode } from '../core/error-codes.ts';
 import { QuorateError } from '../core/errors.ts';

@@ -1,10 +1,10 @@
 // Checks before a cluster is built or changed. Reports every problem at once that would stop the run half-way.
 
 import type { BundleOpener } from '../artifacts/bundle/open.ts';
-import { refuseForeignMachines } from '../change/engine/guard.ts';
+import { refuseForeignMachines } from '../change/engine/guards/guard.ts';
 import type { ToolboxOptions } from '../change/engine/toolbox.ts';
-import type { OpenCluster } from '../change/open-cluster.ts';
-import type { Observation } from '../cluster/observe/observed.ts';
+import type { OpenCluster } from '../change/open/open-cluster.ts';
+import type { Observation } from '../cluster/observed.ts';
 import type { Context } from '../core/context.ts';
 import type { ErrorCode } from '../core/error-codes.ts';
 import { QuorateError } from '../core/errors.ts';

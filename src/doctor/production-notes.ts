@@ -1,13 +1,13 @@
 // What a valid cluster.yaml for real hosts still lacks for production. `validate` prints one line for each.
 import { componentVersions } from '../artifacts/components.ts';
-import type { Note } from '../cluster/policies/notes.ts';
-import { cidrContains, cidrOf, formatCidr, parseIPv4 } from '../spec/cidr.ts';
+import type { Note } from '../cluster/findings/notes.ts';
 import { DEFAULTS } from '../spec/defaults.ts';
-import { nodeLossOf, secondsToEviction, UPSTREAM_NODE_TIMINGS } from '../spec/node-timings.ts';
+import { cidrContains, cidrOf, formatCidr, parseIPv4 } from '../spec/network/cidr.ts';
 import { appliesIn, type OfPart } from '../spec/owners.ts';
-import { FIXED_RUNC } from '../spec/security-defaults.ts';
+import { nodeLossOf, secondsToEviction, UPSTREAM_NODE_TIMINGS } from '../spec/settings/node-timings.ts';
+import { FIXED_RUNC } from '../spec/settings/security-defaults.ts';
 import { type ClusterSpec, loadBalancers, workloadMachines } from '../spec/types.ts';
-import { isOlder } from '../spec/versions.ts';
+import { isOlder } from '../spec/versions/versions.ts';
 import { isLocal } from './host/types.ts';
 
 const NOTES: readonly (OfPart & { readonly note: (spec: ClusterSpec) => Note | undefined })[] = [

@@ -1,6 +1,6 @@
 // What drills have to find out about a kubeadm cluster. In its own clusters quorate knows all of it.
 import type { KubeClient } from '../cluster/kube/client.ts';
-import { readMachineFacts } from '../cluster/observe/machine-facts.ts';
+import { readMachineFacts } from '../cluster/machines/machine-facts.ts';
 import { byBackend } from '../spec/owners.ts';
 import { lackOfOwnership, lackOnHosts } from './planning/owners-parts.ts';
 

@@ -1,6 +1,6 @@
 // The scenario catalogue for one cluster: `quorate drill list` and `quorate drill show`.
 import { createToolbox } from '../change/engine/toolbox.ts';
-import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
+import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
 import type { Context } from '../core/context.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { type DependencyOptions, drillDependencies } from './parts.ts';

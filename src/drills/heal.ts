@@ -1,15 +1,15 @@
 // `quorate drill heal` and other cleanup after drills.
-import { changeCluster, MACHINES_ONLY } from '../change/change-cluster.ts';
-import { refuseForeignMachines } from '../change/engine/guard.ts';
+import { changeCluster, MACHINES_ONLY } from '../change/engine/change-cluster.ts';
+import { refuseForeignMachines } from '../change/engine/guards/guard.ts';
 import { createToolbox } from '../change/engine/toolbox.ts';
-import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
+import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
+import type { CheckedCondition } from '../cluster/findings/condition.ts';
 import { awaitHealthy } from '../cluster/health/await-healthy.ts';
-import type { CheckedCondition } from '../cluster/health/condition.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode, messageOf } from '../core/errors.ts';
 import { firstLine } from '../core/text.ts';
-import { timeoutSignal } from '../core/time-factor.ts';
+import { timeoutSignal } from '../core/time/time-factor.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { type DependencyOptions, type DrillDependencies, drillDependencies } from './parts.ts';

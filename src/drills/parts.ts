@@ -1,6 +1,6 @@
 // The injectable dependencies of drills. Tests replace some of them.
-import { observeWithRetries } from '../change/open-cluster.ts';
-import type { Observation } from '../cluster/observe/observed.ts';
+import { observeWithRetries } from '../change/open/open-cluster.ts';
+import type { Observation } from '../cluster/observed.ts';
 import type { Context } from '../core/context.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import { readHistory } from './history/read-history.ts';

@@ -1,4 +1,4 @@
-import type { Toolbox } from '../change/toolbox.ts';
+import type { Toolbox } from '../change/plan/toolbox.ts';
 import type { MachineSpec } from '../spec/types.ts';
 import type { FaultJournal } from './storage/fault-journal.ts';
 

@@ -1,6 +1,6 @@
 // Inspects the cluster of a lab and reports which goals are reached.
-import { changeCluster } from '../change/change-cluster.ts';
-import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
+import { changeCluster } from '../change/engine/change-cluster.ts';
+import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';

@@ -1,6 +1,6 @@
 // What an exercise is made of. Each one is a file in exercises/.
-import type { ConditionResult } from '../cluster/health/condition.ts';
-import type { Observation } from '../cluster/observe/observed.ts';
+import type { ConditionResult } from '../cluster/findings/condition.ts';
+import type { Observation } from '../cluster/observed.ts';
 import type { Context } from '../core/context.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { ClusterSpec } from '../spec/types.ts';

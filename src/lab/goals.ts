@@ -6,13 +6,13 @@ import {
   failed,
   notApplicable,
   ok,
-} from '../cluster/health/condition.ts';
+} from '../cluster/findings/condition.ts';
 import { HEALTH_CONDITIONS } from '../cluster/health/health.ts';
 import { httpStatus } from '../cluster/kube/client.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
 import { messageOf } from '../core/errors.ts';
 import { firstLine } from '../core/text.ts';
-import { throwIfAborted } from '../core/wait.ts';
+import { throwIfAborted } from '../core/time/wait.ts';
 import type { Goal, Inspection } from './exercise.ts';
 
 export type CheckedGoal = CheckedCondition;

@@ -1,8 +1,8 @@
 // The labs on this host. The record of a lab is in the directory of its cluster, and is removed with it.
 import { mkdir } from 'node:fs/promises';
-import { writeAtomic } from '../core/atomic-file.ts';
 import { QuorateError } from '../core/errors.ts';
-import { readTextOrUndefined } from '../core/file.ts';
+import { writeAtomic } from '../core/files/atomic-file.ts';
+import { readTextOrUndefined } from '../core/files/file.ts';
 import { parseJson } from '../core/text.ts';
 import { clusterDir, readClusterRecord } from '../machines/local/index.ts';
 import type { Exercise, InitialFacts, LabContext } from './exercise.ts';

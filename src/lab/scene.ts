@@ -1,6 +1,6 @@
 // The machines of every lab: three control planes, and a load balancer in front.
 
-import { hostPort } from '../core/host-port.ts';
+import { hostPort } from '../core/network/host-port.ts';
 import { renderClusterYaml } from '../spec/init.ts';
 import { parseSpec } from '../spec/load.ts';
 import { type ClusterSpec, type MachineSpec, machinesOf } from '../spec/types.ts';

@@ -1,9 +1,10 @@
 // Starts a lab: builds what its exercise begins with, and sets up the task.
-import { changeCluster, MACHINES_ONLY } from '../change/change-cluster.ts';
+
 import { applyPhases } from '../change/engine/apply.ts';
+import { changeCluster, MACHINES_ONLY } from '../change/engine/change-cluster.ts';
 import { createToolbox } from '../change/engine/toolbox.ts';
-import { openFleet } from '../change/open-fleet.ts';
-import type { Phase } from '../change/step.ts';
+import { openFleet } from '../change/open/open-fleet.ts';
+import type { Phase } from '../change/plan/step.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Context } from '../core/context.ts';
 import { preflight } from '../doctor/preflight.ts';

@@ -1,20 +1,20 @@
 // Trials: a component fails on purpose while a client writes through the load balancer.
 import { createToolbox } from '../change/engine/toolbox.ts';
-import { type ConditionResult, describeConditions, evaluate, failed, ok } from '../cluster/health/condition.ts';
+import { type ConditionResult, describeConditions, evaluate, failed, ok } from '../cluster/findings/condition.ts';
 import { connectTo, readOperatorKubeconfig } from '../cluster/kube/connect.ts';
 import { COMPONENT_LEASES } from '../cluster/kube/elections.ts';
 import { applyObject } from '../cluster/kube/objects.ts';
-import { readLeases } from '../cluster/kube/read.ts';
 import { observe } from '../cluster/observe/observe.ts';
+import { readLeases } from '../cluster/observe/read-kube.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode } from '../core/errors.ts';
 import { firstLine } from '../core/text.ts';
-import { timeoutSignal } from '../core/time-factor.ts';
-import { formatDuration, type ProbeResult, waitFor } from '../core/wait.ts';
+import { timeoutSignal } from '../core/time/time-factor.ts';
+import { formatDuration, type ProbeResult, waitFor } from '../core/time/wait.ts';
 import { networkDrop } from '../drills/faults/network.ts';
 import type { Fleet } from '../machines/fleet.ts';
 import type { MachineProvider } from '../machines/machine.ts';
-import { API_SERVER_PORT } from '../spec/ports.ts';
+import { API_SERVER_PORT } from '../spec/network/ports.ts';
 import { controlPlanes, type MachineSpec } from '../spec/types.ts';
 import type { Goal, Inspection, LabTools } from './exercise.ts';
 import { CLUSTER_CONDITIONS } from './goals.ts';

@@ -1,9 +1,9 @@
 // What commands on machines have in common, however a machine is reached.
 
 import { archOfUname } from '../artifacts/platform.ts';
-import { commandError, describeExit, type ExecOptions, type ExecResult } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
-import { scaled, TIME_FACTOR_VARIABLE } from '../core/time-factor.ts';
+import { commandError, describeExit, type ExecOptions, type ExecResult } from '../core/processes/command.ts';
+import { scaled, TIME_FACTOR_VARIABLE } from '../core/time/time-factor.ts';
 import type { Machine } from './machine.ts';
 
 /** /usr/local comes first, where quorate installs programs. */

@@ -2,8 +2,8 @@
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
-import { scaled } from '../core/time-factor.ts';
-import { formatDuration, throwIfAborted } from '../core/wait.ts';
+import { scaled } from '../core/time/time-factor.ts';
+import { formatDuration, throwIfAborted } from '../core/time/wait.ts';
 import type { Machine } from './machine.ts';
 
 /** A flag for compression, and the length of the message. */

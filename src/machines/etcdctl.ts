@@ -1,5 +1,5 @@
 // Runs etcdctl on hosts of adopted clusters, where its path, certificates and port have to be discovered.
-import { libraryCall } from '../node/script.ts';
+import { libraryCall } from '../node/scripts/script.ts';
 import type { Machine } from './machine.ts';
 
 const PKI = '/etc/kubernetes/pki/etcd';

@@ -1,7 +1,7 @@
 // Another Kubernetes or etcd on a host, which scripts/lib/foreign.sh finds.
 
-import type { ForeignData, MachineFacts } from '../node/facts.ts';
-import { EMPTY_LAYOUT } from '../node/layout.ts';
+import type { ForeignData, MachineFacts } from '../node/facts/facts.ts';
+import { EMPTY_LAYOUT } from '../node/facts/layout.ts';
 
 const CLUSTER_UNITS = ['containerd.service', 'kubelet.service', 'etcd.service'];
 

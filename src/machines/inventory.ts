@@ -7,12 +7,12 @@ import { archiveDigest } from '../artifacts/oci.ts';
 import { forArch } from '../artifacts/platform.ts';
 import type { Context } from '../core/context.ts';
 import { parseJson } from '../core/text.ts';
-import { renderScript } from '../node/script.ts';
-import inventoryScript from '../node/scripts/inventory.sh';
+import { renderScript } from '../node/scripts/script.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { readArch } from './commands.ts';
+import inventoryScript from './inventory.sh';
 import type { Machine } from './machine.ts';
-import { allPackages } from './packages.ts';
+import { allPackages } from './packages/packages.ts';
 
 export const INVENTORY_SCRIPT = renderScript(inventoryScript);
 /** dpkg reads every file of the packages. */

@@ -1,10 +1,11 @@
 // Logs of a machine or one component, read on the machine itself or from its disk.
-import type { ExecOptions } from '../core/command.ts';
+
 import type { Context } from '../core/context.ts';
+import type { ExecOptions } from '../core/processes/command.ts';
 import { lineReporter } from '../core/text.ts';
-import { renderScript } from '../node/script.ts';
-import podLog from '../node/scripts/pod-log.sh';
+import { renderScript } from '../node/scripts/script.ts';
 import type { MachineSpec } from '../spec/types.ts';
+import podLog from './pod-log.sh';
 
 /** Static pods of control planes. On a machine of its own, etcd is a service. */
 export const STATIC_PODS = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler'] as const;

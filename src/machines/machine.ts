@@ -1,8 +1,8 @@
 // What a driver does. Code above this folder does not know how a machine is reached. test/contract tests all drivers.
 import type { Duplex } from 'node:stream';
-import type { ExecOptions, ExecResult } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
-import type { FileContent } from '../core/file.ts';
+import type { FileContent } from '../core/files/file.ts';
+import type { ExecOptions, ExecResult } from '../core/processes/command.ts';
 import type { ClusterSpec, DriverKind, MachineSpec } from '../spec/types.ts';
 import type { LogOptions } from './log.ts';
 

@@ -3,18 +3,18 @@
 import { randomBytes } from 'node:crypto';
 import { dirname, join } from 'node:path';
 import { Duplex } from 'node:stream';
-import type { CommandStreams, ExecOptions, ExecResult } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
-import { packFiles } from '../core/tar.ts';
-import { scaled } from '../core/time-factor.ts';
-import { abortError } from '../core/wait.ts';
-import { libraryCall, renderScript } from '../node/script.ts';
-import readFile from '../node/scripts/read-file.sh';
-import uploadFile from '../node/scripts/upload-file.sh';
-import writeFiles from '../node/scripts/write-files.sh';
+import { packFiles } from '../core/formats/tar.ts';
+import type { CommandStreams, ExecOptions, ExecResult } from '../core/processes/command.ts';
+import { scaled } from '../core/time/time-factor.ts';
+import { abortError } from '../core/time/wait.ts';
+import { libraryCall, renderScript } from '../node/scripts/script.ts';
 import { requireSuccess } from './commands.ts';
 import type { FileContent, Machine } from './machine.ts';
+import readFile from './read-file.sh';
 import { throughSession } from './session.ts';
+import uploadFile from './upload-file.sh';
+import writeFiles from './write-files.sh';
 
 /** Runs argv on the machine: Machine.exec. */
 export type Exec = (ctx: Context, argv: readonly string[], options?: ExecOptions) => Promise<ExecResult>;

@@ -2,6 +2,8 @@
 // process on this host, and over SSH several round trips and sudo.
 import { constants } from 'node:os';
 import type { Duplex } from 'node:stream';
+import type { Context } from '../core/context.ts';
+import { hasCode } from '../core/errors.ts';
 import {
   commandError,
   DEFAULT_TIMEOUT_MS,
@@ -9,15 +11,13 @@ import {
   type ExecResult,
   emitFinished,
   timedOutAfter,
-} from '../core/command.ts';
-import type { Context } from '../core/context.ts';
-import { hasCode } from '../core/errors.ts';
+} from '../core/processes/command.ts';
 import { isSharing, sharedValue } from '../core/sharing.ts';
-import { scaled } from '../core/time-factor.ts';
-import { abortError, throwIfAborted } from '../core/wait.ts';
-import sessionScript from '../node/scripts/session.pl';
+import { scaled } from '../core/time/time-factor.ts';
+import { abortError, throwIfAborted } from '../core/time/wait.ts';
 import { cleanEnvironment, requireSuccess } from './commands.ts';
 import type { Machine } from './machine.ts';
+import sessionScript from './session.pl';
 
 /** What every pipe holds (pipe(7)). */
 const MAX_INPUT_BYTES = 4096;

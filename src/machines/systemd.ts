@@ -1,5 +1,5 @@
-import { libraryCall, renderScript } from '../node/script.ts';
-import checkShutdownScript from '../node/scripts/check-shutdown.sh';
+import { libraryCall, renderScript } from '../node/scripts/script.ts';
+import checkShutdownScript from './check-shutdown.sh';
 
 /** The command that prints properties of a unit, with times for `parseTimestamp`. */
 export function showUnit(unit: string, properties: readonly string[]): string[] {

@@ -1,15 +1,15 @@
 // What differs on a machine between quorate's own files and kubeadm's.
 import { etcdImage } from '../artifacts/catalog.ts';
-import { hostPort } from '../core/host-port.ts';
+import { hostPort } from '../core/network/host-port.ts';
 import { expectedCertificates } from '../pki/expected.ts';
 import { certificatePath, keyPath, PKI_DIR } from '../pki/names.ts';
 import { type ServingPort, servingPorts } from '../pki/serving.ts';
 import { sharedPathsOf } from '../pki/shared.ts';
+import { API_SERVER_PORT, ETCD_CLIENT_PORT } from '../spec/network/ports.ts';
 import { byBackend } from '../spec/owners.ts';
-import { API_SERVER_PORT, ETCD_CLIENT_PORT } from '../spec/ports.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec, type Role } from '../spec/types.ts';
+import { apiPortOf, type Layout } from './facts/layout.ts';
 import { kubeadmPorts } from './kubeadm-pki.ts';
-import { apiPortOf, type Layout } from './layout.ts';
 import { API_SERVER_MANIFEST, SCRIPTS_DIR } from './paths.ts';
 import ownEtcd from './scripts/lib/backup-etcd.sh';
 import kubeadmEtcd from './scripts/lib/backup-etcd-kubeadm.sh';

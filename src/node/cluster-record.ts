@@ -2,11 +2,11 @@
 // cluster.yaml, and which version a rollback returns to.
 
 import * as z from 'zod';
-import { withoutEviction } from '../spec/eviction.ts';
-import { type HeldWorkers, heldWorkersOf } from '../spec/held-workers.ts';
+import { withoutEviction } from '../spec/settings/eviction.ts';
+import { type HeldWorkers, heldWorkersOf } from '../spec/settings/held-workers.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { MAX_CLUSTERS_KEY } from '../spec/upstream/cilium.ts';
-import { isOlder } from '../spec/versions.ts';
+import { isOlder } from '../spec/versions/versions.ts';
 import { configMap } from './addons/rbac.ts';
 import type { KubeObject } from './object.ts';
 

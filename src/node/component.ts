@@ -4,7 +4,7 @@ import type { RegistryAccess } from '../artifacts/download/registry-access.ts';
 import { memoizeByObject } from '../core/per-object.ts';
 import { isOurs, type Part } from '../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode, loadBalancers, type MachineSpec, type Role } from '../spec/types.ts';
-import type { MachineFacts } from './facts.ts';
+import type { MachineFacts } from './facts/facts.ts';
 import type { FileEffect, RenderedFile } from './file.ts';
 import { UNITS_DIR } from './paths.ts';
 import { scaledFile } from './slow-machines.ts';

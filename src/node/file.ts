@@ -1,5 +1,5 @@
 // A file on a machine, and what happens there once it is written.
-import type { FileContent } from '../core/file.ts';
+import type { FileContent } from '../core/files/file.ts';
 
 /** What has to happen when a file changes. Below /etc/systemd/system, `systemctl daemon-reload` comes first. */
 export interface FileEffect {

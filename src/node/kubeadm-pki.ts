@@ -1,11 +1,11 @@
 // The certificates that kubeadm can renew, and the ports that present them on a machine that it set up.
 
-import { hostPort } from '../core/host-port.ts';
+import { hostPort } from '../core/network/host-port.ts';
 import { type CaName, KUBERNETES_DIR } from '../pki/names.ts';
 import type { ServingPort } from '../pki/serving.ts';
-import { KUBELET_PORT } from '../spec/ports.ts';
+import { KUBELET_PORT } from '../spec/network/ports.ts';
 import type { MachineSpec } from '../spec/types.ts';
-import { flagOf, type Layout } from './layout.ts';
+import { flagOf, type Layout } from './facts/layout.ts';
 
 export interface KubeadmCertificate {
   /** As in `kubeadm certs renew`. */

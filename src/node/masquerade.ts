@@ -1,6 +1,6 @@
 // nftables: how quorate replaces a table, and masquerading for pod egress.
 
-import { isDualStack } from '../spec/dual-stack.ts';
+import { isDualStack } from '../spec/network/dual-stack.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 /** Replaces the table in one transaction. The declaration lets `delete` succeed if there is none yet. */

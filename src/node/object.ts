@@ -1,4 +1,4 @@
-import { writeYaml } from '../core/yaml.ts';
+import { writeYaml } from '../core/formats/yaml.ts';
 
 /** As sent to the API. */
 export interface KubeObject {

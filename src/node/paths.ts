@@ -1,5 +1,5 @@
 // Paths on machines, as in kubeadm where it has one. Certificates are in pki/names.ts.
-// Each export is also a shell variable of the same name in the scripts (script.ts): rename both or neither.
+// Each export is also a shell variable of the same name in the scripts (scripts/script.ts): rename both or neither.
 
 /** systemd units. */
 export const UNITS_DIR = '/etc/systemd/system';
@@ -20,7 +20,7 @@ export const FIRST_START_DONE_PATH = `${FIRST_START_PATH}.done`;
 export const FIRST_START_SOCKET = `${FIRST_START_PATH}.sock`;
 /** Copies of the certificates and keys that etcd reads, for its user. They are made again at each start. */
 export const ETCD_KEYS_DIR = '/run/quorate/etcd';
-/** Prepares ETCD_DATA_DIR and ETCD_KEYS_DIR (components/etcd-files.ts). */
+/** Prepares ETCD_DATA_DIR and ETCD_KEYS_DIR (control-plane/etcd-files.ts). */
 export const PREPARE_ETCD_PATH = `${SCRIPTS_DIR}/prepare-etcd`;
 export const APISERVER_CONFIG_DIR = '/etc/kubernetes/kube-apiserver';
 export const AUDIT_POLICY_PATH = `${APISERVER_CONFIG_DIR}/audit-policy.yaml`;
@@ -127,7 +127,7 @@ export const TIMER_STAMPS = '/var/lib/systemd/timers';
 export const MACHINE_METRICS_DIR = '/run/quorate-metrics';
 /** Those that must outlast a reboot. */
 export const KEPT_METRICS_DIR = '/var/lib/quorate/metrics';
-/** See hardware-report.ts. */
+/** See facts/hardware-report.ts. */
 export const HARDWARE_REPORT_PATH = '/run/quorate-hardware/report.prom';
 /** Metrics that Debian's packaged node exporter reads. */
 export const TEXTFILE_METRICS_DIR = '/var/lib/prometheus/node-exporter';

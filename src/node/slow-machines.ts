@@ -2,7 +2,7 @@
 import type { ClusterSpec } from '../spec/types.ts';
 import type { KubeObject } from './object.ts';
 import { UNITS_DIR } from './paths.ts';
-import { withFixedTimeouts } from './script.ts';
+import { withFixedTimeouts } from './scripts/script.ts';
 
 type Factor = Pick<ClusterSpec, 'timeFactor'>;
 

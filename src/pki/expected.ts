@@ -1,4 +1,4 @@
-import { localApiServerUrl } from '../spec/node-api.ts';
+import { localApiServerUrl } from '../spec/network/node-api.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import type { Usage } from './certificate.ts';
 import {

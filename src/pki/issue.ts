@@ -1,8 +1,8 @@
 // Issues certificates of the table in expected.ts, as the files that a machine reads.
 
-import type { FileContent } from '../core/file.ts';
-import type { Redactor } from '../core/redact.ts';
-import { kubeletServer } from '../spec/node-api.ts';
+import type { FileContent } from '../core/files/file.ts';
+import type { Redactor } from '../core/secrets/redact.ts';
+import { kubeletServer } from '../spec/network/node-api.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { type Issuer, type KeyPair, loadCa } from './certificate.ts';
 import { intermediatesOf } from './chain.ts';

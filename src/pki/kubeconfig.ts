@@ -1,5 +1,5 @@
-import type { FileContent } from '../core/file.ts';
-import { writeYaml } from '../core/yaml.ts';
+import type { FileContent } from '../core/files/file.ts';
+import { writeYaml } from '../core/formats/yaml.ts';
 import type { KeyPair } from './certificate.ts';
 import { KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from './names.ts';
 

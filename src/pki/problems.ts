@@ -1,7 +1,7 @@
 // Compares the expected certificates with those on a machine, to decide what has to be issued again.
 
 import type { X509Certificate } from 'node:crypto';
-import { formatDuration } from '../core/wait.ts';
+import { formatDuration } from '../core/time/wait.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { intermediatesOf } from './chain.ts';
 import { type ExpectedCertificate, expectedCertificates, keyPathOf } from './expected.ts';

@@ -4,8 +4,8 @@
 import { createHash } from 'node:crypto';
 import { parse } from 'yaml';
 import { QuorateError } from '../core/errors.ts';
-import type { FileContent } from '../core/file.ts';
-import { writeYaml } from '../core/yaml.ts';
+import type { FileContent } from '../core/files/file.ts';
+import { writeYaml } from '../core/formats/yaml.ts';
 import { mergeBundles } from './chain.ts';
 import { certificatesIn } from './inspect.ts';
 import {

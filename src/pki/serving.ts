@@ -1,6 +1,6 @@
 // What uses the certificates of a machine: ports that present them, and programs that read theirs once.
 
-import { hostPort } from '../core/host-port.ts';
+import { hostPort } from '../core/network/host-port.ts';
 import {
   API_SERVER_PORT,
   CONTROLLER_MANAGER_PORT,
@@ -8,7 +8,7 @@ import {
   ETCD_PEER_PORT,
   KUBELET_PORT,
   SCHEDULER_PORT,
-} from '../spec/ports.ts';
+} from '../spec/network/ports.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../spec/types.ts';
 import { certificatePath, KUBELET_SERVER_LINK } from './names.ts';
 

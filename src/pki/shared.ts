@@ -3,8 +3,8 @@
 import { createHash, createPrivateKey, createPublicKey, randomBytes, X509Certificate } from 'node:crypto';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
-import type { FileContent } from '../core/file.ts';
-import { writeYaml } from '../core/yaml.ts';
+import type { FileContent } from '../core/files/file.ts';
+import { writeYaml } from '../core/formats/yaml.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec, machinesOf } from '../spec/types.ts';
 import { type Ca, createCa, type KeyPair, newPrivateKey, publicKeyOf } from './certificate.ts';
 import {

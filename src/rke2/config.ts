@@ -1,11 +1,11 @@
 // RKE2's config.yaml for the machines of a cluster.yaml. A server without `server:` starts a new cluster, also when the
 // machine is reinstalled years later. So every file sets it, and steps.ts starts the cluster by other means.
 import { QuorateError } from '../core/errors.ts';
-import { hostPort } from '../core/host-port.ts';
-import { writeYaml } from '../core/yaml.ts';
-import { kubeletLabels, nodeTaints } from '../node/node-labels.ts';
-import type { ExtraArgs } from '../spec/component-settings.ts';
-import { nodeAddresses, podSubnets, serviceSubnets } from '../spec/dual-stack.ts';
+import { writeYaml } from '../core/formats/yaml.ts';
+import { hostPort } from '../core/network/host-port.ts';
+import { kubeletLabels, nodeTaints } from '../node/kubelet/node-labels.ts';
+import { nodeAddresses, podSubnets, serviceSubnets } from '../spec/network/dual-stack.ts';
+import type { ExtraArgs } from '../spec/settings/component-settings.ts';
 import { type ClusterSpec, isNode, type MachineSpec, type Networking } from '../spec/types.ts';
 
 export const CONFIG_DIRECTORY = '/etc/rancher/rke2';

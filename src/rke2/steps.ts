@@ -2,9 +2,9 @@
 import { join } from 'node:path';
 import { shellQuote } from '../core/text.ts';
 import { sshCommand } from '../machines/ssh/driver.ts';
-import { kubeletLabels, nodeLabels } from '../node/node-labels.ts';
+import { kubeletLabels, nodeLabels } from '../node/kubelet/node-labels.ts';
 import { DEFAULTS } from '../spec/defaults.ts';
-import { withoutEviction } from '../spec/eviction.ts';
+import { withoutEviction } from '../spec/settings/eviction.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 import { CONFIG_DIRECTORY, joinUrl, type Rke2Profile, type Service, serviceOf } from './config.ts';
 

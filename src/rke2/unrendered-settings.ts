@@ -1,12 +1,12 @@
 // Settings of cluster.yaml that the rendered RKE2 files do not cover.
 
-import { MEMORY_LIMITS } from '../node/memory-limits.ts';
+import { MEMORY_LIMITS } from '../node/control-plane/memory-limits.ts';
 import { DEFAULTS } from '../spec/defaults.ts';
 import { machine as machineSchema } from '../spec/schema/machine.ts';
 import { fieldsWith, type NotedField } from '../spec/schema/notes.ts';
 import { specSchema } from '../spec/schema.ts';
 import type { ClusterSpec } from '../spec/types.ts';
-import { ownValue } from '../spec/values.ts';
+import { ownValue } from '../spec/yaml/values.ts';
 
 export interface UnrenderedSetting {
   /** Path below spec in cluster.yaml. */

@@ -1,7 +1,7 @@
 // `quorate security check`: inspects a running cluster and evaluates each control.
 
-import { machineNamed } from '../change/open-cluster.ts';
-import { type DriverOptions, openFleet } from '../change/open-fleet.ts';
+import { machineNamed } from '../change/open/open-cluster.ts';
+import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
 import { worstOf } from '../core/check.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../core/concurrency.ts';

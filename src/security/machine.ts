@@ -4,9 +4,9 @@ import type { Context } from '../core/context.ts';
 import { fromBase64 } from '../core/text.ts';
 import type { Machine } from '../machines/machine.ts';
 import { ETCD_DATA_DIR, UNITS_DIR } from '../node/paths.ts';
-import { renderScript } from '../node/script.ts';
-import script from '../node/scripts/security.sh';
+import { renderScript } from '../node/scripts/script.ts';
 import { KUBERNETES_DIR } from '../pki/names.ts';
+import script from './security.sh';
 
 export type ProgramName =
   | 'etcd'

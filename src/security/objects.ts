@@ -1,6 +1,6 @@
 // Reads the API objects that the controls evaluate.
 
-import { hasPolicy, readIsolatingPolicies } from '../cluster/hubble/isolation.ts';
+import { hasPolicy, readIsolatingPolicies } from '../cluster/cilium/hubble/isolation.ts';
 import type {
   RbacV1Subject,
   V1ClusterRole,

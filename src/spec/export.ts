@@ -1,16 +1,16 @@
 import type * as z from 'zod';
-import { hostPort } from '../core/host-port.ts';
-import { writeYaml } from '../core/yaml.ts';
-import { applicationSettings } from './applications.ts';
-import { withoutValues } from './charts.ts';
-import { podSubnets, serviceSubnets } from './dual-stack.ts';
-import { fencingPolicy } from './fencing.ts';
-import { withoutContent } from './host-settings.ts';
+import { writeYaml } from '../core/formats/yaml.ts';
+import { hostPort } from '../core/network/host-port.ts';
+import { podSubnets, serviceSubnets } from './network/dual-stack.ts';
 import { machine as machineSchema } from './schema/machine.ts';
 import { fieldsOf, notesOf } from './schema/notes.ts';
 import { specSchema } from './schema.ts';
+import { applicationSettings } from './settings/applications.ts';
+import { withoutValues } from './settings/charts.ts';
+import { fencingPolicy } from './settings/fencing.ts';
+import { withoutContent } from './settings/host-settings.ts';
 import type { ClusterSpec, MachineSpec } from './types.ts';
-import { isMap } from './values.ts';
+import { isMap } from './yaml/values.ts';
 
 const MIB = 2 ** 20;
 

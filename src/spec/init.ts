@@ -1,16 +1,16 @@
 // Writes a commented cluster.yaml, and checks it before it returns.
 import { QuorateError } from '../core/errors.ts';
-import { hostPort } from '../core/host-port.ts';
-import { writeYaml } from '../core/yaml.ts';
-import { type Cidr, cidrOf, cidrsOverlap, formatCidr, nthAddress, parseCidr } from './cidr.ts';
+import { writeYaml } from '../core/formats/yaml.ts';
+import { hostPort } from '../core/network/host-port.ts';
 import { DEFAULTS, DEMO, FIRST_MACHINE_OFFSET, LOCAL_PREFIX_LENGTH, VIP_OFFSET } from './defaults.ts';
-import { FENCING_YAML } from './fencing.ts';
 import { parseSpec } from './load.ts';
+import { type Cidr, cidrOf, cidrsOverlap, formatCidr, nthAddress, parseCidr } from './network/cidr.ts';
 import type { SpecProblem } from './problem.ts';
-import { DEFAULT_KUBERNETES_VERSION } from './releases.ts';
-import { SECURITY_DEFAULTS_YAML } from './security-defaults.ts';
+import { FENCING_YAML } from './settings/fencing.ts';
+import { SECURITY_DEFAULTS_YAML } from './settings/security-defaults.ts';
 import { hasIPv6, IPV6_UNSUPPORTED } from './syntax.ts';
 import type { ClusterSpec } from './types.ts';
+import { DEFAULT_KUBERNETES_VERSION } from './versions/releases.ts';
 
 /** Options of `quorate init`. */
 export interface InitOptions {

@@ -30,7 +30,7 @@ let cached: JsonSchema | undefined;
 export function clusterJsonSchema(): JsonSchema {
   cached ??= {
     ...(z.toJSONSchema(clusterSchema, { io: 'input', target: 'draft-7' }) as JsonSchema),
-    // Ignored when the file is read (document.ts).
+    // Ignored when the file is read (yaml/document.ts).
     patternProperties: { '^x-': {} },
     title: 'quorate cluster.yaml',
     description: 'A highly available Kubernetes cluster, as quorate builds it.',

@@ -2,24 +2,24 @@
 import { readFile, readlink } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { messageOf, QuorateError } from '../core/errors.ts';
-import { hidePasswords } from '../core/redact.ts';
-import { decodeText, withUnixLines } from '../core/user-text.ts';
-import { loadCel } from './cel.ts';
-import { attributeToBadCharacters, checkCharacters } from './characters.ts';
+import { decodeText, withUnixLines } from '../core/files/user-text.ts';
+import { hidePasswords } from '../core/secrets/redact.ts';
 import { checkSemantics } from './checks/index.ts';
-import { attributeToCommas } from './commas.ts';
-import { readDocument, type SpecDocument } from './document.ts';
-import { withValues } from './edit.ts';
 import { clusterFileText } from './export.ts';
-import { checkMisreadings } from './misreadings.ts';
-import { detectOtherToolFile } from './other-tools.ts';
+import { attributeToBadCharacters, checkCharacters } from './mistakes/characters.ts';
+import { attributeToCommas } from './mistakes/commas.ts';
+import { checkMisreadings } from './mistakes/misreadings.ts';
+import { detectOtherToolFile } from './mistakes/other-tools.ts';
+import { attributeToSlip, type Checked } from './mistakes/slips.ts';
 import { formatPath, formatReport, type SpecFinding, type SpecProblem } from './problem.ts';
-import { isoDate } from './releases.ts';
 import { resolveSpec } from './resolve.ts';
 import type { ClusterFile } from './schema.ts';
+import { loadCel } from './settings/cel.ts';
 import { type ClusterDraft, checkSchema, type ShapeFinding } from './shape.ts';
-import { attributeToSlip, type Checked } from './slips.ts';
 import type { ClusterSpec } from './types.ts';
+import { isoDate } from './versions/releases.ts';
+import { readDocument, type SpecDocument } from './yaml/document.ts';
+import { withValues } from './yaml/edit.ts';
 
 export interface ParseOptions {
   /** 2026-12-20. With it, there is a warning about a version that has reached its end of life. */

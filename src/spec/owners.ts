@@ -1,8 +1,8 @@
 // Who owns each part of a cluster. Only this file decides from spec.adopted; other code asks it.
 
 import { QuorateError } from '../core/errors.ts';
-import { API_SERVER_PORT } from './ports.ts';
-import { ownBalancerType } from './previous-endpoints.ts';
+import { API_SERVER_PORT } from './network/ports.ts';
+import { ownBalancerType } from './network/previous-endpoints.ts';
 import type { Adoption, AdoptionLevel, ClusterSpec } from './types.ts';
 
 /** quorate: renders and changes it. kubeadm: writes it, when quorate or the owner runs kubeadm. owner: nobody else. */

@@ -1,5 +1,5 @@
 // Problems of a cluster.yaml, and their report.
-import { hidePasswords } from '../core/redact.ts';
+import { hidePasswords } from '../core/secrets/redact.ts';
 import { count } from '../core/terminal/format.ts';
 
 export type SpecPath = readonly (string | number)[];

@@ -1,18 +1,18 @@
 // From a checked cluster.yaml to the frozen ClusterSpec that all other code reads.
 
-import { hostPort } from '../core/host-port.ts';
-import { assignAddresses, gatewayOf, machineNetworkOf } from './addresses.ts';
-import { applicationSettings } from './applications.ts';
-import { formatCidr, nthAddress, parseCidr, parseIPv4, splitFamilies } from './cidr.ts';
-import { withStringArgs } from './component-settings.ts';
+import { hostPort } from '../core/network/host-port.ts';
 import { DEFAULTS, defaultEndpointPort } from './defaults.ts';
-import { canonicalIPv6, localAddress6, parseCidr6 } from './dual-stack.ts';
-import { withEvictionRules } from './eviction.ts';
-import { resolveFencing } from './fencing.ts';
-import { hostSettings } from './host-settings.ts';
-import { NODE_BALANCER } from './node-api.ts';
-import { resolvePreviousEndpoint, takenPortOf } from './previous-endpoints.ts';
+import { assignAddresses, gatewayOf, machineNetworkOf } from './network/addresses.ts';
+import { formatCidr, nthAddress, parseCidr, parseIPv4, splitFamilies } from './network/cidr.ts';
+import { canonicalIPv6, localAddress6, parseCidr6 } from './network/dual-stack.ts';
+import { NODE_BALANCER } from './network/node-api.ts';
+import { resolvePreviousEndpoint, takenPortOf } from './network/previous-endpoints.ts';
 import type { ClusterFile, MachineFile } from './schema.ts';
+import { applicationSettings } from './settings/applications.ts';
+import { withStringArgs } from './settings/component-settings.ts';
+import { withEvictionRules } from './settings/eviction.ts';
+import { resolveFencing } from './settings/fencing.ts';
+import { hostSettings } from './settings/host-settings.ts';
 import { parseMemory, splitEndpoint } from './syntax.ts';
 import {
   balancerTypeOf,
@@ -24,7 +24,7 @@ import {
   type MachineSpec,
   type Networking,
 } from './types.ts';
-import { withVPrefix } from './versions.ts';
+import { withVPrefix } from './versions/versions.ts';
 
 /** Fills in what can be derived, and passes other fields on as they are. Only for files without problems. */
 export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {

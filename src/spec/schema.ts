@@ -2,11 +2,11 @@
 // Rules that need more than one value (overlaps, counts, duplicates) are in checks/.
 
 import * as z from 'zod';
-import { MAX_TIME_FACTOR } from '../core/time-factor.ts';
-import { MIN_SHUTDOWN_DELAY_SECONDS } from './balancer-timing.ts';
-import { IPV4_PATTERN } from './cidr.ts';
+import { MAX_TIME_FACTOR } from '../core/time/time-factor.ts';
 import { DEFAULTS } from './defaults.ts';
-import { NODE_BALANCER } from './node-api.ts';
+import { MIN_SHUTDOWN_DELAY_SECONDS } from './network/balancer-timing.ts';
+import { IPV4_PATTERN } from './network/cidr.ts';
+import { NODE_BALANCER } from './network/node-api.ts';
 import { adopted } from './schema/adopted.ts';
 import { applications } from './schema/applications.ts';
 import { addon } from './schema/charts.ts';
@@ -47,7 +47,7 @@ const networking = z.strictObject({
     adopted: 'allowed',
     rke2: 'rendered',
   }),
-  /** Which pod network quorate brings: node/cni.ts. */
+  /** Which pod network quorate brings: node/addons/cni.ts. */
   cni: fieldDocs(
     // `none` comes first, so that it is suggested for the names of other CNI plugins.
     z.enum(['none', 'flannel', 'cilium']).default('flannel'),
@@ -110,7 +110,7 @@ const loadBalancer = z.strictObject({
     'haproxy',
     { adopted: 'allowed', rke2: 'combined' },
   ),
-  /** See node-api.ts. */
+  /** See network/node-api.ts. */
   nodeLocal: fieldDocs(
     z.boolean().optional(),
     `Each node runs HAProxy at ${NODE_BALANCER.authority} for its kubelet, kube-proxy and pod network, so nodes stay Ready ` +
@@ -132,7 +132,7 @@ const loadBalancer = z.strictObject({
     true,
     { neutral: false, adopted: { instead: "kubeadm's control planes use their own API server" }, rke2: 'combined' },
   ),
-  /** Read it through balancer-timing.ts. */
+  /** Read it through network/balancer-timing.ts. */
   detectionSeconds: fieldDocs(
     z.int().min(MIN_SHUTDOWN_DELAY_SECONDS).max(900).optional(),
     'With type external: how long your load balancer needs to notice that an API server is no longer ready, or ready again. ' +
@@ -212,7 +212,7 @@ export const specSchema = z.strictObject({
       rke2: { instead: 'kube-controller-manager-arg, kube-apiserver-arg and kubelet-arg' },
     },
   ),
-  /** Ask tcp-timeouts.ts what applies. */
+  /** Ask network/tcp-timeouts.ts what applies. */
   tcpTimeouts: fieldDocs(
     z.enum(['kernel', 'short']).optional(),
     "short: a pod's TCP connections to a dead machine fail within 30s, not after 15 minutes or more. Running pods keep their " +

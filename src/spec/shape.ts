@@ -1,15 +1,15 @@
 // First part of the checks: the type and form of every value. Translates zod's issues to messages with a fix.
 import type * as z from 'zod';
-import { DUAL_STACK_PATTERN } from './cidr.ts';
-import type { SpecDocument } from './document.ts';
-import { assignment, formatFix, formFix, removalFix, typeFix } from './fixes.ts';
 import { findFieldPaths, schemaAt } from './json-schema.ts';
-import { meantValue } from './meant.ts';
+import { assignment, formatFix, formFix, removalFix, typeFix } from './mistakes/fixes.ts';
+import { meantValue } from './mistakes/meant.ts';
+import { didYouMean } from './mistakes/suggest.ts';
+import { DUAL_STACK_PATTERN } from './network/cidr.ts';
 import { formatPath, invalid, mayBeSecret, type SpecFinding, type SpecPath, unsupported } from './problem.ts';
 import { adoptedSchema, type ClusterFile, type ClusterInput, clusterSchema } from './schema.ts';
-import { didYouMean } from './suggest.ts';
 import { ADDRESS_PATTERNS, hasIPv6, IPV6_UNSUPPORTED } from './syntax.ts';
-import { isMap, ownValue } from './values.ts';
+import type { SpecDocument } from './yaml/document.ts';
+import { isMap, ownValue } from './yaml/values.ts';
 
 /** undefined: not written. null: written, but invalid, which was already reported. */
 export type Draft<T> = T extends readonly (infer Item)[]

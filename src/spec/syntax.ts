@@ -1,6 +1,6 @@
 // The syntax of values in cluster.yaml. Patterns also go to the JSON Schema, so they have no lookahead.
 import { isIP, isIPv6 } from 'node:net';
-import { IPV4_PATTERN } from './cidr.ts';
+import { IPV4_PATTERN } from './network/cidr.ts';
 
 /** RFC 1123 label (kubernetes.io, "Object Names and IDs"). */
 export const LABEL_NAME: RegExp = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;

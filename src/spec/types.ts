@@ -1,12 +1,12 @@
 // The cluster specification: cluster.yaml with all defaults, frozen.
 // The schema declares and describes the fields. Here are only those that resolve.ts adds or converts.
 
-import { hostPort } from '../core/host-port.ts';
+import { hostPort } from '../core/network/host-port.ts';
 import { memoizeByObject } from '../core/per-object.ts';
-import type { ComponentSettings, WithStringArgs } from './component-settings.ts';
-import type { FencingSpec } from './fencing.ts';
-import type { UpgradeStage } from './held-workers.ts';
 import type { SpecField, SpecFields } from './schema.ts';
+import type { ComponentSettings, WithStringArgs } from './settings/component-settings.ts';
+import type { FencingSpec } from './settings/fencing.ts';
+import type { UpgradeStage } from './settings/held-workers.ts';
 
 type MachineFields = SpecField<'machines'>[number];
 type CiliumFields = NonNullable<SpecField<'networking'>['cilium']>;
@@ -28,7 +28,7 @@ export interface MachineSpec extends Omit<MachineFields, 'local' | 'fencing'> {
   readonly address: string;
   /** A control plane that also runs ordinary pods. */
   readonly takesWorkloads?: true;
-  /** Of a control plane, with applicationFailover: see eviction.ts. */
+  /** Of a control plane, with applicationFailover: see settings/eviction.ts. */
   readonly eviction?: { readonly holdSeconds: number; readonly isExcluded?: true };
   readonly driver: DriverKind;
   readonly local?: Omit<NonNullable<MachineFields['local']>, 'memory'> & { readonly memoryBytes?: number };
@@ -97,7 +97,7 @@ export interface Networking extends SpecField<'networking'> {
   /** The IPv6 halves of a dual-stack cluster. */
   readonly podSubnetV6?: string;
   readonly serviceSubnetV6?: string;
-  /** The previous CNI, while some nodes still run it. Found in the cluster (cluster/observe/former-network.ts). */
+  /** The previous CNI, while some nodes still run it. Found in the cluster (cluster/network/former-network.ts). */
   readonly former?: ManagedPodNetwork;
   /** Set if and only if cni or former is cilium. */
   readonly cilium?: CiliumSettings;

@@ -1,13 +1,13 @@
 // The files of a support bundle while they are collected, and what could not be read.
 
-import { logWithoutSpecs, withoutSpec } from '../cluster/kube/pod-specs.ts';
-import { SpecTexts } from '../cluster/kube/spec-texts.ts';
+import { logWithoutSpecs, withoutSpec } from '../cluster/pods/pod-specs.ts';
+import { SpecTexts } from '../cluster/pods/spec-texts.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf } from '../core/errors.ts';
-import { masked, type Range, secretRanges } from '../core/secret-patterns.ts';
+import { writeYaml } from '../core/formats/yaml.ts';
+import { masked, type Range, secretRanges } from '../core/secrets/secret-patterns.ts';
 import { firstLine } from '../core/text.ts';
-import { throwIfAborted } from '../core/wait.ts';
-import { writeYaml } from '../core/yaml.ts';
+import { throwIfAborted } from '../core/time/wait.ts';
 import { KnownSecrets } from './known-secrets.ts';
 
 /** Files with messages of the kubelet, the runtime or a controller. */

@@ -1,15 +1,15 @@
 // What a support bundle takes from the API: listed fields of listed kinds, and the secrets to search for.
 
 import { parseDocuments } from '../charts/objects.ts';
-import type { LiveObject } from '../cluster/charts/live-objects.ts';
-import { RECORD_TYPE, unpackObjects } from '../cluster/charts/record.ts';
-import { decodeRelease, RELEASE_TYPE } from '../cluster/charts/releases.ts';
+import type { LiveObject } from '../cluster/addons/charts/live-objects.ts';
+import { RECORD_TYPE, unpackObjects } from '../cluster/addons/charts/record.ts';
+import { decodeRelease, RELEASE_TYPE } from '../cluster/addons/charts/releases.ts';
 import type { V1Container, V1Pod } from '../cluster/kube/api-types.ts';
 import { paginate } from '../cluster/kube/pages.ts';
 import type { Api } from '../cluster/kube/resources.ts';
 import { listAt } from '../cluster/kube/resources.ts';
 import type { Query } from '../cluster/kube/transport.ts';
-import { isSecretName } from '../core/secret-patterns.ts';
+import { isSecretName } from '../core/secrets/secret-patterns.ts';
 import { STATIC_PODS } from '../machines/log.ts';
 import { ADDONS } from '../node/addons/catalogue.ts';
 import type { Collection } from './collection.ts';

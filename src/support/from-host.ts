@@ -1,17 +1,17 @@
 // What a support bundle takes from the operator's host.
 import { readFile } from 'node:fs/promises';
 import { findAllIdentities } from '../backup-archive/keys.ts';
-import { JOURNAL_SUFFIX, runsDir } from '../change/engine/journal.ts';
-import { listRuns } from '../change/engine/runs.ts';
+import { JOURNAL_SUFFIX, runsDir } from '../change/records/journal.ts';
+import { listRuns } from '../change/records/runs.ts';
 import { parseDocuments } from '../charts/objects.ts';
-import { bgpPasswordPath } from '../cluster/bgp/password.ts';
-import { type EntryFile, entryPath, readEntryFiles } from '../cluster/charts/files.ts';
-import { readTextOrUndefined } from '../core/file.ts';
-import { expandHome } from '../core/paths.ts';
-import { proxyPasswords } from '../core/proxy.ts';
-import { decodeText } from '../core/user-text.ts';
+import { bgpPasswordPath } from '../cluster/addons/metallb/password.ts';
+import { type EntryFile, entryPath, readEntryFiles } from '../cluster/named-files/files.ts';
+import { readTextOrUndefined } from '../core/files/file.ts';
+import { expandHome } from '../core/files/paths.ts';
+import { decodeText } from '../core/files/user-text.ts';
+import { proxyPasswords } from '../core/network/proxy.ts';
 import { clusterFileText } from '../spec/export.ts';
-import { allFenceDevices } from '../spec/fencing.ts';
+import { allFenceDevices } from '../spec/settings/fencing.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import type { Collection } from './collection.ts';
 import { learnArguments, learnObjects } from './from-api.ts';

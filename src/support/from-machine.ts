@@ -2,23 +2,23 @@
 import { basename } from 'node:path';
 import { parseDocuments } from '../charts/objects.ts';
 import type { V1Pod } from '../cluster/kube/api-types.ts';
-import { describeExit } from '../core/command.ts';
 import type { Context } from '../core/context.ts';
 import { hasCode } from '../core/errors.ts';
-import { isSecretName } from '../core/secret-patterns.ts';
+import { describeExit } from '../core/processes/command.ts';
+import { isSecretName } from '../core/secrets/secret-patterns.ts';
 import { fromBase64 } from '../core/text.ts';
 import { STATIC_PODS } from '../machines/log.ts';
 import type { Machine } from '../machines/machine.ts';
-import type { MachineFacts } from '../node/facts.ts';
-import { EMPTY_LAYOUT, flagOf, type Layout } from '../node/layout.ts';
+import type { MachineFacts } from '../node/facts/facts.ts';
+import { EMPTY_LAYOUT, flagOf, type Layout } from '../node/facts/layout.ts';
 import { NODE_BALANCER_CONFIG_PATH } from '../node/paths.ts';
-import { renderScript } from '../node/script.ts';
+import { renderScript } from '../node/scripts/script.ts';
+import collect from './collect.sh';
 import type { Collection } from './collection.ts';
 import { learnPod, podSummary, SYSTEM_CONTAINERS, SYSTEM_NAMESPACES } from './from-api.ts';
 import type { KnownSecrets } from './known-secrets.ts';
-import collect from './scripts/collect.sh';
-import sections from './scripts/lib/sections.sh';
-import secretFiles from './scripts/secret-files.sh';
+import sections from './lib/sections.sh';
+import secretFiles from './secret-files.sh';
 
 const CONFIG_FILES = [
   ...[

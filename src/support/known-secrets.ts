@@ -1,7 +1,7 @@
 // The secrets of a cluster in their usual encodings, and a search for all of them at once.
 import { isUtf8 } from 'node:buffer';
 import { gunzipSync } from 'node:zlib';
-import { isHarmless, isSecretName, MASK, type Range, secretRanges } from '../core/secret-patterns.ts';
+import { isHarmless, isSecretName, MASK, type Range, secretRanges } from '../core/secrets/secret-patterns.ts';
 
 /** Shorter values would match everywhere. */
 const SHORTEST = 4;

@@ -2,20 +2,20 @@
 
 import { open, rm } from 'node:fs/promises';
 import { gzipSync } from 'node:zlib';
-import { evaluate } from '../cluster/health/condition.ts';
+import { evaluate } from '../cluster/findings/condition.ts';
 import { HEALTH_CONDITIONS } from '../cluster/health/health.ts';
 import { apiOf } from '../cluster/kube/client.ts';
 import { connectKube } from '../cluster/kube/connect.ts';
 import { inspect } from '../cluster/observe/inspect-cluster.ts';
-import type { Observation } from '../cluster/observe/observed.ts';
-import { statusReport } from '../cluster/status.ts';
+import type { Observation } from '../cluster/observed.ts';
+import { statusReport } from '../cluster/status/status.ts';
 import { mapLimit } from '../core/concurrency.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
-import { exists } from '../core/file.ts';
+import { exists } from '../core/files/file.ts';
+import { packFiles } from '../core/formats/tar.ts';
 import { findByName } from '../core/per-object.ts';
 import { ifPresent } from '../core/reading.ts';
-import { packFiles } from '../core/tar.ts';
 import { count } from '../core/terminal/format.ts';
 import { firstLine } from '../core/text.ts';
 import type { Fleet } from '../machines/fleet.ts';

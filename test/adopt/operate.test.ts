@@ -1,6 +1,6 @@
 // Status, health, recovery advice, etcd's commands and drills on adopted clusters, and restores of other layouts.
 import { describe, expect, it } from 'vitest';
-import type { EtcdReport } from '../../src/cluster/etcd-status.ts';
+import type { EtcdReport } from '../../src/cluster/status/etcd-status.ts';
 import { quorate } from '../support/cli.ts';
 import { expectChecksPassed } from '../support/drill-report.ts';
 import { holdBackup, missBackup, untilBackupEnds } from '../support/missed-backup.ts';

@@ -5,9 +5,9 @@ import { componentBinary } from '../../src/backup/programs.ts';
 import { type RehearsalSite, siteOnThisHost } from '../../src/backup/rehearsal-site.ts';
 import { checkSettings, type Instance } from '../../src/backup/upgrade-settings.ts';
 import { silentContext } from '../../src/core/context.ts';
-import { kubeletConfiguration } from '../../src/node/components/kubelet.ts';
-import type { LayoutComponentName } from '../../src/node/layout.ts';
-import { makeSpec } from '../helpers/spec.ts';
+import type { LayoutComponentName } from '../../src/node/facts/layout.ts';
+import { kubeletConfiguration } from '../../src/node/kubelet/kubelet.ts';
+import { makeSpec } from '../helpers/spec/spec.ts';
 import { makeFacts } from '../unit/node/helpers.ts';
 import { OLD_VERSIONS, programPath, pullSoftware, VERSIONS } from './support/software.ts';
 

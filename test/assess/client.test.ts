@@ -1,22 +1,22 @@
 import { readFile } from 'node:fs/promises';
 import { beforeAll, expect, it } from 'vitest';
 import { pullArtifacts } from '../../src/artifacts/pull.ts';
+import { applyAddonObject, releaseIfEdited } from '../../src/cluster/addons/apply-addon.ts';
 import { addonKey, readAddons, stampAddon } from '../../src/cluster/kube/addons.ts';
-import { applyAddonObject, releaseIfEdited } from '../../src/cluster/kube/apply-addon.ts';
 import type { KubeClient } from '../../src/cluster/kube/client.ts';
 import { RESOURCES } from '../../src/cluster/kube/kinds.ts';
 import { applyObject, discovery } from '../../src/cluster/kube/objects.ts';
-import { evictPod } from '../../src/cluster/kube/pods.ts';
 import { jsonPatch, strategicPatch } from '../../src/cluster/kube/resources.ts';
 import { rewriteSecrets } from '../../src/cluster/kube/rewrite-secrets.ts';
+import { evictPod } from '../../src/cluster/pods/pods.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { addonObjects } from '../../src/node/addons/index.ts';
 import { isUpstreamPatch, parseManifest, patchUpstream } from '../../src/node/addons/upstream.ts';
 import type { KubeObject } from '../../src/node/object.ts';
-import { DEFAULT_KUBERNETES_VERSION } from '../../src/spec/releases.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
-import { APPLICATIONS } from '../helpers/applications.ts';
-import { ciliumNetworking, makeSpec } from '../helpers/spec.ts';
+import { DEFAULT_KUBERNETES_VERSION } from '../../src/spec/versions/releases.ts';
+import { APPLICATIONS } from '../helpers/api/applications.ts';
+import { ciliumNetworking, makeSpec } from '../helpers/spec/spec.ts';
 import { until } from '../support/wait.ts';
 import { clientOf, startControlPlane } from './control-plane.ts';
 

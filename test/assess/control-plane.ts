@@ -10,11 +10,11 @@ import { join } from 'node:path';
 import { rehearsalPrograms } from '../../src/artifacts/catalog.ts';
 import { pullArtifacts } from '../../src/artifacts/pull.ts';
 import { createKubeClient, type KubeClient } from '../../src/cluster/kube/client.ts';
-import { type BackgroundProcess, startBackground } from '../../src/core/background.ts';
 import type { Context } from '../../src/core/context.ts';
+import { type BackgroundProcess, startBackground } from '../../src/core/processes/background.ts';
 import { createCa, type KeyPair, loadCa } from '../../src/pki/certificate.ts';
 import { renderKubeconfig } from '../../src/pki/kubeconfig.ts';
-import { DEFAULT_KUBERNETES_VERSION } from '../../src/spec/releases.ts';
+import { DEFAULT_KUBERNETES_VERSION } from '../../src/spec/versions/releases.ts';
 import { recordingContext } from '../helpers/context.ts';
 import { until } from '../support/wait.ts';
 

@@ -1,9 +1,9 @@
 // Whose pods Kubernetes evicts in the layouts of `quorate init`, and whether `assess` says the same.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, describe, expect, it, type TestContext } from 'vitest';
-import { taintHoldSeconds } from '../../src/spec/eviction.ts';
+import { taintHoldSeconds } from '../../src/spec/settings/eviction.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
-import { LOSSES, layout, modelledEvictions, workersOf } from '../helpers/evictions.ts';
+import { LOSSES, layout, modelledEvictions, workersOf } from '../helpers/api/evictions.ts';
 import { type ControlPlane, startControlPlane } from './control-plane.ts';
 import { type Stage, type StageOptions, startStage } from './lost-nodes.ts';
 

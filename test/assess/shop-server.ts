@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { sourceOf } from '../../src/assess/collect/sources.ts';
 import { mapLimit } from '../../src/core/concurrency.ts';
-import { writeYaml } from '../../src/core/yaml.ts';
+import { writeYaml } from '../../src/core/formats/yaml.ts';
 import { type ApiObject, pod, shop } from '../helpers/assess/shop.ts';
-import { intermediateCa } from '../helpers/intermediate-ca.ts';
+import { intermediateCa } from '../helpers/pki/intermediate-ca.ts';
 import { type CliResult, LAUNCHER, mustRun, quorate, ROOT } from '../support/cli.ts';
 import { type ControlPlane, PORT, startControlPlane } from './control-plane.ts';
 

@@ -4,7 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseSpec } from '../../src/spec/load.ts';
-import { SECURITY_DEFAULTS } from '../../src/spec/security-defaults.ts';
+import { SECURITY_DEFAULTS } from '../../src/spec/settings/security-defaults.ts';
 import { ROOT } from '../support/cli.ts';
 import { type Emulator, startEmulator } from './emulator.ts';
 import { type Example, openExample } from './workspace.ts';

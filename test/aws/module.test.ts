@@ -2,7 +2,7 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { isInstalled } from '../helpers/programs.ts';
+import { isInstalled } from '../helpers/machines/programs.ts';
 import { type Emulator, PROGRAMS, startEmulator } from './emulator.ts';
 import { copyModule } from './workspace.ts';
 

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { importOnce } from '../helpers/import-terraform.ts';
-import { isInstalled } from '../helpers/programs.ts';
+import { isInstalled } from '../helpers/machines/programs.ts';
+import { importOnce } from '../helpers/spec/import-terraform.ts';
 import { PATH_WITH_TOOLS, PROGRAMS } from './emulator.ts';
 
 const CONFIGURATION = `

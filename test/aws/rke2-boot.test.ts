@@ -5,7 +5,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { kubeletLabels, nodeLabels } from '../../src/node/node-labels.ts';
+import { kubeletLabels, nodeLabels } from '../../src/node/kubelet/node-labels.ts';
 import { rke2Config } from '../../src/rke2/config.ts';
 import { parseSpec } from '../../src/spec/load.ts';
 import { until } from '../support/wait.ts';

@@ -1,8 +1,8 @@
 // HAProxy and keepalived are reloaded through the stages of an endpoint change, in a network of their own.
 import { expect, it, onTestFinished } from 'vitest';
-import { debianCodename } from '../../src/machines/debian.ts';
-import { haproxy, haproxyConfig } from '../../src/node/components/haproxy.ts';
-import { keepalivedConfig } from '../../src/node/components/keepalived.ts';
+import { debianCodename } from '../../src/machines/packages/debian.ts';
+import { haproxy, haproxyConfig } from '../../src/node/load-balancers/haproxy.ts';
+import { keepalivedConfig } from '../../src/node/load-balancers/keepalived.ts';
 import { createCa } from '../../src/pki/certificate.ts';
 import { certificatePath } from '../../src/pki/names.ts';
 import { parseSpec } from '../../src/spec/load.ts';

@@ -1,7 +1,7 @@
 // What clients notice of API servers that start or stall, behind quorate's HAProxy.
 import { beforeAll, expect, it } from 'vitest';
 import { failoverTimings } from '../../src/node/failover.ts';
-import { makeSpec } from '../helpers/spec.ts';
+import { makeSpec } from '../helpers/spec/spec.ts';
 import { runWithServers } from './planned-work/run.ts';
 import type { Start } from './unready/main.ts';
 

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { cacheDir } from '../../src/core/paths.ts';
+import { cacheDir } from '../../src/core/files/paths.ts';
 
 export interface CachedBinary {
   readonly name: string;

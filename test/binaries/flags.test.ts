@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { componentVersions, supportedKubernetesVersions } from '../../src/artifacts/components.ts';
 import { kindNamed } from '../../src/spec/upstream/kinds.ts';
 import { findEntry, namesIn, UPSTREAM } from '../../src/spec/upstream/table.ts';
-import { parseVersion } from '../../src/spec/versions.ts';
+import { parseVersion } from '../../src/spec/versions/versions.ts';
 import { cachedBinaries } from './cached.ts';
 
 const BINARIES = Object.keys(UPSTREAM.flags).flatMap(cachedBinaries);

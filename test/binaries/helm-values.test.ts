@@ -6,9 +6,9 @@ import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseDocuments } from '../../src/charts/objects.ts';
-import { writeYaml } from '../../src/core/yaml.ts';
-import { useDirectory } from '../helpers/directory.ts';
-import { DIFFERENT, inlineValues, SAME } from '../helpers/helm-values.ts';
+import { writeYaml } from '../../src/core/formats/yaml.ts';
+import { DIFFERENT, inlineValues, SAME } from '../helpers/artifacts/helm-values.ts';
+import { useDirectory } from '../helpers/system/directory.ts';
 import { helmPath } from '../support/charts.ts';
 
 const chart = useDirectory();

@@ -3,8 +3,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { mergeKubeconfig } from '../../src/cli/kubeconfig/merge.ts';
-import { writeYaml } from '../../src/core/yaml.ts';
-import { useDirectory } from '../helpers/directory.ts';
+import { writeYaml } from '../../src/core/formats/yaml.ts';
+import { useDirectory } from '../helpers/system/directory.ts';
 import { cachedBinaries } from './cached.ts';
 
 /** YAML 1.1, which kubectl reads, does not take these for text. */

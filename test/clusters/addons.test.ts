@@ -6,19 +6,19 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { lazyBundle } from '../../src/artifacts/bundle/open.ts';
 import { writeBundle } from '../../src/artifacts/bundle/write.ts';
-import { runsDir } from '../../src/change/engine/journal.ts';
-import { openFleet } from '../../src/change/open-fleet.ts';
+import { openFleet } from '../../src/change/open/open-fleet.ts';
+import { runsDir } from '../../src/change/records/journal.ts';
 import { chartFile, obtainChart } from '../../src/charts/fetch.ts';
 import { withHelm } from '../../src/charts/helm.ts';
 import { pullCharts } from '../../src/cli/bundle/charts.ts';
-import { readRecords } from '../../src/cluster/charts/record.ts';
+import { readRecords } from '../../src/cluster/addons/charts/record.ts';
 import { apiOf, createKubeClient } from '../../src/cluster/kube/client.ts';
 import { targetOf } from '../../src/cluster/kube/credentials.ts';
 import { openTunnel } from '../../src/cluster/kube/tunnel.ts';
 import { silentContext } from '../../src/core/context.ts';
-import { cacheDir } from '../../src/core/paths.ts';
-import type { AddonEntry } from '../../src/spec/charts.ts';
+import { cacheDir } from '../../src/core/files/paths.ts';
 import { loadSpec } from '../../src/spec/load.ts';
+import type { AddonEntry } from '../../src/spec/settings/charts.ts';
 import {
   ADDRESS,
   configMap,

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 import type { ObjectsReport } from '../../src/backup/objects/restore.ts';
-import { openFleet } from '../../src/change/open-fleet.ts';
+import { openFleet } from '../../src/change/open/open-fleet.ts';
 import { listKept, purgeKept } from '../../src/change/volumes/kept.ts';
 import { withHelm } from '../../src/charts/helm.ts';
 import { connectKube } from '../../src/cluster/kube/connect.ts';

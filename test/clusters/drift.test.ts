@@ -6,12 +6,12 @@ import { execa } from 'execa';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { providerOf } from '../../bench/machines.ts';
 import { imageReference } from '../../src/artifacts/catalog.ts';
-import { openFleet } from '../../src/change/open-fleet.ts';
+import { openFleet } from '../../src/change/open/open-fleet.ts';
 import { silentContext } from '../../src/core/context.ts';
+import { exporter } from '../../src/node/addons/monitoring/node-exporter.ts';
 import type { Component } from '../../src/node/component.ts';
-import { exporter } from '../../src/node/components/node-exporter.ts';
-import { localApiServerRouting } from '../../src/node/components/own-server.ts';
-import { REPORT_CONSTANTS } from '../../src/node/hardware-report.ts';
+import { REPORT_CONSTANTS } from '../../src/node/facts/hardware-report.ts';
+import { localApiServerRouting } from '../../src/node/load-balancers/own-server.ts';
 import {
   BACKUP_STATE_DIR,
   CONFLIST_PATH,

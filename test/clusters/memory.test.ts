@@ -1,7 +1,7 @@
 // The default memory limits on a machine with 8 GB: they hold a full cluster, and stop an API server that runs away.
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { openFleet } from '../../src/change/open-fleet.ts';
+import { openFleet } from '../../src/change/open/open-fleet.ts';
 import { connectKube } from '../../src/cluster/kube/connect.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { readStoredKinds } from '../../src/diagnosis/gather/stored-kinds.ts';

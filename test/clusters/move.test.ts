@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import type { StatusReport } from '../../src/cluster/status.ts';
+import type { StatusReport } from '../../src/cluster/status/status.ts';
 import { mustRun, quorate } from '../support/cli.ts';
 import { useSshHosts } from '../support/ssh-hosts.ts';
 

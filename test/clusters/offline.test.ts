@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { HOST_PACKAGES } from '../../src/machines/packages.ts';
+import { HOST_PACKAGES } from '../../src/machines/packages/packages.ts';
 import { mustRun, PREVIOUS_MINOR, VERSION } from '../support/cli.ts';
 import { useSshHosts } from '../support/ssh-hosts.ts';
 

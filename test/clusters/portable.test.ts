@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { RehearsalReport } from '../../src/backup/rehearse.ts';
-import { KUBELET_CONFIG_PATH } from '../../src/node/components/kubelet.ts';
+import { KUBELET_CONFIG_PATH } from '../../src/node/kubelet/kubelet.ts';
 import { REHEARSAL_DIR } from '../../src/node/paths.ts';
 import { loadSpec } from '../../src/spec/load.ts';
 import { mustRun, quorate, start } from '../support/cli.ts';

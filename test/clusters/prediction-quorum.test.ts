@@ -4,7 +4,7 @@ import { execa } from 'execa';
 import { beforeAll, expect, it } from 'vitest';
 import type { V1Pod } from '../../src/cluster/kube/api-types.ts';
 import type { DrillReport } from '../../src/drills/judging/report-model.ts';
-import { DEFAULT_KUBERNETES_VERSION } from '../../src/spec/releases.ts';
+import { DEFAULT_KUBERNETES_VERSION } from '../../src/spec/versions/releases.ts';
 import { LAUNCHER, quorate } from '../support/cli.ts';
 import { clusterFile } from '../support/clusters.ts';
 import { expectHealthy } from '../support/health.ts';

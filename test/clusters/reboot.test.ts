@@ -4,11 +4,11 @@
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { beforeAll, expect, it, vi } from 'vitest';
-import type { ChangeReport } from '../../src/change/change-cluster.ts';
+import type { ChangeReport } from '../../src/change/engine/change-cluster.ts';
 import type { RebootReport } from '../../src/cli/commands/machine/reboot.ts';
 import type { V1Node, V1Pod, V1Service } from '../../src/cluster/kube/api-types.ts';
-import { isReady } from '../../src/cluster/kube/pods.ts';
-import type { StatusReport } from '../../src/cluster/status.ts';
+import { isReady } from '../../src/cluster/pods/pods.ts';
+import type { StatusReport } from '../../src/cluster/status/status.ts';
 import type { Diagnosis } from '../../src/diagnosis/diagnose.ts';
 import type { DrillReport } from '../../src/drills/judging/report-model.ts';
 import { workloadPod } from '../../src/drills/probes/workload.ts';

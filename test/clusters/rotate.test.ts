@@ -9,7 +9,7 @@ import type { CertificateList } from '../../src/certificates/survey.ts';
 import { NODE_BALANCER_SOCKET, RENEWAL_STATE_PATH } from '../../src/node/paths.ts';
 import { certificatesIn, inspectCertificate, isIssuedBy } from '../../src/pki/inspect.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
-import { CompanyPki } from '../helpers/company-pki.ts';
+import { CompanyPki } from '../helpers/pki/company-pki.ts';
 import {
   ADDRESSES,
   CLUSTER,

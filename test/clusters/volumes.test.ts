@@ -7,7 +7,7 @@ import { execa } from 'execa';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { imageReference } from '../../src/artifacts/catalog.ts';
 import type { KeptList } from '../../src/cli/operations/kept-volumes.ts';
-import { page, section } from '../helpers/pages.ts';
+import { page, section } from '../helpers/manual/pages.ts';
 import { artifactPath } from '../support/artifacts.ts';
 import { VERSION } from '../support/cli.ts';
 import { type Reader, readerIn } from '../support/guide.ts';

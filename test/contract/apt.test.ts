@@ -10,7 +10,7 @@ import { silentContext } from '../../src/core/context.ts';
 import { INSTALL_SCRIPT } from '../../src/machines/apt/install.ts';
 import { downloadUpgrades, type RuntimeScope, upgradeScript } from '../../src/machines/apt/upgrade.ts';
 import type { Machine } from '../../src/machines/machine.ts';
-import { makeSpec } from '../helpers/spec.ts';
+import { makeSpec } from '../helpers/spec/spec.ts';
 import { Userland } from '../support/userland.ts';
 
 const REPOSITORY = '/srv/core:/stable:/v1.37/deb';

@@ -1,19 +1,19 @@
 // The probes of a change against real nftables rules, in network namespaces without an uplink.
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { RunState } from '../../src/change/applications/run-state.ts';
 import { requireEtcdConnections } from '../../src/change/lifecycle/join-connections.ts';
-import { inspectMachine } from '../../src/cluster/observe/machine-facts.ts';
-import { runCommand } from '../../src/core/command.ts';
+import { RunState } from '../../src/change/plan/run-state.ts';
+import { inspectMachine } from '../../src/cluster/machines/machine-facts.ts';
 import { silentContext } from '../../src/core/context.ts';
+import { runCommand } from '../../src/core/processes/command.ts';
 import { machineProblems } from '../../src/doctor/machines/index.ts';
 import { probeMachines } from '../../src/doctor/machines/probes.ts';
 import { createFleet } from '../../src/machines/fleet.ts';
 import type { Machine } from '../../src/machines/machine.ts';
-import { firewallRules } from '../../src/node/components/network.ts';
+import { firewallRules } from '../../src/node/network/network.ts';
 import type { MachineSpec } from '../../src/spec/types.ts';
 import { API_DOWN, healthyCluster, type Seen } from '../helpers/observed.ts';
-import { makeSpec } from '../helpers/spec.ts';
+import { makeSpec } from '../helpers/spec/spec.ts';
 import { clusterWith, NEW_HOST } from '../unit/doctor/cluster-with.ts';
 
 const ctx = silentContext();

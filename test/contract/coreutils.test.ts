@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, describe, expect, it } from 'vitest';
 import syncLibrary from '../../src/node/scripts/lib/sync.sh';
-import { BEHAVIOURS, PREPARATION } from '../helpers/coreutils-behaviours.ts';
+import { BEHAVIOURS, PREPARATION } from '../helpers/machines/coreutils-behaviours.ts';
 import { uutils } from '../support/ubuntu-tools.ts';
 import { ROOT, sourcesBelow } from '../unit/repo/sources.ts';
 
@@ -58,7 +58,7 @@ it('the unit tests that run programs pass with uutils, mawk and dash', async () 
   const files = sourcesBelow('test/unit')
     .filter(({ path, text }) => path.endsWith('.test.ts') && RUNS_PROGRAMS.test(text))
     .map(({ path }) => path);
-  expect(files).toContain('test/unit/node/etcd-files.test.ts');
+  expect(files).toContain('test/unit/node/control-plane/etcd-files.test.ts');
   const { all, exitCode } = await run('uutils', ['npx', 'vitest', 'run', '--project=unit*', ...files], ROOT);
   expect(exitCode, all).toBe(0);
 });

@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ArtifactReport } from '../../src/cli/commands/artifacts/shared.ts';
 import { silentContext } from '../../src/core/context.ts';
-import { buildStore, type CachedImage } from '../../src/machines/local/images-store.ts';
-import { unpackDockerRegistry } from '../helpers/docker-registry.ts';
+import { buildStore, type CachedImage } from '../../src/machines/local/images/images-store.ts';
+import { unpackDockerRegistry } from '../helpers/artifacts/docker-registry.ts';
 import { artifactPath } from '../support/artifacts.ts';
 import { CLUSTER_FILE, mustRun, ROOT } from '../support/cli.ts';
 

@@ -2,7 +2,7 @@
 import { execa } from 'execa';
 import { expect, it } from 'vitest';
 import { masqueradeRules } from '../../src/node/masquerade.ts';
-import { makeSpec } from '../helpers/spec.ts';
+import { makeSpec } from '../helpers/spec/spec.ts';
 
 const spec = makeSpec();
 const { apiServiceIP, podSubnet } = spec.networking;

@@ -1,6 +1,6 @@
 import { describe } from 'vitest';
 import { createFakeDriver } from '../helpers/fake-machines/driver.ts';
-import { makeSpec } from '../helpers/spec.ts';
+import { makeSpec } from '../helpers/spec/spec.ts';
 import { machineContract } from './machine-contract.ts';
 
 describe('machine contract: fake', () => {

@@ -8,8 +8,8 @@ import { silentContext } from '../../src/core/context.ts';
 import { createFleet } from '../../src/machines/fleet.ts';
 import type { MachineDriver } from '../../src/machines/machine.ts';
 import type { ClusterSpec, MachineSpec } from '../../src/spec/types.ts';
-import { startApi } from '../helpers/kube-server.ts';
-import { makeSpec } from '../helpers/spec.ts';
+import { startApi } from '../helpers/api/kube-server.ts';
+import { makeSpec } from '../helpers/spec/spec.ts';
 
 const ROUNDS_PER_HOUR = 1_800;
 const WARM_UP_HOURS = 3;
@@ -18,7 +18,7 @@ const HOURS = 7;
 const MAX_KIB_PER_HOUR = 110;
 
 const clock = vi.hoisted(() => ({ skip: async (_ms: number) => {} }));
-vi.mock('../../src/core/wait.ts', async (original) => ({
+vi.mock('../../src/core/time/wait.ts', async (original) => ({
   ...(await original<object>()),
   sleep: (ms: number) => clock.skip(ms),
 }));

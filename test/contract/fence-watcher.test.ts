@@ -3,22 +3,22 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import { readHistory } from '../../src/change/engine/history.ts';
+import { type FenceOptions, fenceNode } from '../../src/change/fencing/fence-node.ts';
 import { readRecords } from '../../src/change/fencing/records.ts';
 import type { WatchReport } from '../../src/change/fencing/report.ts';
 import { type WatchOptions, watchNodes } from '../../src/change/fencing/watch.ts';
-import { type FenceOptions, fenceNode } from '../../src/change/machine/fence-node.ts';
+import { readHistory } from '../../src/change/records/history.ts';
+import { isFenced, removeOutOfService, taintOutOfService } from '../../src/cluster/fencing/fence.ts';
+import { readFenceWatcher } from '../../src/cluster/fencing/fence-watcher.ts';
 import type { KubeClient } from '../../src/cluster/kube/client.ts';
-import { isFenced, removeOutOfService, taintOutOfService } from '../../src/cluster/kube/fence.ts';
-import { readFenceWatcher } from '../../src/cluster/kube/fence-watcher.ts';
-import { readNode } from '../../src/cluster/kube/read-node.ts';
+import { readNode } from '../../src/cluster/observe/read-node.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { QuorateError } from '../../src/core/errors.ts';
 import { createFleet, type Fleet } from '../../src/machines/fleet.ts';
 import type { MachineDriver } from '../../src/machines/machine.ts';
 import type { ClusterSpec, MachineSpec } from '../../src/spec/types.ts';
 import { type ControlPlane, clientOf, startControlPlane } from '../assess/control-plane.ts';
-import { makeSpec } from '../helpers/spec.ts';
+import { makeSpec } from '../helpers/spec/spec.ts';
 import { until } from '../support/wait.ts';
 
 vi.mock('../../src/cluster/observe/observe.ts', () => ({
@@ -30,7 +30,7 @@ vi.mock('../../src/cluster/observe/observe.ts', () => ({
 }));
 
 const hungDisks = vi.hoisted(() => new Set<string>());
-vi.mock('../../src/cluster/observe/disk-writes.ts', async (original) => ({
+vi.mock('../../src/cluster/machines/disk-writes.ts', async (original) => ({
   ...(await original<object>()),
   readDiskWrites: async (_ctx: unknown, _fleet: Fleet, name: string) =>
     hungDisks.has(name) ? [{ path: '/', state: 'hung', stalledMs: 90_000, latencyMs: 1 }] : [],

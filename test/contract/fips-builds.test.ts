@@ -8,9 +8,9 @@ import { buildSource, findGo } from '../../src/artifacts/build/index.ts';
 import { requiredArtifacts } from '../../src/artifacts/catalog.ts';
 import { listArtifacts } from '../../src/artifacts/list.ts';
 import { pullArtifacts } from '../../src/artifacts/pull.ts';
-import { runCommand } from '../../src/core/command.ts';
 import { silentContext } from '../../src/core/context.ts';
-import { DEFAULT_KUBERNETES_VERSION } from '../../src/spec/releases.ts';
+import { runCommand } from '../../src/core/processes/command.ts';
+import { DEFAULT_KUBERNETES_VERSION } from '../../src/spec/versions/releases.ts';
 
 const ctx = silentContext();
 const go = (await findGo(ctx))?.path ?? '';

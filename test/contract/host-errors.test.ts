@@ -8,7 +8,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { silentContext } from '../../src/core/context.ts';
 import { createLocalDriver } from '../../src/machines/local/index.ts';
 import type { MachineProvider } from '../../src/machines/machine.ts';
-import { makeSpec } from '../helpers/spec.ts';
+import { makeSpec } from '../helpers/spec/spec.ts';
 import { artifactPath } from '../support/artifacts.ts';
 import { type CliOptions, type CliResult, quorate, VERSION } from '../support/cli.ts';
 import { fromInit } from '../support/clusters.ts';

@@ -8,10 +8,10 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { rehearsalPrograms } from '../../src/artifacts/catalog.ts';
 import { pullArtifacts } from '../../src/artifacts/pull.ts';
 import { silentContext } from '../../src/core/context.ts';
-import { JOB_NAMES, RETRY_DELAYS_S } from '../../src/node/jobs.ts';
+import { JOB_NAMES, RETRY_DELAYS_S } from '../../src/node/facts/jobs.ts';
 import { JOBS_DIR, OPERATOR_LOCK_PATH } from '../../src/node/paths.ts';
-import { DEFAULT_KUBERNETES_VERSION } from '../../src/spec/releases.ts';
-import { useDirectory } from '../helpers/directory.ts';
+import { DEFAULT_KUBERNETES_VERSION } from '../../src/spec/versions/releases.ts';
+import { useDirectory } from '../helpers/system/directory.ts';
 import { until } from '../support/wait.ts';
 import { JobMachine } from './jobs/machine.ts';
 

@@ -1,6 +1,6 @@
 import { describe } from 'vitest';
 import { createLocalDriver } from '../../src/machines/local/index.ts';
-import { makeSpec } from '../helpers/spec.ts';
+import { makeSpec } from '../helpers/spec/spec.ts';
 import { machineContract } from './machine-contract.ts';
 
 describe('machine contract: local', () => {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { beforeEach, expect, it } from 'vitest';
-import { exists, readTextOrUndefined } from '../../src/core/file.ts';
+import { exists, readTextOrUndefined } from '../../src/core/files/file.ts';
 import { LoopDisk } from '../support/loop-disk.ts';
 import { until } from '../support/wait.ts';
 

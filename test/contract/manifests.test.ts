@@ -11,15 +11,15 @@ import { artifactFile, writeBundle } from '../../src/artifacts/bundle/write.ts';
 import { requiredArtifacts } from '../../src/artifacts/catalog.ts';
 import { releaseNetwork } from '../../src/artifacts/download/http.ts';
 import { listArtifacts } from '../../src/artifacts/list.ts';
-import { fetchManifest } from '../../src/artifacts/manifests.ts';
 import { pullArtifacts } from '../../src/artifacts/pull.ts';
+import { fetchManifest } from '../../src/artifacts/recipes/manifests.ts';
 import type { CachedArtifact, ManifestArtifact } from '../../src/artifacts/types.ts';
 import { addonKey } from '../../src/cluster/kube/addons.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { addonObjects } from '../../src/node/addons/index.ts';
 import { isUpstreamPatch, parseManifest, patchUpstream } from '../../src/node/addons/upstream.ts';
-import { APPLICATIONS } from '../helpers/applications.ts';
-import { makeSpec } from '../helpers/spec.ts';
+import { APPLICATIONS } from '../helpers/api/applications.ts';
+import { makeSpec } from '../helpers/spec/spec.ts';
 
 const ctx = silentContext();
 const spec = { ...makeSpec(), ...APPLICATIONS };

@@ -2,11 +2,11 @@
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { silentContext } from '../../src/core/context.ts';
+import machineMetrics from '../../src/node/addons/monitoring/machine-metrics.sh';
 import { filesOf } from '../../src/node/component.ts';
-import { nodeBalancer, nodeBalancerConfig } from '../../src/node/components/node-balancer.ts';
+import { nodeBalancer, nodeBalancerConfig } from '../../src/node/load-balancers/node-balancer.ts';
 import { NODE_BALANCER_CONFIG_PATH } from '../../src/node/paths.ts';
-import { renderScript } from '../../src/node/script.ts';
-import machineMetrics from '../../src/node/scripts/machine-metrics.sh';
+import { renderScript } from '../../src/node/scripts/script.ts';
 import { expectedCertificates } from '../../src/pki/expected.ts';
 import { issueCertificates } from '../../src/pki/issue.ts';
 import { generateSharedMaterial, sharedFiles } from '../../src/pki/shared.ts';

@@ -11,9 +11,9 @@ import { componentVersions, imageReference } from '../../src/artifacts/catalog.t
 import { archiveDigest, blobPath } from '../../src/artifacts/oci.ts';
 import type { ImageArtifact } from '../../src/artifacts/types.ts';
 import { silentContext } from '../../src/core/context.ts';
-import { debianCodename, writeAptSources } from '../../src/machines/debian.ts';
-import { DEFAULT_KUBERNETES_VERSION } from '../../src/spec/releases.ts';
+import { debianCodename, writeAptSources } from '../../src/machines/packages/debian.ts';
 import { LOCAL_SYSTEMS, type LocalSystem } from '../../src/spec/types.ts';
+import { DEFAULT_KUBERNETES_VERSION } from '../../src/spec/versions/releases.ts';
 
 const VERSIONS = componentVersions(DEFAULT_KUBERNETES_VERSION);
 /** As the agent does it: pkg/datapath/loader/compile.go. */

@@ -3,8 +3,8 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { StoredObject } from '../../src/backup/objects/catalogue.ts';
 import { awaitReadiness } from '../../src/backup/objects/readiness.ts';
 import { exported } from '../../src/backup/objects/restore.ts';
-import { isReady } from '../../src/cluster/kube/pods.ts';
-import { sleep } from '../../src/core/wait.ts';
+import { isReady } from '../../src/cluster/pods/pods.ts';
+import { sleep } from '../../src/core/time/wait.ts';
 import { until } from '../support/wait.ts';
 import {
   apply,

@@ -5,10 +5,10 @@ import { diffObjects } from '../../src/backup/objects/diff.ts';
 import { awaitReadiness } from '../../src/backup/objects/readiness.ts';
 import { exported } from '../../src/backup/objects/restore.ts';
 import { selectObjects } from '../../src/backup/objects/select.ts';
+import { applyAddonObject } from '../../src/cluster/addons/apply-addon.ts';
 import { stampAddon } from '../../src/cluster/kube/addons.ts';
-import { applyAddonObject } from '../../src/cluster/kube/apply-addon.ts';
 import type { KubeClient } from '../../src/cluster/kube/client.ts';
-import { readKube } from '../../src/cluster/kube/read.ts';
+import { readKube } from '../../src/cluster/observe/read-kube.ts';
 import { addonObjects } from '../../src/node/addons/index.ts';
 import { until } from '../support/wait.ts';
 import {

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
 import { readSnapshotKeys } from '../../src/backup-archive/snapshot-keys.ts';
-import { useDirectory } from '../helpers/directory.ts';
-import { freePort } from '../helpers/free-port.ts';
+import { useDirectory } from '../helpers/system/directory.ts';
+import { freePort } from '../helpers/system/free-port.ts';
 import { artifactPath } from '../support/artifacts.ts';
 import { until } from '../support/wait.ts';
 

@@ -11,9 +11,9 @@ import { modulesOf, planBuilds } from '../../src/artifacts/build/projects.ts';
 import { goEnv } from '../../src/artifacts/build/tools.ts';
 import { buildDir } from '../../src/artifacts/cache.ts';
 import { requiredArtifacts, supportedKubernetesVersions } from '../../src/artifacts/catalog.ts';
-import { binariesFor } from '../../src/artifacts/recipes.ts';
-import { runCommand } from '../../src/core/command.ts';
+import { binariesFor } from '../../src/artifacts/recipes/recipes.ts';
 import { silentContext } from '../../src/core/context.ts';
+import { runCommand } from '../../src/core/processes/command.ts';
 
 const go = (await findGo(silentContext()))?.path ?? '';
 const DOWNLOAD_LIMIT_MS = 20 * 60_000;

@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { afterAll, describe } from 'vitest';
-import { makeSpec } from '../helpers/spec.ts';
+import { makeSpec } from '../helpers/spec/spec.ts';
 import { machineContract } from './machine-contract.ts';
 import { sshBehaviour } from './ssh-behaviour.ts';
 import { sshConfiguration } from './ssh-configuration.ts';

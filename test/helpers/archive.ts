@@ -12,8 +12,8 @@ import {
   META_ENTRY,
   SNAPSHOT_ENTRY,
 } from '../../src/backup-archive/format.ts';
-import { packFiles } from '../../src/core/tar.ts';
-import { CIPHER_FORMATS } from '../../src/spec/backup-ciphers.ts';
+import { packFiles } from '../../src/core/formats/tar.ts';
+import { CIPHER_FORMATS } from '../../src/spec/settings/backup-ciphers.ts';
 
 export const sha256 = (content: string | Uint8Array): string => createHash('sha256').update(content).digest('hex');
 

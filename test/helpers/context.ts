@@ -1,6 +1,6 @@
 import type { Context } from '../../src/core/context.ts';
 import { EventBus, type QuorateEvent } from '../../src/core/events.ts';
-import { Redactor } from '../../src/core/redact.ts';
+import { Redactor } from '../../src/core/secrets/redact.ts';
 
 /** A context that remembers every event, and whose signal a test can fire. */
 export function recordingContext(): Context & { readonly events: QuorateEvent[]; readonly abort: AbortController } {

@@ -5,25 +5,25 @@ import { componentVersions, requiredArtifacts } from '../../src/artifacts/catalo
 import { writtenCopyPath } from '../../src/change/files/written.ts';
 import type { ObservedEtcd } from '../../src/cluster/etcd/types.ts';
 import { addonDigest, addonKey } from '../../src/cluster/kube/addons.ts';
-import type { Observed, ObservedMachine } from '../../src/cluster/observe/observed.ts';
+import type { Observed, ObservedMachine } from '../../src/cluster/observed.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { QuorateError } from '../../src/core/errors.ts';
-import type { FileContent } from '../../src/core/file.ts';
+import type { FileContent } from '../../src/core/files/file.ts';
 import { unread } from '../../src/core/reading.ts';
-import { HOST_PACKAGES } from '../../src/machines/packages.ts';
+import { HOST_PACKAGES } from '../../src/machines/packages/packages.ts';
 import { addonObjects } from '../../src/node/addons/index.ts';
 import { kubeadmClusterConfiguration } from '../../src/node/addons/kubeadm-config.ts';
+import { alertmanagerSecret, configDigest } from '../../src/node/addons/monitoring/alertmanager.ts';
+import { exporter } from '../../src/node/addons/monitoring/node-exporter.ts';
 import { allUnitsOf, CATALOGUE, OBSERVED_UNITS } from '../../src/node/catalogue.ts';
 import { recordAfterChange } from '../../src/node/cluster-record.ts';
-import { recipientsFile } from '../../src/node/components/backup.ts';
-import { haproxy } from '../../src/node/components/haproxy.ts';
-import { exporter } from '../../src/node/components/node-exporter.ts';
-import { staticPodDigests, staticPods } from '../../src/node/components/static-pods.ts';
-import type { MachineFacts } from '../../src/node/facts.ts';
+import { staticPodDigests, staticPods } from '../../src/node/control-plane/static-pods.ts';
+import type { MachineFacts } from '../../src/node/facts/facts.ts';
+import { EMPTY_LAYOUT } from '../../src/node/facts/layout.ts';
 import { textFile } from '../../src/node/file.ts';
-import { EMPTY_LAYOUT } from '../../src/node/layout.ts';
-import { alertmanagerSecret, configDigest } from '../../src/node/monitoring/alertmanager.ts';
-import { nodeLabels, nodeTaints } from '../../src/node/node-labels.ts';
+import { recipientsFile } from '../../src/node/jobs/backup.ts';
+import { nodeLabels, nodeTaints } from '../../src/node/kubelet/node-labels.ts';
+import { haproxy } from '../../src/node/load-balancers/haproxy.ts';
 import { toYaml } from '../../src/node/object.ts';
 import { FORMED_PATH } from '../../src/node/paths.ts';
 import { isSelfSigned } from '../../src/pki/chain.ts';
@@ -39,9 +39,9 @@ import {
   loadBalancers,
   type MachineSpec,
 } from '../../src/spec/types.ts';
-import { rootDisk } from './disks.ts';
-import { filesFrom, nodeInput } from './files.ts';
-import { issueOnce, materialOf } from './shared-pki.ts';
+import { rootDisk } from './machines/disks.ts';
+import { issueOnce, materialOf } from './pki/shared-pki.ts';
+import { filesFrom, nodeInput } from './system/files.ts';
 
 /** An observation in which every part was read. */
 export type Seen = Omit<Observed, 'etcd'> & { readonly etcd?: ObservedEtcd };

@@ -1,6 +1,6 @@
 // Machines of others that remember what was written and run on them, and succeed.
 
-import type { Toolbox } from '../../src/change/toolbox.ts';
+import type { Toolbox } from '../../src/change/plan/toolbox.ts';
 import type { Machine } from '../../src/machines/machine.ts';
 import { WRITTEN_DIR } from '../../src/node/paths.ts';
 import { type ClusterSpec, controlPlanes } from '../../src/spec/types.ts';

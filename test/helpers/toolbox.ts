@@ -1,7 +1,7 @@
 // A toolbox for engine tests: no machines, an observation that the test decides.
 
-import { RunState } from '../../src/change/applications/run-state.ts';
-import type { Toolbox } from '../../src/change/toolbox.ts';
+import { RunState } from '../../src/change/plan/run-state.ts';
+import type { Toolbox } from '../../src/change/plan/toolbox.ts';
 import { createFleet } from '../../src/machines/fleet.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
 import type { Seen } from './observed.ts';

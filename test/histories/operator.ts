@@ -1,8 +1,8 @@
 // An operator who runs commands, and does what `quorate diagnose` says afterwards.
 
 import { expect } from 'vitest';
-import { splitCommandLine } from '../../src/change/by-hand/translate.ts';
-import type { Situation } from '../../src/cluster/health/finding.ts';
+import { splitCommandLine } from '../../src/change/files/by-hand/translate.ts';
+import type { Situation } from '../../src/cluster/findings/finding.ts';
 import type { Diagnosis } from '../../src/diagnosis/diagnose.ts';
 import type { Writer } from '../support/creating-client.ts';
 import { interrupt } from '../support/interrupt.ts';

@@ -8,10 +8,10 @@ import { fetchNode, NODE_VERSION, type Platform } from '../../scripts/release/no
 import { goArch } from '../../src/artifacts/platform.ts';
 import { VERSION } from '../../src/cli/version.ts';
 import { silentContext } from '../../src/core/context.ts';
+import { startApi } from '../helpers/api/kube-server.ts';
 import { newAgeKey } from '../helpers/archive.ts';
 import { smallApi } from '../helpers/assess/small-api.ts';
-import { startApi } from '../helpers/kube-server.ts';
-import { missingFromManual } from '../helpers/shipped-manual.ts';
+import { missingFromManual } from '../helpers/manual/shipped-manual.ts';
 import { ROOT } from '../support/cli.ts';
 import { type Publishers, startPublishers } from './publishers.ts';
 

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { componentVersions } from '../../src/artifacts/components.ts';
-import { isInstalled } from '../helpers/programs.ts';
+import { isInstalled } from '../helpers/machines/programs.ts';
 import { ROOT, VERSION } from '../support/cli.ts';
 import { startPublishers } from './publishers.ts';
 

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { execa } from 'execa';
 import { expect } from 'vitest';
 import type { V1Pod } from '../../src/cluster/kube/api-types.ts';
-import { isReady } from '../../src/cluster/kube/pods.ts';
+import { isReady } from '../../src/cluster/pods/pods.ts';
 import { CLUSTER_FILE } from '../support/cli.ts';
 import { importImage } from '../support/image.ts';
 import { apply, get, kubectl, type List } from '../support/kubectl.ts';

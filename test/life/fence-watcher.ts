@@ -1,6 +1,6 @@
 // Runs the fence watcher for a while, on a host of the rack outside the cluster.
 import { readFile } from 'node:fs/promises';
-import { type FenceWatcher, fenceWatcherIn } from '../../src/cluster/kube/fence-watcher.ts';
+import { type FenceWatcher, fenceWatcherIn } from '../../src/cluster/fencing/fence-watcher.ts';
 import type { ObjectOf } from '../../src/cluster/kube/kinds.ts';
 import { CLUSTER_FILE, SITE } from '../support/cli.ts';
 import { get, kubectl } from '../support/kubectl.ts';

@@ -1,6 +1,6 @@
 // The hosts reach no registry, so the applications' images arrive through the console.
 import { imageReference } from '../../src/artifacts/catalog.ts';
-import { IMPORT } from '../../src/change/steps/images.ts';
+import { IMPORT } from '../../src/change/software/images.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { artifactPath } from '../support/artifacts.ts';
 import { VERSION } from '../support/cli.ts';

@@ -2,7 +2,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect } from 'vitest';
 import { type Document, parseDocument } from 'yaml';
-import type { StatusReport } from '../../src/cluster/status.ts';
+import type { StatusReport } from '../../src/cluster/status/status.ts';
 import { CLUSTER_FILE, CONTROL_PLANES, json } from '../support/cli.ts';
 import { expectHealthy } from '../support/health.ts';
 import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { execa } from 'execa';
 import { expect } from 'vitest';
 import { messageOf } from '../../src/core/errors.ts';
-import { exists } from '../../src/core/file.ts';
+import { exists } from '../../src/core/files/file.ts';
 import { ADDRESSES, CONTROL_PLANES, SITE } from '../support/cli.ts';
 import { AGNHOST } from '../support/image.ts';
 import { apply, kubectl } from '../support/kubectl.ts';

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openArchive } from '../../src/backup-archive/open.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { type AgeKey, contents, encryptArchive, newAgeKey } from '../helpers/archive.ts';
-import { freePort } from '../helpers/free-port.ts';
+import { freePort } from '../helpers/system/free-port.ts';
 import { artifactPath } from '../support/artifacts.ts';
 import { CLUSTER, CLUSTER_FILE, CONTROL_PLANES, json, mustOnMachine, mustRun, quorate, start } from '../support/cli.ts';
 import { expectError } from '../support/errors.ts';

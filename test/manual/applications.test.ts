@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { page, section } from '../helpers/pages.ts';
+import { page, section } from '../helpers/manual/pages.ts';
 import { mustRun, quorate } from '../support/cli.ts';
 import { type Reader, readerIn } from '../support/guide.ts';
 import { AGNHOST, loadAgnhostOnto } from '../support/image.ts';

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { codeInText, page, section, shellLines } from '../helpers/pages.ts';
+import { codeInText, page, section, shellLines } from '../helpers/manual/pages.ts';
 import { LAUNCHER, mustRun, ROOT } from '../support/cli.ts';
 import { chosenNode, type DebianNode } from '../support/debian-node.ts';
 import { clustersOnHost, traces } from '../support/host-state.ts';

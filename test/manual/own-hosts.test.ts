@@ -3,7 +3,7 @@ import { appendFile, cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promis
 import { homedir, tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { page, section, shellLines } from '../helpers/pages.ts';
+import { page, section, shellLines } from '../helpers/manual/pages.ts';
 import { ROOT } from '../support/cli.ts';
 import { useSshHosts } from '../support/ssh-hosts.ts';
 import { typeLine } from '../support/terminal.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parseDocument } from 'yaml';
 import type { DrillReport } from '../../src/drills/judging/report-model.ts';
-import { page, section, shellLines } from '../helpers/pages.ts';
+import { page, section, shellLines } from '../helpers/manual/pages.ts';
 import { LAUNCHER } from '../support/cli.ts';
 import { useSshHosts } from '../support/ssh-hosts.ts';
 import { typeLine } from '../support/terminal.ts';

@@ -10,7 +10,7 @@ import { execa } from 'execa';
 import { expect, onTestFinished } from 'vitest';
 import { silentContext } from '../../src/core/context.ts';
 import { countDamaged } from '../contract/power-cut/image.ts';
-import { digestOf, fakeRegistry, remoteImage } from '../helpers/registry.ts';
+import { digestOf, fakeRegistry, remoteImage } from '../helpers/artifacts/registry.ts';
 import { addressOf } from '../support/cli.ts';
 import { apply, kubectl } from '../support/kubectl.ts';
 import { rack } from '../support/site.ts';

@@ -1,6 +1,6 @@
 // The kubelet's directory is a link to a data disk that also has a volume with the policy Retain.
 import { expect, it } from 'vitest';
-import { openFleet } from '../../src/change/open-fleet.ts';
+import { openFleet } from '../../src/change/open/open-fleet.ts';
 import { wipeMachine } from '../../src/change/own/wipe-machine.ts';
 import { silentContext } from '../../src/core/context.ts';
 import type { Fleet } from '../../src/machines/fleet.ts';

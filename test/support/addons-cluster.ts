@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import type { AddonEntry } from '../../src/spec/charts.ts';
+import type { AddonEntry } from '../../src/spec/settings/charts.ts';
 import { clusterYaml } from './clusters.ts';
 
 export const DIR = mkdtempSync(join(tmpdir(), 'quorate-addons-'));

@@ -1,7 +1,7 @@
 // kubectl on a control plane, and images for nodes. It works the same whether quorate or kubeadm built the cluster.
 import type { Context } from '../../src/core/context.ts';
 import type { Fleet } from '../../src/machines/fleet.ts';
-import { API_SERVER_PORT } from '../../src/spec/ports.ts';
+import { API_SERVER_PORT } from '../../src/spec/network/ports.ts';
 import { DEADLINE_MS } from './wait.ts';
 
 export interface Admin {

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import https from 'node:https';
 import { targetOf } from '../../src/cluster/kube/credentials.ts';
 import { silentContext } from '../../src/core/context.ts';
-import { waitFor } from '../../src/core/wait.ts';
+import { waitFor } from '../../src/core/time/wait.ts';
 
 const DEADLINE_MS = 120_000;
 

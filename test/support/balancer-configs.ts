@@ -1,15 +1,15 @@
 // HAProxy, keepalived and NGINX check the configuration that quorate renders for them.
 
 import { beforeAll, describe, expect, it } from 'vitest';
-import { haproxy, haproxyConfig, TRUST_ANCHORS_PATH, trustAnchorsOn } from '../../src/node/components/haproxy.ts';
-import { keepalived, keepalivedConfig } from '../../src/node/components/keepalived.ts';
-import { nginx, nginxConfig } from '../../src/node/components/nginx.ts';
+import { haproxy, haproxyConfig, TRUST_ANCHORS_PATH, trustAnchorsOn } from '../../src/node/load-balancers/haproxy.ts';
+import { keepalived, keepalivedConfig } from '../../src/node/load-balancers/keepalived.ts';
+import { nginx, nginxConfig } from '../../src/node/load-balancers/nginx.ts';
 import { HAPROXY_STATS_SOCKET } from '../../src/node/paths.ts';
 import { loadCa } from '../../src/pki/certificate.ts';
 import { certificatePath } from '../../src/pki/names.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
-import { intermediateCa } from '../helpers/intermediate-ca.ts';
-import { makeSpec } from '../helpers/spec.ts';
+import { intermediateCa } from '../helpers/pki/intermediate-ca.ts';
+import { makeSpec } from '../helpers/spec/spec.ts';
 import { filesOn, machineOf, makeFacts } from '../unit/node/helpers.ts';
 import type { Ran, Userland } from './userland.ts';
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { execa } from 'execa';
-import { freePort } from '../helpers/free-port.ts';
+import { freePort } from '../helpers/system/free-port.ts';
 import { until } from './wait.ts';
 
 /** The simulator takes 16 bytes. */

@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { imageReference } from '../../src/artifacts/catalog.ts';
-import { packFiles } from '../../src/core/tar.ts';
+import { packFiles } from '../../src/core/formats/tar.ts';
 import { artifactPath } from './artifacts.ts';
 import { VERSION } from './cli.ts';
 

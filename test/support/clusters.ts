@@ -3,7 +3,7 @@ import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseDocument } from 'yaml';
 import { type InitOptions, renderClusterYaml } from '../../src/spec/init.ts';
-import { isMap } from '../../src/spec/values.ts';
+import { isMap } from '../../src/spec/yaml/values.ts';
 import { PREVIOUS_MINOR, PREVIOUS_PATCH } from './versions.ts';
 
 /** Some tests then get a cheaper cluster, and no result is recorded. */

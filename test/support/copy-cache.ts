@@ -7,7 +7,7 @@ import { compressedCopy } from '../../src/artifacts/compressed.ts';
 import { pullArtifacts } from '../../src/artifacts/pull.ts';
 import type { CachedArtifact } from '../../src/artifacts/types.ts';
 import { silentContext } from '../../src/core/context.ts';
-import { cacheDir } from '../../src/core/paths.ts';
+import { cacheDir } from '../../src/core/files/paths.ts';
 import { demoSpec } from '../../src/spec/init.ts';
 import { CHECKOUT_LAUNCHER, mustRun } from './cli.ts';
 

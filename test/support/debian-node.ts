@@ -14,7 +14,7 @@ import {
 } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
-import { writeAptSources } from '../../src/machines/debian.ts';
+import { writeAptSources } from '../../src/machines/packages/debian.ts';
 
 export interface DebianNode {
   /** As in process.version. */

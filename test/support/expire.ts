@@ -1,6 +1,6 @@
 // A cluster whose certificates expired while it was off: the same ones, issued two years ago.
 
-import { openFleet } from '../../src/change/open-fleet.ts';
+import { openFleet } from '../../src/change/open/open-fleet.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { leafCertificatesOf } from '../../src/pki/expected.ts';
 import { issueCertificates } from '../../src/pki/issue.ts';

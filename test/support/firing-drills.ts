@@ -3,9 +3,9 @@
 import { statfs } from 'node:fs/promises';
 import { expect, it } from 'vitest';
 import { drillArguments, FIRED_BY, type FiringDrill } from '../../scripts/docs/fired-by.ts';
-import { stateDir } from '../../src/core/paths.ts';
-import { alertsOf } from '../../src/node/monitoring/rules.ts';
-import { makeSpec } from '../helpers/spec.ts';
+import { stateDir } from '../../src/core/files/paths.ts';
+import { alertsOf } from '../../src/node/addons/monitoring/rules.ts';
+import { makeSpec } from '../helpers/spec/spec.ts';
 import { json, WORKERS } from './cli.ts';
 import { expectCorrect, scenariosRun, verdictOf } from './drill-report.ts';
 import { activeSince, askPrometheus, type SeenAlert } from './prometheus.ts';

@@ -3,7 +3,7 @@ import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { type Document, parse, parseDocument } from 'yaml';
-import type { Page } from '../helpers/pages.ts';
+import type { Page } from '../helpers/manual/pages.ts';
 import { artifactPath } from './artifacts.ts';
 import { LAUNCHER } from './cli.ts';
 import { typeLine } from './terminal.ts';

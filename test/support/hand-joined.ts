@@ -1,8 +1,8 @@
 // A machine beside a local cluster that quorate does not know, for `kubeadm join`.
-import { openFleet } from '../../src/change/open-fleet.ts';
+import { openFleet } from '../../src/change/open/open-fleet.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { loadSpec } from '../../src/spec/load.ts';
-import { makeMachine } from '../helpers/spec.ts';
+import { makeMachine } from '../helpers/spec/spec.ts';
 import { addressOf, CLUSTER_FILE, mustOnMachine, onCluster } from './cli.ts';
 import { kubectl } from './kubectl.ts';
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect } from 'vitest';
-import type { StatusReport } from '../../src/cluster/status.ts';
+import type { StatusReport } from '../../src/cluster/status/status.ts';
 import { CLUSTER, CLUSTER_FILE, mustRun, quorate } from './cli.ts';
 import { clustersOnHost } from './host-state.ts';
 import { until } from './wait.ts';

@@ -1,6 +1,6 @@
 // What a run did, from its journal: the order of steps is the same on a fast host and on a slow one.
 import { expect } from 'vitest';
-import type { RunReport, RunStep } from '../../src/change/engine/run-report.ts';
+import type { RunReport, RunStep } from '../../src/change/records/run-report.ts';
 import { CLUSTER, mustRun } from './cli.ts';
 
 /** The newest run on the shared cluster. */

@@ -1,5 +1,5 @@
 // Layouts of hosts that kubeadm and kubespray set up, for unit tests.
-import { type ComponentLayout, EMPTY_LAYOUT, type InstalledProgram, type Layout } from '../../src/node/layout.ts';
+import { type ComponentLayout, EMPTY_LAYOUT, type InstalledProgram, type Layout } from '../../src/node/facts/layout.ts';
 import { VERSION } from './versions.ts';
 
 export interface HostOptions {

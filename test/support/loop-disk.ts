@@ -2,7 +2,7 @@
 import { mkdir, open, rm, rmdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { execa } from 'execa';
-import { exists } from '../../src/core/file.ts';
+import { exists } from '../../src/core/files/file.ts';
 import { until } from './wait.ts';
 
 /** The image is sparse. */

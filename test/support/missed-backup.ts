@@ -1,4 +1,4 @@
-import type { BackupState } from '../../src/node/facts.ts';
+import type { BackupState } from '../../src/node/facts/facts.ts';
 import { until } from './wait.ts';
 
 type Run = (command: string) => Promise<string>;

@@ -1,5 +1,5 @@
 // Plain NetworkPolicies. flannel ignores them.
-import { API_SERVER_PORT } from '../../src/spec/ports.ts';
+import { API_SERVER_PORT } from '../../src/spec/network/ports.ts';
 
 /** By port alone, because Cilium's ipBlock matches no node. */
 export const TO_API: object = { ports: [{ port: API_SERVER_PORT }] };

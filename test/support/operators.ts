@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { imageReference } from '../../src/artifacts/catalog.ts';
 import type { V1Pod } from '../../src/cluster/kube/api-types.ts';
-import { API_SERVER_PORT } from '../../src/spec/ports.ts';
+import { API_SERVER_PORT } from '../../src/spec/network/ports.ts';
 import type { MachineSpec } from '../../src/spec/types.ts';
 import type { Admin } from './admin.ts';
 import { defaultDeny, policy, TO_API } from './network-policy.ts';

@@ -1,7 +1,7 @@
 // Scans of the test cluster's own machines with nmap.
 import { execa } from 'execa';
 import { expect } from 'vitest';
-import { page, section } from '../helpers/pages.ts';
+import { page, section } from '../helpers/manual/pages.ts';
 
 /**
  * The TCP ports of a machine that accept connections. `from`: a process whose network namespace scans; default: this

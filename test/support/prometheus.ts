@@ -2,7 +2,7 @@
 import { mustRun } from './cli.ts';
 import { until } from './wait.ts';
 
-/** Eleventh address of the default serviceSubnet (src/node/monitoring/names.ts). */
+/** Eleventh address of the default serviceSubnet (src/node/addons/monitoring/names.ts). */
 const PROMETHEUS = 'http://10.43.0.11:9090';
 
 /** `data` of an answer of Prometheus' HTTP API. */

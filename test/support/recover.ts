@@ -3,7 +3,7 @@
 import { execa } from 'execa';
 import { expect } from 'vitest';
 import type { HealthReport } from '../../src/cli/commands/health.ts';
-import type { Situation } from '../../src/cluster/health/finding.ts';
+import type { Situation } from '../../src/cluster/findings/finding.ts';
 import type { Diagnosis } from '../../src/diagnosis/diagnose.ts';
 import { CLUSTER_FILE, mustRun, quorate } from './cli.ts';
 import { until } from './wait.ts';

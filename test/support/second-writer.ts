@@ -1,9 +1,9 @@
 // PostgreSQL servers whose pods are recreated after a point in time, for the commands that take the API back to it.
 import { readFile } from 'node:fs/promises';
 import { expect } from 'vitest';
-import type { RewindReport } from '../../src/change/rewind/phases.ts';
+import type { RewindReport } from '../../src/change/recovery/rewind/phases.ts';
 import type { V1Pod } from '../../src/cluster/kube/api-types.ts';
-import { isReady } from '../../src/cluster/kube/pods.ts';
+import { isReady } from '../../src/cluster/pods/pods.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { DatabaseClient, postgresContainer } from '../life/applications.ts';
 import { podsOf } from '../life/objects.ts';

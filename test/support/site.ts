@@ -3,7 +3,7 @@ import { copyFile, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { silentContext } from '../../src/core/context.ts';
-import { exists } from '../../src/core/file.ts';
+import { exists } from '../../src/core/files/file.ts';
 import { signalQuietly } from '../../src/machines/local/cgroups.ts';
 import { loadSpec } from '../../src/spec/load.ts';
 import { CHECKOUT_LAUNCHER, CLUSTER, CLUSTER_FILE, IS_BUILT, LAUNCHER, SITE, siteAddresses, VERSION } from './cli.ts';

@@ -2,7 +2,7 @@
 import { readdir, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { execa } from 'execa';
-import { exists } from '../../src/core/file.ts';
+import { exists } from '../../src/core/files/file.ts';
 import type { Mend } from './link-faults.ts';
 import type { Rack } from './rack.ts';
 

@@ -2,8 +2,8 @@
 
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll } from 'vitest';
-import type { ExecOptions } from '../../src/core/command.ts';
 import { silentContext } from '../../src/core/context.ts';
+import type { ExecOptions } from '../../src/core/processes/command.ts';
 import { installSudo, makeLab, startServer } from '../contract/ssh-subject.ts';
 import { type ClusterName, clusterFile, clusterYaml, type Differences } from './clusters.ts';
 import ownBootUnit from './own-boot-unit.sh';

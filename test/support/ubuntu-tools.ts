@@ -3,9 +3,9 @@ import { mkdir, rename, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { silentContext } from '../../src/core/context.ts';
-import { exists } from '../../src/core/file.ts';
-import { withLock } from '../../src/core/lock.ts';
-import { cacheDir } from '../../src/core/paths.ts';
+import { exists } from '../../src/core/files/file.ts';
+import { withLock } from '../../src/core/files/lock.ts';
+import { cacheDir } from '../../src/core/files/paths.ts';
 
 /** The crates' own profiles take several times as long to compile. */
 const QUICK_BUILD = {

@@ -5,8 +5,8 @@ import { copyFile, mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { identityPath } from '../../src/backup-archive/keys.ts';
 import { mapLimit } from '../../src/core/concurrency.ts';
-import { cacheDir } from '../../src/core/paths.ts';
-import { cipherNameOf } from '../../src/spec/backup-ciphers.ts';
+import { cacheDir } from '../../src/core/files/paths.ts';
+import { cipherNameOf } from '../../src/spec/settings/backup-ciphers.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
 import { apiWriter, type Write } from './api-writer.ts';
 

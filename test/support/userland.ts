@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { silentContext } from '../../src/core/context.ts';
-import type { FileContent } from '../../src/core/file.ts';
-import { writeAptSources } from '../../src/machines/debian.ts';
-import { BASE_PACKAGES } from '../../src/machines/local/base-packages.ts';
-import { findImagePart } from '../../src/machines/local/kept-images.ts';
-import { ensureBaseImage } from '../../src/machines/local/rootfs.ts';
+import type { FileContent } from '../../src/core/files/file.ts';
+import { BASE_PACKAGES } from '../../src/machines/local/images/base-packages.ts';
+import { findImagePart } from '../../src/machines/local/images/kept-images.ts';
+import { ensureBaseImage } from '../../src/machines/local/images/rootfs.ts';
+import { writeAptSources } from '../../src/machines/packages/debian.ts';
 import { ROOT } from './cli.ts';
 
 export interface Ran {

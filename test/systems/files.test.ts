@@ -2,18 +2,18 @@
 // 22.04 and 24.04 have versions between those of Debian 11 and 13.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { INSTALL_SCRIPT } from '../../src/machines/apt/install.ts';
-import { APPROVE_PATH } from '../../src/node/components/approval.ts';
-import { backup } from '../../src/node/components/backup.ts';
-import { etcdService } from '../../src/node/components/etcd-service.ts';
-import { firewallRules } from '../../src/node/components/network.ts';
-import { exporter } from '../../src/node/components/node-exporter.ts';
-import { serviceRetry } from '../../src/node/components/service-retry.ts';
+import { exporter } from '../../src/node/addons/monitoring/node-exporter.ts';
+import { APPROVE_PATH } from '../../src/node/control-plane/approval.ts';
+import { etcdService } from '../../src/node/control-plane/etcd-service.ts';
 import type { RenderedFile } from '../../src/node/file.ts';
-import { SYSCTL_PATH } from '../../src/node/kernel-settings.ts';
+import { SYSCTL_PATH } from '../../src/node/host/kernel-settings.ts';
+import { backup } from '../../src/node/jobs/backup.ts';
 import { masqueradeRules } from '../../src/node/masquerade.ts';
+import { firewallRules } from '../../src/node/network/network.ts';
+import { serviceRetry } from '../../src/node/network/service-retry.ts';
 import { certificatePath } from '../../src/pki/names.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
-import { makeSpec } from '../helpers/spec.ts';
+import { makeSpec } from '../helpers/spec/spec.ts';
 import { describeBalancerConfigs } from '../support/balancer-configs.ts';
 import { ROOT } from '../support/cli.ts';
 import { Userland } from '../support/userland.ts';
@@ -44,14 +44,14 @@ function filesOf(spec: ClusterSpec): readonly RenderedFile[] {
 /** Tests that run what quorate runs on machines. */
 const SCRIPT_TESTS = [
   'backup-archive/store.test.ts',
-  'change/machine/stop-member.test.ts',
+  'change/own/stop-member.test.ts',
   'cluster/observe/machine-facts.test.ts',
   'drills/faults',
   'machines/remote-files.test.ts',
   'machines/ssh/remote-command.slow.test.ts',
-  'node/backup-script.slow.test.ts',
+  'node/jobs/backup-script.slow.test.ts',
   'node/machine-metrics.test.ts',
-  'node/renew-script.slow.test.ts',
+  'node/jobs/renew-script.slow.test.ts',
   'node/scripts.test.ts',
 ];
 

@@ -1,11 +1,11 @@
 // A release's keepalived with quorate's files, in front of its NGINX, on a machine whose network is late.
 import { beforeAll, describe, expect, it } from 'vitest';
-import { FACTS_SCRIPT, parseMachineFacts } from '../../src/cluster/observe/machine-facts.ts';
+import { FACTS_SCRIPT, parseMachineFacts } from '../../src/cluster/machines/machine-facts.ts';
 import { dropInPath } from '../../src/node/component.ts';
-import { isKeepalivedInFault } from '../../src/node/components/keepalived.ts';
-import type { MachineFacts } from '../../src/node/facts.ts';
+import type { MachineFacts } from '../../src/node/facts/facts.ts';
+import { isKeepalivedInFault } from '../../src/node/load-balancers/keepalived.ts';
 import { VRRP_STATE_DIR } from '../../src/node/paths.ts';
-import { makeSpec } from '../helpers/spec.ts';
+import { makeSpec } from '../helpers/spec/spec.ts';
 import type { Userland } from '../support/userland.ts';
 import { everyFile, machineOf, makeFacts } from '../unit/node/helpers.ts';
 

@@ -1,6 +1,6 @@
-import { goProject } from '../go-project.ts';
-import { oneBinary, recipe } from '../recipe-parts.ts';
-import type { GoModule, ImageRecipe, SourceProject } from '../recipe-types.ts';
+import { goProject } from '../recipes/go-project.ts';
+import { oneBinary, recipe } from '../recipes/recipe-parts.ts';
+import type { GoModule, ImageRecipe, SourceProject } from '../recipes/recipe-types.ts';
 import { type AddonRecord, hasNetwork } from './record.ts';
 
 const MODULE: GoModule = {

@@ -1,6 +1,6 @@
-import { goProject, kubernetes, withoutPlugins } from '../go-project.ts';
-import { recipe } from '../recipe-parts.ts';
-import type { GoModule, SourceProject } from '../recipe-types.ts';
+import { goProject, kubernetes, withoutPlugins } from '../recipes/go-project.ts';
+import { recipe } from '../recipes/recipe-parts.ts';
+import type { GoModule, SourceProject } from '../recipes/recipe-types.ts';
 import { type AddonRecord, hasNetwork } from './record.ts';
 
 const MODULE: GoModule = {

@@ -1,6 +1,6 @@
-import { goProject } from '../go-project.ts';
-import { github, oneBinary, recipe } from '../recipe-parts.ts';
-import type { GoModule, SourceEdit, SourceProject } from '../recipe-types.ts';
+import { goProject } from '../recipes/go-project.ts';
+import { github, oneBinary, recipe } from '../recipes/recipe-parts.ts';
+import type { GoModule, SourceEdit, SourceProject } from '../recipes/recipe-types.ts';
 import type { AddonRecord } from './record.ts';
 
 const TRAEFIK_MODULE: GoModule = {

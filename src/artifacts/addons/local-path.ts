@@ -1,8 +1,8 @@
 // local-path-provisioner, and the BusyBox that creates and deletes the directories of its volumes.
-import { DEFAULT_KUBERNETES_VERSION } from '../../spec/releases.ts';
-import { goProject, kubernetes } from '../go-project.ts';
-import { oneBinary, recipe } from '../recipe-parts.ts';
-import type { GoModule, ImageRecipe, SourceProject } from '../recipe-types.ts';
+import { DEFAULT_KUBERNETES_VERSION } from '../../spec/versions/releases.ts';
+import { goProject, kubernetes } from '../recipes/go-project.ts';
+import { oneBinary, recipe } from '../recipes/recipe-parts.ts';
+import type { GoModule, ImageRecipe, SourceProject } from '../recipes/recipe-types.ts';
 import type { AddonRecord } from './record.ts';
 
 const MODULE: GoModule = {

@@ -1,6 +1,6 @@
-import { goProject, kubernetes } from '../go-project.ts';
-import { oneBinary, recipe } from '../recipe-parts.ts';
-import type { GoModule, SourceProject } from '../recipe-types.ts';
+import { goProject, kubernetes } from '../recipes/go-project.ts';
+import { oneBinary, recipe } from '../recipes/recipe-parts.ts';
+import type { GoModule, SourceProject } from '../recipes/recipe-types.ts';
 import type { AddonRecord } from './record.ts';
 
 const MODULE: GoModule = {

@@ -1,6 +1,6 @@
-import { goProject } from '../go-project.ts';
-import { github, oneBinary, recipe } from '../recipe-parts.ts';
-import type { BinaryRecipe, GoModule, SourceProject } from '../recipe-types.ts';
+import { goProject } from '../recipes/go-project.ts';
+import { github, oneBinary, recipe } from '../recipes/recipe-parts.ts';
+import type { BinaryRecipe, GoModule, SourceProject } from '../recipes/recipe-types.ts';
 import type { AddonRecord } from './record.ts';
 
 const PROMETHEUS_VERSION = 'v3.15.0';

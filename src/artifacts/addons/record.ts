@@ -1,8 +1,8 @@
 // The form of an add-on's record: its version, its images, and where they come from.
 
-import type { PinnedVersions } from '../../spec/pinned-versions.ts';
-import type { TcpTimeoutSettings } from '../../spec/tcp-timeouts.ts';
-import type { BinaryRecipe, ImageRecipe, ManifestRecipe } from '../recipe-types.ts';
+import type { TcpTimeoutSettings } from '../../spec/network/tcp-timeouts.ts';
+import type { PinnedVersions } from '../../spec/versions/pinned-versions.ts';
+import type { BinaryRecipe, ImageRecipe, ManifestRecipe } from '../recipes/recipe-types.ts';
 
 /** The part of a ClusterSpec that decides which artifacts a cluster needs. */
 export interface ArtifactRequirements extends TcpTimeoutSettings {

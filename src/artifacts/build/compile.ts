@@ -1,12 +1,12 @@
 // One build: downloads its source code, then runs `go build` or gcc.
 import { mkdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
+import { runCommand } from '../../core/processes/command.ts';
 import { buildDir, mapDiskFullError } from '../cache.ts';
 import { archOf, gnuTriplet, osOf } from '../platform.ts';
 import type { ProgressState } from '../progress.ts';
-import type { BinaryRecipe, SourceProject } from '../recipe-types.ts';
+import type { BinaryRecipe, SourceProject } from '../recipes/recipe-types.ts';
 import { type CompileMeter, PACKAGE_FORMAT, readPackages, type SourcePackage } from './compile-meter.ts';
 import { type DownloadedModule, downloadModules, writeWrapperModule } from './modules.ts';
 import { modulesOf, type SourceBuild } from './projects.ts';

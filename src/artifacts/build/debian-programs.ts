@@ -1,11 +1,11 @@
 // Programs of Debian packages for images. This host's apt downloads the packages; nothing is installed.
 import { open, realpath, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
-import { runCommand } from '../../core/command.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
-import { exists } from '../../core/file.ts';
+import { exists } from '../../core/files/file.ts';
+import { runCommand } from '../../core/processes/command.ts';
 import { makeStagingDir, mapDiskFullError } from '../cache.ts';
 import { downloadPackages } from '../download/apt.ts';
 import { fileEntry, linkEntry, type TarEntry } from '../oci.ts';

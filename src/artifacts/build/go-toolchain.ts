@@ -2,12 +2,12 @@
 import { constants, mkdir, readFile, rename, rm } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
-import { exists } from '../../core/file.ts';
-import { cacheDir } from '../../core/paths.ts';
-import { syncTree } from '../../core/sync-tree.ts';
+import { exists } from '../../core/files/file.ts';
+import { cacheDir } from '../../core/files/paths.ts';
+import { syncTree } from '../../core/files/sync-tree.ts';
+import { runCommand } from '../../core/processes/command.ts';
 import { makeStagingDir, mapDiskFullError, partialDir } from '../cache.ts';
 import { type ReleaseNetwork, redactUrl, releaseNetwork } from '../download/http.ts';
 import { downloadPublished } from '../download/releases.ts';

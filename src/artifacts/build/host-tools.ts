@@ -1,11 +1,11 @@
 // Programs of this host that images contain, with the libraries that they are linked with.
 import { copyFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { exists } from '../../core/file.ts';
+import { exists } from '../../core/files/file.ts';
 import { aptInstall } from '../../core/package-hints.ts';
+import { runCommand } from '../../core/processes/command.ts';
 import { makeStagingDir, mapDiskFullError } from '../cache.ts';
 import { fileEntry, type TarEntry } from '../oci.ts';
 

@@ -1,8 +1,8 @@
 // Contents of the images that quorate packs itself, with the paths, entry point and user of upstream's images. Each
 // cached image records its recipe's hash, so any change here repacks the image.
 import { ADDON_IMAGES } from '../addons/index.ts';
-import { oneBinary } from '../recipe-parts.ts';
-import type { ImageRecipe } from '../recipe-types.ts';
+import { oneBinary } from '../recipes/recipe-parts.ts';
+import type { ImageRecipe } from '../recipes/recipe-types.ts';
 import { toolNamed } from './host-tools.ts';
 
 const LOCAL_BIN = '/usr/local/bin';

@@ -7,7 +7,7 @@ import type { CacheEntry } from '../cache.ts';
 import { fileEntry, imageArchive, linkEntry, storeArchive, type TarEntry, textEntry } from '../oci.ts';
 import { archOf } from '../platform.ts';
 import { withProgress } from '../progress.ts';
-import type { ImageRecipe, SourceFiles } from '../recipe-types.ts';
+import type { ImageRecipe, SourceFiles } from '../recipes/recipe-types.ts';
 import type { ImageArtifact } from '../types.ts';
 import { appletLinks } from './busybox.ts';
 import { extractPackagePrograms } from './debian-programs.ts';

@@ -3,11 +3,11 @@
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
-import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { runCommand } from '../../core/processes/command.ts';
 import { mapDiskFullError } from '../cache.ts';
-import type { GoModule, SourceProject } from '../recipe-types.ts';
+import type { GoModule, SourceProject } from '../recipes/recipe-types.ts';
 import { modulesOf, type SourceBuild } from './projects.ts';
 import { goEnv, goSetting } from './tools.ts';
 

@@ -1,10 +1,10 @@
 // Upstream projects as source code: their pinned Go modules, and how they are compiled. Add-ons are in ../addons/.
 
 import { groupBy } from '../../core/group-by.ts';
-import { DEFAULT_KUBERNETES_VERSION } from '../../spec/releases.ts';
-import { goProject, kubernetes, kubernetesModule, moduleOf, withoutPlugins } from '../go-project.ts';
+import { DEFAULT_KUBERNETES_VERSION } from '../../spec/versions/releases.ts';
 import { archOf, gnuTriplet } from '../platform.ts';
-import type { BinaryRecipe, BuildTool, GoModule, SourceProject } from '../recipe-types.ts';
+import { goProject, kubernetes, kubernetesModule, moduleOf, withoutPlugins } from '../recipes/go-project.ts';
+import type { BinaryRecipe, BuildTool, GoModule, SourceProject } from '../recipes/recipe-types.ts';
 import type { FipsModule, Platform } from '../types.ts';
 
 export { kubernetes };

@@ -2,14 +2,14 @@
 import { constants } from 'node:fs/promises';
 import { availableParallelism, totalmem } from 'node:os';
 import { join } from 'node:path';
-import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
-import { exists } from '../../core/file.ts';
+import { exists } from '../../core/files/file.ts';
+import { cacheDir } from '../../core/files/paths.ts';
 import { aptInstall } from '../../core/package-hints.ts';
-import { cacheDir } from '../../core/paths.ts';
+import { runCommand } from '../../core/processes/command.ts';
 import { goArch } from '../platform.ts';
-import type { BuildTool, SourceProject } from '../recipe-types.ts';
+import type { BuildTool, SourceProject } from '../recipes/recipe-types.ts';
 
 /** sudo's secure_path lacks these. */
 const GO_DIRECTORIES = ['/usr/local/go/bin', '/usr/lib/go/bin', '/snap/bin'];

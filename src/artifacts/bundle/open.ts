@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { mapLimit, once } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
-import { exists, sha256File } from '../../core/file.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { exists, sha256File } from '../../core/files/file.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import {
   binaryKey,
   type FileKey,
@@ -19,7 +19,7 @@ import {
 import { parseSums } from '../download/releases.ts';
 import { goArch } from '../platform.ts';
 import { withProgress } from '../progress.ts';
-import type { BinaryRecipe } from '../recipe-types.ts';
+import type { BinaryRecipe } from '../recipes/recipe-types.ts';
 import { type BinarySource, isFatal, type SourceFailure } from '../source.ts';
 import type { Artifact } from '../types.ts';
 import { CHECKSUMS_FILE, SBOM, SIGNATURE } from './format.ts';

@@ -1,9 +1,9 @@
 // The software bill of materials of a bundle: CycloneDX 1.6 as JSON.
 import { randomUUID } from 'node:crypto';
 import type { Origin } from '../cache.ts';
-import { manifestUrls } from '../manifests.ts';
 import { archOf, osOf } from '../platform.ts';
-import { recipeOfBinary, recipesOfImage } from '../recipes.ts';
+import { manifestUrls } from '../recipes/manifests.ts';
+import { recipeOfBinary, recipesOfImage } from '../recipes/recipes.ts';
 import type { Artifact } from '../types.ts';
 
 export interface SbomComponent {

@@ -9,10 +9,10 @@ import {
   verify as verifyBytes,
 } from 'node:crypto';
 import { rm } from 'node:fs/promises';
-import { createFile } from '../../core/atomic-file.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
-import { expandHome } from '../../core/paths.ts';
-import { readUserText } from '../../core/user-text.ts';
+import { createFile } from '../../core/files/atomic-file.ts';
+import { expandHome } from '../../core/files/paths.ts';
+import { readUserText } from '../../core/files/user-text.ts';
 
 export interface SigningKey {
   /** The private key: it signs. */

@@ -1,11 +1,11 @@
 // Debian packages, downloaded with this host's apt. Nothing is installed, and apt's own state is not touched.
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type ExecOptions, runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { lowerCaseProxies } from '../../core/proxy.ts';
-import { scaled } from '../../core/time-factor.ts';
+import { lowerCaseProxies } from '../../core/network/proxy.ts';
+import { type ExecOptions, runCommand } from '../../core/processes/command.ts';
+import { scaled } from '../../core/time/time-factor.ts';
 import { goArch } from '../platform.ts';
 
 const DEADLINE_MS = 10 * 60_000;

@@ -5,10 +5,10 @@ import http, { type ClientRequest, type IncomingMessage, type OutgoingHttpHeader
 import https from 'node:https';
 import type { Socket } from 'node:net';
 import tls from 'node:tls';
-import { hostPort } from '../../core/host-port.ts';
-import { proxyAuthorization, proxyFor } from '../../core/proxy.ts';
-import { scaled } from '../../core/time-factor.ts';
-import { clientContext, trustedCas } from '../../core/tls.ts';
+import { hostPort } from '../../core/network/host-port.ts';
+import { proxyAuthorization, proxyFor } from '../../core/network/proxy.ts';
+import { clientContext, trustedCas } from '../../core/network/tls.ts';
+import { scaled } from '../../core/time/time-factor.ts';
 import { type HostResolver, hostResolver, ResolverTimeout } from './resolve.ts';
 
 /** TCP retransmits a lost SYN after 1 s, but by default Node gives up on every address except the last after 250 ms. */

@@ -3,8 +3,8 @@ import { createReadStream } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import type { Context } from '../../core/context.ts';
 import { messageOf, type QuorateError } from '../../core/errors.ts';
-import { throwIfAborted } from '../../core/wait.ts';
-import type { ReleaseFile } from '../recipe-types.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
+import type { ReleaseFile } from '../recipes/recipe-types.ts';
 import { verifyOpenPgp } from '../signatures/openpgp.ts';
 import {
   discardedDownloadError,

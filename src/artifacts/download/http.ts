@@ -2,7 +2,7 @@
 // so that a host without Internet access finds out once and not for each file.
 import type { IncomingMessage } from 'node:http';
 import type { Context } from '../../core/context.ts';
-import { abortError, formatDuration, sleep, throwIfAborted } from '../../core/wait.ts';
+import { abortError, formatDuration, sleep, throwIfAborted } from '../../core/time/wait.ts';
 import { createHttpGetter, type HttpEnvironment, isTransient, RequestError } from './connect.ts';
 import { InterruptedError } from './interrupted.ts';
 

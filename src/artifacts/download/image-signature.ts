@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import {
   discardedDownloadError,
   invalidSignatureError,

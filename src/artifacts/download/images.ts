@@ -10,7 +10,7 @@ import { currentLock, type Lock } from '../lock.ts';
 import { blobPath, type Descriptor, fileEntry, layoutEntries, storeArchive, type TarEntry, textEntry } from '../oci.ts';
 import { archOf } from '../platform.ts';
 import { withProgress } from '../progress.ts';
-import { recipesOfImage } from '../recipes.ts';
+import { recipesOfImage } from '../recipes/recipes.ts';
 import { refuseBuild } from '../refuse-build.ts';
 import { DiscardedError } from '../signatures/policy.ts';
 import { isFatal } from '../source.ts';

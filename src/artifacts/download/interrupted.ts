@@ -1,7 +1,7 @@
 // Downloads that a server began to serve and did not finish. They are repeated.
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
-import { sleep } from '../../core/wait.ts';
+import { sleep } from '../../core/time/wait.ts';
 import { isFatal } from '../source.ts';
 
 /** Concurrent downloads: enough to fill a fast link while one server is slow. */

@@ -1,5 +1,5 @@
 // Where quorate's images are pulled from: upstream's registry, or the registries that cluster.yaml names.
-import { apiRootOf, mirrorsOf, registryOf } from '../../spec/registries.ts';
+import { apiRootOf, mirrorsOf, registryOf } from '../../spec/settings/registries.ts';
 import type { RegistriesSpec } from '../../spec/types.ts';
 import { ANONYMOUS_ACCESS, type RegistryAccess } from './registry-access.ts';
 

@@ -3,11 +3,11 @@ import { readFile } from 'node:fs/promises';
 import * as z from 'zod';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
-import { expandHome } from '../../core/paths.ts';
-import { readCertificates } from '../../core/pem.ts';
+import { expandHome } from '../../core/files/paths.ts';
+import { readUserText } from '../../core/files/user-text.ts';
+import { readCertificates } from '../../core/formats/pem.ts';
 import { parseJson } from '../../core/text.ts';
-import { readUserText } from '../../core/user-text.ts';
-import { registryOf } from '../../spec/registries.ts';
+import { registryOf } from '../../spec/settings/registries.ts';
 import type { RegistriesSpec } from '../../spec/types.ts';
 
 export interface RegistryAccess {

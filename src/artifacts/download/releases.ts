@@ -8,7 +8,7 @@ import { groupBy } from '../../core/group-by.ts';
 import { binaryKey, makeStagingDir, partialDir, storeInCache } from '../cache.ts';
 import { currentLock, type Lock, lockMismatchError } from '../lock.ts';
 import { withProgress } from '../progress.ts';
-import type { BinaryRecipe, ReleaseFile } from '../recipe-types.ts';
+import type { BinaryRecipe, ReleaseFile } from '../recipes/recipe-types.ts';
 import { type BinarySource, failAll } from '../source.ts';
 import { verifyFileSignature } from './file-signature.ts';
 import { type ReleaseNetwork, readText, releaseNetwork } from './http.ts';

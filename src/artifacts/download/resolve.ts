@@ -4,7 +4,7 @@ import type { LookupAddress } from 'node:dns';
 import { getServers, lookup, Resolver } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
-import { scaled } from '../../core/time-factor.ts';
+import { scaled } from '../../core/time/time-factor.ts';
 
 /** Throws ResolverTimeout, or an Error with a short reason. */
 export type HostResolver = (host: string) => Promise<readonly LookupAddress[]>;

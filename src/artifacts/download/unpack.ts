@@ -1,5 +1,5 @@
-import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
+import { runCommand } from '../../core/processes/command.ts';
 
 const TIMEOUT_MS = 10 * 60_000;
 

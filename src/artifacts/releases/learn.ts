@@ -2,9 +2,9 @@
 // kubeadm's source code if only a module proxy is reachable.
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
+import { runCommand } from '../../core/processes/command.ts';
 import { fetchSourceCode, projects } from '../build/index.ts';
 import { type BundleOpener, bundleSource } from '../bundle/open.ts';
 import { binaryKey, lookUpCache, withCacheLock } from '../cache.ts';
@@ -12,8 +12,8 @@ import { isKnownRelease, requireSupported } from '../components.ts';
 import { type ReleaseNetwork, releaseNetwork } from '../download/http.ts';
 import { downloadSource } from '../download/releases.ts';
 import { isLinuxHost } from '../platform.ts';
-import type { BinaryRecipe } from '../recipe-types.ts';
-import { recipeOfBinary } from '../recipes.ts';
+import type { BinaryRecipe } from '../recipes/recipe-types.ts';
+import { recipeOfBinary } from '../recipes/recipes.ts';
 import { type BinarySource, isFatal } from '../source.ts';
 import { type KubeadmVersions, storeKubeadmVersions } from './store.ts';
 

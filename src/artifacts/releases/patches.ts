@@ -1,8 +1,8 @@
 // The releases of the components that cluster.yaml can pin, from the user's Go module proxy.
 import type { Context } from '../../core/context.ts';
-import { throwIfAborted } from '../../core/wait.ts';
-import { isSameMinor, type Pinnable } from '../../spec/pinned-versions.ts';
-import { newestFirst } from '../../spec/versions.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
+import { isSameMinor, type Pinnable } from '../../spec/versions/pinned-versions.ts';
+import { newestFirst } from '../../spec/versions/versions.ts';
 import { moduleProxies, projects } from '../build/index.ts';
 import { readText, releaseNetwork } from '../download/http.ts';
 

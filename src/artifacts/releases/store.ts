@@ -4,8 +4,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { writeAtomic } from '../../core/atomic-file.ts';
-import { cacheDir } from '../../core/paths.ts';
+import { writeAtomic } from '../../core/files/atomic-file.ts';
+import { cacheDir } from '../../core/files/paths.ts';
 import { mapDiskFullError } from '../cache.ts';
 
 const schema = z.object({

@@ -1,9 +1,9 @@
 // Splits saved output of kubectl into JSON or YAML documents. People append with >> and redirect with 2>&1.
 
 import { LineCounter, parseAllDocuments } from 'yaml';
+import { decodeText, withUnixLines } from '../../core/files/user-text.ts';
+import { normalizeCharacters, yamlProblem } from '../../core/formats/yaml-characters.ts';
 import { parseJson } from '../../core/text.ts';
-import { decodeText, withUnixLines } from '../../core/user-text.ts';
-import { normalizeCharacters, yamlProblem } from '../../core/yaml-characters.ts';
 import { type Bytes, peek } from './inputs.ts';
 import { JsonStream, LOG_END, LOG_START } from './json-stream.ts';
 

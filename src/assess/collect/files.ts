@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { count } from '../../core/terminal/format.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import { type Kind, RECORDING_REVISION, RECORDING_VERSION, type Recording } from '../recording.ts';
 import { Dump } from './dump.ts';
 import { inputsOf } from './inputs.ts';

@@ -1,14 +1,15 @@
 // Records a cluster that has a cluster.yaml, with what its machines say.
+
+import { type FenceWatcher, readFenceWatcher } from '../../cluster/fencing/fence-watcher.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
-import { type FenceWatcher, readFenceWatcher } from '../../cluster/kube/fence-watcher.ts';
-import { clusterBackups } from '../../cluster/observe/backup-attempts.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { clusterView } from '../../cluster/view.ts';
+import { clusterBackups } from '../../cluster/machines/backup-attempts.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { clusterView } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import { ifPresent } from '../../core/reading.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { BACKUP_TIMER } from '../../node/backup-units.ts';
+import { BACKUP_TIMER } from '../../node/jobs/backup-units.ts';
 import { endsByPath } from '../../pki/inspect.ts';
 import { type ClusterSpec, controlPlanes, loadBalancers } from '../../spec/types.ts';
 import type { Evidence, RecordedCertificate, Recording } from '../recording.ts';

@@ -1,7 +1,7 @@
 // What a recording keeps of a pod.
 
 import type { V1Container, V1Pod, V1PodSpec } from '../../cluster/kube/api-types.ts';
-import { MIRROR_ANNOTATION } from '../../cluster/kube/pods.ts';
+import { MIRROR_ANNOTATION } from '../../cluster/pods/pods.ts';
 import { SIDECAR_IMAGE } from '../model/known.ts';
 import { flagValue, type RecordedPod, type Resources } from '../recording.ts';
 import { unreadSettings } from './calls.ts';

@@ -10,7 +10,7 @@ import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
 import { memoizeByText } from '../../core/per-object.ts';
 import { firstLine } from '../../core/text.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import {
   type Kind,
   type Kinds,

@@ -1,6 +1,6 @@
 // Values that several kinds of objects have.
 import type { V1ObjectMeta } from '../../cluster/kube/api-types.ts';
-import { bareHost } from '../../core/host-port.ts';
+import { bareHost } from '../../core/network/host-port.ts';
 import { parseQuantity } from '../../spec/upstream/kinds.ts';
 import { ACCEPT_ANNOTATION, AVAILABILITY_ANNOTATION, type Named, type Resources } from '../recording.ts';
 

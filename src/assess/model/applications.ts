@@ -1,6 +1,5 @@
 // Turns the results of failures around: for each application, the link and the failure that harm it most.
 import type { Application, Failure, Link, ObjectName, Options, Outcome, PoolLoss, Recognised } from '../findings.ts';
-import { databaseSign } from './caution.ts';
 import { nodePools, spotNodes } from './cloud.ts';
 import {
   type Cluster,
@@ -12,14 +11,15 @@ import {
   servingPods,
   workloadsOf,
 } from './cluster.ts';
-import { whyDown, whyUnbacked } from './down.ts';
 import { type Effect, idsOf, isOutage, lateness, severity, worst } from './effects.ts';
 import { type Entry, emptyEntry, entriesOf } from './entries.ts';
-import { isShown, lostIn, type Simulated, simulate } from './failures.ts';
+import { whyDown, whyUnbacked } from './failures/down.ts';
+import { isShown, lostIn, type Simulated, simulate } from './failures/failures.ts';
+import { databaseSign } from './fixes/caution.ts';
+import { repair } from './fixes/remedies.ts';
 import { add, append, byRank, cached, compareText, sum } from './maps.ts';
 import { chainsOf, dependentsOf, isMonitoring, isResolver, pauseOf, withNeeds, withoutPods } from './needs.ts';
 import { isPerNode, memberSets, ownSign, PRIMARY_VALUE } from './patterns.ts';
-import { repair } from './remedies.ts';
 
 interface Harm {
   readonly failure: Failure;

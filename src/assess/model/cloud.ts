@@ -1,12 +1,12 @@
 // Node pools and autoscalers, which delete a lost Node and add another.
 import { type Cluster, type Group, memo, type Node, servingPods } from './cluster.ts';
-import type { Disruption } from './disruption.ts';
 import { type Forecast, unknown } from './effects.ts';
+import type { Disruption } from './failures/disruption.ts';
 import { POOL_LABELS, SPOT_LABELS } from './known.ts';
 import { append } from './maps.ts';
 import { mainImage } from './patterns.ts';
-import { nodeAffinityOf } from './pools.ts';
-import { HOSTNAME, labelOf } from './selectors.ts';
+import { nodeAffinityOf } from './scheduler/pools.ts';
+import { HOSTNAME, labelOf } from './scheduler/selectors.ts';
 
 function poolOfNode({ labels }: Node): { name: string; keeper: string } | undefined {
   const [key, keeper] = POOL_LABELS.find(([one]) => labelOf(labels, one) !== undefined) ?? [];

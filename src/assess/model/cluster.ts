@@ -15,7 +15,16 @@ import {
   type Taint,
 } from '../recording.ts';
 import { append, cached, compareText } from './maps.ts';
-import { CORDONED, LabelIndex, labelOf, meets, NAMESPACE_NAME, OLD_ZONE, requirementsOf, ZONE } from './selectors.ts';
+import {
+  CORDONED,
+  LabelIndex,
+  labelOf,
+  meets,
+  NAMESPACE_NAME,
+  OLD_ZONE,
+  requirementsOf,
+  ZONE,
+} from './scheduler/selectors.ts';
 
 export interface Node {
   readonly name: string;

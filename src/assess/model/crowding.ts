@@ -1,6 +1,5 @@
 // Which workloads depend on one node or zone, and which evictions end that. Pure.
-import { budgetsOf, refuses } from './budgets.ts';
-import { stateSign } from './caution.ts';
+
 import {
   type Cluster,
   type Group,
@@ -13,8 +12,10 @@ import {
   staysOnNode,
   workloadsOf,
 } from './cluster.ts';
+import { budgetsOf, refuses } from './failures/budgets.ts';
+import { stateSign } from './fixes/caution.ts';
 import { isPerNode, memberSetOf, memberSets, neededBy } from './patterns.ts';
-import { place } from './placement.ts';
+import { place } from './scheduler/placement.ts';
 
 /** Pods that should not share a node or a zone. */
 export interface Spread {

@@ -3,11 +3,11 @@ import type { Impact } from '../findings.ts';
 import type { RecordedRoute } from '../recording.ts';
 import { isExposed, judgedFor, METRICS } from './build.ts';
 import { type Cluster, type Group, isSeen, itemsOf, keyOf, memo, type Node, type Subject } from './cluster.ts';
+import { layoutOf, nodeAt } from './control-plane/layout.ts';
 import { INGRESS_CONTROLLERS, OUTSIDE_CLASS } from './known.ts';
-import { layoutOf, nodeAt } from './layout.ts';
 import { append, cached } from './maps.ts';
 import { mainImage, ownSign } from './patterns.ts';
-import { labelOf } from './selectors.ts';
+import { labelOf } from './scheduler/selectors.ts';
 
 export type RouteName = NonNullable<Impact['routes']>[number];
 

@@ -1,9 +1,9 @@
 // What a running fence watcher adds to the loss of nodes.
 import type { Duration } from '../findings.ts';
 import { type Cluster, type Group, memo } from './cluster.ts';
-import type { Disruption } from './disruption.ts';
+import type { Disruption } from './failures/disruption.ts';
+import { volumesOf } from './scheduler/volumes.ts';
 import { exactly, plus, REATTACH } from './timing.ts';
-import { volumesOf } from './volumes.ts';
 
 /** Looking for signs of life, and switching off. */
 const SWITCHING: Duration = { min: 5, max: 60 };

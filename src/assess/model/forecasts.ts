@@ -12,17 +12,17 @@ import {
   servingPods,
   staysOnNode,
 } from './cluster.ts';
-import type { Disruption } from './disruption.ts';
 import { type Forecast, lateness, type Remedy, staysDown, unknown } from './effects.ts';
+import type { Disruption } from './failures/disruption.ts';
 import { fenceDelay, uncoveredRemark } from './fencing.ts';
+import { ADD_CAPACITY, ADD_NODES, advice, honorTaints, leaveLostNodes, nameOf } from './fixes/remedies.ts';
 import { add, append, cached } from './maps.ts';
-import { type FailedFilter, type Placement, type Placements, place, type Uncertainty } from './placement.ts';
-import { type Pool, poolOf } from './pools.ts';
-import { ADD_CAPACITY, ADD_NODES, advice, honorTaints, leaveLostNodes, nameOf } from './remedies.ts';
-import { selectsUnseenNamespaces } from './rules.ts';
+import { type FailedFilter, type Placement, type Placements, place, type Uncertainty } from './scheduler/placement.ts';
+import { type Pool, poolOf } from './scheduler/pools.ts';
+import { selectsUnseenNamespaces } from './scheduler/rules.ts';
+import { volumesOf } from './scheduler/volumes.ts';
 import { NEVER_STARTS, withStartNeeds } from './start.ts';
 import { detection, exactly, plus, REATTACH, startOf, TERMINATION, tolerationSeconds } from './timing.ts';
-import { volumesOf } from './volumes.ts';
 import {
   exemption,
   intercepts,

@@ -4,9 +4,10 @@ import type { Findings, Loss, Options, Prediction } from '../findings.ts';
 import type { Recording } from '../recording.ts';
 import { applicationsOf, patternsOf, poolLosses } from './applications.ts';
 import { buildModel } from './build.ts';
-import { ENDPOINT } from './clients.ts';
 import { type Cluster, isSeen } from './cluster.ts';
-import { whyDown } from './down.ts';
+import { ENDPOINT } from './control-plane/clients.ts';
+import { layoutOf } from './control-plane/layout.ts';
+import { whyDown } from './failures/down.ts';
 import {
   everyFailure,
   grouped,
@@ -18,11 +19,10 @@ import {
   scenarioOf,
   simulate,
   tally,
-} from './failures.ts';
-import { fixesFor } from './fixes.ts';
-import { layoutOf } from './layout.ts';
+} from './failures/failures.ts';
+import { simulateLoss } from './failures/loss.ts';
+import { fixesFor } from './fixes/fixes.ts';
 import { notModelledOf, unknownsOf } from './limits.ts';
-import { simulateLoss } from './loss.ts';
 import { risksOf } from './risks.ts';
 import { detection, timingsOf } from './timing.ts';
 

@@ -2,10 +2,10 @@
 
 import type { NotModelled, ObjectName, Unknown } from '../findings.ts';
 import type { Kind, RecordedService, Recording } from '../recording.ts';
-import { balancesLocally, clientsOf } from './clients.ts';
 import { type Cluster, type Group, isSeen, itemsOf, keyOf } from './cluster.ts';
+import { balancesLocally, clientsOf } from './control-plane/clients.ts';
+import { layoutOf } from './control-plane/layout.ts';
 import { entriesOf } from './entries.ts';
-import { layoutOf } from './layout.ts';
 import { withoutPods } from './needs.ts';
 import { backupEvidence } from './risks.ts';
 import { podWebhooks } from './webhooks.ts';

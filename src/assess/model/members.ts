@@ -1,9 +1,9 @@
 import type { Duration } from '../findings.ts';
 import { type MemberSet, type Subject, servingPods } from './cluster.ts';
 import { type Forecast, lateness, staysDown, unknown, type Verdict } from './effects.ts';
+import { declare, repair, replicate, spreadMembers } from './fixes/remedies.ts';
 import type { Forecasts } from './forecasts.ts';
 import { neededBy } from './patterns.ts';
-import { declare, repair, replicate, spreadMembers } from './remedies.ts';
 import { detection, PROMOTION, plus } from './timing.ts';
 
 /** Undefined if the general rule holds: it serves while a pod is ready. */

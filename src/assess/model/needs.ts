@@ -3,14 +3,14 @@
 import { resolverOf } from '../collect/hosts.ts';
 import type { Options } from '../findings.ts';
 import { isExposed, judgedFor, namedMembers, subjectOfSet } from './build.ts';
-import { isDns } from './clients.ts';
 import { type Cluster, type Group, isSeen, itemsOf, keyOf, memo, type Node, type Subject } from './cluster.ts';
+import { isDns } from './control-plane/clients.ts';
+import { addressesOf, nodeAt } from './control-plane/layout.ts';
 import { type Entry, entriesOf, servesHostPort } from './entries.ts';
-import { addressesOf, nodeAt } from './layout.ts';
 import { append, cached } from './maps.ts';
 import { mainImage, memberSets, ownSign, type Sign } from './patterns.ts';
-import { labelOf } from './selectors.ts';
-import { volumesOf } from './volumes.ts';
+import { labelOf } from './scheduler/selectors.ts';
+import { volumesOf } from './scheduler/volumes.ts';
 import { leaseWebhooks, webhooksByService } from './webhooks.ts';
 
 export function isResolver({ groups: [group], service, name }: Subject): boolean {

@@ -1,8 +1,7 @@
 // How the pods of a workload make it available. The table corrects general signs, and an annotation corrects both.
-import { quorum } from '../../cluster/quorum.ts';
+import { quorum } from '../../cluster/etcd/quorum.ts';
 import type { Pattern } from '../findings.ts';
 import { AVAILABILITY_ANNOTATION, type Labels, type RecordedPod, type RecordedService } from '../recording.ts';
-import { budgetsOf } from './budgets.ts';
 import {
   type Cluster,
   type Group,
@@ -19,9 +18,10 @@ import {
   type Workload,
   workloadsOf,
 } from './cluster.ts';
+import { budgetsOf } from './failures/budgets.ts';
 import { KNOWN, type Known, SIDECAR_IMAGE, VOTING_PORT_NAME, VOTING_PORTS } from './known.ts';
 import { append, cached, sum } from './maps.ts';
-import { HOSTNAME, labelOf, requirementsOf } from './selectors.ts';
+import { HOSTNAME, labelOf, requirementsOf } from './scheduler/selectors.ts';
 
 export interface Sign {
   readonly pattern: Pattern;

@@ -2,15 +2,22 @@
 
 import { count } from '../../core/terminal/format.ts';
 import { AVAILABILITY_ANNOTATION, HIDDEN_VALUE, type RecordedCronJob } from '../recording.ts';
-import { clientsOf, targetOf } from './clients.ts';
 import { type Cluster, isSeen, itemsOf, keyOf, workloadsOf } from './cluster.ts';
-import { ODD_MEMBERS, REPAIR_CONTROL_PLANE, repoint } from './control-plane.ts';
-import { downNow } from './down.ts';
+import { clientsOf, targetOf } from './control-plane/clients.ts';
+import { ODD_MEMBERS, REPAIR_CONTROL_PLANE, repoint } from './control-plane/control-plane.ts';
+import {
+  COMPONENTS,
+  type Component,
+  configMap,
+  type Instance,
+  KUBEADM_CONFIG,
+  layoutOf,
+} from './control-plane/layout.ts';
 import type { Remedy, RiskDraft } from './effects.ts';
-import { onlyZone } from './failures.ts';
-import { COMPONENTS, type Component, configMap, type Instance, KUBEADM_CONFIG, layoutOf } from './layout.ts';
+import { downNow } from './failures/down.ts';
+import { onlyZone } from './failures/failures.ts';
+import { nameOf } from './fixes/remedies.ts';
 import { annotationOf, DECLARABLE } from './patterns.ts';
-import { nameOf } from './remedies.ts';
 import { unavailableWebhooks } from './webhooks.ts';
 
 const DAY_MS = 86_400_000;

@@ -1,17 +1,17 @@
 // Turns the forecasts for pods into impacts on Services and workloads.
 
 import type { Impact } from '../findings.ts';
-import { lostData } from './caution.ts';
 import { type Cluster, type Group, keyOf, memo, type Subject, staysOnNode } from './cluster.ts';
-import { cutOff } from './cut-off.ts';
 import { type Effect, type Forecast, isOutage, PODS, severity, unknown, type Verdict } from './effects.ts';
 import type { RouteName } from './entries.ts';
+import { cutOff } from './failures/cut-off.ts';
 import { FENCED, fenceDelay } from './fencing.ts';
+import { lostData } from './fixes/caution.ts';
+import { ADD_CAPACITY, nameOf, replicate, useService } from './fixes/remedies.ts';
 import type { Forecasts } from './forecasts.ts';
 import { append, cached } from './maps.ts';
 import { setVerdict } from './members.ts';
 import { chainsOf, dependentsOf, isResolver, pauseOf } from './needs.ts';
-import { ADD_CAPACITY, nameOf, replicate, useService } from './remedies.ts';
 import { timingsOf, tolerationSeconds } from './timing.ts';
 import { webhooksByService } from './webhooks.ts';
 

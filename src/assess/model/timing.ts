@@ -1,11 +1,11 @@
 // How long Kubernetes takes to notice a lost node and to evict its pods. The defaults are kube-controller-manager's.
-import { EXCLUDE_DISRUPTION, TAINT_HOLD_LABEL } from '../../spec/eviction.ts';
+import { EXCLUDE_DISRUPTION, TAINT_HOLD_LABEL } from '../../spec/settings/eviction.ts';
 import { durationMs } from '../../spec/upstream/kinds.ts';
 import type { Duration, Findings } from '../findings.ts';
 import { type Cluster, type Group, memo, type Node } from './cluster.ts';
-import { type Component, configMap, type Instance, KUBEADM_CONFIG, layoutOf } from './layout.ts';
+import { type Component, configMap, type Instance, KUBEADM_CONFIG, layoutOf } from './control-plane/layout.ts';
 import { append, cached } from './maps.ts';
-import { labelOf, OLD_REGION, OLD_ZONE, REGION, tolerationFor, UNREACHABLE, ZONE } from './selectors.ts';
+import { labelOf, OLD_REGION, OLD_ZONE, REGION, tolerationFor, UNREACHABLE, ZONE } from './scheduler/selectors.ts';
 
 /** A kubelet renews its lease at least this often, so its last heartbeat may be this old when the node fails. */
 const HEARTBEAT_SECONDS = 10;

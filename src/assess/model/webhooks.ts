@@ -1,7 +1,6 @@
 // Admission webhooks that reject new pods or Leases while their own pods are down.
-import { FLANNEL_STANDBY } from '../../node/addons/flannel-standby.ts';
+import { FLANNEL_STANDBY } from '../../node/addons/flannel/standby.ts';
 import type { RecordedWebhook } from '../recording.ts';
-import { isDns, isKubeProxy, isPodNetwork } from './clients.ts';
 import {
   type Cluster,
   canSelectNamespaces,
@@ -13,10 +12,11 @@ import {
   namespaceLabels,
   type Subject,
 } from './cluster.ts';
+import { isDns, isKubeProxy, isPodNetwork } from './control-plane/clients.ts';
 import { type Forecast, type Remedy, staysDown, unknown } from './effects.ts';
+import { exemptNamespaces } from './fixes/remedies.ts';
 import { append } from './maps.ts';
-import { exemptNamespaces } from './remedies.ts';
-import { meets, requirementsOf } from './selectors.ts';
+import { meets, requirementsOf } from './scheduler/selectors.ts';
 
 /** A webhook that fails closed on the creation of pods. */
 export interface PodWebhook {

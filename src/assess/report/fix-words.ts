@@ -1,7 +1,8 @@
 // Fixes as text: their commands, their patches as YAML, and groups of equal fixes.
+
+import { writeYaml } from '../../core/formats/yaml.ts';
 import { count } from '../../core/terminal/format.ts';
 import { shellJoin, shellQuote } from '../../core/text.ts';
-import { writeYaml } from '../../core/yaml.ts';
 import type { Findings, Fix } from '../findings.ts';
 import { keyOf } from '../model/cluster.ts';
 import { listOf } from './words.ts';

@@ -3,13 +3,13 @@ import { awaitTeardown, findKept, restoreKept } from '../../change/volumes/kept.
 import { missingVolumes } from '../../change/volumes/missing.ts';
 import type { V1PersistentVolume } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
-import { readNodes } from '../../cluster/kube/read.ts';
-import type { ObservedNode } from '../../cluster/kube/types.ts';
-import { type ClaimedVolume, isOnNode, readVolumes, toClaimedVolume } from '../../cluster/kube/volumes.ts';
+import { readNodes } from '../../cluster/observe/read-kube.ts';
+import type { ObservedNode } from '../../cluster/observed-kube.ts';
+import { type ClaimedVolume, isOnNode, readVolumes, toClaimedVolume } from '../../cluster/volumes/volumes.ts';
 import { once } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
-import { localPath } from '../../node/addons/local-path.ts';
+import { localPath } from '../../node/addons/local-path/local-path.ts';
 import type { StoredObject } from './catalogue.ts';
 import { noted, type PlannedObject, type Restore, readPresent, type VolumeLocation, warned } from './planned.ts';
 import { withSpec } from './prepare.ts';

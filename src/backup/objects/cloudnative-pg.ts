@@ -1,11 +1,11 @@
 // What CloudNativePG expects of a restore (internal/controller/cluster_restore.go).
 import type { Context } from '../../core/context.ts';
-import { renderScript } from '../../node/script.ts';
-import script from '../../node/scripts/postgres-role.sh';
+import { renderScript } from '../../node/scripts/script.ts';
 import type { StoredObject } from './catalogue.ts';
 import { unlessUnreachable } from './claims.ts';
 import { PAUSED } from './content.ts';
 import { noted, type PlannedObject, warned } from './planned.ts';
+import script from './postgres-role.sh';
 import { withAnnotations } from './prepare.ts';
 
 const RECONCILIATION = 'cnpg.io/reconciliationLoop';

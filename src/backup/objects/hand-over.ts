@@ -1,6 +1,7 @@
 // Gives restored objects back to their owners and field managers. Each step reads what is left to do from the object.
+
+import { readObject } from '../../cluster/addons/apply-addon.ts';
 import type { V1OwnerReference } from '../../cluster/kube/api-types.ts';
-import { readObject } from '../../cluster/kube/apply-addon.ts';
 import { mergePatch } from '../../cluster/kube/resources.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';

@@ -1,7 +1,7 @@
 // What a restore does with one object, and what became of it.
 import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
 import { objectPath } from '../../cluster/kube/resources.ts';
-import type { ClaimedVolume } from '../../cluster/kube/volumes.ts';
+import type { ClaimedVolume } from '../../cluster/volumes/volumes.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { type StoredObject, titleOf } from './catalogue.ts';

@@ -2,13 +2,13 @@
 import { listOf } from '../../assess/report/words.ts';
 import { belongsTo } from '../../change/applications/workloads.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
-import { lastWarning, oneLine, podNotReadyReason } from '../../cluster/kube/pod-trouble.ts';
-import { isReady } from '../../cluster/kube/pods.ts';
+import { lastWarning, oneLine, podNotReadyReason } from '../../cluster/pods/pod-trouble.ts';
+import { isReady } from '../../cluster/pods/pods.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
-import type { Timeout } from '../../core/time-factor.ts';
-import { waitFor } from '../../core/wait.ts';
+import type { Timeout } from '../../core/time/time-factor.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import { addressesOf } from './addresses.ts';
 import { conditionsOf, type Served, type StoredObject, titleOf } from './catalogue.ts';
 import { isRestored, type PlannedObject, type Restore, readPresent } from './planned.ts';

@@ -5,7 +5,7 @@ import type { ApiRequest } from '../../cluster/kube/transport.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, type QuorateError } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
-import { sleep } from '../../core/wait.ts';
+import { sleep } from '../../core/time/wait.ts';
 import { type StoredObject, titleOf } from './catalogue.ts';
 import { RESTORE_MANAGER } from './field-managers.ts';
 import type { Selected } from './select.ts';

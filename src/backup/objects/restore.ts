@@ -1,11 +1,11 @@
 // `quorate backup restore`: brings a namespace or single objects back, and leaves the rest of the cluster alone.
-import { changeCluster } from '../../change/change-cluster.ts';
-import { openCluster } from '../../change/open-cluster.ts';
-import { type DriverOptions, openFleet } from '../../change/open-fleet.ts';
+import { changeCluster } from '../../change/engine/change-cluster.ts';
+import { openCluster } from '../../change/open/open-cluster.ts';
+import { type DriverOptions, openFleet } from '../../change/open/open-fleet.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { type Timeout, unscaled } from '../../core/time-factor.ts';
+import { type Timeout, unscaled } from '../../core/time/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { type BackupApiOptions, withBackupApi } from './backup-api.ts';

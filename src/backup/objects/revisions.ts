@@ -1,9 +1,10 @@
 // A controller creates only the newest revision of a workload, so the older ones that had pods are restored before it.
-import { isReady } from '../../cluster/kube/pods.ts';
+
 import { mergePatch, objectPath } from '../../cluster/kube/resources.ts';
+import { isReady } from '../../cluster/pods/pods.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
-import { sleep, waitFor } from '../../core/wait.ts';
+import { sleep, waitFor } from '../../core/time/wait.ts';
 import { type StoredObject, titleOf } from './catalogue.ts';
 import { RESTORE_MANAGER } from './field-managers.ts';
 import { isRestored, noted, type PlannedObject, type Restore, readPresent, warned } from './planned.ts';

@@ -3,7 +3,7 @@ import { httpStatus } from '../../cluster/kube/client.ts';
 import { mergePatch } from '../../cluster/kube/resources.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
-import { waitFor } from '../../core/wait.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import { withoutRefused } from './addresses.ts';
 import { type StoredObject, titleOf } from './catalogue.ts';
 import { moveDataBack, volumeNameOf } from './claims.ts';

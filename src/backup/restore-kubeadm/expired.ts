@@ -9,7 +9,7 @@ import {
   renewWithKubeadm,
   replaceKubeletCertificate,
 } from '../../certificates/kubeadm.ts';
-import type { Step } from '../../change/step.ts';
+import type { Step } from '../../change/plan/step.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { KUBEADM_CERTIFICATES, kubeletCertificatePath } from '../../node/kubeadm-pki.ts';
 import { daysLeft, tryParseCertificate } from '../../pki/inspect.ts';

@@ -5,8 +5,8 @@ import { type SavedFile, type SavedMachine, savedFile } from '../../backup-archi
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { kubeletCertificatePath } from '../../node/kubeadm-pki.ts';
-import { renderScript } from '../../node/script.ts';
-import script from '../../node/scripts/restore-files.sh';
+import { renderScript } from '../../node/scripts/script.ts';
+import script from './restore-files.sh';
 
 /**
  * parent: created if missing. directory: also gets its mode and owner. replace: always written. add: written if

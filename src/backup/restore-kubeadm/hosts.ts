@@ -2,16 +2,16 @@
 import { type HostProgram, parseHostDescription, valuesOf } from '../../backup-archive/machine-files.ts';
 import type { OpenArchive } from '../../backup-archive/open.ts';
 import { readSurvivor } from '../../cluster/etcd/survivors.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { aptInstall, dnfInstall } from '../../core/package-hints.ts';
 import { shellQuote } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import type { MachineFacts } from '../../node/facts.ts';
-import { flagOf } from '../../node/layout.ts';
-import { renderScript } from '../../node/script.ts';
-import script from '../../node/scripts/inspect-restore-host.sh';
+import type { MachineFacts } from '../../node/facts/facts.ts';
+import { flagOf } from '../../node/facts/layout.ts';
+import { renderScript } from '../../node/scripts/script.ts';
+import script from './inspect-restore-host.sh';
 import { hostOf, type Target, type Targets } from './targets.ts';
 
 /** What a host lacks, and the command that repairs it. */

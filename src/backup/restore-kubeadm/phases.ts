@@ -1,23 +1,23 @@
 import type { SavedMachine } from '../../backup-archive/machine-files.ts';
+import { type Phase, SERIAL_LANE, type Step } from '../../change/plan/step.ts';
 import { fenceKubeadmMachine } from '../../change/recovery/fence-kubeadm.ts';
-import { type Phase, SERIAL_LANE, type Step } from '../../change/step.ts';
 import { databaseDeadlineMs } from '../../cluster/etcd/deadline.ts';
 import { probeApiServer } from '../../cluster/kube/probe.ts';
 import type { Context } from '../../core/context.ts';
-import { hostPort } from '../../core/host-port.ts';
+import { hostPort } from '../../core/network/host-port.ts';
 import { count } from '../../core/terminal/format.ts';
-import { waitFor } from '../../core/wait.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { apiPortOf } from '../../node/layout.ts';
-import { renderScript } from '../../node/script.ts';
-import finishMember from '../../node/scripts/finish-restored-member.sh';
-import prepareHost from '../../node/scripts/prepare-restored-host.sh';
+import { apiPortOf } from '../../node/facts/layout.ts';
+import { renderScript } from '../../node/scripts/script.ts';
 import { machinesOf } from '../../spec/types.ts';
 import { restoreData } from '../restore/etcd.ts';
 import { highestRevision, newRevision, type RestoreSource, revisionStep } from '../restore/fence.ts';
 import { API_DEADLINE_MS, type Ready } from '../restore/start.ts';
 import { renewExpiredSteps } from './expired.ts';
 import { filesOfStage, putFiles } from './files.ts';
+import finishMember from './finish-restored-member.sh';
+import prepareHost from './prepare-restored-host.sh';
 import type { Targets } from './targets.ts';
 
 export interface KubeadmSource extends Omit<RestoreSource, 'material'>, Targets {

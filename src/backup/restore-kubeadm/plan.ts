@@ -2,12 +2,12 @@
 
 import type { BundleOpener } from '../../artifacts/bundle/open.ts';
 import { minorVersionNumber } from '../../backup-archive/format.ts';
-import type { ChangePlan } from '../../change/change-cluster.ts';
-import { markMachines } from '../../change/phases/adopt-machines.ts';
-import { checkRestoredVolumes } from '../../change/phases/guard-volumes.ts';
-import { ADOPTION_PHASES } from '../../change/phases/index.ts';
+import type { ChangePlan } from '../../change/engine/change-cluster.ts';
 import { rejoinAdvice, replacedFilesDir } from '../../change/recovery/fence-kubeadm.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import { markMachines } from '../../change/up/adopt-machines.ts';
+import { ADOPTION_PHASES } from '../../change/up/phases.ts';
+import { checkRestoredVolumes } from '../../change/volumes/guard-volumes.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';

@@ -1,17 +1,17 @@
 // Checks what the restore of a kubeadm cluster promises. Not its health: it may have been unhealthy before.
-import { awaitOwnersPods } from '../../change/kubeadm/owners-pods.ts';
-import { type Phase, SERIAL_LANE, type Step } from '../../change/step.ts';
-import type { Toolbox } from '../../change/toolbox.ts';
+import { awaitOwnersPods } from '../../change/kubeadm/join/owners-pods.ts';
+import { type Phase, SERIAL_LANE, type Step } from '../../change/plan/step.ts';
+import type { Toolbox } from '../../change/plan/toolbox.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { connectTo, readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
 import { paginate } from '../../cluster/kube/pages.ts';
-import { readNodeHeartbeat } from '../../cluster/kube/read.ts';
-import { readRevision } from '../../cluster/kube/reconcile.ts';
+import { readNodeHeartbeat } from '../../cluster/observe/read-kube.ts';
+import { readRevision } from '../../cluster/pods/reconcile.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { count } from '../../core/terminal/format.ts';
-import { waitFor } from '../../core/wait.ts';
-import { apiPortOf } from '../../node/layout.ts';
+import { waitFor } from '../../core/time/wait.ts';
+import { apiPortOf } from '../../node/facts/layout.ts';
 import { machinesOf } from '../../spec/types.ts';
 import { newRevision } from '../restore/fence.ts';
 import type { KubeadmSource } from './phases.ts';

@@ -6,11 +6,11 @@ import { restartKubeProxy } from '../../change/endpoint/objects.ts';
 import { issueCredentials, stopComponents } from '../../change/move/host.ts';
 import { endPeerRedirects } from '../../change/move/members.ts';
 import { restartPodsStep } from '../../change/move/pods.ts';
-import { type Phase, SERIAL_LANE, type Step } from '../../change/step.ts';
-import { addressOfUrl } from '../../cluster/kube/api-users.ts';
-import { formerAddresses, MOVE_MARK, moveMarkOf } from '../../cluster/moved-hosts.ts';
-import type { MachineFacts } from '../../node/facts.ts';
-import { localApiServerUrl, NODE_BALANCER } from '../../spec/node-api.ts';
+import { type Phase, SERIAL_LANE, type Step } from '../../change/plan/step.ts';
+import { addressOfUrl } from '../../cluster/addons/api-users.ts';
+import { formerAddresses, MOVE_MARK, moveMarkOf } from '../../cluster/view/moved-hosts.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
+import { localApiServerUrl, NODE_BALANCER } from '../../spec/network/node-api.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 
 /** Later phases start what is stopped here, with new files. */

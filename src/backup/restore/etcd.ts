@@ -4,21 +4,21 @@
 import { keyspaceDifferences, readKeyspaceSummary } from '../../backup-archive/content.ts';
 import { type FileGroupInput, fileGroupInput } from '../../change/files/node-groups.ts';
 import { startMemberAlone } from '../../change/own/start-member.ts';
-import { type Phase, SERIAL_LANE, type Step } from '../../change/step.ts';
+import { type Phase, SERIAL_LANE, type Step } from '../../change/plan/step.ts';
 import { databaseDeadlineMs } from '../../cluster/etcd/deadline.ts';
 import { readEtcd } from '../../cluster/etcd/etcdctl.ts';
-import { clusterView } from '../../cluster/view.ts';
+import { clusterView } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { waitFor } from '../../core/wait.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import { PORTABLE_ETCDCTL } from '../../machines/etcdctl.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { initialCluster, peerURL } from '../../node/etcd.ts';
+import { initialCluster, peerURL } from '../../node/control-plane/etcd.ts';
 import { ETCD_DATA_DIR, UNPROVED_MARK } from '../../node/paths.ts';
-import { renderScript } from '../../node/script.ts';
-import restoreMember from '../../node/scripts/restore-member.sh';
+import { renderScript } from '../../node/scripts/script.ts';
 import { etcdMachines } from '../../spec/types.ts';
 import { newRevision, RESTORE_DEADLINE_MS, type RestoreSource } from './fence.ts';
+import restoreMember from './restore-member.sh';
 
 export function restoreMembers(source: RestoreSource): Phase {
   const { takenAt, revision } = source.meta;

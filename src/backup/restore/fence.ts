@@ -2,14 +2,12 @@
 // revision that clients may have seen.
 
 import type { ArchiveMeta } from '../../backup-archive/format.ts';
-import type { Phase, Step } from '../../change/step.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { runsEtcd } from '../../cluster/view.ts';
+import type { Phase, Step } from '../../change/plan/step.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { runsEtcd } from '../../cluster/view/view.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { RESTORED_PATH } from '../../node/paths.ts';
-import { renderScript } from '../../node/script.ts';
-import fenceControlPlane from '../../node/scripts/fence-control-plane.sh';
-import resetKubeletIdentityScript from '../../node/scripts/reset-kubelet-identity.sh';
+import { renderScript } from '../../node/scripts/script.ts';
 import {
   BOOTSTRAP_KUBELET_CONF_PATH,
   CHAIN_PATHS,
@@ -20,6 +18,8 @@ import {
 import { ROTATION_DIR } from '../../pki/rotation.ts';
 import { heldPathsOf, machinesWithSharedPki, type SharedMaterial, sharedFiles } from '../../pki/shared.ts';
 import { type ClusterSpec, type MachineSpec, machinesOf } from '../../spec/types.ts';
+import fenceControlPlane from './fence-control-plane.sh';
+import resetKubeletIdentityScript from './reset-kubelet-identity.sh';
 
 /** What is restored. */
 export interface RestoreSource {

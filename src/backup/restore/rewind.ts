@@ -1,7 +1,8 @@
-// A restore's part in the rule for an API that goes back in time (src/change/rewind).
-import { readFromSnapshot } from '../../change/rewind/older-api.ts';
-import { confirmAttachments, detachMovedPhase, stopNewerPodsPhase } from '../../change/rewind/phases.ts';
-import type { Phase } from '../../change/step.ts';
+// A restore's part in the rule for an API that goes back in time (src/change/recovery/rewind).
+
+import type { Phase } from '../../change/plan/step.ts';
+import { readFromSnapshot } from '../../change/recovery/rewind/older-api.ts';
+import { confirmAttachments, detachMovedPhase, stopNewerPodsPhase } from '../../change/recovery/rewind/phases.ts';
 import { once } from '../../core/concurrency.ts';
 import type { OpenBackup } from '../open-backup.ts';
 import { etcdPrefixOf } from '../saved-machines.ts';

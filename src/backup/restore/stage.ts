@@ -1,8 +1,8 @@
 // A restore changes no worker's version in a staged upgrade, although the backup may be from another stage.
 import { readSnapshotKeys } from '../../backup-archive/snapshot-keys.ts';
-import { heldByMachines } from '../../change/upgrade-stage/find.ts';
+import { heldByMachines } from '../../change/open/upgrade-stage.ts';
 import { decodeConfigMap } from '../../cluster/etcd/config-map.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import { parseRecord, RECORD_ETCD_KEY } from '../../node/cluster-record.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { OpenBackup } from '../open-backup.ts';

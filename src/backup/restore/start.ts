@@ -4,38 +4,38 @@
 import { isCurrent } from '../../change/endpoint/addresses.ts';
 import { managedFilesStep } from '../../change/files/managed-files.ts';
 import { fileGroupInput, startupFileGroup } from '../../change/files/node-groups.ts';
-import { nodeBalancerSteps } from '../../change/phases/node-balancers.ts';
-import { forgetRevisionsSteps } from '../../change/rewind/phases.ts';
-import { type Phase, SERIAL_LANE, type Step } from '../../change/step.ts';
-import { balancerSteps } from '../../change/steps/load-balancers.ts';
-import type { Toolbox } from '../../change/toolbox.ts';
-import { recordStageStep } from '../../change/upgrade-stage/record.ts';
+import { balancerSteps } from '../../change/load-balancers/load-balancers.ts';
+import { nodeBalancerSteps } from '../../change/load-balancers/node-balancers.ts';
+import { type Phase, SERIAL_LANE, type Step } from '../../change/plan/step.ts';
+import type { Toolbox } from '../../change/plan/toolbox.ts';
+import { forgetRevisionsSteps } from '../../change/recovery/rewind/phases.ts';
+import { recordStageStep } from '../../change/upgrade/stage/record.ts';
 import { databaseDeadlineMs } from '../../cluster/etcd/deadline.ts';
-import { parseClusterConfiguration } from '../../cluster/kube/cluster-configuration.ts';
 import { connectTo, readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
-import { deleteNode } from '../../cluster/kube/cordon.ts';
 import { applyObject } from '../../cluster/kube/objects.ts';
 import { probeEndpoint } from '../../cluster/kube/probe-endpoint.ts';
-import { readKube } from '../../cluster/kube/read.ts';
+import { deleteNode } from '../../cluster/nodes/cordon.ts';
+import { parseClusterConfiguration } from '../../cluster/observe/cluster-configuration.ts';
+import { readKube } from '../../cluster/observe/read-kube.ts';
 import {
   forceDeletePodsOn,
   type PodIdentity,
   readApiEndpoints,
   readPodIdentities,
   readRevision,
-} from '../../cluster/kube/reconcile.ts';
+} from '../../cluster/pods/reconcile.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
-import { waitFor } from '../../core/wait.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import { recordAfterChange, recordObject } from '../../node/cluster-record.ts';
-import { renderScript } from '../../node/script.ts';
-import podSandboxes from '../../node/scripts/pod-sandboxes.sh';
+import { renderScript } from '../../node/scripts/script.ts';
+import { API_SERVER_PORT } from '../../spec/network/ports.ts';
 import { isOurs } from '../../spec/owners.ts';
-import { API_SERVER_PORT } from '../../spec/ports.ts';
 import { controlPlanes, isNode, loadBalancers } from '../../spec/types.ts';
 import type { MovedSinceBackup } from './addresses.ts';
 import { newRevision, type RestoreSource } from './fence.ts';
+import podSandboxes from './pod-sandboxes.sh';
 
 /** Three API servers at once need half a minute on two cores. */
 export const API_DEADLINE_MS = 240_000;

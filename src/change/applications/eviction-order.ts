@@ -1,10 +1,10 @@
 // A drain starts with the pods that may block it, so that one that cannot end has not stopped the others.
-import { meets, requirementsOf } from '../../assess/model/selectors.ts';
+import { meets, requirementsOf } from '../../assess/model/scheduler/selectors.ts';
 import { AVAILABILITY_ANNOTATION } from '../../assess/recording.ts';
 import type { V1LabelSelector, V1Pod, V1PodDisruptionBudget } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
-import type { DrainOptions } from '../../cluster/kube/drain.ts';
-import { claimsOf } from '../../cluster/kube/volumes.ts';
+import type { DrainOptions } from '../../cluster/nodes/drain.ts';
+import { claimsOf } from '../../cluster/volumes/volumes.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import { serves } from './replicas.ts';
 import { belongsTo, PARALLEL, type Workload } from './workloads.ts';

@@ -1,12 +1,12 @@
 import { forecastDrain } from '../../assess/drains.ts';
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
-import { drainActionFor, isDaemonSetPod, podName, podsOnNode } from '../../cluster/kube/pods.ts';
+import { drainActionFor, isDaemonSetPod, podName, podsOnNode } from '../../cluster/pods/pods.ts';
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
-import { waitsForApplications } from '../../spec/rolling-update.ts';
-import { incompletePlan } from '../plan-warnings.ts';
-import type { StepDetail } from '../step.ts';
-import type { Toolbox } from '../toolbox.ts';
+import { waitsForApplications } from '../../spec/settings/rolling-update.ts';
+import type { StepDetail } from '../plan/step.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
+import { incompletePlan } from '../plan/warnings.ts';
 import { explainObjects } from './objects.ts';
 import { explainRebalance } from './rebalance.ts';
 

@@ -1,17 +1,17 @@
 // The application gate: when a machine may go out of service. ADR 0023.
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
-import { toleratesCordon } from '../../cluster/kube/drain.ts';
-import { drainActionFor, podsOnNode } from '../../cluster/kube/pods.ts';
-import { claimsOf } from '../../cluster/kube/volumes.ts';
+import { toleratesCordon } from '../../cluster/nodes/drain.ts';
+import { drainActionFor, podsOnNode } from '../../cluster/pods/pods.ts';
+import { claimsOf } from '../../cluster/volumes/volumes.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { count } from '../../core/terminal/format.ts';
-import { waitFor } from '../../core/wait.ts';
-import { waitsForApplications } from '../../spec/rolling-update.ts';
-import type { Toolbox } from '../toolbox.ts';
+import { waitFor } from '../../core/time/wait.ts';
+import { waitsForApplications } from '../../spec/settings/rolling-update.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
+import { AWAITED, type PendingRecovery, type WorkloadBaseline } from '../plan/workload-record.ts';
 import { hasBuiltInKind, objectProblems, type Rule, rulesInForce } from './objects.ts';
-import { AWAITED, type PendingRecovery, type WorkloadBaseline } from './record.ts';
 import { awaitApplications, awaitObjects, readAbsent } from './recovery.ts';
 import { baselineOf, keptCount, serves } from './replicas.ts';
 import { recordSpread } from './spread-record.ts';

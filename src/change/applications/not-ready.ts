@@ -5,8 +5,8 @@ import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { shellJoin } from '../../core/text.ts';
-import { scaled, type Timeout } from '../../core/time-factor.ts';
-import { formatDuration, throwIfAborted, waitFor } from '../../core/wait.ts';
+import { scaled, type Timeout } from '../../core/time/time-factor.ts';
+import { formatDuration, throwIfAborted, waitFor } from '../../core/time/wait.ts';
 
 const SHOWN = 3;
 const LISTED = 20;

@@ -6,10 +6,10 @@ import { resourceOf } from '../../cluster/kube/objects.ts';
 import { paginate } from '../../cluster/kube/pages.ts';
 import { collectionPath, listAt } from '../../cluster/kube/resources.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
-import { compileExpression } from '../../spec/cel.ts';
-import { type WaitRule, waitsForApplications } from '../../spec/rolling-update.ts';
+import { compileExpression } from '../../spec/settings/cel.ts';
+import { type WaitRule, waitsForApplications } from '../../spec/settings/rolling-update.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import type { StepDetail } from '../step.ts';
+import type { StepDetail } from '../plan/step.ts';
 import type { ReadinessProblem } from './not-ready.ts';
 import { acceptingNamespaces, isAccepted, nameOf } from './workloads.ts';
 

@@ -1,15 +1,15 @@
 // A drain that keeps the last ready replica, and the majority of a StatefulSet, while waiting can help.
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
-import { DRAIN_DEADLINE_MS, type DrainOptions, type DrainReport, drainNode } from '../../cluster/kube/drain.ts';
+import { DRAIN_DEADLINE_MS, type DrainOptions, type DrainReport, drainNode } from '../../cluster/nodes/drain.ts';
 import type { Context } from '../../core/context.ts';
 import { amended, DeadlineError, hasCode } from '../../core/errors.ts';
-import { scaled, type Timeout } from '../../core/time-factor.ts';
-import { throwIfAborted } from '../../core/wait.ts';
-import { waitsForApplications, waitTimeout } from '../../spec/rolling-update.ts';
-import type { Toolbox } from '../toolbox.ts';
+import { scaled, type Timeout } from '../../core/time/time-factor.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
+import { waitsForApplications, waitTimeout } from '../../spec/settings/rolling-update.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
+import type { WorkloadBaseline } from '../plan/workload-record.ts';
 import { evictionOrder } from './eviction-order.ts';
 import { notReady, type ReadinessProblem } from './not-ready.ts';
-import type { WorkloadBaseline } from './record.ts';
 import { readAbsent } from './recovery.ts';
 import { isStuck, keptCount, safeCount, serves, troubleOf } from './replicas.ts';
 import { belongsTo, nameOf, readWorkloads, type WorkloadState } from './workloads.ts';

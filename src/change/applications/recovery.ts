@@ -1,13 +1,13 @@
 // Waits until applications have what they had before a machine went out of service.
 import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
-import { podsOnNode } from '../../cluster/kube/pods.ts';
+import { podsOnNode } from '../../cluster/pods/pods.ts';
 import type { Context } from '../../core/context.ts';
-import { waitsForApplications, waitTimeout } from '../../spec/rolling-update.ts';
-import { rulesOf } from '../modes.ts';
-import type { Toolbox } from '../toolbox.ts';
+import { waitsForApplications, waitTimeout } from '../../spec/settings/rolling-update.ts';
+import { rulesOf } from '../plan/modes.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
+import { AWAITED, type PendingRecovery, type WorkloadBaseline } from '../plan/workload-record.ts';
 import { awaitNoProblem, type ReadinessProblem } from './not-ready.ts';
 import { objectProblems, type Rule, rulesInForce } from './objects.ts';
-import { AWAITED, type PendingRecovery, type WorkloadBaseline } from './record.ts';
 import { isStuck, serves, shortfall, troubleOf } from './replicas.ts';
 import { belongsTo, nameOf, readWorkloads } from './workloads.ts';
 

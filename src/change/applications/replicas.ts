@@ -1,10 +1,11 @@
 // The arithmetic of the application gate: how many ready pods a workload must keep, and whether waiting helps. Pure.
+
+import { quorum } from '../../cluster/etcd/quorum.ts';
+import { STARTING_MS } from '../../cluster/health/startup/pods.ts';
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
-import { isReady } from '../../cluster/kube/pods.ts';
-import { quorum } from '../../cluster/quorum.ts';
-import { STARTING_MS } from '../../cluster/startup/pods.ts';
-import { scaled } from '../../core/time-factor.ts';
-import type { WorkloadBaseline } from './record.ts';
+import { isReady } from '../../cluster/pods/pods.ts';
+import { scaled } from '../../core/time/time-factor.ts';
+import type { WorkloadBaseline } from '../plan/workload-record.ts';
 import type { Workload, WorkloadState } from './workloads.ts';
 
 /** From here on a container counts as crash-looping. */

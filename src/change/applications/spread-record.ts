@@ -7,7 +7,7 @@ import { spreadsOf } from '../../assess/model/crowding.ts';
 import { type ProgressMap, progressMap, SPREAD_MAP } from '../../cluster/kube/progress-map.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
-import type { Toolbox } from '../toolbox.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
 
 const entry = z.object({ at: z.string(), spreads: z.array(z.string()) });
 

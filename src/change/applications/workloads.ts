@@ -1,12 +1,12 @@
 // Finds the controllers of a node's pods, and reads their pods. No request lists a whole cluster.
 import { namedBy } from '../../assess/collect/values.ts';
+import { readObject } from '../../cluster/addons/apply-addon.ts';
 import type { KubernetesObject, V1LabelSelector, V1OwnerReference, V1Pod } from '../../cluster/kube/api-types.ts';
-import { readObject } from '../../cluster/kube/apply-addon.ts';
 import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
-import { hasEnded, MIRROR_ANNOTATION } from '../../cluster/kube/pods.ts';
-import { claimsOf } from '../../cluster/kube/volumes.ts';
+import { hasEnded, MIRROR_ANNOTATION } from '../../cluster/pods/pods.ts';
+import { claimsOf } from '../../cluster/volumes/volumes.ts';
 import { mapLimit } from '../../core/concurrency.ts';
-import type { WorkloadBaseline } from './record.ts';
+import type { WorkloadBaseline } from '../plan/workload-record.ts';
 
 export const PARALLEL = 8;
 

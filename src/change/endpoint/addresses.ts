@@ -1,14 +1,14 @@
 // Which addresses of the API are old, and which of the cluster's own components still use one. Pure.
 
-import { type ApiUser, addressOfUrl } from '../../cluster/kube/api-users.ts';
-import { parseClusterConfiguration } from '../../cluster/kube/cluster-configuration.ts';
-import { isJoining } from '../../cluster/kubeadm-joins.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
-import { hostPort } from '../../core/host-port.ts';
+import { type ApiUser, addressOfUrl } from '../../cluster/addons/api-users.ts';
+import { parseClusterConfiguration } from '../../cluster/observe/cluster-configuration.ts';
+import type { Observed } from '../../cluster/observed.ts';
+import { isJoining } from '../../cluster/view/kubeadm-joins.ts';
+import { hostPort } from '../../core/network/host-port.ts';
 import { findByName, memoizeByObject } from '../../core/per-object.ts';
-import type { MachineFacts } from '../../node/facts.ts';
-import { apiPortOf, flagOf } from '../../node/layout.ts';
-import { NODE_BALANCER } from '../../spec/node-api.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
+import { apiPortOf, flagOf } from '../../node/facts/layout.ts';
+import { NODE_BALANCER } from '../../spec/network/node-api.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { splitEndpoint } from '../../spec/syntax.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';

@@ -1,13 +1,13 @@
 // Other names for an address of the API. A client can only use a name that an API server's certificate has. Pure.
 import { isIP } from 'node:net';
-import type { Observed } from '../../cluster/observe/observed.ts';
-import { hostPort } from '../../core/host-port.ts';
+import type { Observed } from '../../cluster/observed.ts';
+import { hostPort } from '../../core/network/host-port.ts';
 import { tryParseCertificate } from '../../pki/inspect.ts';
 import { isSubdomain, splitEndpoint } from '../../spec/syntax.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import type { MachineUse } from '../load-balancers/api-connections.ts';
 import { isCurrent } from './addresses.ts';
 import { apiCertificateOf } from './certificate.ts';
-import type { MachineUse } from './connections.ts';
 
 const BUILT_IN = /^(localhost|kubernetes(\.default(\.svc(\..+)?)?)?)$/;
 

@@ -1,7 +1,7 @@
 // What a change of the endpoint has to do and check itself.
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observed } from '../../cluster/observed.ts';
+import { servedAddresses } from '../../spec/network/previous-endpoints.ts';
 import { byBackend } from '../../spec/owners.ts';
-import { servedAddresses } from '../../spec/previous-endpoints.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { allControlPlanes, recordedEndpoint, servedNow } from './addresses.ts';
 

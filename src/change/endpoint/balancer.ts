@@ -1,26 +1,26 @@
 // quorate's load balancer on the hosts of a kubeadm cluster, and what must be free before it serves a new address.
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observed } from '../../cluster/observed.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { hostPort } from '../../core/host-port.ts';
+import { hostPort } from '../../core/network/host-port.ts';
 import { throwObstacles } from '../../core/obstacles.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { installPackages } from '../../machines/packages.ts';
+import { installPackages } from '../../machines/packages/packages.ts';
 import { pathsOf } from '../../node/catalogue.ts';
-import { haproxy } from '../../node/components/haproxy.ts';
-import { keepalived } from '../../node/components/keepalived.ts';
+import { haproxy } from '../../node/load-balancers/haproxy.ts';
+import { keepalived } from '../../node/load-balancers/keepalived.ts';
 import { HAPROXY_STATS_SOCKET } from '../../node/paths.ts';
-import { renderScript } from '../../node/script.ts';
-import balancerObstacles from '../../node/scripts/balancer-obstacles.sh';
-import { balancerHosts, servedAddresses } from '../../spec/previous-endpoints.ts';
+import { renderScript } from '../../node/scripts/script.ts';
+import { balancerHosts, servedAddresses } from '../../spec/network/previous-endpoints.ts';
 import { splitEndpoint } from '../../spec/syntax.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { removeObsoleteFiles } from '../files/managed-files.ts';
-import { SERIAL_LANE, type Step } from '../step.ts';
-import { balancerSteps } from '../steps/load-balancers.ts';
+import { balancerSteps } from '../load-balancers/load-balancers.ts';
+import { SERIAL_LANE, type Step } from '../plan/step.ts';
 import { isBalancerHandedOver, type SeenMachine, seenMachines, someOf } from './addresses.ts';
 import { endpointBackend } from './backend.ts';
+import balancerObstacles from './balancer-obstacles.sh';
 
 /** keepalived's check needs socat. */
 const PACKAGES = ['haproxy', 'keepalived', 'socat'];

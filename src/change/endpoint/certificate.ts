@@ -1,20 +1,21 @@
 // Gives the API servers' certificates the endpoint's names, and checks what is presented at an address.
-import type { Observed } from '../../cluster/observe/observed.ts';
-import { readServingFacts } from '../../cluster/observe/served.ts';
+
+import { readServingFacts } from '../../cluster/certificates/served.ts';
+import type { Observed } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { hostPort } from '../../core/host-port.ts';
-import { waitFor } from '../../core/wait.ts';
+import { hostPort } from '../../core/network/host-port.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
-import type { MachineFacts } from '../../node/facts.ts';
-import { apiPortOf } from '../../node/layout.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
+import { apiPortOf } from '../../node/facts/layout.ts';
 import { ENDPOINT_SAVED_DIR } from '../../node/paths.ts';
 import { addNames } from '../../pki/add-names.ts';
 import type { KeyPair } from '../../pki/certificate.ts';
 import { canonicalSan, certificatesIn, isIssuedBy, tryParseCertificate } from '../../pki/inspect.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { SERIAL_LANE, type Step } from '../step.ts';
+import { SERIAL_LANE, type Step } from '../plan/step.ts';
 import { allControlPlanes, type SeenMachine, seenMachines } from './addresses.ts';
 import { endpointBackend } from './backend.ts';
 import { verifyOrRollBack } from './rollback.ts';

@@ -1,22 +1,23 @@
 // Finds who still uses an old address of the API: in files, open connections, pods and ConfigMaps.
+
+import { containersOf, HOST_VARIABLE, PORT_VARIABLE } from '../../cluster/addons/api-users.ts';
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
-import { containersOf, HOST_VARIABLE, PORT_VARIABLE } from '../../cluster/kube/api-users.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { paginate } from '../../cluster/kube/pages.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observed } from '../../cluster/observed.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
-import { throwIfAborted } from '../../core/wait.ts';
-import { cidrContains, parseCidr, parseIPv4 } from '../../spec/cidr.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
+import { cidrContains, parseCidr, parseIPv4 } from '../../spec/network/cidr.ts';
 import { splitEndpoint } from '../../spec/syntax.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import type { StepDetail } from '../step.ts';
-import type { Toolbox } from '../toolbox.ts';
+import { type MachineUse, readUse } from '../load-balancers/api-connections.ts';
+import type { StepDetail } from '../plan/step.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
 import { allControlPlanes, apiServerAddresses, coreClients, isCurrent, kubeconfigsOf, someOf } from './addresses.ts';
 import { possibleAliases, resolvedAliases } from './aliases.ts';
-import { type MachineUse, readUse } from './connections.ts';
 
 export interface EndpointClient {
   /** host:port */

@@ -2,14 +2,14 @@
 
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
-import { evictPod, isReady } from '../../cluster/kube/pods.ts';
-import { isWorkerToPromote } from '../../cluster/kubeadm-joins.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observed } from '../../cluster/observed.ts';
+import { evictPod, isReady } from '../../cluster/pods/pods.ts';
+import { isWorkerToPromote } from '../../cluster/view/kubeadm-joins.ts';
 import type { Context } from '../../core/context.ts';
-import { waitFor } from '../../core/wait.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
-import { SERIAL_LANE, type Step } from '../step.ts';
-import type { Toolbox } from '../toolbox.ts';
+import { SERIAL_LANE, type Step } from '../plan/step.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
 import { isCurrent, isJoined, recordedEndpoint, type SeenMachine, seenMachines } from './addresses.ts';
 import { clearPending, markPending } from './marks.ts';
 

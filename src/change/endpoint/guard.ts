@@ -1,10 +1,10 @@
 // Refuses a change of the endpoint that would cut off clients. Pure.
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observed } from '../../cluster/observed.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { parseIPv4 } from '../../spec/cidr.ts';
-import { NODE_BALANCER } from '../../spec/node-api.ts';
+import { parseIPv4 } from '../../spec/network/cidr.ts';
+import { NODE_BALANCER } from '../../spec/network/node-api.ts';
+import { balancerHosts, servedAddresses } from '../../spec/network/previous-endpoints.ts';
 import { hasLevel } from '../../spec/owners.ts';
-import { balancerHosts, servedAddresses } from '../../spec/previous-endpoints.ts';
 import { splitEndpoint } from '../../spec/syntax.ts';
 import { type ClusterSpec, controlPlanes, isNode } from '../../spec/types.ts';
 import {

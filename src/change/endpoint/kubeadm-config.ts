@@ -1,11 +1,11 @@
 // Writes the endpoint into kubeadm's configuration, from which joining control planes get their certificates.
 
 import { parseDocument } from 'yaml';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observed } from '../../cluster/observed.ts';
 import { ENDPOINT_SAVED_DIR } from '../../node/paths.ts';
 import { canonicalSan, tryParseCertificate } from '../../pki/inspect.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
-import { SERIAL_LANE, type Step } from '../step.ts';
+import { SERIAL_LANE, type Step } from '../plan/step.ts';
 import { isCurrent, isJoined, recordedEndpoint, seenMachines } from './addresses.ts';
 import { apiCertificateOf } from './certificate.ts';
 import { patch } from './objects.ts';

@@ -1,18 +1,18 @@
 // Points the kubeconfigs on machines away from old addresses.
-import { addressOfUrl } from '../../cluster/kube/api-users.ts';
-import { readNodeHeartbeat } from '../../cluster/kube/read.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import { addressOfUrl } from '../../cluster/addons/api-users.ts';
+import { readNodeHeartbeat } from '../../cluster/observe/read-kube.ts';
+import type { Observed } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
-import { hostPort } from '../../core/host-port.ts';
-import { waitFor } from '../../core/wait.ts';
+import { hostPort } from '../../core/network/host-port.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { apiPortOf } from '../../node/layout.ts';
-import { renderScript } from '../../node/script.ts';
-import setServerScript from '../../node/scripts/set-server.sh';
-import { NODE_BALANCER } from '../../spec/node-api.ts';
+import { apiPortOf } from '../../node/facts/layout.ts';
+import { renderScript } from '../../node/scripts/script.ts';
+import { NODE_BALANCER } from '../../spec/network/node-api.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import type { Step } from '../step.ts';
-import type { Toolbox } from '../toolbox.ts';
+import { checkConnected } from '../load-balancers/api-connections.ts';
+import type { Step } from '../plan/step.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
 import {
   apiServerAddresses,
   isJoined,
@@ -24,9 +24,9 @@ import {
   type SeenMachine,
   seenMachines,
 } from './addresses.ts';
-import { checkConnected } from './connections.ts';
 import { clearPending, markPending } from './marks.ts';
 import { verifyOrRollBack } from './rollback.ts';
+import setServerScript from './set-server.sh';
 
 const SET_SERVER = renderScript(setServerScript);
 /** A kubelet renews its Lease as it starts, and restarts a static pod after up to 40 s. */

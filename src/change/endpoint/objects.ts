@@ -1,25 +1,25 @@
-import { addonKey } from '../../cluster/kube/addons.ts';
 import {
   type ApiUser,
   HOST_VARIABLE,
   MOVING_ANNOTATION,
   PORT_VARIABLE,
   SERVER_LINE,
-} from '../../cluster/kube/api-users.ts';
+} from '../../cluster/addons/api-users.ts';
+import { addonKey } from '../../cluster/kube/addons.ts';
 import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
 import { strategicPatch } from '../../cluster/kube/resources.ts';
-import { rolloutProblem } from '../../cluster/kube/stale-pods.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observed } from '../../cluster/observed.ts';
+import { rolloutProblem } from '../../cluster/pods/stale-pods.ts';
 import type { Context } from '../../core/context.ts';
-import { waitFor } from '../../core/wait.ts';
-import { NODE_BALANCER } from '../../spec/node-api.ts';
+import { waitFor } from '../../core/time/wait.ts';
+import { NODE_BALANCER } from '../../spec/network/node-api.ts';
 import { splitEndpoint } from '../../spec/syntax.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { SERIAL_LANE, type Step } from '../step.ts';
-import { awaitRollouts } from '../steps/cilium-rollout.ts';
-import type { Toolbox } from '../toolbox.ts';
+import { awaitRollouts } from '../addons/cilium/rollout.ts';
+import { checkConnected } from '../load-balancers/api-connections.ts';
+import { SERIAL_LANE, type Step } from '../plan/step.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
 import { isNodeBalancerEnding, nameOf, oldAddresses, seenMachines, someOf } from './addresses.ts';
-import { checkConnected } from './connections.ts';
 import { verifyOrRollBack } from './rollback.ts';
 
 /** What `kubectl rollout restart` sets. */

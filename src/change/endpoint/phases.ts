@@ -1,20 +1,20 @@
 // Gives a cluster its endpoint, or another one: serve it, prove it, then move the clients. Old addresses keep working.
 
 import { runProbe } from '../../cluster/failover/probe.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observed } from '../../cluster/observed.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { checkAll } from '../../core/obstacles.ts';
-import { waitFor } from '../../core/wait.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { NODE_BALANCER } from '../../spec/node-api.ts';
+import { NODE_BALANCER } from '../../spec/network/node-api.ts';
+import { API_SERVER_PORT } from '../../spec/network/ports.ts';
+import { balancerHosts } from '../../spec/network/previous-endpoints.ts';
 import { isOurs, type Part } from '../../spec/owners.ts';
-import { API_SERVER_PORT } from '../../spec/ports.ts';
-import { balancerHosts } from '../../spec/previous-endpoints.ts';
 import { type ClusterSpec, type Endpoint, isNode } from '../../spec/types.ts';
-import { type ApiPhase, type Phase, SERIAL_LANE, type Step } from '../step.ts';
-import { forwarderSteps } from '../steps/cluster-objects.ts';
+import { forwarderSteps } from '../addons/cluster-objects.ts';
+import { type ApiPhase, type Phase, SERIAL_LANE, type Step } from '../plan/step.ts';
 import {
   allControlPlanes,
   fixOf,

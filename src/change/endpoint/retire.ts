@@ -1,16 +1,16 @@
 // What must be true of the endpoint before a control plane of a kubeadm cluster is removed.
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observed } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { balancerHosts } from '../../spec/previous-endpoints.ts';
+import { balancerHosts } from '../../spec/network/previous-endpoints.ts';
 import { splitEndpoint } from '../../spec/syntax.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
-import type { Step } from '../step.ts';
+import { readUse } from '../load-balancers/api-connections.ts';
+import type { Step } from '../plan/step.ts';
 import { apiServerAddresses, coreClients, seenMachines } from './addresses.ts';
 import { removalSteps } from './balancer.ts';
 import { clientWarnings, findClients } from './clients.ts';
-import { readUse } from './connections.ts';
 import { inUse } from './guard.ts';
 
 const ADD_ENDPOINT = 'give the cluster an endpoint (docs/guides/one-to-three.md), then run: quorate up';

@@ -1,20 +1,20 @@
 // Runs phase after phase. Each is planned again from fresh observations just before it runs.
 
-import { hasReadApi, isStarting, type Observation, whyUnread } from '../../cluster/observe/observed.ts';
-import { clusterView } from '../../cluster/view.ts';
+import { hasReadApi, isStarting, type Observation, whyUnread } from '../../cluster/observed.ts';
+import { clusterView } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import { errorData, failureOutcome, QuorateError } from '../../core/errors.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import { API_SERVER_MANIFEST } from '../../node/paths.ts';
-import { isPhaseDue, type Phase, type Step, whyUnplanned, withObserved } from '../step.ts';
-import type { Toolbox } from '../toolbox.ts';
-import { specInCluster } from '../upgrade-stage/find.ts';
+import { syncMachines } from '../machine/sync-machines.ts';
+import { knownState } from '../open/known-state.ts';
+import { specInCluster } from '../open/upgrade-stage.ts';
+import { isPhaseDue, type Phase, type Step, whyUnplanned, withObserved } from '../plan/step.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
 import { checkQuorumGate } from './gate.ts';
-import { refuseImpossibleChanges } from './guard.ts';
-import { knownState } from './known-state.ts';
+import { refuseImpossibleChanges } from './guards/guard.ts';
 import { Observer } from './observer.ts';
 import { retryConnection } from './retry-connection.ts';
-import { syncMachines } from './sync-machines.ts';
 
 export interface ApplyResult {
   /** How many steps ran. */

@@ -2,10 +2,10 @@
 import { describeRisk } from '../../cluster/failover/describe.ts';
 import { isByDesign, type Loss, type Outage, outageAfter } from '../../cluster/failover/outage.ts';
 import { canProbe, type ProbedPath, topologyOf } from '../../cluster/failover/topology.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import type { Disruption } from '../toolbox.ts';
+import type { Disruption } from '../plan/toolbox.ts';
 
 /** The outage that the loss would add. `leaves`: the members give up their votes too. */
 export function addedOutage(spec: ClusterSpec, observed: Observation, loss: Loss, leaves = false): Outage | undefined {

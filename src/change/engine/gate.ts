@@ -1,23 +1,23 @@
 // The quorum gate: every step that takes a control plane down for a moment has to pass it, one at a time.
 
+import { admissionWorkaround, podRefusal } from '../../cluster/admission/admission.ts';
+import { afterAction, mayDisrupt, type QuorumDecision } from '../../cluster/etcd/quorum.ts';
 import { refuseSplit } from '../../cluster/etcd/split.ts';
 import { describeRisk } from '../../cluster/failover/describe.ts';
 import { probeFailoverPaths } from '../../cluster/failover/probe.ts';
-import { admissionWorkaround, podRefusal } from '../../cluster/kube/admission.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
-import { CORDON_MARK } from '../../cluster/kube/cordon.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { afterAction, mayDisrupt, type QuorumDecision } from '../../cluster/quorum.ts';
-import { clusterView } from '../../cluster/view.ts';
+import { CORDON_MARK } from '../../cluster/nodes/cordon.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { clusterView } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { isPresent } from '../../core/reading.ts';
-import { scaled } from '../../core/time-factor.ts';
-import { sleep } from '../../core/wait.ts';
+import { scaled } from '../../core/time/time-factor.ts';
+import { sleep } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines, servesApi } from '../../spec/types.ts';
-import type { Step } from '../step.ts';
-import type { Disruption, Toolbox } from '../toolbox.ts';
+import type { Step } from '../plan/step.ts';
+import type { Disruption, Toolbox } from '../plan/toolbox.ts';
 import { addedOutage, failoverRefusal } from './gate-failover.ts';
 
 /** An election takes a second or two; etcdctl gives up after five. */

@@ -1,12 +1,12 @@
 // What a run knows of the cluster between its phases. It reads again what has changed, and waits for what it cannot.
 import { refuseSplit } from '../../cluster/etcd/split.ts';
 import { type ObserveOptions, observe } from '../../cluster/observe/observe.ts';
-import { isStarting, type Observation, whyUnread } from '../../cluster/observe/observed.ts';
+import { isStarting, type Observation, whyUnread } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { isPresent } from '../../core/reading.ts';
 import { firstLine } from '../../core/text.ts';
-import { waitFor } from '../../core/wait.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 
 /** etcd and three API servers need 14 s on two cores; a busy host needs many times that. */

@@ -1,21 +1,21 @@
 // The plan as data: what `quorate plan` prints are the steps that `quorate up` runs.
 
+import { afterAction, describeQuorum, mayDisrupt } from '../../cluster/etcd/quorum.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { afterAction, describeQuorum, mayDisrupt } from '../../cluster/quorum.ts';
-import { clusterView } from '../../cluster/view.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { clusterView } from '../../cluster/view/view.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { type HeldWorkers, heldWorkersOf } from '../../spec/held-workers.ts';
+import { type HeldWorkers, heldWorkersOf } from '../../spec/settings/held-workers.ts';
 import { type ClusterSpec, etcdMachines, publicUrl } from '../../spec/types.ts';
-import { incompletePlan } from '../plan-warnings.ts';
-import { isPhaseDue, type Phase, type Step, whyUnplanned, withObserved } from '../step.ts';
-import type { Disruption } from '../toolbox.ts';
-import { specInCluster } from '../upgrade-stage/find.ts';
-import type { AffectedVolume } from '../volumes/affected.ts';
-import { refuseImpossibleChanges } from './guard.ts';
+import { specInCluster } from '../open/upgrade-stage.ts';
+import type { AffectedVolume } from '../plan/affected-volumes.ts';
+import { isPhaseDue, type Phase, type Step, whyUnplanned, withObserved } from '../plan/step.ts';
+import type { Disruption } from '../plan/toolbox.ts';
+import { incompletePlan } from '../plan/warnings.ts';
+import { refuseImpossibleChanges } from './guards/guard.ts';
 
 /** A phase that has something to do. */
 export interface PlannedPhase {

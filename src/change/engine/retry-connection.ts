@@ -1,8 +1,8 @@
 // Runs a step again after its connection broke.
 import type { Context } from '../../core/context.ts';
 import { messageOf, toQuorateError } from '../../core/errors.ts';
-import { scaled } from '../../core/time-factor.ts';
-import { sleep } from '../../core/wait.ts';
+import { scaled } from '../../core/time/time-factor.ts';
+import { sleep } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 
 /** Connections break while a machine boots or an API server restarts. */

@@ -1,11 +1,11 @@
 import type { BundleOpener } from '../../artifacts/bundle/open.ts';
 import { pullArtifacts } from '../../artifacts/pull.ts';
-import { readNamedCas } from '../../cluster/company-ca/files.ts';
+import { readNamedCas } from '../../cluster/certificates/files.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { awaitKube } from '../../cluster/kube/connect.ts';
 import { probeApiServer } from '../../cluster/kube/probe.ts';
 import { observe } from '../../cluster/observe/observe.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import { once } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
@@ -21,9 +21,9 @@ import {
   sharedPathsOf,
 } from '../../pki/shared.ts';
 import { apiServerPortOf, isOurs, requireLevel } from '../../spec/owners.ts';
-import { RunState } from '../applications/run-state.ts';
-import type { ChangeMode } from '../modes.ts';
-import type { Toolbox } from '../toolbox.ts';
+import type { ChangeMode } from '../plan/modes.ts';
+import { RunState } from '../plan/run-state.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
 import { checkQuorumGate } from './gate.ts';
 import { API_DEADLINE_MS } from './observer.ts';
 

@@ -2,20 +2,20 @@
 import { lookup } from 'node:dns/promises';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { entryPath } from '../../cluster/charts/files.ts';
-import { runCommand } from '../../core/command.ts';
+import { entryPath } from '../../cluster/named-files/files.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { findProgram } from '../../core/file.ts';
+import { findProgram } from '../../core/files/file.ts';
+import { readPasswordFile } from '../../core/files/password-file.ts';
+import { workDir } from '../../core/files/paths.ts';
+import { createScratchDir } from '../../core/files/scratch.ts';
 import { hostInstall } from '../../core/package-hints.ts';
-import { readPasswordFile } from '../../core/password-file.ts';
-import { workDir } from '../../core/paths.ts';
-import { createScratchDir } from '../../core/scratch.ts';
+import { runCommand } from '../../core/processes/command.ts';
 import { Semaphore } from '../../core/semaphore.ts';
 import { lastLine } from '../../core/text.ts';
-import ipmitoolScript from '../../node/scripts/ipmitool.sh';
-import { allFenceDevices, type FenceDevice } from '../../spec/fencing.ts';
+import { allFenceDevices, type FenceDevice } from '../../spec/settings/fencing.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
+import ipmitoolScript from './ipmitool.sh';
 
 type Action = 'status' | 'off' | 'on';
 

@@ -1,20 +1,20 @@
 // Checks the devices and logins of Ready nodes, so that a watcher that cannot fence says so before a node dies.
 import { isDeepStrictEqual } from 'node:util';
-import type { Cover } from '../../cluster/kube/fence-watcher.ts';
+import type { Cover } from '../../cluster/fencing/fence-watcher.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import { firstLine } from '../../core/text.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { lockedMachines } from '../engine/operator-lock.ts';
-import { readHeartbeat, watchLease } from '../machine/signs-of-life.ts';
+import { lockedMachines } from '../records/operator-lock.ts';
 import { sharedDevices } from './agent.ts';
 import { isExplained, NEEDS_PERSON } from './decide.ts';
 import { describeShared } from './devices.ts';
 import { whyCutOff } from './evidence.ts';
 import type { Reporter } from './report.ts';
+import { readHeartbeat, watchLease } from './signs-of-life.ts';
 import type { Sample, SampledNode } from './situation.ts';
 import { type PowerReading, readSwitch } from './switching.ts';
 import { seenOnAfter } from './trust.ts';

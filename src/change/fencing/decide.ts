@@ -1,8 +1,8 @@
 // What the fence watcher does about one node. Pure.
 
-import { mayDisrupt, type QuorumView } from '../../cluster/quorum.ts';
+import { mayDisrupt, type QuorumView } from '../../cluster/etcd/quorum.ts';
 import { abbreviateNames } from '../../core/text.ts';
-import { formatDuration } from '../../core/wait.ts';
+import { formatDuration } from '../../core/time/wait.ts';
 import type { Fault } from './faults.ts';
 import type { Progress } from './records.ts';
 import { isOff, type PowerReading } from './switching.ts';

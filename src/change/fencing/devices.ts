@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { devicesOf, type FenceDevice } from '../../spec/fencing.ts';
+import { devicesOf, type FenceDevice } from '../../spec/settings/fencing.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { describeDevice, readPower, setPower, sharedDevices } from './agent.ts';
 import { type PowerSwitch, switchOnWith } from './switching.ts';

@@ -1,9 +1,9 @@
 // Shows that a fence watcher is alive, and what it covers: a Lease for `status` and `assess`, metrics for alerts.
-import { type Cover, renewWatcherLease } from '../../cluster/kube/fence-watcher.ts';
+import { type Cover, renewWatcherLease } from '../../cluster/fencing/fence-watcher.ts';
 import type { Context } from '../../core/context.ts';
-import { renderScript } from '../../node/script.ts';
-import publishHeartbeat from '../../node/scripts/fence-watcher-metric.sh';
-import { operatorName } from '../engine/history.ts';
+import { renderScript } from '../../node/scripts/script.ts';
+import { operatorName } from '../records/history.ts';
+import publishHeartbeat from './fence-watcher-metric.sh';
 import type { Sample } from './situation.ts';
 
 const METRIC_DEADLINE_MS = 10_000;

@@ -1,11 +1,11 @@
 // The ways to switch a machine off: its fence devices, the driver of local machines, or spec.powerOffCommand.
 import { dirname, resolve } from 'node:path';
-import type { ObservedNode } from '../../cluster/kube/types.ts';
-import { runCommand } from '../../core/command.ts';
+import type { ObservedNode } from '../../cluster/observed-kube.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { runCommand } from '../../core/processes/command.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { MachineProvider } from '../../machines/machine.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';

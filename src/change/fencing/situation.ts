@@ -1,18 +1,18 @@
 // Reads what the fence watcher decides from in every round, and times what it sees.
 
+import { fencedBootOf, isFenced, isUnreachable } from '../../cluster/fencing/fence.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
-import { fencedBootOf, isFenced, isUnreachable } from '../../cluster/kube/fence.ts';
-import { readNodes } from '../../cluster/kube/read.ts';
-import type { ObservedNode } from '../../cluster/kube/types.ts';
-import { readDiskWrites } from '../../cluster/observe/disk-writes.ts';
+import { readDiskWrites } from '../../cluster/machines/disk-writes.ts';
+import { readNodes } from '../../cluster/observe/read-kube.ts';
+import type { ObservedNode } from '../../cluster/observed-kube.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
-import { withOwnSignal } from '../../core/own-signal.ts';
 import { findByName } from '../../core/per-object.ts';
-import { timeoutSignal } from '../../core/time-factor.ts';
+import { withOwnSignal } from '../../core/processes/own-signal.ts';
+import { timeoutSignal } from '../../core/time/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import type { DiskWrites } from '../../node/disk-writes.ts';
-import { bootTimeMs, unhealthyLimits } from '../../spec/fencing.ts';
+import type { DiskWrites } from '../../node/facts/disk-writes.ts';
+import { bootTimeMs, unhealthyLimits } from '../../spec/settings/fencing.ts';
 import { isExplained, type Situation, type WatchedNode } from './decide.ts';
 import { Faults, type Symptoms } from './faults.ts';
 import { powerSwitchesOf, trustedNow } from './power.ts';

@@ -1,9 +1,9 @@
 // Uses the power switches of one machine in order. A switch that does not respond never counts as "off".
-import { confirmFenceCommand } from '../../cluster/kube/fence.ts';
+import { confirmFenceCommand } from '../../cluster/fencing/fence.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 
 /** off: nobody knows why. stopped: it was shut down. crashed: it lost its power. unknown: a command cannot tell. */
 export type Power = 'on' | 'off' | 'stopped' | 'crashed' | 'unknown';

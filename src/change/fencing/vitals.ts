@@ -1,9 +1,9 @@
 // Logs in to a machine, to see whether it is still booting or only busy.
-import { outputOf } from '../../cluster/observe/disk-writes.ts';
+import { outputOf } from '../../cluster/machines/disk-writes.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { renderScript } from '../../node/script.ts';
-import script from '../../node/scripts/vitals.sh';
+import { renderScript } from '../../node/scripts/script.ts';
+import script from './vitals.sh';
 
 /** Runnable tasks for each CPU. */
 const BUSY_LOAD = 2;

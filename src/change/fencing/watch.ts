@@ -1,15 +1,16 @@
 // `quorate node fence --watch`: a loop that fences and restarts machines that are dead or cannot work.
+
+import { releaseWatcherLease } from '../../cluster/fencing/fence-watcher.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
-import { releaseWatcherLease } from '../../cluster/kube/fence-watcher.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
-import { withOwnSignal } from '../../core/own-signal.ts';
+import { withOwnSignal } from '../../core/processes/own-signal.ts';
 import { count } from '../../core/terminal/format.ts';
 import { firstLine } from '../../core/text.ts';
-import { timeoutSignal } from '../../core/time-factor.ts';
-import { formatDuration, sleep, throwIfAborted } from '../../core/wait.ts';
+import { timeoutSignal } from '../../core/time/time-factor.ts';
+import { formatDuration, sleep, throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { operatorName } from '../engine/history.ts';
+import { operatorName } from '../records/history.ts';
 import { act } from './act.ts';
 import { Checks } from './checks.ts';
 import { Chore } from './chore.ts';

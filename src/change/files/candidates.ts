@@ -3,8 +3,8 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { RenderedFile } from '../../node/file.ts';
-import { renderScript } from '../../node/script.ts';
-import checkCandidate from '../../node/scripts/check-candidate.sh';
+import { renderScript } from '../../node/scripts/script.ts';
+import checkCandidate from './check-candidate.sh';
 
 /** Candidates are tested below this directory. It is empty after a reboot. */
 const CANDIDATES_DIR = '/run/quorate/candidates';

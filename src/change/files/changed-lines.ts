@@ -1,12 +1,12 @@
 // Which lines a change adds and removes, without secrets.
 import { isUtf8 } from 'node:buffer';
 import type { Context } from '../../core/context.ts';
-import { hideSecrets } from '../../core/secret-patterns.ts';
+import { hideSecrets } from '../../core/secrets/secret-patterns.ts';
 import type { Machine } from '../../machines/machine.ts';
-import type { MachineFacts } from '../../node/facts.ts';
+import { POD_DIGEST_ANNOTATION } from '../../node/control-plane/static-pod.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
 import type { RenderedFile } from '../../node/file.ts';
-import { POD_DIGEST_ANNOTATION } from '../../node/static-pod.ts';
-import type { StepDetail } from '../step.ts';
+import type { StepDetail } from '../plan/step.ts';
 import { isChangedByHand, writtenCopyPath } from './written.ts';
 
 const SHOWN = 12;
@@ -44,7 +44,7 @@ export async function explainFiles(
 const BY_HAND = 'changed by hand, and reverted:';
 const BY_QUORATE = 'changed by cluster.yaml or this version of quorate:';
 
-/** The code of a script is quorate's own. Its settings are the constants that get another value (node/script.ts). */
+/** The code of a script is quorate's own. Its settings are the constants that get another value (scripts/script.ts). */
 function settingsIn(lines: readonly string[]): readonly string[] {
   const has = (start: string) => lines.some((line) => line.startsWith(start));
   return lines.filter((line) => {

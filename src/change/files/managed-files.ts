@@ -5,16 +5,16 @@ import type { Context } from '../../core/context.ts';
 import { memoizeByObject } from '../../core/per-object.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { Drift, WatchedFile } from '../../node/component.ts';
-import type { MachineFacts } from '../../node/facts.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
 import type { RenderedFile } from '../../node/file.ts';
 import { UNITS_DIR } from '../../node/paths.ts';
-import { renderScript } from '../../node/script.ts';
-import changeUnits from '../../node/scripts/change-units.sh';
-import retireUnits from '../../node/scripts/retire-units.sh';
+import { renderScript } from '../../node/scripts/script.ts';
 import type { MachineSpec } from '../../spec/types.ts';
-import type { Step } from '../step.ts';
+import type { Step } from '../plan/step.ts';
 import { validateCandidates } from './candidates.ts';
+import changeUnits from './change-units.sh';
 import { explainFiles } from './changed-lines.ts';
+import retireUnits from './retire-units.sh';
 import { writeManagedFiles, writtenCopyPath } from './written.ts';
 
 /** Files of one machine, and the units that must run with them. */
@@ -133,7 +133,7 @@ function isNewerThan(facts: MachineFacts, file: WatchedFile, unit: string | unde
   return state?.active === true && (facts.files[file.path]?.mtimeMs ?? 0) > state.activeSinceMs;
 }
 
-/** Also true for a missing file. steps/permissions.ts sets modes and owners. */
+/** Also true for a missing file. software/permissions.ts sets modes and owners. */
 export function hasOtherContent(facts: MachineFacts, file: RenderedFile): boolean {
   return facts.files[file.path]?.sha256 !== sha256Of(file);
 }

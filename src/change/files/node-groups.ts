@@ -1,17 +1,17 @@
 // The catalogue's components as groups of files on one machine: what phases compare, write and roll out.
-import { manuallyJoinedNodes } from '../../cluster/observe/joined-by-hand.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { clusterView } from '../../cluster/view.ts';
+import { manuallyJoinedNodes } from '../../cluster/nodes/joined-by-hand.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { clusterView } from '../../cluster/view/view.ts';
 import { memoizeByObject } from '../../core/per-object.ts';
 import { withLeavingMachines } from '../../machines/fleet.ts';
 import { pathsOf, ROLLING_UPDATE_COMPONENTS } from '../../node/catalogue.ts';
 import { type Component, driftOf, filesOf, type NodeInput, runsThere } from '../../node/component.ts';
-import { containerd } from '../../node/components/containerd.ts';
-import type { MachineFacts } from '../../node/facts.ts';
+import { containerd } from '../../node/containerd/containerd.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
 import type { RenderedFile } from '../../node/file.ts';
 import { UNITS_DIR } from '../../node/paths.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import type { Step } from '../step.ts';
+import type { Step } from '../plan/step.ts';
 import { type ManagedFiles, managedFilesStep, mergeFileGroups, type ObsoleteFiles } from './managed-files.ts';
 import { originalPath } from './written.ts';
 

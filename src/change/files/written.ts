@@ -1,8 +1,8 @@
 // Detects manual changes by keeping a copy of each file that quorate writes.
 import type { Context } from '../../core/context.ts';
-import type { FileContent } from '../../core/file.ts';
+import type { FileContent } from '../../core/files/file.ts';
 import type { Machine } from '../../machines/machine.ts';
-import type { MachineFacts } from '../../node/facts.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
 import { WRITTEN_DIR } from '../../node/paths.ts';
 
 export const writtenCopyPath = (path: string): string => `${WRITTEN_DIR}${path}`;

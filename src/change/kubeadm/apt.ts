@@ -5,13 +5,13 @@ import { QuorateError } from '../../core/errors.ts';
 import { aptInstall } from '../../core/package-hints.ts';
 import { type AptProblem, repositoryProblem } from '../../machines/apt/repositories.ts';
 import type { Machine } from '../../machines/machine.ts';
-import type { Layout } from '../../node/layout.ts';
+import type { Layout } from '../../node/facts/layout.ts';
 import { KUBEADM_STATE_DIR } from '../../node/paths.ts';
-import { renderScript } from '../../node/script.ts';
-import aptScript from '../../node/scripts/kubeadm/apt.sh';
-import describeScript from '../../node/scripts/kubeadm/describe-software.sh';
-import reportAptExitScript from '../../node/scripts/kubeadm/report-apt-exit.sh';
+import { renderScript } from '../../node/scripts/script.ts';
 import { readFiles, runWithFiles, type TextFile } from './host.ts';
+import aptScript from './scripts/apt.sh';
+import describeScript from './scripts/describe-software.sh';
+import reportAptExitScript from './scripts/report-apt-exit.sh';
 
 /** The next version's kubeadm, which upgrades a machine before the packages change. */
 export const STAGED_KUBEADM = `${KUBEADM_STATE_DIR}/new/kubeadm`;

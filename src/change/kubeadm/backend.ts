@@ -1,23 +1,23 @@
 // The backend of an adopted cluster. Only `reset` and `machine replace` remove its machines, by name.
 import { hasBackends, ownersEndpoint } from '../../cluster/failover/owners-endpoint.ts';
-import { isJoining, isMember } from '../../cluster/kubeadm-joins.ts';
-import { hasReadApi, type Observation, type Observed, requireApi } from '../../cluster/observe/observed.ts';
-import { clusterView } from '../../cluster/view.ts';
+import { hasReadApi, type Observation, type Observed, requireApi } from '../../cluster/observed.ts';
+import { isJoining, isMember } from '../../cluster/view/kubeadm-joins.ts';
+import { clusterView } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import type { Layout } from '../../node/layout.ts';
+import type { Layout } from '../../node/facts/layout.ts';
 import { UPGRADING_ETCD_PATH, UPGRADING_PATH } from '../../node/paths.ts';
 import { type ClusterSpec, controlPlanes, isNode, type MachineSpec } from '../../spec/types.ts';
 import { beforeRetiring } from '../endpoint/retire.ts';
 import type { Backend } from '../lifecycle/backend.ts';
 import { STOPPED_MANIFESTS } from '../lifecycle/stop-api.ts';
-import { SERIAL_LANE } from '../step.ts';
+import { SERIAL_LANE } from '../plan/step.ts';
 import { KUBELET_DIR, readFiles } from './host.ts';
 import { isUpgrading } from './machines.ts';
 import { releaseMachine } from './release-machine.ts';
 import { resetNode } from './reset-node.ts';
-import { pendingUpgrade } from './upgrade-machine.ts';
+import { pendingUpgrade } from './upgrade/machine.ts';
 
 export const kubeadmBackend: Backend = {
   isChanging: isUpgrading,

@@ -1,24 +1,24 @@
 // The entry test for joins and upgrades: kubeadm must write what runs, or it would drop the owner's changes.
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { unlessMissing } from '../../cluster/kube/client.ts';
-import { isMember } from '../../cluster/kubeadm-joins.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
+import type { Observed } from '../../cluster/observed.ts';
+import { isMember } from '../../cluster/view/kubeadm-joins.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
-import { hideSecrets } from '../../core/secret-patterns.ts';
+import { writeYaml } from '../../core/formats/yaml.ts';
+import { hideSecrets } from '../../core/secrets/secret-patterns.ts';
 import { shellQuote } from '../../core/text.ts';
-import { writeYaml } from '../../core/yaml.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { MANIFESTS_DIR } from '../../node/paths.ts';
-import missingFilesScript from '../../node/scripts/kubeadm/missing-files.sh';
 import { isNode } from '../../spec/types.ts';
-import { parseVersion } from '../../spec/versions.ts';
+import { parseVersion } from '../../spec/versions/versions.ts';
 import type { Comparison, KubeadmDifference, NodeChanges, Obstacle, Survey } from './comparison.ts';
 import { type Json, type KubeadmConfig, NAMESPACE, readConfigMapKey, readKubeadmConfig } from './config.ts';
 import { compareObjects, nameOf, splitImage, type Target } from './differences.ts';
 import { isChangingVersion, isUpgrading } from './machines.ts';
 import { imageOf, type NodeState, readNode, render, replaceCoreDns, versionOf } from './render.ts';
+import missingFilesScript from './scripts/missing-files.sh';
 import { correctSettings } from './settings.ts';
 
 export type { Obstacle } from './comparison.ts';

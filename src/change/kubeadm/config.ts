@@ -3,8 +3,8 @@ import { parse } from 'yaml';
 import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
 import { mergePatch } from '../../cluster/kube/resources.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
+import { writeYaml } from '../../core/formats/yaml.ts';
 import { firstLine } from '../../core/text.ts';
-import { writeYaml } from '../../core/yaml.ts';
 
 export type Json = Record<string, unknown>;
 

@@ -1,14 +1,14 @@
 // Runs kubeadm on a host, and reads files from it.
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { packFiles } from '../../core/tar.ts';
+import { packFiles } from '../../core/formats/tar.ts';
 import type { FileContent, Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/script.ts';
-import awaitUnlockedScript from '../../node/scripts/kubeadm/await-unlocked.sh';
-import readScript from '../../node/scripts/kubeadm/read-files.sh';
-import withFiles from '../../node/scripts/kubeadm/with-files.sh';
+import { renderScript } from '../../node/scripts/script.ts';
 import { KUBERNETES_DIR } from '../../pki/names.ts';
-import { syncOrWarn } from '../engine/sync-machines.ts';
+import { syncOrWarn } from '../machine/sync-machines.ts';
+import awaitUnlockedScript from './scripts/await-unlocked.sh';
+import readScript from './scripts/read-files.sh';
+import withFiles from './scripts/with-files.sh';
 
 /** kubeadm does not record which patches it was given. quorate always passes this directory. */
 export const PATCHES_DIR = `${KUBERNETES_DIR}/patches`;

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import type { Context } from '../../core/context.ts';
-import { writeYaml } from '../../core/yaml.ts';
+import { writeYaml } from '../../core/formats/yaml.ts';
 import { KUBERNETES_DIR } from '../../pki/names.ts';
 import { changesOf, comparisonOf, differencesOf } from './compare.ts';
 import type { Comparison, KubeadmDifference, Survey } from './comparison.ts';

@@ -1,8 +1,8 @@
 // Why a kubeadm host is unhealthy, read before a rollback or a reset removes the evidence.
 import type { Context } from '../../core/context.ts';
-import { hideSecrets } from '../../core/secret-patterns.ts';
+import { hideSecrets } from '../../core/secrets/secret-patterns.ts';
 import type { Machine } from '../../machines/machine.ts';
-import lastErrorsScript from '../../node/scripts/kubeadm/last-errors.sh';
+import lastErrorsScript from './scripts/last-errors.sh';
 
 const MAX_LINE = 400;
 

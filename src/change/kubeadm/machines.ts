@@ -1,15 +1,15 @@
 // What each machine of cluster.yaml is to a kubeadm cluster. Pure.
 
-import { hasJoinedBefore, isJoining, isMember, isWorkerToPromote } from '../../cluster/kubeadm-joins.ts';
-import type { Observed } from '../../cluster/observe/observed.ts';
-import { clusterView, runsEtcd } from '../../cluster/view.ts';
+import type { Observed } from '../../cluster/observed.ts';
+import { hasJoinedBefore, isJoining, isMember, isWorkerToPromote } from '../../cluster/view/kubeadm-joins.ts';
+import { clusterView, runsEtcd } from '../../cluster/view/view.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import { isPresent } from '../../core/reading.ts';
-import type { MachineFacts } from '../../node/facts.ts';
-import type { Layout } from '../../node/layout.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
+import type { Layout } from '../../node/facts/layout.ts';
 import { UPGRADING_ETCD_PATH, UPGRADING_PATH } from '../../node/paths.ts';
-import { versionOn } from '../../spec/held-workers.ts';
+import { versionOn } from '../../spec/settings/held-workers.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import { refuseTaintedPromotions } from '../lifecycle/join.ts';
 import { splitImage } from './differences.ts';

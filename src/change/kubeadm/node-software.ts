@@ -3,17 +3,16 @@
 import { join } from 'node:path';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { workDir } from '../../core/files/paths.ts';
+import { createScratchDir } from '../../core/files/scratch.ts';
 import { dnfInstall } from '../../core/package-hints.ts';
-import { workDir } from '../../core/paths.ts';
-import { createScratchDir } from '../../core/scratch.ts';
 import { KUBERNETES_REPOSITORY } from '../../machines/apt/repositories.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { UPLOAD_DEADLINE_MS } from '../../machines/remote-files.ts';
-import type { MachineFacts } from '../../node/facts.ts';
-import { renderScript } from '../../node/script.ts';
-import startScript from '../../node/scripts/kubeadm/start-software.sh';
+import type { MachineFacts } from '../../node/facts/facts.ts';
 import runInShellScript from '../../node/scripts/run-in-shell.sh';
+import { renderScript } from '../../node/scripts/script.ts';
 import {
   describeSoftware,
   type Group,
@@ -27,6 +26,7 @@ import { forHost } from './for-host.ts';
 import { readFiles, type TextFile, writeFiles } from './host.ts';
 import type { Model } from './machines.ts';
 import { socketOf } from './render.ts';
+import startScript from './scripts/start-software.sh';
 
 const START_SCRIPT = renderScript(startScript);
 

@@ -1,11 +1,11 @@
 // Removes what quorate has added to one host of an adopted cluster.
 import { dirname } from 'node:path';
-import { commandError } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { commandError } from '../../core/processes/command.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { allUnitsOf, CATALOGUE, extraPathsOf, pathsOf } from '../../node/catalogue.ts';
-import { ADDED_PACKAGES_PATH } from '../../node/components/adoption.ts';
+import { ADDED_PACKAGES_PATH } from '../../node/host/adoption.ts';
 import {
   ADOPTED_PATH,
   BACKUP_CONFIG_DIR,
@@ -15,10 +15,10 @@ import {
   TEXTFILE_METRICS_DIR,
   TOOLS_DIR,
 } from '../../node/paths.ts';
-import { renderScript } from '../../node/script.ts';
-import script from '../../node/scripts/release-machine.sh';
+import { renderScript } from '../../node/scripts/script.ts';
 import { identityOf, type Part } from '../../spec/owners.ts';
 import { loadBalancers } from '../../spec/types.ts';
+import script from './scripts/release-machine.sh';
 
 /** The load balancer is not among them: every kubelet uses it. */
 const RELEASED_PARTS: readonly Part[] = ['tools', 'backups', 'renewal', 'defragmentation'];

@@ -4,9 +4,8 @@ import type { KubeClient } from '../../cluster/kube/client.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { apiPortOf, type Layout } from '../../node/layout.ts';
+import { apiPortOf, type Layout } from '../../node/facts/layout.ts';
 import { MANIFESTS_DIR } from '../../node/paths.ts';
-import renderScript from '../../node/scripts/kubeadm/render.sh';
 import { documents, type Json, type KubeadmConfig, NAMESPACE, parseObject } from './config.ts';
 import { containersOf, type Objects, STATIC_PODS, splitImage } from './differences.ts';
 import {
@@ -20,6 +19,7 @@ import {
   type TextFile,
   textFile,
 } from './host.ts';
+import renderScript from './scripts/render.sh';
 
 /** kubeadm applies this file to the kubelet's configuration after the patches. */
 const INSTANCE_CONFIG_PATH = `${KUBELET_DIR}/instance-config.yaml`;

@@ -1,12 +1,12 @@
 // Deletes what Kubernetes and etcd keep on a kubeadm host.
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { KNOWN_DIRECTORY_ENTRIES } from '../../node/known-entries.ts';
-import type { Layout } from '../../node/layout.ts';
-import { renderScript } from '../../node/script.ts';
-import resetScript from '../../node/scripts/kubeadm/reset-node.sh';
+import type { Layout } from '../../node/facts/layout.ts';
+import { KNOWN_DIRECTORY_ENTRIES } from '../../node/host/known-entries.ts';
+import { renderScript } from '../../node/scripts/script.ts';
 import { KUBELET_DIR, runWithFiles } from './host.ts';
 import { socketOf } from './render.ts';
+import resetScript from './scripts/reset-node.sh';
 
 /**
  * `layout`: where its data is. `more`: other files to delete. Returns the files that stay in /etc/kubernetes. Call it

@@ -1,7 +1,7 @@
 // Moves differences into kubeadm's configuration, or into patches. Pure.
 import { isDeepStrictEqual } from 'node:util';
-import { hideSecrets } from '../../core/secret-patterns.ts';
-import { writeYaml } from '../../core/yaml.ts';
+import { writeYaml } from '../../core/formats/yaml.ts';
+import { hideSecrets } from '../../core/secrets/secret-patterns.ts';
 import type { KubeadmDifference, NodeChanges, Survey } from './comparison.ts';
 import {
   type ClusterConfiguration,

@@ -6,15 +6,15 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { readArch } from '../../machines/commands.ts';
 import type { Machine } from '../../machines/machine.ts';
-import type { InstalledProgram, Layout } from '../../node/layout.ts';
+import type { InstalledProgram, Layout } from '../../node/facts/layout.ts';
 import { KUBEADM_STATE_DIR } from '../../node/paths.ts';
-import replaceBinaryScript from '../../node/scripts/kubeadm/replace-binary.sh';
-import type { Toolbox } from '../toolbox.ts';
-import { putProgram } from '../transfer/programs.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
+import { putProgram } from '../software/transfer/programs.ts';
 import { describeSoftware, installWithApt, STAGED_KUBEADM, stageKubeadm, whyNotInstallable } from './apt.ts';
 import type { Obstacle } from './compare.ts';
 import { type TextFile, writeFiles } from './host.ts';
 import { programVersion, withMinor } from './node-software.ts';
+import replaceBinaryScript from './scripts/replace-binary.sh';
 
 export interface Program extends InstalledProgram {
   readonly name: string;

@@ -1,11 +1,11 @@
-// What differs between a cluster that quorate built and one of kubeadm. change/backends.ts chooses.
-import type { Observation } from '../../cluster/observe/observed.ts';
+// What differs between a cluster that quorate built and one of kubeadm. change/up/backends.ts chooses.
+import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import type { MachineFacts } from '../../node/facts.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import type { Step, StepDetail } from '../step.ts';
-import type { Toolbox } from '../toolbox.ts';
+import type { Step, StepDetail } from '../plan/step.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
 import type { Outage } from './out-of-service.ts';
 
 export interface Backend {

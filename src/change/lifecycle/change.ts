@@ -1,13 +1,13 @@
 // Changes one running machine: takes it out, changes it or rolls it back, and brings it back.
-import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import { explainDrain } from '../applications/explain-drain.ts';
-import { incompletePlan } from '../plan-warnings.ts';
-import type { Step } from '../step.ts';
-import type { Toolbox } from '../toolbox.ts';
+import type { Step } from '../plan/step.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
+import { incompletePlan } from '../plan/warnings.ts';
 import type { Attempt, Change } from './backend.ts';
 import { abandon, bringBack, canDrain, modeFor, type Outage, takeOut } from './out-of-service.ts';
 

@@ -1,17 +1,17 @@
 // What a run that fails does with the nodes that it has cordoned, and what it says about them.
 import { listOf } from '../../assess/report/words.ts';
 import { apiOf } from '../../cluster/kube/client.ts';
-import { named, readNodes } from '../../cluster/kube/read.ts';
 import { resourceCalls } from '../../cluster/kube/resources.ts';
+import { named, readNodes } from '../../cluster/observe/read-kube.ts';
 import type { Context } from '../../core/context.ts';
 import { amended, hasCode, messageOf, toQuorateError } from '../../core/errors.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
-import { scaledTimeout } from '../../core/time-factor.ts';
-import { AWAITED } from '../applications/record.ts';
+import { scaledTimeout } from '../../core/time/time-factor.ts';
 import { shortfall } from '../applications/replicas.ts';
-import type { RunState } from '../applications/run-state.ts';
 import { nameOf, readWorkloads } from '../applications/workloads.ts';
-import type { Toolbox } from '../toolbox.ts';
+import type { RunState } from '../plan/run-state.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
+import { AWAITED } from '../plan/workload-record.ts';
 
 const CLEANUP_MS = 15_000;
 const NAMED = 8;

@@ -1,13 +1,13 @@
 // The last check before etcd grows. Until then, quorate's own firewall hides whether the new members get through.
 import { probeConnections } from '../../cluster/connections/probe.ts';
 import { hasOtherEtcdPort, requiredConnections } from '../../cluster/connections/required.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { clusterView } from '../../cluster/view.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { clusterView } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { etcdMachines, type MachineSpec } from '../../spec/types.ts';
-import { rulesOf } from '../modes.ts';
-import type { Toolbox } from '../toolbox.ts';
+import { rulesOf } from '../plan/modes.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
 
 /** etcd promotes a learner that reaches only the leader. Throws ETCD_QUORUM_AT_RISK; a repair gets a warning. */
 export async function requireEtcdConnections(

@@ -1,13 +1,13 @@
 // The order in which control planes join. Each stage finds out what an interrupted run has done already.
 
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { clusterView, runsEtcd } from '../../cluster/view.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { clusterView, runsEtcd } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { balancerWaitSteps } from '../machine/external-balancer.ts';
-import { SERIAL_LANE, type Step } from '../step.ts';
-import type { Toolbox } from '../toolbox.ts';
+import { balancerWaitSteps } from '../load-balancers/external-balancer.ts';
+import { SERIAL_LANE, type Step } from '../plan/step.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
 import { requireEtcdConnections } from './join-connections.ts';
 
 export interface JoinStage {

@@ -1,33 +1,37 @@
 // Takes a machine out of service, and brings it back. All of it is idempotent. ADR 0023.
 
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
-import { CORDON_MARK, cordonNode, uncordonNode } from '../../cluster/kube/cordon.ts';
-import type { DrainOptions, DrainReport } from '../../cluster/kube/drain.ts';
 import { COMPONENT_LEASES } from '../../cluster/kube/elections.ts';
-import { patchNode } from '../../cluster/kube/nodes.ts';
-import { drainActionFor } from '../../cluster/kube/pods.ts';
-import { named, readNodes } from '../../cluster/kube/read.ts';
-import type { ObservedNode } from '../../cluster/kube/types.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { clusterView, runsEtcd } from '../../cluster/view.ts';
+import { CORDON_MARK, cordonNode, uncordonNode } from '../../cluster/nodes/cordon.ts';
+import type { DrainOptions, DrainReport } from '../../cluster/nodes/drain.ts';
+import { patchNode } from '../../cluster/nodes/nodes.ts';
+import { named, readNodes } from '../../cluster/observe/read-kube.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import type { ObservedNode } from '../../cluster/observed-kube.ts';
+import { drainActionFor } from '../../cluster/pods/pods.ts';
+import { clusterView, runsEtcd } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import { findByName } from '../../core/per-object.ts';
 import { isPresent } from '../../core/reading.ts';
 import { abbreviateNames } from '../../core/text.ts';
-import { sleep } from '../../core/wait.ts';
+import { sleep } from '../../core/time/wait.ts';
 import { withLeavingMachines } from '../../machines/fleet.ts';
-import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_DRAIN, EXCLUDED_FOR_REBOOT } from '../../node/node-labels.ts';
+import {
+  EXCLUDE_FROM_LOAD_BALANCERS,
+  EXCLUDED_FOR_DRAIN,
+  EXCLUDED_FOR_REBOOT,
+} from '../../node/kubelet/node-labels.ts';
 import { type ClusterSpec, controlPlanes, isNode, type MachineSpec, workloadMachines } from '../../spec/types.ts';
-import { emptyNode } from '../applications/empty-node.ts';
 import { throughGate } from '../applications/gate.ts';
-import type { WorkloadBaseline } from '../applications/record.ts';
 import { awaitApplications } from '../applications/recovery.ts';
-import { returnToBalancers, takeOutOfBalancers } from '../machine/balancer-rotation.ts';
-import { awaitBalancer } from '../machine/external-balancer.ts';
+import { returnToBalancers, takeOutOfBalancers } from '../load-balancers/balancer-rotation.ts';
+import { awaitBalancer } from '../load-balancers/external-balancer.ts';
+import { withdrawRoutes } from '../load-balancers/withdraw-routes.ts';
 import { handOverLeadership, handOverLeases, handOverVirtualIp } from '../machine/hand-over.ts';
-import { withdrawRoutes } from '../machine/withdraw-routes.ts';
-import { type ChangeMode, rulesOf } from '../modes.ts';
-import type { Disruption, Toolbox } from '../toolbox.ts';
+import { type ChangeMode, rulesOf } from '../plan/modes.ts';
+import type { Disruption, Toolbox } from '../plan/toolbox.ts';
+import type { WorkloadBaseline } from '../plan/workload-record.ts';
+import { emptyNode } from './empty-node.ts';
 import { cleanUpDrain } from './failed-drain.ts';
 
 /** For MetalLB to announce its addresses from another node, and for neighbours to learn that. */

@@ -1,20 +1,20 @@
 // How a machine leaves the cluster.
 
-import { deleteNode } from '../../cluster/kube/cordon.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { clusterView, runsEtcd } from '../../cluster/view.ts';
+import { deleteNode } from '../../cluster/nodes/cordon.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { clusterView, runsEtcd } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import { isPresent } from '../../core/reading.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { type ClusterSpec, isNode, loadBalancers, type MachineSpec } from '../../spec/types.ts';
 import { explainDrain } from '../applications/explain-drain.ts';
-import type { PendingRecovery } from '../applications/record.ts';
 import { awaitApplications } from '../applications/recovery.ts';
-import { explainEarlyStop } from '../machine/external-balancer.ts';
+import { awaitHealthyEtcd, removeEtcdMember } from '../etcd/healthy-member.ts';
+import { explainEarlyStop } from '../load-balancers/external-balancer.ts';
 import { handOverLeadership } from '../machine/hand-over.ts';
-import { awaitHealthyEtcd, removeEtcdMember } from '../machine/healthy-member.ts';
-import { SERIAL_LANE, type Step } from '../step.ts';
-import type { Toolbox } from '../toolbox.ts';
+import { SERIAL_LANE, type Step } from '../plan/step.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
+import type { PendingRecovery } from '../plan/workload-record.ts';
 import { explainWipe } from '../volumes/removal.ts';
 import type { Backend } from './backend.ts';
 import { modeFor, takeOut } from './out-of-service.ts';

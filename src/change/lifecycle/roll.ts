@@ -1,8 +1,8 @@
 // The order in which running machines change, and what an interrupted run has left on the others.
-import { CORDON_MARK } from '../../cluster/kube/cordon.ts';
-import { named, readNodes } from '../../cluster/kube/read.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { clusterView, runsEtcd } from '../../cluster/view.ts';
+import { CORDON_MARK } from '../../cluster/nodes/cordon.ts';
+import { named, readNodes } from '../../cluster/observe/read-kube.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { clusterView, runsEtcd } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { HOLD_CONFLIST_PATH } from '../../node/paths.ts';
@@ -14,10 +14,10 @@ import {
   type MachineSpec,
   machinesOf,
 } from '../../spec/types.ts';
-import { isOlder } from '../../spec/versions.ts';
-import { returnToBalancers } from '../machine/balancer-rotation.ts';
-import { SERIAL_LANE, type Step } from '../step.ts';
-import type { Toolbox } from '../toolbox.ts';
+import { isOlder } from '../../spec/versions/versions.ts';
+import { returnToBalancers } from '../load-balancers/balancer-rotation.ts';
+import { SERIAL_LANE, type Step } from '../plan/step.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
 import type { Backend } from './backend.ts';
 import { changeStep } from './change.ts';
 import { isExcluded, returnNode } from './out-of-service.ts';

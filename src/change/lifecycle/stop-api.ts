@@ -4,15 +4,15 @@ import { COMPONENT_LEASES } from '../../cluster/kube/elections.ts';
 import { isShuttingDown } from '../../cluster/kube/probe.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
-import { sleep, waitFor } from '../../core/wait.ts';
+import { sleep, waitFor } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
-import type { MachineFacts } from '../../node/facts.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
 import { STOPPED_MANIFEST_PREFIX } from '../../node/paths.ts';
-import { renderScript } from '../../node/script.ts';
-import moveManifests from '../../node/scripts/move-manifests.sh';
+import { renderScript } from '../../node/scripts/script.ts';
 import { servesApi } from '../../spec/types.ts';
 import { awaitStopped, killProgram } from '../machine/processes.ts';
-import type { Toolbox } from '../toolbox.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
+import moveManifests from './move-manifests.sh';
 import { abandon, handOverRoles, type Outage } from './out-of-service.ts';
 
 /** Controllers notice a removed node within a second or two. */

@@ -1,7 +1,7 @@
 // How many workers a rolling change takes out of service at once.
 import { DEFAULTS } from '../../spec/defaults.ts';
 import { type ClusterSpec, type MachineSpec, machinesOf } from '../../spec/types.ts';
-import type { Step } from '../step.ts';
+import type { Step } from '../plan/step.ts';
 
 /** spec.rollingUpdate.maxUnavailable as a number of workers, at least 1. */
 export function maxUnavailableWorkers(spec: ClusterSpec): number {

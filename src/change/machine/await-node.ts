@@ -3,17 +3,17 @@
 import { readMemberStatus } from '../../cluster/etcd/membership.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { whyNotReady } from '../../cluster/kube/probe.ts';
-import { readNodeHeartbeat, readNodeState } from '../../cluster/kube/read.ts';
-import type { KubeState } from '../../cluster/kube/types.ts';
-import { awaitsNetwork, lacksNetwork } from '../../cluster/kube/without-network.ts';
+import { awaitsNetwork, lacksNetwork } from '../../cluster/nodes/without-network.ts';
+import { readNodeHeartbeat, readNodeState } from '../../cluster/observe/read-kube.ts';
+import type { KubeState } from '../../cluster/observed-kube.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
-import { scaled } from '../../core/time-factor.ts';
-import { waitFor } from '../../core/wait.ts';
+import { scaled } from '../../core/time/time-factor.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { parseTimestamp, showUnit } from '../../machines/systemd.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import type { Toolbox } from '../toolbox.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
 import { isRunning } from './processes.ts';
 
 /** As kubeadm's upgrade waits for a static pod. An API server first loads all objects into its caches. */

@@ -1,18 +1,18 @@
 // Reboots one machine, and waits until it answers with a new boot ID.
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
-import { processIdentity } from '../../core/process.ts';
+import { processIdentity } from '../../core/processes/process.ts';
 import { firstLine } from '../../core/text.ts';
-import { scaled } from '../../core/time-factor.ts';
-import { throwIfAborted, waitFor } from '../../core/wait.ts';
+import { scaled } from '../../core/time/time-factor.ts';
+import { throwIfAborted, waitFor } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { SHUTDOWN_CHECK_SCRIPT } from '../../machines/systemd.ts';
-import { renderScript } from '../../node/script.ts';
-import isOperatorHostScript from '../../node/scripts/is-operator-host.sh';
-import readBootScript from '../../node/scripts/read-boot.sh';
-import rebootOnceScript from '../../node/scripts/reboot-once.sh';
+import { renderScript } from '../../node/scripts/script.ts';
 import type { MachineSpec } from '../../spec/types.ts';
+import isOperatorHostScript from './is-operator-host.sh';
+import readBootScript from './read-boot.sh';
+import rebootOnceScript from './reboot-once.sh';
 
 /** Servers may test their memory for ten minutes. */
 const BOOT_DEADLINE_MS = 900_000;

@@ -7,11 +7,11 @@ import { jsonPatch } from '../../cluster/kube/resources.ts';
 import { machineOfHost } from '../../cluster/observe/lease-holders.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
-import { throwIfAborted, waitFor } from '../../core/wait.ts';
+import { throwIfAborted, waitFor } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { loadBalancers } from '../../spec/types.ts';
-import type { Toolbox } from '../toolbox.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
 import { stopProgram } from './processes.ts';
 
 /** VRRP needs less than a second. */

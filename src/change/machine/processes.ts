@@ -1,11 +1,11 @@
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { waitFor } from '../../core/wait.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { libraryCall } from '../../node/script.ts';
-import script from '../../node/scripts/running-api-server.sh';
-import { SHUTDOWN_DELAY_FLAG } from '../../spec/balancer-timing.ts';
+import { libraryCall } from '../../node/scripts/script.ts';
+import { SHUTDOWN_DELAY_FLAG } from '../../spec/network/balancer-timing.ts';
 import { durationMs } from '../../spec/upstream/kinds.ts';
+import script from './running-api-server.sh';
 
 /** Process ids separated by spaces, or an empty string. Names are cut at 15 characters (proc(5), comm). */
 export async function findPids(ctx: Context, host: Machine, program: string): Promise<string> {

@@ -1,29 +1,29 @@
 // Stops a host's components, and starts them with the addresses of cluster.yaml.
 
-import { runsEtcd } from '../../cluster/view.ts';
+import { runsEtcd } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import { runsThere } from '../../node/component.ts';
-import { etcdService } from '../../node/components/etcd-service.ts';
-import { haproxy } from '../../node/components/haproxy.ts';
-import { keepalived } from '../../node/components/keepalived.ts';
-import { kubelet } from '../../node/components/kubelet.ts';
-import { nginx } from '../../node/components/nginx.ts';
-import type { MachineFacts } from '../../node/facts.ts';
-import { renderScript } from '../../node/script.ts';
-import stopForMove from '../../node/scripts/stop-for-move.sh';
+import { etcdService } from '../../node/control-plane/etcd-service.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
+import { kubelet } from '../../node/kubelet/kubelet.ts';
+import { haproxy } from '../../node/load-balancers/haproxy.ts';
+import { keepalived } from '../../node/load-balancers/keepalived.ts';
+import { nginx } from '../../node/load-balancers/nginx.ts';
+import { renderScript } from '../../node/scripts/script.ts';
 import { expectedCertificates, kubeletCertificates } from '../../pki/expected.ts';
 import { isNode, type MachineSpec } from '../../spec/types.ts';
+import { issueLeafCertificates } from '../certificates/certificates.ts';
+import { writeTrust } from '../certificates/node-trust.ts';
 import { managedFilesStep } from '../files/managed-files.ts';
 import { type FileGroupInput, startupFileGroup } from '../files/node-groups.ts';
+import { balancerSteps } from '../load-balancers/load-balancers.ts';
+import { nodeBalancerSteps } from '../load-balancers/node-balancers.ts';
 import { startMemberAlone } from '../own/start-member.ts';
-import { nodeBalancerSteps } from '../phases/node-balancers.ts';
-import { issueLeafCertificates } from '../steps/certificates.ts';
-import { balancerSteps } from '../steps/load-balancers.ts';
-import { writeTrust } from '../steps/node-trust.ts';
-import { packageSteps } from '../steps/packages.ts';
-import { runsNodeOrMember, softwareSteps } from '../steps/software.ts';
-import type { Toolbox } from '../toolbox.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
+import { packageSteps } from '../software/packages.ts';
+import { runsNodeOrMember, softwareSteps } from '../software/software.ts';
 import { withFormerAddresses } from './members.ts';
+import stopForMove from './stop-for-move.sh';
 
 /** As the kernel names them. */
 const CONTROL_PLANE_PROGRAMS = ['kube-apiserver', 'kube-controller', 'kube-scheduler'];

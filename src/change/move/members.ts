@@ -1,29 +1,29 @@
 // Gives etcd members new peer URLs through their own quorum (ADR 0030).
 
-import { adviceFor } from '../../cluster/advice.ts';
+import { adviceFor } from '../../cluster/advice/advice.ts';
 import { databaseDeadlineMs } from '../../cluster/etcd/deadline.ts';
 import { isMemberAt } from '../../cluster/etcd/members.ts';
 import { updatePeerUrl } from '../../cluster/etcd/membership.ts';
 import { readSurvivor, type Survivor } from '../../cluster/etcd/survivors.ts';
-import { evidenceOf } from '../../cluster/evidence.ts';
-import type { MovingHost } from '../../cluster/moved-hosts.ts';
 import { findDamagedMembers } from '../../cluster/observe/damaged-members.ts';
-import { clusterView } from '../../cluster/view.ts';
+import { evidenceOf } from '../../cluster/view/evidence.ts';
+import type { MovingHost } from '../../cluster/view/moved-hosts.ts';
+import { clusterView } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import { firstLine } from '../../core/text.ts';
-import { throwIfAborted, waitFor } from '../../core/wait.ts';
+import { throwIfAborted, waitFor } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { peerURL } from '../../node/etcd.ts';
+import { peerURL } from '../../node/control-plane/etcd.ts';
 import { ETCD_DATA_DIR } from '../../node/paths.ts';
-import { libraryCall, renderScript } from '../../node/script.ts';
-import copyMember from '../../node/scripts/copy-member.sh';
+import { libraryCall, renderScript } from '../../node/scripts/script.ts';
 import type { ExpectedCertificate } from '../../pki/expected.ts';
 import { certificatePath } from '../../pki/names.ts';
-import { ETCD_PEER_PORT } from '../../spec/ports.ts';
+import { ETCD_PEER_PORT } from '../../spec/network/ports.ts';
 import { etcdMachines } from '../../spec/types.ts';
-import type { OpenCluster } from '../open-cluster.ts';
+import type { OpenCluster } from '../open/open-cluster.ts';
+import copyMember from './copy-member.sh';
 
 export const COPY_PREFIX = `${ETCD_DATA_DIR}/before-move-`;
 const REDIRECTS = libraryCall('moved-peers');

@@ -1,23 +1,23 @@
 // Probes the old addresses of moved hosts. Other people's hosts may have them by now, so only an identity counts.
 
+import { readServingFacts } from '../../cluster/certificates/served.ts';
 import { runProbe } from '../../cluster/failover/probe.ts';
-import type { Move, MovingHost } from '../../cluster/moved-hosts.ts';
-import { readServingFacts } from '../../cluster/observe/served.ts';
-import { runsEtcd } from '../../cluster/view.ts';
+import type { Move, MovingHost } from '../../cluster/view/moved-hosts.ts';
+import { runsEtcd } from '../../cluster/view/view.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { hostPort } from '../../core/host-port.ts';
+import { hostPort } from '../../core/network/host-port.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/script.ts';
-import sameHostKey from '../../node/scripts/same-host-key.sh';
+import { renderScript } from '../../node/scripts/script.ts';
 import { certificatesIn, isIssuedBy, tryParseCertificate } from '../../pki/inspect.ts';
 import { certificatePath } from '../../pki/names.ts';
-import { API_SERVER_PORT, ETCD_CLIENT_PORT, KUBELET_PORT } from '../../spec/ports.ts';
+import { API_SERVER_PORT, ETCD_CLIENT_PORT, KUBELET_PORT } from '../../spec/network/ports.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
-import type { Toolbox } from '../toolbox.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
 import { isStopped } from './host.ts';
+import sameHostKey from './same-host-key.sh';
 
 interface OldAddress {
   readonly host: MovingHost;

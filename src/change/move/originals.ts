@@ -1,15 +1,15 @@
 // Refuses to move a copy of a host while its original runs. Both would vote, or run one Node's pods, under one name.
 
-import { hasMoved, type Move, type MovingHost } from '../../cluster/moved-hosts.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { runsEtcd } from '../../cluster/view.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { hasMoved, type Move, type MovingHost } from '../../cluster/view/moved-hosts.ts';
+import { runsEtcd } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
 import { isPresent } from '../../core/reading.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { readHeartbeat, watchLease } from '../machine/signs-of-life.ts';
-import type { Toolbox } from '../toolbox.ts';
+import { readHeartbeat, watchLease } from '../fencing/signs-of-life.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
 import { isStopped } from './host.ts';
 import { type Original, probeOldAddresses } from './old-addresses.ts';
 

@@ -2,7 +2,8 @@
 // `up` follow, and change add-ons, monitoring and the files of the other hosts.
 
 import { applyObject } from '../../cluster/kube/objects.ts';
-import { readKube } from '../../cluster/kube/read.ts';
+import { readKube } from '../../cluster/observe/read-kube.ts';
+import { hasReadApi, type Observation, whyUnread } from '../../cluster/observed.ts';
 import {
   addressDigest,
   describeMoved,
@@ -13,31 +14,30 @@ import {
   type MoveMark,
   type MovingHost,
   moveMarkOf,
-} from '../../cluster/moved-hosts.ts';
-import { hasReadApi, type Observation, whyUnread } from '../../cluster/observe/observed.ts';
-import { runsEtcd } from '../../cluster/view.ts';
+} from '../../cluster/view/moved-hosts.ts';
+import { runsEtcd } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { checkAll } from '../../core/obstacles.ts';
 import { recordObject } from '../../node/cluster-record.ts';
-import { csrApproval } from '../../node/components/approval.ts';
+import { csrApproval } from '../../node/control-plane/approval.ts';
 import { expectedCertificates } from '../../pki/expected.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
+import { networkObjectSteps } from '../addons/cluster-objects.ts';
+import { issueLeafCertificates, refusePkiConflicts } from '../certificates/certificates.ts';
+import { refuseNewNames } from '../certificates/company-cas.ts';
 import { isCurrent, recordedEndpoint } from '../endpoint/addresses.ts';
 import { refuseObstacles } from '../endpoint/balancer.ts';
 import { clearPending, markPending } from '../endpoint/marks.ts';
 import { restartKubeProxy } from '../endpoint/objects.ts';
-import { refuseUnfinishedRecovery } from '../engine/guard.ts';
+import { refuseUnfinishedRecovery } from '../engine/guards/guard.ts';
 import { diffFileGroup } from '../files/managed-files.ts';
 import { componentSteps, fileGroupInput, startupFileGroup } from '../files/node-groups.ts';
-import { refuseNewNames } from '../phases/company-cas.ts';
-import { nodeBalancerSteps } from '../phases/node-balancers.ts';
-import { type RepairPhase, SERIAL_LANE, type Step } from '../step.ts';
-import { issueLeafCertificates, refusePkiConflicts } from '../steps/certificates.ts';
-import { networkObjectSteps } from '../steps/cluster-objects.ts';
-import { balancerSteps } from '../steps/load-balancers.ts';
-import { networkSteps, runsNodeOrMember } from '../steps/software.ts';
-import type { Toolbox } from '../toolbox.ts';
+import { balancerSteps } from '../load-balancers/load-balancers.ts';
+import { nodeBalancerSteps } from '../load-balancers/node-balancers.ts';
+import { type RepairPhase, SERIAL_LANE, type Step } from '../plan/step.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
+import { networkSteps, runsNodeOrMember } from '../software/software.ts';
 import { issueCredentials, startComponents, stopComponents } from './host.ts';
 import {
   COPY_PREFIX,

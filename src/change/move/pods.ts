@@ -2,17 +2,17 @@
 
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import { unlessMissing } from '../../cluster/kube/client.ts';
-import { hasEnded, MIRROR_ANNOTATION, podsOnNode } from '../../cluster/kube/pods.ts';
-import { readNode } from '../../cluster/kube/read-node.ts';
 import { mergePatch } from '../../cluster/kube/resources.ts';
+import { readNode } from '../../cluster/observe/read-node.ts';
+import { hasEnded, MIRROR_ANNOTATION, podsOnNode } from '../../cluster/pods/pods.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
-import { waitFor } from '../../core/wait.ts';
-import { renderScript } from '../../node/script.ts';
-import restartPods from '../../node/scripts/restart-pods.sh';
+import { waitFor } from '../../core/time/wait.ts';
+import { renderScript } from '../../node/scripts/script.ts';
 import type { MachineSpec } from '../../spec/types.ts';
-import type { Step } from '../step.ts';
-import type { Toolbox } from '../toolbox.ts';
+import type { Step } from '../plan/step.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
+import restartPods from './restart-pods.sh';
 
 /**
  * A kubelet takes the address for its pods from the Node, so pods that start before it has updated the Node get the old

@@ -1,6 +1,6 @@
 // What a move leaves to the cluster's owner. Pure.
 
-import { hasMoved, type Move } from '../../cluster/moved-hosts.ts';
+import { hasMoved, type Move } from '../../cluster/view/moved-hosts.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { someOf } from '../endpoint/addresses.ts';
 

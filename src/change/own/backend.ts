@@ -1,6 +1,6 @@
 // The backend of a cluster that quorate built.
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { clusterView } from '../../cluster/view.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { clusterView } from '../../cluster/view/view.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { CATALOGUE } from '../../node/catalogue.ts';
 import { sharedPathsOf } from '../../pki/shared.ts';

@@ -1,6 +1,6 @@
 // Explains why a machine is unhealthy after a change: its components' fatal log lines, and the changed settings.
 import type { Context } from '../../core/context.ts';
-import { hideSecrets } from '../../core/secret-patterns.ts';
+import { hideSecrets } from '../../core/secrets/secret-patterns.ts';
 import { FATAL } from '../../machines/last-error.ts';
 import { COMPONENTS, type LogComponent, logArguments, stripCriPrefix } from '../../machines/log.ts';
 import type { Machine } from '../../machines/machine.ts';

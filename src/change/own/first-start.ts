@@ -2,19 +2,19 @@
 
 import { isMemberAt } from '../../cluster/etcd/members.ts';
 import type { ObservedMember } from '../../cluster/etcd/types.ts';
-import { clusterView } from '../../cluster/view.ts';
+import { clusterView } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { type EtcdBootstrap, firstStartFlags, initialCluster } from '../../node/etcd.ts';
+import { type EtcdBootstrap, firstStartFlags, initialCluster } from '../../node/control-plane/etcd.ts';
+import { flagArguments } from '../../node/control-plane/static-pod.ts';
 import { FIRST_START_DONE_PATH } from '../../node/paths.ts';
-import { renderScript } from '../../node/script.ts';
-import allowScript from '../../node/scripts/allow-first-start.sh';
-import { flagArguments } from '../../node/static-pod.ts';
+import { renderScript } from '../../node/scripts/script.ts';
 import { certificatePath } from '../../pki/names.ts';
 import { etcdClusterToken } from '../../pki/shared.ts';
 import { etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import type { FileGroupInput } from '../files/node-groups.ts';
-import type { Step } from '../step.ts';
+import type { Step } from '../plan/step.ts';
+import allowScript from './allow-first-start.sh';
 
 const ALLOW_SCRIPT = renderScript(allowScript);
 

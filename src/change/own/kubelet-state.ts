@@ -5,13 +5,13 @@ import { isDeepStrictEqual } from 'node:util';
 import { parseDocument } from 'yaml';
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { KUBELET_CONFIG_PATH, kubelet, kubeletConfiguration } from '../../node/components/kubelet.ts';
-import { versionOn } from '../../spec/held-workers.ts';
-import { ownValue } from '../../spec/values.ts';
-import { isOlderMinor } from '../../spec/versions.ts';
-import { nodeVersion } from '../engine/known-state.ts';
+import { KUBELET_CONFIG_PATH, kubelet, kubeletConfiguration } from '../../node/kubelet/kubelet.ts';
+import { versionOn } from '../../spec/settings/held-workers.ts';
+import { isOlderMinor } from '../../spec/versions/versions.ts';
+import { ownValue } from '../../spec/yaml/values.ts';
 import { textOf } from '../files/changed-lines.ts';
 import type { FileGroupInput } from '../files/node-groups.ts';
+import { nodeVersion } from '../open/known-state.ts';
 import type { MachineChange } from './machine-change.ts';
 
 interface Manager {

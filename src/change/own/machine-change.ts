@@ -3,18 +3,18 @@
 import type { BinaryArtifact } from '../../artifacts/types.ts';
 import { ROLLING_UPDATE_COMPONENTS } from '../../node/catalogue.ts';
 import { type Component, runsThere } from '../../node/component.ts';
-import { containerd } from '../../node/components/containerd.ts';
-import { etcdService } from '../../node/components/etcd-service.ts';
-import { kubelet } from '../../node/components/kubelet.ts';
-import { staticPods } from '../../node/components/static-pods.ts';
-import type { MachineFacts } from '../../node/facts.ts';
+import { containerd } from '../../node/containerd/containerd.ts';
+import { etcdService } from '../../node/control-plane/etcd-service.ts';
+import { staticPods } from '../../node/control-plane/static-pods.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
+import { kubelet } from '../../node/kubelet/kubelet.ts';
 import { LAST_GOOD_MARK, MANIFESTS_DIR } from '../../node/paths.ts';
+import { type HostFileChange, hostFileChanges, isRolled } from '../files/host/file-changes.ts';
+import { describeChange } from '../files/host/files.ts';
 import { diffFileGroup, type FileGroupDiff, type ManagedFiles } from '../files/managed-files.ts';
 import { type FileGroupInput, fileGroupOf } from '../files/node-groups.ts';
-import { type HostFileChange, hostFileChanges, isRolled } from '../host/file-changes.ts';
-import { describeChange } from '../host/files.ts';
-import { pendingControllers } from '../steps/controllers.ts';
-import { missingBinaries } from '../steps/software.ts';
+import { missingBinaries } from '../software/software.ts';
+import { pendingControllers } from './controllers.ts';
 
 export interface MachineChange {
   readonly binaries: readonly BinaryArtifact[];

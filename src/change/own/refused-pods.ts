@@ -1,12 +1,13 @@
 // Warns before a higher Pod Security level: pods that run stay, but cannot be created again.
+
+import { enforcedLevel, refusedPods } from '../../cluster/admission/pod-security.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
-import { enforcedLevel, refusedPods } from '../../cluster/policies/pod-security.ts';
 import type { Context } from '../../core/context.ts';
 import { memoizeByObject } from '../../core/per-object.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { planWarning } from '../plan-warnings.ts';
-import type { StepDetail } from '../step.ts';
-import type { Toolbox } from '../toolbox.ts';
+import type { StepDetail } from '../plan/step.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
+import { planWarning } from '../plan/warnings.ts';
 
 /** Cached, because the result is the same for every control plane. */
 const asked = memoizeByObject((kube: KubeClient) => memoizeByObject((spec: ClusterSpec) => refusedPods(kube, spec)));

@@ -3,15 +3,15 @@
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { pathsOf, ROLLING_UPDATE_COMPONENTS } from '../../node/catalogue.ts';
-import { deleteCommand } from '../../node/delete.ts';
-import { BINARIES_STAMP } from '../../node/facts.ts';
+import { BINARIES_STAMP } from '../../node/facts/facts.ts';
 import { LAST_GOOD_DIR, LAST_GOOD_MARK } from '../../node/paths.ts';
-import { renderScript } from '../../node/script.ts';
-import keep from '../../node/scripts/keep-last-good.sh';
-import restore from '../../node/scripts/restore-last-good.sh';
+import { deleteCommand } from '../../node/scripts/delete.ts';
+import { renderScript } from '../../node/scripts/script.ts';
 import { writtenCopyPath } from '../files/written.ts';
 import type { HealthyState } from '../machine/await-node.ts';
 import { runningApiServer } from '../machine/processes.ts';
+import keep from './keep-last-good.sh';
+import restore from './restore-last-good.sh';
 
 const WRITTEN = ROLLING_UPDATE_COMPONENTS.flatMap(pathsOf);
 /** Every file of quorate that a change of a running machine may write. */

@@ -1,15 +1,15 @@
 // Starts a machine's etcd member alone. An API server next to a member that cannot serve yet would only fail.
 import type { Context } from '../../core/context.ts';
 import { filesOf } from '../../node/component.ts';
-import { etcdService } from '../../node/components/etcd-service.ts';
-import { kubelet } from '../../node/components/kubelet.ts';
-import { staticPods } from '../../node/components/static-pods.ts';
+import { etcdService } from '../../node/control-plane/etcd-service.ts';
+import { staticPods } from '../../node/control-plane/static-pods.ts';
+import { kubelet } from '../../node/kubelet/kubelet.ts';
 import { ETCD_MANIFEST } from '../../node/paths.ts';
-import startEtcdScript from '../../node/scripts/start-etcd.sh';
 import { applyFileGroupDiff, diffFileGroup } from '../files/managed-files.ts';
 import { type FileGroupInput, fileGroupOf } from '../files/node-groups.ts';
 import { writeManagedFiles } from '../files/written.ts';
-import type { Toolbox } from '../toolbox.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
+import startEtcdScript from './start-etcd.sh';
 
 /** Returns once the member has been started, not when it serves. */
 export async function startMemberAlone(

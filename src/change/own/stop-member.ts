@@ -1,11 +1,11 @@
 // Ends a member's process and removes its data, once it has left etcd.
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { deleteCommand } from '../../node/delete.ts';
 import { ETCD_DATA_DIR, ETCD_MANIFEST, FIRST_START_PATH } from '../../node/paths.ts';
-import setAside from '../../node/scripts/set-aside-member.sh';
-import stopEtcdScript from '../../node/scripts/stop-etcd.sh';
+import { deleteCommand } from '../../node/scripts/delete.ts';
 import { awaitStopped } from '../machine/processes.ts';
+import setAside from './set-aside-member.sh';
+import stopEtcdScript from './stop-etcd.sh';
 
 /** Idempotent. */
 export async function stopEtcdMember(ctx: Context, host: Machine, data: 'set-aside' | 'rm'): Promise<void> {

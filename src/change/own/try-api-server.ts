@@ -4,12 +4,12 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { filesOf } from '../../node/component.ts';
-import { staticPods } from '../../node/components/static-pods.ts';
+import { staticPods } from '../../node/control-plane/static-pods.ts';
 import { API_SERVER_MANIFEST, APISERVER_CONFIG_DIR } from '../../node/paths.ts';
-import { renderScript } from '../../node/script.ts';
-import script from '../../node/scripts/try-api-server.sh';
+import { renderScript } from '../../node/scripts/script.ts';
 import type { FileGroupInput } from '../files/node-groups.ts';
 import type { MachineChange } from './machine-change.ts';
+import script from './try-api-server.sh';
 
 const TRIAL_DIR = '/run/quorate/trial';
 const NO_ETCD = `${TRIAL_DIR}/no-etcd`;

@@ -1,13 +1,13 @@
 // A kubelet that rejects its settings exits within seconds. Without this check, only a timeout would show that.
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
-import { waitFor } from '../../core/wait.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { hostFilesOn } from '../../spec/host-settings.ts';
+import { hostFilesOn } from '../../spec/settings/host-settings.ts';
 import { isNode } from '../../spec/types.ts';
 import type { FileGroupInput } from '../files/node-groups.ts';
 import { readKubeletState } from '../machine/await-node.ts';
-import type { Step } from '../step.ts';
+import type { Step } from '../plan/step.ts';
 import { lastWords } from './explain-failure.ts';
 
 /** The kubelet starts its container manager some seconds after its own start. */

@@ -1,18 +1,18 @@
 // Removes a cluster from a machine. Disks that quorate made are deleted; other hosts keep their packages.
 
 import { dirname } from 'node:path';
-import { commandError } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
+import { commandError } from '../../core/processes/command.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { allUnitsOf, CATALOGUE, extraPathsOf, pathsOf } from '../../node/catalogue.ts';
-import { containerd } from '../../node/components/containerd.ts';
-import { KNOWN_DIRECTORY_ENTRIES } from '../../node/known-entries.ts';
+import { containerd } from '../../node/containerd/containerd.ts';
+import { KNOWN_DIRECTORY_ENTRIES } from '../../node/host/known-entries.ts';
 import { CLUSTER_PATH } from '../../node/paths.ts';
-import { renderScript } from '../../node/script.ts';
-import wipe from '../../node/scripts/wipe-machine.sh';
+import { renderScript } from '../../node/scripts/script.ts';
 import { requireLevel } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import wipe from './wipe-machine.sh';
 
 const WIPE_DEADLINE_MS = 600_000;
 /** Exit code: the data belongs to another cluster, and nothing was changed. */
@@ -21,7 +21,7 @@ const FOREIGN = 46;
 const UNSAFE = 47;
 
 /**
- * The operator's own directories in /var/lib/quorate (core/paths.ts), kept because quorate may run on a cluster
+ * The operator's own directories in /var/lib/quorate (core/files/paths.ts), kept because quorate may run on a cluster
  * machine.
  */
 export const OPERATOR_STATE_ENTRIES = [

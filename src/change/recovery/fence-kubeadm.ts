@@ -1,11 +1,11 @@
 // Stops a control plane or etcd member of a kubeadm cluster, and deletes nothing.
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
-import type { MemberLayout } from '../../node/layout.ts';
-import { renderScript } from '../../node/script.ts';
-import script from '../../node/scripts/fence-kubeadm.sh';
+import type { MemberLayout } from '../../node/facts/layout.ts';
+import { renderScript } from '../../node/scripts/script.ts';
 import { hasLevel } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
+import script from './fence-kubeadm.sh';
 
 /** Holds the owner's files that a restore or recovery has replaced or removed, in one directory for each run. */
 export const REPLACED_FILES_DIR = '/var/lib/quorate/before-restore';

@@ -1,5 +1,5 @@
 // How a recovery keeps a machine from forming a second cluster. Nothing is deleted on the owner's hosts.
-import type { MachineView } from '../../cluster/view.ts';
+import type { MachineView } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { API_SERVER_MANIFEST } from '../../node/paths.ts';
@@ -8,8 +8,8 @@ import type { MachineSpec } from '../../spec/types.ts';
 import { killProgram } from '../machine/processes.ts';
 import { stopEtcdMember } from '../own/stop-member.ts';
 import { wipeMachine } from '../own/wipe-machine.ts';
-import type { StepDetail } from '../step.ts';
-import { affected, volumeDetail } from '../volumes/affected.ts';
+import { affected, volumeDetail } from '../plan/affected-volumes.ts';
+import type { StepDetail } from '../plan/step.ts';
 import { findDirectories, findKeptData } from '../volumes/removal.ts';
 import { fenceKubeadmMachine, rejoinAdvice } from './fence-kubeadm.ts';
 

@@ -1,18 +1,19 @@
 // A recovery may lose writes, and nobody can tell which. So the API stays down until newer pods have stopped.
-import { readRevision } from '../../cluster/kube/reconcile.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { waitFor } from '../../core/wait.ts';
+
+import type { Observation } from '../../cluster/observed.ts';
+import { readRevision } from '../../cluster/pods/reconcile.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 import { killProgram } from '../machine/processes.ts';
-import { etcdPrefixIn, readFromMembers } from '../rewind/older-api.ts';
+import { type Phase, type RepairPhase, SERIAL_LANE, type Step } from '../plan/step.ts';
+import { etcdPrefixIn, readFromMembers } from './rewind/older-api.ts';
 import {
   confirmAttachments,
   detachMovedPhase,
   forgetRevisionsSteps,
   type Rewind,
   stopNewerPodsPhase,
-} from '../rewind/phases.ts';
-import { type Phase, type RepairPhase, SERIAL_LANE, type Step } from '../step.ts';
+} from './rewind/phases.ts';
 
 /** An API server reads all objects into its caches first. */
 const API_DEADLINE_MS = 600_000;

@@ -1,27 +1,27 @@
 // `quorate recover quorum`: makes the etcd members that are left a cluster of their own (ADR 0013), and grows the
 // cluster again to what cluster.yaml asks for.
 import { readSurvivor } from '../../cluster/etcd/survivors.ts';
-import { deleteNode } from '../../cluster/kube/cordon.ts';
-import { forceDeletePodsOn } from '../../cluster/kube/reconcile.ts';
+import { deleteNode } from '../../cluster/nodes/cordon.ts';
 import { findDamagedMembers } from '../../cluster/observe/damaged-members.ts';
 import { observe } from '../../cluster/observe/observe.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { clusterView, standInHost } from '../../cluster/view.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { forceDeletePodsOn } from '../../cluster/pods/reconcile.ts';
+import { clusterView, standInHost } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
-import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../change-cluster.ts';
-import { withDefaultRunc } from '../default-runc.ts';
-import { openFleet } from '../open-fleet.ts';
-import { PHASES } from '../phases/index.ts';
-import { stopAllPods } from '../rewind/newer-pods.ts';
-import { type RewindReport, rewindReportOf } from '../rewind/phases.ts';
-import { type Phase, SERIAL_LANE, type Step } from '../step.ts';
+import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../engine/change-cluster.ts';
+import { withDefaultRunc } from '../open/default-runc.ts';
+import { openFleet } from '../open/open-fleet.ts';
+import { type Phase, SERIAL_LANE, type Step } from '../plan/step.ts';
+import { PHASES } from '../up/phases.ts';
 import { fenceFor } from './fence.ts';
 import { rejoinAdvice } from './fence-kubeadm.ts';
 import { holdApi } from './hold-api.ts';
+import { stopAllPods } from './rewind/newer-pods.ts';
+import { type RewindReport, rewindReportOf } from './rewind/phases.ts';
 import { kubeadmStandInSource, type StandInSource } from './stand-in-source.ts';
 import { endStandIns, recoverWithStandIns } from './stand-ins.ts';
 

@@ -2,16 +2,16 @@
 import { describeSide, isRebootstrapped, servingSide, splitSides } from '../../cluster/etcd/split.ts';
 import type { SplitSide } from '../../cluster/etcd/types.ts';
 import { observe } from '../../cluster/observe/observe.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../change-cluster.ts';
-import { openFleet } from '../open-fleet.ts';
-import { type RewindReport, rewindReportOf } from '../rewind/phases.ts';
-import type { Phase, RepairPhase } from '../step.ts';
+import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../engine/change-cluster.ts';
+import { openFleet } from '../open/open-fleet.ts';
+import type { Phase, RepairPhase } from '../plan/step.ts';
 import { fenceFor } from './fence.ts';
 import { holdApi } from './hold-api.ts';
+import { type RewindReport, rewindReportOf } from './rewind/phases.ts';
 
 export interface SplitOptions extends ChangeOptions {
   /** Machines whose etcd data is given up. */

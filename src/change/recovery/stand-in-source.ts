@@ -1,12 +1,12 @@
 // What stand-ins (ADR 0013) are made from in a kubeadm cluster: the survivor's own binary, and the owner's etcd CA.
 import { isIPv4 } from 'node:net';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { distributionOf } from '../../machines/distribution.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import type { MachineFacts } from '../../node/facts.ts';
-import { flagOf } from '../../node/layout.ts';
+import { distributionOf } from '../../machines/packages/distribution.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
+import { flagOf } from '../../node/facts/layout.ts';
 import type { KeyPair } from '../../pki/certificate.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 

@@ -1,15 +1,15 @@
 // Waits until nodes have unmounted and detached the volumes of the pods that have left. A pod is gone before that.
 import { ACCEPT_ANNOTATION } from '../../assess/recording.ts';
 import { listOf } from '../../assess/report/words.ts';
-import { claimOf } from '../../cluster/kube/volumes.ts';
+import { claimOf } from '../../cluster/volumes/volumes.ts';
 import type { Context } from '../../core/context.ts';
 import { amended, DeadlineError, hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { firstLine } from '../../core/text.ts';
-import { scaled, type Timeout } from '../../core/time-factor.ts';
-import { formatDuration, throwIfAborted, waitFor } from '../../core/wait.ts';
+import { scaled, type Timeout } from '../../core/time/time-factor.ts';
+import { formatDuration, throwIfAborted, waitFor } from '../../core/time/wait.ts';
 import { pauseFor } from '../../machines/fleet.ts';
-import type { Toolbox } from '../toolbox.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
 import type { HeldVolume } from './held.ts';
 import { heldVolumeReader, type ObservedVolume } from './read-held.ts';
 

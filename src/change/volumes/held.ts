@@ -1,8 +1,8 @@
 // Which volumes a node still has although no pod there needs them. Pure, so a resumed run needs no record.
 import { createHash } from 'node:crypto';
 import type { V1Node, V1PersistentVolume, V1Pod, V1Volume, V1VolumeAttachment } from '../../cluster/kube/api-types.ts';
-import { hasEnded, isDaemonSetPod, podName } from '../../cluster/kube/pods.ts';
-import { claimOf } from '../../cluster/kube/volumes.ts';
+import { hasEnded, isDaemonSetPod, podName } from '../../cluster/pods/pods.ts';
+import { claimOf } from '../../cluster/volumes/volumes.ts';
 
 const CSI_PREFIX = 'kubernetes.io/csi/';
 /** The kubelet lists the CSI drivers that have registered here. */

@@ -2,18 +2,18 @@
 
 import { resolve } from 'node:path/posix';
 import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
-import type { ClaimedVolume } from '../../cluster/kube/volumes.ts';
+import type { ClaimedVolume } from '../../cluster/volumes/volumes.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { firstLine, shellJoin } from '../../core/text.ts';
-import { throwIfAborted, waitFor } from '../../core/wait.ts';
+import { throwIfAborted, waitFor } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { HELPER_POD, LOCAL_PATH_NAMESPACE, localPath } from '../../node/addons/local-path.ts';
-import { renderScript } from '../../node/script.ts';
-import script from '../../node/scripts/kept-volumes.sh';
+import { HELPER_POD, LOCAL_PATH_NAMESPACE, localPath } from '../../node/addons/local-path/local-path.ts';
+import { renderScript } from '../../node/scripts/script.ts';
 import { isNode } from '../../spec/types.ts';
+import script from './kept-volumes.sh';
 import { missingVolumes } from './missing.ts';
 
 /** The provisioner gives a helper pod two minutes before it tries another. */

@@ -1,9 +1,9 @@
 // Volumes whose directory is not on their machine. A pod must not start on an empty one.
-import type { ClaimedVolume } from '../../cluster/kube/volumes.ts';
+import type { ClaimedVolume } from '../../cluster/volumes/volumes.ts';
 import type { Context } from '../../core/context.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/script.ts';
-import script from '../../node/scripts/check-volumes.sh';
+import { renderScript } from '../../node/scripts/script.ts';
+import script from './check-volumes.sh';
 
 /** With `block`, the kubelet cannot create them afterwards. Throws MACHINE_UNREACHABLE, COMMAND_FAILED. */
 export async function missingVolumes(

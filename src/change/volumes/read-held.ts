@@ -3,15 +3,15 @@ import type { V1Node, V1PersistentVolume, V1Pod } from '../../cluster/kube/api-t
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import type { KnownKind, ObjectOf } from '../../cluster/kube/kinds.ts';
 import { paginate } from '../../cluster/kube/pages.ts';
-import { podsOnNode } from '../../cluster/kube/pods.ts';
+import { podsOnNode } from '../../cluster/pods/pods.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
-import { scaled } from '../../core/time-factor.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { scaled } from '../../core/time/time-factor.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import { isAccepted, PARALLEL } from '../applications/workloads.ts';
-import type { Toolbox } from '../toolbox.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
 import { type HeldVolume, hasCsiDriver, heldVolumes, mayHoldClaims, type NodeStorage } from './held.ts';
 import { readStaged } from './staged.ts';
 

@@ -2,23 +2,23 @@
 
 import { basename } from 'node:path/posix';
 import { connectKube } from '../../cluster/kube/connect.ts';
-import type { ObservedNode } from '../../cluster/kube/types.ts';
-import { type ClaimedVolume, isOnNode, readVolumes } from '../../cluster/kube/volumes.ts';
+import type { ObservedNode } from '../../cluster/observed-kube.ts';
+import { type ClaimedVolume, isOnNode, readVolumes } from '../../cluster/volumes/volumes.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { bytes } from '../../core/terminal/format.ts';
-import { scaledTimeout } from '../../core/time-factor.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { scaledTimeout } from '../../core/time/time-factor.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { PowerState } from '../../machines/machine.ts';
-import { renderScript } from '../../node/script.ts';
-import listVolumes from '../../node/scripts/list-volumes.sh';
+import { renderScript } from '../../node/scripts/script.ts';
 import { isNode } from '../../spec/types.ts';
-import { incompletePlan } from '../plan-warnings.ts';
-import type { StepDetail } from '../step.ts';
-import type { Toolbox } from '../toolbox.ts';
-import { affected, type Listed, shortName, volumeDetail } from './affected.ts';
+import { affected, type Listed, shortName, volumeDetail } from '../plan/affected-volumes.ts';
+import type { StepDetail } from '../plan/step.ts';
+import type { Toolbox } from '../plan/toolbox.ts';
+import { incompletePlan } from '../plan/warnings.ts';
 import { listAllKept } from './kept.ts';
+import listVolumes from './list-volumes.sh';
 
 /** An API server that is down takes half a minute to time out. */
 const API_DEADLINE_MS = 8_000;

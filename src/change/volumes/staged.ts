@@ -3,9 +3,9 @@ import * as z from 'zod';
 import type { Context } from '../../core/context.ts';
 import { parseJson } from '../../core/text.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/script.ts';
-import script from '../../node/scripts/staged-volumes.sh';
+import { renderScript } from '../../node/scripts/script.ts';
 import { csiVolumeId } from './held.ts';
+import script from './staged-volumes.sh';
 
 const READ_DEADLINE_MS = 10_000;
 const record = z.object({ driverName: z.string(), volumeHandle: z.string() });

@@ -6,7 +6,7 @@ import { type PullOptions, pullArtifacts } from '../../artifacts/pull.ts';
 import { chartFile, obtainChart } from '../../charts/fetch.ts';
 import { helmFinder } from '../../charts/helm.ts';
 import type { Context } from '../../core/context.ts';
-import { remoteChartOf } from '../../spec/charts.ts';
+import { remoteChartOf } from '../../spec/settings/charts.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 
 export interface BundledCharts {

@@ -9,8 +9,8 @@ import { hostFile } from '../../artifacts/bundle/write.ts';
 import { type NodeRuntime, nodeRuntime } from '../../artifacts/node-runtime.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
-import { exists, readTextOrUndefined } from '../../core/file.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { exists, readTextOrUndefined } from '../../core/files/file.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import { VERSION } from '../version.ts';
 
 /** The directories of the built program, and of the launcher, docs and schema. Every package has this layout. */

@@ -9,13 +9,13 @@ import { kubeadmFindings } from '../../adopt/kubeadm-findings.ts';
 import { adoptionReport } from '../../adopt/report.ts';
 import { type SurveyOptions, survey } from '../../adopt/survey.ts';
 import type { Survey } from '../../adopt/surveyed.ts';
-import { createFile, replaceUserFile } from '../../core/atomic-file.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { bareHost } from '../../core/host-port.ts';
-import { abbreviateHome } from '../../core/paths.ts';
+import { createFile, replaceUserFile } from '../../core/files/atomic-file.ts';
+import { abbreviateHome } from '../../core/files/paths.ts';
+import { requireWritable } from '../../core/files/writable.ts';
+import { bareHost } from '../../core/network/host-port.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
-import { requireWritable } from '../../core/writable.ts';
 import type { MachineDriver } from '../../machines/machine.ts';
 import { createSshDriver } from '../../machines/ssh/driver.ts';
 import { MAX_CLUSTER_NAME } from '../../spec/defaults.ts';
@@ -26,7 +26,6 @@ import type { AdoptionLevel, ClusterSpec } from '../../spec/types.ts';
 import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../bundle/options.ts';
 import { planSummary } from '../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
-import { DEFAULT_FILE } from '../global-options.ts';
 import { userClient } from '../kubeconfig/user-client.ts';
 import {
   type ContextFlags,
@@ -35,6 +34,7 @@ import {
   kubeconfigPaths,
   readKubeconfigs,
 } from '../kubeconfig/user-context.ts';
+import { DEFAULT_FILE } from '../options/global-options.ts';
 import { renderAdopted, renderAdoption } from '../screens/adoption-screen.ts';
 
 interface Flags extends ContextFlags, BundleFlags {

@@ -13,11 +13,11 @@ import { renderAssessment } from '../../assess/report/terminal.ts';
 import { type Assessment, stateOf } from '../../assess/report/words.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
+import { decodeText } from '../../core/files/user-text.ts';
+import { requireWritable } from '../../core/files/writable.ts';
+import { writeYaml } from '../../core/formats/yaml.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { parseJson, shellQuote } from '../../core/text.ts';
-import { decodeText } from '../../core/user-text.ts';
-import { requireWritable } from '../../core/writable.ts';
-import { writeYaml } from '../../core/yaml.ts';
 import { API_VERSION, type CommandDefinition, type Invocation, type Result, type Session } from '../command.ts';
 import { record, type SourceFlags } from '../operations/record.ts';
 

@@ -63,7 +63,7 @@ async function kubeconfigCandidates(wants: 'contexts' | 'namespaces', words: rea
 
 /** Asks the cluster, like kubectl. */
 async function accessCandidates(wants: 'namespaces' | 'people' | 'roles' | 'services', words: readonly string[]) {
-  const { findSpec } = await import('../cluster-file.ts');
+  const { findSpec } = await import('../options/cluster-file.ts');
   const { completionCandidates: candidatesOf } = await import('../kubeconfig/candidates.ts');
   return await candidatesOf(wants, (await findSpec(clusterIn(words))).spec, words.at(-1) ?? '');
 }
@@ -82,7 +82,7 @@ async function artifactCandidates(): Promise<Candidate[]> {
 
 async function releaseCandidates(): Promise<Candidate[]> {
   const { knownReleases } = await import('../../artifacts/releases/upstream.ts');
-  const { minorRelease } = await import('../../spec/releases.ts');
+  const { minorRelease } = await import('../../spec/versions/releases.ts');
   const { versions } = await knownReleases();
   return versions.map((word) => ({ word, help: `supported until ${minorRelease(word)?.endOfLife}` }));
 }
@@ -93,13 +93,13 @@ async function scenarioCandidates(): Promise<Candidate[]> {
 }
 
 async function runCandidates(words: readonly string[]): Promise<Candidate[]> {
-  const { runIds } = await import('../../change/engine/runs.ts');
+  const { runIds } = await import('../../change/records/runs.ts');
   return (await runIds(wordAfter('cluster', '', words))).map((word) => ({ word, help: '' }));
 }
 
 /** From the cluster file. A node has its machine's name; load balancers are not nodes. */
 async function machineCandidates(wants: 'machines' | 'nodes', words: readonly string[]): Promise<Candidate[]> {
-  const { findSpec } = await import('../cluster-file.ts');
+  const { findSpec } = await import('../options/cluster-file.ts');
   const { spec } = await findSpec(clusterIn(words));
   return spec.machines
     .filter(({ role }) => wants === 'machines' || role !== 'loadbalancer')

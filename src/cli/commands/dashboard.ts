@@ -2,9 +2,9 @@ import { resolve } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
 import { openDashboard } from '../../dashboard/server/open.ts';
 import { API_VERSION, type CommandDefinition, type Invocation, type Session } from '../command.ts';
-import { watchUntilFirstSample } from '../first-sample.ts';
-import type { GlobalOptions } from '../global-options.ts';
+import type { GlobalOptions } from '../options/global-options.ts';
 import { abortOnSignals } from '../signals.ts';
+import { watchUntilFirstSample } from '../waits/first-sample.ts';
 
 export const command: CommandDefinition = {
   kind: 'Dashboard',

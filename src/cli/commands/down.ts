@@ -1,10 +1,10 @@
 import { FAMILIES } from '../../core/error-codes.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
-import { formatDuration } from '../../core/wait.ts';
+import { formatDuration } from '../../core/time/wait.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
-import { wipeForeignOption } from '../global-options.ts';
 import { type DownOptions, type DownReport, down, removeKubeconfigContext } from '../operations/down.ts';
+import { wipeForeignOption } from '../options/global-options.ts';
 import { volumeClause, volumeResults, volumeTexts } from '../screens/volumes.ts';
 
 export const command: CommandDefinition = {

@@ -1,13 +1,13 @@
 import { InvalidArgumentError, Option } from 'commander';
-import { createFile, replaceUserFile } from '../../core/atomic-file.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { createFile, replaceUserFile } from '../../core/files/atomic-file.ts';
 import { shellJoin } from '../../core/text.ts';
 import { DEMO } from '../../spec/defaults.ts';
 import { freeSubnet, type InitOptions, renderClusterYaml } from '../../spec/init.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
-import { DEFAULT_FILE } from '../global-options.ts';
 import { clusterNetworks, usedNetworks } from '../operations/used-networks.ts';
+import { DEFAULT_FILE } from '../options/global-options.ts';
 
 export const command: CommandDefinition = {
   kind: 'Init',

@@ -1,5 +1,5 @@
 import { Argument } from 'commander';
-import { openFleet } from '../../change/open-fleet.ts';
+import { openFleet } from '../../change/open/open-fleet.ts';
 import { type ApiRoute, apiRouteTo, routedTarget } from '../../cluster/kube/api-route.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';

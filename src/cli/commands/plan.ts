@@ -1,7 +1,7 @@
 import { Option } from 'commander';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
-import { wipeForeignOption } from '../global-options.ts';
 import { showPlan } from '../operations/plan.ts';
+import { wipeForeignOption } from '../options/global-options.ts';
 
 export const command: CommandDefinition = {
   kind: 'Plan',

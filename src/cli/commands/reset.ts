@@ -1,10 +1,10 @@
 import { Argument } from 'commander';
-import { type ChangeOptions, type ChangeReport, changeCluster } from '../../change/change-cluster.ts';
-import { refuseForeignMachines } from '../../change/engine/guard.ts';
-import { machineNamed, openCluster } from '../../change/open-cluster.ts';
-import { rebalanceWorkloads } from '../../change/phases/rebalance-workloads.ts';
-import { retirePhase } from '../../change/phases/retire-machine.ts';
-import { wipeForeign } from '../../change/phases/wipe-foreign.ts';
+import { rebalanceWorkloads } from '../../change/applications/rebalance-workloads.ts';
+import { type ChangeOptions, type ChangeReport, changeCluster } from '../../change/engine/change-cluster.ts';
+import { refuseForeignMachines } from '../../change/engine/guards/guard.ts';
+import { machineNamed, openCluster } from '../../change/open/open-cluster.ts';
+import { retirePhase } from '../../change/up/retire-machine.ts';
+import { wipeForeign } from '../../change/up/wipe-foreign.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { forgetMachineFaults } from '../../drills/heal.ts';
@@ -12,7 +12,7 @@ import { requireLevel } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { confirmPlan } from '../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
-import { wipeForeignOption } from '../global-options.ts';
+import { wipeForeignOption } from '../options/global-options.ts';
 import { rebalanceLines } from '../screens/rebalance.ts';
 import { volumeResults } from '../screens/volumes.ts';
 

@@ -2,7 +2,7 @@ import { Option } from 'commander';
 import { BACKUP_SOURCE } from '../../backup/restore/rewind.ts';
 import { type RestoreReport, restoreBackup, writeArchivedSpec } from '../../backup/restore.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
-import { formatDuration } from '../../core/wait.ts';
+import { formatDuration } from '../../core/time/wait.ts';
 import { planSummary } from '../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
 import { planVolumes } from '../screens/plan-screen.ts';

@@ -1,21 +1,21 @@
 import { Option } from 'commander';
 import { assessBeside, TOO_LARGE } from '../../assess/summary.ts';
 import { uncopiedKey } from '../../backup/uncopied-key.ts';
-import { type DriverOptions, openFleet } from '../../change/open-fleet.ts';
-import { evaluate } from '../../cluster/health/condition.ts';
+import { type DriverOptions, openFleet } from '../../change/open/open-fleet.ts';
+import { evaluate } from '../../cluster/findings/condition.ts';
 import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
+import { refuseForeignCluster } from '../../cluster/machines/foreign.ts';
 import { firstLook } from '../../cluster/observe/first-look.ts';
-import { refuseForeignCluster } from '../../cluster/observe/foreign.ts';
 import { type Glimpse, glance } from '../../cluster/observe/glance.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
 import type { InspectionProgress } from '../../cluster/observe/progress.ts';
-import { type StatusReport, statusReport } from '../../cluster/status.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { type StatusReport, statusReport } from '../../cluster/status/status.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { isPresent } from '../../core/reading.ts';
 import { sharing } from '../../core/sharing.ts';
-import { sleep } from '../../core/wait.ts';
+import { sleep } from '../../core/time/wait.ts';
 import { gatherQuickly } from '../../diagnosis/gather/gather.ts';
 import { judge, mayFindMore } from '../../diagnosis/judge.ts';
 import { headroomOf } from '../../diagnosis/reports/headroom.ts';
@@ -157,7 +157,7 @@ function partialStatus(spec: ClusterSpec, look: PartialLook, render: typeof rend
 async function watch(session: Session): Promise<number> {
   const stop = abortOnSignals();
   try {
-    const { watchUntilFirstSample } = await import('../first-sample.ts');
+    const { watchUntilFirstSample } = await import('../waits/first-sample.ts');
     const { showLiveStatus } = await import('../watch.ts');
     const source = await watchUntilFirstSample(session, stop.signal);
     await showLiveStatus(session, source, stop.signal, renderStatus);

@@ -1,5 +1,5 @@
 import { Argument, Option } from 'commander';
-import { openFleet } from '../../change/open-fleet.ts';
+import { openFleet } from '../../change/open/open-fleet.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { bytes, count } from '../../core/terminal/format.ts';

@@ -1,8 +1,8 @@
 import { Argument, Option } from 'commander';
-import { checkNamedCas } from '../../cluster/company-ca/notes.ts';
-import { readHostFiles } from '../../cluster/observe/host-files.ts';
-import { unreadHostFiles } from '../../cluster/policies/host-files.ts';
-import { specPolicyNotes } from '../../cluster/policies/notes.ts';
+import { checkNamedCas } from '../../cluster/certificates/notes.ts';
+import { specPolicyNotes } from '../../cluster/findings/notes.ts';
+import { readHostFiles } from '../../cluster/named-files/host-files.ts';
+import { unreadHostFiles } from '../../cluster/named-files/notes.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { count } from '../../core/terminal/format.ts';
 import { checkNamedFiles } from '../../doctor/named-files/check.ts';
@@ -11,7 +11,7 @@ import { loadSpec } from '../../spec/load.ts';
 import { controlPlanes, etcdMachines, machinesOf } from '../../spec/types.ts';
 import { failureTolerance, quorum } from '../../spec/voters.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
-import { DEFAULT_FILE } from '../global-options.ts';
+import { DEFAULT_FILE } from '../options/global-options.ts';
 
 export const command: CommandDefinition = {
   kind: 'Validation',

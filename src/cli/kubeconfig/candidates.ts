@@ -1,10 +1,10 @@
 // What the Tab key offers for `quorate kubeconfig --for`, and other names that only the cluster knows.
-import { openFleet } from '../../change/open-fleet.ts';
-import { isSystemName, listAccess, listNamespaces, listRoles } from '../../cluster/kube/access.ts';
+import { openFleet } from '../../change/open/open-fleet.ts';
+import { isSystemName, listAccess, listNamespaces, listRoles } from '../../cluster/kube/access/access.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { silentContext } from '../../core/context.ts';
-import { timeoutSignal } from '../../core/time-factor.ts';
+import { timeoutSignal } from '../../core/time/time-factor.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Candidate } from '../completion/candidates.ts';
 

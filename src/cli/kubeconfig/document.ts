@@ -1,7 +1,7 @@
 import { type Document, isMap, isScalar, isSeq, Pair, parseDocument, type YAMLMap, YAMLSeq } from 'yaml';
 import { QuorateError } from '../../core/errors.ts';
-import { quoteAmbiguousStrings, stripTrailingDocumentMarker } from '../../core/yaml.ts';
-import { yamlProblem } from '../../core/yaml-characters.ts';
+import { quoteAmbiguousStrings, stripTrailingDocumentMarker } from '../../core/formats/yaml.ts';
+import { yamlProblem } from '../../core/formats/yaml-characters.ts';
 
 export interface KubeconfigEntry {
   readonly name: string;

@@ -2,12 +2,12 @@
 // hides login prompts, omits KUBERNETES_EXEC_INFO, and starts the plugin for each request.
 import { resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { startChild } from '../../core/child.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { startChild } from '../../core/processes/child.ts';
 import { lastLine, parseJson } from '../../core/text.ts';
-import { scaled } from '../../core/time-factor.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { scaled } from '../../core/time/time-factor.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Io } from '../io.ts';
 import type { ExecPlugin, UserContext } from './user-context.ts';
 

@@ -1,11 +1,11 @@
 import { parse } from 'yaml';
-import { openFleet } from '../../change/open-fleet.ts';
-import { withChain } from '../../cluster/company-ca/client-trust.ts';
+import { openFleet } from '../../change/open/open-fleet.ts';
+import { withChain } from '../../cluster/certificates/client-trust.ts';
 import { caOf, readOperatorKubeconfig } from '../../cluster/kube/operator-kubeconfig.ts';
 import type { ApiTarget } from '../../cluster/kube/transport.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { writeYaml } from '../../core/yaml.ts';
+import { writeYaml } from '../../core/formats/yaml.ts';
 import { contextName } from '../../pki/kubeconfig.ts';
 import { type ClusterSpec, publicUrl } from '../../spec/types.ts';
 

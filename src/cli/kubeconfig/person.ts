@@ -1,12 +1,12 @@
 // The options of `quorate kubeconfig --for`, and the kubeconfig that they make.
 import { Option } from 'commander';
-import { type Access, type AccessRequest, GROUP_PREFIX, isSystemName } from '../../cluster/kube/access.ts';
-import { MIN_TTL_MS } from '../../cluster/kube/client-certificate.ts';
+import { type Access, type AccessRequest, GROUP_PREFIX, isSystemName } from '../../cluster/kube/access/access.ts';
+import { MIN_TTL_MS } from '../../cluster/kube/access/client-certificate.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { KeyPair } from '../../pki/certificate.ts';
 import { certificateUser, contextName } from '../../pki/kubeconfig.ts';
 import { type ClusterSpec, publicUrl } from '../../spec/types.ts';
-import { parseDuration } from '../duration.ts';
+import { parseDuration } from '../options/duration.ts';
 import { writeKubeconfig } from './of-cluster.ts';
 
 const DEFAULT_ROLE = 'view';

@@ -1,5 +1,5 @@
 import { silentContext } from '../../core/context.ts';
-import { timeoutSignal } from '../../core/time-factor.ts';
+import { timeoutSignal } from '../../core/time/time-factor.ts';
 import type { Candidate } from '../completion/candidates.ts';
 import { userClient } from './user-client.ts';
 import { type ContextFlags, chooseContext, contextNames, kubeconfigPaths, readKubeconfigs } from './user-context.ts';

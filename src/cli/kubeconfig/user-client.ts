@@ -6,9 +6,9 @@ import { createKubeClient, type KubeClient } from '../../cluster/kube/client.ts'
 import type { ApiTarget, Credentials } from '../../cluster/kube/transport.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
-import { proxyFor, proxyPasswords } from '../../core/proxy.ts';
+import { proxyFor, proxyPasswords } from '../../core/network/proxy.ts';
+import { trustedCas } from '../../core/network/tls.ts';
 import { fromBase64 } from '../../core/text.ts';
-import { trustedCas } from '../../core/tls.ts';
 import { certificatesIn } from '../../pki/inspect.ts';
 import { type ExecCredential, type PluginHost, runPlugin } from './exec-plugin.ts';
 import { invalidKubeconfig, type UserContext } from './user-context.ts';

@@ -4,10 +4,10 @@ import { dirname, join, resolve } from 'node:path';
 import { parse } from 'yaml';
 import * as z from 'zod';
 import { messageOf, QuorateError } from '../../core/errors.ts';
-import { expandHome } from '../../core/paths.ts';
-import { readUserText } from '../../core/user-text.ts';
-import { stripTrailingDocumentMarker } from '../../core/yaml.ts';
-import { withoutComments, yamlProblem } from '../../core/yaml-characters.ts';
+import { expandHome } from '../../core/files/paths.ts';
+import { readUserText } from '../../core/files/user-text.ts';
+import { stripTrailingDocumentMarker } from '../../core/formats/yaml.ts';
+import { withoutComments, yamlProblem } from '../../core/formats/yaml-characters.ts';
 import type { Io } from '../io.ts';
 
 export interface ContextFlags {

@@ -1,12 +1,12 @@
 // Destroys a cluster, for `down` and `lab stop`.
 
 import { listCopies, removeCopies } from '../../backup-archive/on-this-host.ts';
-import { changeCluster } from '../../change/change-cluster.ts';
-import { refuseForeignMachines } from '../../change/engine/guard.ts';
-import { type FleetOptions, openFleet } from '../../change/open-fleet.ts';
+import { changeCluster } from '../../change/engine/change-cluster.ts';
+import { refuseForeignMachines } from '../../change/engine/guards/guard.ts';
+import { type FleetOptions, openFleet } from '../../change/open/open-fleet.ts';
 import { ownBackend } from '../../change/own/backend.ts';
 import { wipeMachine } from '../../change/own/wipe-machine.ts';
-import { type AffectedVolume, affected } from '../../change/volumes/affected.ts';
+import { type AffectedVolume, affected } from '../../change/plan/affected-volumes.ts';
 import { findAllVolumes, findKeptData, isDeleted } from '../../change/volumes/removal.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';

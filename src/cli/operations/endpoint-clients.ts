@@ -1,15 +1,15 @@
 // Lists who still uses an old address of the API, in the cluster and on this host: for `endpoint clients`, and at the
 // end of `up`.
 
-import type { ChangeReport } from '../../change/change-cluster.ts';
 import { oldAddresses } from '../../change/endpoint/addresses.ts';
 import { type EndpointClient, type EndpointClients, findClients } from '../../change/endpoint/clients.ts';
 import { MOVE_PHASE_ID } from '../../change/endpoint/phases.ts';
-import { openCluster } from '../../change/open-cluster.ts';
-import { addressOfUrl } from '../../cluster/kube/api-users.ts';
+import type { ChangeReport } from '../../change/engine/change-cluster.ts';
+import { openCluster } from '../../change/open/open-cluster.ts';
+import { addressOfUrl } from '../../cluster/addons/api-users.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
-import { hasReadApi, whyUnread } from '../../cluster/observe/observed.ts';
+import { hasReadApi, whyUnread } from '../../cluster/observed.ts';
 import { messageOf } from '../../core/errors.ts';
 import { shellJoin } from '../../core/text.ts';
 import { isOurs } from '../../spec/owners.ts';

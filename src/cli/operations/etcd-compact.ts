@@ -1,9 +1,9 @@
 // The steps that compact etcd.
 
-import { findHealthyVoter } from '../../change/machine/healthy-member.ts';
-import { SERIAL_LANE, type Step } from '../../change/step.ts';
+import { findHealthyVoter } from '../../change/etcd/healthy-member.ts';
+import { SERIAL_LANE, type Step } from '../../change/plan/step.ts';
 import { compactTo } from '../../cluster/etcd/maintenance.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import { ifPresent } from '../../core/reading.ts';
 
 export interface CompactionResult {

@@ -1,13 +1,13 @@
 // Chooses the etcd members to defragment, and plans their steps.
-import { type DefragResult, defragMember } from '../../change/machine/defrag-member.ts';
-import { requireMember } from '../../change/open-etcd.ts';
-import { SERIAL_LANE, type Step } from '../../change/step.ts';
+import { type DefragResult, defragMember } from '../../change/etcd/defrag-member.ts';
+import { requireMember } from '../../change/etcd/open-etcd.ts';
+import { SERIAL_LANE, type Step } from '../../change/plan/step.ts';
 import { defragSkipReason } from '../../cluster/etcd/space.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { clusterView, type MemberView } from '../../cluster/view.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { clusterView, type MemberView } from '../../cluster/view/view.ts';
 import { bytes } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
-import { formatDuration } from '../../core/wait.ts';
+import { formatDuration } from '../../core/time/wait.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 
 export interface SkippedMember {

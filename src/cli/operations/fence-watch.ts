@@ -2,7 +2,7 @@
 
 import type { WatchReport } from '../../change/fencing/report.ts';
 import { watchNodes } from '../../change/fencing/watch.ts';
-import { openFleet } from '../../change/open-fleet.ts';
+import { openFleet } from '../../change/open/open-fleet.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';

@@ -2,7 +2,7 @@
 import { type KeptVolume, listAllKept, type MachineProblem, purgeKept } from '../../change/volumes/kept.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { retentionSeconds } from '../../spec/syntax.ts';
 

@@ -6,9 +6,9 @@ import { fileKey, lookUpCache } from '../../artifacts/cache.ts';
 import { requiredArtifacts } from '../../artifacts/catalog.ts';
 import { isKnownRelease } from '../../artifacts/components.ts';
 import { forThisHost } from '../../artifacts/platform.ts';
-import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
-import { withoutProxy } from '../../core/proxy.ts';
+import { withoutProxy } from '../../core/network/proxy.ts';
+import { runCommand } from '../../core/processes/command.ts';
 import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 

@@ -1,17 +1,17 @@
 // Makes and shows the plan of `up`.
 
-import { describePlan } from '../../change/change-cluster.ts';
+import { describePlan } from '../../change/engine/change-cluster.ts';
 import type { PlanReport } from '../../change/engine/plan.ts';
-import { ensureReleaseKnown } from '../../change/known-release.ts';
-import { openCluster } from '../../change/open-cluster.ts';
-import type { FleetOptions } from '../../change/open-fleet.ts';
-import { nodesWithUnbundledPlugins, unbundledPluginNotes } from '../../change/unbundled-plugins.ts';
-import { type UpRequest, upPlan } from '../../change/up-plan.ts';
-import { warnOfCas } from '../../cluster/company-ca/notes.ts';
-import { editNotes } from '../../cluster/edits/notes.ts';
+import { ensureReleaseKnown } from '../../change/open/known-release.ts';
+import { openCluster } from '../../change/open/open-cluster.ts';
+import type { FleetOptions } from '../../change/open/open-fleet.ts';
+import { nodesWithUnbundledPlugins, unbundledPluginNotes } from '../../change/up/unbundled-plugins.ts';
+import { type UpRequest, upPlan } from '../../change/up/up-plan.ts';
+import { editNotes } from '../../cluster/addons/edits/notes.ts';
+import { warnOfCas } from '../../cluster/certificates/notes.ts';
+import type { Note } from '../../cluster/findings/notes.ts';
 import { diagnosisFor } from '../../cluster/health/diagnosis.ts';
 import { inspectCluster } from '../../cluster/observe/inspect-cluster.ts';
-import type { Note } from '../../cluster/policies/notes.ts';
 import type { Context } from '../../core/context.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { inspectionRequests, type MachineResult, machineProblems } from '../../doctor/machines/index.ts';

@@ -7,21 +7,20 @@ import { readRecording } from '../../assess/collect/files.ts';
 import { recordOwnCluster } from '../../assess/collect/own-cluster.ts';
 import { type RecordOptions, recordCluster } from '../../assess/collect/record.ts';
 import type { RecordedCertificate, RecordedNode, Recording } from '../../assess/recording.ts';
-import { openFleet } from '../../change/open-fleet.ts';
+import { openFleet } from '../../change/open/open-fleet.ts';
 import { httpStatus } from '../../cluster/kube/client.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
+import { decodeText } from '../../core/files/user-text.ts';
 import { count } from '../../core/terminal/format.ts';
 import { shellJoin } from '../../core/text.ts';
-import { decodeText } from '../../core/user-text.ts';
 import { readClusterRecord } from '../../machines/local/index.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { createSshDriver } from '../../machines/ssh/driver.ts';
 import { certificatesIn, tryParseCertificate } from '../../pki/inspect.ts';
 import { DEFAULTS } from '../../spec/defaults.ts';
 import { demoSpec } from '../../spec/init.ts';
-import { DEFAULT_FILE } from '../global-options.ts';
 import { type UserClient, userClient } from '../kubeconfig/user-client.ts';
 import {
   type ContextFlags,
@@ -31,6 +30,7 @@ import {
   readKubeconfigs,
   type UserContext,
 } from '../kubeconfig/user-context.ts';
+import { DEFAULT_FILE } from '../options/global-options.ts';
 import type { Session } from '../session.ts';
 
 export interface SourceFlags extends ContextFlags {

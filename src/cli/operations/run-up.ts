@@ -1,12 +1,12 @@
 // The options and the handler that `up` and `apply` share.
 import { Option } from 'commander';
-import type { RestoreRequest } from '../../change/phases/restore-objects.ts';
+import type { RestoreRequest } from '../../change/addons/restore-objects.ts';
 import { FAMILIES } from '../../core/error-codes.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../bundle/options.ts';
 import { changeResult, confirmPlan } from '../change.ts';
 import type { Invocation, Result, Session } from '../command.ts';
-import { wipeForeignOption } from '../global-options.ts';
+import { wipeForeignOption } from '../options/global-options.ts';
 import { withEndpointClients } from './endpoint-clients.ts';
 import { showPlan } from './plan.ts';
 import { up } from './up.ts';

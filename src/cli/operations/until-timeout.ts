@@ -1,7 +1,7 @@
 // The result of `status`, `health` and `diagnose` when --timeout expires: what they know, and what they have not read.
-import { type CheckedCondition, checked, evaluate, NOT_CHECKED, unknown } from '../../cluster/health/condition.ts';
+import { type CheckedCondition, checked, evaluate, NOT_CHECKED, unknown } from '../../cluster/findings/condition.ts';
 import { HEALTH_CONDITIONS } from '../../cluster/health/health.ts';
-import { refuseForeignCluster } from '../../cluster/observe/foreign.ts';
+import { refuseForeignCluster } from '../../cluster/machines/foreign.ts';
 import { InspectionProgress, type ReadSoFar } from '../../cluster/observe/progress.ts';
 import { stateOf } from '../../core/check.ts';
 import { FAMILIES } from '../../core/error-codes.ts';

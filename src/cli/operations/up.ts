@@ -4,14 +4,19 @@ import { rememberArchitectures } from '../../artifacts/architectures.ts';
 import { type ComponentOrigins, prefetchArtifacts } from '../../artifacts/stock.ts';
 import { uncopiedKey } from '../../backup/uncopied-key.ts';
 import type { UncopiedKey } from '../../backup-archive/keys.ts';
-import { type Change, type ChangeOptions, type ChangeReport, changeCluster } from '../../change/change-cluster.ts';
+import {
+  type Change,
+  type ChangeOptions,
+  type ChangeReport,
+  changeCluster,
+} from '../../change/engine/change-cluster.ts';
 import { refuseDamagedMembers } from '../../change/move/members.ts';
-import { openCluster } from '../../change/open-cluster.ts';
-import { openFleet } from '../../change/open-fleet.ts';
-import { type UpRequest, upPlan } from '../../change/up-plan.ts';
-import { warnOfCas } from '../../cluster/company-ca/notes.ts';
+import { openCluster } from '../../change/open/open-cluster.ts';
+import { openFleet } from '../../change/open/open-fleet.ts';
+import { type UpRequest, upPlan } from '../../change/up/up-plan.ts';
+import { warnOfCas } from '../../cluster/certificates/notes.ts';
+import { unreadHostFiles } from '../../cluster/named-files/notes.ts';
 import { observe } from '../../cluster/observe/observe.ts';
-import { unreadHostFiles } from '../../cluster/policies/host-files.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { inspectionRequests } from '../../doctor/machines/index.ts';

@@ -1,20 +1,20 @@
 // `quorate up` with another version of Kubernetes, for all machines or in stages.
 import { rebalanceReportOf } from '../../change/applications/rebalance.ts';
-import type { ChangeOptions, ChangeReport } from '../../change/change-cluster.ts';
-import { knownRecord } from '../../change/engine/known-state.ts';
-import { rollbackVersion } from '../../change/engine/version-change.ts';
-import { upgradePathTo } from '../../change/kubeadm/climb.ts';
-import { type OpenCluster, openCluster } from '../../change/open-cluster.ts';
-import { type ChosenStage, chooseStage, type WorkerChoice } from '../../change/upgrade-stage/choose.ts';
-import { recordStage } from '../../change/upgrade-stage/record.ts';
+import type { ChangeOptions, ChangeReport } from '../../change/engine/change-cluster.ts';
+import { upgradePathTo } from '../../change/kubeadm/upgrade/upgrade-path.ts';
+import { knownRecord } from '../../change/open/known-state.ts';
+import { type OpenCluster, openCluster } from '../../change/open/open-cluster.ts';
+import { type ChosenStage, chooseStage, type WorkerChoice } from '../../change/upgrade/stage/choose.ts';
+import { recordStage } from '../../change/upgrade/stage/record.ts';
+import { rollbackVersion } from '../../change/upgrade/version-change.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { isPresent } from '../../core/reading.ts';
-import { rewriteKubernetesVersion } from '../../spec/edit.ts';
-import type { HeldWorkers } from '../../spec/held-workers.ts';
 import { specWithVersion } from '../../spec/load.ts';
 import { isOurs, requireLevel } from '../../spec/owners.ts';
+import type { HeldWorkers } from '../../spec/settings/held-workers.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
+import { rewriteKubernetesVersion } from '../../spec/yaml/edit.ts';
 import { up } from './up.ts';
 
 export interface UpgradeOptions extends ChangeOptions {

@@ -10,7 +10,7 @@ import {
   describeStep,
 } from '../../core/terminal/progress/words.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
-import { formatDuration } from '../../core/wait.ts';
+import { formatDuration } from '../../core/time/wait.ts';
 
 /** Artifacts that arrive faster than this (cache hits) get no line. */
 const SLOW_ARTIFACT_MS = 1000;

@@ -1,7 +1,7 @@
 import type { QuorateEvent } from '../../core/events.ts';
 import { makeTheme } from '../../core/terminal/theme.ts';
-import type { GlobalOptions } from '../global-options.ts';
 import type { Io } from '../io.ts';
+import type { GlobalOptions } from '../options/global-options.ts';
 import { makeJsonRenderer } from './json.ts';
 import { makePlainRenderer } from './plain.ts';
 import { makePrettyRenderer } from './pretty.ts';

@@ -1,5 +1,5 @@
 // Draws who has access to a cluster.
-import type { ActiveAccess } from '../../cluster/kube/access.ts';
+import type { ActiveAccess } from '../../cluster/kube/access/access.ts';
 import { renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 

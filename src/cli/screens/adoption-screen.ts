@@ -4,7 +4,7 @@ import type { Ability, AdoptionReport } from '../../adopt/report.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { shellJoin } from '../../core/text.ts';
-import { DEFAULT_FILE } from '../global-options.ts';
+import { DEFAULT_FILE } from '../options/global-options.ts';
 import { uncopiedKeyLines } from './uncopied-key.ts';
 
 interface Ending {

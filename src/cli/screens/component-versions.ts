@@ -1,10 +1,10 @@
 // runc, containerd and etcd in the output of `quorate upgrade`.
 
-import type { ComponentState } from '../../cluster/pinnable-versions.ts';
+import type { ComponentState } from '../../cluster/view/pinnable-versions.ts';
 import { type Column, renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { abbreviateNames } from '../../core/text.ts';
-import { isOlder } from '../../spec/versions.ts';
+import { isOlder } from '../../spec/versions/versions.ts';
 
 export interface ComponentReport extends ComponentState {
   /** The newest patch release; absent if upstream could not be queried. */

@@ -1,6 +1,6 @@
 // Draws checked conditions.
 
-import type { CheckedCondition } from '../../cluster/health/condition.ts';
+import type { CheckedCondition } from '../../cluster/findings/condition.ts';
 import { stateOf } from '../../core/check.ts';
 import { signOf } from '../../core/terminal/sign.ts';
 import type { Theme } from '../../core/terminal/theme.ts';

@@ -1,10 +1,10 @@
 // The output of `quorate diagnose`.
 
-import type { ConditionProblem } from '../../cluster/health/condition.ts';
+import { STEP_LABELS } from '../../cluster/advice/next-step.ts';
+import type { ConditionProblem } from '../../cluster/findings/condition.ts';
+import type { Situation } from '../../cluster/findings/finding.ts';
+import type { Note } from '../../cluster/findings/notes.ts';
 import { isLostQuorum } from '../../cluster/health/etcd-conditions.ts';
-import type { Situation } from '../../cluster/health/finding.ts';
-import { STEP_LABELS } from '../../cluster/next-step.ts';
-import type { Note } from '../../cluster/policies/notes.ts';
 import { groupBy } from '../../core/group-by.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';

@@ -1,5 +1,5 @@
 // Draws etcd's alarms.
-import type { EtcdAlarm } from '../../cluster/etcd-status.ts';
+import type { EtcdAlarm } from '../../cluster/status/etcd-status.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 
 export function renderAlarms(alarms: readonly EtcdAlarm[], { style, glyphs }: Theme): string {

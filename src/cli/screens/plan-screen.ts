@@ -1,8 +1,8 @@
 import { interruptionWarning } from '../../assess/drains.ts';
 import type { PlanReport, PlanStep } from '../../change/engine/plan.ts';
-import { type AffectedVolume, volumesIn } from '../../change/volumes/affected.ts';
-import type { Note } from '../../cluster/policies/notes.ts';
-import { describeHeld } from '../../cluster/upgrade-stage.ts';
+import { type AffectedVolume, volumesIn } from '../../change/plan/affected-volumes.ts';
+import type { Note } from '../../cluster/findings/notes.ts';
+import { describeHeld } from '../../cluster/findings/upgrade-stage.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { noteLines } from '../render/notes.ts';

@@ -1,7 +1,7 @@
 // What a command that took the API back in time has done to pods and volumes.
-import { describeMove } from '../../change/rewind/moved-volumes.ts';
-import type { RewindReport } from '../../change/rewind/phases.ts';
-import { podName } from '../../change/rewind/runtime-pods.ts';
+import { describeMove } from '../../change/recovery/rewind/moved-volumes.ts';
+import type { RewindReport } from '../../change/recovery/rewind/phases.ts';
+import { podName } from '../../change/recovery/rewind/runtime-pods.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { count } from '../../core/terminal/format.ts';
 

@@ -1,5 +1,5 @@
 // Draws the outcome of a run.
-import type { RunOutcome } from '../../change/engine/run-report.ts';
+import type { RunOutcome } from '../../change/records/run-report.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 
 export function paintOutcome(outcome: RunOutcome, text: string, { style }: Theme): string {

@@ -2,7 +2,7 @@
 
 import { listOf } from '../../assess/report/words.ts';
 import type { Glimpse } from '../../cluster/observe/glance.ts';
-import type { StatusReport } from '../../cluster/status.ts';
+import type { StatusReport } from '../../cluster/status/status.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';

@@ -1,6 +1,6 @@
 // Users' data in warnings, questions and results.
 import { listOf } from '../../assess/report/words.ts';
-import { type AffectedVolume, describeVolume, shortName } from '../../change/volumes/affected.ts';
+import { type AffectedVolume, describeVolume, shortName } from '../../change/plan/affected-volumes.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 

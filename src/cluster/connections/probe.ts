@@ -2,12 +2,12 @@
 import { randomBytes } from 'node:crypto';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
-import { scaled } from '../../core/time-factor.ts';
+import { scaled } from '../../core/time/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import datagramScript from '../../node/scripts/probe-datagrams.pl';
 import { runProbe } from '../failover/probe.ts';
 import type { ProbedPath } from '../failover/topology.ts';
-import { PROBE_CONCURRENCY } from '../observe/network.ts';
+import { PROBE_CONCURRENCY } from '../network/network.ts';
+import datagramScript from './probe-datagrams.pl';
 import type { Connection } from './required.ts';
 
 export interface ConnectionProbe extends Connection, Pick<ProbedPath, 'state'> {}

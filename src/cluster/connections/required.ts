@@ -1,9 +1,10 @@
 // The connections between machines that the cluster of cluster.yaml needs once it is complete. Pure.
+
+import { ETCD_CLIENT_PORT, ETCD_PEER_PORT, KUBELET_PORT } from '../../spec/network/ports.ts';
 import { apiServerPortOf } from '../../spec/owners.ts';
-import { ETCD_CLIENT_PORT, ETCD_PEER_PORT, KUBELET_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, isNode, loadBalancers, type MachineSpec } from '../../spec/types.ts';
-import type { Observation } from '../observe/observed.ts';
-import { runsEtcd } from '../view.ts';
+import type { Observation } from '../observed.ts';
+import { runsEtcd } from '../view/view.ts';
 
 export interface Connection {
   /** endpoint: to a load balancer. nodes: the pod network and add-ons. */

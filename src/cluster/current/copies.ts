@@ -3,10 +3,10 @@ import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/script.ts';
-import readCopiesScript from '../../node/scripts/read-copies.sh';
-import useServices from '../../node/scripts/use-services.pl';
+import { renderScript } from '../../node/scripts/script.ts';
+import useServices from '../network/use-services.pl';
 import { type ProxyRules, parseIptables, parseIpvs, parseNftables } from './proxy-rules.ts';
+import readCopiesScript from './read-copies.sh';
 import type { DnsPod } from './wanted.ts';
 
 export const COPIES_SCRIPT: string = renderScript(readCopiesScript, { USE_SERVICES: useServices });

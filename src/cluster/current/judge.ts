@@ -1,10 +1,10 @@
 // Tells a node that is behind from one that is catching up with a change.
-import { scaled } from '../../core/time-factor.ts';
-import { EXCLUDED_LABEL } from '../addon-checks/addresses.ts';
-import { isOverdue } from '../addon-checks/check.ts';
-import { hasJustStarted, isRecent } from '../health/starting.ts';
+import { scaled } from '../../core/time/time-factor.ts';
+import { isOverdue } from '../addons/checks/check.ts';
+import { EXCLUDED_LABEL } from '../addons/metallb/addresses.ts';
+import { hasJustStarted, isRecent } from '../findings/starting.ts';
 import type { V1Node, V1Pod } from '../kube/api-types.ts';
-import type { Observation } from '../observe/observed.ts';
+import type { Observation } from '../observed.ts';
 import type { Copies } from './copies.ts';
 import type { StaleEntry } from './differences.ts';
 import type { Wanted } from './wanted.ts';

@@ -1,5 +1,5 @@
 // Where a node's kernel sends the connections to each Service, from the listings of kube-proxy's three modes.
-import { hostPort } from '../../core/host-port.ts';
+import { hostPort } from '../../core/network/host-port.ts';
 
 /** The backends as `ADDRESS:PORT`, by the key of a Frontend. */
 export type ProxyRules = ReadonlyMap<string, readonly string[]>;

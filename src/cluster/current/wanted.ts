@@ -1,8 +1,8 @@
 // What every node's copies should say, according to the API.
 import { isIPv4 } from 'node:net';
 import { groupBy } from '../../core/group-by.ts';
-import { hostPort } from '../../core/host-port.ts';
-import { nameOf } from '../addon-checks/check.ts';
+import { hostPort } from '../../core/network/host-port.ts';
+import { nameOf } from '../addons/checks/check.ts';
 import type { V1EndpointSlice, V1Service } from '../kube/api-types.ts';
 import { type KubeClient, unlessMissing } from '../kube/client.ts';
 import type { ObjectOf } from '../kube/kinds.ts';

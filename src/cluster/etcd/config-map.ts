@@ -1,6 +1,6 @@
 // Reads a ConfigMap of kube-system from etcd, without an API server.
 import type { Context } from '../../core/context.ts';
-import { protobufMap } from '../../core/protobuf.ts';
+import { protobufMap } from '../../core/formats/protobuf.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { etcdctl, parseJson, queryAnyMember } from './etcdctl.ts';
 import { storedMessage } from './stored-object.ts';

@@ -1,5 +1,5 @@
 // Timeouts for etcd operations that grow with the database: hash, snapshot, restart. etcdctl's default is 5 s.
-import { QUOTA_BACKEND_BYTES } from '../../node/etcd.ts';
+import { QUOTA_BACKEND_BYTES } from '../../node/control-plane/etcd.ts';
 
 /** 10 MB/s: the slowest disk in etcd's "Hardware recommendations". */
 const BYTES_PER_MS = 10_000;

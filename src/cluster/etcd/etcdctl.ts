@@ -3,15 +3,15 @@
 
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
-import { firstResponse } from '../../core/late.ts';
 import type { Unread } from '../../core/reading.ts';
 import { lastLine } from '../../core/text.ts';
-import { scaled, scaledFlags } from '../../core/time-factor.ts';
-import { isTimeout } from '../../core/timeout-error.ts';
+import { firstResponse } from '../../core/time/late.ts';
+import { scaled, scaledFlags } from '../../core/time/time-factor.ts';
+import { isTimeout } from '../../core/time/timeout-error.ts';
 import { BUILT_ENDPOINT, BUILT_ETCDCTL } from '../../machines/etcdctl.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/script.ts';
-import etcdStatus from '../../node/scripts/etcd-status.sh';
+import { renderScript } from '../../node/scripts/script.ts';
+import etcdStatus from './etcd-status.sh';
 import type { ObservedEtcd, ObservedMember } from './types.ts';
 
 const COMMAND_TIMEOUT_MS = 15_000;

@@ -2,8 +2,8 @@
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { lastLine } from '../../core/text.ts';
-import { scaled } from '../../core/time-factor.ts';
-import { sleep, waitFor } from '../../core/wait.ts';
+import { scaled } from '../../core/time/time-factor.ts';
+import { sleep, waitFor } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { databaseDeadlineMs } from './deadline.ts';
 import { etcdctl, parseJson, toHex } from './etcdctl.ts';

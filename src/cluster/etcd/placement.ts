@@ -1,7 +1,7 @@
 // Matches the members of an adopted cluster to machines: their names and peer addresses can differ. Pure.
 
-import type { MachineFacts } from '../../node/facts.ts';
-import { flagOf } from '../../node/layout.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
+import { flagOf } from '../../node/facts/layout.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { isMemberAt } from './members.ts';
 import type { ObservedEtcd, ObservedMember } from './types.ts';

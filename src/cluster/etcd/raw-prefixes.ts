@@ -2,10 +2,10 @@
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { lastLine, shellJoin } from '../../core/text.ts';
-import { scaledFlags } from '../../core/time-factor.ts';
+import { scaledFlags } from '../../core/time/time-factor.ts';
 import { PORTABLE_ETCDCTL } from '../../machines/etcdctl.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { VALUE_PREFIXES_AWK } from '../../node/etcd-keys.ts';
+import { VALUE_PREFIXES_AWK } from '../../node/jobs/etcd-keys.ts';
 import { LARGE_REQUEST_FLAG, LARGE_REQUEST_OPTIONS } from './deadline.ts';
 
 /** argv that counts the values under `keyPrefix`. `client`: etcdctl's argv without a subcommand. */

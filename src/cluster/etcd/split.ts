@@ -3,12 +3,12 @@
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { ifPresent, isPresent } from '../../core/reading.ts';
-import { sleep } from '../../core/wait.ts';
+import { sleep } from '../../core/time/wait.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { RECORD_ETCD_KEY } from '../../node/cluster-record.ts';
-import type { MachineFacts } from '../../node/facts.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
 import { FORMED_PATH } from '../../node/paths.ts';
-import type { Observation } from '../observe/observed.ts';
+import type { Observation } from '../observed.ts';
 import { etcdctl } from './etcdctl.ts';
 import { isMemberAt } from './members.ts';
 import { readSurvivor, type Survivor } from './survivors.ts';

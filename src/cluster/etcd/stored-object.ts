@@ -1,5 +1,5 @@
 // A built-in object as the API server stores it in etcd: a prefix, then runtime.Unknown (apimachinery).
-import { protobufFields, withProtobufField } from '../../core/protobuf.ts';
+import { protobufFields, withProtobufField } from '../../core/formats/protobuf.ts';
 
 const PREFIX = Buffer.from('k8s\0');
 const RAW = 2;

@@ -1,15 +1,15 @@
 // Queries etcd members one by one when there is no quorum.
 
-import type { ExecResult } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
-import { prefetchIfLate } from '../../core/late.ts';
+import type { ExecResult } from '../../core/processes/command.ts';
 import { isSharing, sharedValue } from '../../core/sharing.ts';
+import { prefetchIfLate } from '../../core/time/late.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { peerURL } from '../../node/etcd.ts';
-import { renderScript } from '../../node/script.ts';
-import peerMembers from '../../node/scripts/peer-members.sh';
+import { peerURL } from '../../node/control-plane/etcd.ts';
+import { renderScript } from '../../node/scripts/script.ts';
 import { type EndpointStatus, etcdctl, parseJson, toHex, toStatus } from './etcdctl.ts';
+import peerMembers from './peer-members.sh';
 import type { ObservedEtcd, ObservedMember } from './types.ts';
 
 export interface Survivor {

@@ -1,5 +1,5 @@
 // What stops if some machines fail. Status, health, the dashboard and the quorum gate all use this answer. Pure.
-import { quorum } from '../quorum.ts';
+import { quorum } from '../etcd/quorum.ts';
 import type { Path, Topology } from './topology.ts';
 
 export interface Outage {

@@ -1,7 +1,7 @@
 // What serves the endpoint of an adopted cluster from its own machines: kube-vip, or keepalived and a proxy. Pure.
-import type { OwnersBalancer } from '../../node/endpoint-facts.ts';
-import type { MachineFacts } from '../../node/facts.ts';
-import { parseIPv4 } from '../../spec/cidr.ts';
+import type { OwnersBalancer } from '../../node/facts/endpoint-facts.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
+import { parseIPv4 } from '../../spec/network/cidr.ts';
 import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
 

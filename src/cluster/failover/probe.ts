@@ -1,12 +1,12 @@
 // Probes the paths that a failover needs, with one process on each machine of the control plane.
 import { randomBytes } from 'node:crypto';
 import type { Context } from '../../core/context.ts';
-import { scaled } from '../../core/time-factor.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { scaled } from '../../core/time/time-factor.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
-import probeScript from '../../node/scripts/probe-paths.pl';
-import type { Observation } from '../observe/observed.ts';
+import type { Observation } from '../observed.ts';
+import probeScript from './probe-paths.pl';
 import { failoverPaths, type Path, type ProbedPath } from './topology.ts';
 
 export const PROBE_PATHS_SCRIPT: string = probeScript;

@@ -1,7 +1,7 @@
 // How many machines may fail, whichever they are. Pure.
 import type { ClusterSpec } from '../../spec/types.ts';
-import type { Observation } from '../observe/observed.ts';
-import { clusterView } from '../view.ts';
+import type { Observation } from '../observed.ts';
+import { clusterView } from '../view/view.ts';
 import { isByDesign, type Outage, outageAfter } from './outage.ts';
 import { type ProbedPath, topologyOf } from './topology.ts';
 

@@ -1,11 +1,11 @@
 // Which component of the control plane depends on which, and the network paths between them. Pure.
 
-import { isKeepalivedInFault } from '../../node/components/keepalived.ts';
-import { isUnitUnread, type MachineFacts } from '../../node/facts.ts';
+import { isUnitUnread, type MachineFacts } from '../../node/facts/facts.ts';
+import { isKeepalivedInFault } from '../../node/load-balancers/keepalived.ts';
 import { apiServerPortOf } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes, loadBalancers, type MachineSpec } from '../../spec/types.ts';
-import type { Observation } from '../observe/observed.ts';
-import { clusterView, type MemberView } from '../view.ts';
+import type { Observation } from '../observed.ts';
+import { clusterView, type MemberView } from '../view/view.ts';
 import { ownersEndpoint } from './owners-endpoint.ts';
 
 export interface Path {

@@ -3,13 +3,20 @@
 import { ifPresent, isUnread } from '../../core/reading.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { firstLine } from '../../core/text.ts';
-import { ADDON_CHECKS, hasAddonOf } from '../addon-checks/index.ts';
-import { collectUsage, scrapeTargets } from '../addon-checks/metrics.ts';
-import type { Observation } from '../observe/observed.ts';
-import type { Note } from '../policies/notes.ts';
-import { type Condition, clusterProblem, expectNoProblems, notApplicable, unchecked, unknown } from './condition.ts';
-import { explainsAll } from './explains.ts';
-import type { SituationRule } from './finding.ts';
+import { ADDON_CHECKS, hasAddonOf } from '../addons/check-addons.ts';
+import { collectUsage, scrapeTargets } from '../addons/checks/metrics.ts';
+import {
+  type Condition,
+  clusterProblem,
+  expectNoProblems,
+  notApplicable,
+  unchecked,
+  unknown,
+} from '../findings/condition.ts';
+import { explainsAll } from '../findings/explains.ts';
+import type { SituationRule } from '../findings/finding.ts';
+import type { Note } from '../findings/notes.ts';
+import type { Observation } from '../observed.ts';
 
 export const ADDON_CONDITIONS: readonly Condition[] = ADDON_CHECKS.map((check) => ({
   id: check.id,

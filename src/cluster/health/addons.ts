@@ -3,13 +3,8 @@
 import { findByName } from '../../core/per-object.ts';
 import { ifPresent, isPresent } from '../../core/reading.ts';
 import { NODE_DNS } from '../../node/addons/coredns.ts';
-import { MONITORING_NAMESPACE } from '../../node/monitoring/names.ts';
+import { MONITORING_NAMESPACE } from '../../node/addons/monitoring/names.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
-import { lacksReadyReplicas, workloadKey } from '../kube/pod-trouble.ts';
-import type { ObservedKube } from '../kube/types.ts';
-import { nodesWithoutNetwork } from '../kube/without-network.ts';
-import type { ClusterInspection } from '../observe/inspect-cluster.ts';
-import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
 import {
   apiUnavailable,
   type Condition,
@@ -19,7 +14,12 @@ import {
   notApplicable,
   ok,
   type Problem,
-} from './condition.ts';
+} from '../findings/condition.ts';
+import { manuallyJoinedNodes } from '../nodes/joined-by-hand.ts';
+import { nodesWithoutNetwork } from '../nodes/without-network.ts';
+import type { ClusterInspection } from '../observe/inspect-cluster.ts';
+import type { ObservedKube } from '../observed-kube.ts';
+import { lacksReadyReplicas, workloadKey } from '../pods/pod-trouble.ts';
 
 /** `lost`: number of unready nodes that were joined by hand. Their pods do not count. */
 function allReady(

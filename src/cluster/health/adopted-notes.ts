@@ -3,10 +3,10 @@ import { ifPresent } from '../../core/reading.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import { type ClusterSpec, controlPlanes, isNode, machinesOf } from '../../spec/types.ts';
 import { peerAddress } from '../etcd/members.ts';
-import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
-import type { Observation } from '../observe/observed.ts';
-import type { Note } from '../policies/notes.ts';
-import { clusterView } from '../view.ts';
+import type { Note } from '../findings/notes.ts';
+import { manuallyJoinedNodes } from '../nodes/joined-by-hand.ts';
+import type { Observation } from '../observed.ts';
+import { clusterView } from '../view/view.ts';
 import { observedDeadVoters } from './dead-voters.ts';
 
 type Found = Omit<Note, 'more'>;

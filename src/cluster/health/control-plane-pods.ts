@@ -2,7 +2,7 @@ import { isPresent } from '../../core/reading.ts';
 import { STATIC_PODS } from '../../machines/log.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { controlPlanes } from '../../spec/types.ts';
-import { apiUnavailable, type Condition, expectNoProblems, type Problem } from './condition.ts';
+import { apiUnavailable, type Condition, expectNoProblems, type Problem } from '../findings/condition.ts';
 
 export const controlPlanePods: Condition = {
   id: 'control-plane-pods',

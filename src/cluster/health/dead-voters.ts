@@ -2,14 +2,14 @@
 
 import { count } from '../../core/terminal/format.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { ifManaged } from '../advice.ts';
+import { ifManaged } from '../advice/advice.ts';
 import { peerAddress } from '../etcd/members.ts';
-import { evidenceOf } from '../evidence.ts';
-import type { Observation } from '../observe/observed.ts';
-import { quorum } from '../quorum.ts';
-import { clusterView, type MemberView } from '../view.ts';
-import { explainsAll } from './explains.ts';
-import type { Situation } from './finding.ts';
+import { quorum } from '../etcd/quorum.ts';
+import { explainsAll } from '../findings/explains.ts';
+import type { Situation } from '../findings/finding.ts';
+import type { Observation } from '../observed.ts';
+import { evidenceOf } from '../view/evidence.ts';
+import { clusterView, type MemberView } from '../view/view.ts';
 
 export interface Voter {
   readonly name: string;

@@ -1,17 +1,17 @@
 // What is looked for in a cluster that quorate built, and in one of kubeadm.
 
 import { inactiveUnitsOn } from '../../node/catalogue.ts';
-import type { MachineFacts } from '../../node/facts.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
 import { ETCD_MANIFEST } from '../../node/paths.ts';
 import { byBackend } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { type NextStep, repairWithUp } from '../next-step.ts';
-import type { Observation } from '../observe/observed.ts';
-import { unreadHostFiles } from '../policies/host-files.ts';
-import { type Note, unsetPodRestrictions } from '../policies/notes.ts';
+import { type NextStep, repairWithUp } from '../advice/next-step.ts';
+import type { SituationRule } from '../findings/finding.ts';
+import { type Note, unsetPodRestrictions } from '../findings/notes.ts';
+import { unreadHostFiles } from '../named-files/notes.ts';
+import type { Observation } from '../observed.ts';
 import { adoptedNotes } from './adopted-notes.ts';
-import { overridingDropIns } from './drop-ins.ts';
-import type { SituationRule } from './finding.ts';
+import { overridingDropIns } from './machines/drop-ins.ts';
 import { foreignHosts, ownersDrift, ownersUnits, startOwnersMembers, startUnits } from './owners-parts.ts';
 
 interface Diagnosis {

@@ -3,7 +3,6 @@ import { isPresent } from '../../core/reading.ts';
 import { count } from '../../core/terminal/format.ts';
 import { etcdMachines } from '../../spec/types.ts';
 import { describeSide, splitSides, splitTitle } from '../etcd/split.ts';
-import { clusterView, type MemberView } from '../view.ts';
 import {
   type Condition,
   type ConditionResult,
@@ -14,7 +13,8 @@ import {
   type Problem,
   problemOn,
   unknown,
-} from './condition.ts';
+} from '../findings/condition.ts';
+import { clusterView, type MemberView } from '../view/view.ts';
 
 export const noSplitBrain: Condition = {
   id: 'etcd-history',

@@ -4,24 +4,13 @@ import { findByName } from '../../core/per-object.ts';
 import { ifPresent, isPresent } from '../../core/reading.ts';
 import { count } from '../../core/terminal/format.ts';
 import { componentsOn, driftOn, inactiveUnitsOn } from '../../node/catalogue.ts';
-import { isUnitUnread, type UnitState } from '../../node/facts.ts';
+import { isUnitUnread, type UnitState } from '../../node/facts/facts.ts';
 import { daysLeftByPath, describeExpiry } from '../../pki/inspect.ts';
 import { RENEW_BELOW_DAYS } from '../../pki/problems.ts';
-import { cronPeriodMs } from '../../spec/cron.ts';
+import { cronPeriodMs } from '../../spec/settings/cron.ts';
 import { type ClusterSpec, controlPlanes, isNode } from '../../spec/types.ts';
-import { adviceFor } from '../advice.ts';
-import { listedAddonsRun } from '../charts/condition.ts';
-import { COMPONENT_LEASES } from '../kube/elections.ts';
-import { nodesWithoutNetwork } from '../kube/without-network.ts';
-import { clusterBackups } from '../observe/backup-attempts.ts';
-import { clocksOf, MAX_CLOCK_SKEW_MS } from '../observe/clocks.ts';
-import { withRetry } from '../observe/job-retries.ts';
-import { manuallyJoinedNodes } from '../observe/joined-by-hand.ts';
-import { staleLeases } from '../observe/lease-holders.ts';
-import type { Observation } from '../observe/observed.ts';
-import { ADDON_CONDITIONS } from './addon-checks.ts';
-import { dnsSpread, monitoringRunning, workloadsReady } from './addons.ts';
-import { addressesUnique } from './address-conflicts.ts';
+import { listedAddonsRun } from '../addons/charts/condition.ts';
+import { adviceFor } from '../advice/advice.ts';
 import {
   apiUnavailable,
   type Condition,
@@ -37,22 +26,33 @@ import {
   requireAllMachines,
   unknown,
   unknownIfUnchecked,
-} from './condition.ts';
+} from '../findings/condition.ts';
+import { COMPONENT_LEASES } from '../kube/elections.ts';
+import { clusterBackups } from '../machines/backup-attempts.ts';
+import { clocksOf, MAX_CLOCK_SKEW_MS } from '../machines/clocks.ts';
+import { withRetry } from '../machines/job-retries.ts';
+import { manuallyJoinedNodes } from '../nodes/joined-by-hand.ts';
+import { nodesWithoutNetwork } from '../nodes/without-network.ts';
+import { staleLeases } from '../observe/lease-holders.ts';
+import type { Observation } from '../observed.ts';
+import { ADDON_CONDITIONS } from './addon-checks.ts';
+import { dnsSpread, monitoringRunning, workloadsReady } from './addons.ts';
 import { controlPlanePods } from './control-plane-pods.ts';
 import { nodesCurrent } from './current.ts';
 import { diagnosisFor } from './diagnosis.ts';
-import { diskSpaceAvailable } from './disks.ts';
-import { backendsUp, endpointAnswers, oneVipHolder } from './endpoint.ts';
+import { backendsUp, endpointAnswers, oneVipHolder } from './endpoint/endpoint.ts';
+import { failoverWorks } from './endpoint/failover.ts';
+import { endpointRecordsMatch, nodeBalancersWork } from './endpoint/node-balancers.ts';
+import { ownersBalancerRuns } from './endpoint/owners-endpoint.ts';
 import { etcdLeader, etcdMembers, etcdQuorum, noSplitBrain } from './etcd-conditions.ts';
-import { failoverWorks } from './failover.ts';
 import { disksTakeWrites } from './hardware/disks.ts';
-import { kubeletsUsable } from './kubelet-access.ts';
 import { manifestsInEffect, podsStart } from './layers/conditions.ts';
-import { endpointRecordsMatch, nodeBalancersWork } from './node-balancers.ts';
+import { diskSpaceAvailable } from './machines/disks.ts';
+import { addressesUnique } from './network/address-conflicts.ts';
+import { kubeletsUsable } from './network/kubelet-access.ts';
+import { podsReachable } from './network/paths.ts';
+import { servicesUsable } from './network/service-access.ts';
 import { objectsPresent, podsAdmitted } from './objects.ts';
-import { ownersBalancerRuns } from './owners-endpoint.ts';
-import { podsReachable } from './paths.ts';
-import { servicesUsable } from './service-access.ts';
 
 const HOUR_MS = 3_600_000;
 

@@ -2,27 +2,27 @@
 
 import { groupBy } from '../../core/group-by.ts';
 import { abbreviateNames } from '../../core/text.ts';
-import { isRetryUnsupported, RETRY_UNIT } from '../../node/components/service-retry.ts';
+import { isRetryUnsupported, RETRY_UNIT } from '../../node/network/service-retry.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { caNotes } from '../company-ca/notes.ts';
-import { editNotes } from '../edits/notes.ts';
-import type { UnavailableApi } from '../kube/api-services.ts';
+import type { UnavailableApi } from '../addons/api-services.ts';
+import { editNotes } from '../addons/edits/notes.ts';
+import { onMachines } from '../advice/next-step.ts';
+import { caNotes } from '../certificates/notes.ts';
+import { meshNotes } from '../cilium/mesh/notes.ts';
+import { showJournal } from '../findings/machine.ts';
+import { type Note, policyNotes } from '../findings/notes.ts';
+import { stageNotes } from '../findings/upgrade-stage.ts';
 import { COMPONENT_LEASES } from '../kube/elections.ts';
-import { meshNotes } from '../mesh/notes.ts';
-import { onMachines } from '../next-step.ts';
-import { hostClockProblem } from '../observe/clocks.ts';
+import { hostClockProblem } from '../machines/clocks.ts';
 import { foreignHolder } from '../observe/lease-holders.ts';
-import type { Observation } from '../observe/observed.ts';
-import { componentStates } from '../pinnable-versions.ts';
-import { type Note, policyNotes } from '../policies/notes.ts';
-import { stageNotes } from '../upgrade-stage.ts';
+import type { Observation } from '../observed.ts';
+import { componentStates } from '../view/pinnable-versions.ts';
 import { unservedApplicationNotes } from './addon-checks.ts';
 import { diagnosisFor } from './diagnosis.ts';
-import { shutdownNotes } from './graceful-shutdown.ts';
-import { jobNotes, removedBackupNotes } from './jobs.ts';
-import { showJournal } from './layers/machine.ts';
-import { maintenanceNotes } from './maintenance.ts';
-import { type BootRisk, bootRisks } from './next-boot.ts';
+import { shutdownNotes } from './machines/graceful-shutdown.ts';
+import { jobNotes, removedBackupNotes } from './machines/jobs.ts';
+import { maintenanceNotes } from './machines/maintenance.ts';
+import { type BootRisk, bootRisks } from './machines/next-boot.ts';
 
 export function healthNotes(spec: ClusterSpec, observed: Observation): readonly Note[] {
   return [

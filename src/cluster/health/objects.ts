@@ -3,14 +3,11 @@
 import { memoizeByObject } from '../../core/per-object.ts';
 import { ifPresent, isPresent } from '../../core/reading.ts';
 import { addonsOf, monitoring } from '../../node/addons/catalogue.ts';
-import { FLANNEL_STANDBY } from '../../node/addons/flannel-standby.ts';
+import { FLANNEL_STANDBY } from '../../node/addons/flannel/standby.ts';
 import { addonObjects } from '../../node/addons/index.ts';
-import { alertmanagerSecret } from '../../node/monitoring/alertmanager.ts';
-import { withRecordedRules } from '../../spec/eviction.ts';
+import { alertmanagerSecret } from '../../node/addons/monitoring/alertmanager.ts';
+import { withRecordedRules } from '../../spec/settings/eviction.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { addonKey } from '../kube/addons.ts';
-import type { ObservedKube } from '../kube/types.ts';
-import type { Observation } from '../observe/observed.ts';
 import {
   type Condition,
   clusterProblem,
@@ -20,7 +17,10 @@ import {
   ok,
   unchecked,
   unknown,
-} from './condition.ts';
+} from '../findings/condition.ts';
+import { addonKey } from '../kube/addons.ts';
+import type { Observation } from '../observed.ts';
+import type { ObservedKube } from '../observed-kube.ts';
 
 /** Keys of all objects that a cluster has. Their content does not matter here. */
 const wantedKeys = memoizeByObject((spec: ClusterSpec) =>

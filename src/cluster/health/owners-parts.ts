@@ -3,12 +3,12 @@
 import { findByName } from '../../core/per-object.ts';
 import { isPresent } from '../../core/reading.ts';
 import { describeForeign } from '../../machines/foreign.ts';
-import { isUnitUnread, type MachineFacts } from '../../node/facts.ts';
+import { isUnitUnread, type MachineFacts } from '../../node/facts/facts.ts';
 import { isNode } from '../../spec/types.ts';
-import { allOf, inspectWith, type NextStep } from '../next-step.ts';
-import type { Observation } from '../observe/observed.ts';
-import { explainsOn, NEEDS_KUBELET, NEEDS_MACHINE } from './explains.ts';
-import type { Situation, SituationRule } from './finding.ts';
+import { allOf, inspectWith, type NextStep } from '../advice/next-step.ts';
+import { explainsOn, NEEDS_KUBELET, NEEDS_MACHINE } from '../findings/explains.ts';
+import type { Situation, SituationRule } from '../findings/finding.ts';
+import type { Observation } from '../observed.ts';
 
 /** The owner's units that should run on a machine, in starting order. */
 export function ownersUnits({ layout, units, files }: MachineFacts): readonly string[] {

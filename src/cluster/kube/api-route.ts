@@ -2,10 +2,10 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import type { Context } from '../../core/context.ts';
-import { hostPort } from '../../core/host-port.ts';
-import { firstResponse } from '../../core/late.ts';
+import { hostPort } from '../../core/network/host-port.ts';
 import { memoizeByObject } from '../../core/per-object.ts';
-import { scaled, scaledTimeout } from '../../core/time-factor.ts';
+import { firstResponse } from '../../core/time/late.ts';
+import { scaled, scaledTimeout } from '../../core/time/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { apiServerPortOf, isOurs } from '../../spec/owners.ts';

@@ -5,7 +5,7 @@ import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
 import { Semaphore } from '../../core/semaphore.ts';
 import { isSharing } from '../../core/sharing.ts';
 import { parseJson } from '../../core/text.ts';
-import { abortError, sleep } from '../../core/wait.ts';
+import { abortError, sleep } from '../../core/time/wait.ts';
 import { type ApiRoute, routedTarget } from './api-route.ts';
 import type { V1Status } from './api-types.ts';
 import { type Api, type ResourceCalls, resourceCalls } from './resources.ts';

@@ -1,9 +1,9 @@
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { hostPort } from '../../core/host-port.ts';
+import { hostPort } from '../../core/network/host-port.ts';
 import { sharedValue } from '../../core/sharing.ts';
-import type { Timeout } from '../../core/time-factor.ts';
-import { waitFor } from '../../core/wait.ts';
+import type { Timeout } from '../../core/time/time-factor.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { apiServerPortOf } from '../../spec/owners.ts';
 import { apiRouteTo } from './api-route.ts';

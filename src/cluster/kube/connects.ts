@@ -1,6 +1,6 @@
 import net from 'node:net';
 import tls from 'node:tls';
-import { clientContext } from '../../core/tls.ts';
+import { clientContext } from '../../core/network/tls.ts';
 
 export interface Address {
   readonly host: string;

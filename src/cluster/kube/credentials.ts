@@ -6,8 +6,8 @@ import { newClusters, newContexts, newUsers } from '@kubernetes/client-node/dist
 import { ExecAuth } from '@kubernetes/client-node/dist/exec_auth.js';
 import { parse } from 'yaml';
 import { messageOf, QuorateError } from '../../core/errors.ts';
+import { clientContext } from '../../core/network/tls.ts';
 import { fromBase64 } from '../../core/text.ts';
-import { clientContext } from '../../core/tls.ts';
 import type { ApiTarget } from './transport.ts';
 
 /** The current context. Throws KUBE_FAILED. */

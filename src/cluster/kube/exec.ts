@@ -2,13 +2,13 @@
 import type { Readable } from 'node:stream';
 import type { WebSocket } from 'ws';
 import type { Context } from '../../core/context.ts';
-import { probeSignals } from '../../core/probe-limit.ts';
 import { parseJson } from '../../core/text.ts';
-import { scaled, scaledTimeout } from '../../core/time-factor.ts';
-import killOnDisconnectScript from '../../node/scripts/kill-on-disconnect.sh';
+import { probeSignals } from '../../core/time/probe-limit.ts';
+import { scaled, scaledTimeout } from '../../core/time/time-factor.ts';
 import type { V1Status } from './api-types.ts';
 import type { KubeClient } from './client.ts';
 import { Refusal } from './client.ts';
+import killOnDisconnectScript from './kill-on-disconnect.sh';
 import { RESOURCES } from './kinds.ts';
 import { objectPath } from './resources.ts';
 

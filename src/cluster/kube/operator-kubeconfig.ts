@@ -2,9 +2,9 @@
 
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
-import { firstResponse } from '../../core/late.ts';
 import { sharedValue } from '../../core/sharing.ts';
-import { isTimeout } from '../../core/timeout-error.ts';
+import { firstResponse } from '../../core/time/late.ts';
+import { isTimeout } from '../../core/time/timeout-error.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { daysLeftByPath, describeExpiry, hasCaHash } from '../../pki/inspect.ts';

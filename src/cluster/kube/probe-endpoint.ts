@@ -1,7 +1,7 @@
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import type { Context } from '../../core/context.ts';
-import { scaledTimeout } from '../../core/time-factor.ts';
+import { scaledTimeout } from '../../core/time/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
 import { soonest } from './connect.ts';

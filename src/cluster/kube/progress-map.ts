@@ -5,7 +5,7 @@ import type { V1ConfigMap } from './api-types.ts';
 import { httpStatus, type KubeClient, unlessMissing } from './client.ts';
 import { mergePatch } from './resources.ts';
 
-/** What applications must get back. change/applications/record.ts has its entries. */
+/** What applications must get back. change/plan/workload-record.ts has its entries. */
 export const AWAITED_MAP = 'quorate-awaited';
 /** Which workloads were spread. change/applications/spread-record.ts has its entries. */
 export const SPREAD_MAP = 'quorate-spread';

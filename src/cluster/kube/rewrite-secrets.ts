@@ -2,7 +2,7 @@
 
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import type { V1Secret } from './api-types.ts';
 import { httpStatus, type KubeClient } from './client.ts';
 import { paginate } from './pages.ts';

@@ -5,11 +5,11 @@ import https from 'node:https';
 import { isIP, type Socket } from 'node:net';
 import tls from 'node:tls';
 import { gunzipSync } from 'node:zlib';
-import { bareHost } from '../../core/host-port.ts';
-import { withOwnSignal } from '../../core/own-signal.ts';
-import { probeSignals } from '../../core/probe-limit.ts';
-import { scaled, scaledTimeout } from '../../core/time-factor.ts';
-import { clientContext, trustedCas, trusting } from '../../core/tls.ts';
+import { bareHost } from '../../core/network/host-port.ts';
+import { clientContext, trustedCas, trusting } from '../../core/network/tls.ts';
+import { withOwnSignal } from '../../core/processes/own-signal.ts';
+import { probeSignals } from '../../core/time/probe-limit.ts';
+import { scaled, scaledTimeout } from '../../core/time/time-factor.ts';
 
 /** Whom a client trusts, and who it is. Certificates and keys are PEM. */
 export interface Credentials {

@@ -5,8 +5,8 @@ import type { Duplex } from 'node:stream';
 import tls from 'node:tls';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
-import { hostPort } from '../../core/host-port.ts';
-import { scaled } from '../../core/time-factor.ts';
+import { hostPort } from '../../core/network/host-port.ts';
+import { scaled } from '../../core/time/time-factor.ts';
 import type { Machine } from '../../machines/machine.ts';
 import type { Address } from './connects.ts';
 

@@ -4,18 +4,18 @@ import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { groupBy } from '../../core/group-by.ts';
 import { firstLine } from '../../core/text.ts';
-import { sleep, throwIfAborted } from '../../core/wait.ts';
+import { sleep, throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import askByArp from '../../node/scripts/ask-by-arp.pl';
-import { cidrContains, parseCidr, parseIPv4 } from '../../spec/cidr.ts';
+import { cidrContains, parseCidr, parseIPv4 } from '../../spec/network/cidr.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { announceAddresses, readBalancedServices } from '../addon-checks/addresses.ts';
-import { nameOf } from '../addon-checks/check.ts';
-import { hasAddonOf } from '../addon-checks/index.ts';
+import { hasAddonOf } from '../addons/check-addons.ts';
+import { nameOf } from '../addons/checks/check.ts';
+import { announceAddresses, readBalancedServices } from '../addons/metallb/addresses.ts';
 import type { KubeClient } from '../kube/client.ts';
-import { clusterView } from '../view.ts';
-import { PROBE_CONCURRENCY } from './network.ts';
-import type { Observation } from './observed.ts';
+import askByArp from '../network/ask-by-arp.pl';
+import { PROBE_CONCURRENCY } from '../network/network.ts';
+import type { Observation } from '../observed.ts';
+import { clusterView } from '../view/view.ts';
 
 export interface ClusterAddress {
   readonly address: string;

@@ -2,12 +2,12 @@
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { apiServerPortOf } from '../../spec/owners.ts';
-import { type BlockedWrite, findBlockedWrites } from '../kube/blocked-writes.ts';
+import { type BlockedWrite, findBlockedWrites } from '../admission/blocked-writes.ts';
+import { electionWrites, nodeWrites, podWrites } from '../admission/vital-writes.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { connectTo, readOperatorKubeconfig } from '../kube/connect.ts';
-import { electionWrites, nodeWrites, podWrites } from '../kube/vital-writes.ts';
+import type { Observed } from '../observed.ts';
 import { staleLeases } from './lease-holders.ts';
-import type { Observed } from './observed.ts';
 
 /** A client of one machine's API server, for what each server counts by itself. */
 export async function connectToServer(

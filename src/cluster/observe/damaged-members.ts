@@ -3,16 +3,16 @@
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { lastErrorOfPod, lastErrorOfUnit, unitLogArguments } from '../../machines/last-error.ts';
 import { podLogArguments } from '../../machines/log.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { etcdMachines } from '../../spec/types.ts';
 import { readSurvivor } from '../etcd/survivors.ts';
-import { namesDamagedData } from '../evidence.ts';
-import { clusterView } from '../view.ts';
-import type { Observation } from './observed.ts';
+import type { Observation } from '../observed.ts';
+import { namesDamagedData } from '../view/evidence.ts';
+import { clusterView } from '../view/view.ts';
 
 const LINES = 1_000;
 

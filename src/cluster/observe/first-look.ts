@@ -1,10 +1,10 @@
 // While a machine is down, probes wait for their timeouts. The quorum is known long before.
 import type { Context } from '../../core/context.ts';
 import { isPresent } from '../../core/reading.ts';
-import { scaled } from '../../core/time-factor.ts';
+import { scaled } from '../../core/time/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import type { Observation, ObservedMachine } from '../observed.ts';
 import { observe } from './observe.ts';
-import type { Observation, ObservedMachine } from './observed.ts';
 
 /** Machines are late when they need twice as long as most others, and this much longer. */
 const LATE_MS = 700;

@@ -4,8 +4,8 @@ import type { Fleet } from '../../machines/fleet.ts';
 import { etcdMachines } from '../../spec/types.ts';
 import { readEtcd } from '../etcd/etcdctl.ts';
 import { connectKube } from '../kube/connect.ts';
-import { readNodes } from '../kube/read.ts';
-import { clusterView } from '../view.ts';
+import { clusterView } from '../view/view.ts';
+import { readNodes } from './read-kube.ts';
 
 export type Glimpse =
   | { readonly of: 'etcd'; readonly voters: number; readonly silent: readonly string[]; readonly leader?: string }

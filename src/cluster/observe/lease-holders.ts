@@ -3,8 +3,8 @@ import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 import { COMPONENT_LEASES } from '../kube/elections.ts';
-import type { KubeState } from '../kube/types.ts';
-import type { Observation } from './observed.ts';
+import type { Observation } from '../observed.ts';
+import type { KubeState } from '../observed-kube.ts';
 
 /** A lease names its holder's host, which in an adopted cluster can differ from the node name. */
 export function withMachineNames<K extends Pick<KubeState, 'leases'>>(

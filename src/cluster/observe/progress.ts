@@ -1,8 +1,8 @@
 // What an inspection has read so far, for a command whose --timeout expires.
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import type { Observation, ObservedMachine } from '../observed.ts';
 import { firstLook } from './first-look.ts';
-import type { Observation, ObservedMachine } from './observed.ts';
 
 export interface ReadSoFar {
   /** The machines whose inspection has ended. */

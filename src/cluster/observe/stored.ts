@@ -2,7 +2,7 @@
 import type { Context } from '../../core/context.ts';
 import { isPresent, isUnread } from '../../core/reading.ts';
 import { parseJson } from '../../core/text.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { type ClusterRecord, parseRecord, RECORD_NAME, RUNS_NAME } from '../../node/cluster-record.ts';
@@ -14,12 +14,12 @@ import {
   UPGRADING_PATH,
   WRITTEN_DIR,
 } from '../../node/paths.ts';
-import { loadCel } from '../../spec/cel.ts';
 import { identityOf } from '../../spec/owners.ts';
+import { loadCel } from '../../spec/settings/cel.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { type ConfigMapData, readStoredConfigMap } from '../etcd/config-map.ts';
-import { clusterView } from '../view.ts';
-import type { Observation } from './observed.ts';
+import type { Observation } from '../observed.ts';
+import { clusterView } from '../view/view.ts';
 
 /** A source that could not be read is left out. */
 export interface StoredSettings {

@@ -1,6 +1,6 @@
 // Keeps the model's verdict fresh, in the background.
 import { type AssessmentSummary, assessBeside, notAssessed } from '../../assess/summary.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 

@@ -1,7 +1,7 @@
 // Composes the picture that the dashboard shows.
 
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { statusReport } from '../../cluster/status.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { statusReport } from '../../cluster/status/status.ts';
 import { judge } from '../../diagnosis/judge.ts';
 import { type ClusterSpec, loadBalancers } from '../../spec/types.ts';
 import type { Alert, ClusterState } from './picture.ts';

@@ -4,11 +4,11 @@ import {
   BLOCKED_FILTERS,
   BLOCKED_WINDOW_MINUTES,
   BlockedConnections,
-} from '../../cluster/hubble/blocked.ts';
-import type { BlockedConnection } from '../../cluster/hubble/blocked-text.ts';
-import { type Hubble, openHubble, requireHubble } from '../../cluster/hubble/hubble.ts';
-import { type IsolatingPolicy, readIsolatingPolicies } from '../../cluster/hubble/isolation.ts';
-import { followFlows, type UnreachableNode } from '../../cluster/hubble/observe.ts';
+} from '../../cluster/cilium/hubble/blocked.ts';
+import type { BlockedConnection } from '../../cluster/cilium/hubble/blocked-text.ts';
+import { type Hubble, openHubble, requireHubble } from '../../cluster/cilium/hubble/hubble.ts';
+import { type IsolatingPolicy, readIsolatingPolicies } from '../../cluster/cilium/hubble/isolation.ts';
+import { followFlows, type UnreachableNode } from '../../cluster/cilium/hubble/observe.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';

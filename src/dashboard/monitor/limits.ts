@@ -1,6 +1,7 @@
 // The limits of the cluster, as of one full inspection.
-import type { Observation } from '../../cluster/observe/observed.ts';
-import type { Note } from '../../cluster/policies/notes.ts';
+
+import type { Note } from '../../cluster/findings/notes.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { readReports } from '../../diagnosis/gather/reports.ts';
 import { headroomOf } from '../../diagnosis/reports/headroom.ts';

@@ -2,10 +2,10 @@
 
 import { isMemberAt } from '../../cluster/etcd/members.ts';
 import type { ObservedEtcd, ObservedMember } from '../../cluster/etcd/types.ts';
-import { clocksOf } from '../../cluster/observe/clocks.ts';
+import { clocksOf } from '../../cluster/machines/clocks.ts';
 import { withMachineNames } from '../../cluster/observe/lease-holders.ts';
-import type { Observation, ObservedMachine } from '../../cluster/observe/observed.ts';
-import { type ClusterView, clusterView } from '../../cluster/view.ts';
+import type { Observation, ObservedMachine } from '../../cluster/observed.ts';
+import { type ClusterView, clusterView } from '../../cluster/view/view.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { isPresent, unread } from '../../core/reading.ts';
 import type { PowerState } from '../../machines/machine.ts';

@@ -1,9 +1,9 @@
 // The read model of the dashboard and `status --watch`. Plain data, sent to browsers as JSON.
 
 import type { AssessmentSummary } from '../../assess/summary.ts';
-import type { RunSummary } from '../../change/engine/run-report.ts';
-import type { Situation } from '../../cluster/health/finding.ts';
-import type { StatusReport } from '../../cluster/status.ts';
+import type { RunSummary } from '../../change/records/run-report.ts';
+import type { Situation } from '../../cluster/findings/finding.ts';
+import type { StatusReport } from '../../cluster/status/status.ts';
 import type { Headroom } from '../../diagnosis/reports/types.ts';
 
 /** The cluster as last seen. Times are milliseconds since the epoch. */

@@ -2,9 +2,9 @@
 // probes in between (docs/guides/dashboard.md has the costs). Components that are down never throw.
 
 import { API_DOWN } from '../../assess/summary.ts';
-import { refuseForeignCluster } from '../../cluster/observe/foreign.ts';
+import { refuseForeignCluster } from '../../cluster/machines/foreign.ts';
 import { inspect } from '../../cluster/observe/inspect-cluster.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { isPresent } from '../../core/reading.ts';
 import type { Fleet } from '../../machines/fleet.ts';

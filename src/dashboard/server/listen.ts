@@ -4,7 +4,7 @@ import { isIP } from 'node:net';
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { serve } from '@hono/node-server';
 import { QuorateError } from '../../core/errors.ts';
-import { hostPort } from '../../core/host-port.ts';
+import { hostPort } from '../../core/network/host-port.ts';
 import { makeKeys } from './access.ts';
 import { type DashboardDependencies, dashboardApp } from './app.ts';
 

@@ -1,12 +1,12 @@
 // Watches a cluster, and serves the dashboard for it.
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { openFleet } from '../../change/open-fleet.ts';
-import { runCommand } from '../../core/command.ts';
+import { openFleet } from '../../change/open/open-fleet.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
-import { runtimeDir } from '../../core/paths.ts';
-import { createScratchDir } from '../../core/scratch.ts';
+import { runtimeDir } from '../../core/files/paths.ts';
+import { createScratchDir } from '../../core/files/scratch.ts';
+import { runCommand } from '../../core/processes/command.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { watchConnections } from '../monitor/connections.ts';
 import type { Watch } from '../monitor/watch.ts';

@@ -1,6 +1,6 @@
 // Runs and drills in the dashboard. An interface, so that tests can serve recorded ones.
 
-import type { RunReport, RunSummary } from '../../change/engine/run-report.ts';
+import type { RunReport, RunSummary } from '../../change/records/run-report.ts';
 import type { DrillVerdict } from '../../core/events.ts';
 import type { ScenarioEntry } from '../../drills/catalogue.ts';
 import type { ScenarioRadius } from '../../drills/planning/blast-radius.ts';

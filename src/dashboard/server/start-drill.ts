@@ -1,11 +1,11 @@
 // Drills started by the page run in a process of their own, so they heal the cluster even if the dashboard is closed.
 
-import { listRuns } from '../../change/engine/runs.ts';
-import { type DetachedProcess, startDetached } from '../../core/detached.ts';
+import { listRuns } from '../../change/records/runs.ts';
 import { ERRORS, type ErrorCode } from '../../core/error-codes.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { scaled } from '../../core/time-factor.ts';
-import { sleep } from '../../core/wait.ts';
+import { type DetachedProcess, startDetached } from '../../core/processes/detached.ts';
+import { scaled } from '../../core/time/time-factor.ts';
+import { sleep } from '../../core/time/wait.ts';
 import { showScenario } from '../../drills/catalogue.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 

@@ -1,9 +1,9 @@
 // Runs and drills that are stored on this host.
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { listRuns, showRun } from '../../change/engine/runs.ts';
+import { listRuns, showRun } from '../../change/records/runs.ts';
 import type { Context } from '../../core/context.ts';
-import { isProcessAlive } from '../../core/process.ts';
+import { isProcessAlive } from '../../core/processes/process.ts';
 import { listScenarios, showScenario } from '../../drills/catalogue.ts';
 import type { DrillReport } from '../../drills/judging/report-model.ts';
 import { renderDrillHtml } from '../../drills/report/html/page.tsx';

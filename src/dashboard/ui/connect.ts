@@ -1,6 +1,6 @@
 // The connection to the server: one event stream, and requests for the rest.
 
-import type { RunSummary } from '../../change/engine/run-report.ts';
+import type { RunSummary } from '../../change/records/run-report.ts';
 import type { Point, Update } from '../monitor/picture.ts';
 import { type ConnectionState, INITIAL_STATE, type LiveState, withUpdate } from './model/live.ts';
 

@@ -1,10 +1,10 @@
 // Errors in a component's log that name their cause, and so have a repair.
 
-import { evidenceOf, isDamagedDatabase } from '../../cluster/evidence.ts';
-import type { Situation } from '../../cluster/health/finding.ts';
-import { nodeRepair } from '../../cluster/health/node-repair.ts';
-import { type NextStep, onMachine, repairWith } from '../../cluster/next-step.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import { type NextStep, onMachine, repairWith } from '../../cluster/advice/next-step.ts';
+import { nodeRepair } from '../../cluster/advice/node-repair.ts';
+import type { Situation } from '../../cluster/findings/finding.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { evidenceOf, isDamagedDatabase } from '../../cluster/view/evidence.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { damagedMember } from '../rules/member-situations.ts';
 

@@ -1,11 +1,11 @@
 // Quotes each broken component's last error. Pure.
 
-import type { Situation } from '../../cluster/health/finding.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Situation } from '../../cluster/findings/finding.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import type { LogSource } from '../../machines/last-error.ts';
 import { lastErrorAbout, lastErrorOfPod, lastErrorOfUnit, shortenError } from '../../machines/last-error.ts';
-import type { MachineFacts } from '../../node/facts.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { LogPart, Logs } from '../evidence.ts';
 import { withKnownError } from './known-errors.ts';

@@ -1,13 +1,13 @@
 // What is left when no repair is known for a machine: a reboot, then a rebuild. Each says what it costs.
 // node-faults.ts puts the repair of a node between them.
-import { backendOf } from '../../change/backends.ts';
+import { backendOf } from '../../change/up/backends.ts';
 import { isDeleted } from '../../change/volumes/removal.ts';
+import { onMachine } from '../../cluster/advice/next-step.ts';
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
-import { drainActionFor, podName } from '../../cluster/kube/pods.ts';
-import type { ClaimedVolume } from '../../cluster/kube/volumes.ts';
-import { onMachine } from '../../cluster/next-step.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { clusterView, runsEtcd } from '../../cluster/view.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { drainActionFor, podName } from '../../cluster/pods/pods.ts';
+import { clusterView, runsEtcd } from '../../cluster/view/view.ts';
+import type { ClaimedVolume } from '../../cluster/volumes/volumes.ts';
 import { isPresent } from '../../core/reading.ts';
 import { count } from '../../core/terminal/format.ts';
 import { abbreviateNames } from '../../core/text.ts';

@@ -1,12 +1,12 @@
 // For a problem without a known repair: the command that shows most about it. Pure.
 
-import { FIND_MACHINE } from '../../cluster/evidence.ts';
-import type { ConditionId, ConditionProblem } from '../../cluster/health/condition.ts';
-import { hasJustStarted, isRecent } from '../../cluster/health/starting.ts';
-import { kubectl } from '../../cluster/kube/admission-fix.ts';
-import type { NextStep } from '../../cluster/next-step.ts';
-import { inspectWith, onMachine, onMachines } from '../../cluster/next-step.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import { kubectl } from '../../cluster/admission/admission-fix.ts';
+import type { NextStep } from '../../cluster/advice/next-step.ts';
+import { inspectWith, onMachine, onMachines } from '../../cluster/advice/next-step.ts';
+import type { ConditionId, ConditionProblem } from '../../cluster/findings/condition.ts';
+import { hasJustStarted, isRecent } from '../../cluster/findings/starting.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { FIND_MACHINE } from '../../cluster/view/evidence.ts';
 import { isPresent } from '../../core/reading.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import type { ClusterSpec } from '../../spec/types.ts';

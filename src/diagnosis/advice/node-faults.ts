@@ -1,20 +1,20 @@
-// Gives each symptom the advice that follows from where its evidence lies (cluster/remedies.ts). Pure.
+// Gives each symptom the advice that follows from where its evidence lies (cluster/advice/remedies.ts). Pure.
 
-import type { ConditionProblem } from '../../cluster/health/condition.ts';
-import { placeOfError } from '../../cluster/health/error-places.ts';
-import type { Situation } from '../../cluster/health/finding.ts';
-import { machinesOf } from '../../cluster/health/finding.ts';
-import { damageTo, type MachineInput, machineInputs, RESTORE_FILES } from '../../cluster/health/layers/machine.ts';
-import { nodeRepair, whyNotRepairable } from '../../cluster/health/node-repair.ts';
-import { isDamagedImage, isDamagedStore } from '../../cluster/kube/sandbox-failures.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { changes, cheapestRemedy, type Place } from '../../cluster/remedies.ts';
-import { clusterView } from '../../cluster/view.ts';
-import { containerd } from '../../node/components/containerd.ts';
-import { kubelet } from '../../node/components/kubelet.ts';
-import { podNetwork } from '../../node/components/pod-network.ts';
-import { podRetry } from '../../node/components/pod-retry.ts';
-import { tcpTimeouts } from '../../node/components/tcp-timeouts.ts';
+import { nodeRepair, whyNotRepairable } from '../../cluster/advice/node-repair.ts';
+import { changes, cheapestRemedy, type Place } from '../../cluster/advice/remedies.ts';
+import type { ConditionProblem } from '../../cluster/findings/condition.ts';
+import { placeOfError } from '../../cluster/findings/error-places.ts';
+import type { Situation } from '../../cluster/findings/finding.ts';
+import { machinesOf } from '../../cluster/findings/finding.ts';
+import { damageTo, type MachineInput, machineInputs, RESTORE_FILES } from '../../cluster/findings/machine.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { isDamagedImage, isDamagedStore } from '../../cluster/pods/sandbox-failures.ts';
+import { clusterView } from '../../cluster/view/view.ts';
+import { containerd } from '../../node/containerd/containerd.ts';
+import { kubelet } from '../../node/kubelet/kubelet.ts';
+import { podNetwork } from '../../node/network/pod-network.ts';
+import { podRetry } from '../../node/network/pod-retry.ts';
+import { tcpTimeouts } from '../../node/network/tcp-timeouts.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { type FoundCause, type Hosts, hostSettings, NO_HOSTS } from '../causes/host-settings.ts';
 import { fold } from '../fold.ts';

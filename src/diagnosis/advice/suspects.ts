@@ -1,11 +1,11 @@
 // Machines that are broken for a reason that no rule knows: how they differ from their peers, and the last resorts.
 
-import type { Problem } from '../../cluster/health/condition.ts';
-import type { Situation, SituationId } from '../../cluster/health/finding.ts';
-import { machinesOf } from '../../cluster/health/finding.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { isInApi } from '../../cluster/remedies.ts';
-import { clusterView } from '../../cluster/view.ts';
+import { isInApi } from '../../cluster/advice/remedies.ts';
+import type { Problem } from '../../cluster/findings/condition.ts';
+import type { Situation, SituationId } from '../../cluster/findings/finding.ts';
+import { machinesOf } from '../../cluster/findings/finding.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { clusterView } from '../../cluster/view/view.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../spec/types.ts';
 import type { Symptoms } from '../peers/compare.ts';
 import type { Comparison } from '../peers/gather.ts';

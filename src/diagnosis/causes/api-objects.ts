@@ -1,24 +1,24 @@
 // Causes that lie in the API's objects. Their symptoms show on machines and in add-ons, so they come before those.
 
-import { ADDON_CHECKS } from '../../cluster/addon-checks/index.ts';
-import { describeEdit, type ObjectEdit, restoreCommand } from '../../cluster/edits/edit.ts';
-import type { ConditionId, Problem } from '../../cluster/health/condition.ts';
-import { type Explanation, explainsAll, NEEDS_POD_NETWORK } from '../../cluster/health/explains.ts';
-import type { Situation } from '../../cluster/health/finding.ts';
+import { ADDON_CHECKS } from '../../cluster/addons/check-addons.ts';
+import { describeEdit, type ObjectEdit, restoreCommand } from '../../cluster/addons/edits/edit.ts';
+import { admissionFix } from '../../cluster/admission/admission-fix.ts';
+import type { BlockedWrite } from '../../cluster/admission/blocked-writes.ts';
+import { repairWithUp } from '../../cluster/advice/next-step.ts';
+import type { ConditionId, Problem } from '../../cluster/findings/condition.ts';
+import { type Explanation, explainsAll, NEEDS_POD_NETWORK } from '../../cluster/findings/explains.ts';
+import type { Situation } from '../../cluster/findings/finding.ts';
 import { isAbsent } from '../../cluster/health/objects.ts';
 import { addonKey, objectOfKey } from '../../cluster/kube/addons.ts';
-import { admissionFix } from '../../cluster/kube/admission-fix.ts';
-import type { BlockedWrite } from '../../cluster/kube/blocked-writes.ts';
-import { lacksReadyReplicas, workloadKey } from '../../cluster/kube/pod-trouble.ts';
-import { isDamagedImage } from '../../cluster/kube/sandbox-failures.ts';
-import { repairWithUp } from '../../cluster/next-step.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { lacksReadyReplicas, workloadKey } from '../../cluster/pods/pod-trouble.ts';
+import { isDamagedImage } from '../../cluster/pods/sandbox-failures.ts';
 import { ifPresent } from '../../core/reading.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import { addonGroups } from '../../node/addons/index.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Cause } from '../fold.ts';
-import { NETWORK_AGENT } from '../rules/workload-conditions.ts';
+import { NETWORK_AGENT } from '../rules/workload-situations.ts';
 import { unexplainedProblems } from '../unexplained.ts';
 
 type Situations = readonly Situation[];

@@ -1,7 +1,7 @@
 // A bad disk or link makes components look broken. It is reported first, with those findings as its consequences.
 
-import type { Situation, SituationId, SituationRule } from '../../cluster/health/finding.ts';
-import { machinesOf } from '../../cluster/health/finding.ts';
+import type { Situation, SituationId, SituationRule } from '../../cluster/findings/finding.ts';
+import { machinesOf } from '../../cluster/findings/finding.ts';
 import { slowDisks, stalledDisks } from '../../cluster/health/hardware/disks.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
 import type { Cause } from '../fold.ts';

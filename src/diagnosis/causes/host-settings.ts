@@ -1,10 +1,10 @@
 // Turns a setting of machines that explains symptoms into one finding, with one fix for all machines that have it.
 
-import type { ConditionId, ConditionProblem } from '../../cluster/health/condition.ts';
-import { explainsAll, explainsOn } from '../../cluster/health/explains.ts';
-import type { Situation } from '../../cluster/health/finding.ts';
-import { machinesOf } from '../../cluster/health/finding.ts';
-import { onMachines, repairWith } from '../../cluster/next-step.ts';
+import { onMachines, repairWith } from '../../cluster/advice/next-step.ts';
+import type { ConditionId, ConditionProblem } from '../../cluster/findings/condition.ts';
+import { explainsAll, explainsOn } from '../../cluster/findings/explains.ts';
+import type { Situation } from '../../cluster/findings/finding.ts';
+import { machinesOf } from '../../cluster/findings/finding.ts';
 import { groupBy } from '../../core/group-by.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';

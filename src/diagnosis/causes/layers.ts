@@ -1,7 +1,7 @@
 // Keeps the lowest broken layer of each machine, and lists what is broken above it as its consequences.
 
-import type { Finding, Situation } from '../../cluster/health/finding.ts';
-import { LAYERS, machinesOf } from '../../cluster/health/finding.ts';
+import type { Finding, Situation } from '../../cluster/findings/finding.ts';
+import { LAYERS, machinesOf } from '../../cluster/findings/finding.ts';
 import { isSymptom } from '../advice/suspects.ts';
 import type { Cause } from '../fold.ts';
 import { isHardwareFault } from './hardware.ts';

@@ -1,15 +1,15 @@
 // A run that has begun with a machine leaves it half broken. The one next command is the one that finishes the run.
 
-import type { RebootProgress } from '../../change/lifecycle/reboot-progress.ts';
-import { explainsAll, explainsOn, NEEDS_MACHINE } from '../../cluster/health/explains.ts';
-import type { Situation } from '../../cluster/health/finding.ts';
-import { machinesOf } from '../../cluster/health/finding.ts';
-import { hasJustStarted } from '../../cluster/health/starting.ts';
-import { CORDON_MARK } from '../../cluster/kube/cordon.ts';
-import { repairWith, repairWithUp } from '../../cluster/next-step.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import type { Note } from '../../cluster/policies/notes.ts';
-import { clusterView } from '../../cluster/view.ts';
+import type { RebootProgress } from '../../change/power/reboot/reboot-progress.ts';
+import { repairWith, repairWithUp } from '../../cluster/advice/next-step.ts';
+import { explainsAll, explainsOn, NEEDS_MACHINE } from '../../cluster/findings/explains.ts';
+import type { Situation } from '../../cluster/findings/finding.ts';
+import { machinesOf } from '../../cluster/findings/finding.ts';
+import type { Note } from '../../cluster/findings/notes.ts';
+import { hasJustStarted } from '../../cluster/findings/starting.ts';
+import { CORDON_MARK } from '../../cluster/nodes/cordon.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { clusterView } from '../../cluster/view/view.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import { HOLD_CONFLIST_PATH, LAST_GOOD_MARK } from '../../node/paths.ts';
 import type { ClusterSpec } from '../../spec/types.ts';

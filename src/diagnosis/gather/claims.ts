@@ -3,8 +3,8 @@
 import type { CoreV1Event, V1Pod } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { RESOURCES } from '../../cluster/kube/kinds.ts';
-import { timeOf } from '../../cluster/kube/pod-trouble.ts';
 import { objectPath } from '../../cluster/kube/resources.ts';
+import { timeOf } from '../../cluster/pods/pod-trouble.ts';
 import { groupBy } from '../../core/group-by.ts';
 import { isErrorLine, withoutHeader } from '../../machines/last-error.ts';
 import type { Claim } from '../reports/types.ts';

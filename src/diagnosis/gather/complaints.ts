@@ -1,12 +1,12 @@
 // Keeps the claims that still hold. It checks a few of each cause, so its cost does not grow with their number.
 
 import type { KubeClient } from '../../cluster/kube/client.ts';
-import { oneLine } from '../../cluster/kube/pod-trouble.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { oneLine } from '../../cluster/pods/pod-trouble.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import { groupBy } from '../../core/group-by.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
-import { scaled } from '../../core/time-factor.ts';
+import { scaled } from '../../core/time/time-factor.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Blame } from '../reports/blame.ts';
 import { blameIn } from '../reports/blame.ts';

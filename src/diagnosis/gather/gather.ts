@@ -1,7 +1,7 @@
 // Gathers evidence. What has been judged so far decides what is read next.
 
-import type { RebootProgress } from '../../change/lifecycle/reboot-progress.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import type { RebootProgress } from '../../change/power/reboot/reboot-progress.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { MachineSpec } from '../../spec/types.ts';

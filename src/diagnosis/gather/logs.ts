@@ -1,14 +1,14 @@
 // Reads the logs that findings point to. They pass through the same redaction as those of a support bundle.
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Situation } from '../../cluster/health/finding.ts';
+import type { Situation } from '../../cluster/findings/finding.ts';
 import { apiOf } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { isPresent } from '../../core/reading.ts';
-import { masked } from '../../core/secret-patterns.ts';
+import { masked } from '../../core/secrets/secret-patterns.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { type LogSource, unitLogArguments } from '../../machines/last-error.ts';
 import { podLogArguments } from '../../machines/log.ts';

@@ -1,15 +1,15 @@
 // Runs self-report.sh: restarts, elections and limits on one machine.
 
-import type { KubeState } from '../../cluster/kube/types.ts';
+import type { KubeState } from '../../cluster/observed-kube.ts';
 import type { Context } from '../../core/context.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { parseJson } from '../../core/text.ts';
 import { STATIC_PODS } from '../../machines/log.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/script.ts';
-import selfReport from '../../node/scripts/self-report.sh';
+import { renderScript } from '../../node/scripts/script.ts';
 import type { Exit, MachineReport } from '../reports/types.ts';
 import { HISTORY_MS } from '../reports/types.ts';
+import selfReport from './self-report.sh';
 
 const SCRIPT = renderScript(selfReport, { HISTORY_MINUTES: HISTORY_MS / 60_000 });
 const UNITS = ['kubelet', 'containerd', 'etcd', 'haproxy', 'keepalived', 'nginx', 'quorate-node-balancer'];

@@ -1,15 +1,15 @@
 // Probes between machines, and of what only a machine can tell: damaged etcd data and missing volumes.
 
-import type { Situation } from '../../cluster/health/finding.ts';
+import type { Situation } from '../../cluster/findings/finding.ts';
+import { probePathFaults } from '../../cluster/network/path-faults.ts';
 import { findDamagedMembers } from '../../cluster/observe/damaged-members.ts';
 import { observe } from '../../cluster/observe/observe.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { probePathFaults } from '../../cluster/observe/path-faults.ts';
-import { clusterView } from '../../cluster/view.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { clusterView } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import { inspectionRequests } from '../../doctor/machines/connections.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { etcdMachines } from '../../spec/types.ts';

@@ -1,15 +1,15 @@
 // How far an earlier `machine reboot` has come.
 
-import type { RebootProgress } from '../../change/lifecycle/reboot-progress.ts';
-import { REBOOTS } from '../../change/lifecycle/reboot-progress.ts';
-import { findHeldServers } from '../../change/phases/restart-held-node.ts';
+import type { RebootProgress } from '../../change/power/reboot/reboot-progress.ts';
+import { REBOOTS } from '../../change/power/reboot/reboot-progress.ts';
+import { findHeldServers } from '../../change/power/reboot/restart-held-node.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { isPresent } from '../../core/reading.ts';
 import { firstLine } from '../../core/text.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 
 /** A record that cannot be read is a warning. Throws only ABORTED. */

@@ -1,23 +1,23 @@
 // Reads what components report about themselves. What cannot be read is listed, and is no error.
 
-import { machineInputs } from '../../cluster/health/layers/machine.ts';
+import { machineInputs } from '../../cluster/findings/machine.ts';
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { unlessMissing } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { COMPONENT_LEASES } from '../../cluster/kube/elections.ts';
-import { timeOf } from '../../cluster/kube/pod-trouble.ts';
-import { hasEnded, isReady, podName } from '../../cluster/kube/pods.ts';
 import { connectToServer } from '../../cluster/observe/admission.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { timeOf } from '../../cluster/pods/pod-trouble.ts';
+import { hasEnded, isReady, podName } from '../../cluster/pods/pods.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { ifPresent, isPresent } from '../../core/reading.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { firstLine } from '../../core/text.ts';
-import { scaled } from '../../core/time-factor.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { scaled } from '../../core/time/time-factor.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { isShortOfSpace } from '../reports/limits.ts';
 import type { Claim, Election, Reports } from '../reports/types.ts';

@@ -4,7 +4,7 @@ import type { KubeClient } from '../../cluster/kube/client.ts';
 import { unlessMissing } from '../../cluster/kube/client.ts';
 import { paginate } from '../../cluster/kube/pages.ts';
 import { countObjects, listAt } from '../../cluster/kube/resources.ts';
-import { parseCidr, parseIPv4 } from '../../spec/cidr.ts';
+import { parseCidr, parseIPv4 } from '../../spec/network/cidr.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Reports } from '../reports/types.ts';
 

@@ -1,14 +1,14 @@
 // Whether the object of a complaint still lacks what its controller owes it. Events outlive their causes by an hour,
 // and controllers wait up to 17 minutes between attempts, so an event's age does not tell.
 
-import { POD_TIMEOUT_MS, serverTimeout } from '../../cluster/kube/admission.ts';
+import { POD_TIMEOUT_MS, serverTimeout } from '../../cluster/admission/admission.ts';
 import type { KubernetesObject, V1PodTemplateSpec } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { statusOf, unlessMissing } from '../../cluster/kube/client.ts';
 import { RESOURCES } from '../../cluster/kube/kinds.ts';
 import { requestObject } from '../../cluster/kube/objects.ts';
-import { isReady } from '../../cluster/kube/pods.ts';
 import { collectionPath } from '../../cluster/kube/resources.ts';
+import { isReady } from '../../cluster/pods/pods.ts';
 import { userOf } from '../reports/reporters.ts';
 import type { Claim } from '../reports/types.ts';
 

@@ -1,19 +1,19 @@
 // Compares broken machines with their peers, and reads what a reboot or a rebuild of each would cost.
 
-import { evidenceOf } from '../../cluster/evidence.ts';
-import type { Problem } from '../../cluster/health/condition.ts';
-import type { Situation } from '../../cluster/health/finding.ts';
-import { machinesOf } from '../../cluster/health/finding.ts';
+import { isInApi } from '../../cluster/advice/remedies.ts';
+import type { Problem } from '../../cluster/findings/condition.ts';
+import type { Situation } from '../../cluster/findings/finding.ts';
+import { machinesOf } from '../../cluster/findings/finding.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
-import { podsOnNode } from '../../cluster/kube/pods.ts';
-import { isOnNode, readVolumes } from '../../cluster/kube/volumes.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { isInApi } from '../../cluster/remedies.ts';
-import { clusterView } from '../../cluster/view.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { podsOnNode } from '../../cluster/pods/pods.ts';
+import { evidenceOf } from '../../cluster/view/evidence.ts';
+import { clusterView } from '../../cluster/view/view.ts';
+import { isOnNode, readVolumes } from '../../cluster/volumes/volumes.ts';
 import type { Context } from '../../core/context.ts';
 import { isPresent } from '../../core/reading.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { isNode } from '../../spec/types.ts';

@@ -4,7 +4,7 @@ import type { V1FlowSchema } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { listKind } from '../../cluster/kube/objects.ts';
 import type { Context } from '../../core/context.ts';
-import { sleep } from '../../core/wait.ts';
+import { sleep } from '../../core/time/wait.ts';
 import type { ThrottledLevel } from '../reports/types.ts';
 
 const DUMP = '/debug/api_priority_and_fairness/dump_priority_levels';

@@ -2,17 +2,17 @@
 
 import { findKept } from '../../change/volumes/kept.ts';
 import { missingVolumes } from '../../change/volumes/missing.ts';
-import type { Situation } from '../../cluster/health/finding.ts';
+import type { Situation } from '../../cluster/findings/finding.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
-import { type ClaimedVolume, claimsOf, isOnNode, readVolumes } from '../../cluster/kube/volumes.ts';
-import { hasReadApi, type Observation, type Observed } from '../../cluster/observe/observed.ts';
+import { hasReadApi, type Observation, type Observed } from '../../cluster/observed.ts';
+import { type ClaimedVolume, claimsOf, isOnNode, readVolumes } from '../../cluster/volumes/volumes.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { findByName } from '../../core/per-object.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { shellJoin } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { localPath } from '../../node/addons/local-path.ts';
+import { localPath } from '../../node/addons/local-path/local-path.ts';
 
 /** Throws API_UNREACHABLE, KUBE_FAILED, COMMAND_FAILED. */
 export async function lostVolumes(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Situation[]> {

@@ -1,7 +1,7 @@
 // Which settings of a machine can explain its symptoms, and what undoes them. Pure.
 
-import type { Place } from '../../cluster/remedies.ts';
-import { secretRanges } from '../../core/secret-patterns.ts';
+import type { Place } from '../../cluster/advice/remedies.ts';
+import { secretRanges } from '../../core/secrets/secret-patterns.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { describe, type Group, groupsOf, type Profile, SOURCES, type Symptoms, undoOf } from './compare.ts';
 import { type Deviation, isHazard } from './deviation.ts';

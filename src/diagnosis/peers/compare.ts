@@ -1,10 +1,10 @@
 // The few things in which a machine differs from its healthy peers. Pure.
 
-import { onMachine } from '../../cluster/next-step.ts';
+import { onMachine } from '../../cluster/advice/next-step.ts';
 import { groupBy } from '../../core/group-by.ts';
-import { masked, secretRanges } from '../../core/secret-patterns.ts';
+import { masked, secretRanges } from '../../core/secrets/secret-patterns.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
-import type { MachineFacts } from '../../node/facts.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { type Deviation, deviationOf, isHazard, type Sample } from './deviation.ts';
 import { firewall } from './firewall.ts';

@@ -1,5 +1,5 @@
 // Whether one trait of a machine deviates from what its peers agree on. Pure.
-import type { MachineFacts } from '../../node/facts.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import type { Trait } from './trait.ts';
 

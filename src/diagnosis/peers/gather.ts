@@ -1,16 +1,15 @@
 // Reads the settings of machines, and compares broken ones with a few healthy peers.
 
-import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { groupBy } from '../../core/group-by.ts';
 import { sharedValue } from '../../core/sharing.ts';
 import { firstLine } from '../../core/text.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { renderScript } from '../../node/script.ts';
-import describeHost from '../../node/scripts/describe-host.sh';
+import { renderScript } from '../../node/scripts/script.ts';
 import { isNode, type MachineSpec } from '../../spec/types.ts';
 import {
   differences,
@@ -20,6 +19,7 @@ import {
   type Symptoms,
   uncomparedAreas,
 } from './compare.ts';
+import describeHost from './describe-host.sh';
 
 export const DESCRIBE_HOST_SCRIPT: string = renderScript(describeHost);
 const PEERS_PER_ROLE = 3;

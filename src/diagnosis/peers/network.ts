@@ -1,5 +1,5 @@
 // Traits of links and routes.
-import { type Cidr, cidrsOverlap, parseCidr } from '../../spec/cidr.ts';
+import { type Cidr, cidrsOverlap, parseCidr } from '../../spec/network/cidr.ts';
 import { type Host, type Link, OTHER_NIC, PODS, type Trait, type TraitSource, UPLINK, wordsOf } from './trait.ts';
 
 /** What a kernel or a driver chooses by itself. */

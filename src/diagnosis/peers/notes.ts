@@ -1,7 +1,7 @@
 // Notes on machines that pass every check, and have something that could cut them off or stop them.
 
-import type { Observation } from '../../cluster/observe/observed.ts';
-import type { Note } from '../../cluster/policies/notes.ts';
+import type { Note } from '../../cluster/findings/notes.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { groupBy } from '../../core/group-by.ts';
 import { abbreviateNames } from '../../core/text.ts';

@@ -1,7 +1,7 @@
 // Traits of name resolution, on the machine and for its pods.
 import { isIP } from 'node:net';
 import { shellJoin } from '../../core/text.ts';
-import { flagOf } from '../../node/layout.ts';
+import { flagOf } from '../../node/facts/layout.ts';
 import { type Host, inTurn, naming, type Trait, type TraitSource, wordsOf } from './trait.ts';
 
 const RESOLV_CONF = '/etc/resolv.conf';

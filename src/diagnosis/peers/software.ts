@@ -1,10 +1,10 @@
 // Traits of services, programs and their configuration files.
 
-import { placeOfPath } from '../../cluster/health/error-places.ts';
-import { isSecretName } from '../../core/secret-patterns.ts';
+import { placeOfPath } from '../../cluster/findings/error-places.ts';
+import { isSecretName } from '../../core/secrets/secret-patterns.ts';
 import { OBSERVED_UNITS } from '../../node/catalogue.ts';
 import { WRITTEN_DIR } from '../../node/paths.ts';
-import { CONTROLLER_MANAGER_PORT, SCHEDULER_PORT } from '../../spec/ports.ts';
+import { CONTROLLER_MANAGER_PORT, SCHEDULER_PORT } from '../../spec/network/ports.ts';
 import { clusterPorts, type Host, inTurn, naming, type Trait, type TraitSource, wordsOf } from './trait.ts';
 
 /** Services that change packets, addresses, cgroups or the clock, or that the kubelet needs. */

@@ -1,9 +1,9 @@
 // A machine's settings as traits: statements that are equal on machines that are configured alike.
 
-import type { Place } from '../../cluster/remedies.ts';
+import type { Place } from '../../cluster/advice/remedies.ts';
 import { parseJson, shellJoin } from '../../core/text.ts';
-import type { MachineFacts } from '../../node/facts.ts';
-import { type Cidr, cidrContains, parseCidr, parseIPv4 } from '../../spec/cidr.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
+import { type Cidr, cidrContains, parseCidr, parseIPv4 } from '../../spec/network/cidr.ts';
 import {
   API_SERVER_PORT,
   CILIUM_HEALTH_PORT,
@@ -11,7 +11,7 @@ import {
   NODE_BALANCER_PORT,
   PORTS_IN_USE,
   vxlanPortOf,
-} from '../../spec/ports.ts';
+} from '../../spec/network/ports.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 
 export interface Trait {

@@ -1,7 +1,7 @@
 // The object that a message of Kubernetes names as the obstacle. It knows how the API server words a refusal, and
 // nothing about who is refused. Pure.
 
-import { blockerIn } from '../../cluster/kube/admission.ts';
+import { blockerIn } from '../../cluster/admission/admission.ts';
 
 export type Blame =
   | { readonly kind: 'webhook'; readonly name: string; readonly isDown: boolean }

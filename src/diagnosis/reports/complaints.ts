@@ -1,11 +1,11 @@
 // One finding for each cause that controllers complain of. What only blocks a workload is a note. Pure.
 
-import type { Situation } from '../../cluster/health/finding.ts';
-import { kubectl } from '../../cluster/kube/admission-fix.ts';
-import type { NextStep } from '../../cluster/next-step.ts';
-import { allOf, inspectWith } from '../../cluster/next-step.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import type { Note } from '../../cluster/policies/notes.ts';
+import { kubectl } from '../../cluster/admission/admission-fix.ts';
+import type { NextStep } from '../../cluster/advice/next-step.ts';
+import { allOf, inspectWith } from '../../cluster/advice/next-step.ts';
+import type { Situation } from '../../cluster/findings/finding.ts';
+import type { Note } from '../../cluster/findings/notes.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import { groupBy } from '../../core/group-by.ts';
 import { ifPresent } from '../../core/reading.ts';
 import { count } from '../../core/terminal/format.ts';

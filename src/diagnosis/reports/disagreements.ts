@@ -1,15 +1,15 @@
 // What machines must share, and do not. Where a majority agrees, the command makes the odd one follow. Pure.
 
-import { currentRotation } from '../../change/files/rotation-state.ts';
-import type { Situation } from '../../cluster/health/finding.ts';
-import type { MachineInput } from '../../cluster/health/layers/machine.ts';
-import { alteredFiles, machineInputs } from '../../cluster/health/layers/machine.ts';
-import { inspectWith, onMachine, repairWith, repairWithUp } from '../../cluster/next-step.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import { currentRotation } from '../../change/certificates/rotation-state.ts';
+import { inspectWith, onMachine, repairWith, repairWithUp } from '../../cluster/advice/next-step.ts';
+import type { Situation } from '../../cluster/findings/finding.ts';
+import type { MachineInput } from '../../cluster/findings/machine.ts';
+import { alteredFiles, machineInputs } from '../../cluster/findings/machine.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import { groupBy } from '../../core/group-by.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { abbreviateNames } from '../../core/text.ts';
-import type { LayoutComponentName } from '../../node/layout.ts';
+import type { LayoutComponentName } from '../../node/facts/layout.ts';
 import { ENCRYPTION_CONFIG_PATH, SHARED_PATHS } from '../../pki/names.ts';
 import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';

@@ -1,11 +1,11 @@
 // How much of each limit is used, now and after the loss of one control plane. Pure.
 
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { clusterView } from '../../cluster/view.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { clusterView } from '../../cluster/view/view.ts';
 import { ifPresent } from '../../core/reading.ts';
-import { diskThreshold } from '../../node/disk-thresholds.ts';
+import { diskThreshold } from '../../node/kubelet/disk-thresholds.ts';
 import { ETCD_DATA_DIR } from '../../node/paths.ts';
-import { parseCidr } from '../../spec/cidr.ts';
+import { parseCidr } from '../../spec/network/cidr.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 import type { Gauge, GaugeReports } from './types.ts';
 

@@ -1,6 +1,6 @@
 // What runs out first. Pure.
 
-import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 import { describeGauge, NEAR, worstShareOf } from './gauge-words.ts';
 import { gaugesOf } from './gauges.ts';

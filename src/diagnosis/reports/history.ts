@@ -1,17 +1,17 @@
 // What happened in the last hour, and replicas that have failed together. Pure.
 
-import type { Situation } from '../../cluster/health/finding.ts';
-import { machinesOf } from '../../cluster/health/finding.ts';
-import { kubectl } from '../../cluster/kube/admission-fix.ts';
-import type { NextStep } from '../../cluster/next-step.ts';
-import { inspectWith, onMachine } from '../../cluster/next-step.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import type { Note } from '../../cluster/policies/notes.ts';
+import { kubectl } from '../../cluster/admission/admission-fix.ts';
+import type { NextStep } from '../../cluster/advice/next-step.ts';
+import { inspectWith, onMachine } from '../../cluster/advice/next-step.ts';
+import type { Situation } from '../../cluster/findings/finding.ts';
+import { machinesOf } from '../../cluster/findings/finding.ts';
+import type { Note } from '../../cluster/findings/notes.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import { groupBy } from '../../core/group-by.ts';
 import { age, count } from '../../core/terminal/format.ts';
 import { abbreviateNames } from '../../core/text.ts';
-import { scaled } from '../../core/time-factor.ts';
-import { MEMORY_LIMITS } from '../../node/memory-limits.ts';
+import { scaled } from '../../core/time/time-factor.ts';
+import { MEMORY_LIMITS } from '../../node/control-plane/memory-limits.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { isSymptom } from '../advice/suspects.ts';
 import type { Cause } from '../fold.ts';

@@ -1,23 +1,23 @@
 // Limits that a component has reached, or is close to. Pure.
 
-import { explainsAll } from '../../cluster/health/explains.ts';
-import type { Situation } from '../../cluster/health/finding.ts';
-import { alteredFiles } from '../../cluster/health/layers/machine.ts';
-import { kubectl } from '../../cluster/kube/admission-fix.ts';
-import type { NextStep } from '../../cluster/next-step.ts';
-import { inspectWith, onMachine, onMachines, repairWith, repairWithUp } from '../../cluster/next-step.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import type { Note } from '../../cluster/policies/notes.ts';
-import { clusterView } from '../../cluster/view.ts';
+import { kubectl } from '../../cluster/admission/admission-fix.ts';
+import type { NextStep } from '../../cluster/advice/next-step.ts';
+import { inspectWith, onMachine, onMachines, repairWith, repairWithUp } from '../../cluster/advice/next-step.ts';
+import { explainsAll } from '../../cluster/findings/explains.ts';
+import type { Situation } from '../../cluster/findings/finding.ts';
+import { alteredFiles } from '../../cluster/findings/machine.ts';
+import type { Note } from '../../cluster/findings/notes.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { clusterView } from '../../cluster/view/view.ts';
 import { groupBy } from '../../core/group-by.ts';
 import { isPresent } from '../../core/reading.ts';
 import { count } from '../../core/terminal/format.ts';
 import { abbreviateNames } from '../../core/text.ts';
-import type { ControlPlaneComponent } from '../../node/memory-limits.ts';
-import { defaultMemoryLimit, MEMORY_LIMITS, memoryLimit } from '../../node/memory-limits.ts';
+import type { ControlPlaneComponent } from '../../node/control-plane/memory-limits.ts';
+import { defaultMemoryLimit, MEMORY_LIMITS, memoryLimit } from '../../node/control-plane/memory-limits.ts';
 import { HAPROXY_CONFIG_PATH, NODE_BALANCER_CONFIG_PATH } from '../../node/paths.ts';
+import { NODE_BALANCER_PORT } from '../../spec/network/ports.ts';
 import { isOurs } from '../../spec/owners.ts';
-import { NODE_BALANCER_PORT } from '../../spec/ports.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { parseQuantity } from '../../spec/upstream/kinds.ts';
 import { isSymptom } from '../advice/suspects.ts';

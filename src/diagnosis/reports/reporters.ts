@@ -1,6 +1,6 @@
 // The components whose complaints are the cluster's, by their names in events, with the users that they write as.
 
-import { METALLB_NAMESPACE } from '../../node/addons/metallb.ts';
+import { METALLB_NAMESPACE } from '../../node/addons/metallb/metallb.ts';
 
 const ofController = (name: string): string => `system:serviceaccount:kube-system:${name}`;
 

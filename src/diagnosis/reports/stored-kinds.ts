@@ -1,6 +1,6 @@
 // Says what takes the space, where memory or etcd's quota runs out. Pure.
 
-import type { Situation } from '../../cluster/health/finding.ts';
+import type { Situation } from '../../cluster/findings/finding.ts';
 import { bytes, count } from '../../core/terminal/format.ts';
 import type { Cause } from '../fold.ts';
 import type { StoredKind } from './types.ts';

@@ -1,6 +1,6 @@
 // What components report about themselves, whatever the cause.
 
-import type { NextStep } from '../../cluster/next-step.ts';
+import type { NextStep } from '../../cluster/advice/next-step.ts';
 
 /** Kubernetes keeps events this long. */
 export const HISTORY_MS = 3_600_000;

@@ -1,20 +1,20 @@
 // Adds what the checks of `doctor` and `plan` find, and what probes between machines show. Pure.
 
-import { refuseImpossibleChanges } from '../../change/engine/guard.ts';
-import { refusePkiConflicts } from '../../change/steps/certificates.ts';
-import { explainsOn, NEEDS_MEMBER } from '../../cluster/health/explains.ts';
-import type { Situation } from '../../cluster/health/finding.ts';
-import { brokenPaths } from '../../cluster/health/paths.ts';
-import { inspectWith } from '../../cluster/next-step.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import type { PathFault } from '../../cluster/observe/path-faults.ts';
-import { clusterView } from '../../cluster/view.ts';
+import { refusePkiConflicts } from '../../change/certificates/certificates.ts';
+import { refuseImpossibleChanges } from '../../change/engine/guards/guard.ts';
+import { inspectWith } from '../../cluster/advice/next-step.ts';
+import { explainsOn, NEEDS_MEMBER } from '../../cluster/findings/explains.ts';
+import type { Situation } from '../../cluster/findings/finding.ts';
+import { brokenPaths } from '../../cluster/health/network/paths.ts';
+import type { PathFault } from '../../cluster/network/path-faults.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { clusterView } from '../../cluster/view/view.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { attemptsByMachine } from '../../doctor/machines/connections.ts';
 import { type MachineResult, machineProblems } from '../../doctor/machines/index.ts';
 import type { MachineCheckInput } from '../../doctor/machines/types.ts';
+import { ETCD_PEER_PORT } from '../../spec/network/ports.ts';
 import { isOurs } from '../../spec/owners.ts';
-import { ETCD_PEER_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
 import { situationsOf } from './situations.ts';
 

@@ -1,9 +1,9 @@
 // A scheduler or controller manager that has no leader.
 
-import { explainsAll } from '../../cluster/health/explains.ts';
-import type { SituationRule } from '../../cluster/health/finding.ts';
-import { kubectl } from '../../cluster/kube/admission-fix.ts';
-import { repairWith } from '../../cluster/next-step.ts';
+import { kubectl } from '../../cluster/admission/admission-fix.ts';
+import { repairWith } from '../../cluster/advice/next-step.ts';
+import { explainsAll } from '../../cluster/findings/explains.ts';
+import type { SituationRule } from '../../cluster/findings/finding.ts';
 import { foreignHolder, staleLeases } from '../../cluster/observe/lease-holders.ts';
 import { isPresent } from '../../core/reading.ts';
 

@@ -1,11 +1,11 @@
 // Links that flap or lose packets.
 
-import { explainsOn, NEEDS_MACHINE } from '../../cluster/health/explains.ts';
-import type { Situation, SituationRule } from '../../cluster/health/finding.ts';
+import { explainsOn, NEEDS_MACHINE } from '../../cluster/findings/explains.ts';
+import type { Situation, SituationRule } from '../../cluster/findings/finding.ts';
 import { CHECK_SWITCH, takeOutOfService } from '../../cluster/health/hardware/advice.ts';
-import type { PingResult } from '../../cluster/observe/links.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { CARRIER_WINDOW_SECONDS, FLAPPING_LOSSES } from '../../node/hardware-report.ts';
+import type { PingResult } from '../../cluster/machines/links.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { CARRIER_WINDOW_SECONDS, FLAPPING_LOSSES } from '../../node/facts/hardware-report.ts';
 
 type Evidence = Pick<Situation, 'title' | 'found'>;
 

@@ -1,15 +1,15 @@
 // Situations of a single etcd member while the others have a leader.
 
-import { adviceFor, ifManaged } from '../../cluster/advice.ts';
+import { adviceFor, ifManaged } from '../../cluster/advice/advice.ts';
+import { inspectWith, onMachine, repairWith } from '../../cluster/advice/next-step.ts';
 import { etcdctl } from '../../cluster/etcd/etcdctl.ts';
-import { evidenceOf, FIND_MACHINE, ifProven } from '../../cluster/evidence.ts';
+import { explainsAll, explainsOn, NEEDS_MEMBER } from '../../cluster/findings/explains.ts';
+import type { Finding, Situation, SituationRule } from '../../cluster/findings/finding.ts';
+import { hasJustStarted, isRecent } from '../../cluster/findings/starting.ts';
 import { diagnosisFor } from '../../cluster/health/diagnosis.ts';
-import { explainsAll, explainsOn, NEEDS_MEMBER } from '../../cluster/health/explains.ts';
-import type { Finding, Situation, SituationRule } from '../../cluster/health/finding.ts';
-import { hasJustStarted, isRecent } from '../../cluster/health/starting.ts';
-import { inspectWith, onMachine, repairWith } from '../../cluster/next-step.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { clusterView } from '../../cluster/view.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { evidenceOf, FIND_MACHINE, ifProven } from '../../cluster/view/evidence.ts';
+import { clusterView } from '../../cluster/view/view.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 

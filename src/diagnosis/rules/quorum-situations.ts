@@ -1,16 +1,16 @@
 // Situations in which etcd has no leader, or more than one history.
 
-import { adviceFor } from '../../cluster/advice.ts';
+import { adviceFor } from '../../cluster/advice/advice.ts';
+import { inspectWith, repairWith } from '../../cluster/advice/next-step.ts';
+import { quorum } from '../../cluster/etcd/quorum.ts';
 import { describeSide, isRebootstrapped, splitSides, splitTitle } from '../../cluster/etcd/split.ts';
-import { evidenceOf, ifProven } from '../../cluster/evidence.ts';
+import { type Explanation, explainsAll, explainsOn, NEEDS_QUORUM } from '../../cluster/findings/explains.ts';
+import type { Situation, SituationRule } from '../../cluster/findings/finding.ts';
 import { diagnosisFor } from '../../cluster/health/diagnosis.ts';
-import { type Explanation, explainsAll, explainsOn, NEEDS_QUORUM } from '../../cluster/health/explains.ts';
-import type { Situation, SituationRule } from '../../cluster/health/finding.ts';
-import { inspectWith, repairWith } from '../../cluster/next-step.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { quorum } from '../../cluster/quorum.ts';
-import { clusterView, type MemberView, standInHost } from '../../cluster/view.ts';
-import { stalledDisk } from '../../node/disk-writes.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { evidenceOf, ifProven } from '../../cluster/view/evidence.ts';
+import { clusterView, type MemberView, standInHost } from '../../cluster/view/view.ts';
+import { stalledDisk } from '../../node/facts/disk-writes.ts';
 import { STAND_IN_DIR } from '../../node/paths.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import { memberLog } from './member-situations.ts';

@@ -1,31 +1,37 @@
 // What has happened to a cluster, and the one command that fixes it.
 
-import { ifManaged } from '../../cluster/advice.ts';
-import { FIND_MACHINE, ifProven, signOfLife } from '../../cluster/evidence.ts';
+import { ifManaged } from '../../cluster/advice/advice.ts';
+import { type NextStep, repairWith, repairWithUp } from '../../cluster/advice/next-step.ts';
+import {
+  type Explanation,
+  explainsAll,
+  explainsOn,
+  NEEDS_API,
+  NEEDS_MACHINE,
+} from '../../cluster/findings/explains.ts';
+import type { Finding, Situation, SituationRule } from '../../cluster/findings/finding.ts';
 import { failingAddonChecks } from '../../cluster/health/addon-checks.ts';
-import { changedAddresses, movedCluster } from '../../cluster/health/address.ts';
-import { takenFloatingAddresses, takenMachineAddresses } from '../../cluster/health/address-conflicts.ts';
 import { staleNodes } from '../../cluster/health/current.ts';
 import { observedDeadVoters } from '../../cluster/health/dead-voters.ts';
 import { diagnosisFor } from '../../cluster/health/diagnosis.ts';
-import { type Explanation, explainsAll, explainsOn, NEEDS_API, NEEDS_MACHINE } from '../../cluster/health/explains.ts';
-import { blockedFailoverPaths } from '../../cluster/health/failover.ts';
-import type { Finding, Situation, SituationRule } from '../../cluster/health/finding.ts';
-import { unusableKubelets } from '../../cluster/health/kubelet-access.ts';
+import { blockedFailoverPaths } from '../../cluster/health/endpoint/failover.ts';
+import { brokenApiPaths } from '../../cluster/health/endpoint/node-balancers.ts';
+import { brokenOwnersBalancer, floatingMachines } from '../../cluster/health/endpoint/owners-endpoint.ts';
+import { faultyStandbys } from '../../cluster/health/endpoint/standbys.ts';
 import { lostCredentials } from '../../cluster/health/layers/credentials.ts';
 import { nodesUnderPressure, unreadyNodes } from '../../cluster/health/layers/kubelet.ts';
 import { failedSandboxes, lostFlannelState } from '../../cluster/health/layers/pod-network.ts';
 import { brokenServices, unresponsiveRuntimes } from '../../cluster/health/layers/services.ts';
 import { brokenEtcdPods, brokenStaticPods, overriddenManifests } from '../../cluster/health/layers/static-pods.ts';
-import { brokenApiPaths } from '../../cluster/health/node-balancers.ts';
-import { brokenOwnersBalancer, floatingMachines } from '../../cluster/health/owners-endpoint.ts';
-import { unusableServices } from '../../cluster/health/service-access.ts';
-import { faultyStandbys } from '../../cluster/health/standbys.ts';
-import { type NextStep, repairWith, repairWithUp } from '../../cluster/next-step.ts';
-import { clusterBackups } from '../../cluster/observe/backup-attempts.ts';
-import { withRetry } from '../../cluster/observe/job-retries.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { clusterView } from '../../cluster/view.ts';
+import { changedAddresses, movedCluster } from '../../cluster/health/network/address.ts';
+import { takenFloatingAddresses, takenMachineAddresses } from '../../cluster/health/network/address-conflicts.ts';
+import { unusableKubelets } from '../../cluster/health/network/kubelet-access.ts';
+import { unusableServices } from '../../cluster/health/network/service-access.ts';
+import { clusterBackups } from '../../cluster/machines/backup-attempts.ts';
+import { withRetry } from '../../cluster/machines/job-retries.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { FIND_MACHINE, ifProven, signOfLife } from '../../cluster/view/evidence.ts';
+import { clusterView } from '../../cluster/view/view.ts';
 import { findByName } from '../../core/per-object.ts';
 import { ifPresent } from '../../core/reading.ts';
 import { isOurs } from '../../spec/owners.ts';
@@ -46,7 +52,7 @@ import {
   machinesWithFullDisks,
   noPodNetwork,
   refusedPods,
-} from './workload-conditions.ts';
+} from './workload-situations.ts';
 
 /**
  * All current situations, the most serious first. `known`: causes that other checks have found. A known cause hides its

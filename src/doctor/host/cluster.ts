@@ -6,7 +6,7 @@ import { listArtifacts } from '../../artifacts/list.ts';
 import { forArchitectures } from '../../artifacts/platform.ts';
 import { upstreamUrls } from '../../artifacts/pull.ts';
 import { type Artifact, optionalFor } from '../../artifacts/types.ts';
-import { adviceFor } from '../../cluster/advice.ts';
+import { adviceFor } from '../../cluster/advice/advice.ts';
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
 import { controlPlanes, machinesOf } from '../../spec/types.ts';

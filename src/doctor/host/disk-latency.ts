@@ -3,8 +3,8 @@ import { mkdir, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
-import { stateDir } from '../../core/paths.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { stateDir } from '../../core/files/paths.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import { nearestExistingPath } from './host.ts';
 import { type HostCheck, type HostFinding, ok, unchecked, warning } from './types.ts';
 

@@ -1,8 +1,8 @@
 import { opensslProblem } from '../../backup-archive/openssl.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { workDir } from '../../core/paths.ts';
-import { createScratchDir } from '../../core/scratch.ts';
-import { cipherNameOf } from '../../spec/backup-ciphers.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { workDir } from '../../core/files/paths.ts';
+import { createScratchDir } from '../../core/files/scratch.ts';
+import { cipherNameOf } from '../../spec/settings/backup-ciphers.ts';
 import { isNewMachine } from '../machines/types.ts';
 import { failed, type HostCheck, ok, skipped } from './types.ts';
 

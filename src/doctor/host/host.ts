@@ -4,13 +4,13 @@ import { connect } from 'node:net';
 import { dirname } from 'node:path';
 import { findGo } from '../../artifacts/build/index.ts';
 import { type ReleaseNetwork, releaseNetwork } from '../../artifacts/download/http.ts';
-import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
-import { exists, findProgram } from '../../core/file.ts';
-import { hasProcFilesystem } from '../../core/process.ts';
-import { scaled } from '../../core/time-factor.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { exists, findProgram } from '../../core/files/file.ts';
+import { runCommand } from '../../core/processes/command.ts';
+import { hasProcFilesystem } from '../../core/processes/process.ts';
+import { scaled } from '../../core/time/time-factor.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 
 export interface HostCommandResult {
   /** 127 if there is no such program. */

@@ -3,7 +3,7 @@
 import { type CheckState, type Published, published } from '../../core/check.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import { appliesIn } from '../../spec/owners.ts';
 import { sourcesCheck, votersCheck } from './cluster.ts';
 import { forwardPolicyCheck, networkServicesCheck } from './conflicts.ts';

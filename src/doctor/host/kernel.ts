@@ -1,7 +1,7 @@
-import { parseCgroupFacts } from '../../node/cgroup-facts.ts';
-import { MINIMUM_SYSCTLS } from '../../node/kernel-settings.ts';
-import { libraryCall } from '../../node/script.ts';
-import tryBpf from '../../node/scripts/try-bpf.sh';
+import tryBpf from '../../cluster/machines/try-bpf.sh';
+import { parseCgroupFacts } from '../../node/facts/cgroup-facts.ts';
+import { MINIMUM_SYSCTLS } from '../../node/host/kernel-settings.ts';
+import { libraryCall } from '../../node/scripts/script.ts';
 import { cgroupProblem } from '../cgroups.ts';
 import type { Host } from './host.ts';
 import { failed, type HostCheck, ok, skipped, unchecked, warning } from './types.ts';

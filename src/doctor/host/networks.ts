@@ -1,8 +1,8 @@
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { virtualRouterId } from '../../node/components/keepalived.ts';
+import { virtualRouterId } from '../../node/load-balancers/keepalived.ts';
 import { CLUSTER_PATH } from '../../node/paths.ts';
-import { cidrsOverlap, parseCidr } from '../../spec/cidr.ts';
+import { cidrsOverlap, parseCidr } from '../../spec/network/cidr.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Host } from './host.ts';
 import { failed, type HostCheck, type HostFinding, isLocal, ok, skipped, unchecked, warning } from './types.ts';

@@ -1,4 +1,4 @@
-import { cacheDir, stateDir } from '../../core/paths.ts';
+import { cacheDir, stateDir } from '../../core/files/paths.ts';
 import { bytes, count } from '../../core/terminal/format.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import { hostsClusterMachines } from './networks.ts';

@@ -1,9 +1,9 @@
 import { lookup } from 'node:dns/promises';
 import { messageOf } from '../../core/errors.ts';
 import { hostInstall } from '../../core/package-hints.ts';
-import { parseOsRelease, systemOfCodename } from '../../machines/debian.ts';
 import { HOST_TOOLS, type HostTool } from '../../machines/local/index.ts';
-import { CIPHER_FORMATS, cipherNameOf } from '../../spec/backup-ciphers.ts';
+import { parseOsRelease, systemOfCodename } from '../../machines/packages/debian.ts';
+import { CIPHER_FORMATS, cipherNameOf } from '../../spec/settings/backup-ciphers.ts';
 import {
   failed,
   type HostCheck,

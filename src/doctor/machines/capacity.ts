@@ -1,13 +1,13 @@
 // Resources and system of each machine. Local machines share this host, which has its own checks.
 
 import { ARCHITECTURES, goArch } from '../../artifacts/platform.ts';
-import { minFreeBytes } from '../../cluster/health/disks.ts';
-import { clocksOf, HOST_CLOCK_FIX, hostClockProblem, MAX_CLOCK_SKEW_MS } from '../../cluster/observe/clocks.ts';
+import { minFreeBytes } from '../../cluster/health/machines/disks.ts';
+import { clocksOf, HOST_CLOCK_FIX, hostClockProblem, MAX_CLOCK_SKEW_MS } from '../../cluster/machines/clocks.ts';
 import { findByName } from '../../core/per-object.ts';
 import { bytes, count } from '../../core/terminal/format.ts';
-import { describeUnsupported, distributionOf } from '../../machines/distribution.ts';
-import type { Disk } from '../../node/facts.ts';
-import { MEMORY_LIMITS } from '../../node/memory-limits.ts';
+import { describeUnsupported, distributionOf } from '../../machines/packages/distribution.ts';
+import { MEMORY_LIMITS } from '../../node/control-plane/memory-limits.ts';
+import type { Disk } from '../../node/facts/facts.ts';
 import { MIN_CONTROL_PLANE_MEMORY_BYTES, MIN_MEMORY_BYTES } from '../../spec/checks/machines.ts';
 import { differsIn } from '../../spec/local-differences.ts';
 import { isOurs } from '../../spec/owners.ts';

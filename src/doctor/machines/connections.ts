@@ -2,15 +2,14 @@
 
 import type { ConnectionProbe } from '../../cluster/connections/probe.ts';
 import { type Connection, hasOtherEtcdPort, requiredConnections } from '../../cluster/connections/required.ts';
-import { withPreviousNetwork } from '../../cluster/observe/former-network.ts';
-import type { InspectionRequest } from '../../cluster/observe/inspect-host.ts';
-import { hostPort } from '../../core/host-port.ts';
+import type { InspectionRequest } from '../../cluster/machines/inspect-host.ts';
+import { withPreviousNetwork } from '../../cluster/network/former-network.ts';
+import { hostPort } from '../../core/network/host-port.ts';
 import { memoizeByObject } from '../../core/per-object.ts';
 import { addonPorts } from '../../node/addons/catalogue.ts';
-import { podNetworkOf } from '../../node/cni.ts';
-import { kernelModules } from '../../node/kernel-settings.ts';
+import { podNetworkOf } from '../../node/addons/cni.ts';
+import { kernelModules } from '../../node/host/kernel-settings.ts';
 import { differsIn } from '../../spec/local-differences.ts';
-import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
 import {
   CONTROLLER_MANAGER_PORT,
   ETCD_CLIENT_PORT,
@@ -24,7 +23,8 @@ import {
   NODE_EXPORTER_PORT,
   SCHEDULER_PORT,
   SECOND_VXLAN_PORT,
-} from '../../spec/ports.ts';
+} from '../../spec/network/ports.ts';
+import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode, loadBalancers, type MachineSpec } from '../../spec/types.ts';
 import { growthOf } from './growth.ts';
 import { egressTargets } from './outside.ts';

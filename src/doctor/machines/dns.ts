@@ -1,5 +1,5 @@
 // The DNS servers of a node, to which CoreDNS forwards queries.
-import { isDualStack } from '../../spec/dual-stack.ts';
+import { isDualStack } from '../../spec/network/dual-stack.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import {
   type MachineCheck,
@@ -13,7 +13,7 @@ const RESOLVED_PATH = '/run/systemd/resolve/resolv.conf';
 /** The kubelet gives pods no more than these. */
 const MAX_SERVERS = 3;
 
-/** The kubelet uses the same file (node/components/kubelet.ts). */
+/** The kubelet uses the same file (node/kubelet/kubelet.ts). */
 const resolvConfOf = ({ facts }: ReachableMachine): string =>
   facts.units['systemd-resolved.service']?.active ? RESOLVED_PATH : '/etc/resolv.conf';
 const serversOf = (seen: ReachableMachine): readonly string[] => seen.inspection?.nameServers[resolvConfOf(seen)] ?? [];

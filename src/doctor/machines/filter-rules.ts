@@ -1,5 +1,5 @@
 // Whether iptables' filter table drops a new connection. UDP, VRRP and pods cannot be probed before the cluster runs.
-import { type Cidr, parseCidr } from '../../spec/cidr.ts';
+import { type Cidr, parseCidr } from '../../spec/network/cidr.ts';
 
 /** Undefined: it depends on something that is not known. */
 export type Match = boolean | undefined;

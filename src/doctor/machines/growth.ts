@@ -1,12 +1,12 @@
 // Which connections a change adds. Only those can make `up` refuse, and only in an intact cluster. Pure.
 import { isCurrent } from '../../change/endpoint/addresses.ts';
+import { addressOfUrl } from '../../cluster/addons/api-users.ts';
 import type { Connection } from '../../cluster/connections/required.ts';
-import { addressOfUrl } from '../../cluster/kube/api-users.ts';
-import { isWorkerToPromote } from '../../cluster/kubeadm-joins.ts';
-import { clusterView, runsEtcd } from '../../cluster/view.ts';
+import { isWorkerToPromote } from '../../cluster/view/kubeadm-joins.ts';
+import { clusterView, runsEtcd } from '../../cluster/view/view.ts';
 import { memoizeByObject } from '../../core/per-object.ts';
 import { ifPresent, isUnread } from '../../core/reading.ts';
-import { hasLoadedFirewall } from '../../node/components/network.ts';
+import { hasLoadedFirewall } from '../../node/network/network.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { loadBalancers, type MachineSpec } from '../../spec/types.ts';
 import { type MachineCheckInput, type MachineProblem, reachableMachines } from './types.ts';

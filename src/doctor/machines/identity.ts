@@ -1,11 +1,11 @@
 // Each machine must be a separate host, with its own address.
 
-import { adviceFor } from '../../cluster/advice.ts';
-import { addressFix, otherAddresses } from '../../cluster/health/address.ts';
+import { adviceFor } from '../../cluster/advice/advice.ts';
+import { addressFix, otherAddresses } from '../../cluster/health/network/address.ts';
 import { findByName } from '../../core/per-object.ts';
 import { ifPresent } from '../../core/reading.ts';
 import { describeForeign } from '../../machines/foreign.ts';
-import type { MachineFacts } from '../../node/facts.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import { type MachineCheck, type MachineProblem, type ReachableMachine, reachableMachines } from './types.ts';
 
@@ -78,7 +78,7 @@ function address6Problems({ name, address6 }: MachineSpec, facts: MachineFacts):
   return [{ machine: name, state: 'failed', what, fix }];
 }
 
-/** change/engine/guard.ts refuses such machines, too. */
+/** change/engine/guards/guard.ts refuses such machines, too. */
 export const foreignClusterCheck: MachineCheck = {
   id: 'machine-foreign',
   title: 'no machine is part of another cluster',

@@ -2,8 +2,8 @@
 
 import type { ConnectionProbe } from '../../cluster/connections/probe.ts';
 import { type Connection, portName } from '../../cluster/connections/required.ts';
-import type { HostInspection } from '../../cluster/observe/inspect-host.ts';
-import { HAPROXY_METRICS_PORT, NODE_EXPORTER_PORT } from '../../spec/ports.ts';
+import type { HostInspection } from '../../cluster/machines/inspect-host.ts';
+import { HAPROXY_METRICS_PORT, NODE_EXPORTER_PORT } from '../../spec/network/ports.ts';
 import { isNode } from '../../spec/types.ts';
 import { attemptsByMachine, isPortUsed } from './connections.ts';
 import { growthOf, needsRepair } from './growth.ts';

@@ -1,12 +1,12 @@
 // Addresses that are announced with ARP, which crosses no router: the virtual IP, and those of Services.
 
-import { addressOfUrl } from '../../cluster/kube/api-users.ts';
+import { addressOfUrl } from '../../cluster/addons/api-users.ts';
 import { ifPresent } from '../../core/reading.ts';
-import type { LinkNetwork, MachineFacts } from '../../node/facts.ts';
+import type { LinkNetwork, MachineFacts } from '../../node/facts/facts.ts';
 import { KEEPALIVED_CONFIG_PATH } from '../../node/paths.ts';
-import { parseRange } from '../../spec/address-range.ts';
-import { type Cidr, parseCidr, parseIPv4 } from '../../spec/cidr.ts';
 import { differsIn } from '../../spec/local-differences.ts';
+import { parseRange } from '../../spec/network/address-range.ts';
+import { type Cidr, parseCidr, parseIPv4 } from '../../spec/network/cidr.ts';
 import { splitEndpoint } from '../../spec/syntax.ts';
 import { type ClusterSpec, isNode, loadBalancers } from '../../spec/types.ts';
 import { type Cloud, cloudOf } from './clouds.ts';

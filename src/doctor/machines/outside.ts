@@ -1,9 +1,9 @@
 // What machines need beyond the cluster: proxies and mirrors of registries.
-import type { ConnectFailure } from '../../cluster/observe/inspect-host.ts';
-import { hostPort } from '../../core/host-port.ts';
-import { proxyFor } from '../../core/proxy.ts';
-import { proxyVariables } from '../../node/proxy.ts';
-import { apiRootOf } from '../../spec/registries.ts';
+import type { ConnectFailure } from '../../cluster/machines/inspect-host.ts';
+import { hostPort } from '../../core/network/host-port.ts';
+import { proxyFor } from '../../core/network/proxy.ts';
+import { proxyVariables } from '../../node/containerd/proxy.ts';
+import { apiRootOf } from '../../spec/settings/registries.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
 import { type MachineCheck, type MachineProblem, reachableMachines } from './types.ts';
 

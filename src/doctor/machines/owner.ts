@@ -1,7 +1,7 @@
 // Services and addresses that a machine already uses.
 
 import { runsThere } from '../../node/component.ts';
-import { containerd } from '../../node/components/containerd.ts';
+import { containerd } from '../../node/containerd/containerd.ts';
 import { differsIn } from '../../spec/local-differences.ts';
 import { loadBalancers } from '../../spec/types.ts';
 import {

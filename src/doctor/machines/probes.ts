@@ -1,10 +1,10 @@
 // Probes the connections that a change adds.
-import type { OpenCluster } from '../../change/open-cluster.ts';
+import type { OpenCluster } from '../../change/open/open-cluster.ts';
 import { probeConnections } from '../../cluster/connections/probe.ts';
 import type { Connection } from '../../cluster/connections/required.ts';
 import { runProbe } from '../../cluster/failover/probe.ts';
-import { PROBE_CONCURRENCY } from '../../cluster/observe/network.ts';
-import { chooseProbePairs } from '../../cluster/observe/pairs.ts';
+import { PROBE_CONCURRENCY } from '../../cluster/network/network.ts';
+import { chooseProbePairs } from '../../cluster/network/pairs.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';

@@ -1,15 +1,15 @@
 // DNS and ARP queries from the machines. They can take seconds and only cause warnings, so `up` sends none.
-import { PROBE_CONCURRENCY } from '../../cluster/observe/network.ts';
+import { PROBE_CONCURRENCY } from '../../cluster/network/network.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { renderScript } from '../../node/script.ts';
-import queryArp from '../../node/scripts/query-arp.sh';
-import queryDns from '../../node/scripts/query-dns.sh';
+import { renderScript } from '../../node/scripts/script.ts';
 import { dnsServersToQuery } from './dns.ts';
 import { virtualIpToQuery } from './owner.ts';
+import queryArp from './query-arp.sh';
+import queryDns from './query-dns.sh';
 import { type MachineCheckInput, type QueryResults, reachableMachines } from './types.ts';
 
 /** Throws only ABORTED. */

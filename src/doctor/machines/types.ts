@@ -1,7 +1,7 @@
 import type { ConnectionProbe } from '../../cluster/connections/probe.ts';
-import type { HostInspection } from '../../cluster/observe/inspect-host.ts';
-import type { Observation, ObservedMachine } from '../../cluster/observe/observed.ts';
-import { hasJoined } from '../../node/joined.ts';
+import type { HostInspection } from '../../cluster/machines/inspect-host.ts';
+import type { Observation, ObservedMachine } from '../../cluster/observed.ts';
+import { hasJoined } from '../../node/facts/joined.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 
 export interface MachineCheckInput {

@@ -2,10 +2,10 @@
 
 import { type Connection, portName } from '../../cluster/connections/required.ts';
 import { memoizeByObject } from '../../core/per-object.ts';
-import { FLANNEL_NODES } from '../../node/cni.ts';
-import { type Cidr, cidrsOverlap, parseCidr } from '../../spec/cidr.ts';
+import { FLANNEL_NODES } from '../../node/addons/cni.ts';
+import { type Cidr, cidrsOverlap, parseCidr } from '../../spec/network/cidr.ts';
+import { KUBELET_PORT } from '../../spec/network/ports.ts';
 import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
-import { KUBELET_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, isNode, loadBalancers, type MachineSpec } from '../../spec/types.ts';
 import { connectionsOf } from './connections.ts';
 import { dropTest, type Match, type Packet } from './filter-rules.ts';

@@ -1,5 +1,5 @@
 // The facts that each check needs. Without them a check finds no problem, although there may be one.
-import { isUnitUnread } from '../../node/facts.ts';
+import { isUnitUnread } from '../../node/facts/facts.ts';
 import { hasItsAddress } from './connections.ts';
 import { dnsServersToQuery } from './dns.ts';
 import { virtualIpToQuery } from './owner.ts';

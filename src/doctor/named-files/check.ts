@@ -3,15 +3,15 @@ import { constants } from 'node:fs';
 import { access, readlink, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { checkEntryObjects } from '../../charts/content.ts';
-import { entryPath } from '../../cluster/charts/files.ts';
+import { entryPath } from '../../cluster/named-files/files.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
-import { exists, findProgram } from '../../core/file.ts';
-import { expandHome } from '../../core/paths.ts';
-import { assignment } from '../../spec/fixes.ts';
+import { exists, findProgram } from '../../core/files/file.ts';
+import { expandHome } from '../../core/files/paths.ts';
+import { assignment } from '../../spec/mistakes/fixes.ts';
 import { formatPath, type SpecFinding, type SpecPath, warning } from '../../spec/problem.ts';
 import type { ClusterDraft } from '../../spec/shape.ts';
-import { type Fields, isMap } from '../../spec/values.ts';
+import { type Fields, isMap } from '../../spec/yaml/values.ts';
 import { FILE_FIELDS, type FileField } from './fields.ts';
 
 interface NamedFile {

@@ -3,17 +3,17 @@ import { constants } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { readRegistryAccess } from '../../artifacts/download/registry-access.ts';
 import { checkEntryFile } from '../../charts/content.ts';
-import { readBgpPassword } from '../../cluster/bgp/password.ts';
-import { readCaFile } from '../../cluster/mesh/ca.ts';
-import { readAlertmanagerFile } from '../../cluster/observe/alertmanager-config.ts';
-import { readCredentials } from '../../cluster/observe/bucket-credentials.ts';
-import { readHostFileSource } from '../../cluster/observe/host-files.ts';
+import { readBgpPassword } from '../../cluster/addons/metallb/password.ts';
+import { readCaFile } from '../../cluster/cilium/mesh/ca.ts';
+import { readAlertmanagerFile } from '../../cluster/named-files/alertmanager-config.ts';
+import { readCredentials } from '../../cluster/named-files/bucket-credentials.ts';
+import { readHostFileSource } from '../../cluster/named-files/host-files.ts';
 import type { Context } from '../../core/context.ts';
-import { exists } from '../../core/file.ts';
-import { readPasswordFile } from '../../core/password-file.ts';
-import { readCertificates } from '../../core/pem.ts';
+import { exists } from '../../core/files/file.ts';
+import { readPasswordFile } from '../../core/files/password-file.ts';
+import { readCertificates } from '../../core/formats/pem.ts';
 import type { SpecPath } from '../../spec/problem.ts';
-import type { Fields } from '../../spec/values.ts';
+import type { Fields } from '../../spec/yaml/values.ts';
 
 export interface FileField {
   /** Where a relative path starts. */

@@ -1,12 +1,12 @@
 // Faults that applications feel: a gateway replica dies, a dead worker is fenced.
-import { fenceNode, unfenceNode } from '../../change/machine/fence-node.ts';
-import { fencedBootOf } from '../../cluster/kube/fence.ts';
-import { readNode } from '../../cluster/kube/read-node.ts';
+import { fenceNode, unfenceNode } from '../../change/fencing/fence-node.ts';
+import { fencedBootOf } from '../../cluster/fencing/fence.ts';
+import { readNode } from '../../cluster/observe/read-node.ts';
 import { QuorateError } from '../../core/errors.ts';
-import killContainerScript from '../../node/scripts/kill-container.sh';
 import { gatewayReplicas } from '../probes/application.ts';
 import { type Fault, forEachTarget } from './fault.ts';
 import { powerOff } from './power.ts';
+import killContainerScript from './scripts/kill-container.sh';
 
 export const gatewayKill: Fault = {
   name: 'gateway-kill',

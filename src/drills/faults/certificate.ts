@@ -1,14 +1,14 @@
 // A component serves with an expired certificate.
 import { basename } from 'node:path';
-import type { Toolbox } from '../../change/toolbox.ts';
+import type { Toolbox } from '../../change/plan/toolbox.ts';
 import type { Context } from '../../core/context.ts';
 import { expectedCertificates } from '../../pki/expected.ts';
 import { issueCertificates } from '../../pki/issue.ts';
 import type { MachineSpec } from '../../spec/types.ts';
-import certificateExpiredScript from '../scripts/certificate-expired.sh';
 import { type ActiveFault, type Fault, type FaultOptions, textOption } from './fault.ts';
 import { componentOf, componentVariables } from './process.ts';
 import { faultDirectory, scriptFault } from './script-fault.ts';
+import certificateExpiredScript from './scripts/certificate-expired.sh';
 
 /** Paths without .crt and .key. Includes etcd's peer certificate, or the member would still vote. */
 const SERVED: Readonly<Record<string, readonly string[]>> = {

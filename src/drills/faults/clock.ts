@@ -1,8 +1,9 @@
 // A wrong clock. Machines that share the clock of their host cannot have one.
-import clockStepScript from '../scripts/clock-step.sh';
-import clockTick from '../scripts/clock-tick.pl';
+
 import { numberOption } from './fault.ts';
 import { scriptFault } from './script-fault.ts';
+import clockStepScript from './scripts/clock-step.sh';
+import clockTick from './scripts/clock-tick.pl';
 
 /** The clock jumps by `seconds`, or runs `percent` faster; both may be negative. */
 export const clockStep = scriptFault({

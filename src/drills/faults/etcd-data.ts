@@ -2,19 +2,19 @@
 // an operator would do.
 
 import { applyPhases } from '../../change/engine/apply.ts';
-import { joinControlPlanes } from '../../change/phases/join-control-planes.ts';
-import { replaceMember } from '../../change/phases/replace-member.ts';
-import type { Toolbox } from '../../change/toolbox.ts';
+import { replaceMember } from '../../change/own/replace-member.ts';
+import type { Toolbox } from '../../change/plan/toolbox.ts';
+import { joinControlPlanes } from '../../change/up/join-control-planes.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import type { Context } from '../../core/context.ts';
 import { ifPresent } from '../../core/reading.ts';
 import type { MachineSpec } from '../../spec/types.ts';
-import dataDamageScript from '../scripts/data-damage.sh';
-import diskFullScript from '../scripts/disk-full.sh';
-import diskSlowScript from '../scripts/disk-slow.sh';
 import { type ActiveFault, type Fault, numberOption, textOption } from './fault.ts';
 import { componentVariables } from './process.ts';
 import { scriptFault } from './script-fault.ts';
+import dataDamageScript from './scripts/data-damage.sh';
+import diskFullScript from './scripts/disk-full.sh';
+import diskSlowScript from './scripts/disk-slow.sh';
 
 const ofEtcd = (machine: MachineSpec) => componentVariables('etcd', machine);
 

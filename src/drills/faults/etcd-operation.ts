@@ -1,8 +1,9 @@
 // Maintenance of etcd at the worst moment, and its alarm.
-import etcdNoSpaceScript from '../scripts/etcd-no-space.sh';
-import etcdOperationScript from '../scripts/etcd-operation.sh';
+
 import { textOption } from './fault.ts';
 import { scriptFault } from './script-fault.ts';
+import etcdNoSpaceScript from './scripts/etcd-no-space.sh';
+import etcdOperationScript from './scripts/etcd-operation.sh';
 
 const TITLES: Readonly<Record<string, string>> = {
   defrag: 'is defragmented',

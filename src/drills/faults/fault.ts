@@ -1,6 +1,6 @@
 // A fault: how to inject it, how to heal it, and its title.
 
-import type { Toolbox } from '../../change/toolbox.ts';
+import type { Toolbox } from '../../change/plan/toolbox.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { MachineSpec } from '../../spec/types.ts';

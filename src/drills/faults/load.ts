@@ -1,9 +1,9 @@
 // Too much load for a machine or an API server.
 import { apiServerPortOf } from '../../spec/owners.ts';
-import apiFloodScript from '../scripts/api-flood.sh';
-import cpuHogScript from '../scripts/cpu-hog.sh';
 import { numberOption } from './fault.ts';
 import { scriptFault } from './script-fault.ts';
+import apiFloodScript from './scripts/api-flood.sh';
+import cpuHogScript from './scripts/cpu-hog.sh';
 
 /** Option: `workers` per machine. */
 export const cpuHog = scriptFault({

@@ -1,14 +1,14 @@
 // Network faults.
 import type { Fleet } from '../../machines/fleet.ts';
-import type { ScriptConstants } from '../../node/script.ts';
+import type { ScriptConstants } from '../../node/scripts/script.ts';
 import type { MachineSpec } from '../../spec/types.ts';
-import networkDelayScript from '../scripts/network-delay.sh';
-import networkDropScript from '../scripts/network-drop.sh';
-import vipConflictScript from '../scripts/vip-conflict.sh';
-import vipRemovedScript from '../scripts/vip-removed.sh';
 import { type ActiveFault, type Fault, type FaultOptions, numberOption, textOption } from './fault.ts';
 import { skipIfOperatorHost } from './operator.ts';
 import { scriptFault } from './script-fault.ts';
+import networkDelayScript from './scripts/network-delay.sh';
+import networkDropScript from './scripts/network-drop.sh';
+import vipConflictScript from './scripts/vip-conflict.sh';
+import vipRemovedScript from './scripts/vip-removed.sh';
 
 function describe(options: FaultOptions): string {
   const percent = numberOption(options, 'percent', 100);
@@ -19,7 +19,7 @@ function describe(options: FaultOptions): string {
   return `${what} ${direction}${port}${textOption(options, 'peers') === 'all' ? '' : ' to and from the other machines'}`;
 }
 
-/** For ../scripts/lib/packets.sh. */
+/** For ./scripts/lib/packets.sh. */
 export function packetVariables(
   machine: MachineSpec,
   { targets, options }: ActiveFault,

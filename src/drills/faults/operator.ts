@@ -1,9 +1,9 @@
 // Keeps faults away from the host that quorate runs on.
-import { processIdentity } from '../../core/process.ts';
-import { renderScript } from '../../node/script.ts';
-import ownHostScript from '../scripts/own-host.sh';
+import { processIdentity } from '../../core/processes/process.ts';
+import { renderScript } from '../../node/scripts/script.ts';
 import type { Fault, FaultOptions } from './fault.ts';
 import { findSkipReason } from './script-fault.ts';
+import ownHostScript from './scripts/own-host.sh';
 
 /**
  * For faults that hit a whole host. `fate`: what happens to the host, such as `restarted`. `isHit`: whether the fault

@@ -1,16 +1,16 @@
 // Machines lose their power, or shut down.
 
-import type { Toolbox } from '../../change/toolbox.ts';
+import type { Toolbox } from '../../change/plan/toolbox.ts';
 import type { Context } from '../../core/context.ts';
-import { timeoutSignal } from '../../core/time-factor.ts';
-import { waitFor } from '../../core/wait.ts';
+import { timeoutSignal } from '../../core/time/time-factor.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import { SHUTDOWN_CHECK_SCRIPT } from '../../machines/systemd.ts';
 import { type MachineSpec, workloadMachines } from '../../spec/types.ts';
-import powerOffScript from '../scripts/power-off.sh';
 import { type ActiveFault, type Fault, forEachTarget } from './fault.ts';
 import { packetVariables } from './network.ts';
 import { skipIfOperatorHost } from './operator.ts';
 import { scriptFault } from './script-fault.ts';
+import powerOffScript from './scripts/power-off.sh';
 
 const REBOOT_DEADLINE_MS = 300_000;
 /** systemd gives services 90 s to stop. */

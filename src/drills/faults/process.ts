@@ -1,14 +1,14 @@
 // Process faults: killed, stopped, frozen.
 import { CONFIG_DIR } from '../../node/addons/cilium/config.ts';
-import type { ScriptConstants } from '../../node/script.ts';
+import type { ScriptConstants } from '../../node/scripts/script.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import type { ScenarioComponent } from '../scenarios/scenario.ts';
-import machineHangScript from '../scripts/machine-hang.sh';
-import processSignalScript from '../scripts/process-signal.sh';
-import processStopScript from '../scripts/process-stop.sh';
 import { type Fault, type FaultOptions, textOption } from './fault.ts';
 import { skipIfOperatorHost } from './operator.ts';
 import { scriptFault } from './script-fault.ts';
+import machineHangScript from './scripts/machine-hang.sh';
+import processSignalScript from './scripts/process-signal.sh';
+import processStopScript from './scripts/process-stop.sh';
 
 /** Components in pods, each with an argument that no user pod has. All other components are systemd units. */
 const ARGUMENTS: Readonly<Partial<Record<ScenarioComponent, (machine: MachineSpec) => string>>> = {
@@ -20,7 +20,7 @@ const ARGUMENTS: Readonly<Partial<Record<ScenarioComponent, (machine: MachineSpe
   'cilium-operator': () => `--config-dir=${CONFIG_DIR}`,
 };
 
-/** For ../scripts/lib/component.sh. */
+/** For ./scripts/lib/component.sh. */
 export function componentVariables(component: ScenarioComponent, machine: MachineSpec): ScriptConstants {
   return { COMPONENT: component, POD_ARGUMENT: ARGUMENTS[component]?.(machine) ?? '' };
 }

@@ -1,22 +1,22 @@
 // Faults inside a machine: a script in ../scripts/ injects and heals them. If quorate dies, a watchdog timer on the
 // machine heals the fault.
-import type { Toolbox } from '../../change/toolbox.ts';
+import type { Toolbox } from '../../change/plan/toolbox.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { lastLine } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { FileContent } from '../../machines/machine.ts';
 import { UNITS_DIR } from '../../node/paths.ts';
-import { renderScript, type ScriptConstants } from '../../node/script.ts';
+import { renderScript, type ScriptConstants } from '../../node/scripts/script.ts';
 import type { MachineSpec } from '../../spec/types.ts';
-import component from '../scripts/lib/component.sh';
-import device from '../scripts/lib/device.sh';
-import faultLibrary from '../scripts/lib/fault.sh';
-import load from '../scripts/lib/load.sh';
-import member from '../scripts/lib/member.sh';
-import operator from '../scripts/lib/operator.sh';
-import packets from '../scripts/lib/packets.sh';
 import { type ActiveFault, type Fault, type FaultOptions, forEachTarget } from './fault.ts';
+import component from './scripts/lib/component.sh';
+import device from './scripts/lib/device.sh';
+import faultLibrary from './scripts/lib/fault.sh';
+import load from './scripts/lib/load.sh';
+import member from './scripts/lib/member.sh';
+import operator from './scripts/lib/operator.sh';
+import packets from './scripts/lib/packets.sh';
 
 const LIBRARY = { component, device, fault: faultLibrary, load, member, operator, packets };
 /** This directory survives a reboot, because some faults do. */
@@ -24,7 +24,7 @@ const FAULTS_DIR = '/var/lib/quorate/drills';
 const SCRIPT_TIMEOUT_MS = 120_000;
 
 export interface ScriptFault extends Pick<Fault, 'name' | 'title' | 'isPreparationFelt'> {
-  /** Shell functions that ../scripts/lib/fault.sh runs. */
+  /** Shell functions that ./scripts/lib/fault.sh runs. */
   readonly script: string;
   /** Script variables in addition to the variables that all faults get. */
   readonly variables?: (machine: MachineSpec, fault: ActiveFault, fleet: Fleet) => ScriptConstants;

@@ -1,5 +1,5 @@
 // Expectations against measured values, in one repetition and over all.
-import { type NodeLossTimings, nodeTimingsOf, UPSTREAM_NODE_TIMINGS } from '../../spec/node-timings.ts';
+import { type NodeLossTimings, nodeTimingsOf, UPSTREAM_NODE_TIMINGS } from '../../spec/settings/node-timings.ts';
 import type { History } from '../history/history.ts';
 import type { Expectation, Profile } from '../scenarios/scenario.ts';
 import { longestGap, longestPossibleOutage, measure, selectSeries, timeWaitedWithoutEvent } from './measure.ts';

@@ -1,5 +1,5 @@
 // From histories to verdicts (ADR 0005). Pure.
-import { slowestNodeLoss } from '../../spec/node-timings.ts';
+import { slowestNodeLoss } from '../../spec/settings/node-timings.ts';
 import { checkHistory } from '../checkers/index.ts';
 import { checkRoles } from '../checkers/roles.ts';
 import type { History, OperationRecord, OperationType, SeriesInfo } from '../history/history.ts';

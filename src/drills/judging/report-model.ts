@@ -2,7 +2,7 @@
 // history.
 
 import type { Outcome } from '../../assess/findings.ts';
-import type { NodeLossTimings } from '../../spec/node-timings.ts';
+import type { NodeLossTimings } from '../../spec/settings/node-timings.ts';
 import type { OperationType, SeriesInfo, StateRecord, WatchedInfo } from '../history/history.ts';
 import type { Expectation, Family, LeaderElectedComponent, Profile } from '../scenarios/scenario.ts';
 

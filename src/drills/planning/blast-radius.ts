@@ -1,9 +1,9 @@
 // The blast radius: what a drill may take down, and what remains. Shown before any fault is injected. Pure.
-import { describeQuorum, failureTolerance, quorum } from '../../cluster/quorum.ts';
+import { describeQuorum, failureTolerance, quorum } from '../../cluster/etcd/quorum.ts';
 import { count } from '../../core/terminal/format.ts';
-import { formatDuration } from '../../core/wait.ts';
-import { nodeLossOf } from '../../spec/node-timings.ts';
-import { API_SERVER_PORT } from '../../spec/ports.ts';
+import { formatDuration } from '../../core/time/wait.ts';
+import { API_SERVER_PORT } from '../../spec/network/ports.ts';
+import { nodeLossOf } from '../../spec/settings/node-timings.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines } from '../../spec/types.ts';
 import { limitsFor } from '../judging/expectations.ts';
 import { unitOf } from '../judging/report-model.ts';

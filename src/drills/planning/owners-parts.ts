@@ -1,13 +1,13 @@
 // Why a scenario cannot run on an adopted cluster.
-import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { memoizeByObject } from '../../core/per-object.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import type { Layout, LayoutComponentName } from '../../node/layout.ts';
+import type { Layout, LayoutComponentName } from '../../node/facts/layout.ts';
 import { MANIFESTS_DIR } from '../../node/paths.ts';
 import missingCommandsScript from '../../node/scripts/missing-commands.sh';
+import { API_SERVER_PORT, ETCD_PEER_PORT } from '../../spec/network/ports.ts';
 import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
-import { API_SERVER_PORT, ETCD_PEER_PORT } from '../../spec/ports.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
 import type { FaultCall, Scenario } from '../scenarios/scenario.ts';
 

@@ -1,11 +1,11 @@
 // Selects scenarios from the command line, checks which this cluster can run, and orders them. Pure.
 
 import { createHash } from 'node:crypto';
-import { failureTolerance } from '../../cluster/quorum.ts';
+import { failureTolerance } from '../../cluster/etcd/quorum.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { count } from '../../core/terminal/format.ts';
 import { differsIn } from '../../spec/local-differences.ts';
-import { didYouMean } from '../../spec/suggest.ts';
+import { didYouMean } from '../../spec/mistakes/suggest.ts';
 import {
   type ClusterSpec,
   controlPlanes,

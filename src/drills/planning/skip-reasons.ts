@@ -1,6 +1,6 @@
 // Finds out why a scenario cannot run on this cluster, before any fault is injected.
 
-import type { Observation } from '../../cluster/observe/observed.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
 import { drillBackend } from '../backend.ts';

@@ -1,8 +1,8 @@
 // Resolves a scenario's targets ("the leader", "a majority") to machines. Pure: random choices use the seed.
 
-import type { Observation } from '../../cluster/observe/observed.ts';
-import { failureTolerance, quorum } from '../../cluster/quorum.ts';
-import { clusterView } from '../../cluster/view.ts';
+import { failureTolerance, quorum } from '../../cluster/etcd/quorum.ts';
+import type { Observation } from '../../cluster/observed.ts';
+import { clusterView } from '../../cluster/view/view.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { ifPresent } from '../../core/reading.ts';
 import {

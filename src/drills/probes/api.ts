@@ -1,7 +1,7 @@
 // Registers and sets in the Kubernetes API: ConfigMaps that clients write and read through the virtual IP.
 import type tls from 'node:tls';
 import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
-import { hostPort } from '../../core/host-port.ts';
+import { hostPort } from '../../core/network/host-port.ts';
 import { DRILL_NAMESPACE } from '../../node/addons/cilium/default-deny.ts';
 import { apiServerPortOf } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';

@@ -3,13 +3,13 @@
 import type { V1Pod, V1Service } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { applyObject } from '../../cluster/kube/objects.ts';
-import { isReady } from '../../cluster/kube/pods.ts';
+import { isReady } from '../../cluster/pods/pods.ts';
 import type { Context } from '../../core/context.ts';
-import { hostPort } from '../../core/host-port.ts';
+import { hostPort } from '../../core/network/host-port.ts';
 import { findByName } from '../../core/per-object.ts';
-import { waitFor } from '../../core/wait.ts';
-import { GATEWAY_LABELS, GATEWAY_NAME, GATEWAY_NAMESPACE } from '../../node/addons/gateway.ts';
-import { METALLB_NAMESPACE } from '../../node/addons/metallb.ts';
+import { waitFor } from '../../core/time/wait.ts';
+import { GATEWAY_LABELS, GATEWAY_NAME, GATEWAY_NAMESPACE } from '../../node/addons/gateway/gateway.ts';
+import { METALLB_NAMESPACE } from '../../node/addons/metallb/metallb.ts';
 import type { KubeObject } from '../../node/object.ts';
 import { type ClusterSpec, workloadMachines } from '../../spec/types.ts';
 import type { ApplicationKind } from '../scenarios/scenario.ts';

@@ -3,11 +3,11 @@
 import type tls from 'node:tls';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { clientContext } from '../../core/tls.ts';
+import { clientContext } from '../../core/network/tls.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import type { MemberLayout } from '../../node/layout.ts';
+import type { MemberLayout } from '../../node/facts/layout.ts';
 import { certificatePath, keyPath } from '../../pki/names.ts';
-import { ETCD_CLIENT_PORT } from '../../spec/ports.ts';
+import { ETCD_CLIENT_PORT } from '../../spec/network/ports.ts';
 import { etcdMachines } from '../../spec/types.ts';
 import { drillBackend } from '../backend.ts';
 

@@ -3,10 +3,10 @@
 import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { applyObject } from '../../cluster/kube/objects.ts';
-import { isReady } from '../../cluster/kube/pods.ts';
+import { isReady } from '../../cluster/pods/pods.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { waitFor } from '../../core/wait.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import type { KubeObject } from '../../node/object.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import { NAMESPACE } from './api.ts';

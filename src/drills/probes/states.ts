@@ -7,14 +7,14 @@ import { lineReporter } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { HAPROXY_STATS_SOCKET } from '../../node/paths.ts';
-import { renderScript } from '../../node/script.ts';
+import { renderScript } from '../../node/scripts/script.ts';
 import { loadBalancers } from '../../spec/types.ts';
 import type { LeaseValue, StateRecord } from '../history/history.ts';
 import type { Recorder } from '../history/recorder.ts';
-import watchAddresses from '../scripts/watch-addresses.sh';
 import { RECONNECT_MS } from './http2.ts';
 import type { InformerHandler, WatchedObject } from './informer.ts';
 import { INTERVALS } from './ticker.ts';
+import watchAddresses from './watch-addresses.sh';
 
 /** Writes a value unless it equals the subject's last value in the same term. */
 export type WriteState = (what: StateRecord['what'], subject: string, value: string, term?: number) => void;

@@ -2,13 +2,13 @@
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
-import { hostPort } from '../../core/host-port.ts';
+import { hostPort } from '../../core/network/host-port.ts';
 import { firstLine } from '../../core/text.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
 import { type ClusterSpec, isNode, type MachineSpec, workloadMachines } from '../../spec/types.ts';
-import askScript from '../scripts/ask.sh';
 import { NAMESPACE } from './api.ts';
+import askScript from './ask.sh';
 import { connectionPerRequestClient, type Dial, dialTcp, keepAliveClient } from './http1.ts';
 import { type Client, notSent, type Operation, type Reply } from './operation.ts';
 import { followLines, type LineStream } from './states.ts';

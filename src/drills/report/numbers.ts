@@ -1,5 +1,5 @@
 // Measured numbers and their limits, as all reports write them.
-import { formatDuration } from '../../core/wait.ts';
+import { formatDuration } from '../../core/time/wait.ts';
 import type { Distribution, MeasuredValue, MetricQuery, MetricUnit } from '../judging/report-model.ts';
 
 /** `2026-12-20 17:51 UTC` */

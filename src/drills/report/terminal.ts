@@ -4,7 +4,7 @@ import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { count } from '../../core/terminal/format.ts';
 import { type Column, renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
-import { formatDuration } from '../../core/wait.ts';
+import { formatDuration } from '../../core/time/wait.ts';
 import { measuredValue } from '../judging/expectations.ts';
 import type {
   CheckResult,

@@ -1,16 +1,16 @@
 // Moves all roles to one machine, the worst one to lose: the virtual IP, the etcd leader and both leases.
 
-import { moveLeaderTo } from '../../change/phases/move-leader.ts';
+import { moveLeaderTo } from '../../change/etcd/move-leader.ts';
 import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
-import { readLeases } from '../../cluster/kube/read.ts';
 import { withMachineNames } from '../../cluster/observe/lease-holders.ts';
 import { observe } from '../../cluster/observe/observe.ts';
-import { clusterView } from '../../cluster/view.ts';
+import { readLeases } from '../../cluster/observe/read-kube.ts';
+import { clusterView } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { processIdentity } from '../../core/process.ts';
-import { timeoutSignal } from '../../core/time-factor.ts';
-import { waitFor } from '../../core/wait.ts';
+import { processIdentity } from '../../core/processes/process.ts';
+import { timeoutSignal } from '../../core/time/time-factor.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import { processSignal } from '../faults/process.ts';
 import type { RoleHolders } from '../planning/targets.ts';
 import type { OutstandingFault } from '../storage/fault-journal.ts';

@@ -2,7 +2,7 @@
 import { awaitHealthy, type Health } from '../../cluster/health/await-healthy.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import type { Context } from '../../core/context.ts';
-import { sleep } from '../../core/wait.ts';
+import { sleep } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { History } from '../history/history.ts';
 import { selectSeries } from '../judging/measure.ts';

@@ -4,13 +4,13 @@
 import { createHash } from 'node:crypto';
 import { recordOwnCluster } from '../../assess/collect/own-cluster.ts';
 import { awaitHealthy } from '../../cluster/health/await-healthy.ts';
-import { readNodeLossTimings } from '../../cluster/kube/node-timings.ts';
-import type { Observation } from '../../cluster/observe/observed.ts';
+import { readNodeLossTimings } from '../../cluster/nodes/node-timings.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
-import { processIdentity } from '../../core/process.ts';
-import { scaled } from '../../core/time-factor.ts';
-import { sleep } from '../../core/wait.ts';
+import { processIdentity } from '../../core/processes/process.ts';
+import { scaled } from '../../core/time/time-factor.ts';
+import { sleep } from '../../core/time/wait.ts';
 import type { ActiveFault, Fault } from '../faults/fault.ts';
 import { faultNamed } from '../faults/index.ts';
 import { type FaultRecord, HISTORY_VERSION, type WatchedInfo } from '../history/history.ts';

@@ -1,6 +1,6 @@
 // How long to watch: until the probes have settled, and until everything is measured.
 import type { Context } from '../../core/context.ts';
-import { sleep, waitFor } from '../../core/wait.ts';
+import { sleep, waitFor } from '../../core/time/wait.ts';
 import type { History, HistoryRecord, OperationRecord } from '../history/history.ts';
 import { sortRecords } from '../history/read-history.ts';
 import type { FileRecorder } from '../history/recorder.ts';

@@ -1,5 +1,5 @@
 // A scenario is data: its faults, and what is expected of the cluster meanwhile.
-import type { NodeLossTimings } from '../../spec/node-timings.ts';
+import type { NodeLossTimings } from '../../spec/settings/node-timings.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { MetricQuery } from '../judging/report-model.ts';
 import type { FAMILIES } from './families.ts';

@@ -3,7 +3,7 @@
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf, QuorateError } from '../../core/errors.ts';
-import type { ProcessIdentity } from '../../core/process.ts';
+import type { ProcessIdentity } from '../../core/processes/process.ts';
 import { clusterDrillsDir, writeDurably } from './store.ts';
 
 /** A fault that is active, or was about to be injected. */

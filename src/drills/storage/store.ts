@@ -1,10 +1,10 @@
 // Runs of drills on this host: a directory for each, with its manifest, histories and reports. They outlive clusters.
 import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { writeAtomic } from '../../core/atomic-file.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
-import { stateDir } from '../../core/paths.ts';
-import type { ProcessIdentity } from '../../core/process.ts';
+import { writeAtomic } from '../../core/files/atomic-file.ts';
+import { stateDir } from '../../core/files/paths.ts';
+import type { ProcessIdentity } from '../../core/processes/process.ts';
 import type { Profile, Scenario } from '../scenarios/scenario.ts';
 
 /** Incremented when older releases can no longer read a manifest. */

@@ -3,7 +3,7 @@ import type { V1Service } from '../../cluster/kube/api-types.ts';
 import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
-import { waitFor } from '../../core/wait.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import { workloadHosts } from '../probes/workload-series.ts';

@@ -1,8 +1,8 @@
 import { createToolbox } from '../../change/engine/toolbox.ts';
-import { failed, ok } from '../../cluster/health/condition.ts';
+import { failed, ok } from '../../cluster/findings/condition.ts';
 import { dataDamage } from '../../drills/faults/etcd-data.ts';
 import { faultDirectory } from '../../drills/faults/script-fault.ts';
-import { initialCluster, peerURL } from '../../node/etcd.ts';
+import { initialCluster, peerURL } from '../../node/control-plane/etcd.ts';
 import { ETCD_DATA_DIR, ETCD_MANIFEST } from '../../node/paths.ts';
 import { controlPlanes } from '../../spec/types.ts';
 import type { Exercise, Goal, LabTools } from '../exercise.ts';

@@ -1,4 +1,4 @@
-import { API_SERVER_PORT } from '../../spec/ports.ts';
+import { API_SERVER_PORT } from '../../spec/network/ports.ts';
 import type { Exercise } from '../exercise.ts';
 import { HEALTHY_CLUSTER_GOALS } from '../goals.ts';
 import { removeBalancer } from '../kubeadm/balancer.ts';

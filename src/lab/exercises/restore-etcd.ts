@@ -1,4 +1,4 @@
-import { initialCluster } from '../../node/etcd.ts';
+import { initialCluster } from '../../node/control-plane/etcd.ts';
 import { ETCD_DATA_DIR, ETCD_MANIFEST } from '../../node/paths.ts';
 import { controlPlanes } from '../../spec/types.ts';
 import type { Exercise } from '../exercise.ts';

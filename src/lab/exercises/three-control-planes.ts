@@ -1,4 +1,4 @@
-import { readMachineFacts } from '../../cluster/observe/machine-facts.ts';
+import { readMachineFacts } from '../../cluster/machines/machine-facts.ts';
 import type { Exercise } from '../exercise.ts';
 import { HEALTHY_CLUSTER_GOALS } from '../goals.ts';
 import { podNetworkYaml } from '../kubeadm/commands.ts';

@@ -1,11 +1,11 @@
 // HAProxy in front of the API servers, configured as an administrator would do it by hand.
 import type { Context } from '../../core/context.ts';
-import { hostPort } from '../../core/host-port.ts';
+import { hostPort } from '../../core/network/host-port.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import copyOnceScript from '../../node/scripts/copy-once.sh';
-import { API_SERVER_PORT } from '../../spec/ports.ts';
+import { API_SERVER_PORT } from '../../spec/network/ports.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 import { balancerOf } from '../scene.ts';
+import copyOnceScript from './copy-once.sh';
 
 export const HAPROXY_CONFIG = '/etc/haproxy/haproxy.cfg';
 /** The file of the Debian package. */

@@ -1,9 +1,9 @@
 // The commands that build a cluster with kubeadm, for labs and for the benchmark.
-import { readMachineFacts } from '../../cluster/observe/machine-facts.ts';
+import { readMachineFacts } from '../../cluster/machines/machine-facts.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
-import { flannelObjects } from '../../node/addons/flannel.ts';
+import { flannelObjects } from '../../node/addons/flannel/flannel.ts';
 import { toYaml } from '../../node/object.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { type ConfigAdditions, initConfig, type JoinSecrets, joinConfig } from './config.ts';

@@ -1,13 +1,13 @@
 // kubeadm's configuration for machines that share the kernel of this host.
 import { randomBytes } from 'node:crypto';
 import { componentVersions } from '../../artifacts/components.ts';
-import { clusterKubeletConfiguration, kubeletConfiguration } from '../../node/components/kubelet.ts';
-import type { MachineFacts } from '../../node/facts.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
+import { clusterKubeletConfiguration, kubeletConfiguration } from '../../node/kubelet/kubelet.ts';
 import { toYaml } from '../../node/object.ts';
 import { CONTAINERD_SOCKET } from '../../node/paths.ts';
-import { API_SERVER_PORT } from '../../spec/ports.ts';
+import { API_SERVER_PORT } from '../../spec/network/ports.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { deepMerge } from '../../spec/values.ts';
+import { deepMerge } from '../../spec/yaml/values.ts';
 
 const API_VERSION = 'kubeadm.k8s.io/v1beta4';
 

@@ -1,14 +1,14 @@
 // Prepares a machine for `kubeadm init` or `kubeadm join`, as kubeadm's documentation describes.
-import { readMachineFacts } from '../../cluster/observe/machine-facts.ts';
+import { readMachineFacts } from '../../cluster/machines/machine-facts.ts';
 import type { Context } from '../../core/context.ts';
-import type { FileContent } from '../../core/file.ts';
+import type { FileContent } from '../../core/files/file.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { filesOf } from '../../node/component.ts';
-import { containerd } from '../../node/components/containerd.ts';
-import { kubelet } from '../../node/components/kubelet.ts';
-import { network } from '../../node/components/network.ts';
-import { podNetwork } from '../../node/components/pod-network.ts';
-import { shellProfile } from '../../node/components/shell-profile.ts';
+import { containerd } from '../../node/containerd/containerd.ts';
+import { shellProfile } from '../../node/host/shell-profile.ts';
+import { kubelet } from '../../node/kubelet/kubelet.ts';
+import { network } from '../../node/network/network.ts';
+import { podNetwork } from '../../node/network/pod-network.ts';
 import { UNITS_DIR } from '../../node/paths.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 

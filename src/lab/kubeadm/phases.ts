@@ -1,7 +1,8 @@
 // Phases that build what exercises begin with. An interrupted start begins again with new machines.
-import { prepareHost } from '../../change/phases/prepare-host.ts';
-import { startMachines } from '../../change/phases/start-machines.ts';
-import type { Phase, Step } from '../../change/step.ts';
+
+import type { Phase, Step } from '../../change/plan/step.ts';
+import { prepareHost } from '../../change/up/prepare-host.ts';
+import { startMachines } from '../../change/up/start-machines.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { controlPlanes, type MachineSpec } from '../../spec/types.ts';

@@ -8,12 +8,12 @@ import { type AptPaths, downloadPackages, withAptSources } from '../../artifacts
 import { goArch } from '../../artifacts/platform.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
-import { withLock } from '../../core/lock.ts';
-import { cacheDir } from '../../core/paths.ts';
-import type { MachineFacts } from '../../node/facts.ts';
+import { withLock } from '../../core/files/lock.ts';
+import { cacheDir } from '../../core/files/paths.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
 import { LOCAL_SYSTEMS, type LocalSystem } from '../../spec/types.ts';
-import { debianCodename, parseOsRelease, writeAptSources } from '../debian.ts';
 import type { Machine } from '../machine.ts';
+import { debianCodename, parseOsRelease, writeAptSources } from '../packages/debian.ts';
 
 /** Installed packages; apt resolves dependencies against it. */
 const DPKG_STATUS = '/var/lib/dpkg/status';

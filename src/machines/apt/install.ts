@@ -1,18 +1,18 @@
 // Installs Debian packages: from a bundle, the machine's package sources, or, without a network, this host's.
 
 import type { BundleOpener } from '../../artifacts/bundle/open.ts';
-import type { ExecResult } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
+import { lowerCaseProxies } from '../../core/network/proxy.ts';
 import { aptInstall } from '../../core/package-hints.ts';
-import { lowerCaseProxies } from '../../core/proxy.ts';
-import type { MachineFacts } from '../../node/facts.ts';
-import { envAssignments } from '../../node/proxy.ts';
-import { renderScript } from '../../node/script.ts';
-import installScript from '../../node/scripts/install-packages.sh';
+import type { ExecResult } from '../../core/processes/command.ts';
+import { envAssignments } from '../../node/containerd/proxy.ts';
+import type { MachineFacts } from '../../node/facts/facts.ts';
+import { renderScript } from '../../node/scripts/script.ts';
 import { requireSuccess } from '../commands.ts';
 import type { Machine } from '../machine.ts';
 import { fetchPackages, packagesFromBundle } from './fetch.ts';
+import installScript from './install-packages.sh';
 import { type AptProblem, repositoryProblem } from './repositories.ts';
 
 /** Exit code of INSTALL_SCRIPT: a package cannot be downloaded, and nothing was changed. */

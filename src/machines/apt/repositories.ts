@@ -4,10 +4,10 @@ import { dirname } from 'node:path/posix';
 import type { Context } from '../../core/context.ts';
 import { aptInstall } from '../../core/package-hints.ts';
 import { shellJoin, shellQuote } from '../../core/text.ts';
-import readAptSourcesScript from '../../node/scripts/read-apt-sources.sh';
 import runInShellScript from '../../node/scripts/run-in-shell.sh';
-import { MINOR_RELEASES } from '../../spec/releases.ts';
+import { MINOR_RELEASES } from '../../spec/versions/releases.ts';
 import type { Machine } from '../machine.ts';
+import readAptSourcesScript from './read-apt-sources.sh';
 
 export interface AptProblem {
   readonly text: string;

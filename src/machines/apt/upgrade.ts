@@ -2,14 +2,14 @@
 
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { lowerCaseProxies } from '../../core/proxy.ts';
-import { waitFor } from '../../core/wait.ts';
-import { envAssignments, proxyVariables } from '../../node/proxy.ts';
-import { renderScript, type ScriptConstants } from '../../node/script.ts';
-import script from '../../node/scripts/upgrade-packages.sh';
+import { lowerCaseProxies } from '../../core/network/proxy.ts';
+import { waitFor } from '../../core/time/wait.ts';
+import { envAssignments, proxyVariables } from '../../node/containerd/proxy.ts';
+import { renderScript, type ScriptConstants } from '../../node/scripts/script.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { Machine } from '../machine.ts';
 import { repositoryProblem } from './repositories.ts';
+import script from './upgrade-packages.sh';
 
 /** A new kernel may rebuild modules and the initramfs. */
 const UPGRADE_DEADLINE_MS = 3_600_000;

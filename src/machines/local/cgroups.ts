@@ -1,7 +1,7 @@
 // Each machine has a cgroup in every hierarchy, to enforce its limits and to find all of its processes.
 import { mkdir, readdir, readFile, rmdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { readdirOrEmpty, readTextOrUndefined } from '../../core/file.ts';
+import { readdirOrEmpty, readTextOrUndefined } from '../../core/files/file.ts';
 import { type ClusterSpec, type MachineSpec, machinesOf } from '../../spec/types.ts';
 import type { CgroupLayout, HostFacts } from './host-facts.ts';
 

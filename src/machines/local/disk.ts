@@ -1,10 +1,10 @@
 // A machine's disk: directories on this host, an overlay over shared read-only layers.
 import { chmod, mkdir, rename } from 'node:fs/promises';
-import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
-import { cloneStore } from './images-store.ts';
+import { runCommand } from '../../core/processes/command.ts';
+import { cloneStore } from './images/images-store.ts';
+import type { NodeImage } from './images/node-image.ts';
 import { type MachineLayout, machineLayout } from './layout.ts';
-import type { NodeImage } from './node-image.ts';
 import { type MachineRecord, writeMachineRecord } from './records.ts';
 import { deleteTrees, requireDeletable } from './trees.ts';
 

@@ -1,28 +1,29 @@
 // Machines that quorate creates on this host: systemd-nspawn containers that boot an operating system.
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import { runCommand } from '../../core/command.ts';
 import { once } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { exists, readTextOrUndefined } from '../../core/file.ts';
+import { exists, readTextOrUndefined } from '../../core/files/file.ts';
+import { runCommand } from '../../core/processes/command.ts';
 import { count } from '../../core/terminal/format.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
-import { debianCodename } from '../debian.ts';
 import { type LogOptions, reportLog } from '../log.ts';
 import type { MachineDriver, MachineProvider, MachineStatus } from '../machine.ts';
+import { debianCodename } from '../packages/debian.ts';
 import { allCgroups, cgroupPids } from './cgroups.ts';
 import { makeDisk, removeTree } from './disk.ts';
 import { isHostSetUp, requireHostPrerequisites, setUpHost, tearDownHost } from './host.ts';
 import { readHostFacts } from './host-facts.ts';
-import { layersOf, prepareImages } from './images.ts';
-import { releaseImages, retainImage } from './kept-images.ts';
+import { layersOf, prepareImages } from './images/images.ts';
+import { releaseImages, retainImage } from './images/kept-images.ts';
+import type { NodeImage } from './images/node-image.ts';
+import { pruneNodeImages } from './images/prune-images.ts';
+import { ensureBaseImage } from './images/rootfs.ts';
 import { machineLayout } from './layout.ts';
 import { initPid, joinCgroupArgv, localMachine, nsenterArgv } from './local-machine.ts';
 import { isNetworkReady } from './network.ts';
-import type { NodeImage } from './node-image.ts';
 import { bootMachine, forcePowerOff, kill, shutDown } from './power.ts';
-import { pruneNodeImages } from './prune-images.ts';
 import {
   type LocalClusterRecord,
   listMachineDirs,
@@ -30,7 +31,6 @@ import {
   readClusterRecord,
   readMachineRecord,
 } from './records.ts';
-import { ensureBaseImage } from './rootfs.ts';
 import { stopDeadlineOf } from './start-plan.ts';
 import { liveSupervisor } from './supervisor.ts';
 

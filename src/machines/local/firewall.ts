@@ -1,7 +1,8 @@
 // Lets a cluster's machines reach other networks: an nftables table for each cluster, and exceptions in iptables.
-import { runCommand } from '../../core/command.ts';
+
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
+import { runCommand } from '../../core/processes/command.ts';
 
 const tableName = (bridge: string) => `quorate-${bridge}`;
 

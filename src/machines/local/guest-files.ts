@@ -2,8 +2,8 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, readlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { writeAtomic } from '../../core/atomic-file.ts';
-import { readTextOrUndefined } from '../../core/file.ts';
+import { writeAtomic } from '../../core/files/atomic-file.ts';
+import { readTextOrUndefined } from '../../core/files/file.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { machineNetworkOf } from './network.ts';
 
@@ -37,7 +37,7 @@ async function hostResolvers(spec: ClusterSpec): Promise<string> {
   return resolvConf(texts, machineNetworkOf(spec).gateway);
 }
 
-/** For /usr/lib/quorate/boot (base-packages.ts). */
+/** For /usr/lib/quorate/boot (images/base-packages.ts). */
 export function networkEnv(spec: ClusterSpec, machine: MachineSpec): string {
   const { gateway, prefixLength } = machineNetworkOf(spec);
   return `ADDRESS=${machine.address}\nPREFIX_LENGTH=${prefixLength}\nGATEWAY=${gateway}\n`;

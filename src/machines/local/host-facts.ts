@@ -1,5 +1,5 @@
 // Detects cgroup version, init system and devices of this host.
-import { exists, readTextOrUndefined } from '../../core/file.ts';
+import { exists, readTextOrUndefined } from '../../core/files/file.ts';
 
 /** How control groups are mounted (cgroups(7)). */
 export type CgroupLayout =

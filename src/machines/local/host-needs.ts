@@ -1,14 +1,14 @@
 // Programs and kernel settings that local machines need on this host.
 import { join } from 'node:path';
-import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
-import { findProgram, readTextOrUndefined } from '../../core/file.ts';
-import { stateDir } from '../../core/paths.ts';
-import { kernelModules, MINIMUM_SYSCTLS, prepareKernelScript } from '../../node/kernel-settings.ts';
-import { renderScript } from '../../node/script.ts';
-import restoreKernel from '../../node/scripts/restore-kernel.sh';
+import { findProgram, readTextOrUndefined } from '../../core/files/file.ts';
+import { stateDir } from '../../core/files/paths.ts';
+import { runCommand } from '../../core/processes/command.ts';
+import { kernelModules, MINIMUM_SYSCTLS, prepareKernelScript } from '../../node/host/kernel-settings.ts';
+import { renderScript } from '../../node/scripts/script.ts';
 import { differsIn } from '../../spec/local-differences.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
+import restoreKernel from './restore-kernel.sh';
 
 export interface HostTool {
   readonly tool: string;

@@ -3,12 +3,12 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { withLock } from '../../core/lock.ts';
+import { withLock } from '../../core/files/lock.ts';
+import { runtimeDir } from '../../core/files/paths.ts';
 import { hostInstall } from '../../core/package-hints.ts';
-import { runtimeDir } from '../../core/paths.ts';
+import { runCommand } from '../../core/processes/command.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { removeClusterCgroups } from './cgroups.ts';
 import { removeTree } from './disk.ts';
@@ -22,7 +22,7 @@ import {
   restoreSysctls,
   willLockBpf,
 } from './host-needs.ts';
-import { areImagesReady } from './images.ts';
+import { areImagesReady } from './images/images.ts';
 import { bridgeName, clusterDir } from './layout.ts';
 import { ensureNetwork, interfaceNames, isNetworkReady, refuseNetworkConflict, removeNetwork } from './network.ts';
 import {

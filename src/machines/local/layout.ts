@@ -1,7 +1,7 @@
 // Paths and names of local machines on this host.
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { cacheDir, stateDir } from '../../core/paths.ts';
+import { cacheDir, stateDir } from '../../core/files/paths.ts';
 
 export function clustersDir(): string {
   return join(stateDir(), 'clusters');

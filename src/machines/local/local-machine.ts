@@ -1,10 +1,10 @@
 // A systemd-nspawn machine on this host. Its commands are local commands that enter the machine's namespaces.
 import { join } from 'node:path';
-import { type ExecOptions, type ExecResult, runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
-import { readTextOrUndefined } from '../../core/file.ts';
+import { readTextOrUndefined } from '../../core/files/file.ts';
 import { hostInstall } from '../../core/package-hints.ts';
+import { type ExecOptions, type ExecResult, runCommand } from '../../core/processes/command.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { cleanEnvironment, inProcessGroup, requireSuccess } from '../commands.ts';
 import type { Machine } from '../machine.ts';

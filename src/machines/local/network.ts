@@ -1,12 +1,12 @@
 // The network of a cluster's machines on this host: a bridge with the gateway address, and NAT.
 
-import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { exists, readdirOrEmpty, readTextOrUndefined } from '../../core/file.ts';
-import { type Cidr, cidrsOverlap, parseCidr } from '../../spec/cidr.ts';
-import { isDualStack, localAddress6 } from '../../spec/dual-stack.ts';
-import { peerNetworks } from '../../spec/mesh.ts';
+import { exists, readdirOrEmpty, readTextOrUndefined } from '../../core/files/file.ts';
+import { runCommand } from '../../core/processes/command.ts';
+import { type Cidr, cidrsOverlap, parseCidr } from '../../spec/network/cidr.ts';
+import { isDualStack, localAddress6 } from '../../spec/network/dual-stack.ts';
+import { peerNetworks } from '../../spec/network/mesh.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { ensureNat, hasNat, removeNat } from './firewall.ts';
 import { listLocalClusters } from './records.ts';

@@ -1,11 +1,11 @@
 // Starts, stops and kills a local machine, and removes what a crash left of it.
 import { rm, writeFile } from 'node:fs/promises';
-import { type ExecResult, runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
-import { exists, readTextOrUndefined } from '../../core/file.ts';
-import { scaled } from '../../core/time-factor.ts';
-import { formatDuration, sleep, throwIfAborted, waitFor } from '../../core/wait.ts';
+import { exists, readTextOrUndefined } from '../../core/files/file.ts';
+import { type ExecResult, runCommand } from '../../core/processes/command.ts';
+import { scaled } from '../../core/time/time-factor.ts';
+import { formatDuration, sleep, throwIfAborted, waitFor } from '../../core/time/wait.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { SHUTDOWN_CHECK_SCRIPT } from '../systemd.ts';
 import {

@@ -1,10 +1,10 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writeAtomic } from '../../core/atomic-file.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { readdirOrEmpty, readTextOrUndefined } from '../../core/file.ts';
-import { withEvictionRules } from '../../spec/eviction.ts';
-import { withoutContent } from '../../spec/host-settings.ts';
+import { writeAtomic } from '../../core/files/atomic-file.ts';
+import { readdirOrEmpty, readTextOrUndefined } from '../../core/files/file.ts';
+import { withEvictionRules } from '../../spec/settings/eviction.ts';
+import { withoutContent } from '../../spec/settings/host-settings.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { clusterDir, clustersDir, machineLayout } from './layout.ts';
 
@@ -19,7 +19,7 @@ export interface LocalClusterRecord {
 export interface MachineRecord {
   readonly cluster: string;
   readonly name: string;
-  /** Id of its operating system image (kept-images.ts). */
+  /** Id of its operating system image (images/kept-images.ts). */
   readonly rootfs: string;
   /** Codename of its Debian release. Absent: the release of this host. */
   readonly release?: string;

@@ -1,12 +1,12 @@
 // The command that starts a machine. Pure, so that tests cover hosts with other cgroup versions and init systems.
-import { scaled } from '../../core/time-factor.ts';
-import { renderScript } from '../../node/script.ts';
-import detach from '../../node/scripts/detach.sh';
-import launchMachine from '../../node/scripts/launch-machine.sh';
-import { shutdownSeconds } from '../../spec/kubelet-values.ts';
+import { scaled } from '../../core/time/time-factor.ts';
+import { renderScript } from '../../node/scripts/script.ts';
+import { shutdownSeconds } from '../../spec/settings/kubelet-values.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { managedCgroups, unitName } from './cgroups.ts';
+import detach from './detach.sh';
 import type { HostFacts } from './host-facts.ts';
+import launchMachine from './launch-machine.sh';
 import { hostMachineName, type MachineLayout } from './layout.ts';
 
 interface StartInput {

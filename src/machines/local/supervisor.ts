@@ -1,7 +1,7 @@
 // Finds the supervisor (systemd-nspawn) and the init process of a machine.
 import { readdir } from 'node:fs/promises';
-import { readTextOrUndefined } from '../../core/file.ts';
-import { isProcessAlive, type ProcessIdentity, parseStat } from '../../core/process.ts';
+import { readTextOrUndefined } from '../../core/files/file.ts';
+import { isProcessAlive, type ProcessIdentity, parseStat } from '../../core/processes/process.ts';
 
 type Supervisor = Omit<ProcessIdentity, 'pidNamespace'>;
 

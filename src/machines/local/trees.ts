@@ -1,10 +1,10 @@
 // Deletes directories of images and machines. rm(1) is faster than Node for their many hard links.
 import { join, resolve } from 'node:path';
-import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { readdirOrEmpty } from '../../core/file.ts';
-import { deleteCommand, deleteDryRunCommand } from '../../node/delete.ts';
+import { readdirOrEmpty } from '../../core/files/file.ts';
+import { runCommand } from '../../core/processes/command.ts';
+import { deleteCommand, deleteDryRunCommand } from '../../node/scripts/delete.ts';
 
 const DEADLINE_MS = 10 * 60_000;
 

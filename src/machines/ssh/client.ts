@@ -1,6 +1,6 @@
 // Command lines of OpenSSH's client. The user's configuration, agent, jump hosts and known_hosts apply.
 import { shellJoin, shellQuote } from '../../core/text.ts';
-import { scaled } from '../../core/time-factor.ts';
+import { scaled } from '../../core/time/time-factor.ts';
 import { DEFAULTS } from '../../spec/defaults.ts';
 import { type Login, type SshTarget, sshConfigFile } from './target.ts';
 

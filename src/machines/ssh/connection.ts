@@ -2,7 +2,7 @@
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
 import { Semaphore } from '../../core/semaphore.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import { firstLogin, logIn } from './login.ts';
 import type { Login, SshTarget } from './target.ts';
 

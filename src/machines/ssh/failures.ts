@@ -1,8 +1,8 @@
 // Errors of failed connections, from the messages of ssh (sshconnect.c, sshconnect2.c), which are always English.
 
-import type { ExecResult } from '../../core/command.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { aptInstall } from '../../core/package-hints.ts';
+import type { ExecResult } from '../../core/processes/command.ts';
 import { lastLine, shellJoin, shellQuote } from '../../core/text.ts';
 import { sshCommand } from './client.ts';
 import type { Login, SshTarget } from './target.ts';

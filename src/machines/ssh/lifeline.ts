@@ -3,8 +3,8 @@
 import { randomBytes } from 'node:crypto';
 import { constants, createReadStream, openSync, rmSync, statSync } from 'node:fs';
 import { Socket } from 'node:net';
-import { runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
+import { runCommand } from '../../core/processes/command.ts';
 
 export type StdinData = string | Uint8Array | { readonly file: string };
 

@@ -1,7 +1,7 @@
 // The remote side of a command: runs it as root, and ends it with its connection.
-import type { ExecOptions, ExecResult } from '../../core/command.ts';
-import { scaled } from '../../core/time-factor.ts';
-import { renderScript } from '../../node/script.ts';
+import type { ExecOptions, ExecResult } from '../../core/processes/command.ts';
+import { scaled } from '../../core/time/time-factor.ts';
+import { renderScript } from '../../node/scripts/script.ts';
 import { cleanEnvironment, inProcessGroup } from '../commands.ts';
 import superviseScript from './supervise.sh';
 import terminalScript from './terminal.sh';

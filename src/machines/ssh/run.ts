@@ -1,9 +1,10 @@
 // Runs ssh for quorate's own purposes, such as a login.
-import { type ExecResult, runCommand } from '../../core/command.ts';
+
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { hostInstall } from '../../core/package-hints.ts';
-import { scaled } from '../../core/time-factor.ts';
+import { type ExecResult, runCommand } from '../../core/processes/command.ts';
+import { scaled } from '../../core/time/time-factor.ts';
 import { CONNECT_TIMEOUT_S } from './client.ts';
 import { unreachableError } from './failures.ts';
 import type { SshTarget } from './target.ts';

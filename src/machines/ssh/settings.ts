@@ -1,7 +1,7 @@
 // The user's SSH configuration, as ssh itself evaluates it: with Include, Match and defaults.
 import type { Context } from '../../core/context.ts';
 import { firstLine } from '../../core/text.ts';
-import { throwIfAborted } from '../../core/wait.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
 import { DEFAULTS } from '../../spec/defaults.ts';
 import { configArgv } from './client.ts';
 import { unreachableError } from './failures.ts';

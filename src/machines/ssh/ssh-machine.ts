@@ -1,7 +1,7 @@
 // A machine that is reached over SSH.
 import { dirname } from 'node:path';
-import { DEFAULT_TIMEOUT_MS, type ExecOptions, type ExecResult, runCommand } from '../../core/command.ts';
 import type { Context } from '../../core/context.ts';
+import { DEFAULT_TIMEOUT_MS, type ExecOptions, type ExecResult, runCommand } from '../../core/processes/command.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 import { requireSuccess } from '../commands.ts';
 import type { Machine } from '../machine.ts';

@@ -5,7 +5,7 @@ import { lstat, mkdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { QuorateError } from '../../core/errors.ts';
-import { expandHome, runtimeDir } from '../../core/paths.ts';
+import { expandHome, runtimeDir } from '../../core/files/paths.ts';
 import type { MachineSpec } from '../../spec/types.ts';
 
 /** A machine's `ssh:` part with its defaults filled in. */

@@ -1,9 +1,9 @@
 // Nodes that joined by hand run the same DaemonSets but no HAProxy, so a pod forwards its address to the endpoint.
 import { imageReference } from '../../artifacts/catalog.ts';
-import { NODE_BALANCER } from '../../spec/node-api.ts';
+import { NODE_BALANCER } from '../../spec/network/node-api.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { KubeObject } from '../object.ts';
-import { affinityTo, SYSTEM_DIRS } from './flannel-guests.ts';
+import { affinityTo, SYSTEM_DIRS } from './flannel/manual-nodes.ts';
 import { programMounts, programVolumes } from './host-programs.ts';
 
 const NAME = 'api-forwarder';

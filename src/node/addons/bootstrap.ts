@@ -1,8 +1,8 @@
 // What kubeadm's phases bootstrap-token, upload-config and kubelet-finalize write, with the same names.
 import { CLUSTER_ADMINS } from '../../pki/names.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { TOKEN_GROUP } from '../bootstrap-token.ts';
-import { clusterKubeletConfiguration } from '../components/kubelet.ts';
+import { TOKEN_GROUP } from '../kubelet/bootstrap-token.ts';
+import { clusterKubeletConfiguration } from '../kubelet/kubelet.ts';
 import { type KubeObject, toYaml } from '../object.ts';
 import { kubeadmClusterConfiguration } from './kubeadm-config.ts';
 import { clusterRole, clusterRoleBinding, configMap, role, roleBinding, type Subject } from './rbac.ts';

@@ -1,6 +1,6 @@
 // CoreDNS, as kubeadm deploys it, but never with both replicas on one machine.
 import { imageReference } from '../../artifacts/catalog.ts';
-import { canonicalZone } from '../../spec/applications.ts';
+import { canonicalZone } from '../../spec/settings/applications.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { http2KeepaliveEnv } from '../failover.ts';
 import type { KubeObject } from '../object.ts';

@@ -6,7 +6,7 @@ import { scaledWorkload } from '../slow-machines.ts';
 import type { Addon, AddonInput, ObjectName } from './addon.ts';
 import { ADDONS, addonsOf } from './catalogue.ts';
 
-export { bootstrapTokenSecret } from '../bootstrap-token.ts';
+export { bootstrapTokenSecret } from '../kubelet/bootstrap-token.ts';
 
 /** Stages are applied in order, the objects of one stage in any order. */
 export type Stages = readonly (readonly KubeObject[])[];

@@ -1,15 +1,15 @@
 // kube-proxy, as kubeadm deploys it, in nftables mode.
 import { imageReference } from '../../artifacts/catalog.ts';
-import type { ConfigFields } from '../../spec/component-settings.ts';
-import { podSubnets } from '../../spec/dual-stack.ts';
-import { nodeEndpoint } from '../../spec/node-api.ts';
-import { KUBE_PROXY_HEALTH_PORT, KUBE_PROXY_METRICS_PORT } from '../../spec/ports.ts';
+import { podSubnets } from '../../spec/network/dual-stack.ts';
+import { nodeEndpoint } from '../../spec/network/node-api.ts';
+import { KUBE_PROXY_HEALTH_PORT, KUBE_PROXY_METRICS_PORT } from '../../spec/network/ports.ts';
+import type { ConfigFields } from '../../spec/settings/component-settings.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { deepMerge } from '../../spec/values.ts';
+import { deepMerge } from '../../spec/yaml/values.ts';
 import { http2KeepaliveEnv } from '../failover.ts';
-import { sha256 } from '../monitoring/alertmanager.ts';
 import { type KubeObject, toYaml } from '../object.ts';
 import { NFT_AND_IPTABLES_DIRS, NFT_DIRS, programMounts, programVolumes } from './host-programs.ts';
+import { sha256 } from './monitoring/alertmanager.ts';
 import { clusterRoleBinding, configMap, role, roleBinding, serviceAccount } from './rbac.ts';
 import { restartWhenHung } from './replicated.ts';
 

@@ -1,12 +1,16 @@
 import { etcdImage } from '../../artifacts/catalog.ts';
 import { certificatePath, keyPath } from '../../pki/names.ts';
-import { podSubnets, serviceSubnets } from '../../spec/dual-stack.ts';
+import { podSubnets, serviceSubnets } from '../../spec/network/dual-stack.ts';
 import { type ClusterSpec, etcdMachines } from '../../spec/types.ts';
-import { clientURL, etcdExtraFlags } from '../etcd.ts';
-import { apiServerExtraFlags, apiServerExtraMounts } from '../kube-apiserver.ts';
-import { controllerManagerExtraFlags, schedulerExtraFlags, schedulerExtraMounts } from '../leader-elected.ts';
+import { clientURL, etcdExtraFlags } from '../control-plane/etcd.ts';
+import { apiServerExtraFlags, apiServerExtraMounts } from '../control-plane/kube-apiserver.ts';
+import {
+  controllerManagerExtraFlags,
+  schedulerExtraFlags,
+  schedulerExtraMounts,
+} from '../control-plane/leader-elected.ts';
+import { type Flags, type HostMount, hostMounts } from '../control-plane/static-pod.ts';
 import { ETCD_DATA_DIR } from '../paths.ts';
-import { type Flags, type HostMount, hostMounts } from '../static-pod.ts';
 
 /** ConfigMap kube-system/kubeadm-config, which `kubeadm certs` and `kubeadm config` read. */
 export function kubeadmClusterConfiguration(spec: ClusterSpec): object {

@@ -1,7 +1,7 @@
 // What add-ons with two replicas have in common.
 import { createHash } from 'node:crypto';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { deepMerge } from '../../spec/values.ts';
+import { deepMerge } from '../../spec/yaml/values.ts';
 import type { KubeObject } from '../object.ts';
 
 const COPIES = 2;

@@ -1,4 +1,4 @@
-// A RuntimeClass for each further runtime of containerd (components/containerd.ts).
+// A RuntimeClass for each further runtime of containerd (containerd/containerd.ts).
 import { type Addon, NAME_ANNOTATION } from './addon.ts';
 
 const [apiVersion, kind] = ['node.k8s.io/v1', 'RuntimeClass'];

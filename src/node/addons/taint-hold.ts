@@ -1,9 +1,9 @@
 // When the last node goes down, the node controller removes all NoExecute taints, except those that it adds at that
 // moment (kubernetes #111385). This policy refuses them until it has seen whether any node is left.
-import { EXCLUDE_DISRUPTION, taintHoldSeconds } from '../../spec/eviction.ts';
-import { nodeLossOf, nodeTimingsOf, UPSTREAM_NODE_TIMINGS } from '../../spec/node-timings.ts';
+import { EXCLUDE_DISRUPTION, taintHoldSeconds } from '../../spec/settings/eviction.ts';
+import { nodeLossOf, nodeTimingsOf, UPSTREAM_NODE_TIMINGS } from '../../spec/settings/node-timings.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
-import { nodeLabels } from '../node-labels.ts';
+import { nodeLabels } from '../kubelet/node-labels.ts';
 import type { KubeObject } from '../object.ts';
 import type { Addon } from './addon.ts';
 

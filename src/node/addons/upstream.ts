@@ -1,7 +1,7 @@
 // Completes an add-on's objects from upstream's manifest.
 import { parseAllDocuments } from 'yaml';
 import { QuorateError } from '../../core/errors.ts';
-import { isMap } from '../../spec/values.ts';
+import { isMap } from '../../spec/yaml/values.ts';
 import type { KubeObject } from '../object.ts';
 import type { UpstreamPatch } from './addon.ts';
 

@@ -1,8 +1,8 @@
 // Reads certificates and keys as PKI teams hand them over, and names the command that converts any other form.
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { QuorateError } from '../../core/errors.ts';
+import { decodeText } from '../../core/files/user-text.ts';
 import { shellQuote } from '../../core/text.ts';
-import { decodeText } from '../../core/user-text.ts';
 
 export interface GivenFile {
   readonly path: string;

@@ -1,7 +1,7 @@
 // What the benchmark takes for granted: the firewall is loaded, and components run as their manifests say.
 
 import { MANIFESTS_DIR } from '../../node/paths.ts';
-import { ETCD_CLIENT_PORT, KUBELET_PORT } from '../../spec/ports.ts';
+import { ETCD_CLIENT_PORT, KUBELET_PORT } from '../../spec/network/ports.ts';
 import {
   CONTROL_PLANES,
   ETCD_MACHINES,

@@ -1,5 +1,5 @@
 // Controls 5.3 to 5.6: network policies, Secrets, images and workloads.
-import { POLICY_ENFORCERS } from '../../cluster/policies/unenforced.ts';
+import { POLICY_ENFORCERS } from '../../cluster/network/unenforced-policies.ts';
 import { type ClusterControl, type ClusterFacts, type Control, firstNames, toFinding } from '../control.ts';
 import { type Pod, userNamespaces, userPods } from '../objects.ts';
 import { flagControl, flagList } from './flags.ts';

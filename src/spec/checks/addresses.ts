@@ -1,7 +1,7 @@
-import { hostPort } from '../../core/host-port.ts';
-import { cidrContains, formatCidr, formatIPv4, parseIPv4 } from '../cidr.ts';
+import { hostPort } from '../../core/network/host-port.ts';
 import { DEFAULTS, FIRST_MACHINE_OFFSET, VIP_OFFSET } from '../defaults.ts';
-import { PORTS_IN_USE } from '../ports.ts';
+import { cidrContains, formatCidr, formatIPv4, parseIPv4 } from '../network/cidr.ts';
+import { PORTS_IN_USE } from '../network/ports.ts';
 import { invalid, type SpecFinding } from '../problem.ts';
 import { hasIPv6 } from '../syntax.ts';
 import { isHostName } from './names.ts';

@@ -1,12 +1,12 @@
 // The checks of a file with spec.adopted. It describes a running cluster, so a weak design is only a warning.
 
-import { hostPort } from '../../core/host-port.ts';
+import { hostPort } from '../../core/network/host-port.ts';
 import { DEFAULTS } from '../defaults.ts';
 import { formatPath, invalid, type SpecFinding, type SpecPath, warning } from '../problem.ts';
 import { machine } from '../schema/machine.ts';
 import { fieldsWith, type NotedField } from '../schema/notes.ts';
 import { specSchema } from '../schema.ts';
-import { isMap, ownValue } from '../values.ts';
+import { isMap, ownValue } from '../yaml/values.ts';
 import { checkAddresses, checkEndpoint } from './addresses.ts';
 import { checkAddonList } from './charts.ts';
 import { checkFencing } from './fencing.ts';

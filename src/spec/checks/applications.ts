@@ -1,9 +1,10 @@
 // Checks of services, gateway, dns and containerd.
-import { type AddressRange, parseRange } from '../address-range.ts';
-import { canonicalZone, RUNC_SHIM } from '../applications.ts';
-import { formatCidr, hasHostBits, nthAddress, parseCidr, parseIPv4 } from '../cidr.ts';
+
 import { DEFAULTS } from '../defaults.ts';
+import { type AddressRange, parseRange } from '../network/address-range.ts';
+import { formatCidr, hasHostBits, nthAddress, parseCidr, parseIPv4 } from '../network/cidr.ts';
 import { invalid, type SpecFinding, type SpecPath, warning } from '../problem.ts';
+import { canonicalZone, RUNC_SHIM } from '../settings/applications.ts';
 import { hasIPv6, IPV6_UNSUPPORTED, LABEL_NAME, LABEL_VALUE } from '../syntax.ts';
 import { checkBgp } from './bgp.ts';
 import { RESERVED } from './networks.ts';

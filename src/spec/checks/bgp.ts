@@ -1,8 +1,8 @@
 // services.bgp. MetalLB's webhook is off, and a speaker rejects its whole configuration for one bad peer.
-import { parseRange } from '../address-range.ts';
-import { ZONE_LABEL } from '../applications.ts';
-import { parseIPv4 } from '../cidr.ts';
+import { parseRange } from '../network/address-range.ts';
+import { parseIPv4 } from '../network/cidr.ts';
 import { invalid, type SpecFinding, type SpecPath, warning } from '../problem.ts';
+import { ZONE_LABEL } from '../settings/applications.ts';
 import { hasIPv6 } from '../syntax.ts';
 import { type CheckedMachine, listNames, type SpecView } from './view.ts';
 

@@ -1,5 +1,5 @@
-import { OCI_SCHEME } from '../charts.ts';
 import { formatPath, invalid, type SpecFinding, type SpecPath } from '../problem.ts';
+import { OCI_SCHEME } from '../settings/charts.ts';
 import type { SpecView } from './view.ts';
 
 type Entry = NonNullable<NonNullable<SpecView['spec']['addons']>[number]>;

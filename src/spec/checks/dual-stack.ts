@@ -1,7 +1,8 @@
 // The IPv6 halves of the subnets, and the IPv6 addresses of machines.
-import { splitFamilies } from '../cidr.ts';
+
 import { DEFAULTS } from '../defaults.ts';
-import { type Cidr6, canonicalIPv6, cidr6Contains, localAddress6, parseCidr6 } from '../dual-stack.ts';
+import { splitFamilies } from '../network/cidr.ts';
+import { type Cidr6, canonicalIPv6, cidr6Contains, localAddress6, parseCidr6 } from '../network/dual-stack.ts';
 import { invalid, type SpecFinding, type SpecPath, unsupported } from '../problem.ts';
 import type { CheckedMachine, SpecView } from './view.ts';
 

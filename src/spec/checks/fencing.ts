@@ -1,6 +1,7 @@
 // A cluster.yaml can come from elsewhere, and `doctor` runs its fence agents. So no option may run a program.
-import { optionName } from '../fencing.ts';
+
 import { invalid, type SpecFinding, type SpecPath } from '../problem.ts';
+import { optionName } from '../settings/fencing.ts';
 import { durationMs } from '../upstream/kinds.ts';
 import type { SpecView } from './view.ts';
 

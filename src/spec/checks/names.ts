@@ -1,5 +1,5 @@
-import { parseIPv4 } from '../cidr.ts';
 import { MAX_CLUSTER_NAME } from '../defaults.ts';
+import { parseIPv4 } from '../network/cidr.ts';
 import { invalid, type SpecFinding, type SpecPath } from '../problem.ts';
 import { isCertSAN, isSubdomain } from '../syntax.ts';
 import { ENDPOINT_FIELD, type SpecView } from './view.ts';

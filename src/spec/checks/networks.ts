@@ -1,3 +1,4 @@
+import { DEFAULTS, NODE_CIDR_PREFIX_LENGTH } from '../defaults.ts';
 import {
   type Cidr,
   cidrContains,
@@ -8,8 +9,7 @@ import {
   nthAddress,
   parseCidr,
   parseIPv4,
-} from '../cidr.ts';
-import { DEFAULTS, NODE_CIDR_PREFIX_LENGTH } from '../defaults.ts';
+} from '../network/cidr.ts';
 import { invalid, type SpecFinding, type SpecPath } from '../problem.ts';
 import { ENDPOINT_FIELD, type SpecView } from './view.ts';
 

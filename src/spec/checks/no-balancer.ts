@@ -1,7 +1,7 @@
 // loadBalancer.type none: clients connect to the control planes themselves, under one DNS name.
-import { hostPort } from '../../core/host-port.ts';
-import { parseIPv4 } from '../cidr.ts';
-import { API_SERVER_PORT } from '../ports.ts';
+import { hostPort } from '../../core/network/host-port.ts';
+import { parseIPv4 } from '../network/cidr.ts';
+import { API_SERVER_PORT } from '../network/ports.ts';
 import { invalid, type SpecFinding } from '../problem.ts';
 import { ENDPOINT_FIELD, type SpecView } from './view.ts';
 

@@ -1,8 +1,8 @@
-import { isSameMinor, PINNABLE, type Pinnable } from '../pinned-versions.ts';
 import { type SpecFinding, unsupported, warning } from '../problem.ts';
-import { listedComponents } from '../release-components.ts';
-import { KUBERNETES_VERSIONS, whyUnsupported } from '../releases.ts';
-import { isOlder, withVPrefix } from '../versions.ts';
+import { isSameMinor, PINNABLE, type Pinnable } from '../versions/pinned-versions.ts';
+import { listedComponents } from '../versions/release-components.ts';
+import { KUBERNETES_VERSIONS, whyUnsupported } from '../versions/releases.ts';
+import { isOlder, withVPrefix } from '../versions/versions.ts';
 import type { SpecView } from './view.ts';
 
 const ANOTHER_MINOR: Readonly<Record<Pinnable, string>> = {

@@ -1,6 +1,6 @@
-import { MEMBERLIST_PORT, SECOND_VXLAN_PORT } from '../ports.ts';
+import { MEMBERLIST_PORT, SECOND_VXLAN_PORT } from '../network/ports.ts';
+import { wantsShortTcpTimeouts } from '../network/tcp-timeouts.ts';
 import { invalid, type SpecFinding, type SpecPath, warning } from '../problem.ts';
-import { wantsShortTcpTimeouts } from '../tcp-timeouts.ts';
 import type { SpecView } from './view.ts';
 
 const CILIUM: SpecPath = ['spec', 'networking', 'cilium'];

@@ -1,6 +1,6 @@
-import { cidrContains, formatCidr, parseIPv4 } from '../cidr.ts';
-import { PORTS_IN_USE } from '../ports.ts';
-import { type PreviousEndpointEntry, resolvePreviousEndpoint, takenPortOf } from '../previous-endpoints.ts';
+import { cidrContains, formatCidr, parseIPv4 } from '../network/cidr.ts';
+import { PORTS_IN_USE } from '../network/ports.ts';
+import { type PreviousEndpointEntry, resolvePreviousEndpoint, takenPortOf } from '../network/previous-endpoints.ts';
 import { invalid, type SpecFinding } from '../problem.ts';
 import { balancerTypeOf, type PreviousEndpoint } from '../types.ts';
 import { isHostName } from './names.ts';

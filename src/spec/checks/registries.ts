@@ -1,6 +1,6 @@
-import { assignment } from '../fixes.ts';
+import { assignment } from '../mistakes/fixes.ts';
 import { invalid, type SpecFinding, type SpecPath, warning } from '../problem.ts';
-import { DOCKER_HUB, registryOf } from '../registries.ts';
+import { DOCKER_HUB, registryOf } from '../settings/registries.ts';
 import { REGISTRY } from '../syntax.ts';
 import type { SpecView } from './view.ts';
 

@@ -2,8 +2,8 @@
 
 import { groupBy } from '../../core/group-by.ts';
 import { count as counted } from '../../core/terminal/format.ts';
-import { SHUTDOWN_DELAY_FLAG } from '../balancer-timing.ts';
 import { DEFAULTS } from '../defaults.ts';
+import { SHUTDOWN_DELAY_FLAG } from '../network/balancer-timing.ts';
 import { invalid, type SpecFinding, warning } from '../problem.ts';
 import { balancerTypeOf } from '../types.ts';
 import { durationMs } from '../upstream/kinds.ts';

@@ -1,8 +1,8 @@
-import { CIPHER_FORMATS, cipherNameOf } from '../backup-ciphers.ts';
-import { cronProblem } from '../cron.ts';
 import { invalid, type SpecFinding, type SpecPath, unsupported, warning } from '../problem.ts';
-import { endOfLifeDate, testedRelease, whyUnsupported } from '../releases.ts';
-import { withVPrefix } from '../versions.ts';
+import { CIPHER_FORMATS, cipherNameOf } from '../settings/backup-ciphers.ts';
+import { cronProblem } from '../settings/cron.ts';
+import { endOfLifeDate, testedRelease, whyUnsupported } from '../versions/releases.ts';
+import { withVPrefix } from '../versions/versions.ts';
 import type { SpecView } from './view.ts';
 
 /** Any patch release of a known minor version is accepted. The download shows whether the release exists. */

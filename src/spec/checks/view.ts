@@ -1,7 +1,8 @@
 // What the checks need to know about a file that may be unfinished.
-import { type AddressableMachine, assignAddresses, gatewayOf, machineNetworkOf } from '../addresses.ts';
-import { type Cidr, parseIPv4 } from '../cidr.ts';
+
 import { defaultEndpointPort } from '../defaults.ts';
+import { type AddressableMachine, assignAddresses, gatewayOf, machineNetworkOf } from '../network/addresses.ts';
+import { type Cidr, parseIPv4 } from '../network/cidr.ts';
 import type { SpecFinding, SpecPath } from '../problem.ts';
 import type { ClusterInput } from '../schema.ts';
 import type { ClusterDraft, Draft } from '../shape.ts';

@@ -1,5 +1,5 @@
-import { CEL_VARIABLES, expressionProblem } from '../cel.ts';
 import { formatPath, invalid, type SpecFinding } from '../problem.ts';
+import { CEL_VARIABLES, expressionProblem } from '../settings/cel.ts';
 import type { SpecView } from './view.ts';
 
 export function* checkWaitRules({ spec }: SpecView): Iterable<SpecFinding> {

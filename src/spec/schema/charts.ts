@@ -1,6 +1,6 @@
 // spec.addons: Helm charts and manifests that `up` applies.
 import * as z from 'zod';
-import { DEFAULT_ADDON_TIMEOUT } from '../charts.ts';
+import { DEFAULT_ADDON_TIMEOUT } from '../settings/charts.ts';
 import { fieldDocs, label, patternString, text } from './field.ts';
 
 /** Helm's limit for the name of a release. */

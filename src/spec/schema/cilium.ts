@@ -1,7 +1,7 @@
 // spec.networking.cilium
 
 import * as z from 'zod';
-import { CIDR_PATTERN, IPV4_PATTERN } from '../cidr.ts';
+import { CIDR_PATTERN, IPV4_PATTERN } from '../network/cidr.ts';
 import { fieldDocs, patternString } from './field.ts';
 
 const clusterName = () =>

@@ -31,7 +31,7 @@ export const extraArgs = (component: string, example: object, notes?: FieldNotes
     example,
     notes,
   );
-/** Read it through node/memory-limits.ts. */
+/** Read it through node/control-plane/memory-limits.ts. */
 export const memoryLimit = (component: string, example: string, notes?: FieldNotes) =>
   fieldDocs(
     patternString(MEMORY_LIMIT, 'is not a memory limit (a number with Mi or Gi, or none)').optional(),

@@ -1,7 +1,7 @@
 // spec.etcd: where etcd runs, and its backups.
 import * as z from 'zod';
-import { CIPHER_FORMATS } from '../backup-ciphers.ts';
 import { DEFAULTS } from '../defaults.ts';
+import { CIPHER_FORMATS } from '../settings/backup-ciphers.ts';
 import * as syntax from '../syntax.ts';
 import { extraArgs, memoryLimit } from './components.ts';
 import { fieldDocs, patternString, text } from './field.ts';

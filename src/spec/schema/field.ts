@@ -1,6 +1,6 @@
 // What the fields of cluster.yaml share: a description, an example, notes, and errors that name the right form.
 import * as z from 'zod';
-import { DUAL_STACK_PATTERN } from '../cidr.ts';
+import { DUAL_STACK_PATTERN } from '../network/cidr.ts';
 import * as syntax from '../syntax.ts';
 import { type FieldNotes, withNotes } from './notes.ts';
 

@@ -1,6 +1,6 @@
 // spec.hostFiles, spec.hostSysctls and spec.hostModules.
 import * as z from 'zod';
-import { MAX_HOST_FILE_MIB } from '../host-settings.ts';
+import { MAX_HOST_FILE_MIB } from '../settings/host-settings.ts';
 import { fieldDocs, label, patternString, text } from './field.ts';
 import { machine } from './machine.ts';
 import { IN_PROVISIONING } from './notes.ts';

@@ -1,7 +1,7 @@
 // Entries of spec.machines.
 import * as z from 'zod';
-import { IPV4_PATTERN } from '../cidr.ts';
 import { DEFAULTS } from '../defaults.ts';
+import { IPV4_PATTERN } from '../network/cidr.ts';
 import * as syntax from '../syntax.ts';
 import { LOCAL_SYSTEMS } from '../types.ts';
 import { providerID } from './cloud.ts';

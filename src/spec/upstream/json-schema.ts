@@ -1,6 +1,6 @@
 // Adds Kubernetes' flags, gates and fields to the JSON Schema of cluster.yaml, for completion in editors. Covers all
 // minor versions, because the schema does not know the cluster's version, and omits what quorate sets itself.
-import { OWNED_CILIUM_KEYS } from '../checks/cilium-keys.ts';
+import { OWNED_CILIUM_KEYS } from '../checks/cilium/keys.ts';
 import { OWNED_FIELDS, OWNED_FLAGS } from '../checks/components/owned.ts';
 import { CILIUM_UPSTREAM } from './cilium.ts';
 import { UPSTREAM } from './table.ts';

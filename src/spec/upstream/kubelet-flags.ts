@@ -1,5 +1,5 @@
 // Flags of the kubelet as fields of its configuration (k8s.io/kubernetes, cmd/kubelet/app/options).
-import { type Fields, isScalar, ownValue } from '../values.ts';
+import { type Fields, isScalar, ownValue } from '../yaml/values.ts';
 import { kindNamed } from './kinds.ts';
 import { findEntry, namesIn, UPSTREAM } from './table.ts';
 

@@ -1,6 +1,6 @@
 // What the components of each Kubernetes minor accept: flags, feature gates and configuration types. table.json is
 // generated from their source code (scripts/upstream/generate.ts).
-import { parseVersion } from '../versions.ts';
+import { parseVersion } from '../versions/versions.ts';
 import table from './table.json' with { type: 'json' };
 
 /** Value type by name, with a range of minor versions if not in all: `int`, `int 35-`, `text -35, int 36-`. */

@@ -5,13 +5,13 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync 
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { silentContext } from '../../../src/core/context.ts';
-import { cacheDir } from '../../../src/core/paths.ts';
+import { cacheDir } from '../../../src/core/files/paths.ts';
 import { createLocalDriver } from '../../../src/machines/local/index.ts';
 import { machineLayout } from '../../../src/machines/local/layout.ts';
 import type { MachineProvider } from '../../../src/machines/machine.ts';
 import type { MachineSpec } from '../../../src/spec/types.ts';
 import { type SshLab, startServer, writeConfig } from '../../contract/ssh-subject.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 import { asFirmware } from '../../support/firmware.ts';
 import ownerScript from './owner.sh';
 import { writeImages, writePackages } from './software.ts';

@@ -2,7 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { stringify } from 'yaml';
-import { isOlder } from '../../../src/spec/versions.ts';
+import { isOlder } from '../../../src/spec/versions/versions.ts';
 import { until } from '../../support/wait.ts';
 import { type Hosts, SUBNETS } from './hosts.ts';
 

@@ -9,7 +9,7 @@ import { goEnv } from '../../../src/artifacts/build/tools.ts';
 import { listArtifacts } from '../../../src/artifacts/list.ts';
 import type { ImageArtifact } from '../../../src/artifacts/types.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { cacheDir } from '../../../src/core/paths.ts';
+import { cacheDir } from '../../../src/core/files/paths.ts';
 
 export const OLD_ETCD = '3.5.21';
 

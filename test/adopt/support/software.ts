@@ -10,8 +10,8 @@ import { type ListedArtifact, listArtifacts } from '../../../src/artifacts/list.
 import { pullArtifacts } from '../../../src/artifacts/pull.ts';
 import type { Artifact } from '../../../src/artifacts/types.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { cacheDir } from '../../../src/core/paths.ts';
-import { isOnlyAdopted } from '../../../src/spec/releases.ts';
+import { cacheDir } from '../../../src/core/files/paths.ts';
+import { isOnlyAdopted } from '../../../src/spec/versions/releases.ts';
 import { PREVIOUS_MINOR, VERSION } from '../../support/versions.ts';
 import { OLD_ETCD, oldEtcdImage } from './old-etcd.ts';
 

@@ -7,8 +7,8 @@ import { parse } from 'yaml';
 import { shellQuote } from '../../../src/core/text.ts';
 import { managedCgroups, removeClusterCgroups, signalQuietly } from '../../../src/machines/local/cgroups.ts';
 import { readHostFacts } from '../../../src/machines/local/host-facts.ts';
+import launchMachine from '../../../src/machines/local/launch-machine.sh';
 import { findInitPid, liveSupervisor } from '../../../src/machines/local/supervisor.ts';
-import launchMachine from '../../../src/node/scripts/launch-machine.sh';
 import { until } from '../../support/wait.ts';
 import { BALANCER, BRIDGE, type Network } from './network.ts';
 

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { execa } from 'execa';
 import { silentContext } from '../../../src/core/context.ts';
-import { findImagePart } from '../../../src/machines/local/kept-images.ts';
-import { ensureBaseImage } from '../../../src/machines/local/rootfs.ts';
+import { findImagePart } from '../../../src/machines/local/images/kept-images.ts';
+import { ensureBaseImage } from '../../../src/machines/local/images/rootfs.ts';
 import { until } from '../../support/wait.ts';
 import { type Emulator, MOTO_PORT } from '../emulator.ts';
 

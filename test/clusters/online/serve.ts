@@ -1,7 +1,7 @@
 // The replica on port 443 and a DNS server for it. Ends with its standard input. Usage: serve.ts DIR DNS_SERVER
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { startNameServer, startTlsServer } from '../../helpers/downloads.ts';
+import { startNameServer, startTlsServer } from '../../helpers/artifacts/downloads.ts';
 import { HOSTS, type Routes, replicaListener } from '../../helpers/replica/server.ts';
 
 const [dir = '', dnsServer] = process.argv.slice(2);

@@ -11,7 +11,7 @@ import { requiredArtifacts, withRehearsalPrograms } from '../../../src/artifacts
 import { downloadSource } from '../../../src/artifacts/download/releases.ts';
 import { blobPath } from '../../../src/artifacts/oci.ts';
 import { fetchBinaries } from '../../../src/artifacts/pull.ts';
-import { binariesFor } from '../../../src/artifacts/recipes.ts';
+import { binariesFor } from '../../../src/artifacts/recipes/recipes.ts';
 import { RUNC_KEYS } from '../../../src/artifacts/signatures/runc-keys.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';

@@ -4,9 +4,9 @@ import { appendFileSync } from 'node:fs';
 import http from 'node:http';
 import { join } from 'node:path';
 import { imageReference } from '../../../src/artifacts/catalog.ts';
-import { startDockerRegistry } from '../../helpers/docker-registry.ts';
-import { startNameServer, startProxy, startTlsServer } from '../../helpers/downloads.ts';
-import { remoteImage } from '../../helpers/registry.ts';
+import { startDockerRegistry } from '../../helpers/artifacts/docker-registry.ts';
+import { startNameServer, startProxy, startTlsServer } from '../../helpers/artifacts/downloads.ts';
+import { remoteImage } from '../../helpers/artifacts/registry.ts';
 
 const dir = process.argv[2] ?? '';
 const HOSTS = ['registry.k8s.io', 'ghcr.io'];

@@ -2,13 +2,13 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { execa } from 'execa';
-import { backup } from '../../../src/node/components/backup.ts';
-import { defragmentation } from '../../../src/node/components/defragmentation.ts';
-import { jobRetries } from '../../../src/node/components/job-retries.ts';
-import { certificateRenewal } from '../../../src/node/components/renewal.ts';
-import { JOB_NAMES, JOB_PATH, type JobName, type JobRecord, jobService } from '../../../src/node/jobs.ts';
+import { JOB_NAMES, JOB_PATH, type JobName, type JobRecord, jobService } from '../../../src/node/facts/jobs.ts';
+import { backup } from '../../../src/node/jobs/backup.ts';
+import { defragmentation } from '../../../src/node/jobs/defragmentation.ts';
+import { jobRetries } from '../../../src/node/jobs/job-retries.ts';
+import { certificateRenewal } from '../../../src/node/jobs/renewal.ts';
 import { JOBS_DIR, SCRIPTS_DIR } from '../../../src/node/paths.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 import { filesOn, machineOf } from '../../unit/node/helpers.ts';
 
 const spec = makeSpec();

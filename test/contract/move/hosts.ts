@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { execa } from 'execa';
-import { runCommand } from '../../../src/core/command.ts';
+import { runCommand } from '../../../src/core/processes/command.ts';
 import type { Machine } from '../../../src/machines/machine.ts';
 import { machineFromExec } from '../../../src/machines/remote-files.ts';
 

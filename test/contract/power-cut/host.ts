@@ -1,6 +1,7 @@
 // This host's system without a network. What a command writes goes to a loop disk.
-import { type ExecOptions, type ExecResult, runCommand } from '../../../src/core/command.ts';
+
 import type { Context } from '../../../src/core/context.ts';
+import { type ExecOptions, type ExecResult, runCommand } from '../../../src/core/processes/command.ts';
 
 /** Each command is a boot of its own. Its end unmounts the overlay, which syncs the disk. */
 const BOOT = `set -eu

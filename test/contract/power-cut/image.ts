@@ -5,8 +5,8 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { goArch } from '../../../src/artifacts/platform.ts';
-import { packFiles } from '../../../src/core/tar.ts';
-import { digestOf, type RemoteImage, TYPES } from '../../helpers/registry.ts';
+import { packFiles } from '../../../src/core/formats/tar.ts';
+import { digestOf, type RemoteImage, TYPES } from '../../helpers/artifacts/registry.ts';
 
 const LAYERS = [
   { files: 1_000, kib: 40 },

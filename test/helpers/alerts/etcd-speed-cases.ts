@@ -1,4 +1,4 @@
-import { JOBS } from '../../../src/node/monitoring/names.ts';
+import { JOBS } from '../../../src/node/addons/monitoring/names.ts';
 import type { AlertCase } from './case.ts';
 import { always, grows, measures, series, turns } from './healthy.ts';
 

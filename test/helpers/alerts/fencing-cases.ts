@@ -1,4 +1,4 @@
-import { MACHINE_METRICS } from '../../../src/node/monitoring/names.ts';
+import { MACHINE_METRICS } from '../../../src/node/addons/monitoring/names.ts';
 import type { AlertCase } from './case.ts';
 import { always, HEALTHY } from './healthy.ts';
 

@@ -1,8 +1,8 @@
 // The series of a healthy cluster of three control planes and two workers, as promtool writes them: a sample every 15
 // seconds, for an hour.
 
-import { HARDWARE_METRICS } from '../../../src/node/hardware-report.ts';
-import { JOBS, MACHINE_METRICS } from '../../../src/node/monitoring/names.ts';
+import { JOBS, MACHINE_METRICS } from '../../../src/node/addons/monitoring/names.ts';
+import { HARDWARE_METRICS } from '../../../src/node/facts/hardware-report.ts';
 
 /** Series by name and labels, with their values in promtool's notation: `1x240` is 241 times 1. */
 export type Series = Readonly<Record<string, string>>;

@@ -1,5 +1,5 @@
-import { HARDWARE_METRICS } from '../../../src/node/hardware-report.ts';
-import { JOBS, MACHINE_METRICS } from '../../../src/node/monitoring/names.ts';
+import { JOBS, MACHINE_METRICS } from '../../../src/node/addons/monitoring/names.ts';
+import { HARDWARE_METRICS } from '../../../src/node/facts/hardware-report.ts';
 import type { AlertCase } from './case.ts';
 import { always, crashes, ends, grows, HEALTHY, NEVER, powerOff, type Series, series, turns } from './healthy.ts';
 

@@ -1,4 +1,4 @@
-import { JOBS, MACHINE_METRICS } from '../../../src/node/monitoring/names.ts';
+import { JOBS, MACHINE_METRICS } from '../../../src/node/addons/monitoring/names.ts';
 import type { AlertCase } from './case.ts';
 import { always, powerOff, type Series, series, turns } from './healthy.ts';
 

@@ -1,9 +1,8 @@
 // Cases as promtool reads them (prometheus.io/docs, "Unit testing for rules"). Each alert is tested by itself, with
 // the series that it reads and no others: with all rules in every test it takes promtool half an hour.
 
-import { type AlertRule, type RecordingRule, ruleGroups } from '../../../src/node/monitoring/rules.ts';
+import { type AlertRule, type RecordingRule, ruleGroups } from '../../../src/node/addons/monitoring/rules.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
-import { metricNames } from '../metric-names.ts';
 import type { AlertCase } from './case.ts';
 import { CILIUM_CASES } from './cilium-cases.ts';
 import { CONTROL_PLANE_CASES, LOAD_BALANCER_CASES } from './control-plane-cases.ts';
@@ -12,6 +11,7 @@ import { ETCD_SPEED_CASES } from './etcd-speed-cases.ts';
 import { FENCING_CASES } from './fencing-cases.ts';
 import { HEALTHY, type Series } from './healthy.ts';
 import { CARE_CASES, MACHINE_CASES } from './machine-cases.ts';
+import { metricNames } from './metric-names.ts';
 import { NODE_CASES } from './node-cases.ts';
 import { WORKLOAD_CASES } from './workload-cases.ts';
 

@@ -1,6 +1,6 @@
 import type { Scenario } from '../../../src/assess/findings.ts';
 import { buildModel } from '../../../src/assess/model/build.ts';
-import { scenarioOf, simulate } from '../../../src/assess/model/failures.ts';
+import { scenarioOf, simulate } from '../../../src/assess/model/failures/failures.ts';
 import type { Recording } from '../../../src/assess/recording.ts';
 
 /** One scenario for each node, in their order. Each node is drained alone. */

@@ -1,5 +1,5 @@
 // The API of two nodes. The Service shop/web has one pod on w1; shop/cart has one on each node.
-import type { ApiAnswer, ApiRequest } from '../kube-server.ts';
+import type { ApiAnswer, ApiRequest } from '../api/kube-server.ts';
 
 const node = (name: string) => ({
   metadata: { name, labels: { 'kubernetes.io/hostname': name } },

@@ -1,5 +1,5 @@
 // Blocked connections of a shop with network policies.
-import type { BlockedConnection } from '../../../src/cluster/hubble/blocked-text.ts';
+import type { BlockedConnection } from '../../../src/cluster/cilium/hubble/blocked-text.ts';
 import type { Connections } from '../../../src/dashboard/monitor/connections.ts';
 
 const ROWS: readonly (Omit<BlockedConnection, 'lastMs'> & { readonly agoMs: number })[] = [

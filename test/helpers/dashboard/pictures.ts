@@ -5,7 +5,7 @@ import { buildClusterState } from '../../../src/dashboard/monitor/compose.ts';
 import type { ClusterState } from '../../../src/dashboard/monitor/picture.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { healthyCluster, type Seen } from '../observed.ts';
-import { makeSpec, type SpecOptions } from '../spec.ts';
+import { makeSpec, type SpecOptions } from '../spec/spec.ts';
 
 /** A cluster to take pictures of. */
 export interface Model {

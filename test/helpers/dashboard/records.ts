@@ -1,7 +1,7 @@
 // What the page shows beside the picture: runs of earlier days, the real catalogue of drills, one stored drill.
 
-import type { RunOutcome, RunReport, RunSummary } from '../../../src/change/engine/run-report.ts';
-import { runSummary } from '../../../src/change/engine/run-report.ts';
+import type { RunOutcome, RunReport, RunSummary } from '../../../src/change/records/run-report.ts';
+import { runSummary } from '../../../src/change/records/run-report.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import type { RecordStore } from '../../../src/dashboard/server/records.ts';
 import { listScenarios, showScenario } from '../../../src/drills/catalogue.ts';

@@ -1,10 +1,10 @@
-// A command on a fake machine, with the same results, errors and events as core/command.ts gives for a real one.
+// A command on a fake machine, with the same results, errors and events as processes/command.ts gives for a real one.
 import { readFile, writeFile } from 'node:fs/promises';
 import { type Duplex, duplexPair } from 'node:stream';
-import { commandError, type ExecOptions, type ExecResult } from '../../../src/core/command.ts';
 import type { Context } from '../../../src/core/context.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
-import { formatDuration, sleep, throwIfAborted } from '../../../src/core/wait.ts';
+import { commandError, type ExecOptions, type ExecResult } from '../../../src/core/processes/command.ts';
+import { formatDuration, sleep, throwIfAborted } from '../../../src/core/time/wait.ts';
 import { answerTo } from './commands.ts';
 import { type FakeMachine, type FakeOperation, type FakeRule, takeFailure } from './fake-machine.ts';
 

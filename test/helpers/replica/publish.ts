@@ -6,16 +6,16 @@ import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import type { TrustedRoot } from '@sigstore/protobuf-specs';
 import { type Header, pack } from 'tar-stream';
-import type { BinaryRecipe } from '../../../src/artifacts/recipe-types.ts';
-import { binaryRecipes, recipesOfImage } from '../../../src/artifacts/recipes.ts';
+import type { BinaryRecipe } from '../../../src/artifacts/recipes/recipe-types.ts';
+import { binaryRecipes, recipesOfImage } from '../../../src/artifacts/recipes/recipes.ts';
 import type { OpenPgpKey } from '../../../src/artifacts/signatures/openpgp.ts';
 import { type FileSigning, type KeylessSigner, signerOfImage } from '../../../src/artifacts/signatures/signers.ts';
 import type { Artifact, ImageArtifact } from '../../../src/artifacts/types.ts';
 import { groupBy } from '../../../src/core/group-by.ts';
-import type { PinnedVersions } from '../../../src/spec/pinned-versions.ts';
-import { newOpenPgpKey } from '../openpgp.ts';
-import { digestOf, TYPES } from '../registry.ts';
-import { attestationOf, newCa, type TestSigner } from '../signing.ts';
+import type { PinnedVersions } from '../../../src/spec/versions/pinned-versions.ts';
+import { newOpenPgpKey } from '../artifacts/openpgp.ts';
+import { digestOf, TYPES } from '../artifacts/registry.ts';
+import { attestationOf, newCa, type TestSigner } from '../artifacts/signing.ts';
 import type { Routes } from './server.ts';
 
 export type Entry = Partial<Header> & {

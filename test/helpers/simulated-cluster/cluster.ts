@@ -4,15 +4,15 @@ import type { ApiTarget, Transport } from '../../../src/cluster/kube/transport.t
 import type { Context } from '../../../src/core/context.ts';
 import type { Machine, MachineDriver } from '../../../src/machines/machine.ts';
 import { RUNS_NAME } from '../../../src/node/cluster-record.ts';
-import type { MachineFacts } from '../../../src/node/facts.ts';
+import type { MachineFacts } from '../../../src/node/facts/facts.ts';
 import { HAPROXY_CONFIG_PATH } from '../../../src/node/paths.ts';
 import { certificatesIn, isIssuedBy } from '../../../src/pki/inspect.ts';
 import { certificatePath } from '../../../src/pki/names.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
+import { type ApiAnswer, type ApiRequest, directTransport } from '../api/kube-server.ts';
 import { createFakeDriver, type FakeDriver } from '../fake-machines/driver.ts';
 import { reach } from '../fake-machines/exec.ts';
 import type { FakeFile } from '../fake-machines/fake-machine.ts';
-import { type ApiAnswer, type ApiRequest, directTransport } from '../kube-server.ts';
 import { runControllers } from './controllers.ts';
 import { Etcd, type EtcdState } from './etcd.ts';
 import { factsOf } from './facts.ts';

@@ -1,6 +1,6 @@
 // What kubelets, controllers and the scheduler write to the API by themselves.
 
-import { POD_DIGEST_ANNOTATION } from '../../../src/node/static-pod.ts';
+import { POD_DIGEST_ANNOTATION } from '../../../src/node/control-plane/static-pod.ts';
 import { KUBELET_SERVER_LINK } from '../../../src/pki/names.ts';
 import { type Host, STATIC_PODS } from './host.ts';
 import type { Json, Objects } from './objects.ts';

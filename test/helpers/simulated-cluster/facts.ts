@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { memoizeByObject } from '../../../src/core/per-object.ts';
 import { OBSERVED_UNITS } from '../../../src/node/catalogue.ts';
-import { BINARIES_STAMP, type MachineFacts } from '../../../src/node/facts.ts';
-import { EMPTY_LAYOUT, type Layout, parseAdoptedMark } from '../../../src/node/layout.ts';
+import { BINARIES_STAMP, type MachineFacts } from '../../../src/node/facts/facts.ts';
+import { EMPTY_LAYOUT, type Layout, parseAdoptedMark } from '../../../src/node/facts/layout.ts';
 import * as paths from '../../../src/node/paths.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../../src/pki/names.ts';
 import { flagsOf, kubeadmControlPlane, kubeadmWorker } from '../../support/layouts.ts';

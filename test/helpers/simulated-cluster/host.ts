@@ -1,7 +1,7 @@
 // One host: its files, its systemd units, and the static pods that its kubelet runs from those files.
 import { memoizeByObject } from '../../../src/core/per-object.ts';
 import { pathsOf } from '../../../src/node/catalogue.ts';
-import { etcdService } from '../../../src/node/components/etcd-service.ts';
+import { etcdService } from '../../../src/node/control-plane/etcd-service.ts';
 import * as paths from '../../../src/node/paths.ts';
 import type { MachineSpec } from '../../../src/spec/types.ts';
 import type { FakeFile, FakeMachine } from '../fake-machines/fake-machine.ts';

@@ -1,8 +1,8 @@
 // The objects of the API, of any kind: requests read and write them as they are.
 import { ADDON_KINDS } from '../../../src/cluster/kube/addons.ts';
 import { RESOURCES } from '../../../src/cluster/kube/kinds.ts';
-import type { ApiAnswer, ApiRequest } from '../kube-server.ts';
-import { mergePatch } from '../simulated-api.ts';
+import type { ApiAnswer, ApiRequest } from '../api/kube-server.ts';
+import { mergePatch } from '../api/simulated-api.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: objects of every kind, without a schema
 export type Json = Record<string, any>;

@@ -1,7 +1,7 @@
 // The scripts of both backends that save a host's state before a change, and roll it back.
 import { pathsOf } from '../../../src/node/catalogue.ts';
-import { etcdService } from '../../../src/node/components/etcd-service.ts';
-import { BINARIES_STAMP } from '../../../src/node/facts.ts';
+import { etcdService } from '../../../src/node/control-plane/etcd-service.ts';
+import { BINARIES_STAMP } from '../../../src/node/facts/facts.ts';
 import { MANIFESTS_DIR } from '../../../src/node/paths.ts';
 import { type Host, manifestPath } from './host.ts';
 

@@ -1,14 +1,14 @@
 // The state of a healthy cluster, as quorate or kubeadm would have built it.
 import { createHash } from 'node:crypto';
 import { requiredArtifacts } from '../../../src/artifacts/catalog.ts';
-import { BINARIES_STAMP } from '../../../src/node/facts.ts';
+import { POD_DIGEST_ANNOTATION } from '../../../src/node/control-plane/static-pod.ts';
+import { BINARIES_STAMP } from '../../../src/node/facts/facts.ts';
 import { MANIFESTS_DIR } from '../../../src/node/paths.ts';
-import { POD_DIGEST_ANNOTATION } from '../../../src/node/static-pod.ts';
 import { caHash } from '../../../src/pki/inspect.ts';
 import { nodeKubeletConf } from '../../../src/pki/issue.ts';
 import { certificatePath, KUBELET_CONF_PATH } from '../../../src/pki/names.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
-import { apiObjects } from '../api-objects.ts';
+import { apiObjects } from '../api/api-objects.ts';
 import { healthyFleet } from '../observed.ts';
 import { SimulatedCluster } from './cluster.ts';
 import { ETCD_WAL, type Host } from './host.ts';

@@ -2,9 +2,9 @@
 import { appendFile, copyFile, cp, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { IMPORT } from '../../../src/change/steps/images.ts';
+import { IMPORT } from '../../../src/change/software/images.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { page, section, yamlBlocks } from '../../helpers/pages.ts';
+import { page, section, yamlBlocks } from '../../helpers/manual/pages.ts';
 import { helmPath } from '../../support/charts.ts';
 import { addressOf, CLUSTER_FILE, CONTROL_PLANES, mustRun } from '../../support/cli.ts';
 import { get, kubectl } from '../../support/kubectl.ts';

@@ -2,7 +2,7 @@
 import { readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { page, section, shellLines, yamlBlocks } from '../../helpers/pages.ts';
+import { page, section, shellLines, yamlBlocks } from '../../helpers/manual/pages.ts';
 import { ADDRESSES, CONTROL_PLANES, onCluster } from '../../support/cli.ts';
 import { makeOidcProvider } from '../../support/oidc.ts';
 import { kubelogin } from '../../support/upstream/kubelogin.ts';

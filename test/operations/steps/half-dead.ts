@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
-import type { Situation } from '../../../src/cluster/health/finding.ts';
+import type { Situation } from '../../../src/cluster/findings/finding.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import type { Diagnosis } from '../../../src/diagnosis/diagnose.ts';
 import { expectAlert } from '../../life/alerts.ts';

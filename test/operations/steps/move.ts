@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { expect } from 'vitest';
 import type { V1Pod } from '../../../src/cluster/kube/api-types.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { APPROVE_PATH } from '../../../src/node/components/approval.ts';
+import { APPROVE_PATH } from '../../../src/node/control-plane/approval.ts';
 import { print, type Step, secondsSince, status } from '../../life/step.ts';
 import {
   ADDRESSES,

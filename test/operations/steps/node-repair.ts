@@ -2,7 +2,7 @@
 
 import { execa } from 'execa';
 import { expect } from 'vitest';
-import type { Situation } from '../../../src/cluster/health/finding.ts';
+import type { Situation } from '../../../src/cluster/findings/finding.ts';
 import type { Diagnosis } from '../../../src/diagnosis/diagnose.ts';
 import { untilReadyOn } from '../../life/applications.ts';
 import { print, type Step, secondsSince } from '../../life/step.ts';

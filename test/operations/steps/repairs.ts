@@ -1,7 +1,7 @@
 // People break things, and quorate finds the way back.
 
 import { expect } from 'vitest';
-import type { Situation } from '../../../src/cluster/health/finding.ts';
+import type { Situation } from '../../../src/cluster/findings/finding.ts';
 import type { Diagnosis } from '../../../src/diagnosis/diagnose.ts';
 import type { Step } from '../../life/step.ts';
 import { CLUSTER_FILE, CONTROL_PLANES, mustOnMachine, onCluster, PREVIOUS_MINOR, quorate } from '../../support/cli.ts';

@@ -4,7 +4,7 @@ import { endpointClient, openApi, read } from '../../../bench/api.ts';
 import { providerOf } from '../../../bench/machines.ts';
 import type { Figures } from '../../../bench/report.ts';
 import type { V1Pod } from '../../../src/cluster/kube/api-types.ts';
-import { isReady } from '../../../src/cluster/kube/pods.ts';
+import { isReady } from '../../../src/cluster/pods/pods.ts';
 import type { MachineSpec } from '../../../src/spec/types.ts';
 import type { Admin } from '../admin.ts';
 import { until } from '../wait.ts';

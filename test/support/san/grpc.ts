@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer, type Http2ServerRequest, type Http2ServerResponse, type Http2Session } from 'node:http2';
 import { messageOf } from '../../../src/core/errors.ts';
-import { protobufText } from '../../../src/core/protobuf.ts';
+import { protobufText } from '../../../src/core/formats/protobuf.ts';
 
 /** A flag for compression, and the length of the message. */
 const PREFIX_BYTES = 5;

@@ -2,7 +2,7 @@
 import { rm, symlink } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { silentContext } from '../../../src/core/context.ts';
-import { protobufField as field } from '../../../src/core/protobuf.ts';
+import { protobufField as field } from '../../../src/core/formats/protobuf.ts';
 import type { Machine } from '../../../src/machines/machine.ts';
 import { DEADLINE_MS } from '../wait.ts';
 import { type Method, serveGrpc } from './grpc.ts';

@@ -6,9 +6,9 @@ import { downloadModules, writeWrapperModule } from '../../../src/artifacts/buil
 import { modulesOf } from '../../../src/artifacts/build/projects.ts';
 import { goEnv } from '../../../src/artifacts/build/tools.ts';
 import { buildDir } from '../../../src/artifacts/cache.ts';
-import type { GoModule } from '../../../src/artifacts/recipe-types.ts';
-import { runCommand } from '../../../src/core/command.ts';
+import type { GoModule } from '../../../src/artifacts/recipes/recipe-types.ts';
 import { silentContext } from '../../../src/core/context.ts';
+import { runCommand } from '../../../src/core/processes/command.ts';
 import { VERSION } from '../cli.ts';
 import { DEADLINE_MS } from '../wait.ts';
 

@@ -3,7 +3,7 @@ import { cp, mkdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { buildDir } from '../../../src/artifacts/cache.ts';
-import { exists } from '../../../src/core/file.ts';
+import { exists } from '../../../src/core/files/file.ts';
 import { ROOT } from '../cli.ts';
 import { openWorkspace } from './build.ts';
 import { copyOf, packImage } from './image.ts';

@@ -2,7 +2,7 @@
 import { mkdir, rename } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { buildDir } from '../../../src/artifacts/cache.ts';
-import { exists } from '../../../src/core/file.ts';
+import { exists } from '../../../src/core/files/file.ts';
 import { openWorkspace } from './build.ts';
 
 const MODULE = {

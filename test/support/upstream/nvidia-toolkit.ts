@@ -1,7 +1,7 @@
 // NVIDIA's nvidia-ctk. Its configuration of containerd needs no GPU.
 import { join } from 'node:path';
 import { buildDir } from '../../../src/artifacts/cache.ts';
-import { exists } from '../../../src/core/file.ts';
+import { exists } from '../../../src/core/files/file.ts';
 import { VERSION } from '../versions.ts';
 import { openWorkspace } from './build.ts';
 

@@ -6,7 +6,7 @@ import { listFilesRecursively, treeEntries } from '../../../src/artifacts/build/
 import { buildDir } from '../../../src/artifacts/cache.ts';
 import { linkEntry, textEntry } from '../../../src/artifacts/oci.ts';
 import { goArch } from '../../../src/artifacts/platform.ts';
-import { exists } from '../../../src/core/file.ts';
+import { exists } from '../../../src/core/files/file.ts';
 import { openWorkspace } from './build.ts';
 import { copyOf, packImage } from './image.ts';
 

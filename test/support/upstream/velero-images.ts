@@ -5,7 +5,7 @@ import { execa } from 'execa';
 import { checkDownload } from '../../../src/artifacts/build/modules.ts';
 import { buildDir } from '../../../src/artifacts/cache.ts';
 import { textEntry } from '../../../src/artifacts/oci.ts';
-import { exists } from '../../../src/core/file.ts';
+import { exists } from '../../../src/core/files/file.ts';
 import { openWorkspace } from './build.ts';
 import { copyOf, packImage } from './image.ts';
 

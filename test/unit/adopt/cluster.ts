@@ -5,12 +5,12 @@ import { type SurveyOptions, survey } from '../../../src/adopt/survey.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import type { Machine } from '../../../src/machines/machine.ts';
-import type { MachineFacts } from '../../../src/node/facts.ts';
-import type { Layout } from '../../../src/node/layout.ts';
+import type { MachineFacts } from '../../../src/node/facts/facts.ts';
+import type { Layout } from '../../../src/node/facts/layout.ts';
 import { generateSharedMaterial } from '../../../src/pki/shared.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
+import { startApi } from '../../helpers/api/kube-server.ts';
 import { smallApi } from '../../helpers/assess/small-api.ts';
-import { startApi } from '../../helpers/kube-server.ts';
 import { VERSION } from '../../support/versions.ts';
 import { makeFacts } from '../node/helpers.ts';
 

@@ -1,20 +1,20 @@
 import { describe, expect, it } from 'vitest';
-import { planOf } from '../../../src/change/change-cluster.ts';
+import { planOf } from '../../../src/change/engine/change-cluster.ts';
 import { makePlan } from '../../../src/change/engine/plan.ts';
 import { createToolbox } from '../../../src/change/engine/toolbox.ts';
-import { openFleet } from '../../../src/change/open-fleet.ts';
-import { ADOPTION_PHASES, UP_PHASES } from '../../../src/change/phases/index.ts';
+import { openFleet } from '../../../src/change/open/open-fleet.ts';
+import { ADOPTION_PHASES, UP_PHASES } from '../../../src/change/up/phases.ts';
 import { down } from '../../../src/cli/operations/down.ts';
-import { withOwnFacts } from '../../../src/cluster/observe/foreign.ts';
-import { EMPTY_OBSERVATION } from '../../../src/cluster/observe/observed.ts';
+import { withOwnFacts } from '../../../src/cluster/machines/foreign.ts';
+import { EMPTY_OBSERVATION } from '../../../src/cluster/observed.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import type { MachineFacts } from '../../../src/node/facts.ts';
-import { EMPTY_LAYOUT } from '../../../src/node/layout.ts';
+import type { MachineFacts } from '../../../src/node/facts/facts.ts';
+import { EMPTY_LAYOUT } from '../../../src/node/facts/layout.ts';
 import { UPGRADING_ETCD_PATH, UPGRADING_PATH } from '../../../src/node/paths.ts';
 import { caHash } from '../../../src/pki/inspect.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import type { Seen } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 import { kubeadmControlPlane, kubeadmWorker } from '../../support/layouts.ts';
 import { CA, host, ID, OTHER_CA } from './cluster.ts';
 

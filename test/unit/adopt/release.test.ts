@@ -3,12 +3,12 @@ import { releaseMachine } from '../../../src/change/kubeadm/release-machine.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import type { Fleet } from '../../../src/machines/fleet.ts';
 import { componentsOn } from '../../../src/node/catalogue.ts';
-import { ADDED_PACKAGES_PATH } from '../../../src/node/components/adoption.ts';
+import { ADDED_PACKAGES_PATH } from '../../../src/node/host/adoption.ts';
 import { ADOPTED_PATH, TOOLS_DIR, WRITTEN_DIR } from '../../../src/node/paths.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
-import { filesFrom, nodeInput } from '../../helpers/files.ts';
-import { RootedMachine } from '../../helpers/rooted-machine.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { RootedMachine } from '../../helpers/machines/rooted-machine.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
+import { filesFrom, nodeInput } from '../../helpers/system/files.ts';
 import { kubeadmControlPlane } from '../../support/layouts.ts';
 import { machineOf, makeFacts } from '../node/helpers.ts';
 

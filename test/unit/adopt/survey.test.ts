@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { parseHostChoice } from '../../../src/adopt/hosts.ts';
 import { comparisonFindings } from '../../../src/adopt/kubeadm-findings.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
-import { parseEndpointFacts } from '../../../src/node/endpoint-facts.ts';
+import { parseEndpointFacts } from '../../../src/node/facts/endpoint-facts.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import { kubeadmControlPlane, kubeadmEtcdHost, kubeadmWorker, kubesprayControlPlane } from '../../support/layouts.ts';
 import { host, ID, inspect, node, OTHER_CA, type World } from './cluster.ts';

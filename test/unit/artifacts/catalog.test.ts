@@ -11,9 +11,9 @@ import {
   supportedKubernetesVersions,
   testArtifacts,
 } from '../../../src/artifacts/catalog.ts';
-import { manifestUrls } from '../../../src/artifacts/manifests.ts';
-import { binariesFor, binaryRecipes, recipeOfBinary, recipesOfImage } from '../../../src/artifacts/recipes.ts';
-import { DEFAULT_KUBERNETES_VERSION } from '../../../src/spec/releases.ts';
+import { manifestUrls } from '../../../src/artifacts/recipes/manifests.ts';
+import { binariesFor, binaryRecipes, recipeOfBinary, recipesOfImage } from '../../../src/artifacts/recipes/recipes.ts';
+import { DEFAULT_KUBERNETES_VERSION } from '../../../src/spec/versions/releases.ts';
 
 const everything = supportedKubernetesVersions().flatMap((version) => allArtifacts(version));
 

@@ -3,7 +3,7 @@ import { bundleContains } from '../../../src/artifacts/bundle/open.ts';
 import { fileKey, relativePath } from '../../../src/artifacts/cache.ts';
 import { helmArtifact, requiredArtifacts, withRehearsalPrograms } from '../../../src/artifacts/catalog.ts';
 import { forArch, osOf } from '../../../src/artifacts/platform.ts';
-import { binariesFor } from '../../../src/artifacts/recipes.ts';
+import { binariesFor } from '../../../src/artifacts/recipes/recipes.ts';
 import { aptInstall, hostInstall } from '../../../src/core/package-hints.ts';
 import { createDrivers } from '../../../src/machines/drivers.ts';
 import { VERSION } from '../../support/versions.ts';

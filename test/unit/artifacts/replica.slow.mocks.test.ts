@@ -41,7 +41,7 @@ import { recordingContext } from './support/sandbox.ts';
 
 vi.mock('../../../src/artifacts/build/index.ts', { spy: true });
 vi.mock('../../../src/artifacts/signatures/trusted-root.ts', { spy: true });
-vi.mock('../../../src/core/wait.ts', { spy: true });
+vi.mock('../../../src/core/time/wait.ts', { spy: true });
 const runcKeys = vi.hoisted((): unknown[] => []);
 vi.mock('../../../src/artifacts/signatures/runc-keys.ts', () => ({ RUNC_KEYS: runcKeys }));
 runcKeys.push(runcKey);

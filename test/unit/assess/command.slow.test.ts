@@ -15,7 +15,7 @@ import { twoHundredWorkloads } from '../../helpers/assess/large-cluster.ts';
 import { Builder, threeZones } from '../../helpers/assess/recordings.ts';
 import { HOSTILE, hostileRecording, SECRET, shopAssessment, shopRecording } from '../../helpers/assess/shop.ts';
 import { recordingContext } from '../../helpers/context.ts';
-import { page } from '../../helpers/pages.ts';
+import { page } from '../../helpers/manual/pages.ts';
 import { type CliResult, type CliSetup, cli } from '../cli/harness.ts';
 
 let directory = '';

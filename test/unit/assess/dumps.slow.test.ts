@@ -13,10 +13,10 @@ import { inputsOf } from '../../../src/assess/collect/inputs.ts';
 import { JsonStream } from '../../../src/assess/collect/json-stream.ts';
 import { managerOf } from '../../../src/assess/collect/manager.ts';
 import { assess } from '../../../src/assess/model/index.ts';
-import { writeYaml } from '../../../src/core/yaml.ts';
+import { writeYaml } from '../../../src/core/formats/yaml.ts';
 import { object, pod, recordObjects, SECRET, shop } from '../../helpers/assess/shop.ts';
 import { recordingContext } from '../../helpers/context.ts';
-import { useFileDirectory } from '../../helpers/directory.ts';
+import { useFileDirectory } from '../../helpers/system/directory.ts';
 
 const directory = useFileDirectory();
 

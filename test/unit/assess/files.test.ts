@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { readRecording } from '../../../src/assess/collect/files.ts';
-import { writeYaml } from '../../../src/core/yaml.ts';
+import { writeYaml } from '../../../src/core/formats/yaml.ts';
 import { asList, pod, recordObjects, SECRET, shop, shopRecording } from '../../helpers/assess/shop.ts';
 import { recordingContext } from '../../helpers/context.ts';
 

@@ -4,12 +4,12 @@ import { evidenceOf } from '../../../src/assess/collect/own-cluster.ts';
 import { recordCluster } from '../../../src/assess/collect/record.ts';
 import { hostOf, resourcesOf } from '../../../src/assess/collect/values.ts';
 import type { Recording } from '../../../src/assess/recording.ts';
+import { type ApiAnswer, type ApiRequest, startApi } from '../../helpers/api/kube-server.ts';
 import { type ApiObject, pod, SECRET, shop, shopRecording } from '../../helpers/assess/shop.ts';
 import { recordingContext } from '../../helpers/context.ts';
-import { type ApiAnswer, type ApiRequest, startApi } from '../../helpers/kube-server.ts';
+import { switchedOff } from '../../helpers/manual/pictures.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
-import { switchedOff } from '../../helpers/pictures.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const one = <K extends 'pods' | 'configMaps' | 'routes'>(kind: K, object: ApiObject) =>
   itemsOf(shopRecording([object]), kind)[0];

@@ -5,18 +5,18 @@ import { assess } from '../../../src/assess/model/index.ts';
 import { API_DOWN, assessBeside, summarize, TOO_LARGE } from '../../../src/assess/summary.ts';
 import { renderStatus } from '../../../src/cli/screens/status.ts';
 import { connectKube } from '../../../src/cluster/kube/connect.ts';
-import { EMPTY_OBSERVATION } from '../../../src/cluster/observe/observed.ts';
-import { statusReport } from '../../../src/cluster/status.ts';
+import { EMPTY_OBSERVATION } from '../../../src/cluster/observed.ts';
+import { statusReport } from '../../../src/cluster/status/status.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
 import { watchAssessment } from '../../../src/dashboard/monitor/assessment.ts';
 import type { Fleet } from '../../../src/machines/fleet.ts';
+import { type FakeApi, startApi } from '../../helpers/api/kube-server.ts';
 import { largeCluster } from '../../helpers/assess/large-cluster.ts';
 import { threeZones } from '../../helpers/assess/recordings.ts';
 import { smallApi } from '../../helpers/assess/small-api.ts';
 import { recordingContext } from '../../helpers/context.ts';
-import { type FakeApi, startApi } from '../../helpers/kube-server.ts';
 import { healthyCluster, type Seen } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 vi.mock('../../../src/cluster/kube/connect.ts', () => ({ connectKube: vi.fn() }));
 

@@ -14,9 +14,9 @@ import {
 import { silentContext } from '../../../src/core/context.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
-import { useDirectory } from '../../helpers/directory.ts';
-import { hasProgram } from '../../helpers/programs.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { hasProgram } from '../../helpers/machines/programs.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
+import { useDirectory } from '../../helpers/system/directory.ts';
 
 const dir = useDirectory('QUORATE_STATE_DIR');
 beforeEach(() => {

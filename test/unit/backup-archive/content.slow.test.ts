@@ -5,10 +5,10 @@ import { describe, expect, it } from 'vitest';
 import { compareHashKV } from '../../../src/backup/rehearse.ts';
 import { countDifferences, keyspaceDifferences, readKeyspaceSummary } from '../../../src/backup-archive/content.ts';
 import { parseHashKV } from '../../../src/cluster/etcd/hash-kv.ts';
-import { runCommand } from '../../../src/core/command.ts';
+import { runCommand } from '../../../src/core/processes/command.ts';
 import { recordingContext } from '../../helpers/context.ts';
-import { useDirectory } from '../../helpers/directory.ts';
-import { type StoredKey, writeEtcdctl } from '../../helpers/etcdctl.ts';
+import { type StoredKey, writeEtcdctl } from '../../helpers/machines/etcdctl.ts';
+import { useDirectory } from '../../helpers/system/directory.ts';
 
 const directory = useDirectory();
 

@@ -9,7 +9,7 @@ import {
   findUncopiedKey,
   identityPath,
 } from '../../../src/backup-archive/keys.ts';
-import { useDirectory } from '../../helpers/directory.ts';
+import { useDirectory } from '../../helpers/system/directory.ts';
 
 const dir = useDirectory('QUORATE_STATE_DIR');
 

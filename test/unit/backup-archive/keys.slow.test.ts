@@ -14,8 +14,8 @@ import {
 } from '../../../src/backup-archive/keys.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { AGE_RECIPIENT } from '../../../src/spec/syntax.ts';
-import { useDirectory } from '../../helpers/directory.ts';
-import { hasProgram } from '../../helpers/programs.ts';
+import { hasProgram } from '../../helpers/machines/programs.ts';
+import { useDirectory } from '../../helpers/system/directory.ts';
 
 const dir = useDirectory('QUORATE_STATE_DIR');
 

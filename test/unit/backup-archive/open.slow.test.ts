@@ -5,7 +5,7 @@ import { execa } from 'execa';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type OpenArchiveOptions, openArchive } from '../../../src/backup-archive/open.ts';
 import type { ErrorCode } from '../../../src/core/error-codes.ts';
-import { packFiles } from '../../../src/core/tar.ts';
+import { packFiles } from '../../../src/core/formats/tar.ts';
 import {
   type AgeKey,
   contents,
@@ -18,7 +18,7 @@ import {
   tarOf,
 } from '../../helpers/archive.ts';
 import { recordingContext } from '../../helpers/context.ts';
-import { hasProgram } from '../../helpers/programs.ts';
+import { hasProgram } from '../../helpers/machines/programs.ts';
 
 const GOOD = '{"hash":1,"revision":42,"totalKey":1,"totalSize":65536}';
 

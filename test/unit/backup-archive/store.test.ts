@@ -14,13 +14,13 @@ import {
   parseListing,
   removeArchives,
 } from '../../../src/backup-archive/store.ts';
-import { expandHome } from '../../../src/core/paths.ts';
+import { expandHome } from '../../../src/core/files/paths.ts';
 import { createFleet, type Fleet } from '../../../src/machines/fleet.ts';
 import { contents, labelOf } from '../../helpers/archive.ts';
 import { recordingContext } from '../../helpers/context.ts';
-import { useDirectory } from '../../helpers/directory.ts';
 import { createFakeDriver } from '../../helpers/fake-machines/driver.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
+import { useDirectory } from '../../helpers/system/directory.ts';
 
 const spec = makeSpec({ controlPlanes: 3, workers: 0 });
 const DIRECTORY = spec.etcd.snapshots.directory;

@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { showKey } from '../../../src/backup/backup-key.ts';
-import { openFleet } from '../../../src/change/open-fleet.ts';
-import { backupKeySteps } from '../../../src/change/steps/backup-key.ts';
-import type { Toolbox } from '../../../src/change/toolbox.ts';
+import { backupKeySteps } from '../../../src/change/backups/backup-key.ts';
+import { openFleet } from '../../../src/change/open/open-fleet.ts';
+import type { Toolbox } from '../../../src/change/plan/toolbox.ts';
 import { recordingContext } from '../../helpers/context.ts';
-import { useDirectory } from '../../helpers/directory.ts';
 import { createFakeDriver } from '../../helpers/fake-machines/driver.ts';
 import { absentCluster } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
+import { useDirectory } from '../../helpers/system/directory.ts';
 
 const dir = useDirectory('QUORATE_STATE_DIR');
 

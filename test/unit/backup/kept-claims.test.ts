@@ -4,8 +4,8 @@ import { withVolumes } from '../../../src/backup/objects/claims.ts';
 import type { PlannedObject, Restore } from '../../../src/backup/objects/planned.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
-import { localPath } from '../../../src/node/addons/local-path.ts';
-import { startApi } from '../../helpers/kube-server.ts';
+import { localPath } from '../../../src/node/addons/local-path/local-path.ts';
+import { startApi } from '../../helpers/api/kube-server.ts';
 
 const claim = { metadata: { name: 'data', namespace: 'shop' }, spec: { volumeName: 'pvc-1' } };
 const onNode = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: ['w1'] }] };

@@ -10,7 +10,7 @@ import { checkSavedMachines, makerOf } from '../../../src/backup/saved-machines.
 import { type SavedMachine, savedFile } from '../../../src/backup-archive/machine-files.ts';
 import { type OpenArchive, openArchive } from '../../../src/backup-archive/open.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { FIELDS, missing } from '../node/backup-machine.ts';
+import { FIELDS, missing } from '../node/jobs/backup-machine.ts';
 import { adoptedSpec, KubeadmHost } from './kubeadm-host.ts';
 
 const spec = adoptedSpec();

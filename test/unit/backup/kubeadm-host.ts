@@ -2,10 +2,10 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { backup } from '../../../src/node/components/backup.ts';
-import { machineFiles } from '../../../src/node/components/machine-files.ts';
+import { backup } from '../../../src/node/jobs/backup.ts';
+import { machineFiles } from '../../../src/node/jobs/machine-files.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 import { filesOn, machineOf } from '../node/helpers.ts';
 
 export function adoptedSpec(options: Parameters<typeof makeSpec>[0] = {}, ca = 'sha256:0'): ClusterSpec {

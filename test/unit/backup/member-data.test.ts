@@ -4,8 +4,8 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { renderScript } from '../../../src/node/script.ts';
-import restoreMember from '../../../src/node/scripts/restore-member.sh';
+import restoreMember from '../../../src/backup/restore/restore-member.sh';
+import { renderScript } from '../../../src/node/scripts/script.ts';
 
 let dir: string;
 let data: string;

@@ -8,7 +8,7 @@ import { compare } from '../../../src/backup/objects/plan.ts';
 import { prepared, rankOf } from '../../../src/backup/objects/prepare.ts';
 import { requireSelection } from '../../../src/backup/objects/select.ts';
 import { isTask } from '../../../src/backup/objects/tasks.ts';
-import { removedApisIn } from '../../../src/cluster/kube/removed-apis.ts';
+import { removedApisIn } from '../../../src/cluster/observe/removed-apis.ts';
 
 const object = (kind: string, rest: object = {}, metadata: object = {}, apiVersion = 'v1'): StoredObject => ({
   ...{ apiVersion, kind, metadata: { name: 'a', namespace: 'shop', uid: 'old', ...metadata } },

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { highestRevision, REVISION_BUMP, revisionBump } from '../../../src/backup/restore/fence.ts';
 import { podMismatches } from '../../../src/backup/restore/start.ts';
 import { requireApprovedSecrets } from '../../../src/backup/restore.ts';
-import type { PodIdentity } from '../../../src/cluster/kube/reconcile.ts';
+import type { PodIdentity } from '../../../src/cluster/pods/reconcile.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { generateSharedMaterial } from '../../../src/pki/shared.ts';
 

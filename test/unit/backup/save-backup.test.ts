@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { saveBackup } from '../../../src/backup/save-backup.ts';
 import { healthyMachines } from '../../../src/backup-archive/run-unit.ts';
-import type { BackupState } from '../../../src/node/facts.ts';
+import type { BackupState } from '../../../src/node/facts/facts.ts';
 import { recordingContext } from '../../helpers/context.ts';
-import { useDirectory } from '../../helpers/directory.ts';
 import { createFakeDriver } from '../../helpers/fake-machines/driver.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
-import { skipPauses } from '../../helpers/pauses.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
+import { useDirectory } from '../../helpers/system/directory.ts';
+import { skipPauses } from '../../helpers/system/pauses.ts';
 
 skipPauses();
 

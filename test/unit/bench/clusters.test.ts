@@ -6,7 +6,7 @@ import { benchCluster } from '../../../bench/spec.ts';
 import { initConfig } from '../../../src/lab/kubeadm/config.ts';
 import { HAPROXY_CONFIG_PATH, KEEPALIVED_CONFIG_PATH } from '../../../src/node/paths.ts';
 import { demoSpec } from '../../../src/spec/init.ts';
-import { nodeTimingsOf } from '../../../src/spec/node-timings.ts';
+import { nodeTimingsOf } from '../../../src/spec/settings/node-timings.ts';
 import { fileOf, machineOf, makeFacts } from '../node/helpers.ts';
 
 const { spec } = benchCluster(tunedKubeadm);

@@ -11,11 +11,11 @@ import { renderGrowth, violations } from '../../../bench/growth/report.ts';
 import type { Act, Sized } from '../../../bench/growth/run.ts';
 import { growthSpec, growthYaml } from '../../../bench/growth/spec.ts';
 import { setStage } from '../../../bench/growth/stage.ts';
+import askByArp from '../../../src/cluster/network/ask-by-arp.pl';
 import { silentContext } from '../../../src/core/context.ts';
-import askByArp from '../../../src/node/scripts/ask-by-arp.pl';
 import { parseSpec } from '../../../src/spec/load.ts';
 import type { FakeDriver } from '../../helpers/fake-machines/driver.ts';
-import { loopbackNetwork } from '../../helpers/loopback.ts';
+import { loopbackNetwork } from '../../helpers/system/loopback.ts';
 
 const MACHINES = 40;
 

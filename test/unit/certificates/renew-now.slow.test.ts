@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { renewNowScript } from '../../../src/node/components/renewal.ts';
+import { renewNowScript } from '../../../src/node/jobs/renewal.ts';
 
 let dir: string;
 let pki: string;

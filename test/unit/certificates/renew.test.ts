@@ -3,9 +3,9 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { hasExpired, renewalPhase } from '../../../src/certificates/renew.ts';
 import { type CertificateFilter, validateCertificateFilter } from '../../../src/certificates/survey.ts';
-import { SERIAL_LANE } from '../../../src/change/step.ts';
+import { SERIAL_LANE } from '../../../src/change/plan/step.ts';
 import { healthyCluster, type Seen } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const YEAR_MS = 365 * 86_400_000;
 const spec = makeSpec();

@@ -2,9 +2,9 @@
 
 import { beforeAll, describe, expect, it } from 'vitest';
 import { completeStage, predictObserved, writeStage } from '../../../src/certificates/rotation-files.ts';
+import { currentRotation } from '../../../src/change/certificates/rotation-state.ts';
 import { makePlan } from '../../../src/change/engine/plan.ts';
-import { currentRotation } from '../../../src/change/files/rotation-state.ts';
-import { PHASES } from '../../../src/change/phases/index.ts';
+import { PHASES } from '../../../src/change/up/phases.ts';
 import { ENCRYPTION_CONFIG_PATH } from '../../../src/pki/names.ts';
 import {
   type RotationMaterial,
@@ -15,7 +15,7 @@ import {
 import { generateSharedMaterial, sharedFiles } from '../../../src/pki/shared.ts';
 import { recordingContext } from '../../helpers/context.ts';
 import { healthyFleet, type Seen } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const spec = makeSpec();
 let healthy: Seen;

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { maskOf, readContent } from '../../../src/charts/content.ts';
 import { definitionWarnings } from '../../../src/charts/definitions.ts';
-import type { AddonEntry } from '../../../src/spec/charts.ts';
-import { api, CLAIM, directory, inShop, map, secret, up, useSimulatedApi } from '../../helpers/simulated-addons.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import type { AddonEntry } from '../../../src/spec/settings/charts.ts';
+import { api, CLAIM, directory, inShop, map, secret, up, useSimulatedApi } from '../../helpers/api/simulated-addons.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 useSimulatedApi();
 

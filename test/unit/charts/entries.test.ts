@@ -5,12 +5,12 @@ import { readContent } from '../../../src/charts/content.ts';
 import { objectLines, valueLines } from '../../../src/charts/differences.ts';
 import { parseObjects } from '../../../src/charts/objects.ts';
 import { whyNotReady } from '../../../src/charts/ready.ts';
-import { writeYaml } from '../../../src/core/yaml.ts';
-import type { AddonEntry } from '../../../src/spec/charts.ts';
+import { writeYaml } from '../../../src/core/formats/yaml.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
-import { useFileDirectory } from '../../helpers/directory.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import type { AddonEntry } from '../../../src/spec/settings/charts.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
+import { useFileDirectory } from '../../helpers/system/directory.ts';
 import { VERSION } from '../../support/versions.ts';
 
 const REMOTE = { name: 'shop', chart: 'shop', repository: 'https://charts.example.com', version: '1.2.3' };

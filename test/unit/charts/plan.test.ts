@@ -1,23 +1,23 @@
 import { describe, expect, it } from 'vitest';
-import { PHASES, UP_PHASES } from '../../../src/change/phases/index.ts';
-import { applyAddons } from '../../../src/change/phases/listed-addons.ts';
-import { whyUnplanned } from '../../../src/change/step.ts';
+import { applyAddons } from '../../../src/change/addons/listed-addons.ts';
+import { whyUnplanned } from '../../../src/change/plan/step.ts';
+import { PHASES, UP_PHASES } from '../../../src/change/up/phases.ts';
 import { disownClaims } from '../../../src/charts/keep.ts';
 import { resourcesOf } from '../../../src/charts/resources.ts';
 import { appliedVersion } from '../../../src/charts/run.ts';
-import { listedAddonsRun } from '../../../src/cluster/charts/condition.ts';
-import { NO_CHARTS } from '../../../src/cluster/charts/observe.ts';
-import type { AddonRecord } from '../../../src/cluster/charts/record.ts';
-import type { Revision } from '../../../src/cluster/charts/releases.ts';
-import { evaluate } from '../../../src/cluster/health/condition.ts';
+import { listedAddonsRun } from '../../../src/cluster/addons/charts/condition.ts';
+import { NO_CHARTS } from '../../../src/cluster/addons/charts/observe.ts';
+import type { AddonRecord } from '../../../src/cluster/addons/charts/record.ts';
+import type { Revision } from '../../../src/cluster/addons/charts/releases.ts';
+import { evaluate } from '../../../src/cluster/findings/condition.ts';
 import { apiOf } from '../../../src/cluster/kube/client.ts';
-import { EMPTY_OBSERVATION } from '../../../src/cluster/observe/observed.ts';
+import { EMPTY_OBSERVATION } from '../../../src/cluster/observed.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { type AddonEntry, withoutValues } from '../../../src/spec/charts.ts';
-import { startApi } from '../../helpers/kube-server.ts';
+import { type AddonEntry, withoutValues } from '../../../src/spec/settings/charts.ts';
+import { startApi } from '../../helpers/api/kube-server.ts';
 import type { Seen } from '../../helpers/observed.ts';
 import { API_DOWN } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const SHOP: AddonEntry = {
   name: 'shop',

@@ -16,11 +16,11 @@ import { execa } from 'execa';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { kubeconfigOf } from '../../../src/cluster/kube/credentials.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { startProxy } from '../../helpers/api-proxy.ts';
-import { useFileDirectory } from '../../helpers/directory.ts';
-import { startApi } from '../../helpers/kube-server.ts';
-import { page, shellLines } from '../../helpers/pages.ts';
-import { missingFromManual } from '../../helpers/shipped-manual.ts';
+import { startProxy } from '../../helpers/api/api-proxy.ts';
+import { startApi } from '../../helpers/api/kube-server.ts';
+import { page, shellLines } from '../../helpers/manual/pages.ts';
+import { missingFromManual } from '../../helpers/manual/shipped-manual.ts';
+import { useFileDirectory } from '../../helpers/system/directory.ts';
 
 const dir = useFileDirectory();
 const launcher = join(dir, 'package', 'quorate');

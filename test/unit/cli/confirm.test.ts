@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { ConfirmationPrompt } from '../../../src/cli/confirm.ts';
-import type { GlobalOptions } from '../../../src/cli/global-options.ts';
+import type { GlobalOptions } from '../../../src/cli/options/global-options.ts';
 import { openSession } from '../../../src/cli/session.ts';
 import { clusterFile } from '../../support/clusters.ts';
 import { cli, fakeIo } from './harness.ts';

@@ -12,7 +12,7 @@ import { buildProgram } from '../../../src/cli/program.ts';
 import { finishedLine } from '../../../src/cli/render/finished.ts';
 import { renderFrame } from '../../../src/cli/render/frame.ts';
 import type { EventCode, EventData, QuorateEvent } from '../../../src/core/events.ts';
-import { processIdentity } from '../../../src/core/process.ts';
+import { processIdentity } from '../../../src/core/processes/process.ts';
 import { plainLine } from '../../../src/core/terminal/progress/lines.ts';
 import { EMPTY_VIEW, reduceView } from '../../../src/core/terminal/progress/view.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
@@ -22,9 +22,9 @@ import { blastRadius, scenarioRadius } from '../../../src/drills/planning/blast-
 import { exportReport } from '../../../src/drills/reports.ts';
 import { createRun, type ManifestInput, type StoredRun, saveManifest } from '../../../src/drills/storage/store.ts';
 import { recordingContext } from '../../helpers/context.ts';
-import { useDirectory } from '../../helpers/directory.ts';
-import { makeRun, makeScenario, sumUp } from '../../helpers/drill.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeRun, makeScenario, sumUp } from '../../helpers/drills/drill.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
+import { useDirectory } from '../../helpers/system/directory.ts';
 import { cli, fakeIo } from './harness.ts';
 
 const dir = useDirectory('QUORATE_STATE_DIR');

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { defaultKubeconfigPath, mergeKubeconfig, removeFromKubeconfig } from '../../../src/cli/kubeconfig/merge.ts';
-import { writeYaml } from '../../../src/core/yaml.ts';
-import { useDirectory } from '../../helpers/directory.ts';
+import { writeYaml } from '../../../src/core/formats/yaml.ts';
+import { useDirectory } from '../../helpers/system/directory.ts';
 
 const entry = (name: string, server: string) =>
   stringify({

@@ -1,7 +1,7 @@
 // A command that has left work undone says so last.
 import { expect, it } from 'vitest';
 import { type CommandModule, makeCommand } from '../../../src/cli/command.ts';
-import { useDirectory } from '../../helpers/directory.ts';
+import { useDirectory } from '../../helpers/system/directory.ts';
 import { fakeIo } from './harness.ts';
 
 useDirectory('QUORATE_STATE_DIR');

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { completionsFor } from '../../../src/cli/completion/candidates.ts';
 import { confirm } from '../../../src/cli/confirm.ts';
-import { parseDuration } from '../../../src/cli/duration.ts';
-import { asksForJson } from '../../../src/cli/global-options.ts';
+import { parseDuration } from '../../../src/cli/options/duration.ts';
+import { asksForJson } from '../../../src/cli/options/global-options.ts';
 import { buildProgram } from '../../../src/cli/program.ts';
 import { cli, fakeIo } from './harness.ts';
 

@@ -5,13 +5,13 @@ import { inspect } from '../../../src/cluster/observe/inspect-cluster.ts';
 import { stateOf } from '../../../src/core/check.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { DeadlineError, QuorateError } from '../../../src/core/errors.ts';
-import { sleep } from '../../../src/core/wait.ts';
+import { sleep } from '../../../src/core/time/wait.ts';
 import { createFleet } from '../../../src/machines/fleet.ts';
 import type { MachineDriver } from '../../../src/machines/machine.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 import { until } from '../../support/wait.ts';
-import { withDead } from '../change/phases/scenario.ts';
+import { withDead } from '../change/up/scenario.ts';
 
 const spec = makeSpec({ driver: 'ssh' });
 const LATER = ['the network and add-ons', 'logs and host settings'];

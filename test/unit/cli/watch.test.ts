@@ -9,7 +9,7 @@ import type { ClusterState } from '../../../src/dashboard/monitor/picture.ts';
 import { replay } from '../../helpers/dashboard/replay.ts';
 import { STATES } from '../../helpers/dashboard/states.ts';
 import { eventually } from '../../helpers/eventually.ts';
-import { twoPictures } from '../../helpers/pictures.ts';
+import { twoPictures } from '../../helpers/manual/pictures.ts';
 
 let pictures: readonly [ClusterState, ClusterState];
 beforeAll(async () => {

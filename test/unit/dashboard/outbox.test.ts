@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterState } from '../../../src/dashboard/monitor/picture.ts';
 import { negotiateEncoding } from '../../../src/dashboard/server/assets.ts';
 import { Outbox } from '../../../src/dashboard/server/event-stream.ts';
-import { twoPictures } from '../../helpers/pictures.ts';
+import { twoPictures } from '../../helpers/manual/pictures.ts';
 
 let pictures: readonly [ClusterState, ClusterState];
 beforeAll(async () => {

@@ -6,7 +6,7 @@ import type { Asset } from '../../../src/dashboard/server/assets.ts';
 import { type Dashboard, startDashboard } from '../../../src/dashboard/server/listen.ts';
 import type { RecordStore } from '../../../src/dashboard/server/records.ts';
 import { type Replay, replay } from '../../helpers/dashboard/replay.ts';
-import { twoPictures } from '../../helpers/pictures.ts';
+import { twoPictures } from '../../helpers/manual/pictures.ts';
 
 let pictures: readonly [ClusterState, ClusterState];
 let dashboard: Dashboard;

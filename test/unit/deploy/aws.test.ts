@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { firewallRules } from '../../../src/node/components/network.ts';
+import { firewallRules } from '../../../src/node/network/network.ts';
 import { ETCD_DATA_DIR } from '../../../src/node/paths.ts';
 import { DEFAULTS } from '../../../src/spec/defaults.ts';
 import {
@@ -11,9 +11,9 @@ import {
   KUBE_PROXY_METRICS_PORT,
   SECOND_VXLAN_PORT,
   VXLAN_PORT,
-} from '../../../src/spec/ports.ts';
-import { DEFAULT_KUBERNETES_VERSION } from '../../../src/spec/releases.ts';
-import { ciliumNetworking, makeSpec } from '../../helpers/spec.ts';
+} from '../../../src/spec/network/ports.ts';
+import { DEFAULT_KUBERNETES_VERSION } from '../../../src/spec/versions/releases.ts';
+import { ciliumNetworking, makeSpec } from '../../helpers/spec/spec.ts';
 import { ROOT } from '../repo/sources.ts';
 import { CONTROLLER_CALLS } from './controller-calls.ts';
 import { dependenciesOf, resourcesOf } from './dependencies.ts';

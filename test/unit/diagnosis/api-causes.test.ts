@@ -1,12 +1,12 @@
 // When an edited object or a webhook is the finding, and when it is not.
 import { beforeAll, describe, expect, it } from 'vitest';
-import type { ObjectEdit } from '../../../src/cluster/edits/edit.ts';
-import { editNotes } from '../../../src/cluster/edits/notes.ts';
+import type { ObjectEdit } from '../../../src/cluster/addons/edits/edit.ts';
+import { editNotes } from '../../../src/cluster/addons/edits/notes.ts';
 import { suspectNames } from '../../../src/diagnosis/advice/suspects.ts';
 import { situationsOf } from '../../../src/diagnosis/rules/situations.ts';
 import { unexplainedProblems } from '../../../src/diagnosis/unexplained.ts';
 import { healthyCluster, longAfterBoot, type Seen } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const spec = makeSpec();
 const field = { path: 'data.Corefile', change: 'differs', manager: 'kubectl-edit' };

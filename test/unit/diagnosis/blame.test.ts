@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '../../../src/change/engine/plan.ts';
-import { PHASES } from '../../../src/change/phases/index.ts';
-import { diagnoseConnectivity } from '../../../src/cluster/health/paths.ts';
-import { clocksOf, hostClockProblem } from '../../../src/cluster/observe/clocks.ts';
-import { waitFor } from '../../../src/core/wait.ts';
-import type { MachineFacts } from '../../../src/node/facts.ts';
+import { PHASES } from '../../../src/change/up/phases.ts';
+import { diagnoseConnectivity } from '../../../src/cluster/health/network/paths.ts';
+import { clocksOf, hostClockProblem } from '../../../src/cluster/machines/clocks.ts';
+import { waitFor } from '../../../src/core/time/wait.ts';
+import type { MachineFacts } from '../../../src/node/facts/facts.ts';
 import { recordingContext } from '../../helpers/context.ts';
 import { healthyCluster, type Seen } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const spec = makeSpec();
 const healthy = await healthyCluster(spec);

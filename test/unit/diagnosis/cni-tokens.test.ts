@@ -1,14 +1,14 @@
 // From a pod's events to the advice of `diagnose`.
 
 import { expect, it } from 'vitest';
-import type { Situation } from '../../../src/cluster/health/finding.ts';
+import type { Situation } from '../../../src/cluster/findings/finding.ts';
 import type { KubeClient } from '../../../src/cluster/kube/client.ts';
-import { readSandboxFailures } from '../../../src/cluster/kube/sandbox-failures.ts';
+import { readSandboxFailures } from '../../../src/cluster/pods/sandbox-failures.ts';
 import { withAdvice } from '../../../src/diagnosis/advice/node-faults.ts';
 import { suspectNames } from '../../../src/diagnosis/advice/suspects.ts';
 import { situationsOf } from '../../../src/diagnosis/rules/situations.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const spec = makeSpec();
 const healthy = await healthyCluster(spec);

@@ -7,11 +7,11 @@ import { verifyClaims } from '../../../src/diagnosis/gather/complaints.ts';
 import { judge } from '../../../src/diagnosis/judge.ts';
 import { blameIn } from '../../../src/diagnosis/reports/blame.ts';
 import type { Claim } from '../../../src/diagnosis/reports/types.ts';
-import { startApi } from '../../helpers/kube-server.ts';
+import { startApi } from '../../helpers/api/kube-server.ts';
 import type { Seen } from '../../helpers/observed.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
-import { withNode } from '../change/phases/scenario.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
+import { withNode } from '../change/up/scenario.ts';
 
 const spec = makeSpec();
 const healthy = await healthyCluster(spec);

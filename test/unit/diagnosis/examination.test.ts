@@ -1,15 +1,15 @@
 // `recover`, `plan` and `up` agree: the cause comes before its symptoms, and no advice is refused.
 
 import { describe, expect, it } from 'vitest';
-import { planOf } from '../../../src/change/change-cluster.ts';
-import { PHASES, UP_PHASES } from '../../../src/change/phases/index.ts';
-import { retireMachine, withoutMachine } from '../../../src/change/phases/retire-machine.ts';
+import { planOf } from '../../../src/change/engine/change-cluster.ts';
+import { PHASES, UP_PHASES } from '../../../src/change/up/phases.ts';
+import { retireMachine, withoutMachine } from '../../../src/change/up/retire-machine.ts';
 import { withKnownError } from '../../../src/diagnosis/advice/known-errors.ts';
 import { evaluateExamination } from '../../../src/diagnosis/rules/examination.ts';
-import type { MachineFacts } from '../../../src/node/facts.ts';
+import type { MachineFacts } from '../../../src/node/facts/facts.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { healthyCluster, type Seen } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const spec = makeSpec({ driver: 'ssh' });
 const healthy = await healthyCluster(spec);

@@ -3,20 +3,20 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { renderDiagnosis } from '../../../src/cli/screens/diagnosis.ts';
-import { type ConditionProblem, evaluate, findProblems } from '../../../src/cluster/health/condition.ts';
+import { type ConditionProblem, evaluate, findProblems } from '../../../src/cluster/findings/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../src/cluster/health/health.ts';
-import type { ObservedKube } from '../../../src/cluster/kube/types.ts';
-import type { Observation } from '../../../src/cluster/observe/observed.ts';
+import type { Observation } from '../../../src/cluster/observed.ts';
+import type { ObservedKube } from '../../../src/cluster/observed-kube.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
 import { suspectNames } from '../../../src/diagnosis/advice/suspects.ts';
 import { situationsOf } from '../../../src/diagnosis/rules/situations.ts';
 import { unexplainedProblems } from '../../../src/diagnosis/unexplained.ts';
-import type { UnitState } from '../../../src/node/facts.ts';
-import { rootDisk } from '../../helpers/disks.ts';
-import { withLatency, withLoss, withStall } from '../../helpers/hardware.ts';
+import type { UnitState } from '../../../src/node/facts/facts.ts';
+import { rootDisk } from '../../helpers/machines/disks.ts';
+import { withLatency, withLoss, withStall } from '../../helpers/machines/hardware.ts';
 import { API_DOWN, healthyCluster, type Seen } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
-import { withDead, withFacts, withMembers, withNode } from '../change/phases/scenario.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
+import { withDead, withFacts, withMembers, withNode } from '../change/up/scenario.ts';
 
 // Five members keep their quorum through any two faults.
 const spec = makeSpec({ controlPlanes: 5 });

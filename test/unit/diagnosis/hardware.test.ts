@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { oneVipHolder } from '../../../src/cluster/health/endpoint.ts';
-import type { Situation } from '../../../src/cluster/health/finding.ts';
+import type { Situation } from '../../../src/cluster/findings/finding.ts';
+import { oneVipHolder } from '../../../src/cluster/health/endpoint/endpoint.ts';
 import { disksTakeWrites } from '../../../src/cluster/health/hardware/disks.ts';
-import { parsePings } from '../../../src/cluster/observe/links.ts';
-import type { Observation } from '../../../src/cluster/observe/observed.ts';
+import { parsePings } from '../../../src/cluster/machines/links.ts';
+import type { Observation } from '../../../src/cluster/observed.ts';
 import { hardwareCauses } from '../../../src/diagnosis/causes/hardware.ts';
 import { fold } from '../../../src/diagnosis/fold.ts';
 import { situationsOf } from '../../../src/diagnosis/rules/situations.ts';
-import { withLatency, withLoss, withStall } from '../../helpers/hardware.ts';
+import { withLatency, withLoss, withStall } from '../../helpers/machines/hardware.ts';
 import { API_DOWN, healthyCluster } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
-import { withDead, withFacts } from '../change/phases/scenario.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
+import { withDead, withFacts } from '../change/up/scenario.ts';
 
 const spec = makeSpec();
 const names = spec.machines.map(({ name }) => name);

@@ -8,8 +8,8 @@ import { headroomOf } from '../../../src/diagnosis/reports/headroom.ts';
 import type { Reports } from '../../../src/diagnosis/reports/types.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { healthyCluster, longAfterBoot, type Seen } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
-import { withFacts, withNode } from '../change/phases/scenario.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
+import { withFacts, withNode } from '../change/up/scenario.ts';
 
 const GIB = 1024 ** 3;
 const spec = makeSpec();

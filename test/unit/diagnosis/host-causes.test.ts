@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { renderDiagnosis } from '../../../src/cli/screens/diagnosis.ts';
-import type { Situation } from '../../../src/cluster/health/finding.ts';
+import type { Situation } from '../../../src/cluster/findings/finding.ts';
 import { memoizeByObject, memoizeByText } from '../../../src/core/per-object.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
 import { withAdvice } from '../../../src/diagnosis/advice/node-faults.ts';
@@ -14,8 +14,8 @@ import { situationsOf } from '../../../src/diagnosis/rules/situations.ts';
 import { unexplainedProblems } from '../../../src/diagnosis/unexplained.ts';
 import type { MachineSpec } from '../../../src/spec/types.ts';
 import { healthyCluster, longAfterBoot, type Seen } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
-import { withFacts, withNode } from '../change/phases/scenario.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
+import { withFacts, withNode } from '../change/up/scenario.ts';
 import { healthy as recorded } from './peers/recorded.ts';
 
 const spec = makeSpec({ prefix: '10.87.63' });

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
-import type { Situation } from '../../../src/cluster/health/finding.ts';
-import type { ClaimedVolume } from '../../../src/cluster/kube/volumes.ts';
+import type { Situation } from '../../../src/cluster/findings/finding.ts';
+import type { ClaimedVolume } from '../../../src/cluster/volumes/volumes.ts';
 import { withKnownError } from '../../../src/diagnosis/advice/known-errors.ts';
 import { rebuild } from '../../../src/diagnosis/advice/last-resort.ts';
 import { createFleet } from '../../../src/machines/fleet.ts';
 import { createFakeDriver } from '../../helpers/fake-machines/driver.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
-import { withFacts } from '../change/phases/scenario.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
+import { withFacts } from '../change/up/scenario.ts';
 
 const spec = makeSpec();
 const healthy = await healthyCluster(spec);

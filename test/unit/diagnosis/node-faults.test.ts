@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import type { Situation } from '../../../src/cluster/health/finding.ts';
+import type { Situation } from '../../../src/cluster/findings/finding.ts';
 import type { KubeClient } from '../../../src/cluster/kube/client.ts';
-import { readSandboxFailures } from '../../../src/cluster/kube/sandbox-failures.ts';
+import { readSandboxFailures } from '../../../src/cluster/pods/sandbox-failures.ts';
 import { withAdvice } from '../../../src/diagnosis/advice/node-faults.ts';
 import { situationsOf } from '../../../src/diagnosis/rules/situations.ts';
 import { healthyCluster, type Seen } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
-import { withDead, withNode } from '../change/phases/scenario.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
+import { withDead, withNode } from '../change/up/scenario.ts';
 
 const spec = makeSpec();
 const built = await healthyCluster(spec);

@@ -1,10 +1,10 @@
 // Restarts, limits and differences that the machines report. The records are as self-report.sh prints them.
 
 import { describe, expect, it } from 'vitest';
-import { evaluate, lowestCause } from '../../../src/cluster/health/condition.ts';
+import { evaluate, lowestCause } from '../../../src/cluster/findings/condition.ts';
+import { hasJustStarted } from '../../../src/cluster/findings/starting.ts';
 import { HEALTH_CONDITIONS } from '../../../src/cluster/health/health.ts';
 import { healthNotes } from '../../../src/cluster/health/notes.ts';
-import { hasJustStarted } from '../../../src/cluster/health/starting.ts';
 import { findByName } from '../../../src/core/per-object.ts';
 import { nextLook } from '../../../src/diagnosis/advice/next-look.ts';
 import { parseMachineReport } from '../../../src/diagnosis/gather/machine-report.ts';
@@ -15,8 +15,8 @@ import { WRITTEN_DIR } from '../../../src/node/paths.ts';
 import { SA_KEY_PATH } from '../../../src/pki/names.ts';
 import type { Seen } from '../../helpers/observed.ts';
 import { healthyCluster, longAfterBoot } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
-import { withDead, withFacts, withMembers, withNode } from '../change/phases/scenario.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
+import { withDead, withFacts, withMembers, withNode } from '../change/up/scenario.ts';
 
 const spec = makeSpec();
 const healthy = longAfterBoot(await healthyCluster(spec));

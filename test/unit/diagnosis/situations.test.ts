@@ -1,10 +1,10 @@
 // What `quorate diagnose` says: one situation for each thing that can happen, with the command that is the way out.
 
 import { beforeAll, describe, expect, it } from 'vitest';
-import type { ObservedMachine } from '../../../src/cluster/observe/observed.ts';
+import type { ObservedMachine } from '../../../src/cluster/observed.ts';
 import { situationsOf } from '../../../src/diagnosis/rules/situations.ts';
 import { absentCluster, healthyCluster, type Seen } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const spec = makeSpec();
 let healthy: Seen;

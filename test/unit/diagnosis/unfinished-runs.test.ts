@@ -1,19 +1,19 @@
 // An interrupted run has one next command.
 
 import { expect, it } from 'vitest';
-import type { RebootEntry } from '../../../src/change/lifecycle/reboot-progress.ts';
-import type { Situation } from '../../../src/cluster/health/finding.ts';
-import { shutdownNotes } from '../../../src/cluster/health/graceful-shutdown.ts';
+import type { RebootEntry } from '../../../src/change/power/reboot/reboot-progress.ts';
+import type { Situation } from '../../../src/cluster/findings/finding.ts';
+import { shutdownNotes } from '../../../src/cluster/health/machines/graceful-shutdown.ts';
 import { healthNotes } from '../../../src/cluster/health/notes.ts';
-import { parseNextBoot } from '../../../src/cluster/observe/next-boot.ts';
+import { parseNextBoot } from '../../../src/cluster/machines/next-boot.ts';
 import { withAdvice } from '../../../src/diagnosis/advice/node-faults.ts';
 import { withoutRebootNotes, withUnfinishedRuns } from '../../../src/diagnosis/causes/unfinished-runs.ts';
 import { situationsOf } from '../../../src/diagnosis/rules/situations.ts';
 import { unexplainedProblems } from '../../../src/diagnosis/unexplained.ts';
-import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_REBOOT } from '../../../src/node/node-labels.ts';
+import { EXCLUDE_FROM_LOAD_BALANCERS, EXCLUDED_FOR_REBOOT } from '../../../src/node/kubelet/node-labels.ts';
 import { API_DOWN, healthyCluster, longAfterBoot, type Seen } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
-import { withDead, withFacts, withNode } from '../change/phases/scenario.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
+import { withDead, withFacts, withNode } from '../change/up/scenario.ts';
 
 const spec = makeSpec();
 const healthy = longAfterBoot(await healthyCluster(spec));

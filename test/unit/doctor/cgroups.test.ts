@@ -4,14 +4,14 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { cgroupObstacles } from '../../../src/change/kubeadm/check-joins.ts';
 import type { KubeadmConfig } from '../../../src/change/kubeadm/config.ts';
+import { cgroupObstacles } from '../../../src/change/kubeadm/join/check-joins.ts';
 import { CGROUP_SCRIPT } from '../../../src/doctor/host/kernel.ts';
 import { machineProblems } from '../../../src/doctor/machines/index.ts';
-import type { MachineFacts } from '../../../src/node/facts.ts';
-import { EMPTY_LAYOUT } from '../../../src/node/layout.ts';
-import { ask } from '../../helpers/host.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import type { MachineFacts } from '../../../src/node/facts/facts.ts';
+import { EMPTY_LAYOUT } from '../../../src/node/facts/layout.ts';
+import { ask } from '../../helpers/machines/host.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 import { VERSION } from '../../support/versions.ts';
 import { clusterWith, NEW_HOST } from './cluster-with.ts';
 

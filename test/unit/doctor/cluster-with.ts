@@ -1,5 +1,5 @@
-import type { MachineFacts } from '../../../src/node/facts.ts';
-import { EMPTY_LAYOUT } from '../../../src/node/layout.ts';
+import type { MachineFacts } from '../../../src/node/facts/facts.ts';
+import { EMPTY_LAYOUT } from '../../../src/node/facts/layout.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { healthyCluster, type Seen } from '../../helpers/observed.ts';
 

@@ -1,7 +1,7 @@
 // Which blocked connections refuse a change of an adopted cluster.
 import { expect, it } from 'vitest';
 import { endpointMachineOf } from '../../../src/cluster/failover/topology.ts';
-import type { Observation } from '../../../src/cluster/observe/observed.ts';
+import type { Observation } from '../../../src/cluster/observed.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { checkAll, collectObstacles } from '../../../src/core/obstacles.ts';
 import { machineProblems } from '../../../src/doctor/machines/index.ts';

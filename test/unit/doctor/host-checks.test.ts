@@ -9,8 +9,8 @@ import { requiredMemory } from '../../../src/doctor/host/resources.ts';
 import type { HostCheck } from '../../../src/doctor/host/types.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { createFakeDriver } from '../../helpers/fake-machines/driver.ts';
-import { ask, fakeHost, GIB, type HostSetup, ROUTE_TO_VIP, SPEC } from '../../helpers/host.ts';
-import { ciliumNetworking } from '../../helpers/spec.ts';
+import { ask, fakeHost, GIB, type HostSetup, ROUTE_TO_VIP, SPEC } from '../../helpers/machines/host.ts';
+import { ciliumNetworking } from '../../helpers/spec/spec.ts';
 
 async function withEmptyCache<T>(work: () => Promise<T>): Promise<T> {
   const before = process.env.QUORATE_CACHE_DIR;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { parseInspection } from '../../../src/cluster/observe/inspect-host.ts';
+import { parseInspection } from '../../../src/cluster/machines/inspect-host.ts';
 import { machineProblems } from '../../../src/doctor/machines/index.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const spec = makeSpec({ driver: 'ssh' });
 const w1 = (await healthyCluster(spec)).machines.w1 ?? expect.fail('no w1');

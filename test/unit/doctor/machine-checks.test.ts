@@ -1,10 +1,10 @@
 import { readdirSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { type HostInspection, parseInspection } from '../../../src/cluster/observe/inspect-host.ts';
-import { inspectMachine } from '../../../src/cluster/observe/machine-facts.ts';
-import { runCommand } from '../../../src/core/command.ts';
+import { type HostInspection, parseInspection } from '../../../src/cluster/machines/inspect-host.ts';
+import { inspectMachine } from '../../../src/cluster/machines/machine-facts.ts';
 import { silentContext } from '../../../src/core/context.ts';
+import { runCommand } from '../../../src/core/processes/command.ts';
 import {
   inspectionRequests,
   MACHINE_CHECKS,
@@ -12,11 +12,11 @@ import {
   runMachineChecks,
 } from '../../../src/doctor/machines/index.ts';
 import type { Machine } from '../../../src/machines/machine.ts';
-import type { MachineFacts } from '../../../src/node/facts.ts';
-import { rootDisk } from '../../helpers/disks.ts';
+import type { MachineFacts } from '../../../src/node/facts/facts.ts';
+import { rootDisk } from '../../helpers/machines/disks.ts';
+import { hasProgram } from '../../helpers/machines/programs.ts';
 import { healthyCluster, type Seen } from '../../helpers/observed.ts';
-import { hasProgram } from '../../helpers/programs.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const GIB = 1024 ** 3;
 const spec = makeSpec({ driver: 'ssh' });

@@ -1,11 +1,11 @@
 // The manual's command against checksum offload, on an adapter that offers checksums and computes none.
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { parseInspection } from '../../../src/cluster/observe/inspect-host.ts';
+import { parseInspection } from '../../../src/cluster/machines/inspect-host.ts';
+import inspectScript from '../../../src/cluster/machines/look.pl';
 import { shellJoin } from '../../../src/core/text.ts';
-import inspectScript from '../../../src/node/scripts/look.pl';
-import { inNamespaces } from '../../helpers/namespaces.ts';
-import { hasProgram } from '../../helpers/programs.ts';
+import { inNamespaces } from '../../helpers/machines/namespaces.ts';
+import { hasProgram } from '../../helpers/machines/programs.ts';
 
 const GUIDE = readFileSync(new URL('../../../docs/guides/pod-networks.md', import.meta.url), 'utf8');
 const RECIPE = /^ethtool .*/m.exec(GUIDE)?.[0] ?? 'false';

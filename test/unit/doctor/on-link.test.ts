@@ -1,10 +1,10 @@
 // When a network stops `up`, and when it only causes a warning. test/contract/preflight.test.ts has real interfaces.
 import { expect, it } from 'vitest';
-import { parseInspection } from '../../../src/cluster/observe/inspect-host.ts';
+import { parseInspection } from '../../../src/cluster/machines/inspect-host.ts';
 import { machineProblems } from '../../../src/doctor/machines/index.ts';
-import type { MachineFacts } from '../../../src/node/facts.ts';
+import type { MachineFacts } from '../../../src/node/facts/facts.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
-import { ciliumNetworking, makeSpec } from '../../helpers/spec.ts';
+import { ciliumNetworking, makeSpec } from '../../helpers/spec/spec.ts';
 import { clusterWith, NEW_HOST } from './cluster-with.ts';
 
 type Facts = Readonly<Record<string, Partial<MachineFacts>>>;

@@ -1,7 +1,7 @@
 // This host where the cluster's machines are others, or where it is one of them.
 import { describe, expect, it } from 'vitest';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
-import { ask, type HostSetup, SPEC } from '../../helpers/host.ts';
+import { ask, type HostSetup, SPEC } from '../../helpers/machines/host.ts';
 
 describe('host checks over SSH', () => {
   it('know the cluster that has this very host among its machines', async () => {

@@ -3,13 +3,13 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { binaryRecipes } from '../../../src/artifacts/recipes.ts';
+import { binaryRecipes } from '../../../src/artifacts/recipes/recipes.ts';
 import { renderDoctor } from '../../../src/cli/commands/doctor.ts';
 import { published } from '../../../src/core/check.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
 import { missingToolsFinding, ok } from '../../../src/doctor/host/types.ts';
 import { HOST_TOOLS } from '../../../src/machines/local/index.ts';
-import { DEFAULT_KUBERNETES_VERSION } from '../../../src/spec/releases.ts';
+import { DEFAULT_KUBERNETES_VERSION } from '../../../src/spec/versions/releases.ts';
 
 describe('quorate doctor', () => {
   it('installs all missing packages with one command, each named once', () => {

@@ -1,15 +1,15 @@
 // The DNS and ARP queries of `doctor`, from a machine with one neighbour.
 import { describe, expect, it } from 'vitest';
-import { parseInspection } from '../../../src/cluster/observe/inspect-host.ts';
+import { parseInspection } from '../../../src/cluster/machines/inspect-host.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { shellJoin } from '../../../src/core/text.ts';
 import { type MachineResult, runMachineChecks } from '../../../src/doctor/machines/index.ts';
 import { withQueries } from '../../../src/doctor/machines/queries.ts';
 import type { Machine } from '../../../src/machines/machine.ts';
-import { inNamespaces } from '../../helpers/namespaces.ts';
+import { inNamespaces } from '../../helpers/machines/namespaces.ts';
+import { hasProgram } from '../../helpers/machines/programs.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
-import { hasProgram } from '../../helpers/programs.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const spec = makeSpec({ driver: 'ssh', prefix: '192.0.2', controlPlanes: 1, workers: 0 });
 const NETWORK = `ip netns add other

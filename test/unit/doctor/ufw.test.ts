@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { distinctFixes, machineProblems } from '../../../src/doctor/machines/index.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const spec = makeSpec({ driver: 'ssh', workers: 1 });
 const healthy = await healthyCluster(spec);

@@ -1,17 +1,17 @@
 // Each input of `doctor` is taken away in turn: a check that needs it is not ok.
 import { describe, expect, it } from 'vitest';
 import { renderDoctor } from '../../../src/cli/commands/doctor.ts';
-import type { HostInspection } from '../../../src/cluster/observe/inspect-host.ts';
-import type { ObservedMachine } from '../../../src/cluster/observe/observed.ts';
+import type { HostInspection } from '../../../src/cluster/machines/inspect-host.ts';
+import type { ObservedMachine } from '../../../src/cluster/observed.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
 import { HOST_CHECKS, type Host, runHostCheck } from '../../../src/doctor/host/index.ts';
 import { MACHINE_CHECKS, runMachineChecks } from '../../../src/doctor/machines/index.ts';
 import { isNewMachine } from '../../../src/doctor/machines/types.ts';
-import type { MachineFacts } from '../../../src/node/facts.ts';
-import { ask, fakeHost, SPEC } from '../../helpers/host.ts';
+import type { MachineFacts } from '../../../src/node/facts/facts.ts';
+import { ask, fakeHost, SPEC } from '../../helpers/machines/host.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const spec = makeSpec({ driver: 'ssh' });
 

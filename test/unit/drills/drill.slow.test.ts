@@ -16,10 +16,10 @@ import { type OutstandingFault, openFaultJournal } from '../../../src/drills/sto
 import { findRun } from '../../../src/drills/storage/store.ts';
 import type { Fleet } from '../../../src/machines/fleet.ts';
 import { recordingContext } from '../../helpers/context.ts';
-import { makeRun, makeScenario, sumUp } from '../../helpers/drill.ts';
+import { makeRun, makeScenario, sumUp } from '../../helpers/drills/drill.ts';
 import { createFakeDriver } from '../../helpers/fake-machines/driver.ts';
 import { healthyCluster, type Seen } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const spec = makeSpec({ workers: 1 });
 const CATALOGUE = [

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
 import { runDrills } from '../../../src/drills/run.ts';
 import { recordingContext } from '../../helpers/context.ts';
-import { makeScenario } from '../../helpers/drill.ts';
+import { makeScenario } from '../../helpers/drills/drill.ts';
 import { createFakeDriver } from '../../helpers/fake-machines/driver.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 // Nothing here connects to the addresses of machines.
 vi.mock('../../../src/cluster/kube/connects.ts', () => ({ probeTls: () => Promise.reject(new Error('no answer')) }));

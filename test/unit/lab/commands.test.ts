@@ -5,7 +5,7 @@ import { EXERCISES } from '../../../src/lab/exercises/index.ts';
 import { type LabRecord, writeRecord } from '../../../src/lab/record.ts';
 import { labSpec } from '../../../src/lab/scene.ts';
 import { writeClusterRecord } from '../../../src/machines/local/records.ts';
-import { useDirectory } from '../../helpers/directory.ts';
+import { useDirectory } from '../../helpers/system/directory.ts';
 import { cli } from '../cli/harness.ts';
 
 const dir = useDirectory();

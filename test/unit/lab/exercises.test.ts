@@ -12,8 +12,8 @@ import { labSpec } from '../../../src/lab/scene.ts';
 import { phasesOf } from '../../../src/lab/start.ts';
 import { MAX_CLUSTER_NAME } from '../../../src/spec/defaults.ts';
 import { isSubdomain } from '../../../src/spec/syntax.ts';
-import { useDirectory } from '../../helpers/directory.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
+import { useDirectory } from '../../helpers/system/directory.ts';
 
 const SUBNET = '10.87.7.0/24';
 const sceneOf = (exercise: Exercise) => ({

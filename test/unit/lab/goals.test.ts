@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { openFleet } from '../../../src/change/open-fleet.ts';
-import { failed, ok } from '../../../src/cluster/health/condition.ts';
+import { openFleet } from '../../../src/change/open/open-fleet.ts';
+import { failed, ok } from '../../../src/cluster/findings/condition.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import type { Goal } from '../../../src/lab/exercise.ts';
 import { checkGoals, HEALTHY_CLUSTER_GOALS } from '../../../src/lab/goals.ts';
 import { recordingContext } from '../../helpers/context.ts';
 import { createFakeDriver } from '../../helpers/fake-machines/driver.ts';
 import { absentCluster, healthyCluster, type Seen } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const spec = makeSpec({ workers: 0 });
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { survivesOutage } from '../../../src/lab/trials.ts';
 import { recordingContext } from '../../helpers/context.ts';
-import { skipPauses } from '../../helpers/pauses.ts';
+import { skipPauses } from '../../helpers/system/pauses.ts';
 
 skipPauses();
 

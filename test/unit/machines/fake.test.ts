@@ -3,7 +3,7 @@ import type { MachineSpec } from '../../../src/spec/types.ts';
 import { recordingContext } from '../../helpers/context.ts';
 import { createFakeDriver } from '../../helpers/fake-machines/driver.ts';
 import { fakeText } from '../../helpers/fake-machines/fake-machine.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const spec = makeSpec({ controlPlanes: 1, workers: 1 });
 const cp1 = spec.machines[0] as MachineSpec;

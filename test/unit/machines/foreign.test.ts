@@ -1,15 +1,15 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { runCommand } from '../../../src/core/command.ts';
 import { silentContext } from '../../../src/core/context.ts';
+import { runCommand } from '../../../src/core/processes/command.ts';
 import { withoutForeignFacts } from '../../../src/machines/foreign.ts';
-import { BINARIES_STAMP } from '../../../src/node/facts.ts';
+import { BINARIES_STAMP } from '../../../src/node/facts/facts.ts';
 import { CLUSTER_PATH } from '../../../src/node/paths.ts';
-import { renderScript } from '../../../src/node/script.ts';
-import { useDirectory } from '../../helpers/directory.ts';
+import { renderScript } from '../../../src/node/scripts/script.ts';
 import { healthyCluster } from '../../helpers/observed.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
+import { useDirectory } from '../../helpers/system/directory.ts';
 
 describe("another cluster's data on a host", () => {
   const root = useDirectory();

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { describe, expect, it } from 'vitest';
 import { type CachedDigests, evaluateInventory, INVENTORY_SCRIPT } from '../../../src/machines/inventory.ts';
-import { BINARIES_STAMP } from '../../../src/node/facts.ts';
+import { BINARIES_STAMP } from '../../../src/node/facts/facts.ts';
 
 const [A, B, C] = ['a', 'b', 'c'].map((letter) => letter.repeat(64)) as [string, string, string];
 const installed = (sha256: string) => ({ version: 'v1', sha256 });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { silentContext } from '../../../src/core/context.ts';
 import { removeTree } from '../../../src/machines/local/disk.ts';
-import { canChroot } from '../../helpers/chroot-machine.ts';
+import { canChroot } from '../../helpers/machines/chroot-machine.ts';
 
 const NAME = 'the disk of a local machine stays while a directory is mounted in it (needs user namespaces)';
 

@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeEach, expect, it } from 'vitest';
 import { type LogComponent, logArguments } from '../../../src/machines/log.ts';
-import { useDirectory } from '../../helpers/directory.ts';
+import { useDirectory } from '../../helpers/system/directory.ts';
 
 const disk = useDirectory();
 beforeEach(() => {

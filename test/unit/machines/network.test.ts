@@ -4,7 +4,7 @@ import { natRules } from '../../../src/machines/local/firewall.ts';
 import { hostsFile, networkEnv, reachableResolvers, resolvConf } from '../../../src/machines/local/guest-files.ts';
 import { bridgeName, hostMachineName, linkName } from '../../../src/machines/local/layout.ts';
 import { findNetworkConflict, subnetsInUse } from '../../../src/machines/local/network.ts';
-import { makeMachine, makeSpec } from '../../helpers/spec.ts';
+import { makeMachine, makeSpec } from '../../helpers/spec/spec.ts';
 
 const label = fc.stringMatching(/^[a-z]([a-z0-9-]{0,30}[a-z0-9])?$/);
 

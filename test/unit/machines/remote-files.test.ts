@@ -2,10 +2,10 @@ import { execFile } from 'node:child_process';
 import { readdir, readFile, stat, utimes, writeFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { runCommand } from '../../../src/core/command.ts';
 import { silentContext } from '../../../src/core/context.ts';
+import { runCommand } from '../../../src/core/processes/command.ts';
 import { type Exec, readFileVia, uploadVia, writeFilesVia } from '../../../src/machines/remote-files.ts';
-import { useDirectory } from '../../helpers/directory.ts';
+import { useDirectory } from '../../helpers/system/directory.ts';
 
 // The scripts are run on this host: they need nothing but a shell and coreutils.
 const ctx = silentContext();

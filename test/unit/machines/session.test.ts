@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { runCommand } from '../../../src/core/command.ts';
 import { type Context, silentContext } from '../../../src/core/context.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
-import { isStillRunning } from '../../../src/core/process.ts';
+import { runCommand } from '../../../src/core/processes/command.ts';
+import { isStillRunning } from '../../../src/core/processes/process.ts';
 import { sharing } from '../../../src/core/sharing.ts';
 import { type Exec, machineFromExec } from '../../../src/machines/remote-files.ts';
-import sessionScript from '../../../src/node/scripts/session.pl';
+import sessionScript from '../../../src/machines/session.pl';
 
 let machines = 0;
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { pauseFor } from '../../../src/machines/fleet.ts';
 import { cpuWeightOf } from '../../../src/machines/local/cgroups.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 it.each([2, 10, 47])('beside %i busy local workers, a control plane gets an eighth of the CPU or more', (workers) => {
   const spec = makeSpec({ workers });

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type { HostFacts } from '../../../src/machines/local/host-facts.ts';
 import type { MachineLayout } from '../../../src/machines/local/layout.ts';
 import { startArgv } from '../../../src/machines/local/start-plan.ts';
-import { textDifferences } from '../../helpers/differences.ts';
-import { makeMachine } from '../../helpers/spec.ts';
+import { textDifferences } from '../../helpers/manual/differences.ts';
+import { makeMachine } from '../../helpers/spec/spec.ts';
 
 const dir = '/state/clusters/demo/machines/cp1';
 const layout: MachineLayout = {

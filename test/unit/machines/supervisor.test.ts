@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { processIdentity } from '../../../src/core/process.ts';
+import { processIdentity } from '../../../src/core/processes/process.ts';
 import { isInit, liveSupervisor, parseSupervisor } from '../../../src/machines/local/supervisor.ts';
 
 const BOOT = '0a4c2f6e-0000-4000-8000-000000000000';

@@ -8,7 +8,7 @@ import {
   recordBeforeChange,
   recordObject,
 } from '../../../src/node/cluster-record.ts';
-import { makeMachine, makeSpec } from '../../helpers/spec.ts';
+import { makeMachine, makeSpec } from '../../helpers/spec/spec.ts';
 
 const spec = makeSpec({ driver: 'local' });
 const record = recordAfterChange(spec, undefined);

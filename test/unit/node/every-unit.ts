@@ -4,7 +4,7 @@ import { UNITS_DIR } from '../../../src/node/paths.ts';
 import { renderClusterYaml } from '../../../src/spec/init.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 import { filesOn } from './helpers.ts';
 
 const fromInit = (cni: 'flannel' | 'cilium') => parseSpec(renderClusterYaml({ cni })).spec;

@@ -4,7 +4,7 @@ import { parseAllDocuments, parse as parseYaml } from 'yaml';
 import { addonObjects } from '../../../src/node/addons/index.ts';
 import { toYaml } from '../../../src/node/object.ts';
 import { isNode } from '../../../src/spec/types.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 import { asText, everyFile, machineOf, makeFacts, RESTRICTED_HOST } from './helpers.ts';
 import { CA, fileDifferences, goldenGroups, objectDifferences, REFERENCE } from './reference-cluster.ts';
 

@@ -1,24 +1,24 @@
 // Facts made by hand, and every file of a machine.
 
 import type { Component } from '../../../src/node/component.ts';
-import { csrApproval } from '../../../src/node/components/approval.ts';
-import { containerd } from '../../../src/node/components/containerd.ts';
-import { etcdFiles } from '../../../src/node/components/etcd-files.ts';
-import { haproxy } from '../../../src/node/components/haproxy.ts';
-import { keepalived } from '../../../src/node/components/keepalived.ts';
-import { kubelet } from '../../../src/node/components/kubelet.ts';
-import { network } from '../../../src/node/components/network.ts';
-import { nginx } from '../../../src/node/components/nginx.ts';
-import { podNetwork } from '../../../src/node/components/pod-network.ts';
-import { certificateRenewal } from '../../../src/node/components/renewal.ts';
-import { shellProfile } from '../../../src/node/components/shell-profile.ts';
-import { staticPods } from '../../../src/node/components/static-pods.ts';
-import type { MachineFacts } from '../../../src/node/facts.ts';
+import { containerd } from '../../../src/node/containerd/containerd.ts';
+import { csrApproval } from '../../../src/node/control-plane/approval.ts';
+import { etcdFiles } from '../../../src/node/control-plane/etcd-files.ts';
+import { staticPods } from '../../../src/node/control-plane/static-pods.ts';
+import type { MachineFacts } from '../../../src/node/facts/facts.ts';
+import { EMPTY_LAYOUT } from '../../../src/node/facts/layout.ts';
 import type { RenderedFile } from '../../../src/node/file.ts';
-import { EMPTY_LAYOUT } from '../../../src/node/layout.ts';
+import { shellProfile } from '../../../src/node/host/shell-profile.ts';
+import { certificateRenewal } from '../../../src/node/jobs/renewal.ts';
+import { kubelet } from '../../../src/node/kubelet/kubelet.ts';
+import { haproxy } from '../../../src/node/load-balancers/haproxy.ts';
+import { keepalived } from '../../../src/node/load-balancers/keepalived.ts';
+import { nginx } from '../../../src/node/load-balancers/nginx.ts';
+import { network } from '../../../src/node/network/network.ts';
+import { podNetwork } from '../../../src/node/network/pod-network.ts';
 import type { ClusterSpec, MachineSpec } from '../../../src/spec/types.ts';
-import { rootDisk } from '../../helpers/disks.ts';
-import { filesFrom, nodeInput } from '../../helpers/files.ts';
+import { rootDisk } from '../../helpers/machines/disks.ts';
+import { filesFrom, nodeInput } from '../../helpers/system/files.ts';
 
 const GIB = 1024 ** 3;
 

@@ -3,8 +3,8 @@ import { addonGroups, type Stages } from '../../../src/node/addons/index.ts';
 import type { RenderedFile } from '../../../src/node/file.ts';
 import { type KubeObject, toYaml } from '../../../src/node/object.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
-import { differences, type Sections } from '../../helpers/differences.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { differences, type Sections } from '../../helpers/manual/differences.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 import { asText, everyFile, machineOf, makeFacts } from './helpers.ts';
 
 export const REFERENCE: ClusterSpec = makeSpec({ driver: 'ssh' });

@@ -5,7 +5,7 @@ import { CATALOGUE } from '../../../src/node/catalogue.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 import { fileOf, filesOn, machineOf } from './helpers.ts';
 
 const USUAL = makeSpec({ driver: 'local', overrides: { monitoring: { enabled: true } } });

@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 import { addNames } from '../../../src/pki/add-names.ts';
 import { createCa, loadCa } from '../../../src/pki/certificate.ts';
 import { inspectCertificate } from '../../../src/pki/inspect.ts';
-import { useFileDirectory } from '../../helpers/directory.ts';
+import { useFileDirectory } from '../../helpers/system/directory.ts';
 
 const cwd = useFileDirectory();
 const openssl = (words: string) => execFileSync('openssl', words.split(' '), { cwd, stdio: 'pipe' });

@@ -2,14 +2,14 @@
 
 import { createPrivateKey } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { readNamedCas } from '../../../src/cluster/company-ca/files.ts';
+import { readNamedCas } from '../../../src/cluster/certificates/files.ts';
 import type { QuorateError } from '../../../src/core/errors.ts';
 import { loadCa } from '../../../src/pki/certificate.ts';
 import { certificatesIn, inspectCertificate, parseCertificate } from '../../../src/pki/inspect.ts';
 import { X509Certificate } from '../../../src/pki/x509.ts';
 import type { CaFiles, ClusterSpec } from '../../../src/spec/types.ts';
-import { CA_EXTENSIONS, CompanyPki, type IssueOptions } from '../../helpers/company-pki.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { CA_EXTENSIONS, CompanyPki, type IssueOptions } from '../../helpers/pki/company-pki.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 import { DAY_MS } from './fixtures.ts';
 
 const pki = new CompanyPki();

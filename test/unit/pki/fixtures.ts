@@ -1,9 +1,9 @@
-import type { FileContent } from '../../../src/core/file.ts';
+import type { FileContent } from '../../../src/core/files/file.ts';
 import { expectedCertificates } from '../../../src/pki/expected.ts';
 import { issueCertificates, nodeKubeletConf } from '../../../src/pki/issue.ts';
 import type { SharedMaterial } from '../../../src/pki/shared.ts';
 import type { ClusterSpec, MachineSpec } from '../../../src/spec/types.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 /** A fixed moment, so that validity can be compared: 2026-01-01. */
 export const NOW_MS = Date.UTC(2026, 0, 1, 12, 0, 0, 345);

@@ -7,14 +7,14 @@ import {
   type ClusterCertificates,
   checkCertificates,
   type MachineCertificates,
-} from '../../../src/cluster/health/certificates.ts';
-import { parseServingFacts } from '../../../src/cluster/observe/served.ts';
+} from '../../../src/cluster/certificates/conditions.ts';
+import { parseServingFacts } from '../../../src/cluster/certificates/served.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { certificateInventory, type ServedPort, servedPort } from '../../../src/pki/inventory.ts';
 import { certificatePath, SHARED_PATHS } from '../../../src/pki/names.ts';
 import { servingPorts } from '../../../src/pki/serving.ts';
 import { generateSharedMaterial, sharedFiles } from '../../../src/pki/shared.ts';
-import { localApiServerUrl } from '../../../src/spec/node-api.ts';
+import { localApiServerUrl } from '../../../src/spec/network/node-api.ts';
 import { CP1, certificatesOf, DAY_MS, filesOfCp1, NOW_MS, SPEC } from './fixtures.ts';
 
 const APISERVER = certificatePath('apiserver');

@@ -2,7 +2,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { silentContext } from '../../../src/core/context.ts';
-import type { FileContent } from '../../../src/core/file.ts';
+import type { FileContent } from '../../../src/core/files/file.ts';
 import { expectedCertificates } from '../../../src/pki/expected.ts';
 import { inspectCertificate, parseCertificate } from '../../../src/pki/inspect.ts';
 import { issueCertificates } from '../../../src/pki/issue.ts';

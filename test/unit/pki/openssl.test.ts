@@ -9,8 +9,8 @@ import { expectedCertificates } from '../../../src/pki/expected.ts';
 import { caHash, inspectCertificate } from '../../../src/pki/inspect.ts';
 import { CA_NAMES, certificatePath } from '../../../src/pki/names.ts';
 import { generateSharedMaterial, sharedFiles } from '../../../src/pki/shared.ts';
-import { useFileDirectory } from '../../helpers/directory.ts';
-import { hasProgram } from '../../helpers/programs.ts';
+import { hasProgram } from '../../helpers/machines/programs.ts';
+import { useFileDirectory } from '../../helpers/system/directory.ts';
 import { CP1, certificatesOf, filesOfCp1, SPEC } from './fixtures.ts';
 
 const root = useFileDirectory();

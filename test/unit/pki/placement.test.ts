@@ -4,7 +4,7 @@ import { expectedCertificates } from '../../../src/pki/expected.ts';
 import { SHARED_PATHS } from '../../../src/pki/names.ts';
 import { machinesWithSharedPki, sharedPathsOf } from '../../../src/pki/shared.ts';
 import type { ClusterSpec, MachineSpec } from '../../../src/spec/types.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const stacked = makeSpec({ loadBalancers: 1 });
 const external = makeSpec({ etcdMachines: 3, loadBalancers: 1 });

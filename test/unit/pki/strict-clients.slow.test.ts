@@ -1,8 +1,8 @@
 // What `validate` says of a CA that only Go accepts. Python verifies with OpenSSL, which judges these chains too.
 import { afterAll, describe, expect, it } from 'vitest';
-import { checkNamedCas } from '../../../src/cluster/company-ca/notes.ts';
-import { CA_EXTENSIONS, CompanyPki } from '../../helpers/company-pki.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { checkNamedCas } from '../../../src/cluster/certificates/notes.ts';
+import { CA_EXTENSIONS, CompanyPki } from '../../helpers/pki/company-pki.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const pki = new CompanyPki();
 afterAll(() => pki.remove());

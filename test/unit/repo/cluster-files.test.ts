@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { demoSpec } from '../../../src/spec/init.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
-import { SECURITY_DEFAULTS } from '../../../src/spec/security-defaults.ts';
+import { SECURITY_DEFAULTS } from '../../../src/spec/settings/security-defaults.ts';
 import { workloadMachines } from '../../../src/spec/types.ts';
 import { clusterYaml } from '../../support/clusters.ts';
 import { cli } from '../cli/harness.ts';

@@ -15,13 +15,18 @@ const RULES: readonly {
     what: 'who leads',
     reads: /\bleaderId\b/,
     // The clients of etcd read it, and the dashboard writes it into the observation that it keeps fresh.
-    allowed: ['src/cluster/etcd/', 'src/cluster/members.ts', 'src/cluster/view.ts', 'src/dashboard/monitor/merge.ts'],
+    allowed: [
+      'src/cluster/etcd/',
+      'src/cluster/etcd/member-view.ts',
+      'src/cluster/view/view.ts',
+      'src/dashboard/monitor/merge.ts',
+    ],
     instead: 'clusterView(spec, observed).leader, or follows of a member',
   },
   {
     what: 'alarms',
     reads: /\betcd\??\.alarms\b|\balarms\b[^=;]*\}[^=;]*= (await readEtcd|[\w.]*\.etcd\b)/,
-    allowed: ['src/cluster/members.ts', 'src/cluster/view.ts'],
+    allowed: ['src/cluster/etcd/member-view.ts', 'src/cluster/view/view.ts'],
     instead: 'clusterView(spec, observed).alarms',
   },
   {
@@ -31,7 +36,7 @@ const RULES: readonly {
     allowed: [
       'src/cluster/',
       'src/spec/',
-      'src/node/monitoring/',
+      'src/node/addons/monitoring/',
       'src/doctor/',
       'src/diagnosis/rules/',
       'src/cli/commands/validate.ts',

@@ -2,8 +2,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { BEHAVIOURS } from '../../helpers/coreutils-behaviours.ts';
-import { usesBeyondPosix } from '../../helpers/coreutils-uses.ts';
+import { BEHAVIOURS } from '../../helpers/machines/coreutils-behaviours.ts';
+import { usesBeyondPosix } from '../../helpers/machines/coreutils-uses.ts';
 import { ROOT } from './sources.ts';
 
 const SHOWN = new Set(BEHAVIOURS.flatMap(([script]) => usesBeyondPosix(script)));
@@ -11,8 +11,8 @@ const untested = (text: string) => usesBeyondPosix(text).filter((use) => !SHOWN.
 
 const EXCEPTIONS = [
   // Not coreutils: a keyword of HAProxy, and a function that runs apt-get.
-  'src/node/components/haproxy.ts: chroot',
-  'src/node/scripts/kubeadm/apt.sh: install --simulate',
+  'src/node/load-balancers/haproxy.ts: chroot',
+  'src/change/kubeadm/scripts/apt.sh: install --simulate',
   // It tells the two apart, and has its own test.
   'src/node/scripts/lib/sync.sh: sync --version',
   'src/node/scripts/lib/sync.sh: sync FILE',
@@ -33,7 +33,7 @@ describe('untested uses of coreutils', () => {
     expect(untested(text)).toEqual([use]);
   });
 
-  it('are in no script, unit or command: use POSIX, or add a row to test/helpers/coreutils-behaviours.ts', () => {
+  it('are in no script, unit or command: use POSIX, or add a row to test/helpers/machines/coreutils-behaviours.ts', () => {
     const paths = ['src', 'deploy']
       .flatMap((top) => readdirSync(join(ROOT, top), { recursive: true }).map((name) => `${top}/${name}`))
       .filter((path) => /\.(ts|sh|awk|pl|tf|tftpl|service)$/.test(path));

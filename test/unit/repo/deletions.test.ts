@@ -16,13 +16,13 @@ const countIn = (text: string) => RECURSIVE.reduce((sum, pattern) => sum + (text
 const ALLOWED: Readonly<Record<string, number>> = {
   'node/scripts/lib/delete.sh': 1,
   // Only empty directories, and temporary files of one level.
-  'node/scripts/wipe-machine.sh': 1,
-  'node/scripts/write-files.sh': 1,
-  'node/scripts/upload-file.sh': 1,
+  'change/own/wipe-machine.sh': 1,
+  'machines/write-files.sh': 1,
+  'machines/upload-file.sh': 1,
   // Only files that apt downloads again.
   'node/scripts/lib/apt.sh': 1,
   // A command that is only printed, for what a repair has set aside.
-  'change/machine/repair-node.ts': 1,
+  'change/power/reboot/repair-node.ts': 1,
   // What students type on the machines of a lab.
   'lab/exercises/etcd-member.ts': 1,
   'lab/exercises/restore-etcd.ts': 1,
@@ -39,13 +39,13 @@ const ALLOWED: Readonly<Record<string, number>> = {
   'artifacts/oci.ts': 1,
   'artifacts/signatures/update-root.ts': 1,
   'cli/operations/kubectl.ts': 1,
-  'core/scratch.ts': 2,
+  'core/files/scratch.ts': 2,
   'doctor/host/disk-latency.ts': 1,
   'drills/storage/store.ts': 1,
   'machines/apt/fetch.ts': 1,
-  'machines/local/images-store.ts': 2,
-  'machines/local/node-image.ts': 1,
-  'machines/local/rootfs.ts': 1,
+  'machines/local/images/images-store.ts': 2,
+  'machines/local/images/node-image.ts': 1,
+  'machines/local/images/rootfs.ts': 1,
 };
 
 describe('recursive deletions', () => {

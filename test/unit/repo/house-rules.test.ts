@@ -24,8 +24,8 @@ describe('house rules', () => {
     expect(offenders(/(?<![.\w])console\.\w+\(|process\.(stdout|stderr)\.write|process\.exit\(/, below)).toEqual([]);
   });
 
-  it('YAML is written by core/yaml.ts only, so that Kubernetes reads what was meant', () => {
-    const others = sourcesBelow('src').filter(({ path }) => path !== 'src/core/yaml.ts');
+  it('YAML is written by core/formats/yaml.ts only, so that Kubernetes reads what was meant', () => {
+    const others = sourcesBelow('src').filter(({ path }) => path !== 'src/core/formats/yaml.ts');
     expect(offenders(/import .*\bstringify\b.* from 'yaml'/, others)).toEqual([]);
   });
 
@@ -33,7 +33,7 @@ describe('house rules', () => {
     const reasons = {
       'src/artifacts/download/connect.ts': 'downloads',
       'src/artifacts/signatures/update-root.ts': "the method fetch of TUF's client, which calls connect.ts",
-      'src/change/rewind/runtime-pods.ts': "a pod's preStop hook",
+      'src/change/recovery/rewind/runtime-pods.ts': "a pod's preStop hook",
       'src/cluster/kube/exec.ts': 'a WebSocket on a connection of the client',
       'src/cluster/kube/transport.ts': 'the client',
       'src/drills/probes/http2.ts': 'measures outages, so it must not retry',

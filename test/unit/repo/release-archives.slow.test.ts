@@ -8,9 +8,9 @@ import { afterEach, expect, it, vi } from 'vitest';
 import { writeRelease } from '../../../scripts/release/archives.ts';
 import { NODE_VERSION, PLATFORMS, type Platform } from '../../../scripts/release/node.ts';
 import { silentContext } from '../../../src/core/context.ts';
-import { packFiles } from '../../../src/core/tar.ts';
-import { useFileDirectory } from '../../helpers/directory.ts';
-import { startServer } from '../../helpers/downloads.ts';
+import { packFiles } from '../../../src/core/formats/tar.ts';
+import { startServer } from '../../helpers/artifacts/downloads.ts';
+import { useFileDirectory } from '../../helpers/system/directory.ts';
 
 const ALL = Object.keys(PLATFORMS) as Platform[];
 const home = useFileDirectory();

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeEach, expect, it } from 'vitest';
 import { uncheckedScripts } from '../../../scripts/test/shell-scripts.ts';
-import { useDirectory } from '../../helpers/directory.ts';
+import { useDirectory } from '../../helpers/system/directory.ts';
 
 const SCRIPTS = ['src/backup.sh', 'src/lib/lock.sh', 'scripts/setup.sh'];
 const root = useDirectory();

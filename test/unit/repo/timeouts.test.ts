@@ -1,4 +1,4 @@
-// Every timeout follows the time factor (src/core/time-factor.ts). These tests find the usual ways around it.
+// Every timeout follows the time factor (src/core/time/time-factor.ts). These tests find the usual ways around it.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -52,14 +52,14 @@ describe('timeouts follow the time factor', () => {
         'src/certificates/await-renewed.ts': 'the age of a lease',
         'src/change/fencing/situation.ts': 'bootTime, which the user sets',
         'src/change/fencing/watch.ts': 'a pause between two checks',
-        'src/change/rewind/runtime-pods.ts': "a pod's grace period",
+        'src/change/recovery/rewind/runtime-pods.ts': "a pod's grace period",
         'src/cluster/health/await-healthy.ts': 'the interval between full checks',
-        'src/cluster/hubble/observe.ts': 'when to report the state of a stream',
-        'src/cluster/kube/tokens.ts': 'the lifetime of a token',
+        'src/cluster/cilium/hubble/observe.ts': 'when to report the state of a stream',
+        'src/cluster/kube/access/tokens.ts': 'the lifetime of a token',
         'src/doctor/host/disk-latency.ts': 'the duration of a measurement',
         'src/dashboard/monitor/assessment.ts': 'a pause, not a timeout',
         'src/machines/ssh/connection.ts': 'when to check a connection again',
-        'src/cli/stalled-waits.ts': 'a multiple of a scaled time',
+        'src/cli/waits/stalled-waits.ts': 'a multiple of a scaled time',
         'src/drills/probes/etcd.ts': 'a pause',
         'src/machines/ssh/login.ts': 'how long a fallback is remembered',
       }),
@@ -69,20 +69,20 @@ describe('timeouts follow the time factor', () => {
   it('in timers', () => {
     expect(
       check(CODE, /(?<![.\w])setTimeout\(/, {
-        'src/change/rewind/runtime-pods.ts': "a pod's grace period",
+        'src/change/recovery/rewind/runtime-pods.ts': "a pod's grace period",
         'src/cli/commands/machine/logs.ts': 'a pause',
         'src/cli/session.ts': 'the user typed --timeout',
         'src/cluster/kube/api-route.ts': 'a pause',
-        'src/core/child.ts': 'its callers scale the deadline',
+        'src/core/processes/child.ts': 'its callers scale the deadline',
         'src/machines/session.ts': 'scaled in another line',
-        'src/core/time-factor.ts': 'scaled in another line',
-        'src/core/scratch.ts': 'a pause',
+        'src/core/time/time-factor.ts': 'scaled in another line',
+        'src/core/files/scratch.ts': 'a pause',
         'src/dashboard/monitor/': 'pauses',
         'src/dashboard/server/event-stream.ts': 'a pause',
         'src/drills/history/recorder.ts': 'a pause',
         'src/drills/probes/': 'drills judge outages by them',
-        'src/cli/stalled-waits.ts': 'its times are scaled where they begin',
-        'src/core/probe-limit.ts': 'gets the rest of a scaled deadline',
+        'src/cli/waits/stalled-waits.ts': 'its times are scaled where they begin',
+        'src/core/time/probe-limit.ts': 'gets the rest of a scaled deadline',
         'src/drills/watched/probes.ts': 'drills measure outages by them',
       }),
     ).toEqual([]);
@@ -91,12 +91,12 @@ describe('timeouts follow the time factor', () => {
   it('in scripts', () => {
     expect(
       check(SCRIPTS, IN_SHELL, {
-        'src/drills/scripts/api-flood.sh': 'part of the load',
-        'src/drills/scripts/ask.sh': 'drills judge outages by it',
-        'src/node/scripts/await-flannel.sh': 'ends before the timeout of the kubelet, which tries again',
-        'src/node/scripts/await-service.sh': 'one attempt of many, whose total time is scaled',
-        'src/node/scripts/check-nginx.sh': 'failover',
-        'src/node/scripts/prefer-own-server.sh': 'failover',
+        'src/drills/faults/scripts/api-flood.sh': 'part of the load',
+        'src/drills/probes/ask.sh': 'drills judge outages by it',
+        'src/node/network/await-flannel.sh': 'ends before the timeout of the kubelet, which tries again',
+        'src/node/addons/metallb/await-service.sh': 'one attempt of many, whose total time is scaled',
+        'src/node/load-balancers/check-nginx.sh': 'failover',
+        'src/node/load-balancers/prefer-own-server.sh': 'failover',
       }),
     ).toEqual([]);
   });
@@ -109,9 +109,9 @@ describe('timeouts follow the time factor', () => {
         'src/doctor/host/networks.ts': 'the duration of a measurement',
         'src/drills/probes/etcd.ts': 'etcdctl() scales it',
         'src/node/addons/': "upstream's settings",
-        'src/node/components/nginx.ts': 'failover',
-        'src/node/etcd-keys.ts': 'ten minutes for one page of keys',
-        'src/node/components/keepalived.ts': 'how long a boot waits; systemd tries again',
+        'src/node/load-balancers/nginx.ts': 'failover',
+        'src/node/jobs/etcd-keys.ts': 'ten minutes for one page of keys',
+        'src/node/load-balancers/keepalived.ts': 'how long a boot waits; systemd tries again',
       }),
     ).toEqual([]);
   });

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { readRecord } from '../../../scripts/test/record.ts';
 import { allTests, isNightly } from '../../../scripts/test/suites.ts';
-import { page } from '../../helpers/pages.ts';
+import { page } from '../../helpers/manual/pages.ts';
 import { ROOT, sourcesBelow } from './sources.ts';
 
 interface Job {

@@ -3,7 +3,7 @@ import { parse } from 'yaml';
 import { rke2Config, rke2Machines } from '../../../src/rke2/config.ts';
 import { unrenderedSettings } from '../../../src/rke2/unrendered-settings.ts';
 import type { ClusterSpec, MachineSpec } from '../../../src/spec/types.ts';
-import { ciliumNetworking, makeMachine, makeSpec } from '../../helpers/spec.ts';
+import { ciliumNetworking, makeMachine, makeSpec } from '../../helpers/spec/spec.ts';
 import KEYS from './keys.json' with { type: 'json' };
 
 const databases = makeMachine({

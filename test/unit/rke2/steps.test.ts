@@ -6,8 +6,8 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { rke2Machines } from '../../../src/rke2/config.ts';
 import { installSteps, type StepOptions } from '../../../src/rke2/steps.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
-import { useDirectory } from '../../helpers/directory.ts';
-import { makeMachine, makeSpec } from '../../helpers/spec.ts';
+import { makeMachine, makeSpec } from '../../helpers/spec/spec.ts';
+import { useDirectory } from '../../helpers/system/directory.ts';
 
 const spec = makeSpec();
 const stepsFor = (of: ClusterSpec, names: readonly string[] = [], options: Partial<StepOptions> = {}) =>

@@ -6,10 +6,10 @@ import { checkSecurity, chosenControls, evaluateControls } from '../../../src/se
 import { CONTROLS } from '../../../src/security/controls/index.ts';
 import { collectSecurityFacts } from '../../../src/security/machine.ts';
 import { readObjects } from '../../../src/security/objects.ts';
+import { startApi } from '../../helpers/api/kube-server.ts';
 import { recordingContext } from '../../helpers/context.ts';
-import { startApi } from '../../helpers/kube-server.ts';
-import { RootedMachine } from '../../helpers/rooted-machine.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { RootedMachine } from '../../helpers/machines/rooted-machine.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 import { changed, EMPTY, hardened } from './clusters.ts';
 
 const spec = makeSpec({ controlPlanes: 1, workers: 1 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { type CheckedControl, type CollectedFacts, evaluateControls } from '../../../src/security/check.ts';
 import type { Control } from '../../../src/security/control.ts';
 import { CONTROLS, SECTIONS, sectionOf } from '../../../src/security/controls/index.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 import { careless, changed, EMPTY, goldenMachine, hardened } from './clusters.ts';
 
 const spec = makeSpec({ controlPlanes: 1, workers: 1 });

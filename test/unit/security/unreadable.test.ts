@@ -1,7 +1,7 @@
 // Each input of `security check` is taken away in turn: no control may pass that would fail with it.
 import { afterEach, describe, expect, it } from 'vitest';
 import { exitCodeOf } from '../../../src/cli/commands/security/check.ts';
-import { firewallRules } from '../../../src/node/components/network.ts';
+import { firewallRules } from '../../../src/node/network/network.ts';
 import { type CollectedFacts, evaluateControls, type SecurityReport } from '../../../src/security/check.ts';
 import { RUNTIME_STATE_CONTROLS } from '../../../src/security/controls/in-force.ts';
 import { CONTROLS } from '../../../src/security/controls/index.ts';
@@ -12,8 +12,8 @@ import {
   type SecurityFacts,
 } from '../../../src/security/machine.ts';
 import { recordingContext } from '../../helpers/context.ts';
-import { RootedMachine } from '../../helpers/rooted-machine.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { RootedMachine } from '../../helpers/machines/rooted-machine.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 import { changed, EMPTY, hardened } from './clusters.ts';
 
 const spec = makeSpec({ controlPlanes: 1, workers: 1 });

@@ -4,7 +4,7 @@ import { type CheckedControl, evaluateControls } from '../../../src/security/che
 import { CONTROLS } from '../../../src/security/controls/index.ts';
 import type { SecurityFacts } from '../../../src/security/machine.ts';
 import type { ClusterObjects, Pod } from '../../../src/security/objects.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 import { changed, EMPTY, hardened } from './clusters.ts';
 
 const spec = makeSpec({ controlPlanes: 1, workers: 0 });

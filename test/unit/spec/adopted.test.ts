@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import { ownerOf, PARTS, requireLevel } from '../../../src/spec/owners.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 import { VERSION } from '../../support/versions.ts';
 
 const ADOPTED = { id: '0b6f3c1e-5a52-4c0e-9d57-2f1f6f0c8a11', ca: `sha256:${'a'.repeat(64)}`, level: 'manage' };

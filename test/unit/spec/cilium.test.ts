@@ -4,13 +4,13 @@ import { stringify } from 'yaml';
 import { componentVersions, supportedKubernetesVersions } from '../../../src/artifacts/components.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { ciliumConfig, configChecksumAnnotation } from '../../../src/node/addons/cilium/config.ts';
-import { CILIUM_KEY_NEEDS, OWNED_CILIUM_KEYS } from '../../../src/spec/checks/cilium-keys.ts';
+import { CILIUM_KEY_NEEDS, OWNED_CILIUM_KEYS } from '../../../src/spec/checks/cilium/keys.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import type { SpecProblem } from '../../../src/spec/problem.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { CILIUM_UPSTREAM } from '../../../src/spec/upstream/cilium.ts';
-import { ciliumNetworking, makeSpec } from '../../helpers/spec.ts';
+import { ciliumNetworking, makeSpec } from '../../helpers/spec/spec.ts';
 import { VERSION } from '../../support/versions.ts';
 
 function parse(cilium: object): ReturnType<typeof parseSpec> {

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { loadSpec, parseSpec } from '../../../src/spec/load.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const FIXTURES = join(import.meta.dirname, 'fixtures');
 const CLUSTERS = join(import.meta.dirname, '../../clusters');

@@ -3,7 +3,7 @@ import { stringify } from 'yaml';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import type { SpecProblem } from '../../../src/spec/problem.ts';
-import { DEFAULT_KUBERNETES_VERSION } from '../../../src/spec/releases.ts';
+import { DEFAULT_KUBERNETES_VERSION } from '../../../src/spec/versions/releases.ts';
 
 interface Machine {
   name: string;

@@ -10,8 +10,8 @@ import { machine as machineSchema } from '../../../src/spec/schema/machine.ts';
 import { fieldsWith } from '../../../src/spec/schema/notes.ts';
 import { specSchema } from '../../../src/spec/schema.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
-import { type Fields, nestAtPath } from '../../../src/spec/values.ts';
-import { clusterWith, problemsOf } from '../../helpers/follow-fix.ts';
+import { type Fields, nestAtPath } from '../../../src/spec/yaml/values.ts';
+import { clusterWith, problemsOf } from '../../helpers/spec/follow-fix.ts';
 
 function examplesOf(schema: JsonSchema | undefined, path: readonly string[]): readonly (readonly [string, Fields])[] {
   return Object.entries(schema?.properties ?? {}).flatMap(([name, field]) => [

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { renderClusterYaml } from '../../../src/spec/init.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
-import { clusterText, problemsOf } from '../../helpers/follow-fix.ts';
+import { clusterText, problemsOf } from '../../helpers/spec/follow-fix.ts';
 
 const said = (text: string) => problemsOf(text).map(({ message, fix }) => `${message} | ${fix}`);
 const file = (field: string) => `hostFiles: [{ path: /etc/a/b, content: a, ${field} }]`;

@@ -6,7 +6,7 @@ import { QuorateError } from '../../../src/core/errors.ts';
 import { renderClusterYaml } from '../../../src/spec/init.ts';
 import { loadSpec, parseSpec } from '../../../src/spec/load.ts';
 import type { SpecProblem } from '../../../src/spec/problem.ts';
-import { useDirectory } from '../../helpers/directory.ts';
+import { useDirectory } from '../../helpers/system/directory.ts';
 
 const CONTROL_PLANES = ['cp1', 'cp2', 'cp3'].map((name) => `    - { name: ${name}, role: control-plane, local: {} }\n`);
 

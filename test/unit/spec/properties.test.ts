@@ -1,14 +1,14 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { QuorateError } from '../../../src/core/errors.ts';
-import { assignAddresses, machineNetworkOf } from '../../../src/spec/addresses.ts';
-import * as cidr from '../../../src/spec/cidr.ts';
 import { demoSpec, freeSubnet, renderClusterYaml } from '../../../src/spec/init.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
-import { KUBERNETES_VERSIONS } from '../../../src/spec/releases.ts';
-import { didYouMean, editDistance } from '../../../src/spec/suggest.ts';
+import { didYouMean, editDistance } from '../../../src/spec/mistakes/suggest.ts';
+import { assignAddresses, machineNetworkOf } from '../../../src/spec/network/addresses.ts';
+import * as cidr from '../../../src/spec/network/cidr.ts';
 import { type Role, workloadMachines } from '../../../src/spec/types.ts';
-import { textDifferences } from '../../helpers/differences.ts';
+import { KUBERNETES_VERSIONS } from '../../../src/spec/versions/releases.ts';
+import { textDifferences } from '../../helpers/manual/differences.ts';
 
 const address = fc.integer({ min: 0, max: 0xffffffff });
 const prefix = fc.integer({ min: 0, max: 32 });

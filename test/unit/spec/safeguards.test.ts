@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { newerPatches } from '../../../scripts/lock/patches.ts';
 import { componentVersions } from '../../../src/artifacts/components.ts';
-import { writeYaml } from '../../../src/core/yaml.ts';
-import { gateway } from '../../../src/node/addons/gateway.ts';
+import { writeYaml } from '../../../src/core/formats/yaml.ts';
+import { gateway } from '../../../src/node/addons/gateway/gateway.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import { VERSION } from '../../support/versions.ts';
 

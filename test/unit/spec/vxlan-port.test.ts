@@ -1,11 +1,11 @@
 // networking.vxlanPort, from cluster.yaml to everything that uses the port.
 import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
-import { refuseImpossibleChanges } from '../../../src/change/engine/guard.ts';
+import { refuseImpossibleChanges } from '../../../src/change/engine/guards/guard.ts';
 import { connectionsOf, inspectionRequests } from '../../../src/doctor/machines/connections.ts';
+import { podNetworkOf } from '../../../src/node/addons/cni.ts';
 import { parseRecord, recordAfterChange, recordObject } from '../../../src/node/cluster-record.ts';
-import { podNetworkOf } from '../../../src/node/cni.ts';
-import { firewallRules } from '../../../src/node/components/network.ts';
+import { firewallRules } from '../../../src/node/network/network.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';

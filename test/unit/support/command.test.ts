@@ -8,7 +8,7 @@ import { QuorateError } from '../../../src/core/errors.ts';
 import { createFleet } from '../../../src/machines/fleet.ts';
 import type { Machine } from '../../../src/machines/machine.ts';
 import { writeSupportBundle } from '../../../src/support/support-bundle.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 it('the support bundle of a cluster that is gone is private, says what it lacks, and overwrites nothing', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'quorate-support-'));

@@ -6,7 +6,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { silentContext } from '../../../src/core/context.ts';
 import { Collection } from '../../../src/support/collection.ts';
 import { learnFromHost } from '../../../src/support/from-host.ts';
-import { makeSpec } from '../../helpers/spec.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const START = '2026-11-20T12:00:00.000001+0000 w1 kubelet[7]: ';
 const ERROR = `${START}E1120 12:00:00.000001       7 log.go:32] `;

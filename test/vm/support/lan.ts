@@ -1,7 +1,7 @@
 // The network of a VM: a bridge in a namespace without an uplink. Its gateway leads nowhere, and is also the DHCP
 // server and the DNS server.
 import { execa } from 'execa';
-import { exists } from '../../../src/core/file.ts';
+import { exists } from '../../../src/core/files/file.ts';
 
 export const TAP = 'tap0';
 export const MAC = '52:54:00:00:00:21';

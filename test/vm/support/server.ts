@@ -1,6 +1,6 @@
 // A VM as a host over SSH, and an operator who is not root, for the tests of one file.
 import { beforeAll, expect } from 'vitest';
-import { codeInText, page, section } from '../../helpers/pages.ts';
+import { codeInText, page, section } from '../../helpers/manual/pages.ts';
 import { type ClusterName, clusterYaml, type Machine } from '../../support/clusters.ts';
 import { makeOperator, type Operator } from '../../support/operator.ts';
 import { hostState, unpackagedPaths } from './host-state.ts';

@@ -4,9 +4,9 @@ import { appendFile, copyFile, mkdir, readFile, rename, rm, writeFile } from 'no
 import { dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { silentContext } from '../../../src/core/context.ts';
-import { exists } from '../../../src/core/file.ts';
-import { withLock } from '../../../src/core/lock.ts';
-import { cacheDir } from '../../../src/core/paths.ts';
+import { exists } from '../../../src/core/files/file.ts';
+import { withLock } from '../../../src/core/files/lock.ts';
+import { cacheDir } from '../../../src/core/files/paths.ts';
 import { ROOT } from '../../support/cli.ts';
 
 export const RELEASE = 'trixie';

@@ -1,5 +1,5 @@
 // `quorate artifacts list --machine NAME`.
-import { openFleet } from '../../../change/open-fleet.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
 import { count } from '../../../core/terminal/format.ts';
 import { renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';

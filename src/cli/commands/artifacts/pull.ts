@@ -1,7 +1,7 @@
 import { Option } from 'commander';
 import { withRehearsalPrograms } from '../../../artifacts/catalog.ts';
-import { pullFixedRunc } from '../../../artifacts/fixed-runc.ts';
 import { pullArtifacts } from '../../../artifacts/pull.ts';
+import { pullFixedRunc } from '../../../artifacts/releases/fixed-runc.ts';
 import { makeBundle } from '../../bundle/assemble.ts';
 import { pullCharts } from '../../bundle/charts.ts';
 import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../../bundle/options.ts';

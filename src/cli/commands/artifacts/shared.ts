@@ -18,13 +18,13 @@ import { ARCHITECTURES, forArchitectures, platformOf } from '../../../artifacts/
 import { discoverRelease } from '../../../artifacts/releases/learn.ts';
 import type { Artifact } from '../../../artifacts/types.ts';
 import { QuorateError } from '../../../core/errors.ts';
-import { cacheDir } from '../../../core/paths.ts';
+import { cacheDir } from '../../../core/files/paths.ts';
 import { bytes, count } from '../../../core/terminal/format.ts';
 import { renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
-import { didYouMean } from '../../../spec/suggest.ts';
+import { didYouMean } from '../../../spec/mistakes/suggest.ts';
 import type { RegistriesSpec } from '../../../spec/types.ts';
-import { withVPrefix } from '../../../spec/versions.ts';
+import { withVPrefix } from '../../../spec/versions/versions.ts';
 import type { Invocation, Result, Session } from '../../command.ts';
 
 /** Arguments and options that select artifacts; `pull` and `verify` have them too. */

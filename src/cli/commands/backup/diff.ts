@@ -1,7 +1,7 @@
 import { Option } from 'commander';
 import { withBackupApi } from '../../../backup/objects/backup-api.ts';
 import { diffObjects, type ObjectDifference } from '../../../backup/objects/diff.ts';
-import { openFleet } from '../../../change/open-fleet.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';

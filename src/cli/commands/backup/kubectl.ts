@@ -1,6 +1,6 @@
 import { Argument } from 'commander';
 import { withBackupApi } from '../../../backup/objects/backup-api.ts';
-import { openFleet } from '../../../change/open-fleet.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import { shellQuote } from '../../../core/text.ts';
 import type { CommandDefinition, Invocation, Session } from '../../command.ts';

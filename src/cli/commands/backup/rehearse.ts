@@ -2,7 +2,7 @@ import { type RehearsalReport, rehearseBackup } from '../../../backup/rehearse.t
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { age, bytes } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
-import { formatDuration } from '../../../core/wait.ts';
+import { formatDuration } from '../../../core/time/wait.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { renderConditions } from '../../screens/conditions.ts';
 import { BACKUP_API_OPTIONS, BACKUP_ARGUMENT, type BackupApiFlags, backupApiOptions } from './shared.ts';

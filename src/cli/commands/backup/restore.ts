@@ -1,10 +1,10 @@
 import { Argument, Option } from 'commander';
 import { exportObjects, type ObjectsReport, restoreObjects } from '../../../backup/objects/restore.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
-import { unscaled } from '../../../core/time-factor.ts';
-import { writeYaml } from '../../../core/yaml.ts';
+import { writeYaml } from '../../../core/formats/yaml.ts';
+import { unscaled } from '../../../core/time/time-factor.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
-import { parseDuration } from '../../duration.ts';
+import { parseDuration } from '../../options/duration.ts';
 import { objectWarnings, renderObjects, unreadableText } from '../../screens/backup-objects.ts';
 import { ARCHIVE_ARGUMENT, BACKUP_API_OPTIONS, type BackupApiFlags, backupApiOptions } from './shared.ts';
 

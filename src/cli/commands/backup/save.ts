@@ -4,8 +4,8 @@ import { copiesDirectory } from '../../../backup-archive/on-this-host.ts';
 import { THIS_HOST } from '../../../backup-archive/store.ts';
 import { bytes } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
-import { unscaled } from '../../../core/time-factor.ts';
-import { formatDuration } from '../../../core/wait.ts';
+import { unscaled } from '../../../core/time/time-factor.ts';
+import { formatDuration } from '../../../core/time/wait.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 
 export const command: CommandDefinition = {

@@ -2,7 +2,7 @@ import { Option } from 'commander';
 import { type Verification, type VerifyReport, verifyBackups } from '../../../backup/backups.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
-import { formatDuration } from '../../../core/wait.ts';
+import { formatDuration } from '../../../core/time/wait.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import {
   BACKUP_ARGUMENT,

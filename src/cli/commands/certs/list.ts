@@ -6,7 +6,7 @@ import { CA_WARNING_DAYS } from '../../../pki/chain.ts';
 import type { CertificateRow, ServedPort } from '../../../pki/inventory.ts';
 import { RENEW_BELOW_DAYS } from '../../../pki/problems.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
-import { parseDays } from '../../duration.ts';
+import { parseDays } from '../../options/duration.ts';
 
 export const command: CommandDefinition = {
   kind: 'CertificateList',

@@ -4,10 +4,10 @@ import { FAMILIES } from '../../../core/error-codes.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
-import { formatDuration } from '../../../core/wait.ts';
+import { formatDuration } from '../../../core/time/wait.ts';
 import { changeResult, confirmPlan, skippedLines } from '../../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
-import { parseDays } from '../../duration.ts';
+import { parseDays } from '../../options/duration.ts';
 
 export const command: CommandDefinition = {
   kind: 'CertificateRenewal',

@@ -1,6 +1,6 @@
 import { Option } from 'commander';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
-import { parseDuration } from '../../duration.ts';
+import { parseDuration } from '../../options/duration.ts';
 import { runRotation } from './rotation.ts';
 
 export const command: CommandDefinition = {

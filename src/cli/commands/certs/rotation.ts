@@ -3,7 +3,7 @@
 import { type RotateOptions, type RotateReport, rotate } from '../../../certificates/rotate.ts';
 import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
-import { formatDuration } from '../../../core/wait.ts';
+import { formatDuration } from '../../../core/time/wait.ts';
 import type { RotationKind, RotationStage } from '../../../pki/rotation.ts';
 import { planSummary } from '../../change.ts';
 import type { Result, Session } from '../../command.ts';

@@ -3,7 +3,7 @@ import type { Theme } from '../../../core/terminal/theme.ts';
 import { renderDrillReport } from '../../../drills/report/terminal.ts';
 import { checkDrill, type DrillCheck } from '../../../drills/reports.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
-import { STORED_RUN_OPTIONS, selectedClusterName } from '../../stored-runs.ts';
+import { STORED_RUN_OPTIONS, selectedClusterName } from '../../options/stored-runs.ts';
 import { exitCodeOf } from './options.ts';
 
 export const command: CommandDefinition = {

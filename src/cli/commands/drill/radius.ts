@@ -1,7 +1,7 @@
 // Renders the possible impact of drills.
 import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
-import { formatDuration } from '../../../core/wait.ts';
+import { formatDuration } from '../../../core/time/wait.ts';
 import type { BlastRadius, ScenarioRadius } from '../../../drills/planning/blast-radius.ts';
 import { describeFaultDuration } from '../../../drills/report/numbers.ts';
 

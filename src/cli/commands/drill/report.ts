@@ -2,7 +2,7 @@ import { Argument } from 'commander';
 import { renderDrillReport } from '../../../drills/report/terminal.ts';
 import { checkReportFiles, exportReport, reportDrills } from '../../../drills/reports.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
-import { STORED_RUN_OPTIONS, selectedClusterName } from '../../stored-runs.ts';
+import { STORED_RUN_OPTIONS, selectedClusterName } from '../../options/stored-runs.ts';
 import { exitCodeOf, REPORT_FILE_OPTIONS, type ReportFileFlags } from './options.ts';
 
 export const command: CommandDefinition = {

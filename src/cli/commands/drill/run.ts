@@ -8,7 +8,7 @@ import { checkReportFiles, exportReport } from '../../../drills/reports.ts';
 import { type DrillOptions, type DrillResult, runDrills } from '../../../drills/run.ts';
 import { parseWatch, type Watch } from '../../../drills/watched/parse.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
-import { parseDuration } from '../../duration.ts';
+import { parseDuration } from '../../options/duration.ts';
 import {
   DRILL_FILTER_OPTIONS,
   type DrillFilterFlags,

@@ -1,7 +1,7 @@
 import { Argument } from 'commander';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { QuorateError } from '../../../core/errors.ts';
-import { hostPort } from '../../../core/host-port.ts';
+import { hostPort } from '../../../core/network/host-port.ts';
 import { ENDPOINT, splitEndpoint } from '../../../spec/syntax.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { endpointClients } from '../../operations/endpoint-clients.ts';

@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option } from 'commander';
-import { type ChangeOptions, changeCluster } from '../../../change/change-cluster.ts';
-import { openEtcd } from '../../../change/open-etcd.ts';
-import type { Phase } from '../../../change/step.ts';
+import { type ChangeOptions, changeCluster } from '../../../change/engine/change-cluster.ts';
+import { openEtcd } from '../../../change/etcd/open-etcd.ts';
+import type { Phase } from '../../../change/plan/step.ts';
 import type { Context } from '../../../core/context.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';

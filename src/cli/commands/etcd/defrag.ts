@@ -1,11 +1,11 @@
 import { Argument, Option } from 'commander';
-import { type ChangeOptions, changeCluster } from '../../../change/change-cluster.ts';
-import type { DefragResult } from '../../../change/machine/defrag-member.ts';
-import { openEtcd } from '../../../change/open-etcd.ts';
-import type { Phase } from '../../../change/step.ts';
+import { type ChangeOptions, changeCluster } from '../../../change/engine/change-cluster.ts';
+import type { DefragResult } from '../../../change/etcd/defrag-member.ts';
+import { openEtcd } from '../../../change/etcd/open-etcd.ts';
+import type { Phase } from '../../../change/plan/step.ts';
 import type { Context } from '../../../core/context.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
-import { formatDuration } from '../../../core/wait.ts';
+import { formatDuration } from '../../../core/time/wait.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { confirmPlan } from '../../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';

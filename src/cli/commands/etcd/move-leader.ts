@@ -1,9 +1,9 @@
 import { Argument } from 'commander';
-import { type ChangeOptions, changeCluster } from '../../../change/change-cluster.ts';
-import { openEtcd, requireMember } from '../../../change/open-etcd.ts';
-import { moveLeaderTo } from '../../../change/phases/move-leader.ts';
-import type { Observation } from '../../../cluster/observe/observed.ts';
-import { clusterView, type MemberView } from '../../../cluster/view.ts';
+import { type ChangeOptions, changeCluster } from '../../../change/engine/change-cluster.ts';
+import { moveLeaderTo } from '../../../change/etcd/move-leader.ts';
+import { openEtcd, requireMember } from '../../../change/etcd/open-etcd.ts';
+import type { Observation } from '../../../cluster/observed.ts';
+import { clusterView, type MemberView } from '../../../cluster/view/view.ts';
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';

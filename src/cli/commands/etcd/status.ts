@@ -1,6 +1,6 @@
-import { inspectEtcd } from '../../../change/open-etcd.ts';
-import { openFleet } from '../../../change/open-fleet.ts';
-import { type EtcdMemberRow, type EtcdReport, etcdReport } from '../../../cluster/etcd-status.ts';
+import { inspectEtcd } from '../../../change/etcd/open-etcd.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
+import { type EtcdMemberRow, type EtcdReport, etcdReport } from '../../../cluster/status/etcd-status.ts';
 import { bytes, percent } from '../../../core/terminal/format.ts';
 import { type Column, renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';

@@ -1,14 +1,14 @@
-import { openFleet } from '../../../change/open-fleet.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
 import {
   BLOCKED_FIELDS,
   BLOCKED_FILTERS,
   BLOCKED_WINDOW_MINUTES,
   BlockedConnections,
-} from '../../../cluster/hubble/blocked.ts';
-import { type BlockedConnection, totalBlocked, whyBlocked } from '../../../cluster/hubble/blocked-text.ts';
-import { type Hubble, openHubble, requireHubble } from '../../../cluster/hubble/hubble.ts';
-import { readIsolatingPolicies } from '../../../cluster/hubble/isolation.ts';
-import { readFlows, type UnreachableNode } from '../../../cluster/hubble/observe.ts';
+} from '../../../cluster/cilium/hubble/blocked.ts';
+import { type BlockedConnection, totalBlocked, whyBlocked } from '../../../cluster/cilium/hubble/blocked-text.ts';
+import { type Hubble, openHubble, requireHubble } from '../../../cluster/cilium/hubble/hubble.ts';
+import { readIsolatingPolicies } from '../../../cluster/cilium/hubble/isolation.ts';
+import { readFlows, type UnreachableNode } from '../../../cluster/cilium/hubble/observe.ts';
 import type { Context } from '../../../core/context.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { age } from '../../../core/terminal/format.ts';

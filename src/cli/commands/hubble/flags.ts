@@ -1,6 +1,6 @@
 // The flags of upstream's `hubble observe`. quorate passes them on, and interprets those that span nodes.
 import { Option } from 'commander';
-import type { UnreachableNode } from '../../../cluster/hubble/observe.ts';
+import type { UnreachableNode } from '../../../cluster/cilium/hubble/observe.ts';
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
 

@@ -1,9 +1,9 @@
 import { Argument } from 'commander';
-import { openFleet } from '../../../change/open-fleet.ts';
-import type { Flow } from '../../../cluster/hubble/flow.ts';
-import { type Hubble, openHubble, requireHubble } from '../../../cluster/hubble/hubble.ts';
-import { followFlows, readFlows, type UnreachableNode } from '../../../cluster/hubble/observe.ts';
-import { type FlowPrinter, openPrinter } from '../../../cluster/hubble/print.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
+import type { Flow } from '../../../cluster/cilium/hubble/flow.ts';
+import { type Hubble, openHubble, requireHubble } from '../../../cluster/cilium/hubble/hubble.ts';
+import { followFlows, readFlows, type UnreachableNode } from '../../../cluster/cilium/hubble/observe.ts';
+import { type FlowPrinter, openPrinter } from '../../../cluster/cilium/hubble/print.ts';
 import type { Context } from '../../../core/context.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { wantsColour } from '../../../core/terminal/style.ts';

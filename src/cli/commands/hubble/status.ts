@@ -1,6 +1,6 @@
-import { openFleet } from '../../../change/open-fleet.ts';
-import { openHubble, requireHubble } from '../../../cluster/hubble/hubble.ts';
-import { type HubbleNodeStatus, readHubbleStatus } from '../../../cluster/hubble/status.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
+import { openHubble, requireHubble } from '../../../cluster/cilium/hubble/hubble.ts';
+import { type HubbleNodeStatus, readHubbleStatus } from '../../../cluster/cilium/hubble/status.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { age } from '../../../core/terminal/format.ts';
 import { renderTable } from '../../../core/terminal/table.ts';

@@ -1,9 +1,9 @@
 // Which machines a cluster has, whatever Terraform and cluster.yaml say.
 
-import { observeWithRetries } from '../../../change/open-cluster.ts';
-import { openFleet } from '../../../change/open-fleet.ts';
-import type { Observation } from '../../../cluster/observe/observed.ts';
-import { clusterView } from '../../../cluster/view.ts';
+import { observeWithRetries } from '../../../change/open/open-cluster.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
+import type { Observation } from '../../../cluster/observed.ts';
+import { clusterView } from '../../../cluster/view/view.ts';
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import { ifPresent, isPresent } from '../../../core/reading.ts';

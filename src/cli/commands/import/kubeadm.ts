@@ -1,13 +1,13 @@
 import { Option } from 'commander';
-import { changeCluster } from '../../../change/change-cluster.ts';
+import { changeCluster } from '../../../change/engine/change-cluster.ts';
 import { describeDifference, refuseObstacles, surveyCluster } from '../../../change/kubeadm/compare.ts';
 import type { Comparison, KubeadmDifference } from '../../../change/kubeadm/comparison.ts';
 import { CONFIG_MAPS } from '../../../change/kubeadm/config.ts';
 import { PATCHES_DIR } from '../../../change/kubeadm/host.ts';
 import { applyImport, type KubeadmImport, planImport } from '../../../change/kubeadm/import.ts';
-import { type OpenCluster, openCluster } from '../../../change/open-cluster.ts';
+import { type OpenCluster, openCluster } from '../../../change/open/open-cluster.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
-import { requireApi } from '../../../cluster/observe/observed.ts';
+import { requireApi } from '../../../cluster/observed.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';

@@ -1,21 +1,21 @@
 import { readFile } from 'node:fs/promises';
 import { Argument, Option } from 'commander';
-import { findManualChanges } from '../../../change/by-hand/find.ts';
-import { mergeChanges, type SettingsImport, type UnimportedChange } from '../../../change/by-hand/merge.ts';
-import { machineNamed, openCluster } from '../../../change/open-cluster.ts';
-import type { FleetOptions } from '../../../change/open-fleet.ts';
+import { findManualChanges } from '../../../change/files/by-hand/find.ts';
+import { mergeChanges, type SettingsImport, type UnimportedChange } from '../../../change/files/by-hand/merge.ts';
+import { machineNamed, openCluster } from '../../../change/open/open-cluster.ts';
+import type { FleetOptions } from '../../../change/open/open-fleet.ts';
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
-import { hideSecrets } from '../../../core/secret-patterns.ts';
+import { decodeText } from '../../../core/files/user-text.ts';
+import { writeYaml } from '../../../core/formats/yaml.ts';
+import { hideSecrets } from '../../../core/secrets/secret-patterns.ts';
 import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
-import { decodeText } from '../../../core/user-text.ts';
-import { writeYaml } from '../../../core/yaml.ts';
-import { KUBELET_DEFAULTS_PATH } from '../../../node/components/kubelet.ts';
+import { KUBELET_DEFAULTS_PATH } from '../../../node/kubelet/kubelet.ts';
 import { CLUSTER_FILE_PATH } from '../../../node/paths.ts';
-import { editSpecFile } from '../../../spec/edit.ts';
 import { formatPath } from '../../../spec/problem.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
+import { editSpecFile } from '../../../spec/yaml/edit.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 
 export const command: CommandDefinition = {

@@ -10,10 +10,10 @@ import {
   withSettings,
 } from '../../../cloud/settings.ts';
 import { hasCode, messageOf } from '../../../core/errors.ts';
-import { writeYaml } from '../../../core/yaml.ts';
-import { valueAt } from '../../../spec/edit.ts';
+import { writeYaml } from '../../../core/formats/yaml.ts';
 import { parseSpec } from '../../../spec/load.ts';
-import { isMap } from '../../../spec/values.ts';
+import { valueAt } from '../../../spec/yaml/edit.ts';
+import { isMap } from '../../../spec/yaml/values.ts';
 
 export interface SettingsOutcome {
   readonly changes: readonly TerraformChange[];

@@ -12,20 +12,20 @@ import { type RiskyResource, riskyResources } from '../../../cloud/plan-resource
 import { readTerraform } from '../../../cloud/read-terraform.ts';
 import { recordIn, type Side, withFirstRecord } from '../../../cloud/settings.ts';
 import type { TerraformOutputs, TerraformPlan } from '../../../cloud/terraform.ts';
-import { replaceUserFile } from '../../../core/atomic-file.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { messageOf, QuorateError } from '../../../core/errors.ts';
+import { replaceUserFile } from '../../../core/files/atomic-file.ts';
+import { decodeText } from '../../../core/files/user-text.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { shellJoin } from '../../../core/text.ts';
-import { decodeText } from '../../../core/user-text.ts';
-import { throwIfAborted } from '../../../core/wait.ts';
+import { throwIfAborted } from '../../../core/time/wait.ts';
 import { listNames } from '../../../spec/checks/view.ts';
-import { rewriteSpecFile, valueAt, withValues } from '../../../spec/edit.ts';
 import { loadSpec, parseSpec } from '../../../spec/load.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
-import { ownValue } from '../../../spec/values.ts';
+import { rewriteSpecFile, valueAt, withValues } from '../../../spec/yaml/edit.ts';
+import { ownValue } from '../../../spec/yaml/values.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
-import { DEFAULT_FILE } from '../../global-options.ts';
+import { DEFAULT_FILE } from '../../options/global-options.ts';
 import { type ExistingMachines, inspectExistingMachines } from './existing-machines.ts';
 import {
   machineRemovals,

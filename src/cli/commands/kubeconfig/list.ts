@@ -1,5 +1,5 @@
-import { openFleet } from '../../../change/open-fleet.ts';
-import { type Access, type AccessReport, listAccess } from '../../../cluster/kube/access.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
+import { type Access, type AccessReport, listAccess } from '../../../cluster/kube/access/access.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { age } from '../../../core/terminal/format.ts';
 import { renderTable } from '../../../core/terminal/table.ts';

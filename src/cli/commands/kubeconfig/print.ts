@@ -1,8 +1,8 @@
 import { Option } from 'commander';
-import { changeCluster } from '../../../change/change-cluster.ts';
-import { openFleet } from '../../../change/open-fleet.ts';
-import { withChain } from '../../../cluster/company-ca/client-trust.ts';
-import { type Access, type AccessRequest, grantAccess } from '../../../cluster/kube/access.ts';
+import { changeCluster } from '../../../change/engine/change-cluster.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
+import { withChain } from '../../../cluster/certificates/client-trust.ts';
+import { type Access, type AccessRequest, grantAccess } from '../../../cluster/kube/access/access.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import type { Context } from '../../../core/context.ts';

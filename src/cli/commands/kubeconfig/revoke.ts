@@ -1,7 +1,7 @@
 import { Argument } from 'commander';
-import { changeCluster } from '../../../change/change-cluster.ts';
-import { openFleet } from '../../../change/open-fleet.ts';
-import { type RevokedAccess, revokeAccess } from '../../../cluster/kube/access.ts';
+import { changeCluster } from '../../../change/engine/change-cluster.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
+import { type RevokedAccess, revokeAccess } from '../../../cluster/kube/access/access.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';

@@ -1,6 +1,6 @@
 import { FAMILIES } from '../../../core/error-codes.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
-import { formatDuration } from '../../../core/wait.ts';
+import { formatDuration } from '../../../core/time/wait.ts';
 import { checkLab, type LabCheck } from '../../../lab/check.ts';
 import { chooseReadyLab } from '../../../lab/record.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';

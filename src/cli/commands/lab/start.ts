@@ -1,4 +1,4 @@
-import { openFleet } from '../../../change/open-fleet.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
 import type { Context } from '../../../core/context.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import type { Exercise } from '../../../lab/exercise.ts';

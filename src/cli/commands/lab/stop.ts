@@ -1,4 +1,4 @@
-import { formatDuration } from '../../../core/wait.ts';
+import { formatDuration } from '../../../core/time/wait.ts';
 import { chooseLab } from '../../../lab/record.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { removeLab } from '../../operations/down.ts';

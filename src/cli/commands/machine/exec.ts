@@ -1,7 +1,7 @@
 import { Argument } from 'commander';
-import { openFleet } from '../../../change/open-fleet.ts';
-import type { ExecResult } from '../../../core/command.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
 import { QuorateError } from '../../../core/errors.ts';
+import type { ExecResult } from '../../../core/processes/command.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 
 export const command: CommandDefinition = {

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { Argument, Option } from 'commander';
-import { machineNamed } from '../../../change/open-cluster.ts';
-import { type DriverOptions, openFleet } from '../../../change/open-fleet.ts';
+import { machineNamed } from '../../../change/open/open-cluster.ts';
+import { type DriverOptions, openFleet } from '../../../change/open/open-fleet.ts';
 import type { Context } from '../../../core/context.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { failureOutcome } from '../../../core/errors.ts';

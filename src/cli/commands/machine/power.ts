@@ -1,16 +1,16 @@
 // What `quorate machine start`, `stop` and `kill` share.
 
-import { type ChangeSettings, changeCluster } from '../../../change/change-cluster.ts';
+import { type ChangeSettings, changeCluster } from '../../../change/engine/change-cluster.ts';
 import { quorumRiskOfStopping } from '../../../change/engine/gate.ts';
-import { machineNamed } from '../../../change/open-cluster.ts';
-import { type DriverOptions, openFleet } from '../../../change/open-fleet.ts';
-import { startHosts } from '../../../change/shutdown/start-hosts.ts';
+import { machineNamed } from '../../../change/open/open-cluster.ts';
+import { type DriverOptions, openFleet } from '../../../change/open/open-fleet.ts';
+import { startHosts } from '../../../change/power/shutdown/start-hosts.ts';
 import {
   type SkippedMachine,
   type StopOptions,
   type StopReport,
   stopMachines,
-} from '../../../change/shutdown/stop-machines.ts';
+} from '../../../change/power/shutdown/stop-machines.ts';
 import { observe } from '../../../cluster/observe/observe.ts';
 import { mapLimit } from '../../../core/concurrency.ts';
 import type { Context } from '../../../core/context.ts';

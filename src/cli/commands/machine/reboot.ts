@@ -1,22 +1,26 @@
 import { Argument, Option } from 'commander';
 import { type RebalanceReport, rebalanceReportOf } from '../../../change/applications/rebalance.ts';
-import { type Change, type ChangeOptions, changeCluster } from '../../../change/change-cluster.ts';
-import { REBOOT_VERB } from '../../../change/engine/operator-lock.ts';
-import { finishHint } from '../../../change/lifecycle/finish-repair.ts';
-import type { RebootResult, RebootSettings } from '../../../change/lifecycle/reboot.ts';
-import { REBOOTS } from '../../../change/lifecycle/reboot-progress.ts';
+import { type Change, type ChangeOptions, changeCluster } from '../../../change/engine/change-cluster.ts';
 import { isOperatorHost } from '../../../change/machine/boot.ts';
-import { machineNamed, type OpenCluster, openCluster } from '../../../change/open-cluster.ts';
+import { machineNamed, type OpenCluster, openCluster } from '../../../change/open/open-cluster.ts';
+import { finishHint } from '../../../change/power/reboot/finish-repair.ts';
+import type { RebootResult, RebootSettings } from '../../../change/power/reboot/reboot.ts';
 import {
   chooseReboots,
   type RebootChoice,
   type RebootRequest,
   rebootPhases,
-} from '../../../change/phases/reboot-machines.ts';
-import { findHeldServers, mayBeRebooting, restartHeldNodePhase } from '../../../change/phases/restart-held-node.ts';
+} from '../../../change/power/reboot/reboot-machines.ts';
+import { REBOOTS } from '../../../change/power/reboot/reboot-progress.ts';
+import {
+  findHeldServers,
+  mayBeRebooting,
+  restartHeldNodePhase,
+} from '../../../change/power/reboot/restart-held-node.ts';
+import { REBOOT_VERB } from '../../../change/records/operator-lock.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { observe } from '../../../cluster/observe/observe.ts';
-import { hasReadApi, type Observation, type Observed } from '../../../cluster/observe/observed.ts';
+import { hasReadApi, type Observation, type Observed } from '../../../cluster/observed.ts';
 import { mapLimit } from '../../../core/concurrency.ts';
 import type { Context } from '../../../core/context.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';

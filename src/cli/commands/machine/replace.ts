@@ -1,10 +1,10 @@
 import { Argument } from 'commander';
-import { type ChangeOptions, type ChangeReport, changeCluster } from '../../../change/change-cluster.ts';
+import { type ChangeOptions, type ChangeReport, changeCluster } from '../../../change/engine/change-cluster.ts';
 import { modeFor } from '../../../change/lifecycle/out-of-service.ts';
 import { isDead } from '../../../change/lifecycle/retire.ts';
-import { machineNamed, openCluster } from '../../../change/open-cluster.ts';
-import { PHASES } from '../../../change/phases/index.ts';
-import { retirePhase, withoutMachine } from '../../../change/phases/retire-machine.ts';
+import { machineNamed, openCluster } from '../../../change/open/open-cluster.ts';
+import { PHASES } from '../../../change/up/phases.ts';
+import { retirePhase, withoutMachine } from '../../../change/up/retire-machine.ts';
 import type { Context } from '../../../core/context.ts';
 import { forgetMachineFaults } from '../../../drills/heal.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';

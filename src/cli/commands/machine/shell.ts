@@ -1,7 +1,7 @@
 import { Argument } from 'commander';
-import { machineNamed } from '../../../change/open-cluster.ts';
-import { openFleet } from '../../../change/open-fleet.ts';
-import { runCommand } from '../../../core/command.ts';
+import { machineNamed } from '../../../change/open/open-cluster.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
+import { runCommand } from '../../../core/processes/command.ts';
 import type { CommandDefinition, Invocation, Session } from '../../command.ts';
 
 export const command: CommandDefinition = {

@@ -1,9 +1,9 @@
 import { Option } from 'commander';
-import { EXPORT_FORMATS, type ExportFormat, exportMonitoring } from '../../../node/monitoring/export/index.ts';
-import type { OperatorOptions } from '../../../node/monitoring/export/operator.ts';
+import { EXPORT_FORMATS, type ExportFormat, exportMonitoring } from '../../../node/addons/monitoring/export/index.ts';
+import type { OperatorOptions } from '../../../node/addons/monitoring/export/operator.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
-import { writeOutputFile } from '../../output-file.ts';
+import { writeOutputFile } from '../../options/output-file.ts';
 
 export const command: CommandDefinition = {
   kind: 'MonitoringExport',

@@ -1,19 +1,19 @@
 import { createHash } from 'node:crypto';
 import { Argument, Option } from 'commander';
-import { changeCluster } from '../../../change/change-cluster.ts';
+import { changeCluster } from '../../../change/engine/change-cluster.ts';
+import { type FenceOptions, type FenceReport, fenceNode } from '../../../change/fencing/fence-node.ts';
 import { confirmHint } from '../../../change/fencing/switching.ts';
-import { type FenceOptions, type FenceReport, fenceNode } from '../../../change/machine/fence-node.ts';
-import { openFleet } from '../../../change/open-fleet.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { hasCode, QuorateError } from '../../../core/errors.ts';
 import { count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { abbreviateNames } from '../../../core/text.ts';
-import { scaled } from '../../../core/time-factor.ts';
+import { scaled } from '../../../core/time/time-factor.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
-import { parseDuration } from '../../duration.ts';
 import { runFenceWatch } from '../../operations/fence-watch.ts';
+import { parseDuration } from '../../options/duration.ts';
 import { nodesNamed } from './scheduling.ts';
 
 interface FenceFlags {

@@ -1,11 +1,11 @@
-import { openFleet } from '../../../change/open-fleet.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
-import { readNodes } from '../../../cluster/kube/read.ts';
-import type { ObservedNode } from '../../../cluster/kube/types.ts';
+import { readNodes } from '../../../cluster/observe/read-kube.ts';
+import type { ObservedNode } from '../../../cluster/observed-kube.ts';
 import { renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
-import { ZONE_LABEL } from '../../../spec/applications.ts';
+import { ZONE_LABEL } from '../../../spec/settings/applications.ts';
 import type { CommandDefinition, Result, Session } from '../../command.ts';
 
 export const command: CommandDefinition = {

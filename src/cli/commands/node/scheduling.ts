@@ -1,11 +1,11 @@
 // What `quorate node cordon` and `uncordon` share.
-import { changeCluster } from '../../../change/change-cluster.ts';
-import { restoreRoutes } from '../../../change/machine/withdraw-routes.ts';
-import { openFleet } from '../../../change/open-fleet.ts';
+import { changeCluster } from '../../../change/engine/change-cluster.ts';
+import { restoreRoutes } from '../../../change/load-balancers/withdraw-routes.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
-import { cordonNode, uncordonNode } from '../../../cluster/kube/cordon.ts';
-import { readNodes } from '../../../cluster/kube/read.ts';
+import { cordonNode, uncordonNode } from '../../../cluster/nodes/cordon.ts';
+import { readNodes } from '../../../cluster/observe/read-kube.ts';
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';

@@ -1,11 +1,11 @@
 import { Argument } from 'commander';
-import { changeCluster } from '../../../change/change-cluster.ts';
+import { changeCluster } from '../../../change/engine/change-cluster.ts';
 import { createToolbox } from '../../../change/engine/toolbox.ts';
-import { unfenceNode } from '../../../change/machine/fence-node.ts';
-import { openFleet } from '../../../change/open-fleet.ts';
+import { unfenceNode } from '../../../change/fencing/fence-node.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
+import { isFenced } from '../../../cluster/fencing/fence.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
-import { isFenced } from '../../../cluster/kube/fence.ts';
-import { readNode } from '../../../cluster/kube/read-node.ts';
+import { readNode } from '../../../cluster/observe/read-node.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { nodesNamed } from './scheduling.ts';
 

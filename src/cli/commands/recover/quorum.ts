@@ -1,6 +1,6 @@
 import { Option } from 'commander';
 import { recoverQuorum, SURVIVOR_SOURCE } from '../../../change/recovery/recover-quorum.ts';
-import { adviceFor } from '../../../cluster/advice.ts';
+import { adviceFor } from '../../../cluster/advice/advice.ts';
 import { changeResult, planSummary, renderChange, skippedLines } from '../../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { rewindLines } from '../../screens/rewind.ts';

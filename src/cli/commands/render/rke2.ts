@@ -7,7 +7,7 @@ import { installSteps, type Rke2Step } from '../../../rke2/steps.ts';
 import { type UnrenderedSetting, unrenderedSettings } from '../../../rke2/unrendered-settings.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
-import { writeOutputFile } from '../../output-file.ts';
+import { writeOutputFile } from '../../options/output-file.ts';
 
 export const command: CommandDefinition = {
   kind: 'Rke2Configuration',

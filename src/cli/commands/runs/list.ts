@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { Option } from 'commander';
-import { readHistory, type SharedRun } from '../../../change/engine/history.ts';
-import type { RunSummary } from '../../../change/engine/run-report.ts';
-import { listRuns } from '../../../change/engine/runs.ts';
-import { openFleet } from '../../../change/open-fleet.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
+import { readHistory, type SharedRun } from '../../../change/records/history.ts';
+import type { RunSummary } from '../../../change/records/run-report.ts';
+import { listRuns } from '../../../change/records/runs.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import { messageOf, QuorateError } from '../../../core/errors.ts';
 import { escapeControlCharacters } from '../../../core/terminal/escape.ts';
@@ -11,11 +11,11 @@ import { age } from '../../../core/terminal/format.ts';
 import { type Column, renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { firstLine } from '../../../core/text.ts';
-import { timeoutSignal } from '../../../core/time-factor.ts';
-import { formatDuration, throwIfAborted } from '../../../core/wait.ts';
+import { timeoutSignal } from '../../../core/time/time-factor.ts';
+import { formatDuration, throwIfAborted } from '../../../core/time/wait.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { STORED_RUN_OPTIONS, selectedClusterName } from '../../options/stored-runs.ts';
 import { paintOutcome } from '../../screens/run-outcome.ts';
-import { STORED_RUN_OPTIONS, selectedClusterName } from '../../stored-runs.ts';
 
 /** Fits on a terminal. */
 const DEFAULT_LINES = 20;

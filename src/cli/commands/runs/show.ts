@@ -1,12 +1,12 @@
 import { Argument } from 'commander';
-import type { RunOutcome, RunPhase, RunReport, RunStep } from '../../../change/engine/run-report.ts';
-import { showRun } from '../../../change/engine/runs.ts';
+import type { RunOutcome, RunPhase, RunReport, RunStep } from '../../../change/records/run-report.ts';
+import { showRun } from '../../../change/records/runs.ts';
 import { formatElapsed } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
-import { formatDuration } from '../../../core/wait.ts';
+import { formatDuration } from '../../../core/time/wait.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { STORED_RUN_OPTIONS, selectedClusterName } from '../../options/stored-runs.ts';
 import { paintOutcome } from '../../screens/run-outcome.ts';
-import { STORED_RUN_OPTIONS, selectedClusterName } from '../../stored-runs.ts';
 
 export const command: CommandDefinition = {
   kind: 'Run',

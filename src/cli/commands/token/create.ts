@@ -1,18 +1,18 @@
 import { Option } from 'commander';
-import { changeCluster } from '../../../change/change-cluster.ts';
-import { openFleet } from '../../../change/open-fleet.ts';
-import { adviceFor } from '../../../cluster/advice.ts';
+import { changeCluster } from '../../../change/engine/change-cluster.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
+import { adviceFor } from '../../../cluster/advice/advice.ts';
+import { createToken } from '../../../cluster/kube/access/tokens.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
-import { createToken } from '../../../cluster/kube/tokens.ts';
 import type { Context } from '../../../core/context.ts';
 import { shellJoin } from '../../../core/text.ts';
-import { formatDuration } from '../../../core/wait.ts';
-import { formatBootstrapToken } from '../../../node/bootstrap-token.ts';
+import { formatDuration } from '../../../core/time/wait.ts';
+import { formatBootstrapToken } from '../../../node/kubelet/bootstrap-token.ts';
 import { caHash } from '../../../pki/inspect.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
-import { parseDuration } from '../../duration.ts';
+import { parseDuration } from '../../options/duration.ts';
 
 /** kubeadm's own default. */
 const DEFAULT_TTL = '24h';

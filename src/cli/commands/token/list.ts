@@ -1,6 +1,6 @@
-import { openFleet } from '../../../change/open-fleet.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
+import { listTokens, type TokenInfo } from '../../../cluster/kube/access/tokens.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
-import { listTokens, type TokenInfo } from '../../../cluster/kube/tokens.ts';
 import { age } from '../../../core/terminal/format.ts';
 import { renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';

@@ -1,9 +1,9 @@
 import { Argument } from 'commander';
-import { changeCluster } from '../../../change/change-cluster.ts';
-import { openFleet } from '../../../change/open-fleet.ts';
+import { changeCluster } from '../../../change/engine/change-cluster.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
+import { revokeToken } from '../../../cluster/kube/access/tokens.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
-import { revokeToken } from '../../../cluster/kube/tokens.ts';
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';

@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import { openFleet } from '../../../change/open-fleet.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { selectKept, type VolumeFilter } from '../../operations/kept-volumes.ts';

@@ -1,6 +1,6 @@
 import { Argument, Option } from 'commander';
-import { changeCluster } from '../../../change/change-cluster.ts';
-import { openFleet } from '../../../change/open-fleet.ts';
+import { changeCluster } from '../../../change/engine/change-cluster.ts';
+import { openFleet } from '../../../change/open/open-fleet.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import { count } from '../../../core/terminal/format.ts';

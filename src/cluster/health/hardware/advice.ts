@@ -1,9 +1,9 @@
 // How a machine with bad hardware is taken out of service.
-import { fenceDevicesOf } from '../../../spec/fencing.ts';
+import { fenceDevicesOf } from '../../../spec/settings/fencing.ts';
 import { type ClusterSpec, controlPlanes, isNode, loadBalancers, type MachineSpec } from '../../../spec/types.ts';
-import { inspectWith, type NextStep, onMachine, repairWith } from '../../next-step.ts';
-import type { Observation } from '../../observe/observed.ts';
-import { clusterView } from '../../view.ts';
+import { inspectWith, type NextStep, onMachine, repairWith } from '../../advice/next-step.ts';
+import type { Observation } from '../../observed.ts';
+import { clusterView } from '../../view/view.ts';
 
 const awaitRepair = (first: string): NextStep =>
   inspectWith('quorate health --wait', `waits for the cluster to recover; ${first}`);

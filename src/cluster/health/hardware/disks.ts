@@ -2,13 +2,21 @@
 
 import { formatDuration } from '../../../core/terminal/format.ts';
 import { abbreviateNames } from '../../../core/text.ts';
-import { type DiskWrites, describeStall, isFrozenForSnapshot, stalledDisk } from '../../../node/disk-writes.ts';
+import { type DiskWrites, describeStall, isFrozenForSnapshot, stalledDisk } from '../../../node/facts/disk-writes.ts';
 import type { MachineSpec } from '../../../spec/types.ts';
-import type { NextStep } from '../../next-step.ts';
-import type { Observation } from '../../observe/observed.ts';
-import { type Condition, failedWith, notApplicable, ok, problemOn, requireAllMachines, unknown } from '../condition.ts';
-import { explainsOn, NEEDS_MACHINE, NEEDS_MEMBER } from '../explains.ts';
-import type { Situation, SituationRule } from '../finding.ts';
+import type { NextStep } from '../../advice/next-step.ts';
+import {
+  type Condition,
+  failedWith,
+  notApplicable,
+  ok,
+  problemOn,
+  requireAllMachines,
+  unknown,
+} from '../../findings/condition.ts';
+import { explainsOn, NEEDS_MACHINE, NEEDS_MEMBER } from '../../findings/explains.ts';
+import type { Situation, SituationRule } from '../../findings/finding.ts';
+import type { Observation } from '../../observed.ts';
 import { AWAIT_THAW, CHECK_SHARED_STORAGE, cutPower, takeOutOfService } from './advice.ts';
 
 /** 25 times what etcd asks of a disk, and beyond the seek times of a busy hard disk. */

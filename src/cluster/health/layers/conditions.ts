@@ -1,9 +1,15 @@
 // Health conditions that fail whenever their rules find something, so that `health` agrees with `diagnose`.
 
 import { controlPlanes, isNode } from '../../../spec/types.ts';
-import { type Condition, expectNoProblems, type Problem, requireAllMachines, unchecked } from '../condition.ts';
-import type { Finding } from '../finding.ts';
-import { problemOf } from '../finding.ts';
+import {
+  type Condition,
+  expectNoProblems,
+  type Problem,
+  requireAllMachines,
+  unchecked,
+} from '../../findings/condition.ts';
+import type { Finding } from '../../findings/finding.ts';
+import { problemOf } from '../../findings/finding.ts';
 import { nodesUnderPressure } from './kubelet.ts';
 import { failedSandboxes, lostFlannelState } from './pod-network.ts';
 import { unresponsiveRuntimes } from './services.ts';

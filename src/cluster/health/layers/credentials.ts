@@ -4,9 +4,9 @@ import { leafCertificatesOf } from '../../../pki/expected.ts';
 import { tryParseCertificate } from '../../../pki/inspect.ts';
 import { sharedPathsOf } from '../../../pki/shared.ts';
 import { isOurs } from '../../../spec/owners.ts';
-import { repairWithUp } from '../../next-step.ts';
-import type { SituationRule } from '../finding.ts';
-import { type MachineFinding, type MachineInput, onEachMachine } from './machine.ts';
+import { repairWithUp } from '../../advice/next-step.ts';
+import type { SituationRule } from '../../findings/finding.ts';
+import { type MachineFinding, type MachineInput, onEachMachine } from '../../findings/machine.ts';
 
 /** Paths of what `up` issues or copies again. */
 export function missingPki({ spec, machine, facts }: MachineInput): readonly string[] {

@@ -1,18 +1,15 @@
 // A kubelet that runs, and whose node takes no pods.
 
-import { containerd } from '../../../node/components/containerd.ts';
-import { kubelet } from '../../../node/components/kubelet.ts';
+import { containerd } from '../../../node/containerd/containerd.ts';
+import { kubelet } from '../../../node/kubelet/kubelet.ts';
 import { CONFLIST_PATH } from '../../../node/paths.ts';
 import { tryParseCertificate } from '../../../pki/inspect.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../../pki/names.ts';
 import { isOurs } from '../../../spec/owners.ts';
 import { isNode } from '../../../spec/types.ts';
-import { oneLine } from '../../kube/pod-trouble.ts';
-import { awaitsNetwork, lacksNetwork } from '../../kube/without-network.ts';
-import { inspectWith, type NextStep, onMachine } from '../../next-step.ts';
-import { explainsOn, NEEDS_KUBELET } from '../explains.ts';
-import type { SituationRule } from '../finding.ts';
-import { hasJustStarted, isRecent } from '../starting.ts';
+import { inspectWith, type NextStep, onMachine } from '../../advice/next-step.ts';
+import { explainsOn, NEEDS_KUBELET } from '../../findings/explains.ts';
+import type { SituationRule } from '../../findings/finding.ts';
 import {
   damageTo,
   type MachineFinding,
@@ -20,7 +17,10 @@ import {
   onEachMachine,
   RESTORE_FILES,
   showJournal,
-} from './machine.ts';
+} from '../../findings/machine.ts';
+import { hasJustStarted, isRecent } from '../../findings/starting.ts';
+import { awaitsNetwork, lacksNetwork } from '../../nodes/without-network.ts';
+import { oneLine } from '../../pods/pod-trouble.ts';
 
 /** What the kubelet needs to log in to the API, and quorate can issue. A sentence each. */
 export function missingCredentials({ spec, machine, facts }: MachineInput): readonly string[] {

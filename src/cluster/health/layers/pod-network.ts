@@ -4,16 +4,15 @@ import { basename } from 'node:path/posix';
 import { ifPresent } from '../../../core/reading.ts';
 import { abbreviateNames } from '../../../core/text.ts';
 import { runsThere } from '../../../node/component.ts';
-import { containerd } from '../../../node/components/containerd.ts';
-import { podNetwork } from '../../../node/components/pod-network.ts';
-import { damagedBinaries } from '../../../node/facts.ts';
+import { containerd } from '../../../node/containerd/containerd.ts';
+import { damagedBinaries } from '../../../node/facts/facts.ts';
+import { podNetwork } from '../../../node/network/pod-network.ts';
 import { CONFLIST_PATH, IPAM_DIR } from '../../../node/paths.ts';
 import { isOurs } from '../../../spec/owners.ts';
-import { inspectWith, repairWithUp } from '../../next-step.ts';
-import { isUnrunnable } from '../error-places.ts';
-import { explainsOn, NEEDS_POD_NETWORK } from '../explains.ts';
-import type { SituationRule } from '../finding.ts';
-import { isRecent } from '../starting.ts';
+import { inspectWith, repairWithUp } from '../../advice/next-step.ts';
+import { isUnrunnable } from '../../findings/error-places.ts';
+import { explainsOn, NEEDS_POD_NETWORK } from '../../findings/explains.ts';
+import type { SituationRule } from '../../findings/finding.ts';
 import {
   damageTo,
   describeAltered,
@@ -22,7 +21,8 @@ import {
   onEachMachine,
   RESTORE_FILES,
   showJournal,
-} from './machine.ts';
+} from '../../findings/machine.ts';
+import { isRecent } from '../../findings/starting.ts';
 
 function hasOwnFlannel({ spec, machine }: MachineInput): boolean {
   return (

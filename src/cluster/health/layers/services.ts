@@ -1,18 +1,15 @@
 // systemd services that do not run: the runtime, the kubelet, and every other service in the catalogue.
 
 import { componentsOn, expectedUnitsOn } from '../../../node/catalogue.ts';
-import { containerd } from '../../../node/components/containerd.ts';
-import { kubelet } from '../../../node/components/kubelet.ts';
-import { NODE_BALANCER_UNIT } from '../../../node/components/node-balancer.ts';
-import { isUnitUnread } from '../../../node/facts.ts';
+import { containerd } from '../../../node/containerd/containerd.ts';
+import { isUnitUnread } from '../../../node/facts/facts.ts';
+import { kubelet } from '../../../node/kubelet/kubelet.ts';
+import { NODE_BALANCER_UNIT } from '../../../node/load-balancers/node-balancer.ts';
 import { WRITTEN_DIR } from '../../../node/paths.ts';
-import { onMachine, repairWith } from '../../next-step.ts';
-import type { ConditionId } from '../condition.ts';
-import { diagnosisFor } from '../diagnosis.ts';
-import { explainsOn, NEEDS_KUBELET, NEEDS_MEMBER } from '../explains.ts';
-import type { SituationRule } from '../finding.ts';
-import { isRecent } from '../starting.ts';
-import { missingCredentials } from './kubelet.ts';
+import { onMachine, repairWith } from '../../advice/next-step.ts';
+import type { ConditionId } from '../../findings/condition.ts';
+import { explainsOn, NEEDS_KUBELET, NEEDS_MEMBER } from '../../findings/explains.ts';
+import type { SituationRule } from '../../findings/finding.ts';
 import {
   damageTo,
   type MachineFinding,
@@ -20,7 +17,10 @@ import {
   onEachMachine,
   RESTORE_FILES,
   showJournal,
-} from './machine.ts';
+} from '../../findings/machine.ts';
+import { isRecent } from '../../findings/starting.ts';
+import { diagnosisFor } from '../diagnosis.ts';
+import { missingCredentials } from './kubelet.ts';
 
 /** What fails with the service of a load balancer. */
 const BALANCER_CONDITIONS: Readonly<Record<string, readonly ConditionId[]>> = {

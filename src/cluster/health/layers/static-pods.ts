@@ -3,15 +3,12 @@
 import { ifPresent } from '../../../core/reading.ts';
 import { STATIC_PODS } from '../../../machines/log.ts';
 import { pathsOf } from '../../../node/catalogue.ts';
-import { staticPods } from '../../../node/components/static-pods.ts';
-import type { MachineFacts } from '../../../node/facts.ts';
+import { staticPods } from '../../../node/control-plane/static-pods.ts';
+import type { MachineFacts } from '../../../node/facts/facts.ts';
 import { isOurs } from '../../../spec/owners.ts';
-import { inspectWith, type NextStep, onMachine, repairWith } from '../../next-step.ts';
-import { clusterView } from '../../view.ts';
-import { type Explanation, explainsOn, NEEDS_API_SERVER, NEEDS_MEMBER } from '../explains.ts';
-import type { SituationRule } from '../finding.ts';
-import { hasJustStarted, isRecent } from '../starting.ts';
-import { missingPki } from './credentials.ts';
+import { inspectWith, type NextStep, onMachine, repairWith } from '../../advice/next-step.ts';
+import { type Explanation, explainsOn, NEEDS_API_SERVER, NEEDS_MEMBER } from '../../findings/explains.ts';
+import type { SituationRule } from '../../findings/finding.ts';
 import {
   alteredFiles,
   describeAltered,
@@ -19,7 +16,10 @@ import {
   type MachineInput,
   onEachMachine,
   RESTORE_FILES,
-} from './machine.ts';
+} from '../../findings/machine.ts';
+import { hasJustStarted, isRecent } from '../../findings/starting.ts';
+import { clusterView } from '../../view/view.ts';
+import { missingPki } from './credentials.ts';
 
 type StaticPod = (typeof STATIC_PODS)[number];
 

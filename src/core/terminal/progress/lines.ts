@@ -1,6 +1,6 @@
 // Events as lines of plain text, for log files, pipes and the dashboard.
 import type { EventData, QuorateEvent } from '../../events.ts';
-import { formatDuration } from '../../wait.ts';
+import { formatDuration } from '../../time/wait.ts';
 import { count } from '../format.ts';
 import type { Theme } from '../theme.ts';
 import { EMPTY_VIEW, type RunView, reduceView } from './view.ts';

@@ -1,7 +1,7 @@
 // Words for events, for the pretty and the plain output.
 import type { EventData, StallCause } from '../../events.ts';
 import { shellJoin } from '../../text.ts';
-import { formatDuration } from '../../wait.ts';
+import { formatDuration } from '../../time/wait.ts';
 import { count, formatElapsed, percent } from '../format.ts';
 import type { RunningArtifact, RunningDrill } from './view.ts';
 

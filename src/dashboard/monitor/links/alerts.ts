@@ -1,15 +1,15 @@
 // Alerts of the cluster's Prometheus, queried from a control plane so that neither the API nor DNS is needed.
 
 import type { Context } from '../../../core/context.ts';
-import { hostPort } from '../../../core/host-port.ts';
+import { hostPort } from '../../../core/network/host-port.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
 import type { Machine } from '../../../machines/machine.ts';
-import { monitoringServiceIps, PROMETHEUS_PORT } from '../../../node/monitoring/names.ts';
-import { renderScript } from '../../../node/script.ts';
-import pollAlertsScript from '../../../node/scripts/poll-alerts.sh';
+import { monitoringServiceIps, PROMETHEUS_PORT } from '../../../node/addons/monitoring/names.ts';
+import { renderScript } from '../../../node/scripts/script.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { Alert } from '../picture.ts';
 import { END_OF_RESPONSE, openPollStream, type PollStream } from './link.ts';
+import pollAlertsScript from './poll-alerts.sh';
 
 export function hasMonitoring(spec: ClusterSpec): boolean {
   return spec.monitoring.enabled;

@@ -1,5 +1,5 @@
 // The cheapest API requests and their parsers: a Lease, and nodes as the table that kubectl prints. Pure.
-import type { KubeState } from '../../../cluster/kube/types.ts';
+import type { KubeState } from '../../../cluster/observed-kube.ts';
 
 /** A lease, as KubeState has it. */
 export type LeaseSample = KubeState['leases'][string];

@@ -1,6 +1,6 @@
 // A persistent request/response stream to a machine: cheap to poll each second, and a timeout shows an outage.
 import type { Duplex } from 'node:stream';
-import { scaled } from '../../../core/time-factor.ts';
+import { scaled } from '../../../core/time/time-factor.ts';
 
 /** The line that ends every response. */
 export const END_OF_RESPONSE = 'end';

@@ -1,13 +1,13 @@
 // A machine's sample, taken every 2 s. Components that are not running are absent. The script takes
 // about 10 ms of CPU time, so it starts few programs.
 
-import { parseBackends } from '../../../cluster/observe/machine-facts.ts';
+import { parseBackends } from '../../../cluster/machines/machine-facts.ts';
 import type { Context } from '../../../core/context.ts';
 import type { Machine } from '../../../machines/machine.ts';
-import { renderScript } from '../../../node/script.ts';
-import sample from '../../../node/scripts/sample.sh';
+import { renderScript } from '../../../node/scripts/script.ts';
 import { type ClusterSpec, etcdMachines, loadBalancers, type MachineSpec } from '../../../spec/types.ts';
 import { END_OF_RESPONSE } from './link.ts';
+import sample from './sample.sh';
 
 /** A member's own etcd metrics. Missing metrics are absent. */
 export interface MemberSample {

@@ -1,7 +1,7 @@
 // Follows the journals of runs on this host that change a cluster.
 import { join } from 'node:path';
-import { JOURNAL_SUFFIX, runsDir } from '../../../change/engine/journal.ts';
-import { listRuns, runIds } from '../../../change/engine/runs.ts';
+import { JOURNAL_SUFFIX, runsDir } from '../../../change/records/journal.ts';
+import { listRuns, runIds } from '../../../change/records/runs.ts';
 import type { Activity, Update } from '../picture.ts';
 import { tailJournal } from './tail.ts';
 import { activityFormatter } from './words.ts';

@@ -2,7 +2,7 @@
 import type { QuorateEvent } from '../../../core/events.ts';
 import { plainLines } from '../../../core/terminal/progress/lines.ts';
 import { PLAIN_THEME } from '../../../core/terminal/theme.ts';
-import { formatDuration } from '../../../core/wait.ts';
+import { formatDuration } from '../../../core/time/wait.ts';
 import type { Activity } from '../picture.ts';
 
 /** Returns a function that turns each event of a run into text, or undefined. */

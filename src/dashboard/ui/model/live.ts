@@ -1,6 +1,6 @@
 // What the page knows, and how each update changes it.
 
-import type { RunSummary } from '../../../change/engine/run-report.ts';
+import type { RunSummary } from '../../../change/records/run-report.ts';
 import type { Activity, ClusterState, Point, SeriesId, Update } from '../../monitor/picture.ts';
 
 /** lost: it reconnects. ended: the server no longer knows this page. */

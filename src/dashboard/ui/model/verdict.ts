@@ -1,9 +1,9 @@
 // The answer to the main question: does this cluster survive the next failure?
 
 import { toleranceCaveats } from '../../../cluster/failover/describe.ts';
-import type { Situation } from '../../../cluster/health/finding.ts';
-import { describePendingJoins } from '../../../cluster/pending-joins.ts';
-import { poweredOffText } from '../../../cluster/powered-off.ts';
+import type { Situation } from '../../../cluster/findings/finding.ts';
+import { describePendingJoins } from '../../../cluster/view/pending-joins.ts';
+import { poweredOffText } from '../../../cluster/view/powered-off.ts';
 import { count } from '../../../core/terminal/format.ts';
 import type { ClusterState } from '../../monitor/picture.ts';
 

@@ -1,4 +1,4 @@
-import { type BlockedConnection, totalBlocked, whyBlocked } from '../../../cluster/hubble/blocked-text.ts';
+import { type BlockedConnection, totalBlocked, whyBlocked } from '../../../cluster/cilium/hubble/blocked-text.ts';
 import { age, count } from '../../../core/terminal/format.ts';
 import type { Connections } from '../../monitor/connections.ts';
 import { formatSentence } from '../model/verdict.ts';

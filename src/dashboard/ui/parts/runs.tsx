@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import type { RunOutcome, RunReport, RunSummary } from '../../../change/engine/run-report.ts';
+import type { RunOutcome, RunReport, RunSummary } from '../../../change/records/run-report.ts';
 import { formatDuration } from '../../../core/terminal/format.ts';
 import { useFetch } from './hooks.ts';
 

@@ -1,14 +1,14 @@
 // Webhooks and admission policies that refuse a controller.
 
-import type { Named } from '../../../cluster/addon-checks/check.ts';
-import { changedAt } from '../../../cluster/addon-checks/check.ts';
-import { explainRefusal } from '../../../cluster/kube/admission.ts';
-import type { AdmissionBlocker } from '../../../cluster/kube/admission-fix.ts';
-import { admissionFix, kubectl, patchCommand } from '../../../cluster/kube/admission-fix.ts';
+import type { Named } from '../../../cluster/addons/checks/check.ts';
+import { changedAt } from '../../../cluster/addons/checks/check.ts';
+import { explainRefusal } from '../../../cluster/admission/admission.ts';
+import type { AdmissionBlocker } from '../../../cluster/admission/admission-fix.ts';
+import { admissionFix, kubectl, patchCommand } from '../../../cluster/admission/admission-fix.ts';
+import { listWebhooks } from '../../../cluster/admission/webhooks.ts';
+import type { NextStep } from '../../../cluster/advice/next-step.ts';
+import { inspectWith, repairWith } from '../../../cluster/advice/next-step.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
-import { listWebhooks } from '../../../cluster/kube/webhooks.ts';
-import type { NextStep } from '../../../cluster/next-step.ts';
-import { inspectWith, repairWith } from '../../../cluster/next-step.ts';
 import { createsWorkloads, userOf } from '../../reports/reporters.ts';
 import type { Culprit, ObjectName } from '../../reports/types.ts';
 import type { BlameOf, Found, Inquiry } from './inquiry.ts';

@@ -1,19 +1,19 @@
 // Looks at the object that a message blames: is it still in the way, and what is the smallest change to it?
 
+import { serverTimeout } from '../../../cluster/admission/admission.ts';
+import { kubectl, patchCommand } from '../../../cluster/admission/admission-fix.ts';
+import { limitRangeIn } from '../../../cluster/admission/limit-ranges.ts';
+import { inspectWith, onMachine, repairWith } from '../../../cluster/advice/next-step.ts';
 import { apiFix } from '../../../cluster/health/notes.ts';
-import { serverTimeout } from '../../../cluster/kube/admission.ts';
-import { kubectl, patchCommand } from '../../../cluster/kube/admission-fix.ts';
 import type { V1SubjectAccessReview } from '../../../cluster/kube/api-types.ts';
 import { unlessMissing } from '../../../cluster/kube/client.ts';
-import { limitRangeIn } from '../../../cluster/kube/limit-ranges.ts';
 import { resourceOf } from '../../../cluster/kube/objects.ts';
 import { collectionPath } from '../../../cluster/kube/resources.ts';
-import { inspectWith, onMachine, repairWith } from '../../../cluster/next-step.ts';
-import type { Observation } from '../../../cluster/observe/observed.ts';
-import { clusterView } from '../../../cluster/view.ts';
+import type { Observation } from '../../../cluster/observed.ts';
+import { clusterView } from '../../../cluster/view/view.ts';
 import { abbreviateNames } from '../../../core/text.ts';
 import type { Kind } from '../../../node/addons/addon.ts';
-import { nodeTaints } from '../../../node/node-labels.ts';
+import { nodeTaints } from '../../../node/kubelet/node-labels.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { Blame, MissingResource } from '../../reports/blame.ts';
 import type { Claim, Culprit } from '../../reports/types.ts';

@@ -3,7 +3,7 @@
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { unlessMissing } from '../../../cluster/kube/client.ts';
 import { requestObject } from '../../../cluster/kube/objects.ts';
-import type { Observation } from '../../../cluster/observe/observed.ts';
+import type { Observation } from '../../../cluster/observed.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { Blame } from '../../reports/blame.ts';
 import type { Claim, Culprit } from '../../reports/types.ts';

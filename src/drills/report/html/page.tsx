@@ -5,7 +5,7 @@ import BASE from '../../../core/page/base.css';
 import COLOURS from '../../../core/page/colours.css';
 import { escapeControlCharacters } from '../../../core/terminal/escape.ts';
 import { count } from '../../../core/terminal/format.ts';
-import { formatDuration } from '../../../core/wait.ts';
+import { formatDuration } from '../../../core/time/wait.ts';
 import type { DrillReport } from '../../judging/report-model.ts';
 import { formatAmount, formatCount, formatTimestamp } from '../numbers.ts';
 import { countOutcomes, failureReasons, groupScenarios, headline, worstOutage } from '../summary.ts';

@@ -1,6 +1,6 @@
 // The AWS cloud controller manager: load balancers for Services, and nodes whose instance is gone.
 import type { ClusterSpec } from '../../../spec/types.ts';
-import { parseVersion } from '../../../spec/versions.ts';
+import { parseVersion } from '../../../spec/versions/versions.ts';
 import type { KubeObject } from '../../object.ts';
 import { clusterRole, clusterRoleBinding, roleBinding, type Subject, serviceAccount } from '../rbac.ts';
 import { CONTROL_PLANE_PLACEMENT, NAMESPACE, RESTRICTED_SECURITY_CONTEXT, workload } from './placement.ts';

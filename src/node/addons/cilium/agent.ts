@@ -1,7 +1,7 @@
 // Cilium's agent: loads programs into the kernel of each node, and installs the CNI plugin.
 
 import { imageReference } from '../../../artifacts/catalog.ts';
-import { meshOf } from '../../../spec/mesh.ts';
+import { meshOf } from '../../../spec/network/mesh.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { KubeObject } from '../../object.ts';
 import { migrationPlacement } from './beside-flannel.ts';

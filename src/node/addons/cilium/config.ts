@@ -1,7 +1,7 @@
 // The settings of Cilium's agent and operator: one file for each key, which they read when they start.
 
 import { DEFAULTS } from '../../../spec/defaults.ts';
-import { nodeEndpointEnv } from '../../../spec/node-api.ts';
+import { nodeEndpointEnv } from '../../../spec/network/node-api.ts';
 import {
   CILIUM_AGENT_METRICS_PORT,
   CILIUM_HEALTH_PORT,
@@ -9,12 +9,12 @@ import {
   HUBBLE_METRICS_PORT,
   KUBE_PROXY_HEALTH_PORT,
   vxlanPortOf,
-} from '../../../spec/ports.ts';
+} from '../../../spec/network/ports.ts';
 import type { CiliumSettings, ClusterSpec } from '../../../spec/types.ts';
 import { http2KeepaliveEnv } from '../../failover.ts';
-import { sha256 } from '../../monitoring/alertmanager.ts';
 import { toYaml } from '../../object.ts';
 import { CILIUM_CONFLIST_PATH } from '../../paths.ts';
+import { sha256 } from '../monitoring/alertmanager.ts';
 import { migrationSettings, tunnelSettings } from './beside-flannel.ts';
 import { meshSettings } from './mesh-clients.ts';
 

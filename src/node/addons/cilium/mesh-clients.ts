@@ -1,7 +1,7 @@
 // How clients reach the mesh's etcd. KVStoreMesh copies each peer's state into the local one, where agents read it.
-import { hostPort } from '../../../core/host-port.ts';
+import { hostPort } from '../../../core/network/host-port.ts';
 import { MESH_SERVICE_HOST, type MeshRole, meshHostName, meshSecretName } from '../../../pki/mesh.ts';
-import { ETCD_CLIENT_PORT, MESH_NODE_PORT } from '../../../spec/ports.ts';
+import { ETCD_CLIENT_PORT, MESH_NODE_PORT } from '../../../spec/network/ports.ts';
 import type { CiliumSettings, MeshPeer } from '../../../spec/types.ts';
 import { type KubeObject, toYaml } from '../../object.ts';
 

@@ -1,8 +1,8 @@
 // The pod of clustermesh-apiserver: an etcd that lasts as long as the pod, and the two containers that fill it.
 import { imageReference } from '../../../artifacts/catalog.ts';
 import { meshSecretName } from '../../../pki/mesh.ts';
-import { meshHosts } from '../../../spec/mesh.ts';
-import { ETCD_CLIENT_PORT } from '../../../spec/ports.ts';
+import { meshHosts } from '../../../spec/network/mesh.ts';
+import { ETCD_CLIENT_PORT } from '../../../spec/network/ports.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { MAX_CLUSTERS_KEY } from '../../../spec/upstream/cilium.ts';
 import { http2KeepaliveEnv } from '../../failover.ts';

@@ -1,9 +1,9 @@
-// ClusterMesh, with the names of upstream's Helm chart. change/phases/mesh-certificates.ts adds the certificates.
+// ClusterMesh, with the names of upstream's Helm chart. addons/cilium/mesh-certificates.ts adds the certificates.
 import { ADDON_FILES } from '../../../artifacts/catalog.ts';
 import { caBundleDigest } from '../../../pki/inspect.ts';
 import { MESH_SECRETS } from '../../../pki/mesh.ts';
-import { meshOf, peerNetworks } from '../../../spec/mesh.ts';
-import { ETCD_CLIENT_PORT, MESH_NODE_PORT } from '../../../spec/ports.ts';
+import { meshOf, peerNetworks } from '../../../spec/network/mesh.ts';
+import { ETCD_CLIENT_PORT, MESH_NODE_PORT } from '../../../spec/network/ports.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { type KubeObject, toYaml } from '../../object.ts';
 import type { Addon } from '../addon.ts';

@@ -1,10 +1,10 @@
 // Admission plugins: their names, and the configuration of each.
-import { assignment } from '../../fixes.ts';
+import { assignment } from '../../mistakes/fixes.ts';
+import { didYouMean } from '../../mistakes/suggest.ts';
 import { formatPath, invalid, type SpecFinding, type SpecPath, warning } from '../../problem.ts';
-import { didYouMean } from '../../suggest.ts';
 import { PLUGIN_CONFIGURATIONS } from '../../upstream/admission.ts';
 import { findEntry, namesIn, UPSTREAM } from '../../upstream/table.ts';
-import { isMap } from '../../values.ts';
+import { isMap } from '../../yaml/values.ts';
 import type { SpecView } from '../view.ts';
 import { checkValue } from './fields.ts';
 

@@ -1,8 +1,8 @@
 // Rules of the API server's configuration that its types do not express (k8s.io/apiserver, pkg/apis/*/validation).
 import { DEFAULTS } from '../../defaults.ts';
-import { assignment, withDroppedFields } from '../../fixes.ts';
+import { assignment, withDroppedFields } from '../../mistakes/fixes.ts';
 import { formatPath, invalid, type SpecFinding, type SpecPath } from '../../problem.ts';
-import { isMap } from '../../values.ts';
+import { isMap } from '../../yaml/values.ts';
 import type { SpecView } from '../view.ts';
 
 const API_SERVER: SpecPath = ['spec', 'apiServer'];

@@ -1,10 +1,9 @@
 // Settings that a component accepts but that conflict with the cluster. Only warnings: they may be intended.
 
-import { hostPort } from '../../../core/host-port.ts';
-import { cidrContains, nthAddress, parseCidr, parseIPv4 } from '../../cidr.ts';
+import { hostPort } from '../../../core/network/host-port.ts';
 import { DEFAULTS } from '../../defaults.ts';
-import { assignment } from '../../fixes.ts';
-import { nodeTimingsOf, UPSTREAM_NODE_TIMINGS } from '../../node-timings.ts';
+import { assignment } from '../../mistakes/fixes.ts';
+import { cidrContains, nthAddress, parseCidr, parseIPv4 } from '../../network/cidr.ts';
 import {
   API_SERVER_PORT,
   KUBE_PROXY_HEALTH_PORT,
@@ -13,10 +12,11 @@ import {
   KUBELET_PORT,
   MESH_NODE_PORT,
   PORTS_IN_USE,
-} from '../../ports.ts';
+} from '../../network/ports.ts';
 import { type SpecFinding, type SpecPath, warning } from '../../problem.ts';
+import { nodeTimingsOf, UPSTREAM_NODE_TIMINGS } from '../../settings/node-timings.ts';
 import { durationMs } from '../../upstream/kinds.ts';
-import { isScalar, ownValue } from '../../values.ts';
+import { isScalar, ownValue } from '../../yaml/values.ts';
 import { listNames, type SpecView } from '../view.ts';
 import type { NodeSettings } from './node-settings.ts';
 import { checkSafeguards } from './safeguards.ts';

@@ -1,13 +1,13 @@
 // Checks fields of Kubernetes' configuration types: unknown fields, fields that quorate sets, and wrong types.
 import { isDeepStrictEqual } from 'node:util';
-import { assignment, parseKeyValuePairs, removalFix, valuesByName, withDroppedFields } from '../../fixes.ts';
+import { assignment, parseKeyValuePairs, removalFix, valuesByName, withDroppedFields } from '../../mistakes/fixes.ts';
+import { didYouMean } from '../../mistakes/suggest.ts';
 import { formatPath, invalid, type SpecFinding, type SpecPath } from '../../problem.ts';
 import { describeValue } from '../../shape.ts';
-import { didYouMean } from '../../suggest.ts';
 import { kindNamed } from '../../upstream/kinds.ts';
 import { fieldOfFlag, flagAsField, readFlagValue } from '../../upstream/kubelet-flags.ts';
 import { findEntry, namesIn, UPSTREAM } from '../../upstream/table.ts';
-import { deepMerge, type Fields, isMap, isScalar, nestAtPath } from '../../values.ts';
+import { deepMerge, type Fields, isMap, isScalar, nestAtPath } from '../../yaml/values.ts';
 import type { OwnedNames, OwnedSetting } from './owned.ts';
 
 interface Place {

@@ -1,12 +1,12 @@
 // Checks extraArgs: unknown flags, flags that quorate sets, and values that the component would reject.
-import { assignment, withDroppedFields } from '../../fixes.ts';
+import { assignment, withDroppedFields } from '../../mistakes/fixes.ts';
+import { didYouMean } from '../../mistakes/suggest.ts';
 import { formatPath, invalid, type SpecFinding, type SpecPath } from '../../problem.ts';
 import { describeValue } from '../../shape.ts';
-import { didYouMean } from '../../suggest.ts';
 import { kindNamed } from '../../upstream/kinds.ts';
 import { flagAsField } from '../../upstream/kubelet-flags.ts';
 import { findEntry, namesIn, UPSTREAM } from '../../upstream/table.ts';
-import { isMap, isScalar, nestAtPath } from '../../values.ts';
+import { isMap, isScalar, nestAtPath } from '../../yaml/values.ts';
 import { ownedSettingFix } from './fields.ts';
 import { isOidcFlag, oidcFinding } from './oidc.ts';
 import { OWNED_FLAGS, removedFlagFix } from './owned.ts';

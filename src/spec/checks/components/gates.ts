@@ -1,8 +1,9 @@
 // Checks feature gates: unknown gates and locked gates.
+
+import { didYouMean } from '../../mistakes/suggest.ts';
 import { invalid, type SpecFinding, type SpecPath } from '../../problem.ts';
-import { didYouMean } from '../../suggest.ts';
 import { type Entries, findEntry, namesIn, UPSTREAM } from '../../upstream/table.ts';
-import { isMap, isScalar } from '../../values.ts';
+import { isMap, isScalar } from '../../yaml/values.ts';
 import type { FlagSet } from './flags.ts';
 
 export function* checkFeatureGates(

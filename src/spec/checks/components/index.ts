@@ -1,9 +1,9 @@
 // Settings of Kubernetes' components, compared with what the pinned version accepts.
-import { assignment } from '../../fixes.ts';
+import { assignment } from '../../mistakes/fixes.ts';
 import { formatPath, invalid, type SpecFinding, type SpecPath, warning } from '../../problem.ts';
 import { minorOf, NEWEST_MINOR } from '../../upstream/table.ts';
-import { isMap } from '../../values.ts';
-import { parseVersion } from '../../versions.ts';
+import { parseVersion } from '../../versions/versions.ts';
+import { isMap } from '../../yaml/values.ts';
 import type { SpecView } from '../view.ts';
 import { checkAdmission } from './admission.ts';
 import { checkAuditRules, checkAuthentication, checkAuthorization, checkTokenIssuer } from './api-server.ts';

@@ -1,12 +1,12 @@
 // Well-typed settings that stop the kubelet from starting (k8s.io/kubernetes, pkg/kubelet/apis/config/validation,
 // pkg/kubelet/cm and pkg/kubelet/eviction).
 
-import { assignment } from '../../fixes.ts';
-import { NO_SHUTDOWN } from '../../kubelet-values.ts';
+import { assignment } from '../../mistakes/fixes.ts';
+import { didYouMean } from '../../mistakes/suggest.ts';
 import { formatPath, invalid, type SpecFinding } from '../../problem.ts';
-import { didYouMean } from '../../suggest.ts';
+import { NO_SHUTDOWN } from '../../settings/kubelet-values.ts';
 import { durationMs, kindNamed, parseQuantity } from '../../upstream/kinds.ts';
-import { type Fields, isMap, isScalar, ownValue } from '../../values.ts';
+import { type Fields, isMap, isScalar, ownValue } from '../../yaml/values.ts';
 import type { NodeSettings } from './node-settings.ts';
 
 export function* checkKubelet(node: NodeSettings): Iterable<SpecFinding> {

@@ -1,5 +1,5 @@
 // The memory limits of the control plane's pods.
-import { assignment } from '../../fixes.ts';
+import { assignment } from '../../mistakes/fixes.ts';
 import { formatPath, invalid, type SpecFinding } from '../../problem.ts';
 import { parseQuantity } from '../../upstream/kinds.ts';
 import type { SpecView } from '../view.ts';

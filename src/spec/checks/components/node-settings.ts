@@ -1,8 +1,9 @@
 // The configuration that each kubelet ends up with: upstream's defaults, quorate's, spec.kubelet, and the machine's.
-import { SHARED_DISK_SETTINGS, shutdownDefaults } from '../../kubelet-values.ts';
+
 import { differsIn } from '../../local-differences.ts';
 import type { SpecPath } from '../../problem.ts';
-import { deepMerge, type Fields, isMap, ownValue } from '../../values.ts';
+import { SHARED_DISK_SETTINGS, shutdownDefaults } from '../../settings/kubelet-values.ts';
+import { deepMerge, type Fields, isMap, ownValue } from '../../yaml/values.ts';
 import type { CheckedMachine, SpecView } from '../view.ts';
 
 export interface NodeSettings {

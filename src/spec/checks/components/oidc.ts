@@ -1,9 +1,9 @@
 // The API server refuses --oidc-* beside its AuthenticationConfiguration, so the fix is their translation. It follows
 // k8s.io/kubernetes, pkg/kubeapiserver/options/authentication.go.
-import { assignment, withDroppedFields } from '../../fixes.ts';
+import { assignment, withDroppedFields } from '../../mistakes/fixes.ts';
+import { didYouMean } from '../../mistakes/suggest.ts';
 import { invalid, type SpecFinding } from '../../problem.ts';
-import { didYouMean } from '../../suggest.ts';
-import { type Fields, isMap, isScalar } from '../../values.ts';
+import { type Fields, isMap, isScalar } from '../../yaml/values.ts';
 import type { FlagSet } from './flags.ts';
 
 const SINGLE = ['issuer-url', 'username-claim', 'username-prefix', 'groups-claim', 'groups-prefix'];

@@ -1,6 +1,6 @@
 // Pasted settings that replace one of quorate's safeguards. Only warnings: they may be intended.
 import { type SpecFinding, warning } from '../../problem.ts';
-import { ownValue } from '../../values.ts';
+import { ownValue } from '../../yaml/values.ts';
 import type { SpecView } from '../view.ts';
 
 const PLUGINS = ['spec', 'apiServer', 'admission', 'plugins'];

@@ -1,7 +1,7 @@
 // Arguments of the scheduler's plugins. Their type follows from the plugin's name.
 import type { SpecFinding, SpecPath } from '../../problem.ts';
 import { UPSTREAM } from '../../upstream/table.ts';
-import { isMap } from '../../values.ts';
+import { isMap } from '../../yaml/values.ts';
 import { checkValue } from './fields.ts';
 
 export function* checkPluginArguments(configuration: unknown, path: SpecPath, minor: number): Iterable<SpecFinding> {

@@ -1,9 +1,9 @@
 // extraVolumes, and files that flags and configurations name: a component sees only what is mounted.
 import { basename, dirname } from 'node:path/posix';
-import { assignment } from '../../fixes.ts';
+import { assignment } from '../../mistakes/fixes.ts';
 import { invalid, type SpecFinding, type SpecPath, warning } from '../../problem.ts';
 import { findEntry, UPSTREAM } from '../../upstream/table.ts';
-import { isMap } from '../../values.ts';
+import { isMap } from '../../yaml/values.ts';
 import type { SpecView } from '../view.ts';
 import { OWNED_FLAGS } from './owned.ts';
 

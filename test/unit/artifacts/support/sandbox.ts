@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach } from 'vitest';
 import type { Context } from '../../../../src/core/context.ts';
 import { EventBus, type QuorateEvent } from '../../../../src/core/events.ts';
-import { Redactor } from '../../../../src/core/redact.ts';
+import { Redactor } from '../../../../src/core/secrets/redact.ts';
 
 /** A cache directory of its own for each test of the file, a directory for other files, and an empty lock file. */
 export function useSandbox(): { dir: string } {

@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { reportingCordons } from '../../../../src/change/lifecycle/failed-drain.ts';
 import { takeOut } from '../../../../src/change/lifecycle/out-of-service.ts';
 import { DeadlineError, QuorateError } from '../../../../src/core/errors.ts';
-import { startApi } from '../../../helpers/kube-server.ts';
-import { skipPauses } from '../../../helpers/pauses.ts';
-import { type App, mergePatch, SimulatedApi } from '../../../helpers/simulated-api.ts';
+import { startApi } from '../../../helpers/api/kube-server.ts';
+import { type App, mergePatch, SimulatedApi } from '../../../helpers/api/simulated-api.ts';
+import { skipPauses } from '../../../helpers/system/pauses.ts';
 import { roll, toolsOn, WORKERS } from './scene.ts';
 
 skipPauses();

@@ -3,8 +3,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { awaitApplications } from '../../../../src/change/applications/recovery.ts';
 import { takeOut } from '../../../../src/change/lifecycle/out-of-service.ts';
-import { skipPauses } from '../../../helpers/pauses.ts';
-import { type App, SimulatedApi } from '../../../helpers/simulated-api.ts';
+import { type App, SimulatedApi } from '../../../helpers/api/simulated-api.ts';
+import { skipPauses } from '../../../helpers/system/pauses.ts';
 import { roll, toolsOn, WORKERS } from './scene.ts';
 
 skipPauses();

@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { explainObjects } from '../../../../src/change/applications/objects.ts';
-import { compileExpression } from '../../../../src/spec/cel.ts';
 import { clusterFileText } from '../../../../src/spec/export.ts';
 import { loadSpec } from '../../../../src/spec/load.ts';
-import type { WaitRule } from '../../../../src/spec/rolling-update.ts';
-import { skipPauses } from '../../../helpers/pauses.ts';
-import { SimulatedApi } from '../../../helpers/simulated-api.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { compileExpression } from '../../../../src/spec/settings/cel.ts';
+import type { WaitRule } from '../../../../src/spec/settings/rolling-update.ts';
+import { SimulatedApi } from '../../../helpers/api/simulated-api.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
+import { skipPauses } from '../../../helpers/system/pauses.ts';
 import { roll, toolsOn, WORKERS } from './scene.ts';
 
 skipPauses();

@@ -4,9 +4,9 @@ import { buildModel } from '../../../../src/assess/model/build.ts';
 import { movedWorkload, nextBatch, spreadsOf, whyNotMoved } from '../../../../src/assess/model/crowding.ts';
 import { rebalanceAll } from '../../../../src/change/applications/rebalance.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
+import { type App, SimulatedApi } from '../../../helpers/api/simulated-api.ts';
 import { type AppOptions, Builder, HOSTNAME, ZONE } from '../../../helpers/assess/recordings.ts';
-import { skipPauses } from '../../../helpers/pauses.ts';
-import { type App, SimulatedApi } from '../../../helpers/simulated-api.ts';
+import { skipPauses } from '../../../helpers/system/pauses.ts';
 import { roll, toolsOn, WORKERS } from './scene.ts';
 
 skipPauses();

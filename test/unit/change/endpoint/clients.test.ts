@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { findClients, mentions } from '../../../../src/change/endpoint/clients.ts';
 import { kubeconfigSteps } from '../../../../src/change/endpoint/kubeconfigs.ts';
+import { readApiUsers } from '../../../../src/cluster/addons/api-users.ts';
 import { stampAddon } from '../../../../src/cluster/kube/addons.ts';
-import { readApiUsers } from '../../../../src/cluster/kube/api-users.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import { parseSpec } from '../../../../src/spec/load.ts';
+import { startApi } from '../../../helpers/api/kube-server.ts';
 import { recordingContext } from '../../../helpers/context.ts';
-import { startApi } from '../../../helpers/kube-server.ts';
+import { RootedMachine } from '../../../helpers/machines/rooted-machine.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
-import { RootedMachine } from '../../../helpers/rooted-machine.ts';
 import { clusterFile, FIRST, observedAs } from './scene.ts';
 
 const VIP = '10.0.0.10:8443';

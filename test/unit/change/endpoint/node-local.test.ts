@@ -1,22 +1,22 @@
 import { describe, expect, it } from 'vitest';
 import { refuseEndpointChange } from '../../../../src/change/endpoint/guard.ts';
 import { MOVE_BEFORE_ROLL, MOVE_TO_ENDPOINT } from '../../../../src/change/endpoint/phases.ts';
-import { brokenApiPaths, nodeBalancersWork } from '../../../../src/cluster/health/node-balancers.ts';
+import { brokenApiPaths, nodeBalancersWork } from '../../../../src/cluster/health/endpoint/node-balancers.ts';
 import { compareRecords } from '../../../../src/cluster/kube/probe-endpoint.ts';
-import { EMPTY_OBSERVATION } from '../../../../src/cluster/observe/observed.ts';
+import { EMPTY_OBSERVATION } from '../../../../src/cluster/observed.ts';
 import { addonObjects } from '../../../../src/node/addons/index.ts';
+import type { EndpointFacts } from '../../../../src/node/facts/endpoint-facts.ts';
 import {
   checkIntervalMs,
   NODE_BALANCER_UNIT,
   nodeBalancerConfig,
   otherServers,
-} from '../../../../src/node/components/node-balancer.ts';
-import type { EndpointFacts } from '../../../../src/node/endpoint-facts.ts';
-import { shutdownDelaySeconds } from '../../../../src/spec/balancer-timing.ts';
+} from '../../../../src/node/load-balancers/node-balancer.ts';
 import { clusterFileText } from '../../../../src/spec/export.ts';
 import { parseSpec } from '../../../../src/spec/load.ts';
+import { shutdownDelaySeconds } from '../../../../src/spec/network/balancer-timing.ts';
 import { type ClusterSpec, loadBalancers } from '../../../../src/spec/types.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 import { machineOf, makeFacts } from '../../node/helpers.ts';
 import { apiUser, clusterFile, HOSTS, observedAs, type Scene } from './scene.ts';
 

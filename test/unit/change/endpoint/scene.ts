@@ -1,8 +1,8 @@
 // A kubeadm cluster at some point of a change of its endpoint.
 
-import type { ApiUser } from '../../../../src/cluster/kube/api-users.ts';
-import { EMPTY_OBSERVATION } from '../../../../src/cluster/observe/observed.ts';
-import { HOST_PACKAGES } from '../../../../src/machines/packages.ts';
+import type { ApiUser } from '../../../../src/cluster/addons/api-users.ts';
+import { EMPTY_OBSERVATION } from '../../../../src/cluster/observed.ts';
+import { HOST_PACKAGES } from '../../../../src/machines/packages/packages.ts';
 import { createCa, loadCa } from '../../../../src/pki/certificate.ts';
 import type { Seen } from '../../../helpers/observed.ts';
 import { kubeadmControlPlane, kubeadmWorker } from '../../../support/layouts.ts';

@@ -1,13 +1,13 @@
 // A run that begins while the API is down: the repair comes first, and what was not confirmed never runs.
 import { beforeAll, expect, it, vi } from 'vitest';
 import { applyPhases } from '../../../../src/change/engine/apply.ts';
-import type { Phase } from '../../../../src/change/step.ts';
-import type { Observation } from '../../../../src/cluster/observe/observed.ts';
+import type { Phase } from '../../../../src/change/plan/step.ts';
+import type { Observation } from '../../../../src/cluster/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { unread } from '../../../../src/core/reading.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
-import { skipPauses } from '../../../helpers/pauses.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
+import { skipPauses } from '../../../helpers/system/pauses.ts';
 import { makeToolbox } from '../../../helpers/toolbox.ts';
 
 skipPauses(60);

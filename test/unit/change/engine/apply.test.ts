@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { applyPhases } from '../../../../src/change/engine/apply.ts';
-import type { Phase, RepairPhase, Step } from '../../../../src/change/step.ts';
+import type { Phase, RepairPhase, Step } from '../../../../src/change/plan/step.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import { EventBus, type QuorateEvent } from '../../../../src/core/events.ts';
 import { absentCluster, healthyCluster, type Seen } from '../../../helpers/observed.ts';
-import { skipPauses } from '../../../helpers/pauses.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
+import { skipPauses } from '../../../helpers/system/pauses.ts';
 import { makeToolbox } from '../../../helpers/toolbox.ts';
 
 skipPauses();

@@ -2,14 +2,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { applyPhases } from '../../../../src/change/engine/apply.ts';
 import { checkQuorumGate } from '../../../../src/change/engine/gate.ts';
-import type { Step } from '../../../../src/change/step.ts';
-import { clusterView } from '../../../../src/cluster/view.ts';
+import type { Step } from '../../../../src/change/plan/step.ts';
+import { clusterView } from '../../../../src/cluster/view/view.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { withLeavingMachines } from '../../../../src/machines/fleet.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
-import { skipPauses } from '../../../helpers/pauses.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
+import { skipPauses } from '../../../helpers/system/pauses.ts';
 import { makeToolbox } from '../../../helpers/toolbox.ts';
 
 skipPauses();

@@ -2,11 +2,11 @@
 
 import { beforeAll, describe, expect, it } from 'vitest';
 import { makePlan, planReport, skippedMachines } from '../../../../src/change/engine/plan.ts';
-import { PHASES } from '../../../../src/change/phases/index.ts';
-import type { Phase, Step } from '../../../../src/change/step.ts';
+import type { Phase, Step } from '../../../../src/change/plan/step.ts';
+import { PHASES } from '../../../../src/change/up/phases.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
-import { facing, planned, withDead } from '../phases/scenario.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
+import { facing, planned, withDead } from '../up/scenario.ts';
 
 const spec = makeSpec();
 let healthy: Seen;

@@ -1,17 +1,17 @@
 // Making a source unreadable never removes a refusal or a backup, and never blocks the repair.
 
 import { describe, expect, it } from 'vitest';
-import { knownRecord } from '../../../../src/change/engine/known-state.ts';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
-import { rollbackVersion } from '../../../../src/change/engine/version-change.ts';
-import { PHASES } from '../../../../src/change/phases/index.ts';
-import type { Observation, ObservedMachine } from '../../../../src/cluster/observe/observed.ts';
+import { knownRecord } from '../../../../src/change/open/known-state.ts';
+import { PHASES } from '../../../../src/change/up/phases.ts';
+import { rollbackVersion } from '../../../../src/change/upgrade/version-change.ts';
+import type { Observation, ObservedMachine } from '../../../../src/cluster/observed.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import { unread } from '../../../../src/core/reading.ts';
 import { LAST_GOOD_MARK, UPGRADING_PATH } from '../../../../src/node/paths.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec, type Networking } from '../../../../src/spec/types.ts';
 import { API_DOWN, healthyCluster, type Seen } from '../../../helpers/observed.ts';
-import { ciliumNetworking, makeSpec } from '../../../helpers/spec.ts';
+import { ciliumNetworking, makeSpec } from '../../../helpers/spec/spec.ts';
 import { kubeadmControlPlane, kubeadmWorker } from '../../../support/layouts.ts';
 
 const [OLD, NEW] = ['v1.36.3', 'v1.37.3'];

@@ -3,8 +3,8 @@ import { dryRunRecords } from '../../../../src/change/fencing/records.ts';
 import { Sampler } from '../../../../src/change/fencing/situation.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
-import { startApi } from '../../../helpers/kube-server.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { startApi } from '../../../helpers/api/kube-server.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const ctx = silentContext();
 const fleet = { spec: makeSpec() } as Fleet;

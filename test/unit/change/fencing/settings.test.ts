@@ -7,22 +7,22 @@ import { deviceSwitches } from '../../../../src/change/fencing/devices.ts';
 import { readRecords } from '../../../../src/change/fencing/records.ts';
 import { trustedSwitches } from '../../../../src/change/fencing/trust.ts';
 import { renderStatus } from '../../../../src/cli/screens/status.ts';
-import { maintenanceNotes } from '../../../../src/cluster/health/maintenance.ts';
+import { fenceWatcherIn } from '../../../../src/cluster/fencing/fence-watcher.ts';
+import { maintenanceNotes } from '../../../../src/cluster/health/machines/maintenance.ts';
 import type { KubeClient } from '../../../../src/cluster/kube/client.ts';
-import { fenceWatcherIn } from '../../../../src/cluster/kube/fence-watcher.ts';
-import type { ObservedKube } from '../../../../src/cluster/kube/types.ts';
-import { statusReport } from '../../../../src/cluster/status.ts';
+import type { ObservedKube } from '../../../../src/cluster/observed-kube.ts';
+import { statusReport } from '../../../../src/cluster/status/status.ts';
 import { makeTheme } from '../../../../src/core/terminal/theme.ts';
-import { ruleFile } from '../../../../src/node/monitoring/rules.ts';
+import { ruleFile } from '../../../../src/node/addons/monitoring/rules.ts';
 import { clusterFileText } from '../../../../src/spec/export.ts';
-import { devicesOf, FENCING_YAML, unhealthyLimits } from '../../../../src/spec/fencing.ts';
 import { renderClusterYaml } from '../../../../src/spec/init.ts';
 import { parseSpec } from '../../../../src/spec/load.ts';
+import { devicesOf, FENCING_YAML, unhealthyLimits } from '../../../../src/spec/settings/fencing.ts';
 import { HOSTNAME, inDomain, threeZones } from '../../../helpers/assess/recordings.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 import stored from '../../repo/released/stored-6e363fd0.json' with { type: 'json' };
-import { withDead } from '../phases/scenario.ts';
+import { withDead } from '../up/scenario.ts';
 
 function specWith(shared: object, ...own: readonly object[]) {
   const text = renderClusterYaml()

@@ -22,8 +22,8 @@ import {
 import { type SeenOn, seenOnAfter, trustedSwitches } from '../../../../src/change/fencing/trust.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
-import type { DiskWrites } from '../../../../src/node/disk-writes.ts';
-import type { UnhealthyLimits } from '../../../../src/spec/fencing.ts';
+import type { DiskWrites } from '../../../../src/node/facts/disk-writes.ts';
+import type { UnhealthyLimits } from '../../../../src/spec/settings/fencing.ts';
 
 export const MINUTE = 60_000;
 export const AFTER_MS = 30_000;

@@ -3,7 +3,7 @@ import { runKubeadm } from '../../../../src/change/kubeadm/host.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 it('keeps the success of kubeadm if the sync after it fails, and warns', async () => {
   const ctx = recordingContext();

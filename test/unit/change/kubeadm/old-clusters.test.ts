@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { containerdObstacles, networkObstacles } from '../../../../src/change/kubeadm/check-peers.ts';
-import { stopsOnTheWay } from '../../../../src/change/kubeadm/climb.ts';
 import { documents } from '../../../../src/change/kubeadm/config.ts';
-import { ownersPods } from '../../../../src/change/kubeadm/owners-pods.ts';
-import { skippedPhases } from '../../../../src/change/kubeadm/run-join.ts';
-import { runtimeWarnings } from '../../../../src/change/kubeadm/upgrade-checks.ts';
+import { containerdObstacles, networkObstacles } from '../../../../src/change/kubeadm/join/check-peers.ts';
+import { ownersPods } from '../../../../src/change/kubeadm/join/owners-pods.ts';
+import { skippedPhases } from '../../../../src/change/kubeadm/join/run-join.ts';
+import { runtimeWarnings } from '../../../../src/change/kubeadm/upgrade/checks.ts';
+import { stopsOnTheWay } from '../../../../src/change/kubeadm/upgrade/upgrade-path.ts';
 import { deadVoters } from '../../../../src/cluster/health/dead-voters.ts';
-import type { Observed } from '../../../../src/cluster/observe/observed.ts';
-import type { MachineFacts } from '../../../../src/node/facts.ts';
-import { whyUnsupported } from '../../../../src/spec/releases.ts';
+import type { Observed } from '../../../../src/cluster/observed.ts';
+import type { MachineFacts } from '../../../../src/node/facts/facts.ts';
 import type { MachineSpec } from '../../../../src/spec/types.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { whyUnsupported } from '../../../../src/spec/versions/releases.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 import { kubeadmControlPlane } from '../../../support/layouts.ts';
 import { makeFacts } from '../../node/helpers.ts';
 

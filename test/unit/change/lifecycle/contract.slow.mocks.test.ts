@@ -1,15 +1,15 @@
 // Both backends keep the same promises, wherever the operator is killed.
 import { describe, expect, it, vi } from 'vitest';
+import { rebalanceWorkloads } from '../../../../src/change/applications/rebalance-workloads.ts';
 import { applyPhases } from '../../../../src/change/engine/apply.ts';
-import { JOIN_PHASES } from '../../../../src/change/kubeadm/join.ts';
-import { UPGRADE_PHASES } from '../../../../src/change/kubeadm/upgrade.ts';
-import { joinControlPlanes } from '../../../../src/change/phases/join-control-planes.ts';
-import { rebalanceWorkloads } from '../../../../src/change/phases/rebalance-workloads.ts';
-import { retireMachine } from '../../../../src/change/phases/retire-machine.ts';
-import { awaitRecovery, returnMachines } from '../../../../src/change/phases/return-nodes.ts';
-import { rollControlPlanes } from '../../../../src/change/phases/roll-control-planes.ts';
-import { rollWorkers } from '../../../../src/change/phases/roll-workers.ts';
-import type { Phase } from '../../../../src/change/step.ts';
+import { JOIN_PHASES } from '../../../../src/change/kubeadm/join/join.ts';
+import { UPGRADE_PHASES } from '../../../../src/change/kubeadm/upgrade/upgrade.ts';
+import type { Phase } from '../../../../src/change/plan/step.ts';
+import { joinControlPlanes } from '../../../../src/change/up/join-control-planes.ts';
+import { retireMachine } from '../../../../src/change/up/retire-machine.ts';
+import { awaitRecovery, returnMachines } from '../../../../src/change/up/return-nodes.ts';
+import { rollControlPlanes } from '../../../../src/change/up/roll-control-planes.ts';
+import { rollWorkers } from '../../../../src/change/up/roll-workers.ts';
 import type { Context } from '../../../../src/core/context.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import type { Machine } from '../../../../src/machines/machine.ts';
@@ -17,7 +17,7 @@ import { JOINING_PATH } from '../../../../src/node/paths.ts';
 import type { BackendId } from '../../../../src/spec/owners.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 import { type Host, NEW, OLD, World } from './hosts.ts';
 
 // Pauses take no time, and move the clock.
@@ -51,7 +51,7 @@ vi.mock('../../../../src/change/machine/await-node.ts', () => ({
     { machine, kubelet }: { machine: string; kubelet?: string },
   ) => World.current.requireHealthy(ctx, machine, kubelet),
 }));
-vi.mock('../../../../src/change/machine/etcd-version.ts', () => ({
+vi.mock('../../../../src/change/etcd/etcd-version.ts', () => ({
   hasEtcdVersionSkew: () => false,
   prepareEtcdVersion: async () => {},
 }));
@@ -59,8 +59,8 @@ vi.mock('../../../../src/change/own/try-api-server.ts', () => ({
   validateApiServerConfig: async () => {},
   parseFailureReason: () => '',
 }));
-vi.mock('../../../../src/change/steps/upgrade-backup.ts', () => ({ upgradeBackupSteps: () => [] }));
-vi.mock('../../../../src/change/steps/software.ts', async (original) => ({
+vi.mock('../../../../src/change/upgrade/upgrade-backup.ts', () => ({ upgradeBackupSteps: () => [] }));
+vi.mock('../../../../src/change/software/software.ts', async (original) => ({
   ...(await original<object>()),
   installBinaries: async (
     ctx: Context,
@@ -92,12 +92,12 @@ vi.mock('../../../../src/change/kubeadm/config.ts', () => ({
   readKubeadmConfig: async () => ({ cluster: { kubernetesVersion: OLD } }),
 }));
 vi.mock('../../../../src/change/kubeadm/node-software.ts', () => ({ programVersion: async () => OLD }));
-vi.mock('../../../../src/change/kubeadm/owners-balancer.ts', () => ({
+vi.mock('../../../../src/change/kubeadm/join/owners-balancer.ts', () => ({
   backendAdvice: () => undefined,
   copyBalancerPods: async () => {},
   verifyBackend: async () => {},
 }));
-vi.mock('../../../../src/change/kubeadm/join-files.ts', () => ({
+vi.mock('../../../../src/change/kubeadm/join/join-files.ts', () => ({
   hostsLine: async () => undefined,
   planFiles: async () => ({ kept: [] }),
   markJoining: async (ctx: Context, { name }: Machine) =>
@@ -105,7 +105,7 @@ vi.mock('../../../../src/change/kubeadm/join-files.ts', () => ({
   copyFiles: async (ctx: Context, { name }: Machine) =>
     change(ctx, name, 'copy keys', (host) => Object.assign(host, { hasKeys: true })),
 }));
-vi.mock('../../../../src/change/kubeadm/run-join.ts', async (original) => ({
+vi.mock('../../../../src/change/kubeadm/join/run-join.ts', async (original) => ({
   ...(await original<object>()),
   runJoin: async (
     ctx: Context,

@@ -2,25 +2,25 @@
 
 import { createHash } from 'node:crypto';
 import { expect } from 'vitest';
-import { RunState } from '../../../../src/change/applications/run-state.ts';
 import { checkQuorumGate } from '../../../../src/change/engine/gate.ts';
 import { STOPPED_MANIFESTS } from '../../../../src/change/lifecycle/stop-api.ts';
-import type { Toolbox } from '../../../../src/change/toolbox.ts';
+import { RunState } from '../../../../src/change/plan/run-state.ts';
+import type { Toolbox } from '../../../../src/change/plan/toolbox.ts';
 import type { ObservedEtcd } from '../../../../src/cluster/etcd/types.ts';
-import { toNode } from '../../../../src/cluster/kube/read.ts';
+import { toNode } from '../../../../src/cluster/observe/read-kube.ts';
 import type { Context } from '../../../../src/core/context.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
-import { throwIfAborted } from '../../../../src/core/wait.ts';
+import { throwIfAborted } from '../../../../src/core/time/wait.ts';
 import type { Machine } from '../../../../src/machines/machine.ts';
-import type { MachineFacts } from '../../../../src/node/facts.ts';
-import { EMPTY_LAYOUT } from '../../../../src/node/layout.ts';
+import type { MachineFacts } from '../../../../src/node/facts/facts.ts';
+import { EMPTY_LAYOUT } from '../../../../src/node/facts/layout.ts';
 import * as paths from '../../../../src/node/paths.ts';
 import type { BackendId } from '../../../../src/spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../../../src/spec/types.ts';
+import { SimulatedApi } from '../../../helpers/api/simulated-api.ts';
 import { copyJson } from '../../../helpers/copy-json.ts';
 import type { Seen } from '../../../helpers/observed.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
-import { SimulatedApi } from '../../../helpers/simulated-api.ts';
 import { kubeadmControlPlane, kubeadmWorker } from '../../../support/layouts.ts';
 
 export const [OLD, NEW] = ['v1.36.1', 'v1.36.3'];

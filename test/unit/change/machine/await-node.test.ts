@@ -2,13 +2,13 @@
 // kubelet has died.
 import { afterEach, describe, expect, it } from 'vitest';
 import { waitUntilHealthy, watchForCrashes } from '../../../../src/change/machine/await-node.ts';
-import type { Toolbox } from '../../../../src/change/toolbox.ts';
+import type { Toolbox } from '../../../../src/change/plan/toolbox.ts';
 import type { Machine } from '../../../../src/machines/machine.ts';
+import { type FakeApi, startApi } from '../../../helpers/api/kube-server.ts';
 import { recordingContext } from '../../../helpers/context.ts';
-import { timestamp } from '../../../helpers/facts-text.ts';
-import { type FakeApi, startApi } from '../../../helpers/kube-server.ts';
-import { skipPauses } from '../../../helpers/pauses.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { timestamp } from '../../../helpers/machines/facts-text.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
+import { skipPauses } from '../../../helpers/system/pauses.ts';
 import { makeToolbox } from '../../../helpers/toolbox.ts';
 
 skipPauses();

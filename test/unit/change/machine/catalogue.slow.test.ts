@@ -12,12 +12,12 @@ import { wipeMachine } from '../../../../src/change/own/wipe-machine.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import { allUnitsOf, CATALOGUE, pathsOf, ROLLING_UPDATE_COMPONENTS } from '../../../../src/node/catalogue.ts';
-import { BINARIES_STAMP } from '../../../../src/node/facts.ts';
+import { BINARIES_STAMP } from '../../../../src/node/facts/facts.ts';
 import type { ClusterSpec, MachineSpec } from '../../../../src/spec/types.ts';
-import { filesFrom } from '../../../helpers/files.ts';
+import { RootedMachine } from '../../../helpers/machines/rooted-machine.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
-import { RootedMachine } from '../../../helpers/rooted-machine.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
+import { filesFrom } from '../../../helpers/system/files.ts';
 import { sourcesBelow } from '../../repo/sources.ts';
 
 const ctx = silentContext();

@@ -7,11 +7,11 @@ import { applyChange, stoppedComponents } from '../../../../src/change/own/apply
 import { machineChange } from '../../../../src/change/own/machine-change.ts';
 import { API_SERVER_MANIFEST } from '../../../../src/node/paths.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
+import { startApi } from '../../../helpers/api/kube-server.ts';
 import { recordingContext } from '../../../helpers/context.ts';
-import { startApi } from '../../../helpers/kube-server.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 import { PREVIOUS_MINOR, VERSION } from '../../../support/versions.ts';
 import { machineOf } from '../../node/helpers.ts';
 

@@ -2,14 +2,14 @@
 import { expect, it } from 'vitest';
 import { explainDrain } from '../../../../src/change/applications/explain-drain.ts';
 import { explainPlan, planReport } from '../../../../src/change/engine/plan.ts';
-import type { Phase, Step } from '../../../../src/change/step.ts';
+import type { Phase, Step } from '../../../../src/change/plan/step.ts';
 import { planWarnings } from '../../../../src/cli/screens/plan-screen.ts';
-import { EMPTY_OBSERVATION } from '../../../../src/cluster/observe/observed.ts';
+import { EMPTY_OBSERVATION } from '../../../../src/cluster/observed.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
+import { startApi } from '../../../helpers/api/kube-server.ts';
 import { podOn, serviceOf, smallApi } from '../../../helpers/assess/small-api.ts';
 import { recordingContext } from '../../../helpers/context.ts';
-import { startApi } from '../../../helpers/kube-server.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 async function planDrains(lists?: Parameters<typeof smallApi>[0]) {
   const ctx = recordingContext();

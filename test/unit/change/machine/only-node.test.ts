@@ -2,13 +2,13 @@
 import { expect, it } from 'vitest';
 import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
 import type { MachineChange } from '../../../../src/change/own/machine-change.ts';
+import { startApi } from '../../../helpers/api/kube-server.ts';
 import { smallApi } from '../../../helpers/assess/small-api.ts';
 import { recordingContext } from '../../../helpers/context.ts';
-import { startApi } from '../../../helpers/kube-server.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
 import { rollStep } from '../../../helpers/roll-step.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 /** One that replaces containerd or the kubelet. */
 const CHANGE: MachineChange = { binaries: [], parts: [], isResumed: true, details: [] };

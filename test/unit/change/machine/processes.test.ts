@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
 import { runningApiServer } from '../../../../src/change/machine/processes.ts';
-import { runCommand } from '../../../../src/core/command.ts';
 import { silentContext } from '../../../../src/core/context.ts';
+import { runCommand } from '../../../../src/core/processes/command.ts';
 import type { Machine } from '../../../../src/machines/machine.ts';
 
 it('reads the delay from the process, not from the manifest', async () => {

@@ -4,11 +4,11 @@ import { refuseDamagedMembers, updatePeerUrls } from '../../../../src/change/mov
 import { restartPodsStep } from '../../../../src/change/move/pods.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import type { Machine } from '../../../../src/machines/machine.ts';
+import { startApi } from '../../../helpers/api/kube-server.ts';
 import { recordingContext } from '../../../helpers/context.ts';
-import { startApi } from '../../../helpers/kube-server.ts';
 import { absentCluster, healthyCluster } from '../../../helpers/observed.ts';
-import { skipPauses } from '../../../helpers/pauses.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
+import { skipPauses } from '../../../helpers/system/pauses.ts';
 import { makeToolbox } from '../../../helpers/toolbox.ts';
 
 skipPauses(20);

@@ -1,16 +1,16 @@
 // What counts as a running original. test/contract/move.test.ts and test/clusters/move.test.ts have real ones.
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { refuseRunningOriginals } from '../../../../src/change/move/originals.ts';
-import type { Move } from '../../../../src/cluster/moved-hosts.ts';
-import type { Observation } from '../../../../src/cluster/observe/observed.ts';
+import type { Observation } from '../../../../src/cluster/observed.ts';
+import type { Move } from '../../../../src/cluster/view/moved-hosts.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import { kubeletCertificates } from '../../../../src/pki/expected.ts';
 import { issueCertificates } from '../../../../src/pki/issue.ts';
+import { startApi } from '../../../helpers/api/kube-server.ts';
 import { recordingContext } from '../../../helpers/context.ts';
-import { startApi } from '../../../helpers/kube-server.ts';
 import { API_DOWN, healthyFleet } from '../../../helpers/observed.ts';
-import { skipPauses } from '../../../helpers/pauses.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
+import { skipPauses } from '../../../helpers/system/pauses.ts';
 
 skipPauses();
 

@@ -1,7 +1,7 @@
 // After a power cut, `diagnose` names damaged members, and `recover quorum` accepts the command that it prints.
 
 import { expect, it, vi } from 'vitest';
-import type { DriverOptions } from '../../../../src/change/open-fleet.ts';
+import type { DriverOptions } from '../../../../src/change/open/open-fleet.ts';
 import { recoverQuorum } from '../../../../src/change/recovery/recover-quorum.ts';
 import { renderDiagnosis } from '../../../../src/cli/screens/diagnosis.ts';
 import { inspect } from '../../../../src/cluster/observe/inspect-cluster.ts';
@@ -9,13 +9,13 @@ import { observe } from '../../../../src/cluster/observe/observe.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
 import { diagnose } from '../../../../src/diagnosis/diagnose.ts';
-import { useDirectory } from '../../../helpers/directory.ts';
-import { rootDisk } from '../../../helpers/disks.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
 import type { FakeRule } from '../../../helpers/fake-machines/fake-machine.ts';
+import { rootDisk } from '../../../helpers/machines/disks.ts';
 import { API_DOWN, healthyCluster, type Seen } from '../../../helpers/observed.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
-import { withFacts } from '../phases/scenario.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
+import { useDirectory } from '../../../helpers/system/directory.ts';
+import { withFacts } from '../up/scenario.ts';
 
 vi.mock('../../../../src/cluster/observe/observe.ts', { spy: true });
 vi.mock('../../../../src/cluster/observe/inspect-cluster.ts', { spy: true });

@@ -1,8 +1,8 @@
 // Stand-ins for lost members must never be a majority by themselves.
 import { describe, expect, it } from 'vitest';
 import { removalOrder, standInsFor } from '../../../../src/change/recovery/stand-ins.ts';
+import { quorum } from '../../../../src/cluster/etcd/quorum.ts';
 import type { SurvivingMember } from '../../../../src/cluster/etcd/survivors.ts';
-import { quorum } from '../../../../src/cluster/quorum.ts';
 
 function membersOf(count: number): SurvivingMember[] {
   return Array.from({ length: count }, (_, index) => ({

@@ -4,12 +4,12 @@ import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import script from '../../../../src/change/volumes/staged-volumes.sh';
 import type { V1Pod, V1Volume } from '../../../../src/cluster/kube/api-types.ts';
 import { DeadlineError, QuorateError } from '../../../../src/core/errors.ts';
-import { renderScript } from '../../../../src/node/script.ts';
-import script from '../../../../src/node/scripts/staged-volumes.sh';
-import { skipPauses } from '../../../helpers/pauses.ts';
-import { podOn } from '../../../helpers/rebooting-cluster.ts';
+import { renderScript } from '../../../../src/node/scripts/script.ts';
+import { podOn } from '../../../helpers/api/rebooting-cluster.ts';
+import { skipPauses } from '../../../helpers/system/pauses.ts';
 import { ATTACHMENTS, DRIVERS, StorageNode, VOLUMES } from './storage-node.ts';
 
 skipPauses();

@@ -5,16 +5,16 @@ import { findKept, type KeptVolume, listKept, purgeKept, restoreKept } from '../
 import { explainWipe } from '../../../../src/change/volumes/removal.ts';
 import { purgeAll, selectKept } from '../../../../src/cli/operations/kept-volumes.ts';
 import type { KubeClient } from '../../../../src/cluster/kube/client.ts';
-import type { ClaimedVolume } from '../../../../src/cluster/kube/volumes.ts';
+import type { ClaimedVolume } from '../../../../src/cluster/volumes/volumes.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import type { Machine } from '../../../../src/machines/machine.ts';
-import { KEEPING } from '../../../../src/node/addons/local-path.ts';
-import { expiryScript, reserveOf } from '../../../../src/node/components/volume-expiry.ts';
+import { KEEPING } from '../../../../src/node/addons/local-path/local-path.ts';
+import { expiryScript, reserveOf } from '../../../../src/node/addons/local-path/volume-expiry.ts';
 import { KEPT_ENABLED_PATH, KEPT_INDEX_DIR, LOCAL_VOLUMES_DIR as ROOT } from '../../../../src/node/paths.ts';
 import { demoSpec } from '../../../../src/spec/init.ts';
-import { SHARED_DISK_SETTINGS } from '../../../../src/spec/kubelet-values.ts';
-import { ChrootMachine, canChroot } from '../../../helpers/chroot-machine.ts';
+import { SHARED_DISK_SETTINGS } from '../../../../src/spec/settings/kubelet-values.ts';
+import { ChrootMachine, canChroot } from '../../../helpers/machines/chroot-machine.ts';
 
 const ctx = silentContext();
 const STORE = `${ROOT}/.quorate-deleted`;

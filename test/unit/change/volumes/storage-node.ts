@@ -1,15 +1,15 @@
 // The node w1, whose pods and volumes leave in the order of the kubelet and the attach-detach controller.
 import { createHash } from 'node:crypto';
 import { type Outage, takeOut } from '../../../../src/change/lifecycle/out-of-service.ts';
-import { stopApplications } from '../../../../src/change/shutdown/stop-applications.ts';
-import type { Toolbox } from '../../../../src/change/toolbox.ts';
+import type { Toolbox } from '../../../../src/change/plan/toolbox.ts';
+import { stopApplications } from '../../../../src/change/power/shutdown/stop-applications.ts';
 import type { V1Pod } from '../../../../src/cluster/kube/api-types.ts';
 import type { KubeClient } from '../../../../src/cluster/kube/client.ts';
 import { type Api, resourceCalls } from '../../../../src/cluster/kube/resources.ts';
+import { mergePatch, SimulatedApi } from '../../../helpers/api/simulated-api.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
-import { mergePatch, SimulatedApi } from '../../../helpers/simulated-api.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const SPEC = makeSpec();
 const DRIVER = 'san.test';

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { cliDistribution } from '../../../../src/cli/bundle/own-files.ts';
 import { silentContext } from '../../../../src/core/context.ts';
-import { useFileDirectory } from '../../../helpers/directory.ts';
+import { useFileDirectory } from '../../../helpers/system/directory.ts';
 
 const root = useFileDirectory();
 

@@ -7,13 +7,13 @@ import { renderAccess } from '../../../../src/cli/commands/kubeconfig/list.ts';
 import { kubeconfigFor } from '../../../../src/cli/commands/kubeconfig/print.ts';
 import { renderRevoked } from '../../../../src/cli/commands/kubeconfig/revoke.ts';
 import { accessRequest, type UserAccessFlags } from '../../../../src/cli/kubeconfig/person.ts';
-import { listAccess, revokeAccess } from '../../../../src/cluster/kube/access.ts';
+import { listAccess, revokeAccess } from '../../../../src/cluster/kube/access/access.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
 import { createCa, type KeyPair } from '../../../../src/pki/certificate.ts';
 import { inspectCertificate } from '../../../../src/pki/inspect.ts';
+import { type ApiAnswer, type ApiRequest, type FakeApi, startApi } from '../../../helpers/api/kube-server.ts';
 import { recordingContext } from '../../../helpers/context.ts';
-import { type ApiAnswer, type ApiRequest, type FakeApi, startApi } from '../../../helpers/kube-server.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const CSRS = '/apis/certificates.k8s.io/v1/certificatesigningrequests';
 const RBAC = '/apis/rbac.authorization.k8s.io/v1';

@@ -3,9 +3,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parseSpec } from '../../../../src/spec/load.ts';
-import { SECURITY_DEFAULTS } from '../../../../src/spec/security-defaults.ts';
-import { useFileDirectory } from '../../../helpers/directory.ts';
-import { importOnce } from '../../../helpers/import-terraform.ts';
+import { SECURITY_DEFAULTS } from '../../../../src/spec/settings/security-defaults.ts';
+import { importOnce } from '../../../helpers/spec/import-terraform.ts';
+import { useFileDirectory } from '../../../helpers/system/directory.ts';
 
 const dir = useFileDirectory();
 

@@ -3,13 +3,13 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { recordIn, withFirstRecord } from '../../../../src/cloud/settings.ts';
-import { type Edit, valueAt, withValues } from '../../../../src/spec/edit.ts';
 import { demoSpec } from '../../../../src/spec/init.ts';
 import { parseSpec } from '../../../../src/spec/load.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
-import { useDirectory } from '../../../helpers/directory.ts';
-import { importOnce } from '../../../helpers/import-terraform.ts';
-import { hasProgram } from '../../../helpers/programs.ts';
+import { type Edit, valueAt, withValues } from '../../../../src/spec/yaml/edit.ts';
+import { hasProgram } from '../../../helpers/machines/programs.ts';
+import { importOnce } from '../../../helpers/spec/import-terraform.ts';
+import { useDirectory } from '../../../helpers/system/directory.ts';
 
 interface Module {
   readonly name?: string;

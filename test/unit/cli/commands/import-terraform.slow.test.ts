@@ -9,9 +9,9 @@ import { openSession } from '../../../../src/cli/session.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
 import { parseSpec } from '../../../../src/spec/load.ts';
-import { useDirectory } from '../../../helpers/directory.ts';
 import { absentCluster, healthyCluster } from '../../../helpers/observed.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
+import { useDirectory } from '../../../helpers/system/directory.ts';
 import { cli, fakeIo } from '../harness.ts';
 
 const TEXT = `apiVersion: quorate/v1alpha1

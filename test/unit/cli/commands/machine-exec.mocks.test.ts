@@ -1,13 +1,13 @@
 import { expect, it, vi } from 'vitest';
-import { openFleet } from '../../../../src/change/open-fleet.ts';
+import { openFleet } from '../../../../src/change/open/open-fleet.ts';
 import type { Session } from '../../../../src/cli/command.ts';
 import { run } from '../../../../src/cli/commands/machine/exec.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
-vi.mock('../../../../src/change/open-fleet.ts', () => ({ openFleet: vi.fn() }));
+vi.mock('../../../../src/change/open/open-fleet.ts', () => ({ openFleet: vi.fn() }));
 
 /** The command fails on w1. */
 async function exec(names: string): Promise<{ readonly ran: readonly string[]; readonly result: unknown }> {

@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { machineLogs } from '../../../../src/cli/commands/machine/logs.ts';
 import { recordingContext } from '../../../helpers/context.ts';
-import { useDirectory } from '../../../helpers/directory.ts';
 import { eventually } from '../../../helpers/eventually.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
 import type { FakeRule } from '../../../helpers/fake-machines/fake-machine.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
+import { useDirectory } from '../../../helpers/system/directory.ts';
 
 const spec = makeSpec();
 

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { powerMachines } from '../../../../src/cli/commands/machine/power.ts';
 import type { MachineProvider } from '../../../../src/machines/machine.ts';
 import { recordingContext } from '../../../helpers/context.ts';
-import { useDirectory } from '../../../helpers/directory.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
+import { useDirectory } from '../../../helpers/system/directory.ts';
 
 useDirectory('QUORATE_RUNTIME_DIR');
 

@@ -8,10 +8,10 @@ import { setScheduling } from '../../../../src/cli/commands/node/scheduling.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
+import { type FakeApi, startApi } from '../../../helpers/api/kube-server.ts';
 import { recordingContext } from '../../../helpers/context.ts';
-import { type FakeApi, startApi } from '../../../helpers/kube-server.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const spec = makeSpec();
 const ctx = recordingContext();

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { useFileDirectory } from '../../../helpers/directory.ts';
+import { useFileDirectory } from '../../../helpers/system/directory.ts';
 import { cli } from '../harness.ts';
 
 const dir = useFileDirectory();

@@ -2,14 +2,14 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { newToken } from '../../../../src/cli/commands/token/create.ts';
 import { renderTokens } from '../../../../src/cli/commands/token/list.ts';
 import { revokeTokens } from '../../../../src/cli/commands/token/revoke.ts';
-import { listTokens } from '../../../../src/cluster/kube/tokens.ts';
+import { listTokens } from '../../../../src/cluster/kube/access/tokens.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
 import { caHash } from '../../../../src/pki/inspect.ts';
 import { generateSharedMaterial } from '../../../../src/pki/shared.ts';
+import { type FakeApi, startApi } from '../../../helpers/api/kube-server.ts';
 import { recordingContext } from '../../../helpers/context.ts';
-import { type FakeApi, startApi } from '../../../helpers/kube-server.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const SECRETS = '/api/v1/namespaces/kube-system/secrets';
 const spec = makeSpec();

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Artifact } from '../../../../src/artifacts/types.ts';
-import type { ChangeOptions, ChangeReport } from '../../../../src/change/change-cluster.ts';
+import type { ChangeOptions, ChangeReport } from '../../../../src/change/engine/change-cluster.ts';
 import { renderVersions, upgradeReport } from '../../../../src/cli/commands/upgrade.ts';
 import { upgrade } from '../../../../src/cli/operations/upgrade.ts';
 import { silentContext } from '../../../../src/core/context.ts';
@@ -13,13 +13,15 @@ import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
 import type { ClusterRecord } from '../../../../src/node/cluster-record.ts';
 import { clusterFileText } from '../../../../src/spec/export.ts';
 import { demoSpec } from '../../../../src/spec/init.ts';
-import { DEFAULT_KUBERNETES_VERSION } from '../../../../src/spec/releases.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
+import { DEFAULT_KUBERNETES_VERSION } from '../../../../src/spec/versions/releases.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const seen = vi.hoisted(() => ({ observed: undefined as unknown, wanted: [] as string[], changes: 0, fails: false }));
-vi.mock('../../../../src/change/open-cluster.ts', () => ({ openCluster: async () => ({ observed: seen.observed }) }));
+vi.mock('../../../../src/change/open/open-cluster.ts', () => ({
+  openCluster: async () => ({ observed: seen.observed }),
+}));
 // The cache has ordinary builds, without those for monitoring.
 vi.mock('../../../../src/artifacts/list.ts', () => ({
   listArtifacts: async (artifacts: readonly Artifact[]) =>

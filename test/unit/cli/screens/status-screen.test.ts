@@ -1,9 +1,9 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { renderStatus } from '../../../../src/cli/screens/status.ts';
-import { statusReport } from '../../../../src/cluster/status.ts';
+import { statusReport } from '../../../../src/cluster/status/status.ts';
 import { PLAIN_THEME } from '../../../../src/core/terminal/theme.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const spec = makeSpec();
 let healthy: Seen;

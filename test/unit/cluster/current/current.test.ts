@@ -6,10 +6,10 @@ import { inspectFreshness } from '../../../../src/cluster/current/inspect.ts';
 import { parseIpvs } from '../../../../src/cluster/current/proxy-rules.ts';
 import { nodesCurrent, staleNodes } from '../../../../src/cluster/health/current.ts';
 import type { KubeClient } from '../../../../src/cluster/kube/client.ts';
-import type { Observation } from '../../../../src/cluster/observe/observed.ts';
+import type { Observation } from '../../../../src/cluster/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const lines = readFileSync(`${import.meta.dirname}/recorded.ndjson`, 'utf8').trim();
 const { before, after, nftables, iptables, cut, changedAt } = Object.fromEntries(

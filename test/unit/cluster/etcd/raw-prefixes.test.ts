@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { countPrefixesArgv, parseCounts } from '../../../../src/cluster/etcd/raw-prefixes.ts';
-import { useDirectory } from '../../../helpers/directory.ts';
-import { type StoredKey, writeEtcdctl } from '../../../helpers/etcdctl.ts';
+import { type StoredKey, writeEtcdctl } from '../../../helpers/machines/etcdctl.ts';
+import { useDirectory } from '../../../helpers/system/directory.ts';
 
 const directory = useDirectory();
 

@@ -2,14 +2,14 @@
 
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
-import { PHASES } from '../../../../src/change/phases/index.ts';
 import { chosenSide } from '../../../../src/change/recovery/recover-split.ts';
+import { PHASES } from '../../../../src/change/up/phases.ts';
 import { findSplitSides, splitSides } from '../../../../src/cluster/etcd/split.ts';
 import type { SplitSide } from '../../../../src/cluster/etcd/types.ts';
 import { situationsOf } from '../../../../src/diagnosis/rules/situations.ts';
 import { controlPlanes } from '../../../../src/spec/types.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const spec = makeSpec();
 const healthy = await healthyCluster(spec);

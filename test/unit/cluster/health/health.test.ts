@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { evaluate } from '../../../../src/cluster/health/condition.ts';
+import { evaluate } from '../../../../src/cluster/findings/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../../src/cluster/health/health.ts';
 import { absentCluster, healthyCluster, type Seen } from '../../../helpers/observed.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const spec = makeSpec();
 let healthy: Seen;

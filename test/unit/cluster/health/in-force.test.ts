@@ -1,13 +1,13 @@
 // Disks, nftables and the kernel: health sees their state, and recover names the command.
 
 import { beforeAll, describe, expect, it } from 'vitest';
-import { evaluate } from '../../../../src/cluster/health/condition.ts';
+import { evaluate } from '../../../../src/cluster/findings/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../../src/cluster/health/health.ts';
 import { situationsOf } from '../../../../src/diagnosis/rules/situations.ts';
-import { rootDisk } from '../../../helpers/disks.ts';
+import { rootDisk } from '../../../helpers/machines/disks.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
-import { planned, withFacts, withNode } from '../../change/phases/scenario.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
+import { planned, withFacts, withNode } from '../../change/up/scenario.ts';
 
 const spec = makeSpec();
 let healthy: Seen;

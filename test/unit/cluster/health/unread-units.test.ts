@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { HEALTH_CONDITIONS } from '../../../../src/cluster/health/health.ts';
 import { ownersUnits } from '../../../../src/cluster/health/owners-parts.ts';
-import type { MachineFacts } from '../../../../src/node/facts.ts';
+import type { MachineFacts } from '../../../../src/node/facts/facts.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const units = (state: string) => ({ 'kubelet.service': { active: false, enabled: false, activeSinceMs: 0, state } });
 

@@ -1,21 +1,21 @@
 // What health says when it cannot see: never "ok".
 
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { evaluate } from '../../../../src/cluster/health/condition.ts';
+import { evaluate } from '../../../../src/cluster/findings/condition.ts';
 import { HEALTH_CONDITIONS } from '../../../../src/cluster/health/health.ts';
 import { healthNotes } from '../../../../src/cluster/health/notes.ts';
 import { connectKube } from '../../../../src/cluster/kube/connect.ts';
 import { inspectCluster } from '../../../../src/cluster/observe/inspect-cluster.ts';
 import { observe } from '../../../../src/cluster/observe/observe.ts';
-import { EMPTY_OBSERVATION } from '../../../../src/cluster/observe/observed.ts';
+import { EMPTY_OBSERVATION } from '../../../../src/cluster/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
 import { API_SERVER_MANIFEST } from '../../../../src/node/paths.ts';
-import { factsText } from '../../../helpers/facts-text.ts';
+import { type ApiAnswer, type ApiRequest, startApi } from '../../../helpers/api/kube-server.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
-import { type ApiAnswer, type ApiRequest, startApi } from '../../../helpers/kube-server.ts';
+import { factsText } from '../../../helpers/machines/facts-text.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 vi.mock('../../../../src/cluster/kube/connect.ts', () => ({ connectKube: vi.fn() }));
 

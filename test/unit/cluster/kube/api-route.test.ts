@@ -7,7 +7,7 @@ import { apiRouteTo } from '../../../../src/cluster/kube/api-route.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import { createCa, loadCa } from '../../../../src/pki/certificate.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const host = '127.0.0.1';
 const OVER_SSH = { servername: 'kubernetes' };

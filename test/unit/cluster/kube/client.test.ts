@@ -1,9 +1,9 @@
 // Retries, pages and types of the client.
 import { afterEach, describe, expect, expectTypeOf, it } from 'vitest';
-import { readNodes } from '../../../../src/cluster/kube/read.ts';
 import { rewriteSecrets } from '../../../../src/cluster/kube/rewrite-secrets.ts';
+import { readNodes } from '../../../../src/cluster/observe/read-kube.ts';
 import { silentContext } from '../../../../src/core/context.ts';
-import { type ApiAnswer, type ApiRequest, type FakeApi, startApi } from '../../../helpers/kube-server.ts';
+import { type ApiAnswer, type ApiRequest, type FakeApi, startApi } from '../../../helpers/api/kube-server.ts';
 
 let api: FakeApi;
 afterEach(() => api.close());

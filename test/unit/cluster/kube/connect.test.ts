@@ -6,7 +6,7 @@ import { createFleet } from '../../../../src/machines/fleet.ts';
 import { loadCa } from '../../../../src/pki/certificate.ts';
 import { generateSharedMaterial } from '../../../../src/pki/shared.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const PATH = '/etc/kubernetes/super-admin.conf';
 const DAY_MS = 86_400_000;

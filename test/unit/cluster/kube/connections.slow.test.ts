@@ -11,10 +11,10 @@ import { kubeconfigOf, targetOf } from '../../../../src/cluster/kube/credentials
 import { execInPod } from '../../../../src/cluster/kube/exec.ts';
 import { type ApiTarget, createTransport } from '../../../../src/cluster/kube/transport.ts';
 import { silentContext } from '../../../../src/core/context.ts';
-import { isTimeout } from '../../../../src/core/timeout-error.ts';
+import { isTimeout } from '../../../../src/core/time/timeout-error.ts';
 import { createCa, loadCa } from '../../../../src/pki/certificate.ts';
-import { startProxy } from '../../../helpers/api-proxy.ts';
-import { serveExec } from '../../../helpers/exec-server.ts';
+import { startProxy } from '../../../helpers/api/api-proxy.ts';
+import { serveExec } from '../../../helpers/api/exec-server.ts';
 
 const ctx = silentContext();
 const authority = await createCa('kubernetes', Date.now());

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import script from '../../../../src/node/scripts/kill-on-disconnect.sh';
+import script from '../../../../src/cluster/kube/kill-on-disconnect.sh';
 
 const run = (...argv: readonly string[]) => spawn('sh', ['-c', script, 'quorate', ...argv]);
 

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { afterAll, expect, it } from 'vitest';
 import { createTransport } from '../../../../src/cluster/kube/transport.ts';
 import { createCa, loadCa } from '../../../../src/pki/certificate.ts';
-import { intermediateCa } from '../../../helpers/intermediate-ca.ts';
+import { intermediateCa } from '../../../helpers/pki/intermediate-ca.ts';
 
 const root = await createCa('company', Date.now());
 const [ca, sibling] = await Promise.all([intermediateCa('kubernetes', root), intermediateCa('kubernetes', root)]);

@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import net, { type AddressInfo } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { openTunnel } from '../../../../src/cluster/kube/tunnel.ts';
-import { runCommand } from '../../../../src/core/command.ts';
 import { silentContext } from '../../../../src/core/context.ts';
+import { runCommand } from '../../../../src/core/processes/command.ts';
 import { machineFromExec } from '../../../../src/machines/remote-files.ts';
-import { hasProgram } from '../../../helpers/programs.ts';
+import { hasProgram } from '../../../helpers/machines/programs.ts';
 
 const IN_EMPTY_NETWORK = ['unshare', ...(process.getuid?.() === 0 ? [] : ['--map-root-user']), '--net'];
 const hasNetworks = spawnSync(IN_EMPTY_NETWORK[0] ?? '', [...IN_EMPTY_NETWORK.slice(1), 'true']).status === 0;

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { Duplex } from 'node:stream';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { parse } from 'yaml';
-import { openFleet } from '../../../../src/change/open-fleet.ts';
+import { openFleet } from '../../../../src/change/open/open-fleet.ts';
 import { kubectl } from '../../../../src/cli/commands/kubectl.ts';
 import { apiRouteTo, needsTunnel } from '../../../../src/cluster/kube/api-route.ts';
 import { connectKube } from '../../../../src/cluster/kube/connect.ts';
@@ -18,11 +18,11 @@ import { QuorateError } from '../../../../src/core/errors.ts';
 import { createFleet, type Fleet } from '../../../../src/machines/fleet.ts';
 import type { Machine, MachineDriver, MachineProvider } from '../../../../src/machines/machine.ts';
 import { createCa, loadCa } from '../../../../src/pki/certificate.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 // Nothing here connects to the addresses of machines.
 vi.mock('../../../../src/cluster/kube/connects.ts', () => ({ probeTls: vi.fn() }));
-vi.mock('../../../../src/change/open-fleet.ts', () => ({ openFleet: vi.fn() }));
+vi.mock('../../../../src/change/open/open-fleet.ts', () => ({ openFleet: vi.fn() }));
 
 const ctx = silentContext();
 const spec = makeSpec({ driver: 'ssh' });

@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { firstLook } from '../../../../src/cluster/observe/first-look.ts';
-import type { Observation } from '../../../../src/cluster/observe/observed.ts';
-import { statusReport } from '../../../../src/cluster/status.ts';
+import type { Observation } from '../../../../src/cluster/observed.ts';
+import { statusReport } from '../../../../src/cluster/status/status.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
 import { machineFromExec } from '../../../../src/machines/remote-files.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const spec = makeSpec();
 const { machines } = await healthyCluster(spec);

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { observe } from '../../../../src/cluster/observe/observe.ts';
 import { silentContext } from '../../../../src/core/context.ts';
-import { sleep } from '../../../../src/core/wait.ts';
+import { sleep } from '../../../../src/core/time/wait.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const COMPLETE = 'fact\tcomplete\tyes\n';
 

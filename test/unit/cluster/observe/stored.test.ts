@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
-import type { Observation } from '../../../../src/cluster/observe/observed.ts';
 import { observeStored } from '../../../../src/cluster/observe/stored.ts';
+import type { Observation } from '../../../../src/cluster/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
 import { CLUSTER_FILE_PATH } from '../../../../src/node/paths.ts';
 import { clusterFileText } from '../../../../src/spec/export.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
 import { API_DOWN, healthyCluster } from '../../../helpers/observed.ts';
-import { makeMachine, makeSpec } from '../../../helpers/spec.ts';
+import { makeMachine, makeSpec } from '../../../helpers/spec/spec.ts';
 
 const spec = makeSpec();
 const CONFIGURATION = `clusterName: demo\n${'# long enough for a length of two bytes\n'.repeat(4)}`;

@@ -1,6 +1,6 @@
 // Connections are read only while a page asks for them.
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Hubble } from '../../../../src/cluster/hubble/hubble.ts';
+import type { Hubble } from '../../../../src/cluster/cilium/hubble/hubble.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import { connectionWatch } from '../../../../src/dashboard/monitor/connections.ts';

@@ -3,7 +3,7 @@ import { afterEach, expect, it, vi } from 'vitest';
 import { silentContext } from '../../../../src/core/context.ts';
 import { watchMachines } from '../../../../src/dashboard/monitor/links/machines.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 afterEach(() => void vi.useRealTimers());
 

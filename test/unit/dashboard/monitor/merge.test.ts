@@ -4,7 +4,7 @@ import type { MachineSample, MemberSample } from '../../../../src/dashboard/moni
 import { type LatestSamples, mergeSamples } from '../../../../src/dashboard/monitor/merge.ts';
 import type { ClusterState } from '../../../../src/dashboard/monitor/picture.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const spec = makeSpec();
 let whole: Seen;

@@ -13,7 +13,7 @@ import type { ClusterState } from '../../../../src/dashboard/monitor/picture.ts'
 import { type Watch, watchCluster } from '../../../../src/dashboard/monitor/watch.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
 import { eventually } from '../../../helpers/eventually.ts';
-import { loopbackNetwork } from '../../../helpers/loopback.ts';
+import { loopbackNetwork } from '../../../helpers/system/loopback.ts';
 
 const ctx = silentContext();
 /** Between two of these steps everything that has arrived is read, however slow the host is. */

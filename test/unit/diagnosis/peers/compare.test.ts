@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { EMPTY_OBSERVATION } from '../../../../src/cluster/observe/observed.ts';
+import { EMPTY_OBSERVATION } from '../../../../src/cluster/observed.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { sharing } from '../../../../src/core/sharing.ts';
 import { differences, hazards, profileOf, uncomparedAreas } from '../../../../src/diagnosis/peers/compare.ts';
@@ -7,7 +7,7 @@ import { compareWithPeers } from '../../../../src/diagnosis/peers/gather.ts';
 import { hazardNotes } from '../../../../src/diagnosis/peers/notes.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 import { broken, healthy, type Recorded } from './recorded.ts';
 
 const spec = makeSpec({ prefix: '10.87.63' });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { DESCRIBE_HOST_SCRIPT } from '../../../../src/diagnosis/peers/gather.ts';
 import { parseSections } from '../../../../src/diagnosis/peers/trait.ts';
-import { useDirectory } from '../../../helpers/directory.ts';
+import { useDirectory } from '../../../helpers/system/directory.ts';
 
 const root = useDirectory();
 /** A regular file whose first byte fails with EIO, also for root (proc(5)). */

@@ -1,8 +1,8 @@
 // recorded.json.br has the output of describe-host.sh on a cluster from `init`: healthy, and with one fault at a time.
 import { readFileSync } from 'node:fs';
 import { brotliDecompressSync } from 'node:zlib';
-import type { MachineFacts } from '../../../../src/node/facts.ts';
-import { EMPTY_LAYOUT } from '../../../../src/node/layout.ts';
+import type { MachineFacts } from '../../../../src/node/facts/facts.ts';
+import { EMPTY_LAYOUT } from '../../../../src/node/facts/layout.ts';
 
 export type Recorded = { readonly facts: MachineFacts; readonly output: string };
 

@@ -6,8 +6,8 @@ import { silentContext } from '../../../../src/core/context.ts';
 import { certificateExpired } from '../../../../src/drills/faults/certificate.ts';
 import { PREPARE_ETCD_PATH, SCRIPTS_DIR } from '../../../../src/node/paths.ts';
 import { generateSharedMaterial } from '../../../../src/pki/shared.ts';
-import { type FaultsHere, faultsHere } from '../../../helpers/faults-here.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { type FaultsHere, faultsHere } from '../../../helpers/machines/faults-here.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const ctx = silentContext();
 const spec = makeSpec();

@@ -3,8 +3,8 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { silentContext } from '../../../../src/core/context.ts';
 import { clockStep } from '../../../../src/drills/faults/clock.ts';
-import { faultsHere } from '../../../helpers/faults-here.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { faultsHere } from '../../../helpers/machines/faults-here.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const IMITATED = `date() { if [ "$1" = -s ]; then echo "$2" >"$root/set"; else echo 1000000; fi; }
 timedatectl() { if [ "$1" = show ]; then echo yes; fi; }

@@ -6,11 +6,11 @@ import { describe, expect, it } from 'vitest';
 import { silentContext } from '../../../../src/core/context.ts';
 import type { FaultOptions } from '../../../../src/drills/faults/fault.ts';
 import { faultNamed } from '../../../../src/drills/faults/index.ts';
-import operator from '../../../../src/drills/scripts/lib/operator.sh';
+import operator from '../../../../src/drills/faults/scripts/lib/operator.sh';
 import type { MachineProvider } from '../../../../src/machines/machine.ts';
-import { useDirectory } from '../../../helpers/directory.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
+import { useDirectory } from '../../../helpers/system/directory.ts';
 
 const dir = useDirectory();
 

@@ -4,9 +4,9 @@ import { silentContext } from '../../../../src/core/context.ts';
 import type { ActiveFault } from '../../../../src/drills/faults/fault.ts';
 import { powerCycle, powerOff } from '../../../../src/drills/faults/power.ts';
 import { recordingContext } from '../../../helpers/context.ts';
-import { skipPauses } from '../../../helpers/pauses.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
+import { skipPauses } from '../../../helpers/system/pauses.ts';
 
 skipPauses();
 

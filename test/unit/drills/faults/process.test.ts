@@ -3,8 +3,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { silentContext } from '../../../../src/core/context.ts';
 import type { ActiveFault } from '../../../../src/drills/faults/fault.ts';
 import { processSignal } from '../../../../src/drills/faults/process.ts';
-import { type FaultsHere, faultsHere } from '../../../helpers/faults-here.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { type FaultsHere, faultsHere } from '../../../helpers/machines/faults-here.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const ctx = silentContext();
 const spec = makeSpec();

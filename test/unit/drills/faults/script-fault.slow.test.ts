@@ -9,9 +9,9 @@ import { networkDrop } from '../../../../src/drills/faults/network.ts';
 import { powerOff } from '../../../../src/drills/faults/power.ts';
 import { scriptFault } from '../../../../src/drills/faults/script-fault.ts';
 import { SCENARIOS } from '../../../../src/drills/scenarios/index.ts';
-import { type FaultsHere, faultsHere } from '../../../helpers/faults-here.ts';
+import { type FaultsHere, faultsHere } from '../../../helpers/machines/faults-here.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const spec = makeSpec();
 

@@ -4,7 +4,6 @@ import { describe, expect, it } from 'vitest';
 import type { HistoryRecord } from '../../../../src/drills/history/history.ts';
 import { parseHistory, readHistory } from '../../../../src/drills/history/read-history.ts';
 import { createRecorder } from '../../../../src/drills/history/recorder.ts';
-import { useFileDirectory } from '../../../helpers/directory.ts';
 import {
   cost,
   fault,
@@ -18,6 +17,7 @@ import {
   watch,
   write,
 } from '../../../helpers/drills/build.ts';
+import { useFileDirectory } from '../../../helpers/system/directory.ts';
 
 const text = (...records: readonly HistoryRecord[]) => records.map((record) => `${JSON.stringify(record)}\n`).join('');
 const invalid = expect.objectContaining({ code: 'DRILL_HISTORY_INVALID' });

@@ -5,7 +5,7 @@ import type { History } from '../../../../src/drills/history/history.ts';
 import { assembleReport, evaluateRepetitions } from '../../../../src/drills/judging/assemble-report.ts';
 import type { Scenario } from '../../../../src/drills/scenarios/scenario.ts';
 import type { RunManifest, StoredRepetition, StoredScenario } from '../../../../src/drills/storage/store.ts';
-import { makeRun, makeScenario, sumUp } from '../../../helpers/drill.ts';
+import { makeRun, makeScenario, sumUp } from '../../../helpers/drills/drill.ts';
 
 const A = makeScenario({ name: 'a' });
 const B = makeScenario({ name: 'b' });

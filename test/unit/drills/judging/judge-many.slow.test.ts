@@ -3,8 +3,8 @@ import type { HistoryRecord, OperationRecord } from '../../../../src/drills/hist
 import { parseHistory } from '../../../../src/drills/history/read-history.ts';
 import { judgeRun } from '../../../../src/drills/judging/judge.ts';
 import type { Scenario } from '../../../../src/drills/scenarios/scenario.ts';
-import { cpuTimeOf } from '../../../helpers/cpu-time.ts';
 import { cost, fault, final, header, lease, mark, replica, series, watch } from '../../../helpers/drills/build.ts';
+import { cpuTimeOf } from '../../../helpers/system/cpu-time.ts';
 
 const OPERATIONS = 100_000;
 const NAMES = ['api-write-new', 'api-read-new', 'api-add-new', 'etcd-read'];

@@ -12,8 +12,8 @@ import { checkNamedTarget } from '../../../../src/drills/planning/targets.ts';
 import { SCENARIOS } from '../../../../src/drills/scenarios/index.ts';
 import type { FaultCall, Prerequisites, Target } from '../../../../src/drills/scenarios/scenario.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
-import { makeScenario } from '../../../helpers/drill.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeScenario } from '../../../helpers/drills/drill.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const CATALOGUE = [
   makeScenario({ name: 'api-server-kill', tags: ['ci'] }),

@@ -1,13 +1,13 @@
 // Which scenarios mean something on clusters of other shapes, and what they take there.
 import { describe, expect, it } from 'vitest';
-import { failureTolerance } from '../../../../src/cluster/quorum.ts';
+import { failureTolerance } from '../../../../src/cluster/etcd/quorum.ts';
 import { scenarioRadius, votersLost } from '../../../../src/drills/planning/blast-radius.ts';
 import { missingPrerequisite, scenarioNamed } from '../../../../src/drills/planning/select.ts';
 import { targetScope } from '../../../../src/drills/planning/targets.ts';
 import { SCENARIOS } from '../../../../src/drills/scenarios/index.ts';
 import type { Scenario } from '../../../../src/drills/scenarios/scenario.ts';
 import { type ClusterSpec, controlPlanes, etcdMachines } from '../../../../src/spec/types.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 /** Machine after machine in the next zone. */
 const zoned = (spec: ClusterSpec, zones: string): ClusterSpec => ({

@@ -1,7 +1,7 @@
 // Words of scenarios become machines: the right ones, and the same ones for the same seed.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { quorum } from '../../../../src/cluster/quorum.ts';
+import { quorum } from '../../../../src/cluster/etcd/quorum.ts';
 import type { RoleHolders } from '../../../../src/drills/planning/targets.ts';
 import {
   chooseAllTargets,
@@ -10,7 +10,7 @@ import {
   describeTarget,
 } from '../../../../src/drills/planning/targets.ts';
 import type { Target } from '../../../../src/drills/scenarios/scenario.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const roles: RoleHolders = {
   etcdLeader: 'cp2',

@@ -6,9 +6,9 @@ import { faultNamed } from '../../../../src/drills/faults/index.ts';
 import { skipReason } from '../../../../src/drills/planning/skip-reasons.ts';
 import type { Target } from '../../../../src/drills/scenarios/scenario.ts';
 import type { DrillTools } from '../../../../src/drills/tools.ts';
-import { makeScenario } from '../../../helpers/drill.ts';
+import { makeScenario } from '../../../helpers/drills/drill.ts';
 import type { Seen } from '../../../helpers/observed.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 vi.mock('../../../../src/drills/faults/index.ts', () => ({ faultNamed: vi.fn() }));
 

@@ -9,10 +9,10 @@ import {
   preparePolicyTestPod,
 } from '../../../../src/drills/probes/guarded-pod.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
+import { type FakeApi, startApi } from '../../../helpers/api/kube-server.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
-import { type FakeApi, startApi } from '../../../helpers/kube-server.ts';
-import { makeMachine, makeSpec } from '../../../helpers/spec.ts';
+import { makeMachine, makeSpec } from '../../../helpers/spec/spec.ts';
 
 let api: FakeApi | undefined;
 const servers: Server[] = [];

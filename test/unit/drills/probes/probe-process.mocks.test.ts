@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { expect, it, vi } from 'vitest';
 import type { Context } from '../../../../src/core/context.ts';
 import { startProbeProcess } from '../../../../src/drills/probes/probe-process.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 /** As Node's own where the host has no room for another process: it has no exit, only an error. */
 const unborn = Object.assign(new EventEmitter(), {

@@ -14,7 +14,7 @@ import { failoverClient, workloadSeries } from '../../../../src/drills/probes/wo
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import type { Machine } from '../../../../src/machines/machine.ts';
 import { DEADLINE_MS, eventually } from '../../../helpers/eventually.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 import { memoryRecorder } from './recording.ts';
 
 function writing() {

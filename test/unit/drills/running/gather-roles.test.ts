@@ -5,7 +5,7 @@ import { silentContext } from '../../../../src/core/context.ts';
 import { colocateLeaders } from '../../../../src/drills/running/gather-roles.ts';
 import type { DrillTools } from '../../../../src/drills/tools.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const ROLES = {
   etcdLeader: 'cp1',

@@ -6,7 +6,7 @@ import type { DrillTools } from '../../../../src/drills/tools.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 import { makeToolbox } from '../../../helpers/toolbox.ts';
 
 const spec = makeSpec({ workers: 1 });

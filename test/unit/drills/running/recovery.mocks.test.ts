@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { awaitHealthy } from '../../../../src/cluster/health/await-healthy.ts';
-import { sleep } from '../../../../src/core/wait.ts';
+import { sleep } from '../../../../src/core/time/wait.ts';
 import type { HistoryRecord, StateRecord } from '../../../../src/drills/history/history.ts';
 import type { FileRecorder } from '../../../../src/drills/history/recorder.ts';
 import { awaitRecovery, stillJudged } from '../../../../src/drills/running/recovery.ts';
@@ -9,12 +9,12 @@ import { apiOutageDuringFault, NO_WRITES, noChanges, outage } from '../../../../
 import type { Expectation } from '../../../../src/drills/scenarios/scenario.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import { recordingContext } from '../../../helpers/context.ts';
-import { makeScenario } from '../../../helpers/drill.ts';
 import { fault, header, history, series, state } from '../../../helpers/drills/build.ts';
+import { makeScenario } from '../../../helpers/drills/drill.ts';
 
 vi.mock('../../../../src/cluster/health/await-healthy.ts', () => ({ awaitHealthy: vi.fn() }));
 vi.mock('../../../../src/cluster/observe/observe.ts', () => ({ observe: vi.fn() }));
-vi.mock('../../../../src/core/wait.ts', async (original) => ({ ...(await original<object>()), sleep: vi.fn() }));
+vi.mock('../../../../src/core/time/wait.ts', async (original) => ({ ...(await original<object>()), sleep: vi.fn() }));
 
 describe('probes that keep their rate during the recovery', () => {
   const start = header({ series: [{ ...series('etcd-write-cp1'), machine: 'cp1' }] });

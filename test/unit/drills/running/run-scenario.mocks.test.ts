@@ -4,18 +4,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { awaitHealthy } from '../../../../src/cluster/health/await-healthy.ts';
-import { EMPTY_OBSERVATION } from '../../../../src/cluster/observe/observed.ts';
+import { EMPTY_OBSERVATION } from '../../../../src/cluster/observed.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
 import { readHistory } from '../../../../src/drills/history/read-history.ts';
 import { startProbeProcess } from '../../../../src/drills/probes/probe-process.ts';
 import { runScenario } from '../../../../src/drills/running/run-scenario.ts';
 import type { DrillTools } from '../../../../src/drills/tools.ts';
 import { recordingContext } from '../../../helpers/context.ts';
-import { makeScenario } from '../../../helpers/drill.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeScenario } from '../../../helpers/drills/drill.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 vi.mock('../../../../src/cluster/health/await-healthy.ts', () => ({ awaitHealthy: vi.fn() }));
-vi.mock('../../../../src/cluster/kube/node-timings.ts', () => ({ readNodeLossTimings: vi.fn() }));
+vi.mock('../../../../src/cluster/nodes/node-timings.ts', () => ({ readNodeLossTimings: vi.fn() }));
 vi.mock('../../../../src/drills/probes/workload.ts', async (original) => ({
   ...(await original<object>()),
   prepareWorkload: async () => {},

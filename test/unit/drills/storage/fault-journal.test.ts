@@ -8,7 +8,7 @@ import {
   openFaultJournal,
 } from '../../../../src/drills/storage/fault-journal.ts';
 import { runIds } from '../../../../src/drills/storage/store.ts';
-import { useDirectory } from '../../../helpers/directory.ts';
+import { useDirectory } from '../../../helpers/system/directory.ts';
 
 const dir = useDirectory('QUORATE_STATE_DIR');
 

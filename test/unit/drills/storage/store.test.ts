@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { processIdentity } from '../../../../src/core/process.ts';
+import { processIdentity } from '../../../../src/core/processes/process.ts';
 import {
   clusterDrillsDir,
   createRun,
@@ -12,7 +12,7 @@ import {
   runIds,
   saveManifest,
 } from '../../../../src/drills/storage/store.ts';
-import { useDirectory } from '../../../helpers/directory.ts';
+import { useDirectory } from '../../../helpers/system/directory.ts';
 
 const dir = useDirectory('QUORATE_STATE_DIR');
 

@@ -10,8 +10,8 @@ import { renderDrillReport } from '../../../../src/drills/report/terminal.ts';
 import { type KeptState, keptSeriesOf } from '../../../../src/drills/watched/kept.ts';
 import { isWatchedPending, NODE_UNREACHABLE, RETRY_SUCCEEDED } from '../../../../src/drills/watched/outcome.ts';
 import { watchedNotes, watchedRows } from '../../../../src/drills/watched/words.ts';
-import { makeScenario } from '../../../helpers/drill.ts';
 import { fault, header, history, mark, op, series, state } from '../../../helpers/drills/build.ts';
+import { makeScenario } from '../../../helpers/drills/drill.ts';
 import { reportOf } from '../report/fixture.ts';
 import { readMarkup } from '../report/markup.ts';
 

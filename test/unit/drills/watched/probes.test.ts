@@ -10,7 +10,7 @@ import { openChecks, probe } from '../../../../src/drills/watched/probes.ts';
 import { awaitResponses, probingNode, type ResolvedWatch } from '../../../../src/drills/watched/resolve.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import { recordingContext } from '../../../helpers/context.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 import { until } from '../../../support/wait.ts';
 
 const spec = makeSpec();

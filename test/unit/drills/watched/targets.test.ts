@@ -4,10 +4,10 @@ import { SCENARIOS } from '../../../../src/drills/scenarios/index.ts';
 import { parseWatch } from '../../../../src/drills/watched/parse.ts';
 import { predictWatched, withTimeToReturn } from '../../../../src/drills/watched/prediction.ts';
 import { resolveWatches } from '../../../../src/drills/watched/resolve.ts';
+import { startApi } from '../../../helpers/api/kube-server.ts';
 import { threeZones } from '../../../helpers/assess/recordings.ts';
 import { recordingContext } from '../../../helpers/context.ts';
-import { startApi } from '../../../helpers/kube-server.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const parse = (...texts: string[]) =>
   texts.reduce((all, text) => [...parseWatch(text, all)], [] as ReturnType<typeof parseWatch>[number][]);

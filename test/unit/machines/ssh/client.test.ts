@@ -2,10 +2,10 @@ import { chmod, mkdtemp, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { abbreviateHome, expandHome } from '../../../../src/core/paths.ts';
+import { abbreviateHome, expandHome } from '../../../../src/core/files/paths.ts';
 import { configArgv, controlArgv, sshArgv, sshCommand } from '../../../../src/machines/ssh/client.ts';
 import { makeSocketDirectory, type SshTarget, socketPath, sshTarget } from '../../../../src/machines/ssh/target.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const TARGET: SshTarget = { machine: 'cp1', host: 'cp1.example.com', user: 'ops', port: 22 };
 const LOGIN = { target: TARGET, settings: {}, user: 'ops', socket: '/socket' };

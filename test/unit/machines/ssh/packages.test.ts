@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { aptOptions } from '../../../../src/artifacts/download/apt.ts';
-import { packageSteps } from '../../../../src/change/steps/packages.ts';
-import type { ExecOptions, ExecResult } from '../../../../src/core/command.ts';
+import { packageSteps } from '../../../../src/change/software/packages.ts';
 import { silentContext } from '../../../../src/core/context.ts';
-import { parseOsRelease } from '../../../../src/machines/debian.ts';
+import type { ExecOptions, ExecResult } from '../../../../src/core/processes/command.ts';
 import type { Machine } from '../../../../src/machines/machine.ts';
-import { HOST_PACKAGES, installPackages, missingPackages } from '../../../../src/machines/packages.ts';
+import { parseOsRelease } from '../../../../src/machines/packages/debian.ts';
+import { HOST_PACKAGES, installPackages, missingPackages } from '../../../../src/machines/packages/packages.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
-import { makeSpec } from '../../../helpers/spec.ts';
+import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const ctx = silentContext();
 const EVERYTHING = { balancer: 'haproxy', isControlPlane: true, hasBucket: true } as const;

@@ -3,8 +3,8 @@ import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { type ExecResult, runCommand } from '../../../../src/core/command.ts';
 import { silentContext } from '../../../../src/core/context.ts';
+import { type ExecResult, runCommand } from '../../../../src/core/processes/command.ts';
 import { requireSuccess } from '../../../../src/machines/commands.ts';
 import { inputBytes, type StdinData, StdinPipe } from '../../../../src/machines/ssh/lifeline.ts';
 import {
@@ -14,8 +14,8 @@ import {
   START_MARK,
   terminalArgv,
 } from '../../../../src/machines/ssh/remote-command.ts';
-import { useFileDirectory } from '../../../helpers/directory.ts';
 import { DEADLINE_MS, eventually } from '../../../helpers/eventually.ts';
+import { useFileDirectory } from '../../../helpers/system/directory.ts';
 
 // The supervisor runs on this host: it needs nothing but bash and coreutils, and a lifeline for standard input.
 const ctx = silentContext();

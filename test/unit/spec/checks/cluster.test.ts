@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { parseSpec } from '../../../../src/spec/load.ts';
 import { parseQuantity } from '../../../../src/spec/upstream/kinds.ts';
-import { deepMerge } from '../../../../src/spec/values.ts';
-import { clusterWith, followFixes, problemsOf } from '../../../helpers/follow-fix.ts';
+import { deepMerge } from '../../../../src/spec/yaml/values.ts';
+import { clusterWith, followFixes, problemsOf } from '../../../helpers/spec/follow-fix.ts';
 
 const found = (settings: string, worker = '{}') => problemsOf(clusterWith(parse(settings), parse(worker)));
 

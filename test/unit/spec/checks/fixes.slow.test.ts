@@ -3,8 +3,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { namesIn, UPSTREAM } from '../../../../src/spec/upstream/table.ts';
-import { deepMerge, type Fields, ownValue } from '../../../../src/spec/values.ts';
-import { clusterWith, followFixes, problemsOf } from '../../../helpers/follow-fix.ts';
+import { deepMerge, type Fields, ownValue } from '../../../../src/spec/yaml/values.ts';
+import { clusterWith, followFixes, problemsOf } from '../../../helpers/spec/follow-fix.ts';
 
 const fixed = (settings: string) => followFixes(clusterWith(parse(settings)));
 const ISSUER = 'oidc-issuer-url: https://id.example.com, oidc-client-id: k8s';

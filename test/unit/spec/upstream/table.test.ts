@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { supportedKubernetesVersions } from '../../../../src/artifacts/components.ts';
 import { findEntry, minorOf, NEWEST_MINOR, UPSTREAM } from '../../../../src/spec/upstream/table.ts';
-import { parseVersion } from '../../../../src/spec/versions.ts';
+import { parseVersion } from '../../../../src/spec/versions/versions.ts';
 
 describe('what Kubernetes accepts', () => {
   it('has a table for every minor that can be installed', () => {

@@ -1,5 +1,5 @@
 import { confirmKeyCopy } from '../../../../backup-archive/keys.ts';
-import { cipherNameOf } from '../../../../spec/backup-ciphers.ts';
+import { cipherNameOf } from '../../../../spec/settings/backup-ciphers.ts';
 import type { CommandDefinition, Result, Session } from '../../../command.ts';
 
 export const command: CommandDefinition = {

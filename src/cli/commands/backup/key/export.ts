@@ -1,6 +1,6 @@
 import { Argument } from 'commander';
 import { exportKey } from '../../../../backup-archive/keys.ts';
-import { cipherNameOf } from '../../../../spec/backup-ciphers.ts';
+import { cipherNameOf } from '../../../../spec/settings/backup-ciphers.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../../command.ts';
 
 export const command: CommandDefinition = {

@@ -1,6 +1,6 @@
-import { inspectEtcd } from '../../../../change/open-etcd.ts';
-import { openFleet } from '../../../../change/open-fleet.ts';
-import { clusterView } from '../../../../cluster/view.ts';
+import { inspectEtcd } from '../../../../change/etcd/open-etcd.ts';
+import { openFleet } from '../../../../change/open/open-fleet.ts';
+import { clusterView } from '../../../../cluster/view/view.ts';
 import type { CommandDefinition, Result, Session } from '../../../command.ts';
 import { renderAlarms } from '../../../screens/etcd-alarms.ts';
 

@@ -1,9 +1,9 @@
 import { Argument } from 'commander';
-import { type ChangeOptions, type ChangeReport, changeCluster } from '../../../../change/change-cluster.ts';
-import { openEtcd } from '../../../../change/open-etcd.ts';
-import { PHASES } from '../../../../change/phases/index.ts';
-import { replaceMember, withoutMember } from '../../../../change/phases/replace-member.ts';
-import { runsEtcd } from '../../../../cluster/view.ts';
+import { type ChangeOptions, type ChangeReport, changeCluster } from '../../../../change/engine/change-cluster.ts';
+import { openEtcd } from '../../../../change/etcd/open-etcd.ts';
+import { replaceMember, withoutMember } from '../../../../change/own/replace-member.ts';
+import { PHASES } from '../../../../change/up/phases.ts';
+import { runsEtcd } from '../../../../cluster/view/view.ts';
 import type { Context } from '../../../../core/context.ts';
 import { QuorateError } from '../../../../core/errors.ts';
 import { requireLevel } from '../../../../spec/owners.ts';

@@ -1,0 +1,393 @@
+// The only way to change a cluster: one change at a time, written to a journal, and through the quorum gate.
+
+import { join } from 'node:path';
+import { architecturesOf } from '../../artifacts/architectures.ts';
+import { refuseBadBundle } from '../../artifacts/bundle/open.ts';
+import { refuseSplit } from '../../cluster/etcd/split.ts';
+import type { CheckedCondition } from '../../cluster/findings/condition.ts';
+import { awaitHealthy, confirmHealth, type Health } from '../../cluster/health/await-healthy.ts';
+import { withoutPreviousNetwork } from '../../cluster/network/former-network.ts';
+import { type ObserveOptions, observe } from '../../cluster/observe/observe.ts';
+import { hasFailedRead, hasReadApi, type Observation, requireApi } from '../../cluster/observed.ts';
+import type { Context } from '../../core/context.ts';
+import { errorData, failureOutcome, hasCode, QuorateError } from '../../core/errors.ts';
+import { withLock } from '../../core/files/lock.ts';
+import { runtimeDir } from '../../core/files/paths.ts';
+import { checkAll, throwObstacles } from '../../core/obstacles.ts';
+import { isPresent, isUnread } from '../../core/reading.ts';
+import { type ClusterSpec, publicUrl } from '../../spec/types.ts';
+import { type RebalanceReport, rebalanceReportOf } from '../applications/rebalance.ts';
+import { reportingCordons } from '../lifecycle/failed-drain.ts';
+import { syncMachines } from '../machine/sync-machines.ts';
+import { ensureReleaseKnown } from '../open/known-release.ts';
+import { type OpenCluster, observeWithRetries, openCluster } from '../open/open-cluster.ts';
+import { type DriverOptions, openFleet } from '../open/open-fleet.ts';
+import { type AffectedVolume, volumesIn } from '../plan/affected-volumes.ts';
+import { type ChangeMode, rulesOf } from '../plan/modes.ts';
+import { type Phase, withObserved } from '../plan/step.ts';
+import { parseHistory, refuseOlderQuorate, withHistory } from '../records/history.ts';
+import { withOperatorLock } from '../records/operator-lock.ts';
+import { requireBundledPackages } from '../software/packages.ts';
+import { courierOf } from '../software/transfer/courier.ts';
+import { type ApplyResult, applyPhases, stepKey } from './apply.ts';
+import { refuseCordoned, refuseFailoverRisk, refuseQuorumRisk, requirePodAdmission } from './gate.ts';
+import { refuseOtherCluster } from './guards/adopted.ts';
+import { refuseUnfinishedRecovery } from './guards/guard.ts';
+import { laterObstacles } from './guards/later-obstacles.ts';
+import { refuseVersionJumps } from './guards/versions.ts';
+import { type NotRun, type Pass, stepsNotRun } from './not-run.ts';
+import {
+  explainPlan,
+  makePlan,
+  type PlannedPhase,
+  type PlanReport,
+  planReport,
+  skippedMachines,
+  unplanned,
+} from './plan.ts';
+import { createToolbox, type ToolboxOptions } from './toolbox.ts';
+
+export interface ChangeOptions extends ToolboxOptions, DriverOptions {
+  /** Called with the plan before any change; throws to decline. Not called for an empty plan. */
+  readonly confirm?: (plan: PlanReport) => Promise<void>;
+}
+
+export interface ChangeSettings extends ChangeOptions {
+  /** The command, for locks and journal: `etcd defrag`. */
+  readonly verb: string;
+  /** A minor change may run concurrently with another change. */
+  readonly isMinor?: boolean;
+  /** It removes the cluster, or quorate from it, so the cluster's history does not get it. */
+  readonly isLast?: boolean;
+  /** For the cluster's history, if there is no plan. */
+  readonly what?: string;
+}
+
+/** The operations that changeCluster gives to its `work` callback. */
+export interface Change {
+  /**
+   * Shows the plan, asks, and runs its steps as the only operator. If the plan has a `rest`, waits until the cluster is
+   * healthy. An interrupted run continues with the same call. Throws LOCKED, ABORTED, WAIT_TIMED_OUT,
+   * ETCD_QUORUM_AT_RISK, and what steps throw.
+   */
+  apply<T>(cluster: OpenCluster, plan: ChangePlan<T>): Promise<AppliedChange<T>>;
+  /** Runs `act` without a plan, under the operator lock. Its context aborts if the lock is lost. Throws LOCKED. */
+  alone<T>(cluster: OpenCluster, act: (ctx: Context) => Promise<T>): Promise<T>;
+}
+
+export interface ChangePlan<T = unknown> {
+  readonly phases: readonly Phase<T>[];
+  /** Phases that follow, usually PHASES. */
+  readonly rest?: readonly Phase[];
+  /** The cluster as it will be after `phases`; the plan of `rest` is made from it. */
+  readonly expected?: (observed: Observation) => Observation;
+  /** Default: `normal`. */
+  readonly mode?: ChangeMode;
+  /** What the caller plans afterwards. */
+  readonly incomplete?: string;
+}
+
+export interface AppliedChange<T> {
+  readonly report: ChangeReport;
+  /** What the steps returned. */
+  readonly results: readonly T[];
+}
+
+/** As `-o json` prints it. */
+export interface ChangeReport extends RebalanceReport {
+  readonly cluster: string;
+  readonly endpoint: string;
+  /** How many steps ran. */
+  readonly changes: number;
+  readonly phases: ApplyResult['phases'];
+  readonly conditions: readonly CheckedCondition[];
+  /** Unreachable machines. */
+  readonly skipped: PlanReport['skipped'];
+  /** Confirmed steps that did not run. */
+  readonly notRun?: readonly NotRun[];
+  /** The volumes whose data the change has deleted or orphaned, or has found lost. */
+  readonly volumes?: readonly AffectedVolume[];
+  readonly durationMs: number;
+}
+
+/** Skips the API, because an API server that is down takes half a minute to time out. */
+export const MACHINES_ONLY: ObserveOptions = { parts: [] };
+
+/** Runs `work` with the lock of the cluster and a journal, and returns its result. Throws LOCKED. */
+export function changeCluster<T>(
+  ctx: Context,
+  spec: ClusterSpec,
+  settings: ChangeSettings,
+  work: (change: Change) => Promise<T>,
+): Promise<T> {
+  const change: Change = {
+    apply: (cluster, plan) => apply(ctx, cluster, plan, settings),
+    alone: (cluster, act) => asOperator(ctx, cluster, settings, undefined, act),
+  };
+  const run = () =>
+    recorded(ctx, spec, settings.verb, async () => {
+      await ensureReleaseKnown(ctx, spec, settings);
+      return await work(change);
+    });
+  if (settings.isMinor) return run();
+  const path = join(runtimeDir(), 'locks', `${spec.name}.lock`);
+  return withLock(ctx, path, `cluster ${spec.name}`, run, 'fail');
+}
+
+/** Under the operator lock, and in the cluster's history. */
+function asOperator<T>(
+  ctx: Context,
+  { fleet, observed }: OpenCluster,
+  { verb, isLast, what }: ChangeSettings,
+  plan: PlanReport | undefined,
+  act: (ctx: Context) => Promise<T>,
+): Promise<T> {
+  const run = {
+    verb,
+    what: plan?.phases.map(({ title }) => title).join('; ') ?? what,
+    hasApi: isPresent(observed.kube),
+  };
+  const actAndSync = async (alone: Context): Promise<T> => {
+    const result = await act(alone);
+    // For work without steps, and for steps that change several machines.
+    await syncMachines(alone, fleet, observed);
+    return result;
+  };
+  return withOperatorLock(ctx, fleet, observed, verb, (alone) =>
+    isLast ? actAndSync(alone) : withHistory(alone, fleet, run, () => actAndSync(alone)),
+  );
+}
+
+/** Emits run.started and run.finished, which open and close the journal. */
+async function recorded<T>(ctx: Context, spec: ClusterSpec, verb: string, work: () => Promise<T>): Promise<T> {
+  const { name: cluster, file } = spec;
+  ctx.emit('run.started', { verb, cluster, file, pid: process.pid });
+  const start = Date.now();
+  try {
+    const result = await work();
+    ctx.emit('run.finished', { outcome: 'ok', durationMs: Date.now() - start });
+    return result;
+  } catch (error) {
+    const outcome = failureOutcome(error);
+    ctx.emit('run.finished', { outcome, durationMs: Date.now() - start, error: errorData(error) });
+    throw error;
+  }
+}
+
+/** While the API is down, only the repairs can be planned. The rest is planned, and confirmed, after them. */
+async function apply<T>(
+  ctx: Context,
+  cluster: OpenCluster,
+  plan: ChangePlan<T>,
+  settings: ChangeSettings,
+): Promise<AppliedChange<T>> {
+  const { spec, wipeForeign } = cluster.fleet;
+  const start = Date.now();
+  const first = await applyOnce(ctx, cluster, plan, settings);
+  const passes = [first];
+  let last = cluster;
+  if (first.isUnfinished) {
+    const { readsApi, afterwards } = rulesOf(plan);
+    const isConfirmed = !readsApi || first.agreed.incomplete === undefined;
+    last = isConfirmed
+      ? { ...cluster, observed: await observeWithRetries(ctx, cluster.fleet) }
+      : await openCluster(ctx, spec, { ...settings, wipeForeign });
+    const second = { phases: plan.rest ?? [], mode: afterwards };
+    passes.push(await applyOnce(ctx, last, second, isConfirmed ? { ...settings, confirm: undefined } : settings));
+  }
+  const [phases, results] = [passes.flatMap((one) => one.phases), passes.flatMap((one) => one.results)];
+  const health = plan.rest ? await settle(ctx, last, phases.length > 0, settings) : undefined;
+  const { notRun, missed } = stepsNotRun(ctx, passes);
+  // A machine may have stopped answering since the plan was made.
+  const lost = health === undefined ? [] : skippedMachines(spec, health.observed);
+  const skipped = [...(passes.at(-1)?.agreed.skipped ?? []), ...missed, ...lost];
+  const steps = passes.flatMap(({ agreed }) => agreed.phases.flatMap((phase) => phase.steps));
+  const volumes = volumesIn([...steps, ...results]);
+  const report = {
+    cluster: spec.name,
+    endpoint: publicUrl(spec.endpoint),
+    changes: passes.reduce((sum, one) => sum + one.steps, 0),
+    phases,
+    conditions: health?.conditions ?? [],
+    skipped: skipped.filter((one) => skipped.find(({ name }) => name === one.name) === one),
+    ...(notRun.length === 0 ? {} : { notRun }),
+    ...(volumes.length === 0 ? {} : { volumes }),
+    ...rebalanceReportOf(results),
+    durationMs: Date.now() - start,
+  };
+  return { report, results: results as T[] };
+}
+
+async function applyOnce(
+  ctx: Context,
+  cluster: OpenCluster,
+  plan: ChangePlan,
+  settings: ChangeSettings,
+): Promise<Pass> {
+  const { fleet, observed } = cluster;
+  if (rulesOf(plan).readsApi) refuseUnreadable(fleet.spec, observed, plan);
+  const planned = await planOrRefuse(ctx, cluster, plan, settings);
+  await refuseEarly(ctx, cluster, plan, planned);
+  await runPrechecks(ctx, cluster, plan, planned, settings);
+  const agreed = await describePlan(ctx, cluster, plan, planned);
+  if (agreed.changes > 0) {
+    await refuseBadBundle(ctx, settings.bundle, architecturesOf(observed.machines));
+    await requireBundledPackages(ctx, settings.bundle, fleet.spec, observed);
+    await settings.confirm?.(agreed);
+  }
+  if (agreed.changes > 0 || agreed.incomplete !== undefined) return run(ctx, cluster, plan, agreed, settings);
+  return { agreed, steps: 0, phases: [], results: [], ran: new Set(), missed: new Map(), isUnfinished: false };
+}
+
+export async function describePlan(
+  ctx: Context,
+  { fleet, observed }: OpenCluster,
+  plan: ChangePlan,
+  planned: readonly PlannedPhase[],
+): Promise<PlanReport> {
+  const report = planReport(fleet.spec, observed, await explainPlan(ctx, fleet, planned));
+  const [gap] = unplanned(fleet.spec, observed, [...plan.phases, ...(plan.rest ?? [])]);
+  if (gap === undefined) return plan.incomplete === undefined ? report : { ...report, incomplete: plan.incomplete };
+  return {
+    ...report,
+    incomplete: rulesOf(plan).readsApi ? gap.why : 'the other steps depend on what the API then shows',
+  };
+}
+
+export function planOf(
+  spec: ClusterSpec,
+  observed: Observation,
+  { phases, expected, rest = [] }: ChangePlan,
+): readonly PlannedPhase[] {
+  return [...makePlan(spec, observed, phases), ...makePlan(spec, expected?.(observed) ?? observed, rest, phases)];
+}
+
+/** planOf. If cluster.yaml needs an edit, the error also has the obstacles that the next run would meet. */
+export async function planOrRefuse(
+  ctx: Context,
+  { fleet, observed }: OpenCluster,
+  plan: ChangePlan,
+  options: ToolboxOptions,
+): Promise<readonly PlannedPhase[]> {
+  try {
+    return planOf(fleet.spec, observed, plan);
+  } catch (error) {
+    if (hasCode(error, 'IMMUTABLE_CHANGE', 'KUBEADM_UNFIT') && rulesOf(plan).readsApi) {
+      const later = plan.expected?.(observed) ?? observed;
+      throwObstacles([error, ...(await laterObstacles(ctx, createToolbox(fleet, options), later, plan.rest ?? []))]);
+    }
+    throw error;
+  }
+}
+
+/**
+ * Refuses to mistake an unreadable cluster for a new one. An API that is down is allowed: the change may repair it.
+ * Throws QUORUM_RECOVERY_UNFINISHED, ETCD_SPLIT, API_UNREACHABLE.
+ */
+function refuseUnreadable(spec: ClusterSpec, observed: Observation, { phases }: ChangePlan): void {
+  refuseUnfinishedRecovery(observed);
+  refuseSplit(observed);
+  if (hasFailedRead(observed)) requireApi(observed, 'an API server is ready');
+  const [gap] = unplanned(spec, observed, phases);
+  if (gap === undefined) return;
+  const isEtcd = hasReadApi(observed) && isUnread(observed.etcd);
+  throw new QuorateError(
+    isEtcd ? 'ETCD_UNAVAILABLE' : 'API_UNREACHABLE',
+    `cannot plan "${gap.phase.title}": ${gap.why}`,
+    {
+      hint: 'find the cause: quorate diagnose; then run the same command again',
+    },
+  );
+}
+
+/** Fails before the first step if the quorum gate would refuse a step in the middle of the run. */
+async function refuseEarly(
+  ctx: Context,
+  { fleet, observed }: OpenCluster,
+  { phases, mode }: ChangePlan,
+  planned: readonly PlannedPhase[],
+): Promise<void> {
+  const first = planned.filter(({ phase }) => phases.includes(phase)).flatMap(({ steps }) => steps);
+  refuseQuorumRisk(fleet.spec, observed, first);
+  if (!rulesOf({ mode }).readsApi) return;
+  // These phases repair firewalls and load balancers before they disrupt anything.
+  if (!phases.some(({ startsApi }) => startsApi)) await refuseFailoverRisk(ctx, fleet, observed, first);
+  const all = planned.flatMap(({ steps }) => steps);
+  refuseCordoned(fleet.spec, observed, all);
+  await requirePodAdmission(ctx, fleet, observed, all);
+}
+
+/** The read-only checks that need queries. Throws FOREIGN_MACHINE, and what the phases' checks throw. */
+export async function runPrechecks(
+  ctx: Context,
+  { fleet, observed }: OpenCluster,
+  { phases, expected, mode }: ChangePlan,
+  planned: readonly PlannedPhase[],
+  options: ToolboxOptions,
+): Promise<void> {
+  const tools = createToolbox(fleet, options);
+  const { readsApi, checksVersions } = rulesOf({ mode });
+  if (readsApi) await refuseOtherCluster(ctx, tools, observed);
+  if (checksVersions && planned.length > 0) {
+    if (isPresent(observed.kube)) await refuseVersionJumps(fleet.spec, await tools.kube(ctx));
+    else refuseOlderQuorate(parseHistory(observed.stored?.runs));
+  }
+  const seenBy = (phase: Phase) => (phases.includes(phase) ? observed : (expected?.(observed) ?? observed));
+  await checkAll(planned.map((one) => () => withObserved(one.phase, seenBy(one.phase))?.precheck(ctx, tools)));
+}
+
+/** Observes again under the operator lock, and asks for confirmation again if the plan has grown. */
+function run(
+  ctx: Context,
+  { fleet, observed: seen }: OpenCluster,
+  plan: ChangePlan,
+  agreed: PlanReport,
+  settings: ChangeSettings,
+): Promise<Pass> {
+  const { readsApi } = rulesOf(plan);
+  return asOperator(ctx, { fleet, observed: seen }, settings, agreed, async (alone) => {
+    const observed = await (readsApi ? observeWithRetries(alone, fleet) : observe(alone, fleet, MACHINES_ONLY));
+    if (readsApi) refuseUnreadable(fleet.spec, observed, plan);
+    const { phases, rest = [] } = plan;
+    const unconfirmed = readsApi ? unplanned(fleet.spec, seen, rest).map(({ phase }) => phase) : [];
+    const planned = planOf(fleet.spec, observed, plan).filter(({ phase }) => !unconfirmed.includes(phase));
+    let confirmed = agreed;
+    if (hasMore(planned, agreed)) {
+      ctx.emit('note', { text: 'the cluster has changed since the plan was made' });
+      confirmed = { ...(await describePlan(ctx, { fleet, observed }, plan, planned)), incomplete: agreed.incomplete };
+      await settings.confirm?.(confirmed);
+    }
+    const tools = createToolbox(fleet, settings, plan.mode);
+    const earlier = readsApi ? seen : observed;
+    const applied = await reportingCordons(tools.run, () =>
+      applyPhases(alone, tools, observed, phases, { rest, unconfirmed, earlier }),
+    );
+    await courierOf(fleet).clear(alone);
+    return { ...applied, agreed: confirmed };
+  });
+}
+
+function hasMore(planned: readonly PlannedPhase[], agreed: PlanReport): boolean {
+  const known = new Set(agreed.phases.flatMap((phase) => phase.steps.map((step) => stepKey(phase, step))));
+  return planned.some(({ phase, steps }) => steps.some((step) => !known.has(stepKey(phase, step))));
+}
+
+/** Waits until the cluster is healthy, without the machines that have left it. */
+async function settle(
+  ctx: Context,
+  { fleet, observed }: OpenCluster,
+  hasChanged: boolean,
+  settings: ChangeSettings,
+): Promise<Health> {
+  const spec = withoutPreviousNetwork(fleet.spec);
+  const rest = fleet.leaving.length === 0 && spec === fleet.spec ? fleet : openFleet(ctx, spec, settings);
+  const wait = { mayMissMachines: true, ...(hasChanged ? {} : { seen: observed }) };
+  const health = await awaitHealthy(ctx, rest, wait);
+  const { problem } = health;
+  if (problem?.code === 'WAIT_TIMED_OUT') {
+    const hint = 'find the cause: quorate diagnose; or run the same command again to continue';
+    throw new QuorateError(problem.code, problem.message, { data: problem.data, hint });
+  }
+  if (problem !== undefined) throw problem;
+  return confirmHealth(ctx, rest, health, hasChanged);
+}

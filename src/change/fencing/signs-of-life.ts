@@ -1,0 +1,137 @@
+// Signs that a machine still runs. Their absence proves nothing: a network partition looks the same.
+
+import { isUnreachable } from '../../cluster/fencing/fence.ts';
+import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
+import type { ObservedNode } from '../../cluster/observed-kube.ts';
+import type { Context } from '../../core/context.ts';
+import { hasCode, messageOf, QuorateError } from '../../core/errors.ts';
+import { findByName } from '../../core/per-object.ts';
+import { firstLine } from '../../core/text.ts';
+import { scaled } from '../../core/time/time-factor.ts';
+import { sleep, throwIfAborted } from '../../core/time/wait.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import type { Machine } from '../../machines/machine.ts';
+import { KUBELET_PORT } from '../../spec/network/ports.ts';
+import probeKubeletPortScript from './probe-kubelet-port.sh';
+
+const CONNECT_SECONDS = 3;
+const ASK_DEADLINE_MS = 10_000;
+
+export const RENEWS_LEASE = 'its kubelet renews its Lease';
+
+/** The kubelet's Lease. */
+export interface Heartbeat {
+  readonly renewedMs: number;
+  readonly intervalMs: number;
+}
+
+/** Undefined if the node has no Lease. Throws KUBE_FAILED, API_UNREACHABLE. */
+export async function readHeartbeat(kube: KubeClient, name: string): Promise<Heartbeat | undefined> {
+  try {
+    const { spec } = await kube.get('Lease', { namespace: 'kube-node-lease', name });
+    // The kubelet renews it after a quarter of its duration.
+    return {
+      renewedMs: new Date(spec?.renewTime ?? 0).getTime(),
+      intervalMs: (spec?.leaseDurationSeconds ?? 40) * 250,
+    };
+  } catch (error) {
+    if (httpStatus(error) === 404) return undefined;
+    throw error;
+  }
+}
+
+/** Compares two readings of the Lease, because the node's clock may be wrong. */
+export async function leaseSign(kube: KubeClient, name: string, before?: Heartbeat): Promise<string | undefined> {
+  const now = await readHeartbeat(kube, name);
+  return now?.renewedMs === before?.renewedMs ? undefined : RENEWS_LEASE;
+}
+
+/** Watches the Lease for one interval, unless Kubernetes has already missed several. */
+export async function watchLease(
+  ctx: Context,
+  kube: KubeClient,
+  node: ObservedNode,
+  before?: Heartbeat,
+): Promise<string | undefined> {
+  if (isUnreachable(node)) return undefined;
+  const endMs = Date.now() + scaled((before?.intervalMs ?? 0) * 1.1);
+  while (Date.now() < endMs) {
+    await sleep(500, ctx);
+    const sign = await leaseSign(kube, node.name, before);
+    if (sign !== undefined) return sign;
+  }
+  return undefined;
+}
+
+/**
+ * What the machine answers, and to whom. The kernel of a hung machine still accepts connections: that counts unless
+ * `canSwitch`, because then the power is cut before anything relies on the silence.
+ */
+export async function machineSigns(
+  ctx: Context,
+  fleet: Fleet,
+  node: ObservedNode,
+  canSwitch: boolean,
+): Promise<readonly string[]> {
+  const planes = fleet.controlPlanes.filter(({ name }) => name !== node.name && node.address !== '');
+  const knocking = Promise.all(planes.map((plane) => knock(ctx, plane, node.address)));
+  // Local machines are entered without their network, and also while they are frozen.
+  const login = fleet.provider
+    ? knocking.then((all) => (all.includes('accepts') ? logindSign(ctx, fleet, node.name) : undefined))
+    : loginSign(ctx, fleet, node.name, ['true']);
+  const [replies, ofLogin] = await Promise.all([knocking, login]);
+  const plane = planes[replies.findIndex((reply) => reply === 'responds' || (reply === 'accepts' && !canSwitch))];
+  return [ofLogin, plane && `${node.address} answers connections from ${plane.name}`].filter(
+    (sign) => sign !== undefined,
+  );
+}
+
+/** A login over SSH would wait for logind too. */
+function logindSign(ctx: Context, fleet: Fleet, name: string): Promise<string | undefined> {
+  return loginSign(ctx, fleet, name, ['loginctl', 'list-sessions'], CONNECT_SECONDS * 1000);
+}
+
+/** A refused login is an answer too. */
+async function loginSign(
+  ctx: Context,
+  fleet: Fleet,
+  name: string,
+  argv: readonly string[],
+  timeoutMs: number = ASK_DEADLINE_MS,
+): Promise<string | undefined> {
+  if (findByName(fleet.machines, name) === undefined) return undefined;
+  try {
+    await fleet.machine(name).exec(ctx, argv, { timeoutMs, allowFailure: true });
+    return 'it runs commands';
+  } catch (error) {
+    throwIfAborted(ctx);
+    if (hasCode(error, 'MACHINE_UNREACHABLE', 'COMMAND_TIMED_OUT')) return undefined;
+    if (hasCode(error, 'HOST_TOOL_MISSING')) throw error;
+    return firstLine(messageOf(error));
+  }
+}
+
+/** From a control plane, which no firewall keeps from the kubelet. A refusal shows a machine without a kubelet. */
+async function knock(ctx: Context, plane: Machine, address: string): Promise<'responds' | 'accepts' | undefined> {
+  const argv = [
+    'timeout',
+    String(scaled(CONNECT_SECONDS)),
+    'bash',
+    '-c',
+    probeKubeletPortScript,
+    'connect',
+    address,
+    `${KUBELET_PORT}`,
+  ];
+  try {
+    const options = { allowFailure: true, timeoutMs: ASK_DEADLINE_MS };
+    const { exitCode, stdout, stderr } = await plane.exec(ctx, argv, options);
+    if (exitCode === 0 || stderr.includes('Connection refused')) return 'responds';
+    return stdout.includes('connected') ? 'accepts' : undefined;
+  } catch (error) {
+    throwIfAborted(ctx);
+    if (!(error instanceof QuorateError) || error.code === 'HOST_TOOL_MISSING') throw error;
+    // A control plane that is down, or has a new host key, must not keep other nodes from being fenced.
+    return undefined;
+  }
+}

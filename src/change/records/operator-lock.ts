@@ -1,0 +1,164 @@
+// One operator changes a cluster at a time. The lock is on the machines, because two operators do the most harm while
+// there is no API.
+
+import { randomUUID } from 'node:crypto';
+import type { Observation } from '../../cluster/observed.ts';
+import type { Context } from '../../core/context.ts';
+import { messageOf, QuorateError } from '../../core/errors.ts';
+import { isProcessAlive, type ProcessIdentity, processIdentity } from '../../core/processes/process.ts';
+import { timeoutSignal } from '../../core/time/time-factor.ts';
+import { formatDuration } from '../../core/time/wait.ts';
+import type { Fleet } from '../../machines/fleet.ts';
+import { LOCK_STALE_SECONDS, renderScript } from '../../node/scripts/script.ts';
+import { operatorName } from './history.ts';
+import lockHolderScript from './lock-holder.sh';
+import lock from './operator-lock.sh';
+
+const LOCK_SCRIPT = renderScript(lock);
+const READ_HOLDER = renderScript(lockHolderScript);
+/** exit code of the script: another operator has the lock. */
+const TAKEN = 75;
+const BEAT_MS = 10_000;
+/** This command reboots all machines that hold its lock, so its heartbeats take the lock again. */
+export const REBOOT_VERB = 'machine reboot';
+export const STOP_VERB = 'machine stop';
+
+interface Holder {
+  /** Unique to the run. */
+  readonly id: string;
+  /** `root@laptop` */
+  readonly who: string;
+  readonly verb: string;
+  readonly process: ProcessIdentity;
+}
+
+/**
+ * Runs `work` as the only operator of the cluster. Its context aborts when the lock is lost. Throws LOCKED with the
+ * holder's name. The lock of a killed run is free at once for this host, and for others after some missed heartbeats.
+ */
+export async function withOperatorLock<T>(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observation,
+  verb: string,
+  work: (ctx: Context) => Promise<T>,
+): Promise<T> {
+  const names = reachedHolders(fleet, observed);
+  warnOfFew(ctx, fleet, observed, names);
+  const holder: Holder = { id: randomUUID(), who: operatorName(), verb, process: await processIdentity(process.pid) };
+  const taken: string[] = [];
+  const lost = new AbortController();
+  let beating: Promise<void> | undefined;
+  const beat = setInterval(() => {
+    beating = keep(ctx, fleet, taken, holder, lost);
+  }, BEAT_MS).unref();
+  try {
+    for (const name of [...names].sort()) {
+      await take(ctx, fleet, name, holder);
+      taken.push(name);
+    }
+    return await work({ ...ctx, signal: AbortSignal.any([ctx.signal, lost.signal]) });
+  } finally {
+    clearInterval(beat);
+    // A late heartbeat would take the lock again.
+    if (verb === REBOOT_VERB) await beating;
+    await Promise.all(taken.map((name) => drop(ctx, fleet, name, holder)));
+  }
+}
+
+/** Includes etcd machines, because their certificate renewal waits for this lock. */
+export function lockedMachines({ machines }: Fleet): Fleet['machines'] {
+  return machines.filter(({ role }) => role === 'control-plane' || role === 'etcd');
+}
+
+function reachedHolders(fleet: Fleet, observed: Observation): readonly string[] {
+  return lockedMachines(fleet).flatMap(({ name }) => (observed.machines[name]?.facts ? name : []));
+}
+
+/** Says who has the lock, without taking it. Throws MACHINE_UNREACHABLE. */
+export async function otherOperator(ctx: Context, fleet: Fleet, observed: Observation): Promise<string | undefined> {
+  const argv = ['sh', '-c', READ_HOLDER, 'lock-holder'];
+  const read = (name: string) => fleet.machine(name).exec(ctx, argv, { timeoutMs: BEAT_MS });
+  for (const { stdout } of await Promise.all(reachedHolders(fleet, observed).map(read))) {
+    const holder = parseHolder(stdout);
+    if (holder !== undefined && !(await isDead(holder))) return describe(holder);
+  }
+  return undefined;
+}
+
+/** Only warns: a cluster that is down must stay repairable, even without a lock on most control planes. */
+function warnOfFew(ctx: Context, fleet: Fleet, observed: Observation, names: readonly string[]): void {
+  const unreachable = fleet.controlPlanes.filter(({ name }) => observed.machines[name]?.state === 'unreachable');
+  if (unreachable.length === 0 || names.length > fleet.controlPlanes.length / 2) return;
+  const text = `${unreachable.map(({ name }) => name).join(', ')} unreachable and not locked: another operator could still change the cluster`;
+  ctx.emit('warning', { text });
+}
+
+/** Arguments of the script: take, beat or drop, the run's id, then its description and the id of a dead holder. */
+function run(ctx: Context, fleet: Fleet, name: string, timeoutMs: number, ...args: readonly string[]) {
+  const argv = ['sh', '-c', LOCK_SCRIPT, 'lock', ...args];
+  return fleet.machine(name).exec(ctx, argv, { allowFailure: true, timeoutMs });
+}
+
+async function take(ctx: Context, fleet: Fleet, name: string, holder: Holder, dead = ''): Promise<void> {
+  const result = await run(ctx, fleet, name, 20_000, 'take', holder.id, JSON.stringify(holder), dead);
+  if (result.exitCode === 0) return;
+  const other = result.exitCode === TAKEN ? parseHolder(result.stdout) : undefined;
+  if (other !== undefined && dead === '' && (await isDead(other))) return take(ctx, fleet, name, holder, other.id);
+  const owner = other === undefined ? `cannot acquire the operator lock: ${result.stderr.trim()}` : describe(other);
+  throw new QuorateError('LOCKED', `${name}: ${owner}`, {
+    hint: `wait for the other run to finish; the lock of a killed run expires after ${formatDuration(LOCK_STALE_SECONDS * 1000)}`,
+    data: { machine: name, ...(other === undefined ? {} : { who: other.who, verb: other.verb }) },
+  });
+}
+
+function describe({ who, verb, process }: Holder): string {
+  return `${who} is running quorate ${verb} (process ${process.pid}) on this cluster`;
+}
+
+/** Only a process on this host can be proven dead. */
+async function isDead({ process: other }: Holder): Promise<boolean> {
+  const own = await processIdentity(process.pid);
+  const isNear = other.bootId === own.bootId && other.pidNamespace === own.pidNamespace;
+  return isNear && !(await isProcessAlive(other));
+}
+
+function parseHolder(text: string): Holder | undefined {
+  try {
+    return JSON.parse(text.trim()) as Holder;
+  } catch {
+    return undefined;
+  }
+}
+
+async function keep(
+  ctx: Context,
+  fleet: Fleet,
+  names: readonly string[],
+  holder: Holder,
+  lost: AbortController,
+): Promise<void> {
+  // Continues after Ctrl-C, because a rollback can take minutes.
+  const own = { ...ctx, signal: timeoutSignal(BEAT_MS) };
+  await Promise.all(
+    names.map(async (name) => {
+      try {
+        // A reboot clears the machine's lock. That is not a takeover: only another holder aborts the run.
+        const again = holder.verb === REBOOT_VERB ? [JSON.stringify(holder)] : [];
+        const { exitCode } = await run(own, fleet, name, BEAT_MS, 'beat', holder.id, ...again);
+        if (exitCode === TAKEN)
+          lost.abort(new QuorateError('LOCKED', `${name}: another operator has taken over the cluster`));
+      } catch (error) {
+        // These runs take machines down, and report their state themselves.
+        if (holder.verb === REBOOT_VERB || holder.verb === STOP_VERB) return;
+        ctx.emit('note', { text: `${name}: the lock's heartbeat failed: ${messageOf(error)}` });
+      }
+    }),
+  );
+}
+
+/** Also after Ctrl-C: the lock must not outlive the run. */
+async function drop(ctx: Context, fleet: Fleet, name: string, { id }: Holder): Promise<void> {
+  const own = { ...ctx, signal: timeoutSignal(BEAT_MS) };
+  await run(own, fleet, name, BEAT_MS, 'drop', id).catch(() => {});
+}

@@ -1,0 +1,114 @@
+// What the older API will say about pods and volumes. It is read from etcd's data, because no API server may run yet.
+import { readSnapshotKeys } from '../../../backup-archive/snapshot-keys.ts';
+import { LARGE_REQUEST_FLAG, LARGE_REQUEST_OPTIONS } from '../../../cluster/etcd/deadline.ts';
+import { etcdctl, parseJson, queryAnyMember } from '../../../cluster/etcd/etcdctl.ts';
+import { storedMessage } from '../../../cluster/etcd/stored-object.ts';
+import type { Context } from '../../../core/context.ts';
+import { protobufText } from '../../../core/formats/protobuf.ts';
+import type { Machine } from '../../../machines/machine.ts';
+import { type ComponentLayout, flagOf } from '../../../node/facts/layout.ts';
+
+export const DEFAULT_ETCD_PREFIX = '/registry';
+
+export function etcdPrefixIn(apiServer: ComponentLayout | undefined): string {
+  const prefix = flagOf(apiServer, 'etcd-prefix');
+  return prefix === undefined ? DEFAULT_ETCD_PREFIX : `/${prefix.replace(/^\/|\/$/g, '')}`;
+}
+
+export interface StoredPod {
+  readonly uid: string;
+  /** Empty before it is scheduled. */
+  readonly node: string;
+}
+
+export interface StoredAttachment {
+  readonly key: string;
+  readonly value: Buffer;
+}
+
+export interface OlderApi {
+  /** By `namespace/name`. Undefined for a pod that is encrypted at rest. */
+  readonly pods: ReadonlyMap<string, StoredPod | undefined>;
+  readonly attachments: ReadonlyMap<string, StoredAttachment>;
+  /** The names of PersistentVolumes. */
+  readonly volumes: ReadonlySet<string>;
+  readonly nodes: ReadonlySet<string>;
+}
+
+const RESOURCES = ['pods', 'volumeattachments', 'persistentvolumes', 'minions'] as const;
+type Resource = (typeof RESOURCES)[number];
+type Kept = { readonly pod?: StoredPod; readonly attachment?: StoredAttachment };
+type ReadKeys = (
+  prefixes: readonly string[],
+  reduce: (key: string, value: Buffer) => Kept,
+) => Promise<ReadonlyMap<string, Kept>>;
+
+/** Throws ARCHIVE_DAMAGED. */
+export function readFromSnapshot(path: string, prefix: string): Promise<OlderApi> {
+  return readOlderApi(prefix, (prefixes, reduce) => readSnapshotKeys(path, prefixes, reduce));
+}
+
+/** `consistency`: `s` also works without a quorum. Throws ETCD_UNAVAILABLE. */
+export function readFromMembers(
+  ctx: Context,
+  members: readonly Machine[],
+  prefix: string,
+  consistency: 'l' | 's',
+): Promise<OlderApi> {
+  return queryAnyMember(ctx, members, (member) =>
+    readOlderApi(prefix, async (prefixes, reduce) => {
+      const found = new Map<string, Kept>();
+      for (const range of prefixes)
+        for await (const [key, value] of keysBelow(ctx, member, range, consistency)) found.set(key, reduce(key, value));
+      return found;
+    }),
+  );
+}
+
+const PAGE = 200;
+
+interface RangeResponse {
+  readonly kvs?: readonly { readonly key: string; readonly value?: string }[];
+  readonly more?: boolean;
+}
+
+async function* keysBelow(ctx: Context, member: Machine, prefix: string, consistency: string) {
+  // A member that has restarted without a quorum accepts the connection and never responds.
+  const timeoutFlags = consistency === 's' ? [] : [LARGE_REQUEST_FLAG];
+  const flags = [`--limit=${PAGE}`, `--consistency=${consistency}`, ...timeoutFlags, '-w', 'json'];
+  // `0` follows the slash, and no name has a space.
+  const end = `${prefix.slice(0, -1)}0`;
+  for (let from: string | undefined = prefix; from !== undefined; ) {
+    const { stdout } = await member.exec(ctx, etcdctl('get', from, end, ...flags), LARGE_REQUEST_OPTIONS);
+    const { kvs = [], more }: RangeResponse = parseJson(stdout);
+    const page = kvs.map(({ key, value = '' }) => [atob(key), Buffer.from(value, 'base64')] as const);
+    yield* page;
+    from = more ? `${page.at(-1)?.[0]} ` : undefined;
+  }
+}
+
+async function readOlderApi(prefix: string, read: ReadKeys): Promise<OlderApi> {
+  const prefixOf = (resource: Resource) => `${prefix}/${resource}/`;
+  const found = await read(RESOURCES.map(prefixOf), (key, value) => {
+    if (key.startsWith(prefixOf('pods'))) return { pod: decodePod(value) };
+    return key.startsWith(prefixOf('volumeattachments')) ? { attachment: { key, value } } : {};
+  });
+  const named = (resource: Resource) =>
+    [...found].flatMap(([key, kept]) =>
+      key.startsWith(prefixOf(resource)) ? [[key.slice(prefixOf(resource).length), kept] as const] : [],
+    );
+  return {
+    pods: new Map(named('pods').map(([name, { pod }]) => [name, pod])),
+    attachments: new Map(
+      named('volumeattachments').flatMap(([name, one]) => (one.attachment ? [[name, one.attachment]] : [])),
+    ),
+    volumes: new Set(named('persistentvolumes').map(([name]) => name)),
+    nodes: new Set(named('minions').map(([name]) => name)),
+  };
+}
+
+/** metadata.uid and spec.nodeName (generated.proto of core/v1). */
+function decodePod(value: Buffer): StoredPod | undefined {
+  const message = storedMessage(value);
+  return message && { uid: protobufText(message, 1, 5), node: protobufText(message, 2, 10) };
+}

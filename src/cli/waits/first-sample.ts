@@ -1,0 +1,25 @@
+import { openFleet } from '../../change/open/open-fleet.ts';
+import { type Watch, watchCluster } from '../../dashboard/monitor/watch.ts';
+import type { Session } from '../session.ts';
+
+/**
+ * Starts watching the session's cluster, and shows progress until the first sample: a machine that is down delays it
+ * by a few seconds. Throws ABORTED and the errors of Session.spec.
+ */
+export async function watchUntilFirstSample({ ctx, spec }: Session, signal: AbortSignal): Promise<Watch> {
+  const cluster = await spec();
+  const start = Date.now();
+  const say = (state: 'running' | 'ok') =>
+    ctx.emit('condition.changed', {
+      condition: 'the first status of the cluster',
+      state,
+      elapsedMs: Date.now() - start,
+    });
+  say('running');
+  try {
+    const own = { ...ctx, signal: AbortSignal.any([ctx.signal, signal]) };
+    return await watchCluster(own, openFleet(own, cluster));
+  } finally {
+    say('ok');
+  }
+}

@@ -1,0 +1,89 @@
+// Notes about machines that need a reboot, and about dead and fenced nodes.
+
+import { findByName } from '../../../core/per-object.ts';
+import { ifPresent } from '../../../core/reading.ts';
+import { abbreviateNames } from '../../../core/text.ts';
+import {
+  EXCLUDE_FROM_LOAD_BALANCERS,
+  EXCLUDED_FOR_DRAIN,
+  EXCLUDED_FOR_REBOOT,
+} from '../../../node/kubelet/node-labels.ts';
+import { devicesOf } from '../../../spec/settings/fencing.ts';
+import type { ClusterSpec } from '../../../spec/types.ts';
+import { confirmFenceCommand, fencedBootOf, isFenced } from '../../fencing/fence.ts';
+import type { Cover } from '../../fencing/fence-watcher.ts';
+import type { Note } from '../../findings/notes.ts';
+import type { Observation, ObservedMachine } from '../../observed.ts';
+import type { ObservedNode } from '../../observed-kube.ts';
+
+const REBOOT_PAGE = 'docs/runbooks/reboot-required.md';
+const FENCE_PAGE = 'docs/guides/fence.md';
+
+export function maintenanceNotes(spec: ClusterSpec, observed: Observation): readonly Note[] {
+  const watcher = ifPresent(observed.kube)?.fenceWatcher;
+  const cover = watcher?.state === 'alive' ? watcher : undefined;
+  const ofNodes = spec.machines.flatMap(({ name, ssh }) => {
+    const node = findByName(ifPresent(observed.kube)?.nodes, name);
+    const machine = observed.machines[name];
+    if (node === undefined || machine === undefined) return [];
+    const hasNoSwitch = ssh !== undefined && devicesOf(spec, name).length === 0 && spec.powerOffCommand === undefined;
+    const needsPerson = hasNoSwitch || cover?.unfenceable.includes(name) === true;
+    return [...fenceNotes(node, machine, needsPerson), ...unfinishedReboot(node), ...withdrawnRoutes(node)];
+  });
+  return [...ofNodes, ...(cover ? failedChecks(cover) : []), ...requiredReboots(spec, observed)];
+}
+
+function failedChecks({ nodes, problems }: Cover): readonly Note[] {
+  return problems.map(({ node, message }) => ({
+    id: 'fence-check-failed',
+    text: `the fence watcher ${nodes.includes(node) ? 'has one device left for' : 'does not cover'} ${node}: ${message}`,
+    fix: 'quorate doctor',
+    fixKind: 'inspect',
+    more: FENCE_PAGE,
+  }));
+}
+
+/** Machines with the same reason share one note. */
+function requiredReboots(spec: ClusterSpec, { machines }: Observation): readonly Note[] {
+  const reasonOf = (name: string) => machines[name]?.boot?.rebootRequired;
+  const names = spec.machines.map(({ name }) => name);
+  return [...new Set(names.flatMap((name) => reasonOf(name) ?? []))].map((reason) => ({
+    id: 'reboot-required',
+    text: `${abbreviateNames(names.filter((name) => reasonOf(name) === reason))}: ${reason}`,
+    fix: 'quorate machine reboot --if-required',
+    more: REBOOT_PAGE,
+  }));
+}
+
+function unfinishedReboot({ name, labels }: ObservedNode): readonly Note[] {
+  if (labels[EXCLUDE_FROM_LOAD_BALANCERS] !== EXCLUDED_FOR_REBOOT) return [];
+  const text = `${name} is out of service: its reboot is in progress, or was interrupted`;
+  return [{ id: 'reboot-unfinished', machine: name, text, fix: `quorate machine reboot ${name}`, more: REBOOT_PAGE }];
+}
+
+/** kubectl uncordon leaves the label. */
+function withdrawnRoutes({ name, labels, schedulable }: ObservedNode): readonly Note[] {
+  if (!schedulable || labels[EXCLUDE_FROM_LOAD_BALANCERS] !== EXCLUDED_FOR_DRAIN) return [];
+  const text = `${name} takes pods, but has announced no address since its drain`;
+  return [{ id: 'bgp-withdrawn', text, fix: `quorate node uncordon ${name}`, more: 'docs/guides/bgp.md' }];
+}
+
+function fenceNotes(node: ObservedNode, { facts, state }: ObservedMachine, needsPerson: boolean): readonly Note[] {
+  const { name } = node;
+  if (isFenced(node)) {
+    const about = { id: 'node-fenced', more: FENCE_PAGE } as const;
+    if (facts === undefined) return [{ ...about, text: `${name} is fenced, and takes no pods` }];
+    if (facts.bootId !== fencedBootOf(node))
+      return [{ ...about, text: `${name} runs again, but is still fenced`, fix: `quorate node unfence ${name}` }];
+    const text = `${name} is fenced, but was never off: its former pods may have run twice`;
+    return [{ ...about, text, fix: `quorate machine reboot ${name}` }];
+  }
+  const isDead = facts === undefined && (state !== 'unreachable' || !node.ready);
+  const isReserved = node.taints.some(({ key }) => key === 'node-role.kubernetes.io/control-plane');
+  if (!isDead || isReserved) return [];
+  const text = `${name} is down: its pods wait for their eviction, and those of StatefulSets or with attached volumes until it returns or is fenced`;
+  const down = { id: 'node-down', machine: name, more: FENCE_PAGE } as const;
+  if (!needsPerson) return [{ ...down, text, fix: `quorate node fence ${name}` }];
+  const advice = 'quorate cannot switch it off, so first make sure that it is off';
+  return [{ ...down, text: `${text}; ${advice}`, fix: confirmFenceCommand(name) }];
+}

@@ -1,0 +1,102 @@
+// Whether pods get what quorate's chained CNI plugins give them. They work without it, so these are notes.
+import { mapLimit } from '../../../core/concurrency.ts';
+import type { Context } from '../../../core/context.ts';
+import { messageOf } from '../../../core/errors.ts';
+import { groupBy } from '../../../core/group-by.ts';
+import { escapeControlCharacters } from '../../../core/terminal/escape.ts';
+import { abbreviateNames, firstLine } from '../../../core/text.ts';
+import { throwIfAborted } from '../../../core/time/wait.ts';
+import type { Fleet } from '../../../machines/fleet.ts';
+import { type Component, runsThere } from '../../../node/component.ts';
+import { CNI_DIR, NETWORK_NAMES } from '../../../node/network/chained-plugin.ts';
+import { POD_RETRY_SCRIPT_PATH, podRetry, podRetryScript } from '../../../node/network/pod-retry.ts';
+import { tcpTimeouts } from '../../../node/network/tcp-timeouts.ts';
+import { renderScript } from '../../../node/scripts/script.ts';
+import { RETRIES_SYSCTL, SHORT_TCP_SYSCTLS, setsPodSysctls } from '../../../spec/network/tcp-timeouts.ts';
+import { onMachines } from '../../advice/next-step.ts';
+import type { Note } from '../../findings/notes.ts';
+import { PROBE_CONCURRENCY, readyNodes } from '../../network/network.ts';
+import type { Observation } from '../../observed.ts';
+import firstNetwork from './first-network.sh';
+
+const RETRY = { id: 'pod-retry', more: 'docs/guides/connections.md#pods-without-the-retry-rules' } as const;
+const DISPLACED = { id: 'network-displaced', more: 'docs/reference/differences-from-kubeadm.md#multus' } as const;
+
+interface NodeOutput {
+  readonly node: string;
+  readonly lines: readonly string[];
+  readonly error?: string;
+}
+
+const nodesOf = (outputs: readonly NodeOutput[]): readonly string[] => outputs.map(({ node }) => node);
+
+/** Throws only ABORTED. */
+export async function podRetryNotes(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly Note[]> {
+  // flannel's pods use the rules of their node.
+  if (fleet.spec.networking.former !== undefined) return [];
+  const outputs = await runWhere(ctx, fleet, observed, [podRetry], podRetryScript());
+  const unchecked = failures(outputs, 'the retry rules of pods').map((text) => ({ ...RETRY, text }));
+  const nodes = nodesOf(outputs.filter(({ lines }) => lines.length > 0));
+  if (nodes.length === 0) return unchecked;
+  const pods = abbreviateNames(outputs.flatMap(({ lines }) => lines));
+  const text = `${abbreviateNames(nodes)}: pods lack the retry rules, so their connections to a dead node's pods fail until it is NotReady: ${pods}`;
+  const load = onMachines(nodes, POD_RETRY_SCRIPT_PATH, 'load');
+  const hasScript = nodes.every((node) => observed.machines[node]?.facts?.files[POD_RETRY_SCRIPT_PATH] !== undefined);
+  return [{ ...RETRY, text, fix: hasScript ? load : `quorate up && ${load}` }, ...unchecked];
+}
+
+/** Throws only ABORTED. */
+export async function displacedNetworkNotes(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observation,
+): Promise<readonly Note[]> {
+  const script = renderScript(firstNetwork, {
+    CNI_DIR,
+    CHAINED_NETWORKS: Object.values(NETWORK_NAMES).join(' '),
+    TCP_RETRIES: setsPodSysctls(fleet.spec) ? (SHORT_TCP_SYSCTLS[RETRIES_SYSCTL] ?? '') : '',
+  });
+  const outputs = await runWhere(ctx, fleet, observed, [podRetry, tcpTimeouts], script);
+  const displaced = outputs.filter(({ lines: [, state] }) => state === 'unchained' || state === 'unused');
+  const notes = [...groupBy(displaced, ({ lines: [network = ''] }) => network)].map(([network, same]): Note => {
+    const [name, ...path] = network.split(' ');
+    const verb = same.some(({ lines: [, state] }) => state === 'unchained') ? 'do' : 'may';
+    return {
+      ...DISPLACED,
+      text: `${abbreviateNames(nodesOf(same))}: containerd uses the network ${name} of ${path.join(' ')}, so new pods ${verb} not get quorate's settings for fast failover`,
+      fix: onMachines(nodesOf(same).slice(0, 1), 'ls', '-l', CNI_DIR),
+      fixKind: 'inspect',
+    };
+  });
+  return [...notes, ...failures(outputs, 'the CNI configuration').map((text) => ({ ...DISPLACED, text }))];
+}
+
+/** On the Ready nodes that have one of the components. */
+function runWhere(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observation,
+  components: readonly Component[],
+  script: string,
+): Promise<readonly NodeOutput[]> {
+  const { spec } = fleet;
+  const nodes = readyNodes(spec, observed).filter((machine) => components.some((one) => runsThere(one, spec, machine)));
+  return mapLimit(nodes, PROBE_CONCURRENCY, async ({ name: node }): Promise<NodeOutput> => {
+    try {
+      const options = { timeoutMs: 20_000, allowFailure: true };
+      const { exitCode, stdout, stderr } = await fleet.machine(node).exec(ctx, ['sh', '-c', script], options);
+      const lines = escapeControlCharacters(stdout.split('\n').filter(Boolean));
+      return exitCode === 0 ? { node, lines } : { node, lines, error: firstLine(stderr) || `exit code ${exitCode}` };
+    } catch (error) {
+      throwIfAborted(ctx);
+      return { node, lines: [], error: firstLine(messageOf(error)) };
+    }
+  });
+}
+
+function failures(outputs: readonly NodeOutput[], what: string): readonly string[] {
+  const failed = outputs.filter(({ error }) => error !== undefined);
+  return [...groupBy(failed, ({ error = '' }) => error)].map(
+    ([error, same]) => `${abbreviateNames(nodesOf(same))}: cannot check ${what}: ${error}`,
+  );
+}

@@ -1,0 +1,84 @@
+// Kubelets whose port is open, and for which `kubectl logs` fails all the same.
+
+import { ifPresent } from '../../../core/reading.ts';
+import { shellJoin } from '../../../core/text.ts';
+import { floatingAddresses } from '../../../node/facts/endpoint-facts.ts';
+import { isOurs } from '../../../spec/owners.ts';
+import type { ClusterSpec } from '../../../spec/types.ts';
+import { inspectWith, onMachine, repairWith, repairWithUp } from '../../advice/next-step.ts';
+import { type Condition, failedWith, unchecked } from '../../findings/condition.ts';
+import { explainsOn } from '../../findings/explains.ts';
+import type { Finding } from '../../findings/finding.ts';
+import { problemOf } from '../../findings/finding.ts';
+import type { Observation } from '../../observed.ts';
+import { kubeletsReachable } from './paths.ts';
+
+/** The API server then asks another kubelet, which responds, and does not know the pod. */
+function misaddressedNodes(spec: ClusterSpec, { kube, machines }: Observation): readonly Finding[] {
+  const floating = Object.values(machines).flatMap(({ facts }) => floatingAddresses(facts));
+  const nodes = ifPresent(kube)?.nodes ?? [];
+  return nodes.flatMap(({ name, address }): Finding[] => {
+    const own = spec.machines.find((machine) => machine.name === name)?.address;
+    if (own === undefined || own === address || address === '') return [];
+    const twin = nodes.find((other) => other.name !== name && other.address === address);
+    if (!floating.includes(address) && twin === undefined) return [];
+    const what = floating.includes(address) ? 'the virtual IP' : `the address of ${twin?.name}`;
+    const files = ['/etc/default/kubelet', '/var/lib/kubelet/kubeadm-flags.env'];
+    return [
+      {
+        id: 'address-changed',
+        machine: name,
+        explains: explainsOn([name], ['kubelets']),
+        title: `the kubelet of ${name} reports ${what}, ${address}, as its own`,
+        found: [`${name} is ${own}; kubectl logs and exec for its pods can reach another machine`],
+        ...inspectWith(
+          onMachine(name, 'grep', '-s', 'KUBELET', ...files),
+          `shows its flags; set --node-ip=${own} there, and restart the kubelet`,
+        ),
+      },
+    ];
+  });
+}
+
+export function unusableKubelets(spec: ClusterSpec, observed: Observation): readonly Finding[] {
+  const misaddressed = misaddressedNodes(spec, observed);
+  const failures = observed.inspection?.kubelets ?? [];
+  const others = failures.filter(({ node }) => !misaddressed.some(({ machine }) => machine === node));
+  return [
+    ...misaddressed,
+    ...others.map(({ node, error, request }): Finding => {
+      const about = {
+        id: 'node-broken',
+        machine: node,
+        layer: 'kubelet',
+        isContained: true,
+        found: [error],
+        explains: explainsOn([node], ['kubelets']),
+      } as const;
+      const title = `kubectl logs and exec fail on ${node}`;
+      if (request === undefined) {
+        const path = `/api/v1/nodes/${node}/proxy/healthz`;
+        const next = inspectWith(`quorate kubectl get --raw ${path}`, 'asks the kubelet through the API server');
+        return { ...about, title: `${title}: ${error}`, ...next };
+      }
+      const approve = repairWith(
+        shellJoin(['quorate', 'kubectl', 'certificate', 'approve', request]),
+        `gives the kubelet its serving certificate; check its names first: quorate kubectl describe csr ${request}`,
+      );
+      const next = isOurs(spec, 'pki') ? repairWithUp('checks the request, and approves it') : approve;
+      return { ...about, title: `${title}: its serving certificate request ${request} is pending`, ...next };
+    }),
+  ];
+}
+
+export const kubeletsUsable: Condition = {
+  ...kubeletsReachable,
+  check: (spec, observed) => {
+    const ports = kubeletsReachable.check(spec, observed);
+    const problems = unusableKubelets(spec, observed).map((one) =>
+      problemOf(one, `${one.title}; next: ${one.command}`),
+    );
+    if (problems.length > 0) return failedWith([...(ports.state === 'failed' ? ports.problems : []), ...problems]);
+    return ports.state === 'ok' && observed.inspection?.errors?.kubelets ? unchecked(observed, 'kubelets') : ports;
+  },
+};

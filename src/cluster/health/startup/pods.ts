@@ -1,0 +1,66 @@
+// The pods that are on their way after a node has started, as opposed to those that waiting does not help.
+
+import { groupBy } from '../../../core/group-by.ts';
+import { scaled } from '../../../core/time/time-factor.ts';
+import type { V1ContainerStatus, V1ObjectMeta, V1Pod } from '../../kube/api-types.ts';
+import type { KubeClient } from '../../kube/client.ts';
+import { isCritical, isReady } from '../../pods/pods.ts';
+import { describeWorkload, type Workload, workloadOf } from '../../pods/stale-pods.ts';
+
+/** How long a pod that is not ready counts as starting, and not as broken. */
+export const STARTING_MS = 180_000;
+/** For a new endpoint to reach the Service proxies, MetalLB and Traefik, which waits 2 s between two changes. */
+const PROPAGATION_MS = 5_000;
+
+/** Epoch milliseconds; 0 for a pod that is not ready. */
+export function readySinceMs(pod: V1Pod): number {
+  const since = pod.status?.conditions?.find(({ type }) => type === 'Ready')?.lastTransitionTime;
+  return isReady(pod) && since !== undefined ? Date.parse(since) : 0;
+}
+
+function isBroken({ ready, state }: V1ContainerStatus, nowMs: number): boolean {
+  const { reason = '', message = '' } = state?.waiting ?? {};
+  // A boot counts as a crash, and many programs exit while their database is still starting.
+  if (reason === 'CrashLoopBackOff') return !/back-off \d+s /.test(message);
+  if (/BackOff|Err|Invalid/.test(reason)) return true;
+  return !ready && nowMs - Date.parse(state?.running?.startedAt ?? '') > scaled(STARTING_MS);
+}
+
+export function isStarting(pod: V1Pod, nowMs: number): boolean {
+  const { conditions = [], initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
+  if (isReady(pod) || conditions.some(({ type, status }) => type === 'PodScheduled' && status === 'False'))
+    return false;
+  return ![...initContainerStatuses, ...containerStatuses].some((container) => isBroken(container, nowMs));
+}
+
+/** Only applications: health sends requests to the add-ons. */
+export function hasJustBecomeReady(pod: V1Pod, nowMs: number): boolean {
+  const isApplication = pod.metadata?.namespace !== 'kube-system' && !isCritical(pod);
+  return isApplication && Math.abs(nowMs - readySinceMs(pod)) < scaled(PROPAGATION_MS);
+}
+
+/** Workloads whose controller has yet to create pods, as after a webhook's outage. Throws the errors of KubeClient. */
+export async function workloadsLackingPods(kube: KubeClient, pods: readonly V1Pod[]): Promise<readonly string[]> {
+  const [deployments, statefulSets, daemonSets] = await Promise.all([
+    kube.list('Deployment'),
+    kube.list('StatefulSet'),
+    kube.list('DaemonSet'),
+  ]);
+  const byWorkload = groupBy(pods, (pod) => {
+    const workload = workloadOf(pod);
+    return workload === undefined ? '' : describeWorkload(workload);
+  });
+  const lacking = (kind: Workload['kind'], metadata: V1ObjectMeta | undefined, wanted = 0): readonly string[] => {
+    const name = describeWorkload({ kind, namespace: metadata?.namespace ?? '', name: metadata?.name ?? '' });
+    const own = byWorkload.get(name) ?? [];
+    // A StatefulSet creates no pod after one that is not ready.
+    return own.length < wanted && own.every(isReady) && metadata?.deletionTimestamp === undefined ? [name] : [];
+  };
+  return [
+    ...deployments.items.flatMap(({ metadata, spec }) => lacking('Deployment', metadata, spec?.replicas)),
+    ...statefulSets.items.flatMap(({ metadata, spec }) => lacking('StatefulSet', metadata, spec?.replicas)),
+    ...daemonSets.items.flatMap(({ metadata, status }) =>
+      lacking('DaemonSet', metadata, status?.desiredNumberScheduled),
+    ),
+  ];
+}

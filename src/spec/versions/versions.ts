@@ -1,0 +1,117 @@
+import { count } from '../../core/terminal/format.ts';
+
+/** cluster.yaml may have v1.36.3 or 1.36.3. */
+export function withVPrefix(version: string): string {
+  return version.startsWith('v') ? version : `v${version}`;
+}
+
+export interface Version {
+  readonly major: number;
+  readonly minor: number;
+  readonly patch: number;
+  /** `rc.1` in v1.37.0-rc.1. */
+  readonly prerelease?: string;
+}
+
+export interface VersionVerdict {
+  readonly ok: boolean;
+  readonly reason: string;
+}
+
+/** Minor versions between a kubelet and a newer API server, since Kubernetes 1.28. */
+export const KUBELET_SKEW = 3;
+
+const PATTERN = /^v?(\d+)\.(\d+)\.(\d+)(?:-([0-9A-Za-z.-]+))?(?:\+[0-9A-Za-z.-]+)?$/;
+
+export function parseVersion(text: string): Version | undefined {
+  const match = PATTERN.exec(text);
+  if (match === null) return undefined;
+  const [, major, minor, patch, prerelease] = match;
+  const version = { major: Number(major), minor: Number(minor), patch: Number(patch) };
+  return prerelease === undefined ? version : { ...version, prerelease };
+}
+
+export function formatVersion({ major, minor, patch, prerelease }: Version): string {
+  return `v${major}.${minor}.${patch}${prerelease === undefined ? '' : `-${prerelease}`}`;
+}
+
+/** Negative if a is older (semver 2.0, section 11). */
+export function compareVersions(a: Version, b: Version): number {
+  return a.major - b.major || a.minor - b.minor || a.patch - b.patch || comparePrerelease(a.prerelease, b.prerelease);
+}
+
+/** Omits strings that are not versions. */
+export function newestFirst(versions: readonly string[]): readonly string[] {
+  const parsed = versions.flatMap((text) => parseVersion(text) ?? []);
+  return parsed.sort((a, b) => compareVersions(b, a)).map(formatVersion);
+}
+
+/** False if either string is not a version. */
+export function isOlder(a: string, b: string): boolean {
+  const [left, right] = [parseVersion(a), parseVersion(b)];
+  return left !== undefined && right !== undefined && compareVersions(left, right) < 0;
+}
+
+/** False if either string is not a version. */
+export function isOlderMinor(a: string, b: string): boolean {
+  return isOlder(a, b) && parseVersion(a)?.minor !== parseVersion(b)?.minor;
+}
+
+function comparePrerelease(a: string | undefined, b: string | undefined): number {
+  if (a === b) return 0;
+  // A release is newer than its candidates.
+  if (a === undefined) return 1;
+  if (b === undefined) return -1;
+  const left = a.split('.');
+  const right = b.split('.');
+  for (let index = 0; index < Math.min(left.length, right.length); index++) {
+    const difference = compareIdentifier(left[index] ?? '', right[index] ?? '');
+    if (difference !== 0) return difference;
+  }
+  return left.length - right.length;
+}
+
+function compareIdentifier(a: string, b: string): number {
+  const isNumber = (text: string) => /^\d+$/.test(text);
+  if (isNumber(a) && isNumber(b)) return Number(a) - Number(b);
+  if (isNumber(a) !== isNumber(b)) return isNumber(a) ? -1 : 1;
+  return a < b ? -1 : a > b ? 1 : 0;
+}
+
+/** kubernetes.io/releases/version-skew-policy */
+export function kubeletSkew(kubelet: Version, apiServer: Version): VersionVerdict {
+  const pair = `kubelet ${formatVersion(kubelet)} with API server ${formatVersion(apiServer)}`;
+  if (kubelet.major !== apiServer.major) return no(`${pair}: different major versions`);
+  const distance = apiServer.minor - kubelet.minor;
+  if (distance < 0) return no(`${pair}: it must not be newer than the API server; upgrade the control planes first`);
+  const older = `${pair}: ${count(distance, 'minor version')} older, at most ${KUBELET_SKEW} allowed`;
+  if (distance > KUBELET_SKEW) return no(`${older}; upgrade it first`);
+  return yes(distance === 0 ? `${pair}: same minor version` : older);
+}
+
+/** False if either string is not a version. */
+export function isWithinSkew(kubelet: string, apiServer: string): boolean {
+  const [left, right] = [parseVersion(kubelet), parseVersion(apiServer)];
+  return left !== undefined && right !== undefined && kubeletSkew(left, right).ok;
+}
+
+/** Allows only upgrades, one minor version at a time. */
+export function controlPlaneUpgrade(from: Version, to: Version): VersionVerdict {
+  const step = `${formatVersion(from)} to ${formatVersion(to)}`;
+  if (compareVersions(to, from) === 0) return yes(`${formatVersion(to)} is already running`);
+  if (compareVersions(to, from) < 0) {
+    return no(`${step} is a downgrade: the older API server may not be able to read stored objects`);
+  }
+  if (from.major !== to.major) return no(`${step} changes the major version`);
+  const distance = to.minor - from.minor;
+  if (distance <= 1) return yes(distance === 0 ? `${step} is a patch upgrade` : `${step} is the next minor version`);
+  return no(`${step} skips ${count(distance - 1, 'minor version')}: upgrade to v${from.major}.${from.minor + 1} first`);
+}
+
+function yes(reason: string): VersionVerdict {
+  return { ok: true, reason };
+}
+
+function no(reason: string): VersionVerdict {
+  return { ok: false, reason };
+}

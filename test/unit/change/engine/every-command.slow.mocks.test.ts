@@ -1,0 +1,203 @@
+// No step needs what its own run has stopped: in each layout, each command finishes, or refuses before any change.
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { stringify } from 'yaml';
+import type { Artifact } from '../../../../src/artifacts/types.ts';
+import type { OpenBackup } from '../../../../src/backup/open-backup.ts';
+import type { CommandNode } from '../../../../src/cli/command.ts';
+import { COMMANDS } from '../../../../src/cli/commands/index.ts';
+import { MANIFESTS_DIR } from '../../../../src/node/paths.ts';
+import { parseSpec } from '../../../../src/spec/load.ts';
+import { backupOf } from '../../../helpers/simulated-cluster/backup.ts';
+import { type ClusterState, SimulatedCluster } from '../../../helpers/simulated-cluster/cluster.ts';
+import type { Host } from '../../../helpers/simulated-cluster/host.ts';
+import { asKubeadmCluster, builtCluster, sha256Of } from '../../../helpers/simulated-cluster/start.ts';
+import { cli } from '../../cli/harness.ts';
+import { LAYOUTS, type Layout, ROWS, type Row, type Settings, WITHOUT_ROW } from './every-command.ts';
+
+// Pauses take no time, and move the clock by at least 3 s, so that waits need few attempts.
+vi.mock('node:timers/promises', () => ({
+  setTimeout: async (ms: number, _value: unknown, options?: { signal?: AbortSignal }) => {
+    const endMs = Date.now() + Math.max(ms, 3_000);
+    await new Promise(setImmediate);
+    options?.signal?.throwIfAborted();
+    vi.setSystemTime(Math.max(Date.now(), endMs));
+  },
+}));
+vi.useFakeTimers({ toFake: ['Date'] });
+
+vi.mock('../../../../src/machines/drivers.ts', () => ({ createDrivers: () => () => SimulatedCluster.current.driver }));
+vi.mock('../../../../src/cluster/kube/connects.ts', () => ({ probeTcp: async () => {} }));
+vi.mock(import('../../../../src/cluster/kube/transport.ts'), async (original) => ({
+  ...(await original()),
+  // The product keeps transports, which outlive a cluster of this file.
+  createTransport: async (target) => ({
+    ...SimulatedCluster.current.transport(target),
+    send: (path, request) => SimulatedCluster.current.transport(target).send(path, request),
+  }),
+}));
+vi.mock(import('../../../../src/cluster/machines/machine-facts.ts'), async (original) => ({
+  ...(await original()),
+  readMachineFacts: (ctx, { name }) => SimulatedCluster.current.facts(ctx, name),
+  inspectMachine: async (ctx, { name }) => ({ facts: await SimulatedCluster.current.facts(ctx, name) }),
+}));
+// The cache is empty, and a real pull would compile Kubernetes.
+vi.mock('../../../../src/artifacts/pull.ts', () => ({
+  pullArtifacts: async (_ctx: unknown, wanted: readonly Artifact[]) =>
+    wanted.map((artifact) => {
+      const path = join(directory, `artifact-${artifact.version}`);
+      writeFileSync(path, artifact.version);
+      return { artifact, path, sha256: sha256Of(artifact.version), sizeBytes: 1 };
+    }),
+}));
+vi.mock(import('../../../../src/artifacts/list.ts'), async (original) => ({
+  ...(await original()),
+  listArtifacts: async () => [],
+}));
+// A simulated etcd has no keys, so its backups are not real archives.
+vi.mock(import('../../../../src/backup/open-backup.ts'), async (original) => ({
+  ...(await original()),
+  findBackup: async () => ({ name: 'backup', path: file }) as never,
+  withOpenBackup: (_ctx, _fleet, _found, _keys, use) => use(backup),
+}));
+vi.mock('../../../../src/backup-archive/snapshot-keys.ts', () => ({ readSnapshotKeys: async () => new Map() }));
+// These checks follow the last step, and only report.
+vi.mock(import('../../../../src/cluster/health/await-healthy.ts'), async (original) => ({
+  ...(await original()),
+  confirmHealth: async (_ctx, _fleet, health) => health,
+}));
+
+const directory = mkdtempSync(join(tmpdir(), 'quorate-every-command-'));
+const file = join(directory, 'cluster.yaml');
+let backup: OpenBackup;
+const tick = () => void vi.setSystemTime(Date.now() + 1);
+
+beforeAll(() => {
+  for (const name of ['CACHE', 'STATE', 'RUNTIME']) vi.stubEnv(`QUORATE_${name}_DIR`, join(directory, name));
+  vi.spyOn(Socket.prototype, 'connect').mockImplementation(() => expect.fail('a simulated cluster has no sockets'));
+});
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+/** `finished`, or the error. */
+async function quorate(line: string): Promise<string> {
+  const { exitCode, stdout, stderr } = await cli([...line.split(' '), '--yes', '-f', file, '-o', 'json']);
+  const { error } = JSON.parse(stdout || stderr);
+  return exitCode === 0 ? 'finished' : error ? `${error.code}: ${error.message}` : stdout;
+}
+
+function writeSpec(spec: Settings): string {
+  const text = stringify({ apiVersion: 'quorate/v1alpha1', kind: 'Cluster', metadata: { name: 'table' }, spec });
+  writeFileSync(file, text);
+  return text;
+}
+
+function letTimePass(cluster: SimulatedCluster): void {
+  for (let minute = 0; minute < 5; minute++) {
+    cluster.reconcile();
+    vi.setSystemTime(Date.now() + 60_000);
+  }
+}
+
+/** The machines that do not serve, or would not after a boot. */
+function notServing(cluster: SimulatedCluster): string[] {
+  const serves = (host: Host) => {
+    const { role } = host.spec;
+    const unit = role === 'etcd' ? 'etcd' : 'kubelet';
+    const works = role === 'etcd' ? cluster.etcd.servesOn(host) : role === 'worker' || cluster.servesApi(host);
+    return host.isActive(unit) && host.unit(unit).enabled && works;
+  };
+  return cluster.hosts.filter((host) => !serves(host)).map(({ spec }) => spec.name);
+}
+
+/** Collects each state in which the run has stopped something. */
+function recordOutages(cluster: SimulatedCluster) {
+  const outages: { readonly state: ClusterState; readonly yaml: string; readonly atMs: number }[] = [];
+  let last = '';
+  cluster.onProgress = () => {
+    if (notServing(cluster).length === 0) return;
+    const now = JSON.stringify(
+      cluster.hosts.map((host) => [host.state.units, host.find(MANIFESTS_DIR).map((path) => host.state.mtimes[path])]),
+    );
+    if (now !== last) outages.push({ state: cluster.save(), yaml: readFileSync(file, 'utf8'), atMs: Date.now() });
+    last = now;
+  };
+  return outages;
+}
+
+const titleOf = (row: Row) => `${row.line}${row.with === undefined ? '' : ` with ${row.with}`}`;
+
+describe.each(Object.keys(LAYOUTS) as Layout[])('%s', (layout) => {
+  let settings: Settings = LAYOUTS[layout];
+  let start: ClusterState;
+
+  beforeAll(async () => {
+    const cluster = await builtCluster(parseSpec(writeSpec(settings)).spec, tick);
+    if (layout.startsWith('adopted')) settings = { ...settings, adopted: asKubeadmCluster(cluster) };
+    writeSpec(settings);
+    letTimePass(cluster);
+    expect(await quorate('up')).toBe('finished');
+    start = cluster.save();
+  });
+
+  function prepare(row: Row) {
+    const cluster = new SimulatedCluster(start, tick);
+    backup = backupOf(cluster, file, 'adopted' in settings);
+    const [member = '', ...others] = cluster.etcd.state.members.map(({ name }) => name);
+    row.before?.(cluster);
+    for (const { state } of cluster.hosts) state.crashes = row.crashes;
+    letTimePass(cluster);
+    writeSpec({ ...settings, ...row.edit?.(settings) });
+    const named = (text: string) => text.replace('MEMBER', member).replace('OTHERS', others.join());
+    const all = cluster.hosts.map(({ spec }) => spec.name);
+    const stopped = row.stops === 'all' ? all : ((row.stops && named(row.stops).split(',')) ?? []);
+    return { cluster, line: named(row.line), stopped };
+  }
+
+  for (const row of ROWS.filter(({ only }) => only?.includes(layout) ?? true)) {
+    const code = row.refuses?.[layout];
+    if (code !== undefined) {
+      it(`${titleOf(row)} refuses before it changes anything`, async () => {
+        const { cluster, line } = prepare(row);
+        const { hosts, etcd } = cluster.save();
+        expect(await quorate(line)).toMatch(`${code}: `);
+        const after = cluster.save();
+        expect([after.hosts, after.etcd, cluster.writes]).toEqual([hosts, etcd, []]);
+      });
+      continue;
+    }
+
+    it(`${titleOf(row)} ${row.crashes ? 'rolls back' : 'finishes'}`, async () => {
+      const { cluster, line, stopped } = prepare(row);
+      const outages = recordOutages(cluster);
+      const outcome = [expect.stringMatching(row.crashes ? /^ROLLED_BACK: / : /^finished$/), stopped];
+      expect([await quorate(line), notServing(cluster)]).toEqual(outcome);
+
+      // The operator is killed instead, and runs the same command later.
+      for (const { state, yaml, atMs } of row.isKilled || row.crashes ? outages : []) {
+        vi.setSystemTime(atMs);
+        writeFileSync(file, yaml);
+        const left = new SimulatedCluster(state, tick, start);
+        letTimePass(left);
+        if (notServing(left).length > 0) expect([await quorate(line), notServing(left)]).toEqual(outcome);
+      }
+    });
+  }
+});
+
+async function changingCommands(nodes: readonly CommandNode[], parent = ''): Promise<string[]> {
+  const found: string[] = [];
+  for (const node of nodes) {
+    if ('load' in node && (await node.load()).command.takes?.includes('act')) found.push(parent + node.name);
+    found.push(...(await changingCommands(node.commands ?? [], `${parent}${node.name} `)));
+  }
+  return found;
+}
+
+it('has a row or a reason for every command that takes --yes', async () => {
+  const commands = await changingCommands(Object.values(COMMANDS).flat());
+  const withoutRow = commands.filter((command) => !ROWS.some(({ line }) => `${line} `.startsWith(`${command} `)));
+  expect(withoutRow.sort()).toEqual(Object.values(WITHOUT_ROW).flat().sort());
+});

@@ -1,0 +1,92 @@
+// The repair of the only control plane, whose API is gone from its reboot until its kubelet starts.
+import { describe, expect, it, vi } from 'vitest';
+import { restartHeldNode } from '../../../../../src/change/power/reboot/finish-repair.ts';
+import { chooseReboots, rebootPhases } from '../../../../../src/change/power/reboot/reboot-machines.ts';
+import { REBOOTS } from '../../../../../src/change/power/reboot/reboot-progress.ts';
+import { findHeldServers } from '../../../../../src/change/power/reboot/restart-held-node.ts';
+import { QuorateError } from '../../../../../src/core/errors.ts';
+import { RebootingCluster } from '../../../../helpers/api/rebooting-cluster.ts';
+import { recordingContext } from '../../../../helpers/context.ts';
+import { healthyCluster } from '../../../../helpers/observed.ts';
+import { makeSpec } from '../../../../helpers/spec/spec.ts';
+import { withFacts } from '../../up/scenario.ts';
+
+// Pauses take no time, and move the clock.
+vi.mock('node:timers/promises', () => ({ setTimeout: async (ms: number) => vi.setSystemTime(Date.now() + ms * 20) }));
+vi.useFakeTimers({ toFake: ['Date'] });
+
+const spec = makeSpec({ controlPlanes: 1, workers: 0 });
+const healthy = await healthyCluster(spec);
+const request = { names: ['cp1'], repair: true };
+const HINT = 'the repair of cp1 is unfinished; finish it: quorate machine reboot cp1 --repair';
+
+/** `onChange`: returns true to end the operator's process. */
+async function repair(cluster: RebootingCluster, onChange: (line: string) => boolean = () => false): Promise<void> {
+  const ctx = recordingContext();
+  cluster.onChange = (line) => void (onChange(line) && ctx.abort.abort());
+  const { tools, close } = await cluster.connect(ctx);
+  try {
+    for (const held of cluster.hasApi ? [] : await findHeldServers(ctx, tools.fleet, healthy))
+      await restartHeldNode(ctx, tools, held);
+    const seen = withFacts(healthy, 'cp1', () => ({ bootId: `boot-${cluster.host('cp1').boots}` }));
+    const progress = await REBOOTS.read(await tools.kube(ctx));
+    for (const phase of rebootPhases(chooseReboots(spec, seen, progress, request), progress, request, seen))
+      for (const step of phase.plan(spec, seen, [])) await step.run(ctx, tools);
+  } finally {
+    await close();
+  }
+}
+
+function expectFinished(cluster: RebootingCluster, boots: number): void {
+  expect(cluster.log).toContain('cp1: discard');
+  expect(cluster.host('cp1')).toMatchObject({ boots, heldAt: undefined, hasCopies: false });
+  expect(cluster.progress).toBeUndefined();
+}
+
+describe('the repair of the only control plane', () => {
+  it('finishes, and leaves no mark', async () => {
+    const cluster = new RebootingCluster(spec);
+    await repair(cluster);
+    expectFinished(cluster, 1);
+    expect(cluster.host('cp1').isRenewed).toBe(false);
+  });
+
+  it.each([false, true])('finishes after any kill, and names one next command (power cut: %s)', async (isCut) => {
+    for (let killAt = 0; ; killAt++) {
+      const cluster = new RebootingCluster(spec);
+      let changes = 0;
+      const error = await repair(cluster, () => changes++ === killAt).catch((thrown: QuorateError) => thrown);
+      if (error === undefined) return expect(killAt).toBeGreaterThan(10);
+      const host = cluster.host('cp1');
+      if (host.heldAt !== undefined) expect(error.hint).toBe(HINT);
+      const isRebootLeft = host.boots === 0 && !(isCut && host.heldAt !== undefined);
+      if (isCut) cluster.boot('cp1');
+      const boots = host.boots + Number(isRebootLeft);
+      await repair(cluster);
+      expectFinished(cluster, boots);
+    }
+  });
+
+  it.each(['kept', 'expired'])('finishes one that an earlier release left held, with its record %s', async (record) => {
+    const cluster = new RebootingCluster(spec);
+    const entry = { stage: 'started', repair: 'held', bootId: 'boot-0', unhealthy: [], at: new Date().toISOString() };
+    if (record === 'kept') cluster.progress = { data: { cp1: JSON.stringify(entry) } };
+    Object.assign(cluster.host('cp1'), { heldAt: 0, boots: 1 });
+    await repair(cluster);
+    expectFinished(cluster, 1);
+  });
+
+  it('does not leave a lost connection to the engine, whose gate needs etcd', async () => {
+    const lose = (times: number) => {
+      let left = times;
+      return (line: string) => {
+        if (line === 'cp1: discard' && left-- > 0) throw new QuorateError('MACHINE_UNREACHABLE', 'connection reset');
+        return false;
+      };
+    };
+    const cluster = new RebootingCluster(spec);
+    await repair(cluster, lose(1));
+    expectFinished(cluster, 1);
+    await expect(repair(cluster, lose(9))).rejects.toMatchObject({ code: 'REBOOT_FAILED', hint: HINT });
+  });
+});
