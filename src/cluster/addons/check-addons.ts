@@ -1,4 +1,4 @@
-// Checks that each built-in add-on works. The network and DNS have probes of their own in observe/.
+// Checks that each built-in add-on works. The network and DNS have probes of their own in network/.
 import { type Unread, unread } from '../../core/reading.ts';
 import { addonsOf } from '../../node/addons/catalogue.ts';
 import type { ClusterSpec } from '../../spec/types.ts';

@@ -1,4 +1,4 @@
-// Faults inside a machine: a script in ../scripts/ injects and heals them. If quorate dies, a watchdog timer on the
+// Faults inside a machine: a script in scripts/ injects and heals them. If quorate dies, a watchdog timer on the
 // machine heals the fault.
 import type { Toolbox } from '../../change/plan/toolbox.ts';
 import type { Context } from '../../core/context.ts';

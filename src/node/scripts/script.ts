@@ -1,4 +1,4 @@
-// Scripts for machines: the files in scripts/, with quorate's constants as variables.
+// Renders scripts for machines, with quorate's constants as variables. Each lies beside its caller; lib/ is shared.
 
 import { memoizeByText } from '../../core/per-object.ts';
 import { shellQuote } from '../../core/text.ts';

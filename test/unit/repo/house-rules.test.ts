@@ -58,7 +58,8 @@ describe('house rules', () => {
   });
 
   it('local machines get special treatment only through the table of differences', () => {
-    const shared = /^src\/(node|change|backup|certificates|security|drills|doctor\/machines|cluster\/health)\//;
+    const shared =
+      /^src\/(node|change|backup|certificates|security|drills|doctor\/machines|cluster\/(health|findings|advice))\//;
     const files = sourcesBelow('src').filter(({ path }) => shared.test(path));
     expect(offenders(/driver [!=]== '/, files)).toEqual([]);
   });

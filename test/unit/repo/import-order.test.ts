@@ -10,11 +10,10 @@ function describeViolation(file: SourceFile, target: string, { line }: Import): 
   return `${file.path}:${line} imports ${target}; it may import from: ${allowed}`;
 }
 
-/** At least one circle for each group of files that import each other: `a.ts -> b.ts -> a.ts`. Types count too. */
-function circlesAmong(files: readonly SourceFile[]): readonly string[] {
-  const targets = new Map(
-    files.map((file) => [file.path, importsOf(file).flatMap(({ specifier }) => resolveImport(file, specifier) ?? [])]),
-  );
+type Graph = ReadonlyMap<string, readonly string[]>;
+
+/** At least one circle for each group that imports itself: `a.ts -> b.ts -> a.ts`. */
+function circlesIn(targets: Graph): readonly string[] {
   const circles: string[] = [];
   const done = new Set<string>();
   const visit = (path: string, trail: readonly string[]): void => {
@@ -23,13 +22,54 @@ function circlesAmong(files: readonly SourceFile[]): readonly string[] {
     for (const target of new Set(targets.get(path))) visit(target, [...trail, path]);
     done.add(path);
   };
-  for (const { path } of files) visit(path, []);
+  for (const path of targets.keys()) visit(path, []);
   return circles;
+}
+
+function targetsOf(file: SourceFile, imports: readonly Import[] = importsOf(file)): readonly string[] {
+  return imports.flatMap(({ specifier }) => resolveImport(file, specifier) ?? []);
+}
+
+/** Types count too. */
+function circlesAmong(files: readonly SourceFile[]): readonly string[] {
+  return circlesIn(new Map(files.map((file) => [file.path, targetsOf(file)])));
+}
+
+/** Every subject reads the observation, whose type has a field for what each subject observes. */
+const COLLECT_TYPES = ['src/cluster/observed.ts', 'src/cluster/observed-kube.ts'];
+
+/** Circles between the entries of a folder: each subfolder is one, and so is each file beside them. */
+function circlesBetweenEntries(folder: string, files: readonly SourceFile[]): readonly string[] {
+  const entryOf = (path: string): string | undefined =>
+    path.startsWith(`${folder}/`) ? path.slice(folder.length + 1).split('/')[0] : undefined;
+  const targets = new Map<string, readonly string[]>();
+  for (const file of files) {
+    const entry = entryOf(file.path);
+    if (entry === undefined) continue;
+    const imports = importsOf(file).filter(({ isTypeOnly }) => !(isTypeOnly && COLLECT_TYPES.includes(file.path)));
+    // A script imports nothing, so it closes no circle.
+    const modules = targetsOf(file, imports).filter((target) => target.endsWith('.ts'));
+    const others = modules.flatMap((target) => entryOf(target) ?? []).filter((other) => other !== entry);
+    targets.set(entry, [...(targets.get(entry) ?? []), ...others]);
+  }
+  return circlesIn(targets);
 }
 
 describe('circles of imports', () => {
   it.each(['src/adopt', 'src/artifacts', 'src/change'])('%s has none', (folder) => {
     expect(circlesAmong(SOURCES.filter(({ path }) => path.startsWith(`${folder}/`)))).toEqual([]);
+  });
+
+  it.each(['src/node', 'src/cluster', 'src/change'])('the subjects of %s form none', (folder) => {
+    expect(circlesBetweenEntries(folder, SOURCES)).toEqual([]);
+  });
+
+  it('are found between subjects whose files form none', () => {
+    const files = [
+      { path: 'src/a/one.ts', text: "import { b } from '../b/deep/one.ts';\nimport { a } from './two.ts';" },
+      { path: 'src/b/two.ts', text: "import type { A } from '../a/two.ts';" },
+    ];
+    expect([circlesAmong(files), circlesBetweenEntries('src', files)]).toEqual([[], ['a -> b -> a']]);
   });
 
   it('are found through types and subfolders, and a shared import is none', () => {
@@ -86,7 +126,8 @@ describe('the folders of src/', () => {
   });
 
   it("of a machine's lifecycle know no backend", () => {
-    const shared = SOURCES.filter(({ path }) => /^src\/change\/(lifecycle|applications|volumes)\//.test(path));
+    const ofLifecycle = /^src\/change\/(lifecycle\/|applications\/|volumes\/|power\/reboot\/(reboot|repair\.|finish))/;
+    const shared = SOURCES.filter(({ path }) => ofLifecycle.test(path));
     const ofBackend = /\/(own|kubeadm)\/|\/(owners|backends)\.ts$/;
     const found = shared.flatMap((file) =>
       importsOf(file).flatMap(({ specifier, line }) => (ofBackend.test(specifier) ? `${file.path}:${line}` : [])),

@@ -62,7 +62,7 @@ it.each([
   expect(hasShell(source)).toBe(true);
 });
 
-it('finds no shell in strings: use an argument list, or a file in src/node/scripts', () => {
+it('finds no shell in strings: use an argument list, or a script beside the caller', () => {
   const found = sourcesBelow('src').filter(({ text }) => hasShell(text));
   expect(found.map(({ path }) => path.slice('src/'.length))).toEqual([...EXCEPTIONS].sort());
 });
