@@ -1,5 +1,6 @@
 // Every file that quorate writes on a machine, read by the programs of each release that has to understand it. Ubuntu
 // 22.04 and 24.04 have versions between those of Debian 11 and 13.
+import { existsSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { INSTALL_SCRIPT } from '../../src/machines/apt/install.ts';
 import { exporter } from '../../src/node/addons/monitoring/node-exporter.ts';
@@ -45,14 +46,14 @@ function filesOf(spec: ClusterSpec): readonly RenderedFile[] {
 const SCRIPT_TESTS = [
   'backup-archive/store.test.ts',
   'change/own/stop-member.test.ts',
-  'cluster/observe/machine-facts.test.ts',
+  'cluster/machines/machine-facts.slow.test.ts',
   'drills/faults',
   'machines/remote-files.test.ts',
   'machines/ssh/remote-command.slow.test.ts',
   'node/jobs/backup-script.slow.test.ts',
-  'node/machine-metrics.test.ts',
+  'node/addons/monitoring/machine-metrics.slow.test.ts',
   'node/jobs/renew-script.slow.test.ts',
-  'node/scripts.test.ts',
+  'node/scripts/scripts.slow.test.ts',
 ];
 
 const UNIT = /^\/etc\/systemd\/system\/([^/]+\.(?:service|timer|path))(?:\.d\/.*)?$/;
@@ -142,6 +143,8 @@ describe.each(RELEASES)('the programs of %s', (release) => {
   it('do what the unit tests of scripts expect', async () => {
     const vitest =
       'cd "$1"; shift; export NO_COLOR=1; exec node node_modules/vitest/vitest.mjs run --project "unit*" --reporter=dot "$@"';
+    // vitest ignores a filter that matches nothing.
+    expect(SCRIPT_TESTS.filter((name) => !existsSync(`${ROOT}/test/unit/${name}`))).toEqual([]);
     const { exitCode, said } = await run(vitest, ROOT, ...SCRIPT_TESTS.map((name) => `test/unit/${name}`));
     expect(exitCode, said).toBe(0);
     expect(said).toMatch(/Tests .*passed/);
