@@ -9,10 +9,10 @@ import { certificatePath, KUBELET_CLIENT_LINK, keyPath } from '../../src/pki/nam
 import type { SharedMaterial } from '../../src/pki/shared.ts';
 import { API_SERVER_PORT } from '../../src/spec/network/ports.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../src/spec/types.ts';
-import { healthyApi } from '../../test/helpers/api/healthy-api.ts';
 import { startTlsApi } from '../../test/helpers/api/kube-server.ts';
 import { factsText } from '../../test/helpers/machines/facts-text.ts';
 import { type HealthyFleet, healthyFleet } from '../../test/helpers/observed.ts';
+import { healthyApi } from '../../test/helpers/simulated-cluster/healthy.ts';
 import { ETCD_FILE, FACTS_DIR, OPERATOR_FILE, OPERATOR_KUBECONFIG, SPEC_FILE, YAML_FILE } from './directory.ts';
 import { growthYaml } from './spec.ts';
 

@@ -125,12 +125,16 @@ function podsOf(spec: ClusterSpec, object: KubeObject): KubeObject[] {
   const nodes = spec.machines.filter(isNode);
   const count = object.kind === 'DaemonSet' ? nodes.length : object.kind === 'Deployment' ? replicasOf(object) : 0;
   const { template } = (object.spec ?? {}) as Workload;
+  const kind = object.kind === 'DaemonSet' ? object.kind : 'ReplicaSet';
+  const { name } = object.metadata;
+  const ownerReferences = [{ apiVersion: 'apps/v1', kind, name, uid: name, controller: true }];
   return nodes.slice(0, count).map((node, index) => ({
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: {
       ...object.metadata,
-      name: `${object.metadata.name}-${index}`,
+      name: `${name}-${index}`,
+      ownerReferences,
       labels: { ...template?.metadata?.labels },
       ...managedFields(2),
     },

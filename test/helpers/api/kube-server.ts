@@ -3,7 +3,7 @@ import { createServer, type IncomingHttpHeaders, type RequestListener, type Serv
 import { createSecureServer } from 'node:http2';
 import type { AddressInfo, Socket } from 'node:net';
 import { createKubeClient, type KubeClient } from '../../../src/cluster/kube/client.ts';
-import type { ApiResponse, Transport } from '../../../src/cluster/kube/transport.ts';
+import type { ApiResponse, ApiRequest as Sent, Transport } from '../../../src/cluster/kube/transport.ts';
 import type { Context } from '../../../src/core/context.ts';
 import { type Program, serveExec } from './exec-server.ts';
 
@@ -93,7 +93,15 @@ function listener(answer: (request: ApiRequest) => ApiAnswer, requests: ApiReque
   };
 }
 
-function responseOf(given: ApiAnswer): ApiResponse {
+/** A client's request, as the server gets it. */
+export function requestOf(url: string, { method = 'GET', query = {}, headers = {}, body }: Sent = {}): ApiRequest {
+  const [path = '', search] = url.split('?');
+  const parameters = new URLSearchParams(search);
+  for (const [name, value] of Object.entries(query)) if (value !== undefined) parameters.set(name, String(value));
+  return { method, path, query: parameters, headers, body };
+}
+
+export function responseOf(given: ApiAnswer): ApiResponse {
   const { status = 200, body, headers = {} } = given ?? { status: 404, body: { kind: 'Status', message: 'not found' } };
   const isText = typeof body === 'string';
   const type = isText ? 'text/plain' : 'application/json';
@@ -103,11 +111,7 @@ function responseOf(given: ApiAnswer): ApiResponse {
 /** Answers without a connection, for tests in which thousands of TLS handshakes would prove nothing. */
 export function directTransport(answer: (request: ApiRequest) => ApiAnswer): Transport {
   return {
-    send: async (url, { method = 'GET', query = {}, headers = {}, body } = {}) => {
-      const { pathname: path, searchParams } = new URL(url, 'http://localhost');
-      for (const [name, value] of Object.entries(query)) if (value !== undefined) searchParams.set(name, String(value));
-      return responseOf(answer({ method, path, query: searchParams, headers, body }));
-    },
+    send: async (url, sent) => responseOf(answer(requestOf(url, sent))),
     upgrade: () => Promise.reject(new Error('a direct transport has no WebSocket')),
     notAfter: () => undefined,
   };

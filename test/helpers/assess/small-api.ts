@@ -1,5 +1,8 @@
 // The API of two nodes. The Service shop/web has one pod on w1; shop/cart has one on each node.
+
+import { type KnownKind, RESOURCES } from '../../../src/cluster/kube/kinds.ts';
 import type { ApiAnswer, ApiRequest } from '../api/kube-server.ts';
+import { Objects, placeOf } from '../simulated-cluster/objects.ts';
 
 const node = (name: string) => ({
   metadata: { name, labels: { 'kubernetes.io/hostname': name } },
@@ -26,13 +29,15 @@ export function smallApi(lists: Readonly<Record<string, readonly object[] | numb
     services: ['web', 'cart'].map(serviceOf),
     ...lists,
   };
-  return ({ path, query }: ApiRequest): ApiAnswer => {
-    if (path === '/version') return { body: { gitVersion: 'v1.37.3' } };
-    if (path.includes('/configmaps/')) return undefined;
-    const found = all[path.split('/').at(-1) ?? ''] ?? [];
-    if (typeof found === 'number') return { status: found, body: { kind: 'Status', message: 'refused' } };
-    const onNode = /^spec\.nodeName=(.*)/.exec(query.get('fieldSelector') ?? '')?.[1];
-    const items = found.filter((one) => !onNode || (one as ReturnType<typeof podOn>).spec.nodeName === onNode);
-    return { body: { kind: 'List', metadata: {}, items } };
+  const objects = new Objects([]);
+  for (const [kind, { plural }] of Object.entries(RESOURCES)) {
+    const items = all[plural];
+    if (typeof items === 'object') objects.set(kind as KnownKind, items);
+  }
+  return (request: ApiRequest): ApiAnswer => {
+    if (request.path === '/version') return { body: { gitVersion: 'v1.37.3' } };
+    const status = all[placeOf(request.path).plural ?? ''];
+    if (typeof status === 'number') return { status, body: { kind: 'Status', message: 'refused' } };
+    return objects.answer(request, 1);
   };
 }

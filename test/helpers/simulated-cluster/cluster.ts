@@ -13,11 +13,12 @@ import { type ApiAnswer, type ApiRequest, directTransport } from '../api/kube-se
 import { createFakeDriver, type FakeDriver } from '../fake-machines/driver.ts';
 import { reach } from '../fake-machines/exec.ts';
 import type { FakeFile } from '../fake-machines/fake-machine.ts';
+import { SimulatedApi } from './api.ts';
 import { runControllers } from './controllers.ts';
 import { Etcd, type EtcdState } from './etcd.ts';
 import { factsOf } from './facts.ts';
 import { Host, type HostState } from './host.ts';
-import { type Json, Objects } from './objects.ts';
+import type { Json, Objects } from './objects.ts';
 import { run } from './programs.ts';
 
 export interface ClusterState {
@@ -51,11 +52,14 @@ export class SimulatedCluster {
   readonly hardware: ClusterState['hardware'];
   readonly hosts: readonly Host[];
   readonly etcd: Etcd;
-  readonly objects: Objects;
+  readonly api = new SimulatedApi();
+  readonly objects: Objects = this.api.objects;
   /** Writes to the API, except for the history of runs. */
   readonly writes: string[] = [];
   /** Called after each command on a host, and each write to the API. */
   onProgress: () => void = () => {};
+  /** True: as on a real host. By default the API ends with its kubelet, so that no step can count on that. */
+  podsOutliveKubelet = false;
   /** When the controllers ran last. They run again after a change, or a second later. */
   #controlledMs = 0;
   readonly #start: ClusterState['hosts'];
@@ -79,7 +83,7 @@ export class SimulatedCluster {
       return new Host(inside, structuredClone(state));
     });
     this.etcd = new Etcd(this.hosts, structuredClone(etcd));
-    this.objects = new Objects(structuredClone(objects));
+    this.objects.all = structuredClone(objects);
   }
 
   get name(): string {
@@ -102,10 +106,9 @@ export class SimulatedCluster {
     return host;
   }
 
-  /** Stricter than a real host, where a running pod outlives its kubelet: no step may count on that. */
   servesApi(host: Host): boolean {
     const hasEtcd = this.spec.etcd.topology === 'external' ? this.etcd.hasQuorum : this.etcd.servesOn(host);
-    return host.isActive('kubelet') && host.serves('kube-apiserver') && hasEtcd;
+    return (this.podsOutliveKubelet || host.isActive('kubelet')) && host.serves('kube-apiserver') && hasEtcd;
   }
 
   get hasApi(): boolean {
@@ -213,15 +216,16 @@ export class SimulatedCluster {
         throw new Error('unable to verify the first certificate');
       if (request.path === '/readyz') return { body: 'ok' };
       if (!trusts(host.read(certificatePath('ca')), cert)) return { status: 401, body: { message: 'Unauthorized' } };
-      return this.#answer(host, request);
+      return this.answer(host, request);
     });
   }
 
-  #answer(host: Host, request: ApiRequest): ApiAnswer {
+  /** A request that has reached the API server on `host`. */
+  answer(host: Host, request: ApiRequest): ApiAnswer {
     const { method, path, query, body } = request;
     if (path === '/version') return { body: { gitVersion: `v${host.versionOf('kube-apiserver')}` } };
     this.#control();
-    const answer = this.objects.answer(request, this.etcd.state.revision);
+    const answer = this.api.answer(request, this.etcd.state.revision);
     const isHistory = path.endsWith(RUNS_NAME) || (body as Json | undefined)?.metadata?.name === RUNS_NAME;
     if (method === 'GET' || query.has('dryRun') || isHistory) return answer;
     this.writes.push(`${method} ${path}`);

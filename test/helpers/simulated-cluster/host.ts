@@ -41,6 +41,16 @@ export interface HostState {
   images: string[];
   /** A component whose manifest or unit has this text exits at once. */
   crashes?: string;
+  /** It stays off after a reboot. */
+  isDoomed?: boolean;
+  /** Although it is off for commands, its kernel refuses connections. */
+  refusesConnections?: boolean;
+  /** The packages that apt would upgrade. Default: always a kernel. */
+  upgrades?: string[];
+  /** Why it asks for a reboot. */
+  rebootRequired?: string;
+  /** Of images that containerd still has. */
+  hasImageArchive?: boolean;
 }
 
 export const manifestPath = (pod: string): string => `${paths.MANIFESTS_DIR}/${pod}.yaml`;
@@ -137,6 +147,12 @@ export class Host {
     return (/image: \S+:v?(\d+\.\d+\.\d+)/.exec(source) ?? /(\d+\.\d+\.\d+)/.exec(source))?.[1] ?? '';
   }
 
+  /** As if everything that runs had started long ago. */
+  backdate(): void {
+    for (const process of Object.values(this.state.processes)) Object.assign(process, { startedMs: 1 });
+    for (const unit of Object.values(this.state.units)) unit.sinceMs &&= 1;
+  }
+
   powerOff(): void {
     Object.assign(this.state, { isOff: true, processes: {} });
     for (const unit of Object.values(this.state.units)) unit.sinceMs = undefined;
@@ -146,7 +162,9 @@ export class Host {
   /** Only enabled units start. */
   boot(): void {
     this.powerOff();
-    Object.assign(this.state, { isOff: false, boots: this.state.boots + 1, bootedMs: Date.now() + BOOT_MS });
+    const { isDoomed = false, boots } = this.state;
+    Object.assign(this.state, { isOff: isDoomed, boots: boots + 1, bootedMs: Date.now() + BOOT_MS });
+    Reflect.deleteProperty(this.state, 'rebootRequired');
     for (const unit of Object.values(this.state.units)) if (unit.enabled) unit.sinceMs = this.state.bootedMs;
   }
 

@@ -6,11 +6,14 @@ import { certificatePath, ENCRYPTION_CONFIG_PATH } from '../../../src/pki/names.
 import { NEEDS_RESTART_TO_RELOAD, servingPorts } from '../../../src/pki/serving.ts';
 import { NODE_BALANCER } from '../../../src/spec/network/node-api.ts';
 import type { FakeAnswer, FakeCommand } from '../fake-machines/fake-machine.ts';
-import { timestamp } from '../machines/facts-text.ts';
+import { factsText, timestamp } from '../machines/facts-text.ts';
 import { KEYSPACE } from './backup.ts';
+import { describeCommand } from './changes.ts';
 import type { SimulatedCluster } from './cluster.ts';
+import { factsOf } from './facts.ts';
 import { ETCD_WAL, type Host, manifestPath, STATIC_PODS } from './host.ts';
 import { KUBEADM_PROGRAMS } from './kubeadm.ts';
+import { MAINTENANCE_PROGRAMS } from './maintenance.ts';
 import { restoreState, saveState } from './rollback.ts';
 
 export interface Call {
@@ -28,7 +31,6 @@ export type Program = ((call: Call) => FakeAnswer | string | undefined) | ((call
 const words = (text = ''): string[] => text.split(' ').filter(Boolean);
 const lines = (rows: readonly (readonly unknown[])[]): string => rows.map((row) => `${row.join('\t')}\n`).join('');
 const succeedsIf = (condition: unknown): FakeAnswer => ({ exitCode: condition ? 0 : 1 });
-const RENEWED_MARK = '/var/lib/containerd/renewed';
 const BACKUP_STATE = `${paths.BACKUP_STATE_DIR}/state.json`;
 
 function systemctl({ cluster, host, args }: Call): FakeAnswer | string | undefined {
@@ -43,19 +45,11 @@ function systemctl({ cluster, host, args }: Call): FakeAnswer | string | undefin
   return undefined;
 }
 
-function repairNode({ host, args: [stage, outcome] }: Call): FakeAnswer | string | undefined {
-  const isHeld = !host.unit('kubelet').enabled;
-  const isIdle = isHeld && Object.keys(host.state.processes).length === 0;
-  if (stage === 'is_idle' || (stage === 'discard' && !isIdle)) return succeedsIf(isIdle);
-  if (stage === 'stage') return host.files.has(RENEWED_MARK) ? 'renewed' : isHeld ? 'held' : '';
-  if (stage === 'hold') {
-    host.systemctl('disable', 'kubelet', 'containerd');
-    host.systemctl('stop', 'kubelet');
-  }
-  if (stage === 'mark_renewed' || outcome === 'renewed') host.write(RENEWED_MARK, '');
-  if (stage === 'unmark') host.remove(RENEWED_MARK);
-  if (stage === 'release') for (const verb of ['enable', 'start']) host.systemctl(verb, 'containerd', 'kubelet');
-  return undefined;
+/** A connection to the kubelet of another host. */
+function knock({ cluster, args }: Call): FakeAnswer | undefined {
+  const target = cluster.hosts.find(({ spec }) => args.includes(spec.address));
+  if (target === undefined || target.isUp) return undefined;
+  return { exitCode: 1, stderr: target.state.refusesConnections ? 'Connection refused' : 'No route to host' };
 }
 
 function moveManifests({ host, args: [where] }: Call): void {
@@ -91,8 +85,11 @@ function serving({ cluster, host, args }: Call): string {
 /** By the program's name, or the name that a script is given. */
 const PROGRAMS: Readonly<Record<string, Program>> = {
   ...KUBEADM_PROGRAMS,
+  ...MAINTENANCE_PROGRAMS,
   systemctl,
   serving,
+  timeout: knock,
+  facts: ({ cluster, host }) => factsText(factsOf(cluster, host)),
   show: ({ host, args: [, , unit = ''] }) => {
     const since = timestamp(host.unit(unit).sinceMs ?? 0);
     return `ActiveState=${host.isActive(unit) ? 'active' : 'inactive'}\nActiveEnterTimestamp=${since}\n`;
@@ -106,7 +103,6 @@ const PROGRAMS: Readonly<Record<string, Program>> = {
     cluster.etcd.state.revision = JSON.parse(stamp).revision;
     host.write(ETCD_WAL, '');
   },
-  'repair-node': repairNode,
   'move-manifests': moveManifests,
   etcdctl: ({ cluster, host, args }) => cluster.etcd.etcdctl(host, args),
   status: ({ cluster, args }) => cluster.etcd.status(args),
@@ -145,8 +141,6 @@ const PROGRAMS: Readonly<Record<string, Program>> = {
         ];
       }),
     ),
-  'carry-images': ({ args: [stage] }) =>
-    stage === 'inspect' ? '@disk\n/dev/sda 80000000 8000000 72000000 10% /\n@complete\n' : '',
   'hardware-report': ({ host }) => host.read(paths.HARDWARE_REPORT_PATH),
   'backup-status': ({ host }) => `inactive\n${host.read(BACKUP_STATE) ?? ''}`,
   'restart-kubelet': ({ host }) => host.systemctl('restart', 'kubelet.service'),
@@ -169,13 +163,6 @@ const PROGRAMS: Readonly<Record<string, Program>> = {
     const { pid } = host.state.processes['kube-apiserver'] ?? {};
     return pid === undefined ? '' : `${pid} 0s\n`;
   },
-  'read-boot': ({ host }) => `${host.bootId}\n\n`,
-  reboot: ({ host, args: [bootId] }) => (bootId === host.bootId ? host.boot() : undefined),
-  poweroff: ({ host }) => {
-    host.powerOff();
-    return 'asked\n';
-  },
-  'upgrade-packages': ({ args: [stage] }) => (stage === 'download' ? 'linux-image-amd64\n' : ''),
   ip: ({ cluster, host }) => cluster.virtualIpsOn(host).join('\n'),
   keep: ({ host, args: [state = ''] }) => {
     if (!host.files.has(paths.LAST_GOOD_MARK)) {
@@ -242,6 +229,10 @@ export function run(cluster: SimulatedCluster, host: Host, { argv, stdin }: Fake
   const script = isScript ? (command[2] ?? '') : '';
   const [name = '', ...args] = command.slice(isScript ? 3 : 0);
   const program = PROGRAMS[name] ?? UNNAMED.find(([text]) => text.test(script))?.[1];
-  const answer = program?.({ cluster, host, args, script, stdin }) ?? {};
-  return typeof answer === 'string' ? { stdout: answer } : answer;
+  const call = { cluster, host, args, script, stdin };
+  const result = program?.(call) ?? {};
+  const answer: FakeAnswer = typeof result === 'string' ? { stdout: result } : result;
+  const change = answer.exitCode ? undefined : describeCommand(name, call);
+  if (change !== undefined) cluster.api.did(change);
+  return answer;
 }

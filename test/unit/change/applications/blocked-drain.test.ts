@@ -4,7 +4,9 @@ import { reportingCordons } from '../../../../src/change/lifecycle/failed-drain.
 import { takeOut } from '../../../../src/change/lifecycle/out-of-service.ts';
 import { DeadlineError, QuorateError } from '../../../../src/core/errors.ts';
 import { startApi } from '../../../helpers/api/kube-server.ts';
-import { type App, mergePatch, SimulatedApi } from '../../../helpers/api/simulated-api.ts';
+import { mergePatch } from '../../../helpers/api/merge-patch.ts';
+import { SimulatedApi } from '../../../helpers/simulated-cluster/api.ts';
+import type { App } from '../../../helpers/simulated-cluster/applications.ts';
 import { skipPauses } from '../../../helpers/system/pauses.ts';
 import { roll, toolsOn, WORKERS } from './scene.ts';
 
@@ -112,7 +114,7 @@ describe('a drain ends', () => {
     const api = cluster({ name: 'operator', nodes: ['w1'] }, primary);
     let refusals = 0;
     api.onRequest = (line) => {
-      const isSeen = api.nodes.w1?.spec?.unschedulable && api.ready('operator') > 0;
+      const isSeen = api.nodes.w1?.spec?.unschedulable && api.apps.ready('operator') > 0;
       if (line.endsWith('/eviction') && isSeen && ++refusals > 3) primary.minAvailable = 0;
     };
     expect((await roll(api, ['w1'], {}, BRIEFLY)).error).toBeUndefined();

@@ -3,7 +3,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { awaitApplications } from '../../../../src/change/applications/recovery.ts';
 import { takeOut } from '../../../../src/change/lifecycle/out-of-service.ts';
-import { type App, SimulatedApi } from '../../../helpers/api/simulated-api.ts';
+import { SimulatedApi } from '../../../helpers/simulated-cluster/api.ts';
+import type { App } from '../../../helpers/simulated-cluster/applications.ts';
 import { skipPauses } from '../../../helpers/system/pauses.ts';
 import { roll, toolsOn, WORKERS } from './scene.ts';
 
@@ -26,7 +27,7 @@ describe('a database with three members', () => {
     const api = cluster(database({ kind }));
     const { error, order, waits, warnings } = await roll(api, WORKERS, { maxUnavailable });
     expect({ error, order, warnings }).toEqual({ error: undefined, order: ONE_BY_ONE, warnings: [] });
-    expect([api.fewest.db, api.ready('db'), api.maps]).toEqual([2, 3, {}]);
+    expect([api.apps.fewest.db, api.apps.ready('db'), api.maps]).toEqual([2, 3, {}]);
     expect(waits).toContain(`${kind} shop/db: 2 of 3 pods are ready (db-0: not ready)`);
   });
 
@@ -41,23 +42,23 @@ describe('a database with three members', () => {
     expect(await roll(api, ['w2', 'w3'], SOON)).toMatchObject({ error: { code: 'APPLICATIONS_NOT_READY' }, order: '' });
     Object.assign(db, { broken: [], startMs: 5_000 });
     expect((await roll(api, ['w2', 'w3'], SOON)).error).toBeUndefined();
-    expect([api.fewest.db, api.maps]).toEqual([2, {}]);
+    expect([api.apps.fewest.db, api.maps]).toEqual([2, {}]);
   });
 
   it('holds the run when a member fails between two machines', async () => {
     const db = database({ nodes: ['w2', 'w3', 'w4'] });
     const api = new SimulatedApi([...WORKERS, 'w4'], [db]);
-    api.onChange = (line) => line === 'w1: uncordon' && api.restart('db', 2, 400_000);
+    api.onChange = (line) => line === 'w1: uncordon' && api.apps.restart('db', 2, 400_000);
     expect((await roll(api, ['w1', 'w2'])).error).toBeUndefined();
-    expect(api.fewest.db).toBe(2);
+    expect(api.apps.fewest.db).toBe(2);
   });
 
   it('gives a member time that is starting when the run begins', async () => {
     const api = cluster(database());
-    api.restart('db', 2, 60_000);
+    api.apps.restart('db', 2, 60_000);
     await new Promise((resolve) => setTimeout(resolve, 5));
     expect((await roll(api, ['w1'])).error).toBeUndefined();
-    expect(api.fewest.db).toBe(2);
+    expect(api.apps.fewest.db).toBe(2);
   });
 
   it('is not disturbed further while an interrupted run has left a machine out', async () => {
@@ -66,13 +67,13 @@ describe('a database with three members', () => {
     await takeOut(ctx, tools, { machine: { name: 'w1', role: 'worker' }, what: 'change', drain: {} });
     expect((await roll(api, ['w2'], SOON)).error?.code).toBe('APPLICATIONS_NOT_READY');
     expect((await roll(api, WORKERS)).error?.code).toBe(undefined);
-    expect([api.fewest.db, api.ready('db')]).toEqual([2, 3]);
+    expect([api.apps.fewest.db, api.apps.ready('db')]).toEqual([2, 3]);
   });
 
   it('loses its majority with a warning if two members cannot leave one node', async () => {
     const api = cluster(database({ nodes: ['w1', 'w1', 'w2'] }));
     const { error, warnings } = await roll(api, ['w1']);
-    expect([error, api.ready('db')]).toEqual([undefined, 3]);
+    expect([error, api.apps.ready('db')]).toEqual([undefined, 3]);
     expect(warnings).toEqual([
       expect.stringMatching(/^w1: evicting a pod although StatefulSet shop\/db has only 2 ready/),
     ]);
@@ -88,14 +89,14 @@ describe('a web server with two replicas', () => {
   ])('on %j keeps one, with %i workers at a time', async (nodes, maxUnavailable) => {
     const api = cluster({ name: 'web', nodes, startMs: 90_000 });
     expect((await roll(api, WORKERS, { maxUnavailable })).error).toBeUndefined();
-    expect([api.fewest.web, api.ready('web')]).toEqual([1, 2]);
+    expect([api.apps.fewest.web, api.apps.ready('web')]).toEqual([1, 2]);
   });
 
   it('keeps its last pod, and stops the run, if its replacement never starts', async () => {
     const web: App = { name: 'web', nodes: ['w1', 'w1'], startMs: Infinity };
     const api = cluster(web);
     const { error, order } = await roll(api, WORKERS, SOON);
-    expect([error?.code, order, api.ready('web')]).toEqual(['APPLICATIONS_NOT_READY', 'w1- w1+', 1]);
+    expect([error?.code, order, api.apps.ready('web')]).toEqual(['APPLICATIONS_NOT_READY', 'w1- w1+', 1]);
     web.annotations = { 'quorate/accept-outage': 'true' };
     expect(await roll(api, WORKERS, SOON)).toMatchObject({ error: undefined, warnings: [] });
   });
@@ -103,7 +104,7 @@ describe('a web server with two replicas', () => {
   it('does not hold the only worker', async () => {
     const api = new SimulatedApi(['w1'], [{ name: 'web', nodes: ['w1', 'w1'] }]);
     expect(await roll(api, ['w1'], SOON)).toMatchObject({ error: undefined, warnings: [expect.any(String)] });
-    expect(api.ready('web')).toBe(2);
+    expect(api.apps.ready('web')).toBe(2);
   });
 });
 
@@ -139,11 +140,11 @@ describe('nothing is blocked by', () => {
 
   it.each<[string, (api: SimulatedApi, db: App) => unknown]>([
     ['scaled down', (_api, db) => Object.assign(db, { replicas: 0 })],
-    ['deleted', (api) => Object.assign(api, { apps: [] })],
+    ['deleted', (api) => Object.assign(api.apps, { all: [] })],
     [
       'accepted in its namespace',
       (api) =>
-        Object.assign(api.namespace, { metadata: { name: 'shop', annotations: { 'quorate/accept-outage': '' } } }),
+        api.objects.set('Namespace', [{ metadata: { name: 'shop', annotations: { 'quorate/accept-outage': '' } } }]),
     ],
   ])('a workload that is %s meanwhile', async (_what, change) => {
     const db = database(never);
@@ -176,7 +177,7 @@ it('a node that leaves for good waits for the pods that can move, and only for t
   const { ctx, tools } = toolsOn(api, SOON);
   await takeOut(ctx, tools, { machine: { name: 'w1', role: 'worker' }, what: 'drain', drain: { isUsers: true } });
   await awaitApplications(ctx, tools, 'w1');
-  expect([api.ready('web'), api.ready('db'), api.maps['quorate-awaited']]).toEqual([2, 2, undefined]);
+  expect([api.apps.ready('web'), api.apps.ready('db'), api.maps['quorate-awaited']]).toEqual([2, 2, undefined]);
 });
 
 it('the requests for a machine do not grow with the cluster', async () => {
@@ -210,10 +211,10 @@ it('any placement and batch size keeps majorities and last replicas', async () =
         error: undefined,
         warnings: [],
       });
-      for (const { name, kind, nodes } of api.apps) {
+      for (const { name, kind, nodes } of api.apps.all) {
         const majority = Math.min(Math.floor(nodes.length / 2) + 1, nodes.length - 1);
-        expect(api.fewest[name]).toBeGreaterThanOrEqual(kind === undefined ? 1 : majority);
-        expect(api.ready(name)).toBe(nodes.length);
+        expect(api.apps.fewest[name]).toBeGreaterThanOrEqual(kind === undefined ? 1 : majority);
+        expect(api.apps.ready(name)).toBe(nodes.length);
       }
     },
   );

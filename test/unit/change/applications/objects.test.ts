@@ -8,7 +8,7 @@ import { clusterFileText } from '../../../../src/spec/export.ts';
 import { loadSpec } from '../../../../src/spec/load.ts';
 import { compileExpression } from '../../../../src/spec/settings/cel.ts';
 import type { WaitRule } from '../../../../src/spec/settings/rolling-update.ts';
-import { SimulatedApi } from '../../../helpers/api/simulated-api.ts';
+import { SimulatedApi } from '../../../helpers/simulated-cluster/api.ts';
 import { makeSpec } from '../../../helpers/spec/spec.ts';
 import { skipPauses } from '../../../helpers/system/pauses.ts';
 import { roll, toolsOn, WORKERS } from './scene.ts';
@@ -25,8 +25,8 @@ const KINDS = {
 
 function clusterWith(kind: keyof typeof KINDS, status: object | undefined, more: object = {}) {
   const api = new SimulatedApi(WORKERS);
-  const object = { kind, metadata: { name: 'main', namespace: 'shop' }, spec: { instances: 3 }, status, ...more };
-  api.objects[`/apis/${KINDS[kind]}/${kind.toLowerCase()}s`] = [object];
+  const metadata = { name: 'main', namespace: 'shop' };
+  const object = api.objects.add({ apiVersion: KINDS[kind], kind, metadata, spec: { instances: 3 }, status, ...more });
   return { api, object };
 }
 
@@ -89,7 +89,7 @@ describe('built-in checks', () => {
     const { api } = clusterWith('Volume', { ...attached('degraded'), ...UNSCHEDULED });
     const replicaModeMap = { a: 'RW', b: 'RW' };
     const engine = { metadata: { namespace: 'shop' }, spec: { volumeName: 'main' }, status: { replicaModeMap } };
-    api.objects[`/apis/${KINDS.Volume}/engines`] = [{ kind: 'Engine', ...engine }];
+    api.objects.add({ apiVersion: KINDS.Volume, kind: 'Engine', ...engine });
     api.onChange = (line) => line === 'w1: cordon' && Object.assign(replicaModeMap, { a: 'ERR' });
     const { error, order } = await roll(api, WORKERS, SOON);
     expect([error?.message, order]).toEqual([expect.stringContaining('with 1 of 2 replicas healthy'), 'w1- w1+']);
@@ -107,7 +107,7 @@ describe('built-in checks', () => {
     ['hold the neighbour of a drained node', 'w2', [], 'APPLICATIONS_NOT_READY'],
   ])('%s', async (_what, name, nodes, code) => {
     const { api } = clusterWith('CephCluster', ceph('HEALTH_WARN', 'OSD_DOWN'));
-    api.addApp({ name: 'osd', nodes });
+    api.apps.add({ name: 'osd', nodes });
     Object.assign(api.nodes.w1 ?? {}, { spec: { unschedulable: true } });
     expect((await roll(api, [name], SOON)).error?.code).toBe(code);
   });

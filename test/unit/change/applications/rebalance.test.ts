@@ -4,8 +4,9 @@ import { buildModel } from '../../../../src/assess/model/build.ts';
 import { movedWorkload, nextBatch, spreadsOf, whyNotMoved } from '../../../../src/assess/model/crowding.ts';
 import { rebalanceAll } from '../../../../src/change/applications/rebalance.ts';
 import { QuorateError } from '../../../../src/core/errors.ts';
-import { type App, SimulatedApi } from '../../../helpers/api/simulated-api.ts';
 import { type AppOptions, Builder, HOSTNAME, ZONE } from '../../../helpers/assess/recordings.ts';
+import { SimulatedApi } from '../../../helpers/simulated-cluster/api.ts';
+import type { App } from '../../../helpers/simulated-cluster/applications.ts';
 import { skipPauses } from '../../../helpers/system/pauses.ts';
 import { roll, toolsOn, WORKERS } from './scene.ts';
 
@@ -24,8 +25,12 @@ describe('a run', () => {
     const api = new SimulatedApi(TWO, [web({ minAvailable: 1 }), ...others]);
     const { rebalanced, newRisks } = await roll(api, TWO);
     expect([rebalanced?.toSorted(), newRisks]).toEqual([['Deployment shop/many', WEB], undefined]);
-    expect(['web', 'many', 'together'].map((name) => api.nodesOf(name))).toEqual(['w1 w2', 'w1 w1 w1 w2', 'w1 w1']);
-    expect([evictions(api), api.fewest.web, taints(api), api.maps]).toEqual([2, 1, [], {}]);
+    expect(['web', 'many', 'together'].map((name) => api.apps.nodesOf(name))).toEqual([
+      'w1 w2',
+      'w1 w1 w1 w2',
+      'w1 w1',
+    ]);
+    expect([evictions(api), api.apps.fewest.web, taints(api), api.maps]).toEqual([2, 1, [], {}]);
   });
 
   it('restores zones and nodes with the same eviction', async () => {
@@ -33,7 +38,7 @@ describe('a run', () => {
     for (const name of WORKERS)
       Object.assign(api.nodes[name]?.metadata ?? {}, { labels: { [ZONE]: name === 'w3' ? 'b' : 'a' } });
     await roll(api, WORKERS);
-    expect([api.nodesOf('web'), evictions(api)]).toEqual(['w1 w3', 1]);
+    expect([api.apps.nodesOf('web'), evictions(api)]).toEqual(['w1 w3', 1]);
   });
 
   const optOut = { annotations: { 'karpenter.sh/do-not-disrupt': 'true' } };
@@ -67,7 +72,7 @@ describe('a run', () => {
       expect((await roll(api, ['w2'])).error?.code).toBe('ABORTED');
       api.onRequest = () => {};
       const { error, newRisks } = await roll(api, []);
-      expect([error, newRisks, api.nodesOf('web'), evictions(api), taints(api), api.maps]).toEqual([
+      expect([error, newRisks, api.apps.nodesOf('web'), evictions(api), taints(api), api.maps]).toEqual([
         undefined,
         undefined,
         'w1 w2',
@@ -83,7 +88,7 @@ describe('a run', () => {
     const api = new SimulatedApi(TWO, [app]);
     api.onChange = (line) => line === 'w2: uncordon' && Object.assign(app, { startMs: Infinity });
     const { error } = await roll(api, ['w2'], { timeout: '20s' });
-    expect([error?.code, api.ready('web'), taints(api)]).toEqual(['APPLICATIONS_NOT_READY', 1, []]);
+    expect([error?.code, api.apps.ready('web'), taints(api)]).toEqual(['APPLICATIONS_NOT_READY', 1, []]);
   });
 });
 
@@ -92,7 +97,7 @@ it('up --rebalance spreads what no run has crowded, and says why a workload stay
   const api = new SimulatedApi(TWO, [web({ nodes, minAvailable: 1 }), web({ name: 'db', nodes, kind: 'StatefulSet' })]);
   const { ctx, tools } = toolsOn(api, { rebalance: false });
   expect(await rebalanceAll(ctx, tools)).toEqual({ rebalanced: [WEB] });
-  expect([api.nodesOf('web'), api.nodesOf('db'), taints(api), api.maps]).toEqual(['w1 w2', 'w1 w1', [], {}]);
+  expect([api.apps.nodesOf('web'), api.apps.nodesOf('db'), taints(api), api.maps]).toEqual(['w1 w2', 'w1 w1', [], {}]);
   expect(JSON.stringify(ctx.events)).toContain('StatefulSet shop/db stays on w1');
   expect(await rebalanceAll(ctx, tools)).toEqual({});
 });

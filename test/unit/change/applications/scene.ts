@@ -12,9 +12,9 @@ import type { QuorateError } from '../../../../src/core/errors.ts';
 import { sleep } from '../../../../src/core/time/wait.ts';
 import type { RollingUpdate } from '../../../../src/spec/settings/rolling-update.ts';
 import { machinesOf } from '../../../../src/spec/types.ts';
-import type { SimulatedApi } from '../../../helpers/api/simulated-api.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
+import type { SimulatedApi } from '../../../helpers/simulated-cluster/api.ts';
 import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 export const WORKERS = ['w1', 'w2', 'w3'];

@@ -83,21 +83,13 @@ afterEach(() => {
 
 function losingReads(healthy: Answer): Answer {
   return (request) => {
-    const { method, path, query, body } = request;
-    if (method !== 'GET') return { body: body ?? {} };
+    const { method, path, query } = request;
+    if (method !== 'GET') return healthy(request);
     const selector = `${query.get('labelSelector') ?? ''}${query.get('fieldSelector') ?? ''}`;
     // One loop lists quorate's objects of each kind.
     if (isLost(selector.endsWith('managed-by=quorate') ? selector : `${path} ${selector}`))
       return { status: 500, body: { kind: 'Status', message: LOST } };
-    const [, list, name] = /^(.*\/(?:nodes|configmaps))\/([^/]+)$/.exec(path) ?? [];
-    if (list === undefined) return healthy(request);
-    const all = healthy({
-      ...request,
-      path: list,
-      query: new URLSearchParams({ fieldSelector: `metadata.name=${name}` }),
-    });
-    const [found] = (all?.body as { items?: object[] } | undefined)?.items ?? [];
-    return found && { body: found };
+    return healthy(request);
   };
 }
 

@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 import {
   type ChosenDevice,
   type FenceEvidence,
@@ -18,12 +18,18 @@ import { maintenanceNotes } from '../../../../src/cluster/health/machines/mainte
 import { QuorateError } from '../../../../src/core/errors.ts';
 import type { MachineProvider, MachineStatus } from '../../../../src/machines/machine.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
-import { podOn, RebootingCluster } from '../../../helpers/api/rebooting-cluster.ts';
+import { podOn } from '../../../helpers/api/pod-on.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
+import type { SimulatedCluster } from '../../../helpers/simulated-cluster/cluster.ts';
+import { awaitStarts, bareClusters, toolsFor } from '../../../helpers/simulated-cluster/steps.ts';
 import { makeSpec } from '../../../helpers/spec/spec.ts';
+import { skipPauses } from '../../../helpers/system/pauses.ts';
 import { withDead, withFacts, withNode } from '../up/scenario.ts';
 
+skipPauses();
+
+const newCluster = await bareClusters(makeSpec());
 const agree: FenceOptions = { confirm: async () => {} };
 const directories: string[] = [];
 afterEach(() => {
@@ -32,17 +38,25 @@ afterEach(() => {
 
 /** w1 has lost its power. */
 async function withDeadWorker(overrides: Partial<ClusterSpec> = {}) {
-  const cluster = new RebootingCluster(makeSpec({ overrides }));
-  cluster.host('w1').isUp = false;
-  cluster.pods = [
+  const cluster = newCluster(overrides);
+  cluster.host('w1').powerOff();
+  cluster.objects.set('Pod', [
     podOn('w1', 'db-0', 'StatefulSet'),
     podOn('w1', 'proxy-1', 'DaemonSet', { tolerations: [{ operator: 'Exists' }] }),
     podOn('w2', 'db-1', 'StatefulSet'),
-  ];
+  ]);
   const ctx = recordingContext();
-  const { tools, close } = await cluster.connect(ctx);
-  onTestFinished(close);
-  return { cluster, ctx, tools };
+  return { cluster, ctx, tools: toolsFor(ctx, cluster) };
+}
+
+/** The machine runs commands again, without a new boot. */
+function wake(cluster: SimulatedCluster): void {
+  cluster.host('w1').state.isOff = false;
+}
+
+function keepRenewing({ api, objects }: SimulatedCluster): void {
+  const { spec } = objects.get('Lease', 'w1') ?? expect.fail('w1 has a Lease');
+  api.onRequest = () => Object.assign(spec, { renewTime: new Date(api.requests.length).toISOString() });
 }
 
 describe('a fence', () => {
@@ -53,28 +67,31 @@ describe('a fence', () => {
       evidence: 'operator',
       deleted: ['shop/db-0'],
     });
-    expect(cluster.log).toEqual([
+    expect(cluster.api.log).toEqual([
       'w1: set taint',
       'delete db-0 {"gracePeriodSeconds":0,"preconditions":{"uid":"db-0"}}',
     ]);
   });
 
-  it.each<[string, (cluster: RebootingCluster) => unknown]>([
-    ['it runs commands', (cluster) => Object.assign(cluster.host('w1'), { isUp: true })],
-    ['its kubelet renews its Lease', ({ renewing }) => renewing.add('w1')],
-    ['10.88.0.21 answers connections from cp1', ({ answering }) => answering.add('w1')],
-  ])('is refused, whatever the operator says, if %s', async (sign, wake) => {
+  it.each<[string, (cluster: SimulatedCluster) => unknown]>([
+    ['it runs commands', wake],
+    ['its kubelet renews its Lease', keepRenewing],
+    [
+      '10.88.0.21 answers connections from cp1',
+      (cluster) => Object.assign(cluster.host('w1').state, { refusesConnections: true }),
+    ],
+  ])('is refused, whatever the operator says, if %s', async (sign, show) => {
     const { cluster, ctx, tools } = await withDeadWorker();
-    wake(cluster);
+    show(cluster);
     await expect(fenceNode(ctx, tools, 'w1', { ...agree, isKnownOff: true })).rejects.toThrow(`still answers: ${sign}`);
-    expect(cluster.log).toEqual([]);
+    expect(cluster.api.log).toEqual([]);
   });
 
   it('is refused if the machine starts during the question', async () => {
     const { cluster, ctx, tools } = await withDeadWorker();
-    const confirm = async () => void cluster.renewing.add('w1');
+    const confirm = async () => keepRenewing(cluster);
     await expect(fenceNode(ctx, tools, 'w1', { confirm })).rejects.toMatchObject({ code: 'FENCE_REFUSED' });
-    expect(cluster.log).toEqual([]);
+    expect(cluster.api.log).toEqual([]);
   });
 
   it.each<[Partial<MachineStatus>, string]>([
@@ -98,7 +115,7 @@ describe('a fence', () => {
 
   it('warns of pods that nothing recreates', async () => {
     const { cluster, ctx, tools } = await withDeadWorker();
-    cluster.pods.push(podOn('w1', 'debug'));
+    cluster.objects.add({ apiVersion: 'v1', kind: 'Pod', ...podOn('w1', 'debug') });
     const said: string[] = [];
     await fenceNode(ctx, tools, 'w1', { confirm: async (_evidence, _pods, warnings) => void said.push(...warnings) });
     expect(said).toEqual(['these pods have no controller, and are not recreated: shop/debug']);
@@ -124,12 +141,12 @@ describe('the power command', () => {
   it('is no evidence if it fails', async () => {
     const { cluster, ctx, tools } = await withCommand('echo no route to the BMC >&2; exit 1');
     await expect(fenceNode(ctx, tools, 'w1', agree)).rejects.toThrow('no route to the BMC');
-    expect(cluster.log).toEqual([]);
+    expect(cluster.api.log).toEqual([]);
   });
 
   it('does not run for a machine that answers', async () => {
     const { cluster, ctx, tools, ran } = await withCommand('true');
-    cluster.host('w1').isUp = true;
+    wake(cluster);
     await expect(fenceNode(ctx, tools, 'w1', agree)).rejects.toMatchObject({ code: 'FENCE_REFUSED' });
     expect(existsSync(ran)).toBe(false);
   });
@@ -172,12 +189,13 @@ describe('the return', () => {
   it('needs a new boot', async () => {
     const { cluster, ctx, tools } = await withDeadWorker();
     await fenceNode(ctx, tools, 'w1', agree);
-    cluster.host('w1').isUp = true;
+    wake(cluster);
     await expect(unfenceNode(ctx, tools, 'w1')).rejects.toThrow('has not booted since it was declared off');
-    cluster.boot('w1');
+    cluster.host('w1').boot();
+    await awaitStarts(cluster);
     await unfenceNode(ctx, tools, 'w1');
-    expect(cluster.nodes.w1).toMatchObject({ spec: { taints: [] } });
-    expect(cluster.nodes.w1?.metadata?.labels).toEqual({});
+    expect(cluster.api.nodes.w1).toMatchObject({ spec: { taints: [] } });
+    expect(cluster.api.nodes.w1?.metadata?.labels).toEqual({});
   });
 
   it('is advised by notes at each stage, and up removes only its own taint', async () => {

@@ -189,9 +189,9 @@ describe.each(['own', 'kubeadm'] as const)('the backend %s', { timeout: 600_000 
       await healthyCluster(specAt(OLD, more)),
       empty,
     );
-    for (const name of ['cp1', 'cp2', 'cp3']) world.api.tainted.add(name);
-    world.api.addApp({ name: 'db', kind: 'StatefulSet', nodes: ['cp1', 'w1', 'w2'], isPinned: true, startMs: 8_000 });
-    world.api.addApp({ name: 'web', nodes: ['w1', 'w1'], startMs: 8_000 });
+    for (const name of ['cp1', 'cp2', 'cp3']) world.api.apps.tainted.add(name);
+    world.api.apps.add({ name: 'db', kind: 'StatefulSet', nodes: ['cp1', 'w1', 'w2'], isPinned: true, startMs: 8_000 });
+    world.api.apps.add({ name: 'web', nodes: ['w1', 'w1'], startMs: 8_000 });
     return world;
   }
 
@@ -215,7 +215,7 @@ describe.each(['own', 'kubeadm'] as const)('the backend %s', { timeout: 600_000 
         ...(isInBalancer && api !== 'aside' ? [] : [`${name}: gets no requests`]),
       ]);
       expect({ after, left, maps: world.api.maps, unsafe }).toEqual({ after, left: [], maps: {}, unsafe: [] });
-      expect({ after, ...world.api.fewest }).toEqual({
+      expect({ after, ...world.api.apps.fewest }).toEqual({
         after,
         db: expect.toSatisfy((n) => n >= 2),
         web: expect.toSatisfy((n) => n >= 1),
@@ -247,7 +247,7 @@ describe.each(['own', 'kubeadm'] as const)('the backend %s', { timeout: 600_000 
       UP[backend],
       async (world) => {
         expect(await run(world, UP[backend])).toBeUndefined();
-        expect([versionsOf(world), planesOf(world), world.api.ready('db')]).toEqual([[NEW], WHOLE, 3]);
+        expect([versionsOf(world), planesOf(world), world.api.apps.ready('db')]).toEqual([[NEW], WHOLE, 3]);
       },
     );
   });
@@ -312,7 +312,7 @@ describe.each(['own', 'kubeadm'] as const)('the backend %s', { timeout: 600_000 
   it('finishes what a released version has left: a cordon and evicted pods, without a record', async () => {
     const world = await cluster(NEW);
     await run(world, UP[backend], world.api.log.length + 24);
-    delete world.api.maps['quorate-awaited'];
-    expect([await run(world, UP[backend]), versionsOf(world), world.api.fewest.db]).toEqual([undefined, [NEW], 2]);
+    world.api.objects.delete(world.api.objects.get('ConfigMap', 'quorate-awaited') ?? {});
+    expect([await run(world, UP[backend]), versionsOf(world), world.api.apps.fewest.db]).toEqual([undefined, [NEW], 2]);
   });
 });

@@ -17,10 +17,10 @@ import { EMPTY_LAYOUT } from '../../../../src/node/facts/layout.ts';
 import * as paths from '../../../../src/node/paths.ts';
 import type { BackendId } from '../../../../src/spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../../../src/spec/types.ts';
-import { SimulatedApi } from '../../../helpers/api/simulated-api.ts';
 import { copyJson } from '../../../helpers/copy-json.ts';
 import type { Seen } from '../../../helpers/observed.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
+import { SimulatedApi } from '../../../helpers/simulated-cluster/api.ts';
 import { kubeadmControlPlane, kubeadmWorker } from '../../../support/layouts.ts';
 
 export const [OLD, NEW] = ['v1.36.1', 'v1.36.3'];

@@ -6,7 +6,7 @@ import { labelAndTaintSteps } from '../../../../src/change/lifecycle/settle-node
 import type { Step } from '../../../../src/change/plan/step.ts';
 import type { Toolbox } from '../../../../src/change/plan/toolbox.ts';
 import { type ApiRequest, type FakeApi, startApi } from '../../../helpers/api/kube-server.ts';
-import { mergePatch } from '../../../helpers/api/simulated-api.ts';
+import { mergePatch } from '../../../helpers/api/merge-patch.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec/spec.ts';

@@ -20,7 +20,7 @@ it.each([
 ])('withdraws before the first eviction, and announces again afterwards: %#', async (outage, label) => {
   const scene = new Scene();
   await takeOut(scene.ctx, scene.tools, outage);
-  expect([order(scene), scene.label('w1')]).toEqual([['w1: cordon', 'w1: patch Node', 'evict web-0'], label]);
+  expect([order(scene), scene.label('w1')]).toEqual([['w1: cordon', 'w1: set exclusion', 'evict web-0'], label]);
   await bringBack(scene.ctx, scene.tools, outage);
   expect(scene.label('w1')).toBeUndefined();
 });
@@ -34,9 +34,9 @@ it('leaves a cluster in layer 2 mode alone', async () => {
 
 it('keeps the route to the only pod of a Service until that pod has gone', async () => {
   const scene = new Scene();
-  scene.announcers = () => NODES.filter((node) => scene.api.nodesOf('web') === node);
+  scene.announcers = () => NODES.filter((node) => scene.api.apps.nodesOf('web') === node);
   await takeOut(scene.ctx, scene.tools, CHANGE);
-  expect(order(scene)).toEqual(['w1: cordon', 'evict web-0', 'w1: patch Node']);
+  expect(order(scene)).toEqual(['w1: cordon', 'evict web-0', 'w1: set exclusion']);
 });
 
 it('gives the node back if the other nodes get no session', async () => {

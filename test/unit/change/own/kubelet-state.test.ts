@@ -4,7 +4,7 @@ import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
 import { kubeletReset } from '../../../../src/change/own/kubelet-state.ts';
 import { machineChange } from '../../../../src/change/own/machine-change.ts';
 import { startApi } from '../../../helpers/api/kube-server.ts';
-import { mergePatch } from '../../../helpers/api/simulated-api.ts';
+import { mergePatch } from '../../../helpers/api/merge-patch.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';

@@ -8,9 +8,9 @@ import script from '../../../../src/change/volumes/staged-volumes.sh';
 import type { V1Pod, V1Volume } from '../../../../src/cluster/kube/api-types.ts';
 import { DeadlineError, QuorateError } from '../../../../src/core/errors.ts';
 import { renderScript } from '../../../../src/node/scripts/script.ts';
-import { podOn } from '../../../helpers/api/rebooting-cluster.ts';
+import { podOn } from '../../../helpers/api/pod-on.ts';
 import { skipPauses } from '../../../helpers/system/pauses.ts';
-import { ATTACHMENTS, DRIVERS, StorageNode, VOLUMES } from './storage-node.ts';
+import { StorageNode } from './storage-node.ts';
 
 skipPauses();
 
@@ -97,7 +97,7 @@ describe('a volume that stays mounted', () => {
     });
     expect([node.log, node.api.nodes.w1?.spec]).toEqual([['evict db'], {}]);
     const metadata = { name: 'pv-1', annotations: { 'quorate/accept-outage': 'true' } };
-    Object.assign(node.api.objects[VOLUMES]?.[0] ?? {}, { metadata });
+    Object.assign(node.api.objects.get('PersistentVolume', 'pv-1') ?? {}, { metadata });
     await node.drain();
     expect(node.log).toEqual(['evict db', 'evict attacher']);
   });
@@ -167,8 +167,10 @@ describe('a drain', () => {
 
   it('fails if it cannot read the attachments', async () => {
     const node = working();
+    const { onRequest } = node.api;
     node.api.onRequest = (line) => {
-      if (line.endsWith(ATTACHMENTS)) throw new QuorateError('KUBE_FAILED', 'forbidden');
+      onRequest(line);
+      if (line.endsWith('/volumeattachments')) throw new QuorateError('KUBE_FAILED', 'forbidden');
     };
     await expect(node.drain()).rejects.toThrow('are unmounted and detached: forbidden');
   });
@@ -183,7 +185,7 @@ describe('a drain', () => {
     const containers = [{ name: 'attacher', image: 'longhornio/csi-attacher:v4' }];
     const attacher = podOn('w1', 'attacher', 'ReplicaSet', { containers });
     const node = working({ ...attacher, metadata: { ...attacher.metadata, labels: { app: 'csi' } } });
-    node.api.addApp({ name: 'csi', nodes: [], minAvailable: 1 });
+    node.api.apps.add({ name: 'csi', nodes: [], minAvailable: 1 });
     await node.drain();
     expect(node.log).toEqual([...RELEASED, 'evict attacher']);
   });
@@ -192,7 +194,7 @@ describe('a drain', () => {
 describe('a volume without attachment', () => {
   function staged(): StorageNode {
     const node = new StorageNode(db()).bind('data');
-    node.api.objects[DRIVERS] = [{ metadata: { name: 'san.test' }, spec: { attachRequired: false } }];
+    node.api.objects.set('CSIDriver', [{ metadata: { name: 'san.test' }, spec: { attachRequired: false } }]);
     node.staged = () => '{"driverName":"san.test","volumeHandle":"lun^1"}\n';
     return node;
   }

@@ -4,25 +4,21 @@ import { type Outage, takeOut } from '../../../../src/change/lifecycle/out-of-se
 import type { Toolbox } from '../../../../src/change/plan/toolbox.ts';
 import { stopApplications } from '../../../../src/change/power/shutdown/stop-applications.ts';
 import type { V1Pod } from '../../../../src/cluster/kube/api-types.ts';
-import type { KubeClient } from '../../../../src/cluster/kube/client.ts';
-import { type Api, resourceCalls } from '../../../../src/cluster/kube/resources.ts';
-import { mergePatch, SimulatedApi } from '../../../helpers/api/simulated-api.ts';
+import { mergePatch } from '../../../helpers/api/merge-patch.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
+import { SimulatedApi } from '../../../helpers/simulated-cluster/api.ts';
+import type { Json } from '../../../helpers/simulated-cluster/objects.ts';
 import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const SPEC = makeSpec();
 const DRIVER = 'san.test';
-export const VOLUMES = '/api/v1/persistentvolumes';
-export const ATTACHMENTS = '/apis/storage.k8s.io/v1/volumeattachments';
-export const DRIVERS = '/apis/storage.k8s.io/v1/csidrivers';
 
 /** Its time is the number of requests for pods, so the host's speed does not matter. */
 export class StorageNode {
   readonly api = new SimulatedApi(['w1', 'w2']);
   readonly log: string[] = [];
   ctx = recordingContext();
-  pods: V1Pod[];
   staged: () => string = () => '';
   /** What follows the end of a pod's containers, by its name. Default: it is deleted at once. */
   readonly teardown: Record<string, readonly (() => void)[]> = {};
@@ -30,7 +26,9 @@ export class StorageNode {
   #polls = 0;
 
   constructor(...pods: V1Pod[]) {
-    this.pods = pods;
+    this.api.objects.set('Pod', pods);
+    this.api.onEviction = (pod) => this.#evict(pod);
+    this.api.onRequest = (line) => line === 'GET /api/v1/pods' && this.#poll();
     this.patch({ metadata: { annotations: { 'csi.volume.kubernetes.io/nodeid': `{"${DRIVER}":"w1"}` } } });
   }
 
@@ -41,19 +39,20 @@ export class StorageNode {
   /** The volume `pv-1` of a claim. */
   bind(claim: string, source: object = { csi: { driver: DRIVER, volumeHandle: 'lun^1' } }): this {
     const spec = { ...source, claimRef: { namespace: 'shop', name: claim } };
-    this.api.objects[VOLUMES] = [{ metadata: { name: 'pv-1' }, spec }];
+    this.api.objects.set('PersistentVolume', [{ metadata: { name: 'pv-1' }, spec }]);
     return this;
   }
 
   attach(status: object = {}, source: object = { persistentVolumeName: 'pv-1' }): this {
     const name = `csi-${createHash('sha256').update(`lun^1${DRIVER}w1`).digest('hex')}`;
-    this.api.objects[ATTACHMENTS] = [{ metadata: { name }, spec: { nodeName: 'w1', source }, status }];
+    this.api.objects.set('VolumeAttachment', [{ metadata: { name }, spec: { nodeName: 'w1', source }, status }]);
     this.patch({ status: { volumesInUse: [`kubernetes.io/csi/${DRIVER}^lun^1`] } });
     return this;
   }
 
   readonly unpublish = (): void => {
-    this.pods = this.pods.filter(({ metadata }) => metadata?.deletionTimestamp === undefined);
+    const { objects } = this.api;
+    objects.delete(...objects.ofKind('Pod').filter(({ metadata }) => metadata.deletionTimestamp !== undefined));
     this.log.push('unpublished');
   };
 
@@ -64,7 +63,7 @@ export class StorageNode {
   };
 
   readonly detach = (): void => {
-    this.api.objects[ATTACHMENTS] = [];
+    this.api.objects.set('VolumeAttachment', []);
     this.log.push('detached');
   };
 
@@ -85,30 +84,21 @@ export class StorageNode {
 
   #begin(): Toolbox {
     this.ctx = recordingContext();
-    const client = this.api.client(this.ctx);
-    const request = (async (what, path, sent) => {
-      if (path === '/api/v1/pods') return this.#list();
-      if (path.endsWith('/eviction')) return this.#evict(path.split('/').at(-2) ?? '');
-      return client.request(what, path, sent);
-    }) as Api;
-    const kube = { ...client, ...resourceCalls(request), request, attempt: request } as KubeClient;
+    const kube = this.api.client(this.ctx);
     return { ...recordingTools(SPEC, () => this.staged()).tools, kube: async () => kube };
   }
 
-  #list(): unknown {
+  #poll(): void {
     if (this.#due.length > 0 && ++this.#polls % 10 === 0) this.#due.shift()?.();
-    return { items: structuredClone(this.pods) };
   }
 
-  #evict(name: string): unknown {
+  #evict(pod: Json): void {
+    const { name } = pod.metadata;
     const deleted = { deletionTimestamp: new Date(Date.now()).toISOString(), deletionGracePeriodSeconds: 30 };
     const steps = this.teardown[name];
-    this.pods = this.pods.flatMap((pod) => {
-      if (pod.metadata?.name !== name) return pod;
-      return steps ? { ...pod, metadata: { ...pod.metadata, ...deleted }, status: { phase: 'Succeeded' } } : [];
-    });
+    if (steps === undefined) this.api.objects.delete(pod);
+    else Object.assign(pod, { metadata: { ...pod.metadata, ...deleted }, status: { phase: 'Succeeded' } });
     this.#due.push(...(steps ?? []));
     this.log.push(`evict ${name}`);
-    return { status: 201 };
   }
 }

@@ -15,10 +15,10 @@ import { QuorateError } from '../../../../src/core/errors.ts';
 import type { Machine } from '../../../../src/machines/machine.ts';
 import { localPath } from '../../../../src/node/addons/local-path/local-path.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
-import { SimulatedApi } from '../../../helpers/api/simulated-api.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
+import { SimulatedApi } from '../../../helpers/simulated-cluster/api.ts';
 import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const ctx = recordingContext();
@@ -50,11 +50,11 @@ describe('the removal of a machine', () => {
   async function explain(isLocal: boolean, isReplaced: boolean, isListed = true) {
     const spec = makeSpec();
     const api = new SimulatedApi();
-    api.objects['/api/v1/persistentvolumes'] = [
+    api.objects.set('PersistentVolume', [
       volume('db', { local: { path: '/opt/data/db' } }, term(HOST, 'w1')),
       volume('cache', { hostPath: { path: '/var/lib/kubelet/cache' } }, term(HOST, 'w1')),
       volume('other', { local: { path: '/opt/data/other' } }, term(HOST, 'w2')),
-    ] as never;
+    ]);
     api.onRequest = () => isListed || expect.fail(new QuorateError('KUBE_FAILED', 'timeout').message);
     const fleet = { ...recordingTools(spec).tools.fleet, provider: isLocal ? ({} as never) : undefined };
     const steps = retireMachine('w1', '', '', isReplaced).plan(spec, await healthyCluster(spec));

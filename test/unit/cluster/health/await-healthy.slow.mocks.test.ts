@@ -4,12 +4,12 @@ import { awaitKube, connectKube } from '../../../../src/cluster/kube/connect.ts'
 import { silentContext } from '../../../../src/core/context.ts';
 import { sleep } from '../../../../src/core/time/wait.ts';
 import { createFleet } from '../../../../src/machines/fleet.ts';
-import { healthyApi } from '../../../helpers/api/healthy-api.ts';
 import { type FakeApi, startApi } from '../../../helpers/api/kube-server.ts';
 import { recordingContext } from '../../../helpers/context.ts';
 import { createFakeDriver } from '../../../helpers/fake-machines/driver.ts';
 import { healthyFleet, type Seen } from '../../../helpers/observed.ts';
 import { CompanyPki } from '../../../helpers/pki/company-pki.ts';
+import { healthyApi } from '../../../helpers/simulated-cluster/healthy.ts';
 import { ciliumNetworking, makeSpec } from '../../../helpers/spec/spec.ts';
 import { skipPauses } from '../../../helpers/system/pauses.ts';
 

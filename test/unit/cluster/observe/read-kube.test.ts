@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { digestsOf } from '../../../../src/cluster/kube/addons.ts';
 import { observedAddons, readKube } from '../../../../src/cluster/observe/read-kube.ts';
 import { silentContext } from '../../../../src/core/context.ts';
-import { healthyApi } from '../../../helpers/api/healthy-api.ts';
 import { startApi } from '../../../helpers/api/kube-server.ts';
 import { healthyFleet } from '../../../helpers/observed.ts';
+import { healthyApi } from '../../../helpers/simulated-cluster/healthy.ts';
 import { makeSpec } from '../../../helpers/spec/spec.ts';
 
 const spec = makeSpec();

@@ -5,11 +5,14 @@ import { chooseReboots, rebootPhases } from '../../../../../src/change/power/reb
 import { REBOOTS } from '../../../../../src/change/power/reboot/reboot-progress.ts';
 import { findHeldServers } from '../../../../../src/change/power/reboot/restart-held-node.ts';
 import { QuorateError } from '../../../../../src/core/errors.ts';
-import { RebootingCluster } from '../../../../helpers/api/rebooting-cluster.ts';
 import { recordingContext } from '../../../../helpers/context.ts';
 import { healthyCluster } from '../../../../helpers/observed.ts';
+import type { SimulatedCluster } from '../../../../helpers/simulated-cluster/cluster.ts';
+import { RENEWED_MARK } from '../../../../helpers/simulated-cluster/maintenance.ts';
+import { awaitStarts, bareClusters, toolsFor } from '../../../../helpers/simulated-cluster/steps.ts';
 import { makeSpec } from '../../../../helpers/spec/spec.ts';
 import { withFacts } from '../../up/scenario.ts';
+import { hold, isHeld, progressOf, setProgress } from './reboot-scene.ts';
 
 // Pauses take no time, and move the clock.
 vi.mock('node:timers/promises', () => ({ setTimeout: async (ms: number) => vi.setSystemTime(Date.now() + ms * 20) }));
@@ -17,61 +20,61 @@ vi.useFakeTimers({ toFake: ['Date'] });
 
 const spec = makeSpec({ controlPlanes: 1, workers: 0 });
 const healthy = await healthyCluster(spec);
+const newCluster = await bareClusters(spec);
 const request = { names: ['cp1'], repair: true };
 const HINT = 'the repair of cp1 is unfinished; finish it: quorate machine reboot cp1 --repair';
 
 /** `onChange`: returns true to end the operator's process. */
-async function repair(cluster: RebootingCluster, onChange: (line: string) => boolean = () => false): Promise<void> {
+async function repair(cluster: SimulatedCluster, onChange: (line: string) => boolean = () => false): Promise<void> {
   const ctx = recordingContext();
-  cluster.onChange = (line) => void (onChange(line) && ctx.abort.abort());
-  const { tools, close } = await cluster.connect(ctx);
-  try {
-    for (const held of cluster.hasApi ? [] : await findHeldServers(ctx, tools.fleet, healthy))
-      await restartHeldNode(ctx, tools, held);
-    const seen = withFacts(healthy, 'cp1', () => ({ bootId: `boot-${cluster.host('cp1').boots}` }));
-    const progress = await REBOOTS.read(await tools.kube(ctx));
-    for (const phase of rebootPhases(chooseReboots(spec, seen, progress, request), progress, request, seen))
-      for (const step of phase.plan(spec, seen, [])) await step.run(ctx, tools);
-  } finally {
-    await close();
-  }
+  cluster.api.onChange = (line) => void (onChange(line) && ctx.abort.abort());
+  const tools = toolsFor(ctx, cluster);
+  await awaitStarts(cluster);
+  for (const held of cluster.hasApi ? [] : await findHeldServers(ctx, tools.fleet, healthy))
+    await restartHeldNode(ctx, tools, held);
+  const seen = withFacts(healthy, 'cp1', () => ({ bootId: cluster.host('cp1').bootId }));
+  const progress = await REBOOTS.read(await tools.kube(ctx));
+  for (const phase of rebootPhases(chooseReboots(spec, seen, progress, request), progress, request, seen))
+    for (const step of phase.plan(spec, seen, [])) await step.run(ctx, tools);
 }
 
-function expectFinished(cluster: RebootingCluster, boots: number): void {
-  expect(cluster.log).toContain('cp1: discard');
-  expect(cluster.host('cp1')).toMatchObject({ boots, heldAt: undefined, hasCopies: false });
-  expect(cluster.progress).toBeUndefined();
+function expectFinished(cluster: SimulatedCluster, boots: number): void {
+  expect(cluster.api.log).toContain('cp1: discard');
+  expect(cluster.host('cp1').state).toMatchObject({ boots, hasImageArchive: false });
+  expect([isHeld(cluster, 'cp1'), progressOf(cluster)]).toEqual([false, undefined]);
 }
 
 describe('the repair of the only control plane', () => {
   it('finishes, and leaves no mark', async () => {
-    const cluster = new RebootingCluster(spec);
+    const cluster = newCluster();
     await repair(cluster);
     expectFinished(cluster, 1);
-    expect(cluster.host('cp1').isRenewed).toBe(false);
+    expect(cluster.host('cp1').files.has(RENEWED_MARK)).toBe(false);
   });
 
   it.each([false, true])('finishes after any kill, and names one next command (power cut: %s)', async (isCut) => {
     for (let killAt = 0; ; killAt++) {
-      const cluster = new RebootingCluster(spec);
+      const cluster = newCluster();
       let changes = 0;
       const error = await repair(cluster, () => changes++ === killAt).catch((thrown: QuorateError) => thrown);
       if (error === undefined) return expect(killAt).toBeGreaterThan(10);
       const host = cluster.host('cp1');
-      if (host.heldAt !== undefined) expect(error.hint).toBe(HINT);
-      const isRebootLeft = host.boots === 0 && !(isCut && host.heldAt !== undefined);
-      if (isCut) cluster.boot('cp1');
-      const boots = host.boots + Number(isRebootLeft);
+      if (isHeld(cluster, 'cp1')) expect(error.hint).toBe(HINT);
+      const isRebootLeft = host.state.boots === 0 && !(isCut && isHeld(cluster, 'cp1'));
+      if (isCut) host.boot();
+      const boots = host.state.boots + Number(isRebootLeft);
       await repair(cluster);
       expectFinished(cluster, boots);
     }
   });
 
   it.each(['kept', 'expired'])('finishes one that an earlier release left held, with its record %s', async (record) => {
-    const cluster = new RebootingCluster(spec);
-    const entry = { stage: 'started', repair: 'held', bootId: 'boot-0', unhealthy: [], at: new Date().toISOString() };
-    if (record === 'kept') cluster.progress = { data: { cp1: JSON.stringify(entry) } };
-    Object.assign(cluster.host('cp1'), { heldAt: 0, boots: 1 });
+    const cluster = newCluster();
+    const { bootId } = cluster.host('cp1');
+    const entry = { stage: 'started', repair: 'held', bootId, unhealthy: [], at: new Date().toISOString() };
+    if (record === 'kept') setProgress(cluster, { cp1: JSON.stringify(entry) });
+    await hold(cluster, 'cp1');
+    cluster.host('cp1').boot();
     await repair(cluster);
     expectFinished(cluster, 1);
   });
@@ -84,7 +87,7 @@ describe('the repair of the only control plane', () => {
         return false;
       };
     };
-    const cluster = new RebootingCluster(spec);
+    const cluster = newCluster();
     await repair(cluster, lose(1));
     expectFinished(cluster, 1);
     await expect(repair(cluster, lose(9))).rejects.toMatchObject({ code: 'REBOOT_FAILED', hint: HINT });

@@ -33,8 +33,11 @@ it.each([
   );
   const rules = [{ operations: ['CREATE'], apiGroups: [''], resources: [resource] }];
   const webhooks = [{ failurePolicy, rules, clientConfig: { service: { namespace: 'policy', name: 'hook' } } }];
-  node.api.objects['/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations'] = [{ webhooks }];
-  node.api.objects['/apis/discovery.k8s.io/v1/endpointslices'] = [{ endpoints: [{ targetRef: { uid: 'hook' } }] }];
+  node.api.objects.set('ValidatingWebhookConfiguration', [{ webhooks }]);
+  const labels = { 'kubernetes.io/service-name': 'hook' };
+  node.api.objects.set('EndpointSlice', [
+    { metadata: { namespace: 'policy', labels }, endpoints: [{ targetRef: { uid: 'hook' } }] },
+  ]);
   await node.shutDown();
   expect(node.log).toEqual(order.map((name) => `evict ${name}`));
 });

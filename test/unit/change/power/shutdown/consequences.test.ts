@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { RecordedWebhook, Recording } from '../../../../../src/assess/recording.ts';
 import { coldStartObstacles, deletedData } from '../../../../../src/change/power/shutdown/consequences.ts';
-import { podOn } from '../../../../helpers/api/rebooting-cluster.ts';
+import { podOn } from '../../../../helpers/api/pod-on.ts';
 import { threeZones } from '../../../../helpers/assess/recordings.ts';
 
 const FLANNEL = ['kube-flannel/kube-flannel-ds'];

@@ -13,7 +13,7 @@ import type { Context } from '../../../../../src/core/context.ts';
 import { QuorateError } from '../../../../../src/core/errors.ts';
 import type { Machine } from '../../../../../src/machines/machine.ts';
 import { type ApiAnswer, type ApiRequest, startApi } from '../../../../helpers/api/kube-server.ts';
-import { podOn } from '../../../../helpers/api/rebooting-cluster.ts';
+import { podOn } from '../../../../helpers/api/pod-on.ts';
 import { recordingContext } from '../../../../helpers/context.ts';
 import { healthyCluster, type Seen } from '../../../../helpers/observed.ts';
 import { recordingTools } from '../../../../helpers/recording-tools.ts';

@@ -11,12 +11,17 @@ skipPauses();
 
 const logLine = (peer: string, error: string): string => JSON.stringify({ error, op: 'connect', peer });
 
+const speakerOn = (nodeName: string, index: number): object => ({
+  metadata: { namespace: 'metallb-system', name: `speaker-${index}`, labels: { component: 'speaker' } },
+  spec: { nodeName },
+});
+
 async function check(links: Record<string, Link>, announcers = NODES): Promise<AddonCheckResult> {
   const scene = new Scene();
   const { ctx, api, tools } = scene;
   scene.links = links;
   scene.announcers = () => announcers;
-  api.addApp({ name: 'speaker', nodes: NODES });
+  api.objects.set('Pod', NODES.map(speakerOn));
   const kube = api.client(ctx);
   const input = {
     ctx,

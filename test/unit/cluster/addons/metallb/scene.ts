@@ -4,9 +4,10 @@ import { QuorateError } from '../../../../../src/core/errors.ts';
 import { EXCLUDE_FROM_LOAD_BALANCERS } from '../../../../../src/node/kubelet/node-labels.ts';
 import { type BgpSettings, ZONE_LABEL } from '../../../../../src/spec/settings/applications.ts';
 import type { ClusterSpec } from '../../../../../src/spec/types.ts';
-import { mergePatch, SimulatedApi } from '../../../../helpers/api/simulated-api.ts';
+import { mergePatch } from '../../../../helpers/api/merge-patch.ts';
 import { recordingContext } from '../../../../helpers/context.ts';
 import { recordingTools } from '../../../../helpers/recording-tools.ts';
+import { SimulatedApi } from '../../../../helpers/simulated-cluster/api.ts';
 import { makeSpec } from '../../../../helpers/spec/spec.ts';
 
 export const NODES: readonly string[] = ['w1', 'w2', 'w3'];
@@ -48,11 +49,13 @@ export class Scene {
   }
 
   #writeStatuses(): void {
-    this.api.objects['/apis/metallb.io/v1beta1/servicebgpstatuses'] = this.announcers()
+    const statuses = this.announcers()
       .filter((node) => this.isSpeakerStuck || this.label(node) === undefined)
       .map((node) => ({
+        metadata: { namespace: 'metallb-system' },
         status: { node, serviceNamespace: 'shop', serviceName: 'web', peers: [`quorate-${routerOf(node)}`] },
       }));
+    this.api.objects.set('ServiceBGPStatus', statuses);
   }
 
   #sockets(node: string): string {
