@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { messageOf, QuorateError } from '../src/core/errors.ts';
 import { isOlder } from '../src/spec/versions/versions.ts';
-import { USUAL_PODS } from '../test/support/used-cluster.ts';
+import { USUAL_PODS } from '../test/support/applications/used-cluster.ts';
 import { PAGE } from './report.ts';
 import { PREVIOUS_MINOR, VERSION } from './spec.ts';
 

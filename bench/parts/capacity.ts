@@ -4,7 +4,7 @@ import { readEtcd } from '../../src/cluster/etcd/etcdctl.ts';
 import type { Context } from '../../src/core/context.ts';
 import { runCommand } from '../../src/core/processes/command.ts';
 import type { Machine } from '../../src/machines/machine.ts';
-import { apiWriter, filling } from '../../test/support/api-writer.ts';
+import { apiWriter, filling } from '../../test/support/clients/api-writer.ts';
 import { KUBECONFIG } from '../api.ts';
 import { onMachines } from '../machines.ts';
 import { CLUSTER_FILE } from '../quorate.ts';

@@ -8,7 +8,7 @@ import { sleep } from '../../src/core/time/wait.ts';
 import type { Fleet } from '../../src/machines/fleet.ts';
 import { nodeLossOf } from '../../src/spec/settings/node-timings.ts';
 import { type MachineSpec, machinesOf } from '../../src/spec/types.ts';
-import { adminOf } from '../../test/support/admin.ts';
+import { adminOf } from '../../test/support/clients/admin.ts';
 import { type Api, endpointClient, openApi, read } from '../api.ts';
 import { watchFinish } from '../finish-line.ts';
 import { onMachines, providerOf } from '../machines.ts';

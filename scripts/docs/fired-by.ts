@@ -1,4 +1,4 @@
-// The drill that fires each alert: printed in docs/reference/alerts.md, run by test/support/firing-drills.ts.
+// The drill that fires each alert: printed in docs/reference/alerts.md, run by test/support/faults/firing-drills.ts.
 import { SCENARIOS } from '../../src/drills/scenarios/index.ts';
 
 export type FiredBy = FiringDrill | { readonly why: string };

@@ -10,7 +10,7 @@ export interface Suite {
   readonly cluster?: ClusterName;
   /** Consecutive tests hand the cluster to each other. */
   readonly isShared?: boolean;
-  /** Its cluster has hosts over SSH, and an operator without root (test/support/site.ts). */
+  /** Its cluster has hosts over SSH, and an operator without root (test/support/hosts/site.ts). */
   readonly hasSite?: boolean;
   /** Files outside the suite's folder. */
   readonly borrows?: readonly string[];

@@ -3,8 +3,8 @@
 import { describe, expect, it } from 'vitest';
 import { imageReference } from '../../src/artifacts/catalog.ts';
 import type { EndpointClients } from '../../src/change/endpoint/clients.ts';
-import type { Writer } from '../support/creating-client.ts';
-import { interrupt, type Place } from '../support/interrupt.ts';
+import type { Writer } from '../support/clients/creating-client.ts';
+import { interrupt, type Place } from '../support/faults/interrupt.ts';
 import { until } from '../support/wait.ts';
 import { dnsNodes, planned, serverOf } from './support/clients.ts';
 import { type Cluster, useShape } from './support/owned-cluster.ts';

@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import type { EtcdReport } from '../../src/cluster/status/etcd-status.ts';
 import { quorate } from '../support/cli.ts';
-import { expectChecksPassed } from '../support/drill-report.ts';
-import { holdBackup, missBackup, untilBackupEnds } from '../support/missed-backup.ts';
+import { expectChecksPassed } from '../support/faults/drill-report.ts';
+import { holdBackup, missBackup, untilBackupEnds } from '../support/faults/missed-backup.ts';
 import { until } from '../support/wait.ts';
 import { filesOf, json, NAME, replaceDisks, save } from './support/backups.ts';
 import { type Cluster, useShape } from './support/owned-cluster.ts';

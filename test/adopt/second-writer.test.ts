@@ -1,8 +1,8 @@
 // No two pods write one volume when a cluster that kubeadm built is restored.
 import { afterAll, expect, it } from 'vitest';
 import { shellQuote } from '../../src/core/text.ts';
-import { Rack } from '../support/rack.ts';
-import { Databases } from '../support/second-writer.ts';
+import { Databases } from '../support/applications/second-writer.ts';
+import { Rack } from '../support/hosts/rack.ts';
 import { useShape } from './support/owned-cluster.ts';
 
 const [NAME, PREFIX] = ['two', '10.156.0'];

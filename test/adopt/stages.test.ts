@@ -1,6 +1,6 @@
 // A kubeadm cluster is upgraded in stages, under a client that writes.
 import { describe, expect, it } from 'vitest';
-import type { Writer } from '../support/creating-client.ts';
+import type { Writer } from '../support/clients/creating-client.ts';
 import { planned } from './support/clients.ts';
 import { useShape } from './support/owned-cluster.ts';
 import { VERSIONS } from './support/software.ts';

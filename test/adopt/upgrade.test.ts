@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { imageReference } from '../../src/artifacts/catalog.ts';
 import type { PlanReport } from '../../src/change/engine/plan.ts';
-import { asList, definition, shop } from '../support/application.ts';
+import { asList, definition, shop } from '../support/applications/application.ts';
 import { start } from '../support/cli.ts';
 import { until } from '../support/wait.ts';
 import { useShape } from './support/owned-cluster.ts';

@@ -1,8 +1,8 @@
 // Every other drill that fires an alert.
 import { beforeAll } from 'vitest';
+import { useSharedCluster } from '../support/checks/health.ts';
 import { mustRun } from '../support/cli.ts';
-import { COMMON_DRILLS, itFiresAlerts } from '../support/firing-drills.ts';
-import { useSharedCluster } from '../support/health.ts';
+import { COMMON_DRILLS, itFiresAlerts } from '../support/faults/firing-drills.ts';
 import { variant } from '../support/variant.ts';
 
 useSharedCluster();

@@ -26,8 +26,8 @@ import { APPLICATIONS } from '../helpers/api/applications.ts';
 import { healthyCluster, type Seen } from '../helpers/observed.ts';
 import { makeSpec } from '../helpers/spec/spec.ts';
 import { makeToolbox } from '../helpers/toolbox.ts';
+import { webhookFor } from '../support/applications/webhooks.ts';
 import { until } from '../support/wait.ts';
-import { webhookFor } from '../support/webhooks.ts';
 import { type ControlPlane, clientOf, startControlPlane } from './control-plane.ts';
 
 const ctx = silentContext();

@@ -6,7 +6,7 @@ import { keepalivedConfig } from '../../src/node/load-balancers/keepalived.ts';
 import { createCa } from '../../src/pki/certificate.ts';
 import { certificatePath } from '../../src/pki/names.ts';
 import { parseSpec } from '../../src/spec/load.ts';
-import { Userland } from '../support/userland.ts';
+import { Userland } from '../support/hosts/userland.ts';
 import { VERSION } from '../support/versions.ts';
 import { filesOn, machineOf, makeFacts } from '../unit/node/helpers.ts';
 

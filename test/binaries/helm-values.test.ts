@@ -9,7 +9,7 @@ import { parseDocuments } from '../../src/charts/objects.ts';
 import { writeYaml } from '../../src/core/formats/yaml.ts';
 import { DIFFERENT, inlineValues, SAME } from '../helpers/artifacts/helm-values.ts';
 import { useDirectory } from '../helpers/system/directory.ts';
-import { helmPath } from '../support/charts.ts';
+import { helmPath } from '../support/applications/charts.ts';
 
 const chart = useDirectory();
 const HELM = await helmPath();

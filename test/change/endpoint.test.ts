@@ -2,11 +2,11 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { EndpointClients } from '../../src/change/endpoint/clients.ts';
 import type { PlanReport } from '../../src/change/engine/plan.ts';
+import { useSharedCluster } from '../support/checks/health.ts';
 import { addressOf, CONTROL_PLANES, mustOnMachine, mustRun, quorate } from '../support/cli.ts';
-import { useSharedCluster } from '../support/health.ts';
-import { interrupt } from '../support/interrupt.ts';
+import { underLoad } from '../support/clients/load.ts';
+import { interrupt } from '../support/faults/interrupt.ts';
 import { kubeconfigPath } from '../support/kubectl.ts';
-import { underLoad } from '../support/load.ts';
 import { variant } from '../support/variant.ts';
 
 useSharedCluster();

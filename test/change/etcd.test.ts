@@ -1,6 +1,8 @@
 // etcd, member by member: what an operator does when one is lost, stuck or full, or when another one should lead. The
 // commands are those of docs/runbooks/etcd-*.md.
 import { describe, expect, it } from 'vitest';
+import { useSharedCluster } from '../support/checks/health.ts';
+import { expectOneAfterAnother, lastRun, stepsOf } from '../support/checks/journal.ts';
 import {
   ADDRESSES,
   addressOf,
@@ -12,9 +14,7 @@ import {
   onMachine,
   quorate,
 } from '../support/cli.ts';
-import { useSharedCluster } from '../support/health.ts';
-import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
-import { underLoad } from '../support/load.ts';
+import { underLoad } from '../support/clients/load.ts';
 import { until } from '../support/wait.ts';
 
 useSharedCluster();

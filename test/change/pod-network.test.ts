@@ -1,13 +1,13 @@
 // A running cluster goes from flannel to Cilium while clients use it: back from the middle, then all the way.
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { AGNHOST, loadAgnhost } from '../support/applications/image.ts';
+import { expectHealthy, useSharedCluster } from '../support/checks/health.ts';
+import { expectOneAfterAnother, lastRun, stepsOf } from '../support/checks/journal.ts';
 import { ADDRESSES, CLUSTER_FILE, mustRun, WORKERS } from '../support/cli.ts';
-import { expectHealthy, useSharedCluster } from '../support/health.ts';
-import { AGNHOST, loadAgnhost } from '../support/image.ts';
-import { interrupt } from '../support/interrupt.ts';
-import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
+import { underLoad } from '../support/clients/load.ts';
+import { startCalling } from '../support/clients/service-client.ts';
+import { interrupt } from '../support/faults/interrupt.ts';
 import { allowEveryPod, apply, get, kubectl, type List } from '../support/kubectl.ts';
-import { underLoad } from '../support/load.ts';
-import { startCalling } from '../support/service-client.ts';
 import { variant } from '../support/variant.ts';
 
 useSharedCluster();

@@ -31,8 +31,7 @@ import {
   SECRET,
   SETTINGS,
   SETTINGS_YAML,
-} from '../support/addons-cluster.ts';
-import { artifactPath } from '../support/artifacts.ts';
+} from '../support/applications/addons-cluster.ts';
 import {
   type ChartRepository,
   chartFiles,
@@ -41,9 +40,10 @@ import {
   PAUSE,
   podNetworkManifest,
   serveCharts,
-} from '../support/charts.ts';
+} from '../support/applications/charts.ts';
+import { failingPods, LOGGED_MARKERS } from '../support/applications/failing-pods.ts';
+import { artifactPath } from '../support/artifacts.ts';
 import { mustRun, quorate, start } from '../support/cli.ts';
-import { failingPods, LOGGED_MARKERS } from '../support/failing-pods.ts';
 import { until } from '../support/wait.ts';
 
 let repository: ChartRepository;

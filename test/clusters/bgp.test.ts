@@ -2,8 +2,8 @@
 // On a kept cluster, any case runs alone.
 import { rename } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { AGNHOST } from '../support/applications/image.ts';
 import { type CliResult, mustRun, quorate } from '../support/cli.ts';
-import { AGNHOST } from '../support/image.ts';
 import { until } from '../support/wait.ts';
 import { hasFailed, isLate, requestsDuring } from './bgp/client.ts';
 import type { Request } from './bgp/client-main.ts';

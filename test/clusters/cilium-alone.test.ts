@@ -1,4 +1,4 @@
-import { describeCilium } from '../support/cilium.ts';
+import { describeCilium } from '../support/applications/cilium.ts';
 
 describeCilium('Cilium without kube-proxy, by routes', {
   kubeProxyReplacement: true,

@@ -1,9 +1,9 @@
 // Settings break control planes before they have joined. Each `up` must undo the previous mistake to reach the next.
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { MIRROR_DROP_IN, OVERSIZED_RESERVATION } from '../support/bad-settings.ts';
+import { expectError } from '../support/checks/errors.ts';
 import { type CliResult, mustRun, onCluster, onMachine, quorate, start } from '../support/cli.ts';
 import { clusterFile, type Differences } from '../support/clusters.ts';
-import { expectError } from '../support/errors.ts';
+import { MIRROR_DROP_IN, OVERSIZED_RESERVATION } from '../support/faults/bad-settings.ts';
 import { kubectl } from '../support/kubectl.ts';
 import { until } from '../support/wait.ts';
 

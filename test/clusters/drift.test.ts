@@ -27,8 +27,8 @@ import {
 import { renderClusterYaml } from '../../src/spec/init.ts';
 import { parseSpec } from '../../src/spec/load.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
-import { adminOf } from '../support/admin.ts';
 import { LAUNCHER, mustRun } from '../support/cli.ts';
+import { adminOf } from '../support/clients/admin.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 import { until } from '../support/wait.ts';
 import { filesOn, machineOf } from '../unit/node/helpers.ts';

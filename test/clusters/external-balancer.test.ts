@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { mustRun } from '../support/cli.ts';
+import { type Connections, connect, startConnecting } from '../support/clients/connection-client.ts';
 import type { Differences } from '../support/clusters.ts';
-import { type Connections, connect, startConnecting } from '../support/connection-client.ts';
-import { useSshHosts } from '../support/ssh-hosts.ts';
+import { useSshHosts } from '../support/hosts/ssh-hosts.ts';
 import { until } from '../support/wait.ts';
 
 const HOSTS = { controlPlanes: 3, workers: 0, loadBalancers: 1 };

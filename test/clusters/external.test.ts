@@ -1,11 +1,11 @@
 // External etcd on three machines of its own, and two machines with NGINX that share the virtual IP. Machines are
 // lost and replaced.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { expectHealthy, untilStatus } from '../support/checks/health.ts';
+import { countPromotions } from '../support/checks/learners.ts';
 import { mustRun, quorate } from '../support/cli.ts';
 import { clusterFile } from '../support/clusters.ts';
-import { expectHealthy, untilStatus } from '../support/health.ts';
-import { countPromotions } from '../support/learners.ts';
-import { etcdOwner, secretFiles } from '../support/other-users.ts';
+import { etcdOwner, secretFiles } from '../support/hosts/other-users.ts';
 import { variant } from '../support/variant.ts';
 import { until } from '../support/wait.ts';
 

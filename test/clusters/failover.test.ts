@@ -10,12 +10,12 @@ import { isReady } from '../../src/cluster/pods/pods.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { renderClusterYaml } from '../../src/spec/init.ts';
 import { parseSpec } from '../../src/spec/load.ts';
-import { adminOf } from '../support/admin.ts';
 import { mustRun, quorate } from '../support/cli.ts';
-import { deployApplications, NAMESPACE, podsOf } from '../support/dead-worker/applications.ts';
-import { type Clients, startClients } from '../support/dead-worker/clients.ts';
-import { measurePowerLoss } from '../support/dead-worker/power-loss.ts';
-import { awaitDatabase, OPERATOR_NAMESPACE } from '../support/postgres.ts';
+import { adminOf } from '../support/clients/admin.ts';
+import { awaitDatabase, OPERATOR_NAMESPACE } from '../support/clients/postgres.ts';
+import { deployApplications, NAMESPACE, podsOf } from '../support/faults/dead-worker/applications.ts';
+import { type Clients, startClients } from '../support/faults/dead-worker/clients.ts';
+import { measurePowerLoss } from '../support/faults/dead-worker/power-loss.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 import { postgresImages } from '../support/upstream/postgres-images.ts';
 

@@ -4,11 +4,11 @@ import { dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { afterEach, beforeAll, expect, it } from 'vitest';
 import { HARDWARE_REPORT_PATH, LOCAL_VOLUMES_DIR } from '../../src/node/paths.ts';
-import { BMC_PASSWORD } from '../support/bmc.ts';
 import { LAUNCHER, mustRun, quorate, start } from '../support/cli.ts';
 import { clusterFile, type Machine } from '../support/clusters.ts';
-import { PASSWORD_FILE, type RackDevices, startRackDevices } from '../support/rack-devices.ts';
-import { useSshHosts } from '../support/ssh-hosts.ts';
+import { BMC_PASSWORD } from '../support/fencing/bmc.ts';
+import { PASSWORD_FILE, type RackDevices, startRackDevices } from '../support/fencing/rack-devices.ts';
+import { useSshHosts } from '../support/hosts/ssh-hosts.ts';
 import { until } from '../support/wait.ts';
 
 const FILE = clusterFile('e2e-fence');

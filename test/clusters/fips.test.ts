@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { expectHealthy } from '../support/checks/health.ts';
 import { mustRun } from '../support/cli.ts';
 import { clusterFile } from '../support/clusters.ts';
-import { expectHealthy } from '../support/health.ts';
 
 const FILE = clusterFile('e2e-fips');
 const ADDRESS = '10.140.0.11';

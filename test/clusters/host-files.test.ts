@@ -1,15 +1,15 @@
 // spec.hostFiles and spec.hostSysctls on a worker of the cluster, and on one that has not joined.
 import { beforeAll, describe, expect, it, vi } from 'vitest';
+import { expectError } from '../support/checks/errors.ts';
+import { lastRun } from '../support/checks/journal.ts';
+import { CLUSTER_FILE, type CliResult, mustOnMachine, onCluster, onMachine, quorate } from '../support/cli.ts';
+import { clusterFile, type Differences } from '../support/clusters.ts';
 import {
   MIRROR_DROP_IN,
   MISSING_RUNTIME_DROP_IN,
   OVERSIZED_RESERVATION,
   UNIT_DROP_IN,
-} from '../support/bad-settings.ts';
-import { CLUSTER_FILE, type CliResult, mustOnMachine, onCluster, onMachine, quorate } from '../support/cli.ts';
-import { clusterFile, type Differences } from '../support/clusters.ts';
-import { expectError } from '../support/errors.ts';
-import { lastRun } from '../support/journal.ts';
+} from '../support/faults/bad-settings.ts';
 import { kubectl } from '../support/kubectl.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 import { until } from '../support/wait.ts';

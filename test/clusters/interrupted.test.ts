@@ -1,11 +1,11 @@
 // The operator's process dies in every phase; the same command goes on each time, and the cluster ends as if nothing
 // had happened.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { expectHealthy } from '../support/checks/health.ts';
+import { traces } from '../support/checks/host-state.ts';
 import { mustRun } from '../support/cli.ts';
 import { clusterFile } from '../support/clusters.ts';
-import { expectHealthy } from '../support/health.ts';
-import { traces } from '../support/host-state.ts';
-import { interrupt, type Place } from '../support/interrupt.ts';
+import { interrupt, type Place } from '../support/faults/interrupt.ts';
 
 const NAME = 'kill';
 const FILE = clusterFile('kill');

@@ -10,7 +10,7 @@ import type { HealthReport } from '../../src/cli/commands/health.ts';
 import type { V1Service } from '../../src/cluster/kube/api-types.ts';
 import type { Diagnosis } from '../../src/diagnosis/diagnose.ts';
 import { LOCAL_VOLUMES_DIR } from '../../src/node/paths.ts';
-import { PAUSE } from '../support/charts.ts';
+import { PAUSE } from '../support/applications/charts.ts';
 import { CLUSTER_FILE, mustOnMachine, quorate } from '../support/cli.ts';
 import { apply, get, kubectl } from '../support/kubectl.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';

@@ -5,8 +5,8 @@ import { lastLine, shellQuote } from '../../src/core/text.ts';
 import type { SolutionStep } from '../../src/lab/exercise.ts';
 import { EXERCISES } from '../../src/lab/exercises/index.ts';
 import type { CheckedGoal } from '../../src/lab/goals.ts';
+import { traces } from '../support/checks/host-state.ts';
 import { mustRun, quorate } from '../support/cli.ts';
-import { traces } from '../support/host-state.ts';
 import { until } from '../support/wait.ts';
 
 interface Check {

@@ -4,10 +4,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { filling } from '../support/api-writer.ts';
 import { mustRun } from '../support/cli.ts';
+import { filling } from '../support/clients/api-writer.ts';
 import { clusterFile } from '../support/clusters.ts';
-import { createMany } from '../support/fill.ts';
+import { createMany } from '../support/faults/fill.ts';
 
 const FILE = clusterFile('e2e-large');
 const OBJECTS = 50_000;

@@ -7,11 +7,11 @@ import { silentContext } from '../../src/core/context.ts';
 import { readStoredKinds } from '../../src/diagnosis/gather/stored-kinds.ts';
 import { storedLines } from '../../src/diagnosis/reports/stored-kinds.ts';
 import { parseSpec } from '../../src/spec/load.ts';
-import { filling } from '../support/api-writer.ts';
+import { USUAL_PODS, upUsed } from '../support/applications/used-cluster.ts';
 import { mustRun } from '../support/cli.ts';
+import { filling } from '../support/clients/api-writer.ts';
 import { clusterFile } from '../support/clusters.ts';
-import { createMany } from '../support/fill.ts';
-import { USUAL_PODS, upUsed } from '../support/used-cluster.ts';
+import { createMany } from '../support/faults/fill.ts';
 
 const FILE = clusterFile('e2e-memory');
 const SPEC = parseSpec(readFileSync(FILE, 'utf8'), FILE).spec;

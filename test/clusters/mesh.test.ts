@@ -8,11 +8,11 @@ import type { CertificateList } from '../../src/certificates/survey.ts';
 import { readCaFile } from '../../src/cluster/cilium/mesh/ca.ts';
 import type { StatusReport } from '../../src/cluster/status/status.ts';
 import { createCa, type KeyPair, loadCa } from '../../src/pki/certificate.ts';
+import { AGNHOST, loadAgnhostOnto } from '../support/applications/image.ts';
 import { artifactPath } from '../support/artifacts.ts';
+import { expectHealthy } from '../support/checks/health.ts';
 import { mustRun, quorate } from '../support/cli.ts';
 import { clusterYaml } from '../support/clusters.ts';
-import { expectHealthy } from '../support/health.ts';
-import { AGNHOST, loadAgnhostOnto } from '../support/image.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 import { until } from '../support/wait.ts';
 

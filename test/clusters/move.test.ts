@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import type { StatusReport } from '../../src/cluster/status/status.ts';
 import { mustRun, quorate } from '../support/cli.ts';
-import { useSshHosts } from '../support/ssh-hosts.ts';
+import { useSshHosts } from '../support/hosts/ssh-hosts.ts';
 
 const [HOME, AWAY] = ['10.93.31', '10.93.131'];
 const PLANES = ['cp1', 'cp2', 'cp3'];

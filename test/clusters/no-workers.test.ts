@@ -14,9 +14,9 @@ import { isReady } from '../../src/cluster/pods/pods.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { renderClusterYaml } from '../../src/spec/init.ts';
 import { parseSpec } from '../../src/spec/load.ts';
-import { adminOf } from '../support/admin.ts';
-import { claim } from '../support/application.ts';
-import { deploymentAt, isAtHome } from '../support/home-pods.ts';
+import { claim } from '../support/applications/application.ts';
+import { deploymentAt, isAtHome } from '../support/applications/home-pods.ts';
+import { adminOf } from '../support/clients/admin.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 import { until } from '../support/wait.ts';
 

@@ -7,7 +7,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { HOST_PACKAGES } from '../../src/machines/packages/packages.ts';
 import { mustRun, PREVIOUS_MINOR, VERSION } from '../support/cli.ts';
-import { useSshHosts } from '../support/ssh-hosts.ts';
+import { useSshHosts } from '../support/hosts/ssh-hosts.ts';
 
 const NAME = 'e2e-offline';
 const [OLD, NEW] = [PREVIOUS_MINOR, VERSION] as const;

@@ -6,11 +6,11 @@ import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { binaryKey, cachePath, storeInCache } from '../../src/artifacts/cache.ts';
 import type { PlanReport } from '../../src/change/engine/plan.ts';
 import type { V1Node } from '../../src/cluster/kube/api-types.ts';
+import { expectHealthy } from '../support/checks/health.ts';
 import { CLUSTER_FILE, type CliResult, CONTROL_PLANES, mustOnMachine, mustRun, quorate } from '../support/cli.ts';
-import { expectHealthy } from '../support/health.ts';
+import { startWriting } from '../support/clients/writer.ts';
 import { get, type List } from '../support/kubectl.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
-import { startWriting } from '../support/writer.ts';
 
 vi.hoisted(() => vi.stubEnv('QUORATE_TEST_CLUSTER', 'patches'));
 

@@ -9,7 +9,7 @@ import { KUBELET_CONFIG_PATH } from '../../src/node/kubelet/kubelet.ts';
 import { REHEARSAL_DIR } from '../../src/node/paths.ts';
 import { loadSpec } from '../../src/spec/load.ts';
 import { mustRun, quorate, start } from '../support/cli.ts';
-import { useSshHosts } from '../support/ssh-hosts.ts';
+import { useSshHosts } from '../support/hosts/ssh-hosts.ts';
 import { until } from '../support/wait.ts';
 
 const { inside, clusterYaml } = useSshHosts('port-hosts', '10.161.0');

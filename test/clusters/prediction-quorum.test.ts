@@ -5,10 +5,10 @@ import { beforeAll, expect, it } from 'vitest';
 import type { V1Pod } from '../../src/cluster/kube/api-types.ts';
 import type { DrillReport } from '../../src/drills/judging/report-model.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../src/spec/versions/releases.ts';
+import { expectHealthy } from '../support/checks/health.ts';
 import { LAUNCHER, quorate } from '../support/cli.ts';
+import { loadEtcdImage } from '../support/clients/ledger.ts';
 import { clusterFile } from '../support/clusters.ts';
-import { expectHealthy } from '../support/health.ts';
-import { loadEtcdImage } from '../support/ledger.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 import { until } from '../support/wait.ts';
 

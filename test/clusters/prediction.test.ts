@@ -7,10 +7,10 @@ import type { V1Node, V1Pod } from '../../src/cluster/kube/api-types.ts';
 import type { DrillReport } from '../../src/drills/judging/report-model.ts';
 import { derivedSeed } from '../../src/drills/planning/select.ts';
 import { createRandom } from '../../src/drills/planning/targets.ts';
+import { BASE, FIVE_MINUTES, NODE_PORT, objectsOf, SHOP, type Shape, shapes } from '../support/applications/shop.ts';
+import { expectHealthy } from '../support/checks/health.ts';
 import { LAUNCHER, mustRun, quorate } from '../support/cli.ts';
 import { clusterFile } from '../support/clusters.ts';
-import { expectHealthy } from '../support/health.ts';
-import { BASE, FIVE_MINUTES, NODE_PORT, objectsOf, SHOP, type Shape, shapes } from '../support/shop.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 import { until } from '../support/wait.ts';
 

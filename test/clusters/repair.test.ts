@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 import { renderClusterYaml } from '../../src/spec/init.ts';
 import { mustRun, quorate } from '../support/cli.ts';
-import { interrupt } from '../support/interrupt.ts';
+import { interrupt } from '../support/faults/interrupt.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-repair-'));

@@ -10,6 +10,8 @@ import { NODE_BALANCER_SOCKET, RENEWAL_STATE_PATH } from '../../src/node/paths.t
 import { certificatesIn, inspectCertificate, isIssuedBy } from '../../src/pki/inspect.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
 import { CompanyPki } from '../helpers/pki/company-pki.ts';
+import { expectError } from '../support/checks/errors.ts';
+import { expectHealthy } from '../support/checks/health.ts';
 import {
   ADDRESSES,
   CLUSTER,
@@ -23,12 +25,10 @@ import {
   quorate,
   VERSION,
 } from '../support/cli.ts';
-import { expectError } from '../support/errors.ts';
-import { withHandJoined } from '../support/hand-joined.ts';
-import { expectHealthy } from '../support/health.ts';
-import { interrupt } from '../support/interrupt.ts';
+import { underLoad } from '../support/clients/load.ts';
+import { interrupt } from '../support/faults/interrupt.ts';
+import { withHandJoined } from '../support/hosts/hand-joined.ts';
 import { kubeconfigPath, kubectl } from '../support/kubectl.ts';
-import { underLoad } from '../support/load.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 
 vi.hoisted(() => vi.stubEnv('QUORATE_TEST_CLUSTER', 'rotate'));

@@ -1,10 +1,10 @@
 // No two pods write one volume when the API goes back in time. Each test needs the one before it.
 import { writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { Databases } from '../support/applications/second-writer.ts';
 import { mustRun, quorate } from '../support/cli.ts';
 import { clusterFile } from '../support/clusters.ts';
-import { Databases } from '../support/second-writer.ts';
-import { useSshHosts } from '../support/ssh-hosts.ts';
+import { useSshHosts } from '../support/hosts/ssh-hosts.ts';
 import { until } from '../support/wait.ts';
 
 const CLUSTER = 'e2e-rewind';

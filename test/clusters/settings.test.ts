@@ -5,6 +5,13 @@ import type { Document } from 'yaml';
 import type { PlanReport } from '../../src/change/engine/plan.ts';
 import type { V1Node } from '../../src/cluster/kube/api-types.ts';
 import { ADMIN, PKI } from '../look/requirements/command.ts';
+import { AGNHOST, loadAgnhost } from '../support/applications/image.ts';
+import { expectError } from '../support/checks/errors.ts';
+import { expectHealthy, untilStatus } from '../support/checks/health.ts';
+import { expectOneAfterAnother, lastRun, stepsOf } from '../support/checks/journal.ts';
+import { LIMITS } from '../support/checks/limits.ts';
+import { servedNames } from '../support/checks/served-names.ts';
+import { expectSettings, withSettings } from '../support/checks/settings.ts';
 import {
   ADDRESSES,
   CLUSTER_FILE,
@@ -17,16 +24,9 @@ import {
   quorate,
   WORKERS,
 } from '../support/cli.ts';
-import { expectError } from '../support/errors.ts';
-import { expectHealthy, untilStatus } from '../support/health.ts';
-import { AGNHOST, loadAgnhost } from '../support/image.ts';
-import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
+import { underLoad } from '../support/clients/load.ts';
+import { losePermanently } from '../support/faults/loss.ts';
 import { apply, get, kubectl, type List } from '../support/kubectl.ts';
-import { LIMITS } from '../support/limits.ts';
-import { underLoad } from '../support/load.ts';
-import { losePermanently } from '../support/loss.ts';
-import { servedNames } from '../support/served-names.ts';
-import { expectSettings, withSettings } from '../support/settings.ts';
 import { variant } from '../support/variant.ts';
 
 const METRICS = { 'kube-controller-manager': 10257, 'kube-scheduler': 10259 } as const;

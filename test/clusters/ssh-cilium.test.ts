@@ -3,9 +3,9 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
+import { expectHealthy } from '../support/checks/health.ts';
 import { mustRun } from '../support/cli.ts';
-import { expectHealthy } from '../support/health.ts';
-import { useSshHosts } from '../support/ssh-hosts.ts';
+import { useSshHosts } from '../support/hosts/ssh-hosts.ts';
 
 const { inside, clusterYaml } = useSshHosts('e2e-cilium-hosts', '10.93.1');
 const directory = await mkdtemp(join(tmpdir(), 'quorate-ssh-'));

@@ -13,8 +13,8 @@ import { NODE_BALANCER_SOCKET } from '../../src/node/paths.ts';
 import { makeSpec } from '../helpers/spec/spec.ts';
 import { ROOT, VERSION } from '../support/cli.ts';
 import { clusterYaml, type Differences, type Machine } from '../support/clusters.ts';
-import { makeOperator, type Operator } from '../support/operator.ts';
-import { useSshHosts } from '../support/ssh-hosts.ts';
+import { makeOperator, type Operator } from '../support/hosts/operator.ts';
+import { useSshHosts } from '../support/hosts/ssh-hosts.ts';
 import { DEADLINE_MS, until } from '../support/wait.ts';
 
 const CLUSTER = 'e2e-ssh';

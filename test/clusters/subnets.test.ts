@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { probeTcp } from '../../src/cluster/kube/connects.ts';
+import { serveDns } from '../support/applications/dns-server.ts';
 import { mustRun, quorate } from '../support/cli.ts';
 import { clusterYaml, type Differences } from '../support/clusters.ts';
-import { serveDns } from '../support/dns-server.ts';
-import { useSshHosts } from '../support/ssh-hosts.ts';
+import { useSshHosts } from '../support/hosts/ssh-hosts.ts';
 import { until } from '../support/wait.ts';
 
 const NAME = 'api.subnets.test';

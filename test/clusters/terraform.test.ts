@@ -4,10 +4,10 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { expectHealthy, untilStatus } from '../support/checks/health.ts';
 import { mustRun, quorate } from '../support/cli.ts';
 import type { Machine } from '../support/clusters.ts';
-import { expectHealthy, untilStatus } from '../support/health.ts';
-import { useSshHosts } from '../support/ssh-hosts.ts';
+import { useSshHosts } from '../support/hosts/ssh-hosts.ts';
 
 const { inside, machines, clusterYaml } = useSshHosts('e2e-cloud', '10.95.0', { controlPlanes: 5, loadBalancers: 1 });
 const balancer = machines.find(({ role }) => role === 'loadbalancer')?.address ?? expect.fail('no load balancer');

@@ -6,8 +6,8 @@ import { execa } from 'execa';
 import { imageReference, requiredArtifacts } from '../../src/artifacts/catalog.ts';
 import { listArtifacts } from '../../src/artifacts/list.ts';
 import { textEntry } from '../../src/artifacts/oci.ts';
+import { imagesOf, importImage } from '../support/applications/image.ts';
 import { CLUSTER_FILE, mustRun, VERSION, WORKERS } from '../support/cli.ts';
-import { imagesOf, importImage } from '../support/image.ts';
 import type { Workspace } from '../support/upstream/build.ts';
 import { agnhostStandIn, copyOf, packImage, type StandIn } from '../support/upstream/image.ts';
 

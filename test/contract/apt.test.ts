@@ -11,7 +11,7 @@ import { INSTALL_SCRIPT } from '../../src/machines/apt/install.ts';
 import { downloadUpgrades, type RuntimeScope, upgradeScript } from '../../src/machines/apt/upgrade.ts';
 import type { Machine } from '../../src/machines/machine.ts';
 import { makeSpec } from '../helpers/spec/spec.ts';
-import { Userland } from '../support/userland.ts';
+import { Userland } from '../support/hosts/userland.ts';
 
 const REPOSITORY = '/srv/core:/stable:/v1.37/deb';
 const KEYRING = '/etc/apt/keyrings/kubernetes-apt-keyring.gpg';

@@ -6,7 +6,7 @@ import { execa } from 'execa';
 import { afterAll, describe, expect, it } from 'vitest';
 import syncLibrary from '../../src/node/scripts/lib/sync.sh';
 import { BEHAVIOURS, PREPARATION } from '../helpers/machines/coreutils-behaviours.ts';
-import { uutils } from '../support/ubuntu-tools.ts';
+import { uutils } from '../support/hosts/ubuntu-tools.ts';
 import { ROOT, sourcesBelow } from '../unit/repo/sources.ts';
 
 /** Lays out /usr as Ubuntu does, because many scripts set their own PATH. Arguments: uutils, a directory, argv. */

@@ -11,9 +11,9 @@ import { parseSpec } from '../../src/spec/load.ts';
 import type { FenceDevice } from '../../src/spec/settings/fencing.ts';
 import { recordingContext } from '../helpers/context.ts';
 import { makeSpec } from '../helpers/spec/spec.ts';
-import { BMC_OPTIONS, BMC_PASSWORD, type Chassis, startBmc } from '../support/bmc.ts';
-import { startPdu } from '../support/pdu.ts';
-import { makeLibvirtHost, startProxmox, startRedfish } from '../support/power-apis.ts';
+import { BMC_OPTIONS, BMC_PASSWORD, type Chassis, startBmc } from '../support/fencing/bmc.ts';
+import { startPdu } from '../support/fencing/pdu.ts';
+import { makeLibvirtHost, startProxmox, startRedfish } from '../support/fencing/power-apis.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-agents-'));
 afterAll(() => rmSync(directory, { recursive: true }));

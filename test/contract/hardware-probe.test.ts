@@ -12,7 +12,7 @@ import { parseHardwareReport } from '../../src/node/facts/hardware-report.ts';
 import { hardwareProbeScript } from '../../src/node/host/hardware-probe.ts';
 import { withFixedTimeouts } from '../../src/node/scripts/script.ts';
 import { artifactPath } from '../support/artifacts.ts';
-import { LoopDisk } from '../support/loop-disk.ts';
+import { LoopDisk } from '../support/hosts/loop-disk.ts';
 import { DEADLINE_MS, until } from '../support/wait.ts';
 
 let directory: string;

@@ -16,7 +16,7 @@ import { Collection } from '../../src/support/collection.ts';
 import { learnFromApi } from '../../src/support/from-api.ts';
 import { api, CLAIM, ctx, directory, inShop, map, up, useSimulatedApi } from '../helpers/api/simulated-addons.ts';
 import { DEADLINE_MS } from '../helpers/eventually.ts';
-import { helmPath } from '../support/charts.ts';
+import { helmPath } from '../support/applications/charts.ts';
 import { until } from '../support/wait.ts';
 
 const PASSWORD = 'plain-words';

@@ -10,10 +10,10 @@ import { createLocalDriver } from '../../src/machines/local/index.ts';
 import type { MachineProvider } from '../../src/machines/machine.ts';
 import { makeSpec } from '../helpers/spec/spec.ts';
 import { artifactPath } from '../support/artifacts.ts';
+import { expectError } from '../support/checks/errors.ts';
+import { clustersOnHost, kernelSettings, traces } from '../support/checks/host-state.ts';
 import { type CliOptions, type CliResult, quorate, VERSION } from '../support/cli.ts';
 import { fromInit } from '../support/clusters.ts';
-import { expectError } from '../support/errors.ts';
-import { clustersOnHost, kernelSettings, traces } from '../support/host-state.ts';
 
 const NAME = 'wrong';
 

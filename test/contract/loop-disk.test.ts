@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { beforeEach, expect, it } from 'vitest';
 import { exists, readTextOrUndefined } from '../../src/core/files/file.ts';
-import { LoopDisk } from '../support/loop-disk.ts';
+import { LoopDisk } from '../support/hosts/loop-disk.ts';
 import { until } from '../support/wait.ts';
 
 let disk: LoopDisk;

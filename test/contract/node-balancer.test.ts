@@ -13,7 +13,7 @@ import { generateSharedMaterial, sharedFiles } from '../../src/pki/shared.ts';
 import { demoSpec } from '../../src/spec/init.ts';
 import type { MachineSpec } from '../../src/spec/types.ts';
 import { ROOT } from '../support/cli.ts';
-import { Userland } from '../support/userland.ts';
+import { Userland } from '../support/hosts/userland.ts';
 import { machineOf, makeFacts } from '../unit/node/helpers.ts';
 
 const FAULTS = join(ROOT, 'test/contract/node-balancer/faults.mjs');

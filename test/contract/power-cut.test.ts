@@ -17,7 +17,7 @@ import { renderScript } from '../../src/node/scripts/script.ts';
 import { ociArchive } from '../helpers/artifacts/oci.ts';
 import { digestOf, fakeRegistry } from '../helpers/artifacts/registry.ts';
 import { makeSpec } from '../helpers/spec/spec.ts';
-import { LoopDisk } from '../support/loop-disk.ts';
+import { LoopDisk } from '../support/hosts/loop-disk.ts';
 import { until } from '../support/wait.ts';
 import { makeFacts } from '../unit/node/helpers.ts';
 import { type Containerd, startContainerd } from './power-cut/containerd.ts';

@@ -10,11 +10,11 @@ import { cacheDir } from '../../src/core/files/paths.ts';
 import type { DoctorReport } from '../../src/doctor/doctor.ts';
 import { CLUSTER_PATH } from '../../src/node/paths.ts';
 import { renderClusterYaml } from '../../src/spec/init.ts';
+import { expectError } from '../support/checks/errors.ts';
+import { traces } from '../support/checks/host-state.ts';
 import { type CliOptions, quorate } from '../support/cli.ts';
 import type { Differences } from '../support/clusters.ts';
-import { expectError } from '../support/errors.ts';
-import { traces } from '../support/host-state.ts';
-import { useSshHosts } from '../support/ssh-hosts.ts';
+import { useSshHosts } from '../support/hosts/ssh-hosts.ts';
 
 const NET = '10.93.41';
 const NAME = 'unfit';

@@ -1,7 +1,7 @@
 // `life` expects no report from the tests' CSI driver. That proves something only if the driver can report.
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { silentContext } from '../../src/core/context.ts';
-import { Rack } from '../support/rack.ts';
+import { Rack } from '../support/hosts/rack.ts';
 import { methodsOf } from '../support/san/node-plugin.ts';
 import { until } from '../support/wait.ts';
 

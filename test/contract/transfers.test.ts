@@ -14,7 +14,7 @@ import type { Fleet } from '../../src/machines/fleet.ts';
 import { TRANSFER_DIR } from '../../src/node/paths.ts';
 import { parseSpec } from '../../src/spec/load.ts';
 import { TRANSFER_PORT } from '../../src/spec/network/ports.ts';
-import { useSshHosts } from '../support/ssh-hosts.ts';
+import { useSshHosts } from '../support/hosts/ssh-hosts.ts';
 import { until } from '../support/wait.ts';
 
 const HOSTS = ['cp1', 'w1', 'w2'];

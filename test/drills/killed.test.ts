@@ -1,9 +1,9 @@
 // The operator dies in the middle of a drill, once in each family of faults.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, it } from 'vitest';
+import { expectHealthy, useSharedCluster } from '../support/checks/health.ts';
 import { CLUSTER_FILE, CONTROL_PLANES, mustOnMachine, mustRun, WORKERS } from '../support/cli.ts';
-import { expectHealthy, useSharedCluster } from '../support/health.ts';
-import { expectNothingLeft, killAndHeal, killOperator } from '../support/killed-drill.ts';
+import { expectNothingLeft, killAndHeal, killOperator } from '../support/faults/killed-drill.ts';
 import { until } from '../support/wait.ts';
 
 useSharedCluster();

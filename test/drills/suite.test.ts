@@ -4,10 +4,10 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { DrillReport } from '../../src/drills/judging/report-model.ts';
+import { expectHealthy, untilStatus, useSharedCluster } from '../support/checks/health.ts';
 import { CLUSTER_FILE, onCluster, quorate } from '../support/cli.ts';
-import { directoryOf, expectCorrect, scenariosRun, verdictOf } from '../support/drill-report.ts';
-import { expectHealthy, untilStatus, useSharedCluster } from '../support/health.ts';
-import { expectNoWorkload } from '../support/killed-drill.ts';
+import { directoryOf, expectCorrect, scenariosRun, verdictOf } from '../support/faults/drill-report.ts';
+import { expectNoWorkload } from '../support/faults/killed-drill.ts';
 
 useSharedCluster();
 

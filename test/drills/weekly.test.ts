@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
+import { expectHealthy, useSharedCluster } from '../support/checks/health.ts';
 import { CLUSTER, CLUSTER_FILE, LAUNCHER, ROOT } from '../support/cli.ts';
-import { expectHealthy, useSharedCluster } from '../support/health.ts';
 
 /** Pass, fail and unknown: verdicts also depend on the speed of this host. */
 const VERDICTS = [0, 8, 9];

@@ -2,7 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { AT_ALL_SERVERS, startWriter, type Writer } from '../support/creating-client.ts';
+import { AT_ALL_SERVERS, startWriter, type Writer } from '../support/clients/creating-client.ts';
 import { Cluster } from './cluster.ts';
 import { expectMembersAgree, expectOneHistory, expectTruthfulHealth, readOrigin } from './invariants.ts';
 import { MISHAPS } from './mishaps.ts';

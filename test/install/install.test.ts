@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { goArch } from '../../src/artifacts/platform.ts';
+import { traces } from '../support/checks/host-state.ts';
 import { ROOT } from '../support/cli.ts';
-import { traces } from '../support/host-state.ts';
 
 const CLUSTER = 'installed';
 const INIT = ['init', '--name', CLUSTER, '--control-planes', '1', '--workers', '0'];

@@ -1,8 +1,8 @@
 // A healthy cluster pages nobody.
 import { expect } from 'vitest';
 import { CLUSTER_FILE } from '../support/cli.ts';
+import { askPrometheus, type SeenAlert } from '../support/clients/prometheus.ts';
 import { IS_SLOW_HOST } from '../support/clusters.ts';
-import { askPrometheus, type SeenAlert } from '../support/prometheus.ts';
 import { until } from '../support/wait.ts';
 import { print } from './step.ts';
 

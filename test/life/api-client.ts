@@ -1,7 +1,6 @@
 // A client of the API that remembers each acknowledged write of all steps.
 import { readFile } from 'node:fs/promises';
 import { expect } from 'vitest';
-import { get, kubeconfigPath, type List } from '../support/kubectl.ts';
 import {
   type FailedAttempt,
   type Load,
@@ -10,9 +9,10 @@ import {
   lostWrites,
   startLoad,
   targetsOf,
-} from '../support/load-client.ts';
+} from '../support/clients/load-client.ts';
+import { createTargets } from '../support/clients/writer.ts';
+import { get, kubeconfigPath, type List } from '../support/kubectl.ts';
 import { until } from '../support/wait.ts';
-import { createTargets } from '../support/writer.ts';
 import { printBalancerLogs } from './evidence.ts';
 import { print, timeOfDay } from './step.ts';
 

@@ -1,9 +1,9 @@
 // What must hold after each step, at the moment that quorate says "healthy".
 
+import { expectAllowedFromPods, expectForbiddenFromPods, expectServedAt } from './applications/web.ts';
+import { expectWebhookDecides } from './applications/webhook.ts';
 import { expectHostSettings } from './host-settings.ts';
 import type { Checks } from './run-steps.ts';
-import { expectAllowedFromPods, expectForbiddenFromPods, expectServedAt } from './web.ts';
-import { expectWebhookDecides } from './webhook.ts';
 
 export const CHECKS: Checks = {
   'a pod on each node reaches a Service by its name': expectAllowedFromPods,

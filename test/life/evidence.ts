@@ -2,8 +2,8 @@
 import { silentContext } from '../../src/core/context.ts';
 import { messageOf } from '../../src/core/errors.ts';
 import { CONTROL_PLANES } from '../support/cli.ts';
+import { rack } from '../support/hosts/site.ts';
 import { kubectl } from '../support/kubectl.ts';
-import { rack } from '../support/site.ts';
 import { print } from './step.ts';
 
 const LATEST_WARNINGS = 25;

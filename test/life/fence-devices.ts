@@ -1,11 +1,16 @@
 // Gives machines of the cluster fence devices for a while.
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { BMC_PASSWORD } from '../support/bmc.ts';
 import { CLUSTER_FILE } from '../support/cli.ts';
-import { giveToOperator } from '../support/operator.ts';
-import { type DeviceOptions, PASSWORD_FILE, type RackDevices, startRackDevices } from '../support/rack-devices.ts';
-import { rack } from '../support/site.ts';
+import { BMC_PASSWORD } from '../support/fencing/bmc.ts';
+import {
+  type DeviceOptions,
+  PASSWORD_FILE,
+  type RackDevices,
+  startRackDevices,
+} from '../support/fencing/rack-devices.ts';
+import { giveToOperator } from '../support/hosts/operator.ts';
+import { rack } from '../support/hosts/site.ts';
 import { editFile } from './step.ts';
 
 /** Afterwards, cluster.yaml is as it was before. */

@@ -3,10 +3,10 @@ import { readFile } from 'node:fs/promises';
 import { type FenceWatcher, fenceWatcherIn } from '../../src/cluster/fencing/fence-watcher.ts';
 import type { ObjectOf } from '../../src/cluster/kube/kinds.ts';
 import { CLUSTER_FILE, SITE } from '../support/cli.ts';
+import type { DeviceOptions, RackDevices } from '../support/fencing/rack-devices.ts';
+import { installManagementHost, WatcherUnit } from '../support/hosts/management-host.ts';
+import { rack } from '../support/hosts/site.ts';
 import { get, kubectl } from '../support/kubectl.ts';
-import { installManagementHost, WatcherUnit } from '../support/management-host.ts';
-import type { DeviceOptions, RackDevices } from '../support/rack-devices.ts';
-import { rack } from '../support/site.ts';
 import { withFenceDevices } from './fence-devices.ts';
 import { print } from './step.ts';
 

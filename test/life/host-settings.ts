@@ -1,7 +1,7 @@
 // The host file and the sysctl of cluster `life` (test/support/clusters.ts).
 import { expect } from 'vitest';
 import { silentContext } from '../../src/core/context.ts';
-import { rack } from '../support/site.ts';
+import { rack } from '../support/hosts/site.ts';
 import { nodeNames } from './machines.ts';
 
 /** Runs a script at the host's console, and returns its output. */

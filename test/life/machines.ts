@@ -2,10 +2,10 @@
 import { expect } from 'vitest';
 import { NODE_BALANCER_SOCKET } from '../../src/node/paths.ts';
 import { addressOf, mustOnMachine, onCluster } from '../support/cli.ts';
-import { asFirmware } from '../support/firmware.ts';
+import { asFirmware } from '../support/hosts/firmware.ts';
+import { bootIfOff, rack } from '../support/hosts/site.ts';
 import { kubectl } from '../support/kubectl.ts';
-import { bootIfOff, rack } from '../support/site.ts';
-import { loadImages } from './images.ts';
+import { loadImages } from './applications/images.ts';
 import { editFile } from './step.ts';
 
 /** For cluster.yaml. `host`: the last part of its address. */

@@ -4,15 +4,15 @@ import { CONTROL_PLANES } from '../support/cli.ts';
 import { kubectl } from '../support/kubectl.ts';
 import { until } from '../support/wait.ts';
 import { alarms } from './alarms.ts';
+import { applyDatabase, DATABASE } from './applications/database.ts';
+import { loadImages } from './applications/images.ts';
+import { san } from './applications/san.ts';
+import { applyWeb } from './applications/web.ts';
+import { applyWebhookServer, registerWebhook, WEBHOOK } from './applications/webhook.ts';
 import { CHECKS } from './checks.ts';
-import { applyDatabase, DATABASE } from './database.ts';
 import { printPods } from './evidence.ts';
-import { loadImages } from './images.ts';
 import { podNotes } from './pod-notes.ts';
 import type { Fixture } from './run-steps.ts';
-import { san } from './san.ts';
-import { applyWeb } from './web.ts';
-import { applyWebhookServer, registerWebhook, WEBHOOK } from './webhook.ts';
 
 /** Shows the pods whenever it has waited for a while. */
 async function untilRolledOut(namespace: string, workload: string): Promise<void> {

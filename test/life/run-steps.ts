@@ -6,12 +6,12 @@ import { formatTime } from '../../scripts/test/results.ts';
 import { BUILD, chooseSteps, STEPS } from '../../scripts/test/steps.ts';
 import { messageOf } from '../../src/core/errors.ts';
 import { loadSpec } from '../../src/spec/load.ts';
+import { expectHealthy } from '../support/checks/health.ts';
 import { BUILT_MARK, CLUSTER_FILE, IS_BUILT, onCluster } from '../support/cli.ts';
-import { expectHealthy } from '../support/health.ts';
-import { bootIfOff, closeSite, openSite } from '../support/site.ts';
+import { bootIfOff, closeSite, openSite } from '../support/hosts/site.ts';
 import { until } from '../support/wait.ts';
 import { ApiClient } from './api-client.ts';
-import { DatabaseClient, serviceAddress } from './applications.ts';
+import { DatabaseClient, serviceAddress } from './applications/postgres.ts';
 import { printPods } from './evidence.ts';
 import { editFile, expectEmptyPlan, print, type Step, secondsSince, timeOfDay } from './step.ts';
 

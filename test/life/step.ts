@@ -3,12 +3,12 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { expect } from 'vitest';
 import { type Document, parseDocument } from 'yaml';
 import type { StatusReport } from '../../src/cluster/status/status.ts';
+import { expectHealthy } from '../support/checks/health.ts';
+import { expectOneAfterAnother, lastRun, stepsOf } from '../support/checks/journal.ts';
 import { CLUSTER_FILE, CONTROL_PLANES, json } from '../support/cli.ts';
-import { expectHealthy } from '../support/health.ts';
-import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
 import { kubectl } from '../support/kubectl.ts';
 import type { ApiClient } from './api-client.ts';
-import type { DatabaseClient } from './applications.ts';
+import type { DatabaseClient } from './applications/postgres.ts';
 
 export interface StepContext {
   readonly api: ApiClient;

@@ -2,8 +2,8 @@
 import { rm } from 'node:fs/promises';
 import { loadSpec } from '../../src/spec/load.ts';
 import { CLUSTER_FILE, PREVIOUS_MINOR } from '../support/cli.ts';
+import { installQuorate } from '../support/hosts/site.ts';
 import { checkOutRelease, LAST_RELEASE } from '../support/release.ts';
-import { installQuorate } from '../support/site.ts';
 import { expectOnlyWatchdog } from './alerts.ts';
 import { PRODUCTION } from './production.ts';
 import { type Fixture, runSteps } from './run-steps.ts';

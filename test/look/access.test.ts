@@ -1,9 +1,9 @@
 // Access for people, as they have it: kubectl with a kubeconfig of their own.
 import { stat } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
+import { useSharedCluster } from '../support/checks/health.ts';
 import { ADDRESSES, CONTROL_PLANES, onCluster } from '../support/cli.ts';
-import { useSharedCluster } from '../support/health.ts';
-import { as, give, revokeAfterwards } from '../support/people.ts';
+import { as, give, revokeAfterwards } from '../support/clients/people.ts';
 import { until } from '../support/wait.ts';
 
 useSharedCluster();

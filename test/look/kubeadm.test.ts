@@ -1,5 +1,6 @@
 // kubeadm treats the cluster as one of its own: its files, its records in the API, its certificates.
 import { beforeAll, describe, expect, it } from 'vitest';
+import { useSharedCluster } from '../support/checks/health.ts';
 import {
   ADDRESSES,
   CONTROL_PLANES,
@@ -10,7 +11,6 @@ import {
   onMachine,
   VERSION,
 } from '../support/cli.ts';
-import { useSharedCluster } from '../support/health.ts';
 import { kubectl } from '../support/kubectl.ts';
 
 useSharedCluster();

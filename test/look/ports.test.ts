@@ -1,12 +1,12 @@
 // Scans of all ports find what the manual lists. This host is the neighbour: in the network, but not in the cluster.
 import { createSocket } from 'node:dgram';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { removeWorkload, startWorkload } from '../support/applications/workload.ts';
+import { useSharedCluster } from '../support/checks/health.ts';
 import { ADDRESSES, addressOf, mustOnMachine } from '../support/cli.ts';
-import { useSharedCluster } from '../support/health.ts';
+import { CONTROL_PLANE, documented, INSIDER, NEIGHBOUR, openPorts, processIn } from '../support/clients/port-scan.ts';
 import { kubectl } from '../support/kubectl.ts';
-import { CONTROL_PLANE, documented, INSIDER, NEIGHBOUR, openPorts, processIn } from '../support/port-scan.ts';
 import { until } from '../support/wait.ts';
-import { removeWorkload, startWorkload } from '../support/workload.ts';
 
 useSharedCluster();
 

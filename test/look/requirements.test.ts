@@ -1,7 +1,7 @@
 // The requirements' own commands, on a control plane, as a person types them there.
 import { beforeAll, describe, expect, it } from 'vitest';
+import { useSharedCluster } from '../support/checks/health.ts';
 import { CLUSTER_FILE, mustRun } from '../support/cli.ts';
-import { useSharedCluster } from '../support/health.ts';
 import { kubectl } from '../support/kubectl.ts';
 import { REQUIREMENT_COMMANDS, type RequirementCommand } from './requirements/table.ts';
 

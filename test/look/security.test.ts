@@ -1,9 +1,9 @@
 // The report of a new cluster, and of the same cluster with a mistake.
 import { afterAll, describe, expect, it } from 'vitest';
+import { useSharedCluster } from '../support/checks/health.ts';
+import { notPassed, securityCheck } from '../support/checks/security.ts';
 import { ADDRESSES, CLUSTER_FILE, mustOnMachine, onMachine, quorate } from '../support/cli.ts';
-import { useSharedCluster } from '../support/health.ts';
-import { secretFiles } from '../support/other-users.ts';
-import { notPassed, securityCheck } from '../support/security.ts';
+import { secretFiles } from '../support/hosts/other-users.ts';
 
 useSharedCluster();
 

@@ -7,6 +7,7 @@ import { execa } from 'execa';
 import { describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { artifactPath } from '../support/artifacts.ts';
+import { untilStatus, useSharedCluster } from '../support/checks/health.ts';
 import {
   ADDRESSES,
   CLUSTER,
@@ -20,7 +21,6 @@ import {
   VERSION,
   WORKERS,
 } from '../support/cli.ts';
-import { untilStatus, useSharedCluster } from '../support/health.ts';
 import { get, kubectl, type List } from '../support/kubectl.ts';
 
 useSharedCluster();

@@ -1,9 +1,9 @@
 // What people do with a workload through the virtual IP. That it answers by name and by NodePort is in test/main.
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { useSharedCluster } from '../support/health.ts';
+import { removeWorkload, startWorkload, workloadPods } from '../support/applications/workload.ts';
+import { useSharedCluster } from '../support/checks/health.ts';
 import { kubectl, startKubectl } from '../support/kubectl.ts';
 import { until } from '../support/wait.ts';
-import { removeWorkload, startWorkload, workloadPods } from '../support/workload.ts';
 
 useSharedCluster();
 

@@ -3,9 +3,9 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { SaveReport } from '../../src/backup/save-backup.ts';
 import type { ArchiveList } from '../../src/backup-archive/store.ts';
+import { expectHealthy, useSharedCluster } from '../support/checks/health.ts';
 import { CLUSTER_FILE, CONTROL_PLANES, json, mustOnMachine, mustRun, start } from '../support/cli.ts';
-import { expectHealthy, useSharedCluster } from '../support/health.ts';
-import { holdBackup, untilBackupEnds } from '../support/missed-backup.ts';
+import { holdBackup, untilBackupEnds } from '../support/faults/missed-backup.ts';
 import { until } from '../support/wait.ts';
 
 useSharedCluster();

@@ -4,10 +4,10 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, it } from 'vitest';
+import { expectHealthy, useSharedCluster } from '../support/checks/health.ts';
 import { CLUSTER, json, mustOnMachine, onCluster } from '../support/cli.ts';
-import { expectHealthy, useSharedCluster } from '../support/health.ts';
+import { missBackup, untilBackupEnds } from '../support/faults/missed-backup.ts';
 import { get, kubectl } from '../support/kubectl.ts';
-import { missBackup, untilBackupEnds } from '../support/missed-backup.ts';
 import { until } from '../support/wait.ts';
 
 const STATE = process.env.QUORATE_STATE_DIR ?? '/var/lib/quorate';

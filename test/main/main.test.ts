@@ -3,19 +3,19 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { answerAt, answersByName, startWorkload, workloadPods } from '../support/applications/workload.ts';
+import { expectHealthy } from '../support/checks/health.ts';
+import { clustersOnHost, kernelSettings, traces } from '../support/checks/host-state.ts';
+import { expectOneAfterAnother, lastRun, stepsOf } from '../support/checks/journal.ts';
+import { servedNames } from '../support/checks/served-names.ts';
 import { ADDRESSES, CLUSTER, CLUSTER_FILE, CONTROL_PLANES, json, mustOnMachine, mustRun } from '../support/cli.ts';
-import { unpackDebianNode } from '../support/debian-node.ts';
-import { expectHealthy } from '../support/health.ts';
-import { clustersOnHost, kernelSettings, traces } from '../support/host-state.ts';
-import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
+import { underLoad } from '../support/clients/load.ts';
+import { startWriting } from '../support/clients/writer.ts';
+import { losePermanently } from '../support/faults/loss.ts';
+import { unpackDebianNode } from '../support/hosts/debian-node.ts';
 import { get, kubectl } from '../support/kubectl.ts';
-import { underLoad } from '../support/load.ts';
-import { losePermanently } from '../support/loss.ts';
-import { servedNames } from '../support/served-names.ts';
 import { variant } from '../support/variant.ts';
 import { until } from '../support/wait.ts';
-import { answerAt, answersByName, startWorkload, workloadPods } from '../support/workload.ts';
-import { startWriting } from '../support/writer.ts';
 
 interface Status {
   readonly endpoint: { readonly vipHolders: readonly string[] };

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { page, section } from '../helpers/manual/pages.ts';
+import { AGNHOST, loadAgnhostOnto } from '../support/applications/image.ts';
 import { mustRun, quorate } from '../support/cli.ts';
+import { startCalling } from '../support/clients/service-client.ts';
 import { type Reader, readerIn } from '../support/guide.ts';
-import { AGNHOST, loadAgnhostOnto } from '../support/image.ts';
-import { startCalling } from '../support/service-client.ts';
 import { until } from '../support/wait.ts';
 
 const NAME = 'add';

@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { codeInText, page, section, shellLines } from '../helpers/manual/pages.ts';
+import { AGNHOST, loadAgnhostOnto } from '../support/applications/image.ts';
+import { clustersOnHost, traces } from '../support/checks/host-state.ts';
 import { LAUNCHER, mustRun, ROOT } from '../support/cli.ts';
-import { chosenNode, type DebianNode } from '../support/debian-node.ts';
-import { clustersOnHost, traces } from '../support/host-state.ts';
-import { AGNHOST, loadAgnhostOnto } from '../support/image.ts';
-import { typeLine } from '../support/terminal.ts';
+import { typeLine } from '../support/clients/terminal.ts';
+import { chosenNode, type DebianNode } from '../support/hosts/debian-node.ts';
 
 /** The pages use these names, so a cluster of the person who runs the tests can have them, too. */
 async function claim(cluster: string): Promise<() => Promise<void>> {

@@ -5,8 +5,8 @@ import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { page, section, shellLines } from '../helpers/manual/pages.ts';
 import { ROOT } from '../support/cli.ts';
-import { useSshHosts } from '../support/ssh-hosts.ts';
-import { typeLine } from '../support/terminal.ts';
+import { typeLine } from '../support/clients/terminal.ts';
+import { useSshHosts } from '../support/hosts/ssh-hosts.ts';
 
 const NETWORK = '10.93.4';
 const NOT_SOURCE = ['.git', '.venv', 'node_modules', 'dist', 'coverage'];

@@ -7,8 +7,8 @@ import { parseDocument } from 'yaml';
 import type { DrillReport } from '../../src/drills/judging/report-model.ts';
 import { page, section, shellLines } from '../helpers/manual/pages.ts';
 import { LAUNCHER } from '../support/cli.ts';
-import { useSshHosts } from '../support/ssh-hosts.ts';
-import { typeLine } from '../support/terminal.ts';
+import { typeLine } from '../support/clients/terminal.ts';
+import { useSshHosts } from '../support/hosts/ssh-hosts.ts';
 
 const NETWORK = '10.93.3';
 /** Pass, fail and unknown: verdicts also depend on the speed of this host. */

@@ -9,13 +9,13 @@ import { MACHINE_METRICS, MONITORING_NAMESPACE } from '../../src/node/addons/mon
 import { ruleGroups } from '../../src/node/addons/monitoring/rules.ts';
 import { loadSpec } from '../../src/spec/load.ts';
 import { dashboardExpressions, missingMetrics, ruleExpressions } from '../helpers/alerts/metric-names.ts';
+import { useSharedCluster } from '../support/checks/health.ts';
 import { mustOnMachine, mustRun, quorate } from '../support/cli.ts';
-import { COMMON_DRILLS, itFiresAlerts } from '../support/firing-drills.ts';
-import { useSharedCluster } from '../support/health.ts';
+import { type ClusterPage, openPage } from '../support/clients/page.ts';
+import { askPrometheus, untilAlert } from '../support/clients/prometheus.ts';
+import { type Receiver, startReceiver } from '../support/clients/receiver.ts';
+import { COMMON_DRILLS, itFiresAlerts } from '../support/faults/firing-drills.ts';
 import { kubectl } from '../support/kubectl.ts';
-import { type ClusterPage, openPage } from '../support/page.ts';
-import { askPrometheus, untilAlert } from '../support/prometheus.ts';
-import { type Receiver, startReceiver } from '../support/receiver.ts';
 import { variant } from '../support/variant.ts';
 import { until } from '../support/wait.ts';
 

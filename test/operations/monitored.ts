@@ -1,7 +1,7 @@
 // What runs on the cluster with flannel, two workers and monitoring.
 
 import { expectOnlyWatchdog } from '../life/alerts.ts';
-import { deployApplications } from '../life/applications.ts';
+import { deployApplications } from '../life/applications/postgres.ts';
 import type { Fixture } from '../life/run-steps.ts';
 
 export const MONITORED: Fixture = {

@@ -1,12 +1,12 @@
 // PostgreSQL as a StatefulSet of one, on a disk that both workers mount, with a client outside the cluster.
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { DatabaseClient, untilReadyOn } from '../life/applications.ts';
+import { DatabaseClient, untilReadyOn } from '../life/applications/postgres.ts';
+import { imagesOf, importImage } from '../support/applications/image.ts';
 import { CLUSTER_FILE, mustRun, WORKERS } from '../support/cli.ts';
-import { imagesOf, importImage } from '../support/image.ts';
+import { attachSharedDisk, SHARED_DIRECTORY } from '../support/hosts/shared-disk.ts';
+import { rack } from '../support/hosts/site.ts';
 import { apply, kubectl } from '../support/kubectl.ts';
-import { attachSharedDisk, SHARED_DIRECTORY } from '../support/shared-disk.ts';
-import { rack } from '../support/site.ts';
 import { postgresImage } from '../support/upstream/postgres-images.ts';
 import { until } from '../support/wait.ts';
 

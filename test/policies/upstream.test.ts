@@ -1,6 +1,6 @@
 // Kubernetes' own tests of NetworkPolicy, against Cilium.
 import { beforeAll, describe, expect, it } from 'vitest';
-import { loadAgnhost } from '../support/image.ts';
+import { loadAgnhost } from '../support/applications/image.ts';
 import { kubeconfigPath } from '../support/kubectl.ts';
 import { compileSpecs, listSpecs, runSpec } from '../support/upstream/program.ts';
 

@@ -12,8 +12,8 @@ import { silentContext } from '../../src/core/context.ts';
 import { countDamaged } from '../contract/power-cut/image.ts';
 import { digestOf, fakeRegistry, remoteImage } from '../helpers/artifacts/registry.ts';
 import { addressOf } from '../support/cli.ts';
+import { rack } from '../support/hosts/site.ts';
 import { apply, kubectl } from '../support/kubectl.ts';
-import { rack } from '../support/site.ts';
 import { until } from '../support/wait.ts';
 
 /** The container has to keep running, because unmounting its overlay would sync the disk. */

@@ -1,9 +1,9 @@
 // DHCP gives a machine another address.
 import { describe, expect, it, onTestFailed } from 'vitest';
+import { expectHealthy, useSharedCluster } from '../support/checks/health.ts';
 import { ADDRESSES, addressOf, CLUSTER_FILE, mustOnMachine, mustRun, quorate } from '../support/cli.ts';
-import { expectHealthy, useSharedCluster } from '../support/health.ts';
+import { untilSituation } from '../support/faults/recover.ts';
 import { kubectl } from '../support/kubectl.ts';
-import { untilSituation } from '../support/recover.ts';
 import { variant } from '../support/variant.ts';
 
 useSharedCluster();

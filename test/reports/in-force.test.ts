@@ -2,10 +2,10 @@
 import { execa } from 'execa';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { HealthReport } from '../../src/cli/commands/health.ts';
+import { useSharedCluster } from '../support/checks/health.ts';
 import { CLUSTER_FILE, LAUNCHER, mustOnMachine, mustRun, onCluster, onMachine, quorate } from '../support/cli.ts';
-import { useSharedCluster } from '../support/health.ts';
+import { untilFailing } from '../support/faults/recover.ts';
 import { apply, kubectl } from '../support/kubectl.ts';
-import { untilFailing } from '../support/recover.ts';
 import { variant } from '../support/variant.ts';
 import { until } from '../support/wait.ts';
 

@@ -5,8 +5,8 @@ import { wipeMachine } from '../../src/change/own/wipe-machine.ts';
 import { silentContext } from '../../src/core/context.ts';
 import type { Fleet } from '../../src/machines/fleet.ts';
 import { loadSpec } from '../../src/spec/load.ts';
+import { useSharedCluster } from '../support/checks/health.ts';
 import { CLUSTER_FILE, mustOnMachine, onCluster } from '../support/cli.ts';
-import { useSharedCluster } from '../support/health.ts';
 import { apply, kubectl } from '../support/kubectl.ts';
 
 useSharedCluster();

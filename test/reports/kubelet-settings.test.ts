@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { useSharedCluster } from '../support/checks/health.ts';
 import { CLUSTER_FILE, mustOnMachine, mustRun, onCluster, quorate } from '../support/cli.ts';
-import { useSharedCluster } from '../support/health.ts';
 import { get, kubectl } from '../support/kubectl.ts';
 import { variant } from '../support/variant.ts';
 

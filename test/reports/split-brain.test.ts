@@ -1,10 +1,10 @@
 // An etcd member starts without its data, and cannot reach the others.
 import { expect, it } from 'vitest';
+import { useSharedCluster } from '../support/checks/health.ts';
 import { ADDRESSES, CLUSTER, CLUSTER_FILE, mustOnMachine, mustRun, onMachine, quorate } from '../support/cli.ts';
-import { useSharedCluster } from '../support/health.ts';
-import { takeWayOut, untilSituation } from '../support/recover.ts';
+import { startWriting } from '../support/clients/writer.ts';
+import { takeWayOut, untilSituation } from '../support/faults/recover.ts';
 import { until } from '../support/wait.ts';
-import { startWriting } from '../support/writer.ts';
 
 useSharedCluster();
 

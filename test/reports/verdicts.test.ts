@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import type { SecurityReport } from '../../src/security/check.ts';
+import { useSharedCluster } from '../support/checks/health.ts';
 import { ADDRESSES, CLUSTER_FILE, mustOnMachine, mustRun, quorate } from '../support/cli.ts';
-import { useSharedCluster } from '../support/health.ts';
 
 useSharedCluster();
 

@@ -5,14 +5,14 @@ import { dirname, resolve } from 'node:path';
 import { execa } from 'execa';
 import { parse } from 'yaml';
 import { type ClusterName, clusterFile, clusterYaml } from './clusters.ts';
-import { SiteAddresses } from './site-addresses.ts';
+import { SiteAddresses } from './hosts/site-addresses.ts';
 
 export { PREVIOUS_MINOR, PREVIOUS_PATCH, VERSION } from './versions.ts';
 
 export const ROOT = resolve(import.meta.dirname, '../..');
 /** QUORATE_TEST_LAUNCHER names the launcher of another checkout, to show that a test fails there. */
 export const CHECKOUT_LAUNCHER = resolve(ROOT, process.env.QUORATE_TEST_LAUNCHER ?? 'quorate');
-/** The directory of the suite's site (site.ts), whose operator then runs the commands. */
+/** The directory of the suite's site (hosts/site.ts), whose operator then runs the commands. */
 export const SITE: string | undefined = process.env.QUORATE_TEST_SITE;
 export const LAUNCHER = SITE === undefined ? CHECKOUT_LAUNCHER : `${SITE}/home/launcher`;
 /** The cluster that the tests of a project share. `env` in vitest.config.ts can name another one. */

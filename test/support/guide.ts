@@ -6,7 +6,7 @@ import { type Document, parse, parseDocument } from 'yaml';
 import type { Page } from '../helpers/manual/pages.ts';
 import { artifactPath } from './artifacts.ts';
 import { LAUNCHER } from './cli.ts';
-import { typeLine } from './terminal.ts';
+import { typeLine } from './clients/terminal.ts';
 import { DEADLINE_MS } from './wait.ts';
 
 /** A person repeats a request until the route exists. */

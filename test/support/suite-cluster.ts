@@ -1,6 +1,7 @@
 // A cluster that lasts as long as a suite. QUORATE_TEST_KEEP=1 keeps it, so that the next run starts at once.
+
+import { traces } from './checks/host-state.ts';
 import { mustRun } from './cli.ts';
-import { traces } from './host-state.ts';
 
 /** Builds the cluster and returns the function that removes it. */
 export async function buildForSuite(name: string, file: string): Promise<() => Promise<void>> {

@@ -15,9 +15,9 @@ import { serviceRetry } from '../../src/node/network/service-retry.ts';
 import { certificatePath } from '../../src/pki/names.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
 import { makeSpec } from '../helpers/spec/spec.ts';
-import { describeBalancerConfigs } from '../support/balancer-configs.ts';
+import { describeBalancerConfigs } from '../support/checks/balancer-configs.ts';
 import { ROOT } from '../support/cli.ts';
-import { Userland } from '../support/userland.ts';
+import { Userland } from '../support/hosts/userland.ts';
 import { everyFile, filesOn, machineOf, makeFacts } from '../unit/node/helpers.ts';
 import { describeKeepalived } from './keepalived.ts';
 

@@ -6,7 +6,7 @@ import type { MachineFacts } from '../../src/node/facts/facts.ts';
 import { isKeepalivedInFault } from '../../src/node/load-balancers/keepalived.ts';
 import { VRRP_STATE_DIR } from '../../src/node/paths.ts';
 import { makeSpec } from '../helpers/spec/spec.ts';
-import type { Userland } from '../support/userland.ts';
+import type { Userland } from '../support/hosts/userland.ts';
 import { everyFile, machineOf, makeFacts } from '../unit/node/helpers.ts';
 
 const spec = makeSpec({ driver: 'ssh', overrides: { loadBalancer: { type: 'nginx' } } });

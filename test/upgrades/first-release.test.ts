@@ -1,13 +1,13 @@
 // The first release builds a cluster and saves a backup. This version takes both over while a client writes.
 import { rm } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { expectHealthy } from '../support/checks/health.ts';
+import { LIMITS } from '../support/checks/limits.ts';
+import { notPassed, securityCheck } from '../support/checks/security.ts';
 import { ADDRESSES, CLUSTER, CONTROL_PLANES, mustRun } from '../support/cli.ts';
-import { expectHealthy } from '../support/health.ts';
+import { etcdOwner, secretFiles } from '../support/hosts/other-users.ts';
 import { kubectl } from '../support/kubectl.ts';
-import { LIMITS } from '../support/limits.ts';
-import { etcdOwner, secretFiles } from '../support/other-users.ts';
 import { checkOutRelease, runRelease } from '../support/release.ts';
-import { notPassed, securityCheck } from '../support/security.ts';
 import { variant } from '../support/variant.ts';
 import { upUnderLoad } from './up-under-load.ts';
 

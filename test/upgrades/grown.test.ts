@@ -7,7 +7,7 @@ import { expectMembersAgree, expectOneHistory, readOrigin } from '../histories/i
 import { MISHAPS } from '../histories/mishaps.ts';
 import { firstAdvice, followAdvice, say } from '../histories/operator.ts';
 import { mustRun } from '../support/cli.ts';
-import { AT_ALL_SERVERS, startWriter } from '../support/creating-client.ts';
+import { AT_ALL_SERVERS, startWriter } from '../support/clients/creating-client.ts';
 import { checkOutRelease } from '../support/release.ts';
 import { until } from '../support/wait.ts';
 

@@ -2,6 +2,8 @@
 // last control plane fails, and all are rolled back. In the second, a machine dies during its own upgrade.
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { expectSettings, withSettings } from '../support/checks/settings.ts';
+import { firstToRoll, killUpAt, rollOrder, runningVersions, whileApiServerStops } from '../support/checks/upgrade.ts';
 import {
   ADDRESSES,
   CONTROL_PLANES,
@@ -12,11 +14,9 @@ import {
   quorate,
   VERSION,
 } from '../support/cli.ts';
-import { startUntil } from '../support/interrupt.ts';
-import { loadEtcdImage, startLedger, withLedgerClients } from '../support/ledger.ts';
-import { underLoad } from '../support/load.ts';
-import { expectSettings, withSettings } from '../support/settings.ts';
-import { firstToRoll, killUpAt, rollOrder, runningVersions, whileApiServerStops } from '../support/upgrade.ts';
+import { loadEtcdImage, startLedger, withLedgerClients } from '../support/clients/ledger.ts';
+import { underLoad } from '../support/clients/load.ts';
+import { startUntil } from '../support/faults/interrupt.ts';
 import { variant } from '../support/variant.ts';
 
 const FROM = PREVIOUS_MINOR;

@@ -3,11 +3,17 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { StoredArchive } from '../../src/backup-archive/store.ts';
 import { NODE_BALANCER_SOCKET } from '../../src/node/paths.ts';
 import { takeFromConda } from '../adopt/support/software.ts';
+import { expectHealthy } from '../support/checks/health.ts';
+import { expectOneAfterAnother, lastRun, stepsOf } from '../support/checks/journal.ts';
+import {
+  firstToRoll,
+  killUpAt,
+  runningVersions,
+  upgradeState,
+  whileApiServerStops,
+} from '../support/checks/upgrade.ts';
 import { ADDRESSES, CONTROL_PLANES, mustOnMachine, mustRun, quorate } from '../support/cli.ts';
-import { expectHealthy } from '../support/health.ts';
-import { expectOneAfterAnother, lastRun, stepsOf } from '../support/journal.ts';
-import { underLoad } from '../support/load.ts';
-import { firstToRoll, killUpAt, runningVersions, upgradeState, whileApiServerStops } from '../support/upgrade.ts';
+import { underLoad } from '../support/clients/load.ts';
 import { variant } from '../support/variant.ts';
 
 /** The oldest minor version that quorate builds, in two releases that it does not list. */

@@ -6,6 +6,7 @@ import { imageReference } from '../../src/artifacts/catalog.ts';
 import type { CheckedPlan } from '../../src/cli/operations/plan.ts';
 import type { Note } from '../../src/cluster/findings/notes.ts';
 import { messageOf } from '../../src/core/errors.ts';
+import { exposed, podsOf } from '../life/applications/objects.ts';
 import {
   DatabaseClient,
   deployDatabase,
@@ -13,12 +14,11 @@ import {
   runningContainers,
   serviceAddress,
   untilReadyOn,
-} from '../life/applications.ts';
-import { exposed, podsOf } from '../life/objects.ts';
+} from '../life/applications/postgres.ts';
 import { podNotes } from '../life/pod-notes.ts';
 import { print, timeOfDay } from '../life/step.ts';
+import { clustersOnHost } from '../support/checks/host-state.ts';
 import { addressOf, CLUSTER, CLUSTER_FILE, CONTROL_PLANES, json, onCluster, ROOT } from '../support/cli.ts';
-import { clustersOnHost } from '../support/host-state.ts';
 import { apply, kubectl } from '../support/kubectl.ts';
 import { checkOutRelease, LAST_RELEASE, runRelease } from '../support/release.ts';
 import { postgresImage } from '../support/upstream/postgres-images.ts';

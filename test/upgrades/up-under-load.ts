@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
 import { expectControlPlanesRolledInTurn, print } from '../life/step.ts';
+import { expectHealthy } from '../support/checks/health.ts';
 import { mustRun } from '../support/cli.ts';
-import { expectHealthy } from '../support/health.ts';
-import { underLoad } from '../support/load.ts';
+import { underLoad } from '../support/clients/load.ts';
 
 /** One `up` changes each control plane in turn, loses no write to the API, and leaves nothing to do. */
 export async function upUnderLoad(name: string, file: string): Promise<void> {

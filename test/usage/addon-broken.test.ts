@@ -1,8 +1,8 @@
 // A slip in the Corefile stops CoreDNS: health shows the reason from its log.
 import { expect, it } from 'vitest';
-import { expectHealthy, useSharedCluster } from '../support/health.ts';
+import { expectHealthy, useSharedCluster } from '../support/checks/health.ts';
+import { takeWayOut, untilFailing, untilSituation } from '../support/faults/recover.ts';
 import { get, kubectl } from '../support/kubectl.ts';
-import { takeWayOut, untilFailing, untilSituation } from '../support/recover.ts';
 import { until } from '../support/wait.ts';
 
 useSharedCluster();

@@ -4,12 +4,12 @@ import { copyFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
+import { answersByName, removeWorkload, startWorkload, workloadPods } from '../support/applications/workload.ts';
+import { expectHealthy, useSharedCluster } from '../support/checks/health.ts';
 import { CLUSTER_FILE, mustOnMachine, mustRun, onCluster } from '../support/cli.ts';
-import { expectHealthy, useSharedCluster } from '../support/health.ts';
+import { takeWayOut, untilFailing, untilSituation } from '../support/faults/recover.ts';
 import { apply, get, kubectl, type List } from '../support/kubectl.ts';
-import { takeWayOut, untilFailing, untilSituation } from '../support/recover.ts';
 import { until } from '../support/wait.ts';
-import { answersByName, removeWorkload, startWorkload, workloadPods } from '../support/workload.ts';
 
 useSharedCluster();
 

@@ -1,12 +1,12 @@
 // Certificates expire: those of machines that were off for more than a year, and that of a person.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, expect, it } from 'vitest';
+import { expectHealthy, useSharedCluster } from '../support/checks/health.ts';
 import { CONTROL_PLANES, json, mustOnMachine, onCluster, WORKERS } from '../support/cli.ts';
-import { expireCertificates } from '../support/expire.ts';
-import { expectHealthy, useSharedCluster } from '../support/health.ts';
+import { as, give, type Person, revokeAfterwards } from '../support/clients/people.ts';
+import { expireCertificates } from '../support/faults/expire.ts';
+import { takeWayOut, untilSituation } from '../support/faults/recover.ts';
 import { kubectl } from '../support/kubectl.ts';
-import { as, give, type Person, revokeAfterwards } from '../support/people.ts';
-import { takeWayOut, untilSituation } from '../support/recover.ts';
 import { until } from '../support/wait.ts';
 
 useSharedCluster();

@@ -2,9 +2,9 @@
 
 import { afterEach, expect, it } from 'vitest';
 import type { Diagnosis } from '../../src/diagnosis/diagnose.ts';
+import { expectHealthy, useSharedCluster } from '../support/checks/health.ts';
 import { ADDRESSES, CLUSTER_FILE, mustOnMachine, onMachine, quorate } from '../support/cli.ts';
-import { expectHealthy, useSharedCluster } from '../support/health.ts';
-import { untilFailing, untilSituation } from '../support/recover.ts';
+import { untilFailing, untilSituation } from '../support/faults/recover.ts';
 
 useSharedCluster();
 

@@ -1,10 +1,10 @@
 // An API that lets no pod in: a change that could not succeed is refused before the first machine is touched.
 import { afterAll, expect, it } from 'vitest';
+import { expectHealthy, useSharedCluster } from '../support/checks/health.ts';
+import { lastRun, stepsOf } from '../support/checks/journal.ts';
 import { onCluster, quorate } from '../support/cli.ts';
-import { expectHealthy, useSharedCluster } from '../support/health.ts';
-import { lastRun, stepsOf } from '../support/journal.ts';
+import { takeWayOut, untilFailing, untilSituation } from '../support/faults/recover.ts';
 import { apply, kubectl } from '../support/kubectl.ts';
-import { takeWayOut, untilFailing, untilSituation } from '../support/recover.ts';
 import { variant } from '../support/variant.ts';
 
 useSharedCluster();

@@ -1,11 +1,11 @@
 // Nodes that respond but serve an old state: kubernetes #38372, coredns #3780, metallb #589.
 import { afterAll, beforeAll, it } from 'vitest';
+import { answerAt, removeWorkload, startWorkload } from '../support/applications/workload.ts';
+import { expectHealthy, useSharedCluster } from '../support/checks/health.ts';
 import { ADDRESSES, mustOnMachine } from '../support/cli.ts';
-import { expectHealthy, useSharedCluster } from '../support/health.ts';
+import { takeWayOut, untilSituation } from '../support/faults/recover.ts';
 import { kubectl } from '../support/kubectl.ts';
-import { takeWayOut, untilSituation } from '../support/recover.ts';
 import { until } from '../support/wait.ts';
-import { answerAt, removeWorkload, startWorkload } from '../support/workload.ts';
 
 useSharedCluster();
 beforeAll(startWorkload);

@@ -1,7 +1,7 @@
 // The recommended pod network on Debian's own kernel. The VM is a worker, and a container is its control plane.
 import { readFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
-import { useSshHosts } from '../support/ssh-hosts.ts';
+import { useSshHosts } from '../support/hosts/ssh-hosts.ts';
 import { until } from '../support/wait.ts';
 import { addImagesOf } from './support/preload.ts';
 import { useServer } from './support/server.ts';
@@ -67,7 +67,7 @@ describe('Debian 13 as a worker with Cilium', () => {
 
   it("keeps serving after a reload of Ubuntu's sysctl files", async () => {
     const { vm } = server();
-    const ubuntuSysctls = await readFile(new URL('../support/ubuntu-sysctls.conf', import.meta.url), 'utf8');
+    const ubuntuSysctls = await readFile(new URL('../support/hosts/ubuntu-sysctls.conf', import.meta.url), 'utf8');
     await vm.must('cat > /etc/sysctl.d/10-network-security.conf && systemctl restart systemd-sysctl', ubuntuSysctls);
     expect(await get(await gatewayUrl())).toBe(GREETING);
   });

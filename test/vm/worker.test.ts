@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { imageReference } from '../../src/artifacts/catalog.ts';
 import { VERSION } from '../support/cli.ts';
-import { useSshHosts } from '../support/ssh-hosts.ts';
+import { useSshHosts } from '../support/hosts/ssh-hosts.ts';
 import { until } from '../support/wait.ts';
 import { useServer } from './support/server.ts';
 import { VM_DEADLINE } from './support/vm.ts';

@@ -12,7 +12,7 @@ import type { MachineProvider } from '../../../src/machines/machine.ts';
 import type { MachineSpec } from '../../../src/spec/types.ts';
 import { type SshLab, startServer, writeConfig } from '../../contract/ssh-subject.ts';
 import { makeSpec } from '../../helpers/spec/spec.ts';
-import { asFirmware } from '../../support/firmware.ts';
+import { asFirmware } from '../../support/hosts/firmware.ts';
 import ownerScript from './owner.sh';
 import { writeImages, writePackages } from './software.ts';
 

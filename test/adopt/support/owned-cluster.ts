@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect } from 'vitest';
 import { type Document, parseDocument } from 'yaml';
 import { type CliResult, quorate } from '../../support/cli.ts';
-import { startWriter, type Writer } from '../../support/creating-client.ts';
+import { startWriter, type Writer } from '../../support/clients/creating-client.ts';
 import { Hosts } from './hosts.ts';
 import { kubectlOn } from './kubeadm.ts';
 import { makeShape } from './shapes.ts';

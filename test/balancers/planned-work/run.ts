@@ -10,7 +10,7 @@ import { createCa, LEAF_TTL_MS, loadCa } from '../../../src/pki/certificate.ts';
 import { certificatePath, keyPath } from '../../../src/pki/names.ts';
 import { filesFrom, nodeInput } from '../../helpers/system/files.ts';
 import { ROOT } from '../../support/cli.ts';
-import { Userland } from '../../support/userland.ts';
+import { Userland } from '../../support/hosts/userland.ts';
 import { makeFacts } from '../../unit/node/helpers.ts';
 import { PLANES, SPEC, USER_PATH } from './servers.ts';
 

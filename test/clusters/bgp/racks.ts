@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { silentContext } from '../../../src/core/context.ts';
 import { readClusterRecord } from '../../../src/machines/local/records.ts';
 import { makeLab, startServer } from '../../contract/ssh-subject.ts';
+import { serveDns } from '../../support/applications/dns-server.ts';
 import { artifactPath } from '../../support/artifacts.ts';
 import { clusterFile, clusterYaml } from '../../support/clusters.ts';
-import { serveDns } from '../../support/dns-server.ts';
-import ownBootUnit from '../../support/own-boot-unit.sh';
-import { nodeImageOf, Rack } from '../../support/rack.ts';
+import ownBootUnit from '../../support/hosts/own-boot-unit.sh';
+import { nodeImageOf, Rack } from '../../support/hosts/rack.ts';
 import { DEADLINE_MS } from '../../support/wait.ts';
 import { IN_ROUTER, type Neighbour, POOL, ROUTER_ASN, Router } from './router.ts';
 

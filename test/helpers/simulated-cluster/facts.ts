@@ -6,7 +6,7 @@ import { BINARIES_STAMP, type MachineFacts } from '../../../src/node/facts/facts
 import { EMPTY_LAYOUT, type Layout, parseAdoptedMark } from '../../../src/node/facts/layout.ts';
 import * as paths from '../../../src/node/paths.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../../src/pki/names.ts';
-import { flagsOf, kubeadmControlPlane, kubeadmWorker } from '../../support/layouts.ts';
+import { flagsOf, kubeadmControlPlane, kubeadmWorker } from '../../support/hosts/layouts.ts';
 import type { FakeFile } from '../fake-machines/fake-machine.ts';
 import type { SimulatedCluster } from './cluster.ts';
 import { ETCD_WAL, type Host, KUBELET_PATH } from './host.ts';

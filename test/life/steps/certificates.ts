@@ -1,7 +1,7 @@
 // Certificates are renewed by the operator, and by a machine's own timer.
 import { expect } from 'vitest';
+import { expectOneAfterAnother, lastRun, stepsOf } from '../../support/checks/journal.ts';
 import { CLUSTER_FILE, CONTROL_PLANES, json, mustOnMachine, onCluster, quorate } from '../../support/cli.ts';
-import { expectOneAfterAnother, lastRun, stepsOf } from '../../support/journal.ts';
 import { until } from '../../support/wait.ts';
 import type { Step } from '../step.ts';
 

@@ -3,10 +3,10 @@ import { expect } from 'vitest';
 import type { CheckedPlan } from '../../../src/cli/operations/plan.ts';
 import { NODE_BALANCER_SOCKET } from '../../../src/node/paths.ts';
 import { addressOf, CLUSTER_FILE, json, mustOnMachine, onCluster } from '../../support/cli.ts';
-import { askPrometheus } from '../../support/prometheus.ts';
-import { installQuorate, stockWorkstation } from '../../support/site.ts';
+import { askPrometheus } from '../../support/clients/prometheus.ts';
+import { installQuorate, stockWorkstation } from '../../support/hosts/site.ts';
 import { until } from '../../support/wait.ts';
-import { runningContainers } from '../applications.ts';
+import { runningContainers } from '../applications/postgres.ts';
 import { nodeNames } from '../machines.ts';
 import { editFile, expectControlPlanesRolledInTurn, print, type Step, status } from '../step.ts';
 

@@ -1,11 +1,11 @@
 // All hosts are off. The webhook's pods must return before any other application can.
 import { expect } from 'vitest';
 import type { PowerReport } from '../../../src/cli/commands/machine/power.ts';
+import { expectHealthy } from '../../support/checks/health.ts';
 import { CONTROL_PLANES, json } from '../../support/cli.ts';
-import { expectHealthy } from '../../support/health.ts';
-import { rack } from '../../support/site.ts';
+import { rack } from '../../support/hosts/site.ts';
 import { until } from '../../support/wait.ts';
-import { expectCleanShutdown } from '../applications.ts';
+import { expectCleanShutdown } from '../applications/postgres.ts';
 import { print, type Step, type StepContext, secondsSince } from '../step.ts';
 
 async function startAll({ api, checkNow }: StepContext): Promise<void> {

@@ -5,11 +5,11 @@ import { expect } from 'vitest';
 import { PLAIN_THEME } from '../../../src/core/terminal/theme.ts';
 import type { ScenarioReport } from '../../../src/drills/judging/report-model.ts';
 import { renderDrillReport } from '../../../src/drills/report/terminal.ts';
+import { expectHealthy } from '../../support/checks/health.ts';
 import { CLUSTER_FILE, CONTROL_PLANES } from '../../support/cli.ts';
-import { verdictOf } from '../../support/drill-report.ts';
-import { asFirmware } from '../../support/firmware.ts';
-import { expectHealthy } from '../../support/health.ts';
-import { bootIfOff } from '../../support/site.ts';
+import { verdictOf } from '../../support/faults/drill-report.ts';
+import { asFirmware } from '../../support/hosts/firmware.ts';
+import { bootIfOff } from '../../support/hosts/site.ts';
 import { print, type Step } from '../step.ts';
 
 const SCENARIOS = ['api-server-kill', 'control-plane-power-off'];

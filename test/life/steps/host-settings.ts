@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect } from 'vitest';
+import { lastRun } from '../../support/checks/journal.ts';
 import { CLUSTER_FILE, mustRun, onCluster } from '../../support/cli.ts';
-import { lastRun } from '../../support/journal.ts';
 import { kubectl } from '../../support/kubectl.ts';
 import { atConsole, expectHostSettings } from '../host-settings.ts';
 import { editFile, type Step } from '../step.ts';

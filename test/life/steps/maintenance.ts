@@ -2,13 +2,13 @@
 import { expect } from 'vitest';
 import type { StoredArchive } from '../../../src/backup-archive/store.ts';
 import { silentContext } from '../../../src/core/context.ts';
+import { expectHealthy } from '../../support/checks/health.ts';
+import { upgradeState } from '../../support/checks/upgrade.ts';
 import { CONTROL_PLANES, json, onCluster, PREVIOUS_PATCH, VERSION } from '../../support/cli.ts';
-import { expectHealthy } from '../../support/health.ts';
+import { installHosts, rack } from '../../support/hosts/site.ts';
 import { kubectl } from '../../support/kubectl.ts';
-import { installHosts, rack } from '../../support/site.ts';
-import { upgradeState } from '../../support/upgrade.ts';
-import { expectCleanShutdown } from '../applications.ts';
-import { databaseNode, moveDatabaseTo } from '../database.ts';
+import { databaseNode, moveDatabaseTo } from '../applications/database.ts';
+import { expectCleanShutdown } from '../applications/postgres.ts';
 import { atConsole } from '../host-settings.ts';
 import { joinWith, rebootMachine } from '../machines.ts';
 import { bootId, expectControlPlanesRolledInTurn, type Step } from '../step.ts';

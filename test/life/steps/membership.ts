@@ -1,5 +1,9 @@
 // Machines join and leave, and the quorum is lost.
 import { expect } from 'vitest';
+import { expectError } from '../../support/checks/errors.ts';
+import { untilStatus } from '../../support/checks/health.ts';
+import { lastRun, stepsOf } from '../../support/checks/journal.ts';
+import { countPromotions } from '../../support/checks/learners.ts';
 import {
   CLUSTER,
   CLUSTER_FILE,
@@ -11,16 +15,12 @@ import {
   start,
   WORKERS,
 } from '../../support/cli.ts';
-import { expectError } from '../../support/errors.ts';
-import { untilStatus } from '../../support/health.ts';
-import { lastRun, stepsOf } from '../../support/journal.ts';
-import { countPromotions } from '../../support/learners.ts';
-import { RECOVER_QUORUM } from '../../support/loss.ts';
-import { untilSituation } from '../../support/recover.ts';
-import { installHosts, rack } from '../../support/site.ts';
+import { RECOVER_QUORUM } from '../../support/faults/loss.ts';
+import { untilSituation } from '../../support/faults/recover.ts';
+import { installHosts, rack } from '../../support/hosts/site.ts';
 import { addMachines } from '../../support/variant.ts';
 import { until } from '../../support/wait.ts';
-import { moveDatabaseTo } from '../database.ts';
+import { moveDatabaseTo } from '../applications/database.ts';
 import { expectBalancedOver, joinWith, nodeNames, removeMachines, sshMachine } from '../machines.ts';
 import { editFile, type Step } from '../step.ts';
 

@@ -2,12 +2,12 @@
 import { expect } from 'vitest';
 import type { RestoreReport } from '../../../src/backup/restore.ts';
 import { CLUSTER, json } from '../../support/cli.ts';
+import { rack } from '../../support/hosts/site.ts';
 import { kubectl } from '../../support/kubectl.ts';
-import { rack } from '../../support/site.ts';
-import { DATABASE, databaseNode, moveDatabase } from '../database.ts';
-import { san } from '../san.ts';
+import { DATABASE, databaseNode, moveDatabase } from '../applications/database.ts';
+import { san } from '../applications/san.ts';
+import { withVolumeNews } from '../applications/volume-news.ts';
 import { print, type Step, secondsSince } from '../step.ts';
-import { withVolumeNews } from '../volume-news.ts';
 
 export const restore: Step = {
   name: 'restore',

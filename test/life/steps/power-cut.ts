@@ -3,15 +3,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import type { V1Node, V1Pod, V1VolumeAttachment } from '../../../src/cluster/kube/api-types.ts';
 import { CLUSTER_FILE, quorate } from '../../support/cli.ts';
+import type { WatcherUnit } from '../../support/hosts/management-host.ts';
+import { rack } from '../../support/hosts/site.ts';
 import { get, kubectl, type List } from '../../support/kubectl.ts';
-import type { WatcherUnit } from '../../support/management-host.ts';
-import { rack } from '../../support/site.ts';
 import { until } from '../../support/wait.ts';
-import { DATABASE, databaseNode } from '../database.ts';
+import { DATABASE, databaseNode } from '../applications/database.ts';
+import { san } from '../applications/san.ts';
+import { withVolumeNews } from '../applications/volume-news.ts';
 import { untilCovered, withWatcher } from '../fence-watcher.ts';
-import { san } from '../san.ts';
 import { print, type Step, secondsSince } from '../step.ts';
-import { withVolumeNews } from '../volume-news.ts';
 
 const GIVE_UP_MS = 600_000;
 

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import { silentContext } from '../../../src/core/context.ts';
 import { RETRY_TABLE } from '../../../src/node/network/retry-rules.ts';
 import { CLUSTER_FILE, mustRun } from '../../support/cli.ts';
-import { rack } from '../../support/site.ts';
+import { rack } from '../../support/hosts/site.ts';
 import { podNotes } from '../pod-notes.ts';
 import type { Step } from '../step.ts';
 

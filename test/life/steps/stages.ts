@@ -1,15 +1,15 @@
 // A minor upgrade fails and is rolled back. The next one goes in stages, and other work happens between them.
 import { expect } from 'vitest';
 import { imageReference } from '../../../src/artifacts/catalog.ts';
+import { expectError } from '../../support/checks/errors.ts';
+import { expectHealthy } from '../../support/checks/health.ts';
+import { rollOrder, runningVersions, upgradeState } from '../../support/checks/upgrade.ts';
 import { CLUSTER, CLUSTER_FILE, json, onCluster, PREVIOUS_MINOR, quorate, VERSION } from '../../support/cli.ts';
-import { expectError } from '../../support/errors.ts';
-import { expectHealthy } from '../../support/health.ts';
+import { installHosts } from '../../support/hosts/site.ts';
 import { kubectl } from '../../support/kubectl.ts';
-import { installHosts } from '../../support/site.ts';
-import { rollOrder, runningVersions, upgradeState } from '../../support/upgrade.ts';
 import { variant } from '../../support/variant.ts';
-import { expectCleanShutdown } from '../applications.ts';
-import { moveDatabaseTo } from '../database.ts';
+import { moveDatabaseTo } from '../applications/database.ts';
+import { expectCleanShutdown } from '../applications/postgres.ts';
 import { atConsole } from '../host-settings.ts';
 import { joinWith, rebootMachine } from '../machines.ts';
 import { expectControlPlanesRolledInTurn, print, type Step } from '../step.ts';

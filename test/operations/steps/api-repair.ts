@@ -1,11 +1,11 @@
 // People edit a shipped object and add a webhook, and the printed commands end both incidents.
 import { expect } from 'vitest';
 import type { Step } from '../../life/step.ts';
+import { webhookFor } from '../../support/applications/webhooks.ts';
 import { CONTROL_PLANES, mustOnMachine } from '../../support/cli.ts';
+import { takeWayOut, untilSituation } from '../../support/faults/recover.ts';
 import { apply, get, kubectl } from '../../support/kubectl.ts';
-import { takeWayOut, untilSituation } from '../../support/recover.ts';
 import { until } from '../../support/wait.ts';
-import { webhookFor } from '../../support/webhooks.ts';
 
 const METALLB = ['-n', 'metallb-system'];
 const UNIT = 'hanging-webhook';

@@ -1,7 +1,8 @@
 // Planned work on the machines that are there.
 import { expect, onTestFinished } from 'vitest';
-import { putWebPodsOnW1, readyPods } from '../../life/applications.ts';
+import { putWebPodsOnW1, readyPods } from '../../life/applications/postgres.ts';
 import { bootId, editFile, expectControlPlanesRolledInTurn, type Step, status } from '../../life/step.ts';
+import { expectHealthy, untilStatus } from '../../support/checks/health.ts';
 import {
   ADDRESSES,
   CLUSTER_FILE,
@@ -12,8 +13,7 @@ import {
   onMachine,
   quorate,
 } from '../../support/cli.ts';
-import { expectHealthy, untilStatus } from '../../support/health.ts';
-import { rack } from '../../support/site.ts';
+import { rack } from '../../support/hosts/site.ts';
 
 export const drain: Step = {
   name: 'drain',

@@ -1,15 +1,15 @@
 // The fence watcher, with the settings of `init`, meets devices that lie and die, and disks that hang or freeze.
 import { expect } from 'vitest';
-import { untilReadyOn } from '../../life/applications.ts';
+import { untilReadyOn } from '../../life/applications/postgres.ts';
 import { readCover, untilCovered, withWatcher } from '../../life/fence-watcher.ts';
 import { print, type Step, secondsSince } from '../../life/step.ts';
+import { expectHealthy } from '../../support/checks/health.ts';
 import { CLUSTER_FILE, CONTROL_PLANES, quorate, WORKERS } from '../../support/cli.ts';
-import { expectHealthy } from '../../support/health.ts';
+import { breakLink } from '../../support/faults/link-faults.ts';
+import type { RackDevices } from '../../support/fencing/rack-devices.ts';
+import type { WatcherUnit } from '../../support/hosts/management-host.ts';
+import { rack } from '../../support/hosts/site.ts';
 import { kubectl } from '../../support/kubectl.ts';
-import { breakLink } from '../../support/link-faults.ts';
-import type { WatcherUnit } from '../../support/management-host.ts';
-import type { RackDevices } from '../../support/rack-devices.ts';
-import { rack } from '../../support/site.ts';
 import { SHARED_DB, type SharedDatabase, withSharedDatabase } from '../shared-database.ts';
 
 const CONFIRM = 'quorate node fence w1 --confirm w1';

@@ -6,14 +6,14 @@ import type { Situation } from '../../../src/cluster/findings/finding.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import type { Diagnosis } from '../../../src/diagnosis/diagnose.ts';
 import { expectAlert } from '../../life/alerts.ts';
-import { putWebPodsOnW1, untilReadyOn } from '../../life/applications.ts';
+import { putWebPodsOnW1, untilReadyOn } from '../../life/applications/postgres.ts';
 import { print, type Step, secondsSince } from '../../life/step.ts';
 import { CLUSTER_FILE, onCluster, quorate } from '../../support/cli.ts';
+import { breakLink, type LinkFault, type Mend } from '../../support/faults/link-faults.ts';
+import { untilFailing } from '../../support/faults/recover.ts';
+import { rack } from '../../support/hosts/site.ts';
+import { slowDisk } from '../../support/hosts/slow-disk.ts';
 import { kubectl } from '../../support/kubectl.ts';
-import { breakLink, type LinkFault, type Mend } from '../../support/link-faults.ts';
-import { untilFailing } from '../../support/recover.ts';
-import { rack } from '../../support/site.ts';
-import { slowDisk } from '../../support/slow-disk.ts';
 import { until } from '../../support/wait.ts';
 
 interface Fault {

@@ -1,11 +1,11 @@
 // Zones and data are lost.
 import { expect } from 'vitest';
-import { putWebPodsOnW1, readyPods, untilReadyOn } from '../../life/applications.ts';
+import { putWebPodsOnW1, readyPods, untilReadyOn } from '../../life/applications/postgres.ts';
 import { print, type Step, secondsSince } from '../../life/step.ts';
+import { expectHealthy } from '../../support/checks/health.ts';
 import { ADDRESSES, CLUSTER, json, mustOnMachine, onCluster, onMachine } from '../../support/cli.ts';
-import { expectHealthy } from '../../support/health.ts';
+import { rack } from '../../support/hosts/site.ts';
 import { kubectl } from '../../support/kubectl.ts';
-import { rack } from '../../support/site.ts';
 import { until } from '../../support/wait.ts';
 
 const AWAIT_ETCD = 'until curl -so /dev/null -m 1 http://127.0.0.1:2381/metrics; do sleep 0.3; done';

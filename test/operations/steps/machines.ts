@@ -2,10 +2,10 @@
 import { expect } from 'vitest';
 import { expectBalancedOver, nodeNames, removeMachines, sshMachine } from '../../life/machines.ts';
 import { editFile, type Step, status } from '../../life/step.ts';
+import { expectError } from '../../support/checks/errors.ts';
+import { untilStatus } from '../../support/checks/health.ts';
 import { CLUSTER_FILE, CONTROL_PLANES, onCluster, quorate, WORKERS } from '../../support/cli.ts';
-import { expectError } from '../../support/errors.ts';
-import { untilStatus } from '../../support/health.ts';
-import { installHosts } from '../../support/site.ts';
+import { installHosts } from '../../support/hosts/site.ts';
 import { addMachines } from '../../support/variant.ts';
 
 const FIRST = [...CONTROL_PLANES, ...WORKERS];

@@ -18,10 +18,10 @@ import {
   siteAddresses,
   WORKERS,
 } from '../../support/cli.ts';
-import { interrupt } from '../../support/interrupt.ts';
+import { interrupt } from '../../support/faults/interrupt.ts';
+import { untilSituation } from '../../support/faults/recover.ts';
+import { forgetHostKeys, installHosts, rack } from '../../support/hosts/site.ts';
 import { apply, get, kubeconfigPath, kubectl, type List } from '../../support/kubectl.ts';
-import { untilSituation } from '../../support/recover.ts';
-import { forgetHostKeys, installHosts, rack } from '../../support/site.ts';
 import { until } from '../../support/wait.ts';
 
 type Name = keyof typeof ADDRESSES;

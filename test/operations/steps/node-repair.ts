@@ -4,12 +4,12 @@ import { execa } from 'execa';
 import { expect } from 'vitest';
 import type { Situation } from '../../../src/cluster/findings/finding.ts';
 import type { Diagnosis } from '../../../src/diagnosis/diagnose.ts';
-import { untilReadyOn } from '../../life/applications.ts';
+import { untilReadyOn } from '../../life/applications/postgres.ts';
 import { print, type Step, secondsSince } from '../../life/step.ts';
 import { ADDRESSES, CLUSTER_FILE, ENDPOINT, mustOnMachine, quorate } from '../../support/cli.ts';
+import { takeWayOut } from '../../support/faults/recover.ts';
+import { rack } from '../../support/hosts/site.ts';
 import { kubectl } from '../../support/kubectl.ts';
-import { takeWayOut } from '../../support/recover.ts';
-import { rack } from '../../support/site.ts';
 import { until } from '../../support/wait.ts';
 
 const VIP = new URL(ENDPOINT).hostname;

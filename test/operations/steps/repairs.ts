@@ -4,10 +4,10 @@ import { expect } from 'vitest';
 import type { Situation } from '../../../src/cluster/findings/finding.ts';
 import type { Diagnosis } from '../../../src/diagnosis/diagnose.ts';
 import type { Step } from '../../life/step.ts';
+import { expectHealthy, untilStatus } from '../../support/checks/health.ts';
 import { CLUSTER_FILE, CONTROL_PLANES, mustOnMachine, onCluster, PREVIOUS_MINOR, quorate } from '../../support/cli.ts';
-import { expectHealthy, untilStatus } from '../../support/health.ts';
+import { takeWayOut } from '../../support/faults/recover.ts';
 import { apply, kubectl } from '../../support/kubectl.ts';
-import { takeWayOut } from '../../support/recover.ts';
 import { variant } from '../../support/variant.ts';
 import { until } from '../../support/wait.ts';
 

@@ -4,11 +4,11 @@ import { expect } from 'vitest';
 import type { PowerReport } from '../../../src/cli/commands/machine/power.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { expectAlert } from '../../life/alerts.ts';
-import { expectCleanShutdown, readyPods, untilReadyOn } from '../../life/applications.ts';
+import { expectCleanShutdown, readyPods, untilReadyOn } from '../../life/applications/postgres.ts';
 import { print, type Step, secondsSince } from '../../life/step.ts';
+import { expectHealthy } from '../../support/checks/health.ts';
 import { json, onCluster } from '../../support/cli.ts';
-import { expectHealthy } from '../../support/health.ts';
-import { rack } from '../../support/site.ts';
+import { rack } from '../../support/hosts/site.ts';
 import { until } from '../../support/wait.ts';
 
 const HOSTS = ['cp1', 'cp2', 'cp3', 'w1', 'w2'];

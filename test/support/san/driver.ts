@@ -5,7 +5,7 @@ import { createTransport, type Transport } from '../../../src/cluster/kube/trans
 import { messageOf } from '../../../src/core/errors.ts';
 import { readTextOrUndefined } from '../../../src/core/files/file.ts';
 import { API_SERVER_PORT } from '../../../src/spec/network/ports.ts';
-import type { Rack } from '../rack.ts';
+import type { Rack } from '../hosts/rack.ts';
 import { syncAttachments } from './attacher.ts';
 import { DRIVER, type NodePlugin, startNodePlugin } from './node-plugin.ts';
 

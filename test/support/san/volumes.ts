@@ -3,7 +3,7 @@ import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { exists, readTextOrUndefined } from '../../../src/core/files/file.ts';
-import { loopDevicesOf, makeImage, onLoopMount, SHUT_DOWN } from '../loop-disk.ts';
+import { loopDevicesOf, makeImage, onLoopMount, SHUT_DOWN } from '../hosts/loop-disk.ts';
 
 /** One boot of a running host. */
 export interface Boot {

@@ -18,8 +18,8 @@ import {
 } from '../../../src/artifacts/oci.ts';
 import { goArch } from '../../../src/artifacts/platform.ts';
 import { silentContext } from '../../../src/core/context.ts';
+import { AGNHOST } from '../applications/image.ts';
 import { artifactPath } from '../artifacts.ts';
-import { AGNHOST } from '../image.ts';
 
 export interface StandIn extends Omit<ImageConfig, 'architecture'> {
   /** Debian packages. With any, the image also has a shell and BusyBox's commands. */

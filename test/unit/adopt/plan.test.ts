@@ -15,7 +15,7 @@ import { caHash } from '../../../src/pki/inspect.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import type { Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec/spec.ts';
-import { kubeadmControlPlane, kubeadmWorker } from '../../support/layouts.ts';
+import { kubeadmControlPlane, kubeadmWorker } from '../../support/hosts/layouts.ts';
 import { CA, host, ID, OTHER_CA } from './cluster.ts';
 
 const adopted = { id: ID, ca: caHash(CA), level: 'operate' } as const;

@@ -9,7 +9,7 @@ import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { RootedMachine } from '../../helpers/machines/rooted-machine.ts';
 import { makeSpec } from '../../helpers/spec/spec.ts';
 import { filesFrom, nodeInput } from '../../helpers/system/files.ts';
-import { kubeadmControlPlane } from '../../support/layouts.ts';
+import { kubeadmControlPlane } from '../../support/hosts/layouts.ts';
 import { machineOf, makeFacts } from '../node/helpers.ts';
 
 const adopted = {

@@ -4,7 +4,12 @@ import { comparisonFindings } from '../../../src/adopt/kubeadm-findings.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { parseEndpointFacts } from '../../../src/node/facts/endpoint-facts.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
-import { kubeadmControlPlane, kubeadmEtcdHost, kubeadmWorker, kubesprayControlPlane } from '../../support/layouts.ts';
+import {
+  kubeadmControlPlane,
+  kubeadmEtcdHost,
+  kubeadmWorker,
+  kubesprayControlPlane,
+} from '../../support/hosts/layouts.ts';
 import { host, ID, inspect, node, OTHER_CA, type World } from './cluster.ts';
 
 const plane = (number: number, options = {}) =>

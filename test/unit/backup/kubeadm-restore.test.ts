@@ -14,7 +14,7 @@ import { caHash } from '../../../src/pki/inspect.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { absentCluster, type Seen } from '../../helpers/observed.ts';
 import { makeMachine } from '../../helpers/spec/spec.ts';
-import { kubeadmControlPlane } from '../../support/layouts.ts';
+import { kubeadmControlPlane } from '../../support/hosts/layouts.ts';
 import { makeFacts } from '../node/helpers.ts';
 import { adoptedSpec } from './kubeadm-host.ts';
 

@@ -12,7 +12,7 @@ import type { MachineFacts } from '../../../src/node/facts/facts.ts';
 import { createCa } from '../../../src/pki/certificate.ts';
 import { healthyCluster, type Seen } from '../../helpers/observed.ts';
 import { makeSpec } from '../../helpers/spec/spec.ts';
-import { kubeadmControlPlane, kubeadmWorker } from '../../support/layouts.ts';
+import { kubeadmControlPlane, kubeadmWorker } from '../../support/hosts/layouts.ts';
 import { adoptedSpec } from '../backup/kubeadm-host.ts';
 import { machineOf } from '../node/helpers.ts';
 

@@ -13,7 +13,6 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   test: 'a folder for each suite',
   'test/clusters': 'the paths of its tests are keys of test/results.json',
   'test/contract': 'the paths of its tests are keys of test/results.json',
-  'test/support': 'the helpers of all suites with machines, not grouped yet',
   'test/unit': 'a folder for each one of src/',
 };
 

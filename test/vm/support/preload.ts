@@ -15,7 +15,7 @@ import { demoSpec } from '../../../src/spec/init.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import { ROOT } from '../../support/cli.ts';
 import { type ClusterName, clusterYaml } from '../../support/clusters.ts';
-import { copy, copyArtifacts } from '../../support/copy-cache.ts';
+import { copy, copyArtifacts } from '../../support/hosts/copy-cache.ts';
 import { RELEASE } from './system.ts';
 
 export const CLONE = '/root/quorate';

@@ -2,7 +2,7 @@
 import { beforeAll, expect } from 'vitest';
 import { codeInText, page, section } from '../../helpers/manual/pages.ts';
 import { type ClusterName, clusterYaml, type Machine } from '../../support/clusters.ts';
-import { makeOperator, type Operator } from '../../support/operator.ts';
+import { makeOperator, type Operator } from '../../support/hosts/operator.ts';
 import { hostState, unpackagedPaths } from './host-state.ts';
 import { addClone, IMAGE_STORE, needsOf } from './preload.ts';
 import { stockTree } from './system.ts';

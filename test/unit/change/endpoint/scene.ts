@@ -5,7 +5,7 @@ import { EMPTY_OBSERVATION } from '../../../../src/cluster/observed.ts';
 import { HOST_PACKAGES } from '../../../../src/machines/packages/packages.ts';
 import { createCa, loadCa } from '../../../../src/pki/certificate.ts';
 import type { Seen } from '../../../helpers/observed.ts';
-import { kubeadmControlPlane, kubeadmWorker } from '../../../support/layouts.ts';
+import { kubeadmControlPlane, kubeadmWorker } from '../../../support/hosts/layouts.ts';
 import { VERSION } from '../../../support/versions.ts';
 import { makeFacts } from '../../node/helpers.ts';
 

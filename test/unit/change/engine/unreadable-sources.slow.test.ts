@@ -12,7 +12,7 @@ import { LAST_GOOD_MARK, UPGRADING_PATH } from '../../../../src/node/paths.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec, type Networking } from '../../../../src/spec/types.ts';
 import { API_DOWN, healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { ciliumNetworking, makeSpec } from '../../../helpers/spec/spec.ts';
-import { kubeadmControlPlane, kubeadmWorker } from '../../../support/layouts.ts';
+import { kubeadmControlPlane, kubeadmWorker } from '../../../support/hosts/layouts.ts';
 
 const [OLD, NEW] = ['v1.36.3', 'v1.37.3'];
 const adoptedAt = (level: 'operate' | 'manage') =>

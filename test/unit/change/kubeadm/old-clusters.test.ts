@@ -11,7 +11,7 @@ import type { MachineFacts } from '../../../../src/node/facts/facts.ts';
 import type { MachineSpec } from '../../../../src/spec/types.ts';
 import { whyUnsupported } from '../../../../src/spec/versions/releases.ts';
 import { makeSpec } from '../../../helpers/spec/spec.ts';
-import { kubeadmControlPlane } from '../../../support/layouts.ts';
+import { kubeadmControlPlane } from '../../../support/hosts/layouts.ts';
 import { makeFacts } from '../../node/helpers.ts';
 
 const SPEC = makeSpec({ prefix: '10.0.0', overrides: { adopted: { id: 'id', ca: 'ca', level: 'manage' } } });

@@ -15,7 +15,7 @@ import { JOINING_PATH, UPGRADING_ETCD_PATH, UPGRADING_PATH } from '../../../../s
 import type { ClusterSpec, MachineSpec } from '../../../../src/spec/types.ts';
 import type { Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec/spec.ts';
-import { flagsOf, kubeadmControlPlane, kubeadmWorker } from '../../../support/layouts.ts';
+import { flagsOf, kubeadmControlPlane, kubeadmWorker } from '../../../support/hosts/layouts.ts';
 import { makeFacts } from '../../node/helpers.ts';
 
 const [OLD, NEW] = ['v1.36.3', 'v1.37.3'];

@@ -21,7 +21,7 @@ import { copyJson } from '../../../helpers/copy-json.ts';
 import type { Seen } from '../../../helpers/observed.ts';
 import { recordingTools } from '../../../helpers/recording-tools.ts';
 import { SimulatedApi } from '../../../helpers/simulated-cluster/api.ts';
-import { kubeadmControlPlane, kubeadmWorker } from '../../../support/layouts.ts';
+import { kubeadmControlPlane, kubeadmWorker } from '../../../support/hosts/layouts.ts';
 
 export const [OLD, NEW] = ['v1.36.1', 'v1.36.3'];
 

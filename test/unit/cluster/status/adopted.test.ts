@@ -34,7 +34,7 @@ import {
   kubeadmEtcdHost,
   kubeadmWorker,
   kubesprayControlPlane,
-} from '../../../support/layouts.ts';
+} from '../../../support/hosts/layouts.ts';
 import { makeFacts } from '../../node/helpers.ts';
 
 const CA = '/etc/kubernetes/pki/ca.crt';

@@ -23,7 +23,9 @@ function codeOf({ name, path }: Test): string {
 function columnOf(test: Test): string {
   if (test.suite === 'adopt') return 'adopted';
   if (test.suite === 'vm') return 'vm';
-  return SUITES[test.suite]?.hasSite || /support\/(ssh-hosts|rack|site)\.ts/.test(codeOf(test)) ? 'ssh' : 'local';
+  return SUITES[test.suite]?.hasSite || /support\/hosts\/(ssh-hosts|rack|site)\.ts/.test(codeOf(test))
+    ? 'ssh'
+    : 'local';
 }
 
 function clusterOf(test: Test): ClusterName {

@@ -20,7 +20,7 @@ import type { HeldWorkers } from '../../../../../src/spec/settings/held-workers.
 import type { ClusterSpec } from '../../../../../src/spec/types.ts';
 import { API_DOWN, healthyCluster, type Seen } from '../../../../helpers/observed.ts';
 import { makeSpec } from '../../../../helpers/spec/spec.ts';
-import { kubeadmWorker } from '../../../../support/layouts.ts';
+import { kubeadmWorker } from '../../../../support/hosts/layouts.ts';
 
 const [OLD, NEW] = ['v1.36.3', 'v1.37.3'];
 const at = (kubernetesVersion: string, workers = 2) => makeSpec({ workers, overrides: { kubernetesVersion } });

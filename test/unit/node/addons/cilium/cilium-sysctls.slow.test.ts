@@ -13,7 +13,7 @@ import { useDirectory } from '../../../../helpers/system/directory.ts';
 const PRIVATE = [...(process.getuid?.() === 0 ? [] : ['--map-root-user']), '--mount', '--net', '--pid', '--fork'];
 const env = { PATH: `${process.env.PATH}:/usr/sbin:/sbin` };
 const UBUNTU = {
-  '10-ubuntu.conf': readFileSync(join(import.meta.dirname, '../../../../support/ubuntu-sysctls.conf'), 'utf8'),
+  '10-ubuntu.conf': readFileSync(join(import.meta.dirname, '../../../../support/hosts/ubuntu-sysctls.conf'), 'utf8'),
 };
 const HARDENED = { '99-sysctl.conf': 'net.ipv4.conf.all.rp_filter = 1\nnet.ipv4.conf.*.rp_filter = 1\n' };
 /** Both touch only settings of the namespace. */

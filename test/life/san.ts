@@ -1,6 +1,0 @@
-// The CSI driver of the site's hosts.
-import { siteAddresses } from '../support/cli.ts';
-import { San } from '../support/san/driver.ts';
-import { rack } from '../support/site.ts';
-
-export const san: San = new San(rack, (host) => siteAddresses.translate(rack.machine(host).address));

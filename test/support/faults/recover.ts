@@ -1,0 +1,48 @@
+// What `quorate diagnose` says, and its way out typed as it stands.
+
+import { execa } from 'execa';
+import { expect } from 'vitest';
+import type { HealthReport } from '../../../src/cli/commands/health.ts';
+import type { Situation } from '../../../src/cluster/findings/finding.ts';
+import type { Diagnosis } from '../../../src/diagnosis/diagnose.ts';
+import { CLUSTER_FILE, mustRun, quorate } from '../cli.ts';
+import { until } from '../wait.ts';
+
+const parse = <T>(text: string) => JSON.parse(text) as T;
+
+/** The situation of this kind, as soon as `recover` sees it. */
+export function untilSituation(id: string, about = ''): Promise<Situation> {
+  return until(`recover names ${id} ${about}`, async () => {
+    const { stdout, exitCode } = await quorate(['recover', '-o', 'json', '-f', CLUSTER_FILE]);
+    const situation = parse<Diagnosis>(stdout).situations.find(
+      (candidate) => candidate.id === id && `${candidate.title} ${candidate.found.join(' ')}`.includes(about),
+    );
+    if (situation !== undefined) expect(exitCode).toBe(6);
+    return situation;
+  });
+}
+
+/** The detail of a condition that does not hold, as soon as `health` says so. */
+export function untilFailing(id: string): Promise<string> {
+  return until(`health says that ${id} does not hold`, async () => {
+    const { stdout } = await quorate(['health', '-o', 'json', '-f', CLUSTER_FILE]);
+    return parse<HealthReport>(stdout).conditions.find((one) => one.id === id && one.state === 'failed')?.detail;
+  });
+}
+
+/** As the operator's shell splits a line. */
+async function wordsOf(line: string): Promise<readonly string[]> {
+  const { stdout } = await execa('sh', ['-c', `printf '%s\\0' ${line}`]);
+  return stdout.split('\0').slice(0, -1);
+}
+
+/** Runs the command of a situation word by word; where it asks, it is agreed to. */
+export async function takeWayOut({ command, kind }: Situation): Promise<void> {
+  expect(kind).toBe('repair');
+  for (const part of command.split(/ && (?=quorate )/)) {
+    const [program, ...words] = await wordsOf(part);
+    expect(program).toBe('quorate');
+    const passesArguments = words[0] === 'kubectl' || words[1] === 'exec';
+    await mustRun(['-f', CLUSTER_FILE, ...words, ...(passesArguments ? [] : ['--yes'])]);
+  }
+}
