@@ -9,6 +9,7 @@ export const STEPS = {
   'life/extras': [
     'retry-rules',
     'host-settings',
+    'sysctl-reload',
     'drop-in',
     'nvidia',
     'drills',

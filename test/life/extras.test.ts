@@ -1,4 +1,5 @@
 // Steps on the production guide's cluster that would make life/life too long.
+
 import { PRODUCTION } from './production.ts';
 import { runSteps } from './run-steps.ts';
 import { drills } from './steps/drills.ts';
@@ -9,5 +10,16 @@ import { nvidia } from './steps/nvidia.ts';
 import { oidc } from './steps/oidc.ts';
 import { powerCutUnwatched } from './steps/power-cut.ts';
 import { retryRules } from './steps/retry-rules.ts';
+import { sysctlReload } from './steps/sysctl-reload.ts';
 
-runSteps('life/extras', PRODUCTION, [retryRules, hostSettings, dropIn, nvidia, drills, powerCutUnwatched, https, oidc]);
+runSteps('life/extras', PRODUCTION, [
+  retryRules,
+  hostSettings,
+  sysctlReload,
+  dropIn,
+  nvidia,
+  drills,
+  powerCutUnwatched,
+  https,
+  oidc,
+]);

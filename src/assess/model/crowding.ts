@@ -115,14 +115,18 @@ function fits(cluster: Cluster, { avoided, spreads }: Batch): boolean {
   return pods.map(({ group }) => byGroup.get(group)).every((found) => found?.placed === 'all' && !found.preempts);
 }
 
+export function lacksReadyPods({ groups }: Spread): boolean {
+  const { workload } = replacedPod(groups).group;
+  return servingPods(workload.groups).length < replicasOf(workload);
+}
+
 /** Why no pod of a crowded spread is evicted. */
 export function whyNotMoved(cluster: Cluster, spread: Spread): string | undefined {
   const pod = replacedPod(spread.groups);
   const { group } = pod;
   const { spec, workload } = group;
   const it = spread.kind === 'operator' ? 'the operator' : 'it';
-  const ready = servingPods(workload.groups);
-  if (ready.length < replicasOf(workload)) return `${it} has pods that are not ready`;
+  if (lacksReadyPods(spread)) return `${it} has pods that are not ready`;
   // The youngest pod goes, and the drain has just given that one a new emptyDir.
   const state = stateSign({ ...group, spec: { ...spec, storage: spec.storage?.filter((one) => one !== 'emptyDir') } });
   if (state !== undefined) return `${it} ${state}`;

@@ -1,7 +1,9 @@
 // At the end of a run, spreads the workloads that its drains have crowded, and names those that stay so. ADR 0023.
+
 import { type Cluster, servingPods } from '../../assess/model/cluster.ts';
 import {
   type Batch,
+  lacksReadyPods,
   movedWorkload,
   nextBatch,
   restorableSpreads,
@@ -17,7 +19,8 @@ import { readNodes } from '../../cluster/observe/read-kube.ts';
 import { evictPod, podName } from '../../cluster/pods/pods.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
-import { messageOf } from '../../core/errors.ts';
+import { hasCode, messageOf } from '../../core/errors.ts';
+import { waitFor } from '../../core/wait.ts';
 import { waitsForApplications } from '../../spec/settings/rolling-update.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { rulesOf } from '../plan/modes.ts';
@@ -31,6 +34,8 @@ import { belongsTo, PARALLEL, readWorkloads } from './workloads.ts';
 
 /** A cordon would make operators move their primaries, and could leave a pod Pending. */
 const AVOID = { key: 'quorate/rebalance', effect: 'PreferNoSchedule' } as const;
+
+const ROLLOUT_MS = 90_000;
 
 /** A key of the spread record that is no node's name. */
 const REQUESTED = '_requested';
@@ -121,8 +126,7 @@ async function restore(
   const tried = new Map<string, string>();
   await finishEarlierRuns(ctx, tools, [...(await AWAITED.read(await tools.kube(ctx))).keys()]);
   for (;;) {
-    const cluster = await readModel(ctx, tools);
-    const crowded = spreadsOf(cluster).filter(({ id, crowdedIn }) => crowdedIn !== undefined && wanted.has(id));
+    const { cluster, crowded } = await readCrowded(ctx, tools, wanted);
     const batch = nextBatch(cluster, isOn ? crowded.filter((spread) => !attempts.has(movedWorkload(spread))) : []);
     if (batch === undefined) {
       const rebalanced = [...tried].flatMap(([id, name]) =>
@@ -134,6 +138,30 @@ async function restore(
     for (const spread of batch.spreads) tried.set(spread.id, movedWorkload(spread));
     await move(ctx, tools, batch, attempts);
   }
+}
+
+interface Crowded {
+  readonly cluster: Cluster;
+  readonly crowded: readonly Spread[];
+}
+
+/** An upgrade replaces the pods of CoreDNS after its last drain, and until they are ready it only looks crowded. */
+async function readCrowded(ctx: Context, tools: Toolbox, wanted: ReadonlySet<string>): Promise<Crowded> {
+  const read = async (): Promise<Crowded> => {
+    const cluster = await readModel(ctx, tools);
+    const crowded = spreadsOf(cluster).filter(({ id, crowdedIn }) => crowdedIn !== undefined && wanted.has(id));
+    return { cluster, crowded };
+  };
+  let found = await read();
+  if (!found.crowded.some(lacksReadyPods)) return found;
+  const wait = { condition: 'the new pods of workloads are ready', deadlineMs: ROLLOUT_MS, intervalMs: 3_000 };
+  await waitFor(ctx, wait, async () => {
+    found = await read();
+    return found.crowded.find(lacksReadyPods)?.workload ?? true;
+  }).catch((error: unknown) => {
+    if (!hasCode(error, 'WAIT_TIMED_OUT')) throw error;
+  });
+  return found;
 }
 
 /** Of a workload's spreads, the last is the worst. */
