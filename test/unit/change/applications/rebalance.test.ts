@@ -33,6 +33,12 @@ describe('a run', () => {
     expect([evictions(api), api.apps.fewest.web, taints(api), api.maps]).toEqual([2, 1, [], {}]);
   });
 
+  it('waits for pods that are replaced after the last drain', async () => {
+    const api = new SimulatedApi(TWO, [web()]);
+    const { rebalanced, newRisks } = await roll(api, TWO, {}, {}, () => api.apps.restart('web', 0, 20_000));
+    expect([rebalanced, newRisks]).toEqual([[WEB], undefined]);
+  });
+
   it('restores zones and nodes with the same eviction', async () => {
     const api = new SimulatedApi(WORKERS, [web({ nodes: ['w1', 'w3'] })]);
     for (const name of WORKERS)

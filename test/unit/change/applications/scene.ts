@@ -42,6 +42,7 @@ export async function roll(
   names: readonly string[],
   rollingUpdate: RollingUpdate = {},
   more: Partial<Outage> = {},
+  afterRoll?: () => void,
 ): Promise<Outcome> {
   const { ctx, tools } = toolsOn(api, rollingUpdate);
   const from = api.log.length;
@@ -57,6 +58,7 @@ export async function roll(
   });
   const result = await reportingCordons(tools.run, async () => {
     await applyPhases(ctx, tools, EMPTY_OBSERVATION, [{ id: 'roll', title: '', plan: () => steps }]);
+    afterRoll?.();
     return rebalance(ctx, tools);
   }).catch((error: QuorateError) => ({ error }));
   return {
