@@ -20,7 +20,7 @@ import { evictPod, podName } from '../../cluster/pods/pods.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf } from '../../core/errors.ts';
-import { waitFor } from '../../core/wait.ts';
+import { waitFor } from '../../core/time/wait.ts';
 import { waitsForApplications } from '../../spec/settings/rolling-update.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { rulesOf } from '../plan/modes.ts';

@@ -4,7 +4,7 @@ import { withPreviousNetwork } from '../../cluster/network/former-network.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { clusterView } from '../../cluster/view/view.ts';
 import { findByName, memoizeByObject } from '../../core/per-object.ts';
-import { ifPresent, isPresent } from '../../core/reading.ts';
+import { isPresent } from '../../core/reading.ts';
 import type { ClusterRecord } from '../../node/cluster-record.ts';
 import { hasJoined } from '../../node/facts/joined.ts';
 import type { HeldWorkers } from '../../spec/settings/held-workers.ts';
@@ -40,7 +40,9 @@ function heldByRecord(spec: ClusterSpec, { kube }: Observation, record: ClusterR
   const [newest] = newestFirst(Object.values(held));
   if (newest === undefined) return {};
   const added = machinesOf(spec, 'worker').filter(({ name }) => findByName(machines, name) === undefined);
-  const versions = added.map(({ name }) => [name, findByName(ifPresent(kube)?.nodes, name)?.version ?? newest]);
+  // No worker changes while the API is unread.
+  const nodes = isPresent(kube) ? kube.nodes : [];
+  const versions = added.map(({ name }) => [name, findByName(nodes, name)?.version ?? newest]);
   return { ...held, ...Object.fromEntries(versions) };
 }
 

@@ -30,7 +30,9 @@ function columnOf(test: Test): string {
 
 function clusterOf(test: Test): ClusterName {
   const [, whole, prefix] =
-    /(?:cluster(?:File|Yaml)\(|(?:NAME|CLUSTER) = |TEST_CLUSTER', )'([\w-]+)'|`(mesh-)\$/.exec(codeOf(test)) ?? [];
+    /(?:(?:cluster(?:File|Yaml)|useServer)\(|(?:NAME|CLUSTER) = |TEST_CLUSTER', )'([\w-]+)'|`(mesh-)\$/.exec(
+      codeOf(test),
+    ) ?? [];
   const named = CLUSTER_NAMES.find((name) => (prefix === undefined ? name === whole : name.startsWith(prefix)));
   return named ?? SUITES[test.suite]?.cluster ?? 'e2e';
 }
