@@ -1,6 +1,7 @@
 // Everything that `quorate assess` reads from the API. Requests, the ClusterRole and --from all follow this table.
 
 import type { KubernetesObject, V1Pod } from '../../cluster/kube/api-types.ts';
+import { NOT_ENDED } from '../../cluster/pods/pods.ts';
 import { messageOf } from '../../core/errors.ts';
 import type { Kind, Kinds, Recording } from '../recording.ts';
 import { linkCalls, noteCandidates } from './calls.ts';
@@ -42,7 +43,7 @@ const CLUSTER_WIDE = { isClusterWide: true };
 export const SOURCES: readonly Source[] = [
   source('nodes', 'Node', 'nodes', objects.recordNode, CLUSTER_WIDE),
   source('pods', 'Pod', 'pods', recordPod, {
-    query: { fieldSelector: 'status.phase!=Succeeded,status.phase!=Failed' },
+    query: NOT_ENDED,
   }),
   source('namespaces', 'Namespace', 'namespaces', objects.recordNamespace, CLUSTER_WIDE),
   source('services', 'Service', 'services', objects.recordService),

@@ -29,6 +29,9 @@ export function hasEnded({ status }: V1Pod): boolean {
   return status?.phase === 'Succeeded' || status?.phase === 'Failed';
 }
 
+/** Finished Jobs can leave more pods than run. */
+export const NOT_ENDED = { fieldSelector: 'status.phase!=Succeeded,status.phase!=Failed' } as const;
+
 /** True if a DaemonSet controls the pod. */
 export function isDaemonSetPod({ metadata }: V1Pod): boolean {
   return metadata?.ownerReferences?.some(({ controller, kind }) => controller && kind === 'DaemonSet') ?? false;
