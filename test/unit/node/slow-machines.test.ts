@@ -1,11 +1,12 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { parse } from 'yaml';
+import { ciliumConfig } from '../../../src/node/addons/cilium/config.ts';
 import { addonObjects } from '../../../src/node/addons/index.ts';
 import { CATALOGUE } from '../../../src/node/catalogue.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
-import { makeSpec } from '../../helpers/spec/spec.ts';
+import { ciliumNetworking, makeSpec } from '../../helpers/spec/spec.ts';
 import { fileOf, filesOn, machineOf } from './helpers.ts';
 
 const USUAL = makeSpec({ driver: 'local', overrides: { monitoring: { enabled: true } } });
@@ -28,6 +29,12 @@ describe('timeFactor in cluster.yaml', () => {
     vi.stubEnv('QUORATE_TIME_FACTOR', '7');
     expect([files(USUAL), addons(USUAL)]).toEqual(before);
     expect(files(USUAL).filter(({ content }) => String(content).includes('TIME_FACTOR'))).toEqual([]);
+  });
+
+  it("scales the time that Cilium's agent has to compile its programs", () => {
+    const timeoutOf = (spec: ClusterSpec) =>
+      ciliumConfig({ ...spec, networking: ciliumNetworking() })['hive-start-timeout'];
+    expect([USUAL, SLOW].map(timeoutOf)).toEqual([undefined, '900s']);
   });
 
   it('scales units and their scripts', () => {

@@ -14,6 +14,7 @@ import type { CiliumSettings, ClusterSpec } from '../../../spec/types.ts';
 import { http2KeepaliveEnv } from '../../failover.ts';
 import { toYaml } from '../../object.ts';
 import { CILIUM_CONFLIST_PATH } from '../../paths.ts';
+import { scaleTimeoutFor } from '../../slow-machines.ts';
 import { sha256 } from '../monitoring/alertmanager.ts';
 import { migrationSettings, tunnelSettings } from './beside-flannel.ts';
 import { meshSettings } from './mesh-clients.ts';
@@ -26,6 +27,8 @@ export const CGROUP_ROOT = '/run/cilium/cgroupv2';
 export const BPF_ROOT = '/sys/fs/bpf';
 /** Only pods on the machine itself reach it. */
 export const HUBBLE_SOCKET = '/var/run/cilium/hubble.sock';
+/** Upstream's default. */
+const START_SECONDS = 300;
 
 export function ciliumConfig(spec: ClusterSpec): Record<string, string> {
   const { podSubnet, podSubnetV6, cilium } = spec.networking;
@@ -71,6 +74,8 @@ export function ciliumConfig(spec: ClusterSpec): Record<string, string> {
     // A node without Cilium's configuration is not Ready, so it needs no taint of Cilium's own.
     'remove-cilium-node-taints': 'false',
     'set-cilium-is-up-condition': 'false',
+    // An agent that has not compiled its programs by then exits, and starts over.
+    ...(spec.timeFactor && { 'hive-start-timeout': `${scaleTimeoutFor(spec, START_SECONDS)}s` }),
     ...hubble(cilium),
     ...metrics(spec, cilium),
     ...meshSettings(cilium),
