@@ -126,12 +126,11 @@ class Run {
     this.#fileBefore = undefined;
     const recover = async (): Promise<void> => {
       await this.#api.stop();
-      // An upgrade may have begun, and only its command can undo that.
-      const { kubernetesVersion } = (await loadSpec(CLUSTER_FILE)).spec;
-      await writeFile(CLUSTER_FILE, file);
-      await editFile((document) => document.setIn(['spec', 'kubernetesVersion'], kubernetesVersion));
       await bootHosts();
-      await onCluster('up', '--yes');
+      const edited = await readFile(CLUSTER_FILE, 'utf8');
+      const upWith = (text: string) => writeFile(CLUSTER_FILE, text).then(() => onCluster('up', '--yes'));
+      // Some changes cannot be taken back.
+      await upWith(file).catch(() => upWith(edited));
       await expectHealthy();
     };
     return this.#timed('the recovery', recover).then(

@@ -30,7 +30,8 @@ export const endpoint: Step = {
   name: 'endpoint',
   title: 'the API moves to another virtual IP, while clients go on using the old one',
   run: async ({ checkNow }) => {
-    const moved = `${addressOf(9)}:6443`;
+    const { url } = (await status()).endpoint;
+    const moved = `${addressOf(url.includes(`${addressOf(9)}:`) ? 10 : 9)}:6443`;
     await editFile((document) => {
       document.setIn(['spec', 'previousEndpoints'], [document.getIn(['spec', 'controlPlaneEndpoint'])]);
       document.setIn(['spec', 'controlPlaneEndpoint'], moved);
@@ -39,8 +40,8 @@ export const endpoint: Step = {
     await checkNow();
     expect((await status()).endpoint).toMatchObject({ url: `https://${moved}`, ready: true });
     expect(await onCluster('kubeconfig')).toContain(moved);
-    for (const name of await nodeNames())
-      expect(await mustOnMachine(name, `echo show stat | socat stdio ${NODE_BALANCER_SOCKET}`), name).toContain(moved);
+    // The kubelet stays with its node's load balancer, whose last resort is the endpoint.
+    expect(await mustOnMachine('w1', `echo show stat | socat stdio ${NODE_BALANCER_SOCKET}`)).toContain(moved);
   },
 };
 

@@ -33,17 +33,20 @@ export const reboot: Step = {
   },
 };
 
+const DISCARDED = ['/var/lib/kubelet/pods', '/var/lib/containerd/io.containerd.metadata.v1.bolt/meta.db'];
+
 export const rebootRepair: Step = {
   name: 'reboot-repair',
   title: "the database's node discards the state of containerd, the kubelet and Cilium, and keeps the users' images",
   run: async ({ checkNow }) => {
     const host = await databaseNode();
     const startMs = Date.now();
-    await atConsole(host, 'touch /var/lib/kubelet/before-the-repair');
+    const inodes = async () => (await atConsole(host, `stat -c %i:%W ${DISCARDED.join(' ')}`)).split('\n');
+    const before = await inodes();
     await rebootMachine(host, '--repair');
     await expectHealthy();
     await checkNow();
-    expect.soft(await atConsole(host, 'ls /var/lib/kubelet')).not.toContain('before-the-repair');
+    expect.soft((await inodes()).filter((inode) => before.includes(inode))).toEqual([]);
     await expectCleanShutdown(startMs);
     await moveDatabaseTo(host);
   },
