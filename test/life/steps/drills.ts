@@ -10,7 +10,8 @@ import { CLUSTER_FILE, CONTROL_PLANES } from '../../support/cli.ts';
 import { verdictOf } from '../../support/faults/drill-report.ts';
 import { asFirmware } from '../../support/hosts/firmware.ts';
 import { bootIfOff } from '../../support/hosts/site.ts';
-import { print, type Step } from '../step.ts';
+import { moveDatabaseTo } from '../applications/database.ts';
+import { print, type Step, status } from '../step.ts';
 
 const SCENARIOS = ['api-server-kill', 'control-plane-power-off'];
 const SAMPLE_MS = 30_000;
@@ -44,6 +45,8 @@ export const drills: Step = {
   title: "the guide's two drills lose no write",
   isOutage: true,
   run: async ({ api }) => {
+    // The second drill cuts the power of that host.
+    await moveDatabaseTo((await status()).endpoint.vipHolders[0] ?? expect.fail('no host has the virtual IP'));
     // The drills have clients of their own.
     await api.stop();
     await printIdleCpu();

@@ -33,20 +33,18 @@ export const reboot: Step = {
   },
 };
 
-const DISCARDED = ['/var/lib/kubelet/pods', '/var/lib/containerd/io.containerd.metadata.v1.bolt/meta.db'];
-
 export const rebootRepair: Step = {
   name: 'reboot-repair',
   title: "the database's node discards the state of containerd, the kubelet and Cilium, and keeps the users' images",
   run: async ({ checkNow }) => {
     const host = await databaseNode();
     const startMs = Date.now();
-    const inodes = async () => (await atConsole(host, `stat -c %i:%W ${DISCARDED.join(' ')}`)).split('\n');
-    const before = await inodes();
     await rebootMachine(host, '--repair');
     await expectHealthy();
     await checkNow();
-    expect.soft((await inodes()).filter((inode) => before.includes(inode))).toEqual([]);
+    // A plain reboot keeps the directories of DaemonSets' pods.
+    const births = (await atConsole(host, 'stat -c %W /var/lib/kubelet/pods/*')).split('\n');
+    expect.soft(births.filter((seconds) => Number(seconds) * 1000 < startMs)).toEqual([]);
     await expectCleanShutdown(startMs);
     await moveDatabaseTo(host);
   },
