@@ -28,12 +28,15 @@ export const sysctlReload: Step = {
     await Promise.all([request(), reload]);
     await expectAllowedFromPods();
     print(`the gateway has served ${rounds} rounds of requests`);
-    const values = await onAll('sysctl -n net.ipv4.conf.default.rp_filter net.ipv4.conf.all.rp_filter | xargs');
+    // The first shows that the file was loaded.
+    const values = await onAll('sysctl -n net.ipv6.conf.all.use_tempaddr net.ipv4.conf.all.rp_filter | xargs');
     expect(values).toEqual(names.map(() => '2 0'));
 
     await atConsole('cp1', 'sysctl -qw net.ipv4.conf.all.rp_filter=2');
     const { stdout } = await quorate(['diagnose', '-f', CLUSTER_FILE]);
-    await onAll(`rm ${FILE}; sysctl -qw net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.default.rp_filter=0`);
+    await onAll(
+      `rm ${FILE}; sysctl -qw net.ipv6.conf.all.use_tempaddr=0 net.ipv6.conf.default.use_tempaddr=0; ${RELOAD}`,
+    );
     print(stdout);
     expect(stdout).toContain('rp_filter');
   },
