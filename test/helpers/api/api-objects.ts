@@ -157,7 +157,7 @@ function staticPodObjects(spec: ClusterSpec, { staticPods }: Kube): KubeObject[]
           annotations: { 'kubernetes.io/config.mirror': digest, [POD_DIGEST_ANNOTATION]: digest },
           ...managedFields(2),
         },
-        spec: { nodeName: machine.name },
+        spec: { nodeName: machine.name, containers: [{ name: 'main', image: 'image' }] },
         status: podStatus(machine, restarts),
       })),
   );
