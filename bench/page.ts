@@ -1,11 +1,13 @@
 // The table of a part in the page of measurements. All its columns come from the same hardware.
-import { type Cells, RIVAL, renderCells } from './report.ts';
+import { type Cells, RIVAL, ROUNDS_FOR_RATIO, renderCells } from './report.ts';
 
 export interface MeasuredColumn {
   /** Rounds, versions and hardware, as sentences. The hardware comes last. */
   readonly method: string;
   readonly cells: Cells;
 }
+
+const ROUNDS = /(\d+) rounds?/;
 
 /** By title. */
 export type Table = Readonly<Record<string, MeasuredColumn>>;
@@ -57,7 +59,9 @@ export function renderTable(command: string, titles: readonly string[], fresh: T
       ? `\`${command}\`, ${methods[0]}`
       : `\`${command}\`\n\n${methods.map((method) => `- ${titlesOf(method)}: ${method}`).join('\n')}`;
   const compared = columns.filter(({ title }) => [RIVAL, 'peer', 'quorate'].includes(title));
-  const isComparable = new Set(compared.map(({ method }) => method.replace(/\d+ rounds?/, ''))).size === 1;
+  const isComparable =
+    new Set(compared.map(({ method }) => method.replace(ROUNDS, ''))).size === 1 &&
+    compared.every(({ method }) => Number(ROUNDS.exec(method)?.[1]) >= ROUNDS_FOR_RATIO);
   const rows = [...Object.values(fresh), ...columns].flatMap(({ cells }) => Object.keys(cells));
   const cells = Object.fromEntries(columns.map(({ title, cells }) => [title, cells]));
   return `${caption}\n\n${renderCells(cells, rows, isComparable)}`;

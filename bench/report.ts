@@ -16,6 +16,9 @@ export type Cells = Readonly<Record<string, string>>;
 /** The column that quorate is compared with. */
 export const RIVAL = 'tuned kubeadm';
 
+/** One round has reversed a result. */
+export const ROUNDS_FOR_RATIO = 3;
+
 export function say(text: string): void {
   process.stderr.write(`${new Date().toTimeString().slice(0, 8)} ${text}\n`);
 }

@@ -55,11 +55,11 @@ async function run(ctx: Context, cni: string, image: string): Promise<Run> {
 function render(runs: readonly Run[]): string {
   const row = (name: string, of: (run: Run) => number, digits: number) => {
     const [flannel = Number.NaN, cilium = Number.NaN] = runs.map(of);
-    return [name, flannel.toFixed(digits), cilium.toFixed(digits), `${(cilium / flannel).toFixed(2)}×`];
+    return [name, flannel.toFixed(digits), cilium.toFixed(digits)];
   };
   const memory = (run: Run) => Object.values(run.memory).reduce((sum, bytes) => sum + bytes, 0) / 1e6;
   return table(
-    ['', 'flannel', 'Cilium', 'ratio'],
+    ['', 'flannel', 'Cilium'],
     [
       row('throughput of one TCP connection, Gbit/s', ({ bitsPerSecond }) => bitsPerSecond / 1e9, 2),
       row('round trip, µs (median)', ({ medianUs }) => medianUs, 0),

@@ -63,10 +63,10 @@ describe('a run of one column', () => {
     renderTable('make', order, { [RIVAL]: { method, cells: { 'up, s': '3.0' } } }, former);
 
   it('keeps the others with their method, and compares quorate with the tuned kubeadm', () => {
-    expect(rewritten('1 round. Kubernetes v1. Xeon.')).toBe(`\`make\`
+    expect(rewritten('4 rounds. Kubernetes v1. Xeon.')).toBe(`\`make\`
 
 - stock kubeadm, quorate: ${old}
-- tuned kubeadm: 1 round. Kubernetes v1. Xeon.
+- tuned kubeadm: 4 rounds. Kubernetes v1. Xeon.
 
 |  | stock kubeadm | tuned kubeadm | quorate | ratio |
 | --- | ---: | ---: | ---: | ---: |
@@ -80,8 +80,8 @@ describe('a run of one column', () => {
     expect(parseTable(rewritten(method))).toEqual({ [RIVAL]: { method, cells: { 'up, s': '3.0' } } });
   });
 
-  it('gives no ratio of different Kubernetes versions', () => {
-    expect(rewritten('1 round. Kubernetes v2. Xeon.')).toContain('| tuned kubeadm | quorate |\n');
+  it.each(['3 rounds. Kubernetes v2. Xeon.', '2 rounds. Kubernetes v1. Xeon.'])('gives no ratio with %s', (method) => {
+    expect(rewritten(method)).toContain('| tuned kubeadm | quorate |\n');
   });
 
   it('drops a column that the part does not have, and its rows', () => {
