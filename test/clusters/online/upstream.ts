@@ -24,12 +24,14 @@ export async function publishFromCache(dir: string, spec: ClusterSpec): Promise<
   const ctx = silentContext();
   const artifacts = withRehearsalPrograms(requiredArtifacts(spec), VERSION);
   const recipes = artifacts.flatMap(binariesFor);
-  const distinct = [...new Map(recipes.map((recipe) => [recipe.name, recipe])).values()];
-  await withCacheLock(ctx, () => fetchBinaries(ctx, distinct, [downloadSource(), buildSource()]));
+  const byName = new Map(recipes.map((recipe) => [recipe.name, recipe]));
+  await withCacheLock(ctx, () => fetchBinaries(ctx, [...byName.values()], [downloadSource(), buildSource()]));
   const published = await publish(join(dir, 'objects'), {
     kubernetesVersion: VERSION,
+    versions: spec.versions,
     artifacts,
-    binary: (recipe) => readFileSync(cachePath(binaryKey(recipe))),
+    // The cache has only the pinned release of runc, and the cluster downloads no other.
+    binary: (recipe) => readFileSync(cachePath(binaryKey(byName.get(recipe.name) ?? recipe))),
     nft: nftEntries(),
     packed: { cilium: packedImage(await artifactPath('cilium')) },
   });
