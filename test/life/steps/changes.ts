@@ -60,7 +60,7 @@ export const monitoring: Step = {
     const check = async () => {
       expect(await ask('up == 0')).toEqual([]);
       expect(await ask('etcd_server_has_leader == 1')).toHaveLength(3);
-      expect(await ask('node_boot_time_seconds')).toHaveLength((await nodeNames()).length);
+      expect(await ask('node_memory_MemTotal_bytes')).toHaveLength((await nodeNames()).length);
       return true;
     };
     await until('every target is scraped', check, { everyMs: 10_000, deadlineMs: 300_000 });
