@@ -21,8 +21,7 @@ export const PARTS = [
   'used',
 ] as const;
 export type Part = (typeof PARTS)[number];
-/** Three control planes with more data need more than 24 GiB. */
-const USED_SIZES = [0, 5 * USUAL_PODS].join();
+const USED_SIZES = [0, 3 * USUAL_PODS].join();
 const TOOLS = ['stock', 'tuned', 'quorate', 'cilium'] as const;
 
 export interface BenchOptions {
