@@ -40,6 +40,14 @@ const MANAGERS: readonly Manager[] = [
 
 export const STATE_FILES: readonly string[] = MANAGERS.map(({ file }) => file);
 
+/** A kubelet does not start with one in the format of a later minor version. Upstream's advice: drain, and delete it. */
+export const CHECKPOINTS: readonly string[] = [
+  ...STATE_FILES,
+  ...['dra_manager', 'allocated_pods', 'actuated_pods', 'pod_status_manager'].map(
+    (one) => `/var/lib/kubelet/${one}_state`,
+  ),
+];
+
 /** Fields whose changes do not apply to running pods (admission, cgroups, IDs, logs), with their upstream defaults. */
 const NEED_A_DRAIN: Readonly<Record<string, unknown>> = {
   topologyManagerPolicy: 'none',
@@ -74,9 +82,8 @@ export async function findKubeletReset(
   if (!parts.some(({ component }) => component === kubelet)) return { fields: [], files: [] };
   const reset = await readKubeletReset(ctx, remote, input, isResumed);
   const { spec, observed, machine } = input;
-  // An older kubelet may not read the format of a newer one.
   const goesBack = isOlderMinor(versionOn(spec, machine), nodeVersion(observed, machine.name) ?? '');
-  return goesBack ? { ...reset, files: STATE_FILES } : reset;
+  return goesBack ? { ...reset, files: CHECKPOINTS } : reset;
 }
 
 /** Reads the machine, because files and flags may have been changed by hand. */

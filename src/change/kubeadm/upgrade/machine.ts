@@ -14,7 +14,7 @@ import type { Attempt, Change } from '../../lifecycle/backend.ts';
 import { rollBack } from '../../lifecycle/change.ts';
 import { componentsOf } from '../../lifecycle/out-of-service.ts';
 import { type HealthyState, waitUntilHealthy } from '../../machine/await-node.ts';
-import { removeKubeletState, STATE_FILES } from '../../own/kubelet-state.ts';
+import { CHECKPOINTS, removeKubeletState } from '../../own/kubelet-state.ts';
 import { SERIAL_LANE, type Step } from '../../plan/step.ts';
 import type { Toolbox } from '../../plan/toolbox.ts';
 import { STAGED_KUBEADM } from '../apt.ts';
@@ -137,7 +137,7 @@ async function upgrade(
     former.configMaps?.filter(({ name }) => name === 'coredns'),
   );
   await installVersion(ctx, host, layout, version, former.held);
-  if (isOlderMinor(version, former.kubelet ?? '')) await removeKubeletState(ctx, host, STATE_FILES);
+  if (isOlderMinor(version, former.kubelet ?? '')) await removeKubeletState(ctx, host, CHECKPOINTS);
   await host.exec(ctx, ['sh', '-c', restartKubeletScript, 'restart-kubelet']);
   await waitUntilHealthy(ctx, tools, healthyAt({ machine, layout }, version));
 }
