@@ -42,6 +42,9 @@ const changedFiles: Check = ({ spec, machine, facts }) => {
   );
 };
 
+/** These need no line of quorate's until another file sets them. */
+const KERNEL_DEFAULTS: Readonly<Record<string, string>> = { 'net.ipv4.conf.all.rp_filter': '0' };
+
 /** quorate-network.service sets sysctls last at boot, but a package upgrade can apply all files again. */
 const overriddenSysctls: Check = ({ spec, machine, facts, boot }) => {
   const last = new Map(
@@ -52,7 +55,9 @@ const overriddenSysctls: Check = ({ spec, machine, facts, boot }) => {
   );
   const wanted = Object.entries(wantedSysctls(spec, machine)).filter(([key]) => isSysctlDue(key, facts));
   const own = boot.sysctls.filter(({ file }) => file === SYSCTL_PATH);
-  const unset = wanted.filter(([key, value]) => !own.some(({ text }) => text.endsWith(`${key} = ${value}`)));
+  const unset = wanted
+    .filter(([key, value]) => last.has(key) || KERNEL_DEFAULTS[key] !== value)
+    .filter(([key, value]) => !own.some(({ text }) => text.endsWith(`${key} = ${value}`)));
   if (unset.length > 0)
     return [{ what: `the next boot does not set ${unset.map(([key]) => key).join(', ')}`, fix: 'quorate up' }];
   return wanted.flatMap(([key, needed]) => {
