@@ -40,7 +40,7 @@ const MANAGERS: readonly Manager[] = [
 
 export const STATE_FILES: readonly string[] = MANAGERS.map(({ file }) => file);
 
-/** A kubelet does not start with one in the format of a later minor version. Upstream's advice: drain, and delete it. */
+/** A kubelet does not start with one in the format of a later minor version. */
 export const CHECKPOINTS: readonly string[] = [
   ...STATE_FILES,
   ...['dra_manager', 'allocated_pods', 'actuated_pods', 'pod_status_manager'].map(
