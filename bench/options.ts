@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { messageOf, QuorateError } from '../src/core/errors.ts';
 import { isOlder } from '../src/spec/versions/versions.ts';
+import { USUAL_PODS } from '../test/support/applications/used-cluster.ts';
 import { PAGE } from './report.ts';
 import { PREVIOUS_MINOR, VERSION } from './spec.ts';
 
@@ -17,8 +18,10 @@ export const PARTS = [
   'size',
   'ssh',
   'capacity',
+  'used',
 ] as const;
 export type Part = (typeof PARTS)[number];
+const USED_SIZES = [0, 3 * USUAL_PODS].join();
 const TOOLS = ['stock', 'tuned', 'quorate', 'cilium'] as const;
 
 export interface BenchOptions {
@@ -32,6 +35,7 @@ export interface BenchOptions {
   readonly from: string;
   readonly machines: readonly number[];
   readonly hosts: readonly number[];
+  readonly pods: readonly number[];
   /** false: print the results only. */
   readonly write: boolean;
 }
@@ -48,6 +52,7 @@ Measures quorate and kubeadm on local machines, and rewrites ${PAGE}. Needs root
   --peer DIR       compare with another checkout of quorate instead of kubeadm; implies --no-write
   --machines LIST  cluster sizes of the part size (default 30)
   --hosts LIST     cluster sizes of the part ssh (default 20)
+  --pods LIST      cluster sizes of the part used (default ${USED_SIZES})
   --no-write       only print the results; also works on a busy host
 
 Example: make bench ARGS="--only build,outages --tool tuned,quorate --rounds 1"
@@ -62,6 +67,7 @@ const FLAGS = {
   from: { type: 'string', default: PREVIOUS_MINOR },
   machines: { type: 'string', default: '30' },
   hosts: { type: 'string', default: '20' },
+  pods: { type: 'string', default: USED_SIZES },
   'no-write': { type: 'boolean', default: false },
 } as const;
 
@@ -79,6 +85,7 @@ export function parseOptions(args: readonly string[]): BenchOptions {
       ...(values.peer && { peer: launcherIn(values.peer) }),
       machines: sizes('--machines', values.machines),
       hosts: sizes('--hosts', values.hosts),
+      pods: values.pods.split(',').map((text) => whole('--pods', text, 0, 100 * USUAL_PODS)),
       write: !values['no-write'] && values.from === PREVIOUS_MINOR && !values.peer,
     };
   } catch (cause) {

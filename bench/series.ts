@@ -15,6 +15,7 @@ import { measureIdle } from './parts/idle.ts';
 import { measureOutages } from './parts/outages.ts';
 import { measureHosts, measureMachines } from './parts/size.ts';
 import { measureUpgrade } from './parts/upgrade.ts';
+import { measureUsed } from './parts/used.ts';
 import { PROGRAM, quorate, quorateOf } from './quorate.ts';
 import { type Figures, RIVAL, say } from './report.ts';
 import { benchCluster, VERSION } from './spec.ts';
@@ -86,6 +87,7 @@ export function allSeries(ctx: Context, options: BenchOptions): readonly Series[
       tools.filter((tool) => tool !== stockKubeadm),
       measureCapacity,
     ),
+    sized('used', 'pod', options.pods, measureUsed),
   ];
 }
 

@@ -2,7 +2,7 @@
 import { supportedKubernetesVersions } from '../src/artifacts/catalog.ts';
 import { parseSpec } from '../src/spec/load.ts';
 import type { ClusterSpec } from '../src/spec/types.ts';
-import { fromInit } from '../test/support/clusters.ts';
+import { type Differences, fromInit } from '../test/support/clusters.ts';
 import type { Tool } from './tool.ts';
 
 const NETWORK = '10.90.0';
@@ -36,11 +36,13 @@ export interface BenchClusterOptions {
   readonly keyPath?: string;
   /** One control plane with this much memory, and no worker. */
   readonly alone?: { readonly memory: string };
+  /** Further fields of `spec`. */
+  readonly more?: Differences;
 }
 
 /** Throws SPEC_INVALID, USAGE. */
 export function benchCluster(options: BenchClusterOptions = {}): BenchCluster {
-  const { version = VERSION, port, machines = 5, keyPath, isDemo, hasGateway, name, alone } = options;
+  const { version = VERSION, port, machines = 5, keyPath, isDemo, hasGateway, name, alone, more = {} } = options;
   const text = fromInit(
     {
       name: keyPath === undefined ? 'quorate-bench' : 'quorate-bench-ssh',
@@ -58,6 +60,7 @@ export function benchCluster(options: BenchClusterOptions = {}): BenchCluster {
       ...((name === 'stock' || name === 'tuned') && FOR_KUBEADM),
       ...(alone && { machines: () => ({ local: alone }) }),
     },
+    more,
   );
   const yaml = text.replaceAll('ssh: { host:', `ssh: { user: root, keyPath: ${JSON.stringify(keyPath)}, host:`);
   return { yaml, spec: parseSpec(yaml, 'cluster.yaml').spec };

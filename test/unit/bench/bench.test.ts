@@ -90,7 +90,9 @@ describe('a run of one column', () => {
 
   it('builds clusters only for that column', () => {
     const columns = allSeries(recordingContext(), parseOptions(['--tool=tuned'])).flatMap((one) => one.columns);
-    const measured = columns.filter(({ isLeftOut, parts }) => !isLeftOut && !['size', 'ssh'].includes(parts[0] ?? ''));
+    const measured = columns.filter(
+      ({ isLeftOut, parts }) => !isLeftOut && !['size', 'ssh', 'used'].includes(parts[0] ?? ''),
+    );
     expect(measured.map(({ title, parts }) => `${title}: ${parts}`)).toEqual([
       `${RIVAL}: build,idle,outages,applications`,
       `${RIVAL}: upgrade`,
