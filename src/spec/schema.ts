@@ -90,7 +90,7 @@ const monitoring = z.strictObject({
     "File on the operator's host that says where alerts go: an alertmanager.yml. It becomes a Secret of the cluster. " +
       'Without it, alerts are only displayed.',
     '~/alertmanager.yml',
-    { adopted: 'allowed' },
+    { adopted: { instead: 'configure your own Alertmanager', isTolerated: true } },
   ),
   runbookBaseURL: fieldDocs(
     patternString(RUNBOOK_BASE_URL, 'is not the URL of a directory (https://HOST[:PORT][/PATH])').optional(),

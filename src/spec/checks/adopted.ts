@@ -121,6 +121,6 @@ function* refuseSettings(root: unknown, base: SpecPath, fields: readonly NotedFi
     if (value === undefined || value === null || value === neutral || isEmpty) continue;
     const place = [...base, ...path];
     const message = `${formatPath(place)} has no effect in an adopted cluster: quorate does not write that configuration`;
-    yield invalid(place, message, `remove it; ${adopted.instead}`, { at: 'key' });
+    yield (adopted.isTolerated ? warning : invalid)(place, message, `remove it; ${adopted.instead}`, { at: 'key' });
   }
 }

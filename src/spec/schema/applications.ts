@@ -32,7 +32,7 @@ const storage = z.strictObject({
     'How long the data of a deleted local volume stays on its node, for quorate backup restore. It goes earlier if its ' +
       'disk is short of space. Default: it is deleted with its claim.',
     '1d',
-    { adopted: 'allowed' },
+    { adopted: { instead: 'set reclaimPolicy: Retain in your StorageClass', isTolerated: true } },
   ),
 });
 

@@ -44,5 +44,5 @@ export const bgp = fieldDocs(
   settings.optional(),
   'Announces the addresses to routers by BGP, instead of by ARP. See docs/guides/bgp.md.',
   { localASN: 64512, peers: [EXAMPLE_PEER] },
-  { adopted: 'allowed' },
+  { adopted: { instead: 'configure BGP in your own MetalLB', isTolerated: true } },
 );

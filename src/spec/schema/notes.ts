@@ -4,6 +4,8 @@ import * as z from 'zod';
 /** The field has no effect there, and the user is told what to use instead. */
 export interface Elsewhere {
   readonly instead: string;
+  /** A release has accepted the field in adopted clusters, so it gets a warning instead of an error. */
+  readonly isTolerated?: true;
 }
 
 /** Every field needs `adopted` and `rke2`: its own, or those of a section above it. A test checks that. */

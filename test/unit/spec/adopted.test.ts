@@ -60,6 +60,16 @@ describe('the file of an adopted cluster', () => {
     expect(() => load(fields)).toThrow(`${path} has no effect in an adopted cluster`);
   });
 
+  it.each([
+    ['spec.storage.keepDeleted', { storage: { keepDeleted: '1d' } }],
+    ['spec.monitoring.alertmanagerConfig', { monitoring: { alertmanagerConfig: 'alerts.yml' } }],
+    ['spec.services.bgp', { services: { bgp: { localASN: 64512, peers: [{ address: '10.0.0.1', asn: 64500 }] } } }],
+  ])('warns of %s, which a release has accepted', (path, fields) => {
+    expect(load(fields).warnings.map(({ message }) => message)).toContainEqual(
+      expect.stringContaining(`${path} has no effect in an adopted cluster`),
+    );
+  });
+
   it('relaxes nothing for a cluster that quorate builds', () => {
     expect(() => load({ adopted: undefined })).toThrow('spec.controlPlaneEndpoint is missing');
     const built = { adopted: undefined, controlPlaneEndpoint: '10.0.0.10' };
