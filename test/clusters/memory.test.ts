@@ -8,7 +8,7 @@ import { readStoredKinds } from '../../src/diagnosis/gather/stored-kinds.ts';
 import { storedLines } from '../../src/diagnosis/reports/stored-kinds.ts';
 import { parseSpec } from '../../src/spec/load.ts';
 import { USUAL_PODS, upUsed } from '../support/applications/used-cluster.ts';
-import { mustRun } from '../support/cli.ts';
+import { mustRun, quorate } from '../support/cli.ts';
 import { filling } from '../support/clients/api-writer.ts';
 import { clusterFile } from '../support/clusters.ts';
 import { createMany } from '../support/faults/fill.ts';
@@ -87,4 +87,12 @@ it("730 MiB of Helm's release records kill nothing, also when clients list them"
   expect(lists.map((list) => list.match(/^release-/gm)?.length)).toEqual([RELEASES, RELEASES, RELEASES]);
   process.stdout.write(`API server: ${await inside('grep VmHWM /proc/$(pgrep -ox kube-apiserver)/status')}\n`);
   expect(await pidsOf('etcd', 'kube-apiserver')).toBe(before);
+});
+
+it('status warns of that much data, and diagnose names its place also after the API server has restarted', async () => {
+  await inside('pkill -KILL -x kube-apiserver');
+  await on('health', '--wait', '10m');
+  expect(JSON.parse(await on('status', '-o', 'json'))).toMatchObject({ headroom: { nearest: { isNear: true } } });
+  const { stdout } = await quorate(['-f', FILE, 'diagnose']);
+  expect(stdout).toMatch(/\. secrets: about [5-9]\d\d MiB in 2,?1\d\d objects; most are in default \(1100\)/);
 });

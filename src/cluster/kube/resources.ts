@@ -102,10 +102,20 @@ export const METADATA_ONLY: ApiRequest = {
   headers: { accept: 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json' },
 };
 
+export const ONLY_FIRST: ApiRequest = { ...METADATA_ONLY, query: { limit: 1 } };
+
+/** Of the whole collection, from one page without a selector. */
+export const sizeOf = ({ items, metadata }: List<unknown>): number =>
+  items.length + (metadata?.remainingItemCount ?? 0);
+
 /** In all namespaces, with one small request. */
 export async function countObjects(kube: ResourceCalls, kind: KnownKind): Promise<number> {
-  const { items, metadata } = await kube.list(kind, { limit: 1 }, METADATA_ONLY);
-  return items.length + (metadata?.remainingItemCount ?? 0);
+  return sizeOf(await kube.list(kind, { limit: 1 }, METADATA_ONLY));
+}
+
+/** The same for the collection at a path. */
+export async function countAt(api: Api, path: string): Promise<number> {
+  return sizeOf(await listAt(api, path, ONLY_FIRST));
 }
 
 type Patch = ApiRequest & { readonly method: 'PATCH' };

@@ -27,12 +27,12 @@ export interface StoredKind {
   /** `deployments.apps` */
   readonly resource: string;
   readonly objects: number;
-  /** The API server's estimate. */
+  /** An estimate from a sample. */
   readonly bytes?: number;
   /** Those with the most objects. */
   readonly namespaces: readonly { readonly name: string; readonly objects: number }[];
-  /** Set if `namespaces` counts only this many objects. */
-  readonly listed?: number;
+  /** Set if `namespaces` comes from only this many namespaces. */
+  readonly searched?: number;
 }
 
 export interface Headroom {

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { parseMachineReport } from '../../../src/diagnosis/gather/machine-report.ts';
-import { parseTotals } from '../../../src/diagnosis/gather/stored-kinds.ts';
+import { candidatesIn, samplesOf } from '../../../src/diagnosis/gather/stored-kinds.ts';
 import { judge } from '../../../src/diagnosis/judge.ts';
 import { headroomOf } from '../../../src/diagnosis/reports/headroom.ts';
 import type { Reports } from '../../../src/diagnosis/reports/types.ts';
@@ -141,25 +141,27 @@ it('says what it could not measure', () => {
   expect(look(partly).unread).toEqual(['cp1', 'Service addresses']);
 });
 
-it("reads the API servers' totals, also of versions that know no sizes", () => {
-  const old = [
-    'apiserver_storage_objects{resource="deployments.apps"} 70',
-    'apiserver_storage_objects{resource="secrets"} 5',
+it('measures the most numerous kinds of any version, and Secrets even if the API server has not counted them', () => {
+  const metrics = [
+    'apiserver_storage_objects{resource="deployments.apps"} 700',
+    'apiserver_storage_objects{resource="nodes"} 5',
     'apiserver_storage_objects{resource="pods"} -1',
+    'apiserver_resource_objects{group="apps",resource="deployments"} 700',
+    'apiserver_resource_objects{group="",resource="events"} 1.2e+06',
+    'apiserver_resource_objects{group="",resource="configmaps"} 900',
   ];
-  expect(parseTotals(old.join('\n'))).toEqual([
-    { resource: 'deployments.apps', objects: 70 },
-    { resource: 'secrets', objects: 5 },
+  expect(candidatesIn(metrics.join('\n'))).toEqual(['secrets', 'configmaps', 'events', 'deployments.apps']);
+});
+
+it('samples namespaces in proportion to their objects, at positions all over each', () => {
+  const samples = samplesOf([
+    { name: 'ci', objects: 900 },
+    { name: 'shop', objects: 299 },
+    { name: 'mail', objects: 1 },
   ]);
-  const sizes = [
-    'apiserver_resource_objects{group="apps",resource="deployments"} 70',
-    'apiserver_resource_size_estimate_bytes{group="apps",resource="deployments"} 70000',
-    'apiserver_resource_size_estimate_bytes{group="",resource="secrets"} 3.5e+06',
-  ];
-  expect(parseTotals([...old, ...sizes].join('\n'))).toEqual([
-    { resource: 'secrets', objects: 5, bytes: 3_500_000 },
-    { resource: 'deployments.apps', objects: 70, bytes: 70_000 },
-  ]);
+  expect(samples.map(({ namespace }) => namespace)).toEqual([...Array(9).fill('ci'), ...Array(3).fill('shop')]);
+  expect(new Set(samples.slice(0, 9).map(({ share }) => Math.floor(share * 5)))).toEqual(new Set([0, 1, 2, 3, 4]));
+  expect(samplesOf([{ name: '', objects: 0 }])).toEqual([]);
 });
 
 it('a limit below the default is raised to it', () => {
