@@ -1,10 +1,12 @@
 // Checks what the restore of a kubeadm cluster promises. Not its health: it may have been unhealthy before.
+
 import { awaitOwnersPods } from '../../change/kubeadm/join/owners-pods.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../../change/plan/step.ts';
 import type { Toolbox } from '../../change/plan/toolbox.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { connectTo, readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
 import { paginate } from '../../cluster/kube/pages.ts';
+import { METADATA_ONLY } from '../../cluster/kube/resources.ts';
 import { readNodeHeartbeat } from '../../cluster/observe/read-kube.ts';
 import { readRevision } from '../../cluster/pods/reconcile.ts';
 import type { Context } from '../../core/context.ts';
@@ -71,9 +73,10 @@ async function checkServers(ctx: Context, { fleet }: Toolbox, { restored }: Kube
   }
 }
 
+/** The API server decrypts a Secret also for its metadata. */
 async function countSecrets(kube: KubeClient): Promise<number> {
   let total = 0;
-  const pages = paginate((after) => kube.list('Secret', { limit: 100, continue: after }));
+  const pages = paginate((after) => kube.list('Secret', { limit: 100, continue: after }, METADATA_ONLY));
   for await (const { items } of pages) total += items.length;
   return total;
 }

@@ -4,6 +4,7 @@ import { listCustom, type Named, nameOf } from '../../cluster/addons/checks/chec
 import { readRoutes } from '../../cluster/addons/checks/routes.ts';
 import { addressOf, listMetallb, readBalancedServices } from '../../cluster/addons/metallb/addresses.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
+import { livePods } from '../../cluster/pods/pods.ts';
 import type { Context } from '../../core/context.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import type { ObjectName } from '../../node/addons/addon.ts';
@@ -114,6 +115,6 @@ async function servedRoutes(input: Input): Promise<readonly string[]> {
 }
 
 async function podsOfClasses({ kube, names }: Input): Promise<readonly string[]> {
-  const { items } = await kube.list('Pod', { fieldSelector: 'status.phase=Running' });
-  return items.filter(({ spec }) => names.includes(spec?.runtimeClassName ?? '')).map(nameOf);
+  const running = (await livePods(kube)).filter(({ status }) => status?.phase === 'Running');
+  return running.filter(({ spec }) => names.includes(spec?.runtimeClassName ?? '')).map(nameOf);
 }

@@ -5,6 +5,7 @@ import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { paginate } from '../../cluster/kube/pages.ts';
 import type { Observed } from '../../cluster/observed.ts';
+import { livePods } from '../../cluster/pods/pods.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
@@ -115,12 +116,7 @@ const KEEP_ISSUER = 'it is the issuer of tokens, which stay valid; only OIDC dis
 type Connect = () => Promise<KubeClient>;
 
 async function listPods(connect: Connect): Promise<V1Pod[]> {
-  const pods: V1Pod[] = [];
-  const pages = paginate(async (after) => (await connect()).list('Pod', { limit: PAGE, continue: after }));
-  for await (const { items } of pages) pods.push(...items);
-  return pods.filter(
-    ({ status, metadata }) => !/Succeeded|Failed/.test(status?.phase ?? '') && !metadata?.deletionTimestamp,
-  );
+  return (await livePods(await connect())).filter(({ metadata }) => !metadata?.deletionTimestamp);
 }
 
 async function configMapClients(

@@ -5,7 +5,7 @@ import type { KubeClient } from '../../cluster/kube/client.ts';
 import { manuallyJoinedNodes } from '../../cluster/nodes/joined-by-hand.ts';
 import { readNodeLossTimings } from '../../cluster/nodes/node-timings.ts';
 import { hasReadApi, type Observation } from '../../cluster/observed.ts';
-import { hasEnded, podName } from '../../cluster/pods/pods.ts';
+import { livePods, podName } from '../../cluster/pods/pods.ts';
 import { count } from '../../core/terminal/format.ts';
 import { abbreviateNames } from '../../core/text.ts';
 import { type NodeLossTimings, nodeLossOf } from '../../spec/settings/node-timings.ts';
@@ -47,8 +47,7 @@ export async function keptTimings(
   }
   const former = running.tolerationSeconds;
   if (former === wanted.tolerationSeconds) return details;
-  const { items } = await kube.list('Pod', {});
-  const pods = items.filter((pod) => !hasEnded(pod) && tolerationOf(pod) === former).map(podName);
+  const pods = (await livePods(kube)).filter((pod) => tolerationOf(pod) === former).map(podName);
   if (pods.length === 0) return details;
   const warning = `new pods leave a lost node after ${wanted.tolerationSeconds} s; the toleration of ${count(pods.length, 'existing pod')} stays ${former} s until a rollout or a drain: ${abbreviateNames(pods)}`;
   return [...details, { warning }, ...pods.map((name) => `pod ${name} keeps its toleration of ${former} s`)];

@@ -2,7 +2,7 @@
 import type { V1Node, V1PersistentVolume, V1Pod } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import type { KnownKind, ObjectOf } from '../../cluster/kube/kinds.ts';
-import { paginate } from '../../cluster/kube/pages.ts';
+import { collect } from '../../cluster/kube/pages.ts';
 import { podsOnNode } from '../../cluster/pods/pods.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
@@ -91,9 +91,6 @@ async function driversWithoutAttachment(kube: KubeClient): Promise<readonly stri
   return items.filter(({ spec }) => spec.attachRequired === false).map(({ metadata }) => metadata?.name ?? '');
 }
 
-async function listAll<K extends KnownKind>(kube: KubeClient, kind: K): Promise<ObjectOf<K>[]> {
-  const objects: ObjectOf<K>[] = [];
-  for await (const { items } of paginate((after) => kube.list(kind, { limit: 500, continue: after })))
-    objects.push(...items);
-  return objects;
+function listAll<K extends KnownKind>(kube: KubeClient, kind: K): Promise<ObjectOf<K>[]> {
+  return collect(kube, kind, (object) => [object]);
 }

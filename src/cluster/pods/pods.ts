@@ -2,6 +2,7 @@
 import type { V1Pod } from '../kube/api-types.ts';
 import { type KubeClient, statusOf, unlessMissing } from '../kube/client.ts';
 import { RESOURCES } from '../kube/kinds.ts';
+import { collect } from '../kube/pages.ts';
 import { objectPath } from '../kube/resources.ts';
 import type { ApiResponse } from '../kube/transport.ts';
 
@@ -31,6 +32,12 @@ export function hasEnded({ status }: V1Pod): boolean {
 
 /** Finished Jobs can leave more pods than run. */
 export const NOT_ENDED = { fieldSelector: 'status.phase!=Succeeded,status.phase!=Failed' } as const;
+
+/** All pods that have not ended, without managedFields: half of a pod's size. Throws KUBE_FAILED, API_UNREACHABLE. */
+export function livePods(kube: KubeClient): Promise<V1Pod[]> {
+  const keep = ({ metadata: { managedFields: _, ...metadata } = {}, ...pod }: V1Pod): V1Pod => ({ ...pod, metadata });
+  return collect(kube, 'Pod', keep, NOT_ENDED.fieldSelector);
+}
 
 /** True if a DaemonSet controls the pod. */
 export function isDaemonSetPod({ metadata }: V1Pod): boolean {

@@ -1,6 +1,8 @@
 // Reads the state that must agree after a restore: API servers and their endpoints, nodes and their pods.
+
 import type { V1Pod } from '../kube/api-types.ts';
 import { type KubeClient, unlessMissing } from '../kube/client.ts';
+import { collect } from '../kube/pages.ts';
 import { podsOnNode } from './pods.ts';
 
 /** Mirror pod annotation with the kubelet's UID for the pod (pkg/kubelet/types, ConfigHashAnnotationKey). */
@@ -31,9 +33,8 @@ export interface PodIdentity {
 }
 
 /** Every pod that is bound to a node. Throws KUBE_FAILED, API_UNREACHABLE. */
-export async function readPodIdentities(kube: KubeClient): Promise<readonly PodIdentity[]> {
-  const pods = await kube.list('Pod');
-  return pods.items.flatMap((pod) => (pod.spec?.nodeName ? [identityOf(pod, pod.spec.nodeName)] : []));
+export function readPodIdentities(kube: KubeClient): Promise<readonly PodIdentity[]> {
+  return collect(kube, 'Pod', (pod) => (pod.spec?.nodeName ? identityOf(pod, pod.spec.nodeName) : []));
 }
 
 function identityOf({ metadata, status }: V1Pod, node: string): PodIdentity {

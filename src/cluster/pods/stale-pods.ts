@@ -6,7 +6,7 @@ import { MANAGED_SELECTOR } from '../kube/addons.ts';
 import type { V1OwnerReference, V1Pod } from '../kube/api-types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { mergePatch } from '../kube/resources.ts';
-import { MIRROR_ANNOTATION } from './pods.ts';
+import { livePods, MIRROR_ANNOTATION } from './pods.ts';
 
 export const ROOT_CA_MAP = 'kube-root-ca.crt';
 
@@ -106,9 +106,9 @@ export function workloadsWithOldTokens(kube: KubeClient, sinceMs: number): Promi
 }
 
 async function usersOf(kube: KubeClient, isOld: (pod: V1Pod) => boolean): Promise<StaleWorkloads> {
-  const [pods, addons] = await Promise.all([kube.list('Pod'), staleAddons(kube, forCaBundle(''))]);
+  const [pods, addons] = await Promise.all([livePods(kube), staleAddons(kube, forCaBundle(''))]);
   const own = new Set(addons.map(describeWorkload));
-  const old = pods.items.filter((pod) => isLive(pod) && isOld(pod));
+  const old = pods.filter((pod) => isLive(pod) && isOld(pod));
   const owned = old.flatMap((pod): Workload[] => {
     const owner = workloadOf(pod);
     return owner === undefined || own.has(describeWorkload(owner)) ? [] : [owner];

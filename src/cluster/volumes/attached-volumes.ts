@@ -1,7 +1,7 @@
 // Volumes that follow their pod: where the API has them attached, and which pods use them.
 import type { V1PersistentVolume, V1Pod, V1VolumeAttachment } from '../kube/api-types.ts';
 import type { KubeClient } from '../kube/client.ts';
-import { hasEnded } from '../pods/pods.ts';
+import { hasEnded, livePods } from '../pods/pods.ts';
 import { claimOf, claimsOf } from './volumes.ts';
 
 export interface AttachedVolumes {
@@ -15,9 +15,9 @@ export async function readAttachedVolumes(kube: KubeClient): Promise<AttachedVol
   const [attachments, volumes, pods] = await Promise.all([
     kube.list('VolumeAttachment'),
     kube.list('PersistentVolume'),
-    kube.list('Pod'),
+    livePods(kube),
   ]);
-  return { attachments: attachments.items, volumes: volumes.items, pods: pods.items };
+  return { attachments: attachments.items, volumes: volumes.items, pods };
 }
 
 /** Only one node may use it at a time. */

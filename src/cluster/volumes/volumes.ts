@@ -1,7 +1,7 @@
 // PersistentVolumes that hold the data of a claim, and the node that has it.
 import type { V1PersistentVolume, V1Pod } from '../kube/api-types.ts';
 import type { KubeClient } from '../kube/client.ts';
-import { paginate } from '../kube/pages.ts';
+import { collect } from '../kube/pages.ts';
 import type { ObservedNode } from '../observed-kube.ts';
 
 export interface ClaimedVolume {
@@ -44,11 +44,8 @@ export function toClaimedVolume({ metadata, spec, status }: V1PersistentVolume):
 }
 
 /** Throws API_UNREACHABLE, KUBE_FAILED. */
-export async function readVolumes(kube: KubeClient): Promise<readonly ClaimedVolume[]> {
-  const volumes: ClaimedVolume[] = [];
-  for await (const { items } of paginate((after) => kube.list('PersistentVolume', { limit: 500, continue: after })))
-    volumes.push(...items.flatMap((item) => toClaimedVolume(item) ?? []));
-  return volumes;
+export function readVolumes(kube: KubeClient): Promise<readonly ClaimedVolume[]> {
+  return collect(kube, 'PersistentVolume', (volume) => toClaimedVolume(volume) ?? []);
 }
 
 /** A node's host name label may differ from its name. */

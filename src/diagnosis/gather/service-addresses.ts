@@ -2,7 +2,7 @@
 
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { unlessMissing } from '../../cluster/kube/client.ts';
-import { paginate } from '../../cluster/kube/pages.ts';
+import { collect } from '../../cluster/kube/pages.ts';
 import { countObjects, listAt } from '../../cluster/kube/resources.ts';
 import { parseCidr, parseIPv4 } from '../../spec/network/cidr.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -30,8 +30,8 @@ export async function readServiceAddresses(kube: KubeClient, spec: ClusterSpec):
 }
 
 async function countClusterIps(kube: KubeClient): Promise<number> {
-  let used = 0;
-  for await (const { items } of paginate((after) => kube.list('Service', { limit: 500, continue: after })))
-    used += items.filter(({ spec }) => spec?.clusterIPs?.some((address) => parseIPv4(address) !== undefined)).length;
-  return used;
+  const hasIPv4 = await collect(kube, 'Service', ({ spec }) =>
+    spec?.clusterIPs?.some((one) => parseIPv4(one) !== undefined),
+  );
+  return hasIPv4.filter(Boolean).length;
 }

@@ -7,7 +7,7 @@ import type { Recording } from '../../../assess/recording.ts';
 import { listWebhooks } from '../../../cluster/admission/webhooks.ts';
 import type { V1Pod } from '../../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
-import { hasEnded, podName } from '../../../cluster/pods/pods.ts';
+import { hasEnded, livePods, podName } from '../../../cluster/pods/pods.ts';
 import type { Context } from '../../../core/context.ts';
 import { groupBy } from '../../../core/group-by.ts';
 import { escapeControlCharacters } from '../../../core/terminal/escape.ts';
@@ -18,8 +18,8 @@ export async function warnOfConsequences(ctx: Context, kube: KubeClient): Promis
   const warn = (texts: readonly string[]): void => {
     for (const text of escapeControlCharacters(texts)) ctx.emit('warning', { text });
   };
-  const [pods, webhooks] = await Promise.all([kube.list('Pod'), listWebhooks(kube)]);
-  warn(deletedData(pods.items));
+  const [pods, webhooks] = await Promise.all([livePods(kube), listWebhooks(kube)]);
+  warn(deletedData(pods));
   if (webhooks.some(({ failurePolicy }) => failurePolicy !== 'Ignore'))
     warn(coldStartObstacles(await recordCluster(ctx, async () => kube)));
 }

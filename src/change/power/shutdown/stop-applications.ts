@@ -3,7 +3,7 @@
 import type { V1Pod } from '../../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { readNodes } from '../../../cluster/observe/read-kube.ts';
-import { deletePod, drainActionFor, evictPod, hasEnded, isCritical, podName } from '../../../cluster/pods/pods.ts';
+import { deletePod, drainActionFor, evictPod, isCritical, livePods, podName } from '../../../cluster/pods/pods.ts';
 import { mapLimit } from '../../../core/concurrency.ts';
 import type { Context } from '../../../core/context.ts';
 import { hasCode } from '../../../core/errors.ts';
@@ -34,7 +34,7 @@ export function applicationPods(pods: readonly V1Pod[]): readonly V1Pod[] {
 
 /** Each pod gets its own grace period. Throws API_UNREACHABLE, KUBE_FAILED, WAIT_TIMED_OUT. */
 export async function stopApplications(ctx: Context, kube: KubeClient, fleet: Fleet): Promise<void> {
-  const [nodes, { items }] = await Promise.all([readNodes(kube), kube.list('Pod')]);
+  const [nodes, items] = await Promise.all([readNodes(kube), livePods(kube)]);
   // No kubelet would report the end of a pod on another node.
   const ready = new Set(nodes.filter((node) => node.ready).map(({ name }) => name));
   const isOnReadyNode = ({ spec }: V1Pod): boolean => ready.has(spec?.nodeName ?? '');
@@ -87,8 +87,7 @@ async function awaitStopped(ctx: Context, kube: KubeClient, pods: readonly V1Pod
   const periods = new Set(pods.map(({ spec }) => spec?.terminationGracePeriodSeconds ?? DEFAULT_GRACE_SECONDS));
   const deadlineMs = (Math.max(0, ...periods) + CLEANUP_SECONDS) * 1000;
   await waitFor(ctx, { condition: 'the applications have stopped', deadlineMs, intervalMs: 2_000 }, async () => {
-    const { items } = await kube.list('Pod');
-    const running = items.filter((pod) => uids.has(pod.metadata?.uid) && !hasEnded(pod));
+    const running = (await livePods(kube)).filter((pod) => uids.has(pod.metadata?.uid));
     return running.length === 0 || `still running: ${abbreviateNames(running.map(podName))}`;
   });
 }

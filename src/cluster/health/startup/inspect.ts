@@ -17,7 +17,7 @@ import type { V1Pod } from '../../kube/api-types.ts';
 import type { KubeClient } from '../../kube/client.ts';
 import { PROBE_CONCURRENCY, readyNodes } from '../../network/network.ts';
 import type { Observation } from '../../observed.ts';
-import { isDaemonSetPod, isReady, NOT_ENDED, podName } from '../../pods/pods.ts';
+import { isDaemonSetPod, isReady, livePods, podName } from '../../pods/pods.ts';
 import { readRunningContainers } from '../../pods/running-containers.ts';
 import { reconnectingGateways } from './gateway.ts';
 import { hasJustBecomeReady, isStarting, readySinceMs, STARTING_MS, workloadsLackingPods } from './pods.ts';
@@ -57,7 +57,7 @@ export async function inspectStartup(
   if (started.length === 0 || !isPresent(seen)) return OVER;
 
   const kube = await connect();
-  const live = (await kube.list('Pod', NOT_ENDED)).items.filter((pod) => !pod.metadata?.deletionTimestamp);
+  const live = (await livePods(kube)).filter((pod) => !pod.metadata?.deletionTimestamp);
   // Applications cannot start before the node's pod network and DNS, so their time counts from then.
   const daemons = podsOn(started, live).filter(
     (pod) => pod.metadata?.namespace === 'kube-system' && isDaemonSetPod(pod),

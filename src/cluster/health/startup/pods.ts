@@ -4,6 +4,7 @@ import { groupBy } from '../../../core/group-by.ts';
 import { scaled } from '../../../core/time/time-factor.ts';
 import type { V1ContainerStatus, V1ObjectMeta, V1Pod } from '../../kube/api-types.ts';
 import type { KubeClient } from '../../kube/client.ts';
+import { collect } from '../../kube/pages.ts';
 import { isCritical, isReady } from '../../pods/pods.ts';
 import { describeWorkload, type Workload, workloadOf } from '../../pods/stale-pods.ts';
 
@@ -41,11 +42,6 @@ export function hasJustBecomeReady(pod: V1Pod, nowMs: number): boolean {
 
 /** Workloads whose controller has yet to create pods, as after a webhook's outage. Throws the errors of KubeClient. */
 export async function workloadsLackingPods(kube: KubeClient, pods: readonly V1Pod[]): Promise<readonly string[]> {
-  const [deployments, statefulSets, daemonSets] = await Promise.all([
-    kube.list('Deployment'),
-    kube.list('StatefulSet'),
-    kube.list('DaemonSet'),
-  ]);
   const byWorkload = groupBy(pods, (pod) => {
     const workload = workloadOf(pod);
     return workload === undefined ? '' : describeWorkload(workload);
@@ -56,11 +52,12 @@ export async function workloadsLackingPods(kube: KubeClient, pods: readonly V1Po
     // A StatefulSet creates no pod after one that is not ready.
     return own.length < wanted && own.every(isReady) && metadata?.deletionTimestamp === undefined ? [name] : [];
   };
-  return [
-    ...deployments.items.flatMap(({ metadata, spec }) => lacking('Deployment', metadata, spec?.replicas)),
-    ...statefulSets.items.flatMap(({ metadata, spec }) => lacking('StatefulSet', metadata, spec?.replicas)),
-    ...daemonSets.items.flatMap(({ metadata, status }) =>
+  const lists = await Promise.all([
+    collect(kube, 'Deployment', ({ metadata, spec }) => lacking('Deployment', metadata, spec?.replicas)),
+    collect(kube, 'StatefulSet', ({ metadata, spec }) => lacking('StatefulSet', metadata, spec?.replicas)),
+    collect(kube, 'DaemonSet', ({ metadata, status }) =>
       lacking('DaemonSet', metadata, status?.desiredNumberScheduled),
     ),
-  ];
+  ]);
+  return lists.flat();
 }
