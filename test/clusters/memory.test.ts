@@ -46,6 +46,20 @@ it('the largest kinds are named, with their namespaces', async () => {
   expect(lines).toContainEqual(expect.stringMatching(/^secrets: .*1,?0\d\d objects; most are in team-\d+ \(50\)/));
 });
 
+it('a few large custom resources are named before many small objects', async () => {
+  const path = '/apis/used.quorate.test/v1/namespaces/default/reports';
+  await createMany(await on('kubeconfig'), path, 150, (index) => ({
+    apiVersion: 'used.quorate.test/v1',
+    kind: 'Report',
+    metadata: { name: `scan-${index}` },
+    findings: filling(RELEASE_BYTES),
+  }));
+  const kube = await connectKube(silentContext(), openFleet(silentContext(), SPEC));
+  const [largest] = storedLines(await readStoredKinds(kube));
+  expect(largest).toMatch(/^reports.used.quorate.test: about 1\d\d MiB in 350 objects; most are in default \(150\)/);
+  await on('kubectl', 'delete', 'reports', '--all', '--wait=false');
+});
+
 it('the API server has the metrics of the alerts about limits', async () => {
   await on('kubectl', 'create', 'service', 'clusterip', 'counted', '--tcp=80');
   const metrics = await on('kubectl', 'get', '--raw', '/metrics');

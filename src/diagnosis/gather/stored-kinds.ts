@@ -19,11 +19,13 @@ import type { StoredKind } from '../reports/types.ts';
 
 const KINDS = 3;
 const NAMESPACES = 3;
-/** Few of these can be most of the data, and a new API server has not counted them yet. */
+/** Their sizes vary too much to judge by one object, and a new API server may not have counted them yet. */
 const ALWAYS = ['secrets', 'configmaps'];
-const NUMEROUS = { kinds: 5, objects: 100 };
+/** Each costs one request. */
+const NUMEROUS = { kinds: 50, objects: 10 };
 /** Each costs one request for each kind. */
 const MOST_SEARCHED = 1_000;
+const AT_ONCE = 2;
 const SAMPLES = 12;
 /** Also for metadata, an API server can read the whole page from etcd. */
 const PAGE = 100;
@@ -32,15 +34,21 @@ const AS_STORED = { headers: { accept: 'application/vnd.kubernetes.protobuf,appl
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
 
 type Place = StoredKind['namespaces'][number];
+type Candidate = Resource & { readonly name: string };
+
+interface ApiGroup {
+  readonly name: string;
+  readonly preferredVersion: { readonly groupVersion: string };
+}
 
 /** The largest kinds first. Throws the errors of KubeClient. */
 export async function readStoredKinds(kube: KubeClient): Promise<readonly StoredKind[]> {
-  const [{ text }, { items, metadata }] = await Promise.all([
-    kube.send('read the metrics', '/metrics', { headers: { accept: 'text/plain' } }),
+  const [candidates, { items, metadata }] = await Promise.all([
+    readCandidates(kube),
     kube.list('Namespace', { limit: MOST_SEARCHED }, METADATA_ONLY),
   ]);
   const namespaces = items.map((one) => one.metadata?.name ?? '');
-  const kinds = await Promise.all(candidatesIn(text).map((name) => measure(kube, name, namespaces)));
+  const kinds = await Promise.all(candidates.map((candidate) => measure(kube, candidate, namespaces)));
   const largest = kinds
     .filter(({ objects }) => objects > 0)
     .sort((a, b) => (b.bytes ?? 0) - (a.bytes ?? 0) || b.objects - a.objects)
@@ -50,24 +58,45 @@ export async function readStoredKinds(kube: KubeClient): Promise<readonly Stored
   );
 }
 
+/** The kinds that would be the largest if all their objects were like the first. */
+async function readCandidates(kube: KubeClient): Promise<readonly Candidate[]> {
+  const [{ text }, { groups }] = await Promise.all([
+    kube.send('read the metrics', '/metrics', { headers: { accept: 'text/plain' } }),
+    kube.request<{ readonly groups: readonly ApiGroup[] }>('list the API groups', '/apis'),
+  ]);
+  const candidateOf = (name: string): Candidate => {
+    const [plural = '', ...parts] = name.split('.');
+    const group = groups.find((one) => one.name === parts.join('.'));
+    return { name, apiVersion: group?.preferredVersion.groupVersion ?? 'v1', plural, namespaced: false };
+  };
+  const guesses = await mapLimit(numerousKinds(text), AT_ONCE, async ([name, objects]) => {
+    const request = { ...AS_STORED, query: { limit: 1 } };
+    const first = await kube.attempt(`list ${name}`, collectionPath(candidateOf(name)), request);
+    return first.status === 200 ? [{ name, bytes: objects * first.text.length }] : [];
+  });
+  const largest = guesses.flat().sort((a, b) => b.bytes - a.bytes);
+  return [...ALWAYS, ...largest.slice(0, KINDS).map(({ name }) => name)].map(candidateOf);
+}
+
 /** The sizes in these metrics are of no use: after a restart they cover only objects that have changed since. */
-export function candidatesIn(metrics: string): readonly string[] {
+export function numerousKinds(metrics: string): readonly (readonly [name: string, objects: number])[] {
   const counts = new Map(
     [...metrics.matchAll(/^apiserver_(?:storage|resource)_objects\{(.*)\} (\S+)$/gm)].map(([, labels = '', value]) => {
       const label = (key: string) => new RegExp(`\\b${key}="([^"]*)"`).exec(labels)?.[1];
       return [[label('resource'), label('group')].filter(Boolean).join('.'), Number(value)];
     }),
   );
-  const numerous = [...counts]
+  return [...counts]
     .filter(([name, objects]) => objects >= NUMEROUS.objects && !ALWAYS.includes(name))
-    .sort((a, b) => b[1] - a[1]);
-  return [...ALWAYS, ...numerous.slice(0, NUMEROUS.kinds).map(([name]) => name)];
+    .sort((a, b) => b[1] - a[1])
+    .slice(0, NUMEROUS.kinds);
 }
 
-async function measure(kube: KubeClient, name: string, namespaces: readonly string[]): Promise<StoredKind> {
-  const [plural = '', ...group] = name.split('.');
-  const apiVersion = group.length === 0 ? 'v1' : await preferredVersion(kube, group.join('.'));
-  const everywhere = { apiVersion, plural, namespaced: false };
+async function measure(
+  kube: KubeClient,
+  { name, ...everywhere }: Candidate,
+  namespaces: readonly string[],
+): Promise<StoredKind> {
   const first = await listAt<KubernetesObject>(kube.request, collectionPath(everywhere), ONLY_FIRST);
   const objects = sizeOf(first);
   const resource = { ...everywhere, namespaced: first.items[0]?.metadata?.namespace !== undefined };
@@ -81,12 +110,6 @@ async function measure(kube: KubeClient, name: string, namespaces: readonly stri
   };
 }
 
-async function preferredVersion(kube: KubeClient, group: string): Promise<string> {
-  const path = `/apis/${group}`;
-  const found = await kube.request<{ preferredVersion: { groupVersion: string } }>(`get ${path}`, path);
-  return found.preferredVersion.groupVersion;
-}
-
 /** The fullest namespace first. It stops when it has found all objects. */
 async function countIn(
   kube: KubeClient,
@@ -95,7 +118,7 @@ async function countIn(
   total: number,
 ): Promise<readonly Place[]> {
   let found = 0;
-  const places = await mapLimit(namespaces, 2, async (name) => {
+  const places = await mapLimit(namespaces, AT_ONCE, async (name) => {
     const objects = found < total ? await countAt(kube.request, collectionPath(resource, name)) : 0;
     found += objects;
     return { name, objects };

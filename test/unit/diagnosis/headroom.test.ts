@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { parseMachineReport } from '../../../src/diagnosis/gather/machine-report.ts';
-import { candidatesIn, samplesOf } from '../../../src/diagnosis/gather/stored-kinds.ts';
+import { numerousKinds, samplesOf } from '../../../src/diagnosis/gather/stored-kinds.ts';
 import { judge } from '../../../src/diagnosis/judge.ts';
 import { headroomOf } from '../../../src/diagnosis/reports/headroom.ts';
 import type { Reports } from '../../../src/diagnosis/reports/types.ts';
@@ -141,7 +141,7 @@ it('says what it could not measure', () => {
   expect(look(partly).unread).toEqual(['cp1', 'Service addresses']);
 });
 
-it('measures the most numerous kinds of any version, and Secrets even if the API server has not counted them', () => {
+it('reads the most numerous kinds from the metrics of any version', () => {
   const metrics = [
     'apiserver_storage_objects{resource="deployments.apps"} 700',
     'apiserver_storage_objects{resource="nodes"} 5',
@@ -150,7 +150,10 @@ it('measures the most numerous kinds of any version, and Secrets even if the API
     'apiserver_resource_objects{group="",resource="events"} 1.2e+06',
     'apiserver_resource_objects{group="",resource="configmaps"} 900',
   ];
-  expect(candidatesIn(metrics.join('\n'))).toEqual(['secrets', 'configmaps', 'events', 'deployments.apps']);
+  expect(numerousKinds(metrics.join('\n'))).toEqual([
+    ['events', 1_200_000],
+    ['deployments.apps', 700],
+  ]);
 });
 
 it('samples namespaces in proportion to their objects, at positions all over each', () => {
