@@ -21,7 +21,7 @@ export const PARTS = [
   'used',
 ] as const;
 export type Part = (typeof PARTS)[number];
-const USED_SIZES = [0, 3 * USUAL_PODS].join();
+const USED_SIZES = [0, 5 * USUAL_PODS].join();
 const TOOLS = ['stock', 'tuned', 'quorate', 'cilium'] as const;
 
 export interface BenchOptions {

@@ -4,6 +4,7 @@ import { readEtcd } from '../../src/cluster/etcd/etcdctl.ts';
 import { COMPONENT_LEASES } from '../../src/cluster/kube/elections.ts';
 import type { Context } from '../../src/core/context.ts';
 import { runCommand } from '../../src/core/processes/command.ts';
+import { sleep } from '../../src/core/time/wait.ts';
 import type { Fleet } from '../../src/machines/fleet.ts';
 import { upUsed } from '../../test/support/applications/used-cluster.ts';
 import type { Machine } from '../../test/support/clusters.ts';
@@ -17,6 +18,8 @@ import { median } from '../statistics.ts';
 import { whileWriting } from '../writers.ts';
 
 const REPEATS = 3;
+/** The controllers of a restored cluster first look at every object. */
+const SETTLE_MS = 45_000;
 const HOUR_MS = 3_600_000;
 const MB = 1e6;
 const MEMORY = { machines: ({ role }: Machine) => (role === 'worker' ? {} : { local: { memory: '7GiB' } }) };
@@ -28,6 +31,7 @@ export function measureUsed(ctx: Context, pods: number): Promise<Figures> {
       (await runCommand(ctx, [PROGRAM, '--file', CLUSTER_FILE, ...args], { timeoutMs: HOUR_MS })).stdout;
     await upUsed(quorate, fleet.spec, pods);
     await untilHealthy(ctx);
+    await sleep(SETTLE_MS, ctx);
     const [member] = (await readEtcd(ctx, fleet.controlPlanes)).members;
     const figures = { "etcd's data, MiB": (member?.status?.dbInUseBytes ?? 0) / 1024 ** 2 };
     for (const measure of [questions, powerCut, rollingChange, backups]) {
