@@ -1,4 +1,4 @@
-// The default memory limits on a machine with 8 GB: they hold a full cluster, and stop an API server that runs away.
+// A used cluster on a machine with 8 GB: the default limits hold its data, and stop an API server that runs away.
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { openFleet } from '../../src/change/open/open-fleet.ts';
@@ -44,6 +44,39 @@ it('the largest kinds are named, with their namespaces', async () => {
   const lines = storedLines(await readStoredKinds(kube));
   process.stdout.write(`${lines.join('\n')}\n`);
   expect(lines).toContainEqual(expect.stringMatching(/^secrets: .*1,?0\d\d objects; most are in team-\d+ \(50\)/));
+});
+
+const BACKUPS = '/var/lib/quorate/backups';
+
+it('backups leave a reserve on a small disk: the oldest go with a warning, and never the last', async () => {
+  const archives = async () => (await inside(`cd ${BACKUPS} && ls *.tar.age`)).trim().split('\n');
+  const freeMiB = async () => Number(await inside(`df -m --output=avail ${BACKUPS} | tail -n 1`));
+  await inside(`mkdir -p ${BACKUPS} && mount -t tmpfs -o size=1000M,mode=700 small ${BACKUPS}`);
+  try {
+    const made: string[] = [];
+    for (let round = 0; round < 6; round++) {
+      await on('backup', 'save');
+      made.push((await archives()).at(-1) ?? '');
+      expect(await freeMiB()).toBeGreaterThanOrEqual(256);
+    }
+    const kept = await archives();
+    expect(kept.length).toBeLessThan(made.length);
+    expect(kept).toEqual(made.slice(-kept.length));
+    expect(await on('status')).toContain('cp1 was short of disk space');
+
+    // Other data takes all that the older backups could free.
+    await inside(`cd ${BACKUPS} && rm -f ${kept.slice(0, -1).join(' ')}`);
+    await inside(`fallocate -l ${(await freeMiB()) - 10}M ${BACKUPS}/other-data`);
+    const { exitCode, stderr } = await quorate(['-f', FILE, 'backup', 'save']);
+    expect({ isRefused: exitCode !== 0, stderr }).toEqual({
+      isRefused: true,
+      stderr: expect.stringContaining('not enough space'),
+    });
+    expect(await archives()).toEqual(kept.slice(-1));
+  } finally {
+    await inside(`umount ${BACKUPS}`);
+  }
+  await on('backup', 'save');
 });
 
 it('a few large custom resources are named before many small objects', async () => {
