@@ -35,7 +35,8 @@ export const NOT_ENDED = { fieldSelector: 'status.phase!=Succeeded,status.phase!
 
 /** All pods that have not ended, without managedFields: half of a pod's size. Throws KUBE_FAILED, API_UNREACHABLE. */
 export function livePods(kube: KubeClient): Promise<V1Pod[]> {
-  const keep = ({ metadata: { managedFields: _, ...metadata } = {}, ...pod }: V1Pod): V1Pod => ({ ...pod, metadata });
+  const keep = ({ metadata: { managedFields: _, ...metadata } = {}, ...pod }: V1Pod): readonly V1Pod[] =>
+    hasEnded(pod) ? [] : [{ ...pod, metadata }];
   return collect(kube, 'Pod', keep, NOT_ENDED.fieldSelector);
 }
 
