@@ -41,9 +41,9 @@ interface ApiGroup {
   readonly preferredVersion: { readonly groupVersion: string };
 }
 
-/** The largest kinds first. Throws the errors of KubeClient. */
+/** The largest kinds first, then numerous ones that the API does not list. Throws the errors of KubeClient. */
 export async function readStoredKinds(kube: KubeClient): Promise<readonly StoredKind[]> {
-  const [candidates, { items, metadata }] = await Promise.all([
+  const [{ candidates, unlisted }, { items, metadata }] = await Promise.all([
     readCandidates(kube),
     kube.list('Namespace', { limit: MOST_SEARCHED }, METADATA_ONLY),
   ]);
@@ -53,13 +53,14 @@ export async function readStoredKinds(kube: KubeClient): Promise<readonly Stored
     .filter(({ objects }) => objects > 0)
     .sort((a, b) => (b.bytes ?? 0) - (a.bytes ?? 0) || b.objects - a.objects)
     .slice(0, KINDS);
-  return escapeControlCharacters(
-    largest.map((kind) => (metadata?.continue ? { ...kind, searched: items.length } : kind)),
-  );
+  const searched = metadata?.continue ? { searched: items.length } : {};
+  return escapeControlCharacters([...largest.map((kind) => ({ ...kind, ...searched })), ...unlisted.slice(0, KINDS)]);
 }
 
 /** The kinds that would be the largest if all their objects were like the first. */
-async function readCandidates(kube: KubeClient): Promise<readonly Candidate[]> {
+async function readCandidates(
+  kube: KubeClient,
+): Promise<{ readonly candidates: readonly Candidate[]; readonly unlisted: readonly StoredKind[] }> {
   const [{ text }, { groups }] = await Promise.all([
     kube.send('read the metrics', '/metrics', { headers: { accept: 'text/plain' } }),
     kube.request<{ readonly groups: readonly ApiGroup[] }>('list the API groups', '/apis'),
@@ -72,10 +73,16 @@ async function readCandidates(kube: KubeClient): Promise<readonly Candidate[]> {
   const guesses = await mapLimit(numerousKinds(text), AT_ONCE, async ([name, objects]) => {
     const request = { ...AS_STORED, query: { limit: 1 } };
     const first = await kube.attempt(`list ${name}`, collectionPath(candidateOf(name)), request);
-    return first.status === 200 ? [{ name, bytes: objects * first.text.length }] : [];
+    return { name, objects, isListed: first.status === 200, bytes: objects * first.text.length };
   });
-  const largest = guesses.flat().sort((a, b) => b.bytes - a.bytes);
-  return [...ALWAYS, ...largest.slice(0, KINDS).map(({ name }) => name)].map(candidateOf);
+  const largest = guesses.filter(({ isListed }) => isListed).sort((a, b) => b.bytes - a.bytes);
+  return {
+    candidates: [...ALWAYS, ...largest.slice(0, KINDS).map(({ name }) => name)].map(candidateOf),
+    // A list fails while its conversion webhook is down, and that kind may be the largest.
+    unlisted: guesses.flatMap(({ name, objects, isListed }) =>
+      isListed ? [] : { resource: name, objects, namespaces: [] },
+    ),
+  };
 }
 
 /** The sizes in these metrics are of no use: after a restart they cover only objects that have changed since. */

@@ -15,7 +15,7 @@ export function growsWithObjects(component: string, resource: string): boolean {
 /** `secrets: about 730 MiB in 1100 objects; most are in default (1090), shop (8)` */
 export function storedLines(kinds: readonly StoredKind[] = []): readonly string[] {
   return kinds.map(({ resource, objects, bytes: size, namespaces, searched }) => {
-    const amount = `${size === undefined ? '' : `about ${bytes(size)} in `}${count(objects, 'object')}`;
+    const amount = `${size === undefined ? 'an unknown size' : `about ${bytes(size)}`} in ${count(objects, 'object')}`;
     const places = namespaces.map(({ name, objects: number }) => `${name} (${number})`).join(', ');
     const most = searched === undefined ? 'most' : `in the first ${searched} namespaces, most`;
     return `${resource}: ${amount}${places && `; ${most} are in ${places}`}`;

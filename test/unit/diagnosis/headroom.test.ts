@@ -1,10 +1,12 @@
 // What runs out first, and what takes the space.
 
 import { describe, expect, it } from 'vitest';
+import type { KubeClient } from '../../../src/cluster/kube/client.ts';
 import { parseMachineReport } from '../../../src/diagnosis/gather/machine-report.ts';
-import { numerousKinds, samplesOf } from '../../../src/diagnosis/gather/stored-kinds.ts';
+import { numerousKinds, readStoredKinds, samplesOf } from '../../../src/diagnosis/gather/stored-kinds.ts';
 import { judge } from '../../../src/diagnosis/judge.ts';
 import { headroomOf } from '../../../src/diagnosis/reports/headroom.ts';
+import { storedLines } from '../../../src/diagnosis/reports/stored-kinds.ts';
 import type { Reports } from '../../../src/diagnosis/reports/types.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { healthyCluster, longAfterBoot, type Seen } from '../../helpers/observed.ts';
@@ -154,6 +156,19 @@ it('reads the most numerous kinds from the metrics of any version', () => {
     ['events', 1_200_000],
     ['deployments.apps', 700],
   ]);
+});
+
+it('names a numerous kind that the API cannot list, as while its conversion webhook is down', async () => {
+  const kube = {
+    send: async () => ({ text: 'apiserver_resource_objects{group="scan.test",resource="reports"} 900' }),
+    request: async () => ({
+      items: [],
+      groups: [{ name: 'scan.test', preferredVersion: { groupVersion: 'scan.test/v1' } }],
+    }),
+    list: async () => ({ items: [] }),
+    attempt: async () => ({ status: 500, text: 'conversion webhook failed' }),
+  } as unknown as KubeClient;
+  expect(storedLines(await readStoredKinds(kube))).toEqual(['reports.scan.test: an unknown size in 900 objects']);
 });
 
 it('samples namespaces in proportion to their objects, at positions all over each', () => {
