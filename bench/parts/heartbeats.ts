@@ -2,7 +2,7 @@
 import { availableParallelism } from 'node:os';
 import { imageReference } from '../../src/artifacts/catalog.ts';
 import type { V1Node, V1Pod } from '../../src/cluster/kube/api-types.ts';
-import { MIRROR_ANNOTATION } from '../../src/cluster/pods/pods.ts';
+import { isMirrorPod } from '../../src/cluster/pods/pods.ts';
 import type { Context } from '../../src/core/context.ts';
 import { sleep } from '../../src/core/time/wait.ts';
 import type { Fleet } from '../../src/machines/fleet.ts';
@@ -90,10 +90,7 @@ async function watchNodes(api: Api, lost: string | undefined, event: () => Promi
       );
   const livePods = async () =>
     (await list<V1Pod>('/api/v1/pods'))
-      .filter(
-        ({ metadata, spec }) =>
-          spec?.nodeName !== lost && !metadata?.deletionTimestamp && !metadata?.annotations?.[MIRROR_ANNOTATION],
-      )
+      .filter((pod) => pod.spec?.nodeName !== lost && !pod.metadata?.deletionTimestamp && !isMirrorPod(pod))
       .map(({ metadata }) => metadata?.uid ?? '');
   const renewed = new Map<string, number>();
   let pauseMs = 0;

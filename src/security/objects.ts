@@ -13,6 +13,7 @@ import type {
 } from '../cluster/kube/api-types.ts';
 import type { KubeClient } from '../cluster/kube/client.ts';
 import type { KnownKind } from '../cluster/kube/kinds.ts';
+import { hasEnded } from '../cluster/pods/pods.ts';
 import { memoizeByObject } from '../core/per-object.ts';
 import { addonObjects } from '../node/addons/index.ts';
 import type { ClusterSpec } from '../spec/types.ts';
@@ -84,8 +85,5 @@ export function userNamespaces(spec: ClusterSpec, { namespaces }: ClusterObjects
 /** Pods in user namespaces that have not terminated. */
 export function userPods(spec: ClusterSpec, objects: ClusterObjects): readonly V1Pod[] {
   const names = new Set(userNamespaces(spec, objects).map(({ metadata }) => metadata?.name));
-  return objects.pods.filter(
-    ({ metadata, status }) =>
-      names.has(metadata?.namespace) && status?.phase !== 'Succeeded' && status?.phase !== 'Failed',
-  );
+  return objects.pods.filter((pod) => names.has(pod.metadata?.namespace) && !hasEnded(pod));
 }

@@ -1,7 +1,7 @@
 // What a recording keeps of a pod.
 
 import type { V1Container, V1Pod, V1PodSpec } from '../../cluster/kube/api-types.ts';
-import { MIRROR_ANNOTATION } from '../../cluster/pods/pods.ts';
+import { hasEnded, isMirrorPod } from '../../cluster/pods/pods.ts';
 import { SIDECAR_IMAGE } from '../model/known.ts';
 import { flagValue, type RecordedPod, type Resources } from '../recording.ts';
 import { unreadSettings } from './calls.ts';
@@ -15,12 +15,12 @@ const LONGEST_START_SECONDS = 1800;
 
 export function recordPod(pod: V1Pod): RecordedPod[] {
   const { metadata, spec, status } = pod;
-  if (status?.phase === 'Succeeded' || status?.phase === 'Failed') return [];
+  if (hasEnded(pod)) return [];
   if (!Array.isArray(spec?.containers)) throw new Error('spec.containers is missing');
   const running = [...spec.containers, ...(spec.initContainers ?? []).filter(isSidecar)];
   const delays = running.flatMap((each) => [each.readinessProbe, each.startupProbe]);
   // Before Kubernetes 1.17, a mirror pod has no owner.
-  const isMirror = metadata?.annotations?.[MIRROR_ANNOTATION] !== undefined;
+  const isMirror = isMirrorPod(pod);
   const noStatus = !status?.conditions?.length && (status?.phase ?? 'Running') === 'Running';
   const own = {
     labels: metadata?.labels ?? {},

@@ -3,7 +3,7 @@ import { namedBy } from '../../assess/collect/values.ts';
 import { readObject } from '../../cluster/addons/apply-addon.ts';
 import type { KubernetesObject, V1LabelSelector, V1OwnerReference, V1Pod } from '../../cluster/kube/api-types.ts';
 import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
-import { hasEnded, MIRROR_ANNOTATION } from '../../cluster/pods/pods.ts';
+import { hasEnded, isMirrorPod } from '../../cluster/pods/pods.ts';
 import { claimsOf } from '../../cluster/volumes/volumes.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { WorkloadBaseline } from '../plan/workload-record.ts';
@@ -41,8 +41,8 @@ function controllerOf({ metadata }: KubernetesObject): V1OwnerReference | undefi
 }
 
 /** Pods that run to completion belong to Jobs, pipelines and the like, and nothing waits for them. */
-function isLasting({ metadata, spec }: V1Pod): boolean {
-  return (spec?.restartPolicy ?? 'Always') === 'Always' && metadata?.annotations?.[MIRROR_ANNOTATION] === undefined;
+function isLasting(pod: V1Pod): boolean {
+  return (pod.spec?.restartPolicy ?? 'Always') === 'Always' && !isMirrorPod(pod);
 }
 
 export function belongsTo(pod: V1Pod, { uid, name, namespace }: Workload): boolean {

@@ -9,7 +9,7 @@ import { readDiskWrites } from '../../cluster/machines/disk-writes.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import { readNode } from '../../cluster/observe/read-node.ts';
 import type { ObservedNode } from '../../cluster/observed-kube.ts';
-import { drainActionFor, MIRROR_ANNOTATION, podName, podsOnNode } from '../../cluster/pods/pods.ts';
+import { drainActionFor, isMirrorPod, podName, podsOnNode } from '../../cluster/pods/pods.ts';
 import { clusterView } from '../../cluster/view/view.ts';
 import { claimsOf, isOnNode, readVolumes } from '../../cluster/volumes/volumes.ts';
 import { mapLimit } from '../../core/concurrency.ts';
@@ -229,8 +229,7 @@ function refuseAlive(name: string, signs: readonly (string | undefined)[]): void
 async function strandedPods(kube: KubeClient, node: string): Promise<readonly V1Pod[]> {
   return (await podsOnNode(kube, node)).filter(
     (pod) =>
-      pod.metadata?.annotations?.[MIRROR_ANNOTATION] === undefined &&
-      (pod.metadata?.deletionTimestamp !== undefined || isEvictedByTaints(pod, [OUT_OF_SERVICE])),
+      !isMirrorPod(pod) && (pod.metadata?.deletionTimestamp !== undefined || isEvictedByTaints(pod, [OUT_OF_SERVICE])),
   );
 }
 

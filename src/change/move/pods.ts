@@ -4,7 +4,7 @@ import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import { unlessMissing } from '../../cluster/kube/client.ts';
 import { mergePatch } from '../../cluster/kube/resources.ts';
 import { readNode } from '../../cluster/observe/read-node.ts';
-import { hasEnded, MIRROR_ANNOTATION, podsOnNode } from '../../cluster/pods/pods.ts';
+import { hasEnded, isMirrorPod, podsOnNode } from '../../cluster/pods/pods.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode } from '../../core/errors.ts';
 import { waitFor } from '../../core/time/wait.ts';
@@ -62,7 +62,7 @@ async function awaitNodeAddress(ctx: Context, tools: Toolbox, { name, address, a
 /** Static pods have the address in their manifests. A pod with another restart policy might not start again. */
 export function holdsNodeAddress(pod: V1Pod): boolean {
   const { hostNetwork = false, restartPolicy = 'Always', containers = [], initContainers = [] } = pod.spec ?? {};
-  if (hasEnded(pod) || restartPolicy !== 'Always' || pod.metadata?.annotations?.[MIRROR_ANNOTATION]) return false;
+  if (hasEnded(pod) || restartPolicy !== 'Always' || isMirrorPod(pod)) return false;
   const variables = [...initContainers, ...containers].flatMap(({ env = [] }) => env);
   return hostNetwork || variables.some(({ valueFrom }) => valueFrom?.fieldRef?.fieldPath.startsWith('status.hostIP'));
 }

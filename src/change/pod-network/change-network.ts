@@ -2,14 +2,7 @@
 import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
 import { patchNode } from '../../cluster/nodes/nodes.ts';
 import { readNodes } from '../../cluster/observe/read-kube.ts';
-import {
-  deletePod,
-  hasPodNetworkIp,
-  isReady,
-  MIRROR_ANNOTATION,
-  podName,
-  podsOnNode,
-} from '../../cluster/pods/pods.ts';
+import { deletePod, hasPodNetworkIp, isMirrorPod, isReady, podName, podsOnNode } from '../../cluster/pods/pods.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { hostPort } from '../../core/network/host-port.ts';
@@ -80,9 +73,7 @@ async function endPods(ctx: Context, tools: Toolbox, node: string): Promise<void
   const condition = `no pod of ${node} has an address`;
   await waitFor(ctx, { condition, deadlineMs: PODS_DEADLINE_MS, intervalMs: 1_000 }, async () => {
     const kube = await tools.kube(ctx);
-    const pods = (await podsOnNode(kube, node)).filter(
-      (pod) => hasPodNetworkIp(pod) && pod.metadata?.annotations?.[MIRROR_ANNOTATION] === undefined,
-    );
+    const pods = (await podsOnNode(kube, node)).filter((pod) => hasPodNetworkIp(pod) && !isMirrorPod(pod));
     for (const pod of pods) if (pod.metadata?.deletionTimestamp === undefined) await deletePod(kube, pod);
     return pods.length === 0 ? true : `still running: ${pods.map(podName).join(', ')}`;
   });

@@ -2,6 +2,7 @@
 
 import { resolve } from 'node:path/posix';
 import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
+import { hasEnded } from '../../cluster/pods/pods.ts';
 import type { ClaimedVolume } from '../../cluster/volumes/volumes.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
@@ -124,6 +125,5 @@ async function teardownState(kube: KubeClient, name: string): Promise<true | str
   }
   const helper = { namespace: LOCAL_PATH_NAMESPACE, name: `${HELPER_POD}-delete-${name}` };
   const pod = await unlessMissing(kube.get('Pod', helper));
-  const hasEnded = pod === undefined || ['Succeeded', 'Failed'].includes(pod.status?.phase ?? '');
-  return hasEnded || `pod ${helper.namespace}/${helper.name} has not finished`;
+  return pod === undefined || hasEnded(pod) || `pod ${helper.namespace}/${helper.name} has not finished`;
 }

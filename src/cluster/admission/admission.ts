@@ -8,7 +8,7 @@ import type { NextStep } from '../advice/next-step.ts';
 import type { V1Pod } from '../kube/api-types.ts';
 import { httpStatus, type KubeClient } from '../kube/client.ts';
 import type { ApiRequest } from '../kube/transport.ts';
-import { MIRROR_ANNOTATION } from '../pods/pods.ts';
+import { isMirrorPod } from '../pods/pods.ts';
 import { type AdmissionBlocker, admissionFix } from './admission-fix.ts';
 import { limitRangeIn } from './limit-ranges.ts';
 import { listWebhooks } from './webhooks.ts';
@@ -53,7 +53,7 @@ export async function podRefusal(kube: KubeClient): Promise<PodRefusal | undefin
  */
 export async function dryRunPod(kube: KubeClient): Promise<PodRefusal | null | undefined> {
   const planes = await kube.list('Pod', { namespace: NAMESPACE, labelSelector: 'tier=control-plane' });
-  const mirrors = planes.items.filter(({ metadata }) => metadata?.annotations?.[MIRROR_ANNOTATION] !== undefined);
+  const mirrors = planes.items.filter(isMirrorPod);
   for (const mirror of mirrors) {
     const result = await dryRun(kube, twinOf(mirror));
     if (!NODE_GONE.test(result?.reason ?? '')) return result;

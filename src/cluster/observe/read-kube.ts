@@ -15,7 +15,7 @@ import type { ObjectOf } from '../kube/kinds.ts';
 import { AWAITED_MAP, SPREAD_MAP } from '../kube/progress-map.ts';
 import { CORDONED_BY_ANNOTATION } from '../nodes/cordon.ts';
 import type { KubeState, ObservedKube, ObservedNode, ObservedStaticPod } from '../observed-kube.ts';
-import { isReady, MIRROR_ANNOTATION, unreadySinceMs } from '../pods/pods.ts';
+import { isMirrorPod, isReady, unreadySinceMs } from '../pods/pods.ts';
 
 const ROLE_PREFIX = 'node-role.kubernetes.io/';
 
@@ -95,7 +95,7 @@ export async function readNodeState(kube: KubeClient, name: string): Promise<Pic
 }
 
 function staticPodsOf(pods: readonly V1Pod[]): KubeState['staticPods'] {
-  const mirrors = pods.filter(({ metadata }) => metadata?.annotations?.[MIRROR_ANNOTATION] !== undefined);
+  const mirrors = pods.filter(isMirrorPod);
   return Object.fromEntries(mirrors.map((pod) => [pod.metadata?.name ?? '', toStaticPod(pod)]));
 }
 

@@ -6,8 +6,6 @@ import { collect } from '../kube/pages.ts';
 import { objectPath } from '../kube/resources.ts';
 import type { ApiResponse } from '../kube/transport.ts';
 
-/** Marks a mirror pod. The static pod stops only when its manifest is removed. */
-export const MIRROR_ANNOTATION = 'kubernetes.io/config.mirror';
 const NOT_FOUND = 404;
 /** The value of system-cluster-critical. */
 const CRITICAL_PRIORITY = 2_000_000_000;
@@ -18,12 +16,16 @@ export type DrainAction = 'skip' | 'evict' | 'unmanaged';
 /** Decides about one pod: mirror pods, finished ones and those of DaemonSets stay. */
 export function drainActionFor(pod: V1Pod): DrainAction {
   const { metadata } = pod;
-  if (metadata?.annotations?.[MIRROR_ANNOTATION] !== undefined) return 'skip';
-  if (hasEnded(pod)) return 'skip';
+  if (isMirrorPod(pod) || hasEnded(pod)) return 'skip';
   const controller = metadata?.ownerReferences?.find((owner) => owner.controller);
   if (controller === undefined) return 'unmanaged';
   // DaemonSets ignore cordons, so the pod would be recreated at once.
   return controller.kind === 'DaemonSet' ? 'skip' : 'evict';
+}
+
+/** The static pod stops only when its manifest is removed. */
+export function isMirrorPod({ metadata }: V1Pod): boolean {
+  return metadata?.annotations?.['kubernetes.io/config.mirror'] !== undefined;
 }
 
 export function hasEnded({ status }: V1Pod): boolean {

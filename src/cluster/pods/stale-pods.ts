@@ -6,7 +6,7 @@ import { MANAGED_SELECTOR } from '../kube/addons.ts';
 import type { V1OwnerReference, V1Pod } from '../kube/api-types.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { mergePatch } from '../kube/resources.ts';
-import { livePods, MIRROR_ANNOTATION } from './pods.ts';
+import { isMirrorPod, livePods } from './pods.ts';
 
 export const ROOT_CA_MAP = 'kube-root-ca.crt';
 
@@ -108,7 +108,7 @@ export function workloadsWithOldTokens(kube: KubeClient, sinceMs: number): Promi
 async function usersOf(kube: KubeClient, isOld: (pod: V1Pod) => boolean): Promise<StaleWorkloads> {
   const [pods, addons] = await Promise.all([livePods(kube), staleAddons(kube, forCaBundle(''))]);
   const own = new Set(addons.map(describeWorkload));
-  const old = pods.filter((pod) => isLive(pod) && isOld(pod));
+  const old = pods.filter((pod) => !isMirrorPod(pod) && isOld(pod));
   const owned = old.flatMap((pod): Workload[] => {
     const owner = workloadOf(pod);
     return owner === undefined || own.has(describeWorkload(owner)) ? [] : [owner];
@@ -123,11 +123,6 @@ async function usersOf(kube: KubeClient, isOld: (pod: V1Pod) => boolean): Promis
 /** `DaemonSet kube-system/kube-proxy`. */
 export function describeWorkload({ kind, namespace, name }: Workload): string {
   return `${kind} ${namespace}/${name}`;
-}
-
-function isLive({ metadata, status }: V1Pod): boolean {
-  const hasEnded = status?.phase === 'Succeeded' || status?.phase === 'Failed';
-  return metadata?.annotations?.[MIRROR_ANNOTATION] === undefined && !hasEnded;
 }
 
 function readsCaBundle({ spec }: V1Pod): boolean {

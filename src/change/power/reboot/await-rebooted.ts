@@ -6,7 +6,7 @@ import type { V1Pod } from '../../../cluster/kube/api-types.ts';
 import { whyNotReady } from '../../../cluster/kube/probe.ts';
 import { awaitsNetwork } from '../../../cluster/nodes/without-network.ts';
 import { readNode } from '../../../cluster/observe/read-node.ts';
-import { isDaemonSetPod, isReady, MIRROR_ANNOTATION, podName, podsOnNode } from '../../../cluster/pods/pods.ts';
+import { isDaemonSetPod, isMirrorPod, isReady, podName, podsOnNode } from '../../../cluster/pods/pods.ts';
 import { readRunningContainers } from '../../../cluster/pods/running-containers.ts';
 import { runsEtcd } from '../../../cluster/view/view.ts';
 import type { Context } from '../../../core/context.ts';
@@ -91,7 +91,7 @@ async function unreadyDaemons(ctx: Context, tools: Toolbox, node: string): Promi
   const runs = await readRunningContainers(ctx, tools.fleet.machine(node));
   const works = (pod: V1Pod) => isReady(pod) && runs(pod);
   const daemons = pods.flatMap((pod) => {
-    if (pod.metadata?.annotations?.[MIRROR_ANNOTATION] !== undefined) return [{ name: podName(pod), pod }];
+    if (isMirrorPod(pod)) return [{ name: podName(pod), pod }];
     const owner = pod.metadata?.ownerReferences?.find(({ controller }) => controller);
     return isDaemonSetPod(pod) ? [{ name: `DaemonSet ${pod.metadata?.namespace}/${owner?.name}`, pod }] : [];
   });
