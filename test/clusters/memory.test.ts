@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { openFleet } from '../../src/change/open/open-fleet.ts';
 import { connectKube } from '../../src/cluster/kube/connect.ts';
 import { silentContext } from '../../src/core/context.ts';
-import { readStoredKinds } from '../../src/diagnosis/gather/stored-kinds.ts';
+import { numerousKinds, readStoredKinds } from '../../src/diagnosis/gather/stored-kinds.ts';
 import { storedLines } from '../../src/diagnosis/reports/stored-kinds.ts';
 import { parseSpec } from '../../src/spec/load.ts';
 import { USUAL_PODS, upUsed } from '../support/applications/used-cluster.ts';
@@ -12,6 +12,7 @@ import { mustRun, quorate } from '../support/cli.ts';
 import { filling } from '../support/clients/api-writer.ts';
 import { clusterFile } from '../support/clusters.ts';
 import { createMany } from '../support/faults/fill.ts';
+import { until } from '../support/wait.ts';
 
 const FILE = clusterFile('e2e-memory');
 const SPEC = parseSpec(readFileSync(FILE, 'utf8'), FILE).spec;
@@ -87,6 +88,11 @@ it('a few large custom resources are named before many small objects', async () 
     metadata: { name: `scan-${index}` },
     findings: filling(RELEASE_BYTES),
   }));
+  // The API server counts objects once a minute.
+  const counted = async () => new Map(numerousKinds(await on('kubectl', 'get', '--raw', '/metrics')));
+  await until('the reports are counted', async () => (await counted()).get('reports.used.quorate.test') === 350, {
+    everyMs: 5_000,
+  });
   const kube = await connectKube(silentContext(), openFleet(silentContext(), SPEC));
   const [largest] = storedLines(await readStoredKinds(kube));
   expect(largest).toMatch(/^reports.used.quorate.test: about 1\d\d MiB in 350 objects; most are in default \(150\)/);
