@@ -23,7 +23,10 @@ export async function kubeletError(ctx: Context, kube: KubeClient, node: string)
   const signal = AbortSignal.any([ctx.signal, timeout.signal]);
   try {
     const path = `/api/v1/nodes/${node}/proxy/healthz`;
-    const response = await kube.attempt(`reach the kubelet of ${node}`, path, { signal, timeoutMs: 2 * TIMEOUT_MS });
+    const ask = () => kube.attempt(`reach the kubelet of ${node}`, path, { signal, timeoutMs: 2 * TIMEOUT_MS });
+    const first = await ask();
+    // The kubelet's SubjectAccessReview fails once if its API server has just died, and it then reconnects.
+    const response = first.text.includes('Authorization error') ? await ask() : first;
     const { message = `HTTP ${response.status}` } = statusOf(response);
     // With a 404 the Node has gone. A kubelet that lists its own failed checks has responded.
     const works = response.status < 300 || response.status === 404 || response.text.startsWith('[');
