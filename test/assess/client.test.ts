@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { beforeAll, expect, it } from 'vitest';
 import { pullArtifacts } from '../../src/artifacts/pull.ts';
 import { applyAddonObject, releaseIfEdited } from '../../src/cluster/addons/apply-addon.ts';
+import { deleteAddons } from '../../src/cluster/addons/delete-addons.ts';
 import { addonKey, readAddons, stampAddon } from '../../src/cluster/kube/addons.ts';
 import type { KubeClient } from '../../src/cluster/kube/client.ts';
 import { RESOURCES } from '../../src/cluster/kube/kinds.ts';
@@ -11,11 +12,13 @@ import { rewriteSecrets } from '../../src/cluster/kube/rewrite-secrets.ts';
 import { evictPod } from '../../src/cluster/pods/pods.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { addonObjects } from '../../src/node/addons/index.ts';
+import { taintHold } from '../../src/node/addons/taint-hold.ts';
 import { isUpstreamPatch, parseManifest, patchUpstream } from '../../src/node/addons/upstream.ts';
 import type { KubeObject } from '../../src/node/object.ts';
 import type { ClusterSpec } from '../../src/spec/types.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../src/spec/versions/releases.ts';
 import { APPLICATIONS } from '../helpers/api/applications.ts';
+import { layout } from '../helpers/api/evictions.ts';
 import { ciliumNetworking, makeSpec } from '../helpers/spec/spec.ts';
 import { until } from '../support/wait.ts';
 import { clientOf, startControlPlane } from './control-plane.ts';
@@ -91,4 +94,33 @@ it('applies the objects of the add-ons, finds them again, and agrees with discov
   // Cilium's operator defines its kinds.
   for (const [kind, resource] of Object.entries(RESOURCES).filter(([name]) => !name.startsWith('Cilium')))
     expect(await discovery(kube.request)([resource.apiVersion, kind])).toEqual(resource);
+});
+
+it("lets aggregated API servers, and no other pod, list a policy's parameters while it exists", async () => {
+  const [apiGroup, role] = ['rbac.authorization.k8s.io', { name: 'system:auth-delegator' }];
+  await applyObject(kube, {
+    ...{ apiVersion: `${apiGroup}/v1`, kind: 'ClusterRoleBinding', metadata: { name: 'extension' } },
+    roleRef: { apiGroup, kind: 'ClusterRole', ...role },
+    subjects: [{ kind: 'ServiceAccount', namespace: 'default', name: 'extension' }],
+  });
+  const mayList = async (account: string) => {
+    const resourceAttributes = { verb: 'list', group: 'coordination.k8s.io', resource: 'leases' };
+    const subject = { user: `system:serviceaccount:default:${account}`, groups: ['system:serviceaccounts'] };
+    const review = { method: 'POST', body: { spec: { ...subject, resourceAttributes } } } as const;
+    const path = '/apis/authorization.k8s.io/v1/subjectaccessreviews';
+    return (await kube.request<{ status: { allowed: boolean } }>('review', path, review)).status.allowed;
+  };
+  const usersRule = { apiGroups: [''], resources: ['nodes'], verbs: ['get'] };
+  const addRule = jsonPatch([{ op: 'add', path: '/rules/-', value: usersRule }]);
+  const { rules: before = [] } = await kube.patch('patch', 'ClusterRole', role, addRule);
+  expect(await mayList('extension')).toBe(false);
+
+  const objects = taintHold.objects(layout({ workers: 2 }), { caCertificate: '' }).map(stampAddon);
+  for (const object of [...objects, ...objects]) await applyAddonObject(kube, object);
+  await until('the aggregated API server may list Leases', () => mayList('extension'));
+  expect(await mayList('default')).toBe(false);
+  expect((await kube.get('ClusterRole', role)).rules).toHaveLength(before.length + 1);
+
+  await deleteAddons(ctx, kube, objects.toReversed().map(addonKey));
+  expect((await kube.get('ClusterRole', role)).rules).toEqual(before);
 });

@@ -9,6 +9,7 @@ import type { Reference } from '../kube/objects.ts';
 import { applyObject, FIELD_MANAGER, listKind, requestObject } from '../kube/objects.ts';
 import { mergePatch } from '../kube/resources.ts';
 import { deleteIfMisplaced } from './fixed-addresses.ts';
+import { grantParams } from './policy-params.ts';
 
 /** On a seed: the digest of its content when it was created. */
 const CREATED_ANNOTATION = 'quorate/created-as';
@@ -16,6 +17,7 @@ const CREATED_ANNOTATION = 'quorate/created-as';
 /** `object` is complete and stamped. Throws the errors of KubeClient. */
 export async function applyAddonObject(kube: KubeClient, object: KubeObject): Promise<void> {
   if ('seed' in object) return await plant(kube, object as Seed);
+  await grantParams(kube, object);
   try {
     await applyObject(kube, object);
   } catch (error) {

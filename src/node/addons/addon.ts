@@ -95,6 +95,9 @@ export function seed(object: KubeObject, options: Seed['seed'] = {}): Seed {
 /** On objects that users name: tells quorate's from a copy under another name. */
 export const NAME_ANNOTATION = 'quorate/name';
 
+/** On an admission policy: the resource of its parameters, such as `leases.coordination.k8s.io`. */
+export const PARAMS_ANNOTATION = 'quorate/params';
+
 const RBAC = 'rbac.authorization.k8s.io/v1';
 
 export const KINDS = {

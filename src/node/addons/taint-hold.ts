@@ -5,7 +5,7 @@ import { nodeLossOf, nodeTimingsOf, UPSTREAM_NODE_TIMINGS } from '../../spec/set
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import { nodeLabels } from '../kubelet/node-labels.ts';
 import type { KubeObject } from '../object.ts';
-import type { Addon } from './addon.ts';
+import { type Addon, PARAMS_ANNOTATION } from './addon.ts';
 
 const API = 'admissionregistration.k8s.io/v1';
 const NAME = 'quorate-taint-hold';
@@ -62,8 +62,9 @@ function objects(spec: ClusterSpec): readonly KubeObject[] {
     ],
   };
   const paramRef = { namespace: 'kube-node-lease', selector: {}, parameterNotFoundAction: 'Allow' };
+  const metadata = { name: NAME, annotations: { [PARAMS_ANNOTATION]: 'leases.coordination.k8s.io' } };
   return [
-    { ...POLICY, spec: policy },
+    { ...POLICY, metadata, spec: policy },
     { ...BINDING, spec: { policyName: NAME, paramRef, validationActions: ['Deny'] } },
   ];
 }
