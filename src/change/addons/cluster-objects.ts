@@ -6,6 +6,7 @@ import { applyAddonObject, isForeign, releaseIfEdited } from '../../cluster/addo
 import { deleteAddons } from '../../cluster/addons/delete-addons.ts';
 import { objectName } from '../../cluster/addons/edits/edit.ts';
 import { readersOf, restartWorkloads } from '../../cluster/addons/edits/readers.ts';
+import { explainParams } from '../../cluster/addons/policy-params.ts';
 import { addonDigest, addonKey, MANAGED_SELECTOR, objectOfKey, stampAddon } from '../../cluster/kube/addons.ts';
 import type { Observed } from '../../cluster/observed.ts';
 import { describeWorkload } from '../../cluster/pods/stale-pods.ts';
@@ -123,8 +124,12 @@ function applySteps(
   const tokenUsers = async (ctx: Context, tools: Pick<Toolbox, 'kube'>) =>
     accounts.length === 0 ? [] : readersOf(await tools.kube(ctx), accounts);
   const losses = explainLosses(objects.filter(isApplied), 'changed');
-  const withMissing: Step['explain'] = async (ctx, tools) => [
+  const details = [
     ...missing.map((object) => `${objectName(addonKey(object))} is missing`),
+    ...(isInstalled ? explainParams(objects, 'add') : []),
+  ];
+  const withDetails: Step['explain'] = async (ctx, tools) => [
+    ...details,
     ...(await tokenUsers(ctx, tools)).map((one) => `restart the pods of ${describeWorkload(one)}`),
     ...((await losses?.(ctx, tools)) ?? []),
   ];
@@ -134,7 +139,7 @@ function applySteps(
       lane,
       title: `apply ${count(objects.length, 'object')} (${kindsOf(objects)})`,
       why: observed.kube === undefined ? 'the cluster is new' : 'missing or differ from what this release ships',
-      explain: missing.length > 0 ? withMissing : losses,
+      explain: details.length > 0 ? withDetails : losses,
       run: async (ctx, tools) => {
         const restarted = await tokenUsers(ctx, tools);
         await apply(ctx, tools, stale, deadlineMs);
@@ -195,6 +200,7 @@ export function retireObjectSteps(spec: ClusterSpec, observed: Observed): Step[]
       why: 'no longer needed by cluster.yaml',
       explain: async (ctx, tools) => [
         ...(await explainRemoval(ctx, tools, removed)),
+        ...explainParams([...gone.values()], 'remove'),
         ...((await explainLosses([...gone.values()], 'deleted')?.(ctx, tools)) ?? []),
       ],
       run: (ctx, tools) => retire(ctx, tools, gone),

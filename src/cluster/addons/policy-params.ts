@@ -21,8 +21,18 @@ export async function revokeParams(kube: KubeClient, reference: Reference): Prom
   if (policy !== undefined) await setRule(kube, policy, false);
 }
 
+/** For the plan: what applying or deleting these objects does to a role that is not quorate's. */
+export function explainParams(objects: readonly Pick<KubernetesObject, 'metadata'>[], how: 'add' | 'remove'): string[] {
+  return objects
+    .flatMap((object) => paramsOf(object) ?? [])
+    .map((params) => `ClusterRole ${DELEGATOR.name}: ${how} the rule to list and watch ${params}`);
+}
+
+const paramsOf = ({ metadata }: Pick<KubernetesObject, 'metadata'>): string | undefined =>
+  metadata?.annotations?.[PARAMS_ANNOTATION];
+
 async function setRule(kube: KubeClient, policy: KubernetesObject, isWanted: boolean): Promise<void> {
-  const [resource, ...group] = policy.metadata?.annotations?.[PARAMS_ANNOTATION]?.split('.') ?? [];
+  const [resource, ...group] = paramsOf(policy)?.split('.') ?? [];
   if (resource === undefined) return;
   const rule = { apiGroups: [group.join('.')], resources: [resource], verbs: ['list', 'watch'] };
   const { metadata, rules = [] } = await kube.get('ClusterRole', DELEGATOR);

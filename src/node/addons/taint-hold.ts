@@ -9,7 +9,11 @@ import { type Addon, PARAMS_ANNOTATION } from './addon.ts';
 
 const API = 'admissionregistration.k8s.io/v1';
 const NAME = 'quorate-taint-hold';
-const POLICY = { apiVersion: API, kind: 'ValidatingAdmissionPolicy', metadata: { name: NAME } };
+const POLICY = {
+  apiVersion: API,
+  kind: 'ValidatingAdmissionPolicy',
+  metadata: { name: NAME, annotations: { [PARAMS_ANNOTATION]: 'leases.coordination.k8s.io' } },
+};
 const BINDING = { apiVersion: API, kind: 'ValidatingAdmissionPolicyBinding', metadata: { name: NAME } };
 
 const taintsOf = (node: 'object' | 'oldObject') =>
@@ -62,9 +66,8 @@ function objects(spec: ClusterSpec): readonly KubeObject[] {
     ],
   };
   const paramRef = { namespace: 'kube-node-lease', selector: {}, parameterNotFoundAction: 'Allow' };
-  const metadata = { name: NAME, annotations: { [PARAMS_ANNOTATION]: 'leases.coordination.k8s.io' } };
   return [
-    { ...POLICY, metadata, spec: policy },
+    { ...POLICY, spec: policy },
     { ...BINDING, spec: { policyName: NAME, paramRef, validationActions: ['Deny'] } },
   ];
 }

@@ -1,12 +1,17 @@
 // The add-ons for applications, switched on and off in a running cluster.
 
 import { beforeAll, expect, it } from 'vitest';
-import { retireObjectSteps } from '../../../../src/change/addons/cluster-objects.ts';
+import { objectSteps, retireObjectSteps } from '../../../../src/change/addons/cluster-objects.ts';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
+import type { Step } from '../../../../src/change/plan/step.ts';
+import type { Toolbox } from '../../../../src/change/plan/toolbox.ts';
 import { unpinSteps } from '../../../../src/change/software/images.ts';
 import { PHASES } from '../../../../src/change/up/phases.ts';
+import { silentContext } from '../../../../src/core/context.ts';
+import { withoutEviction } from '../../../../src/spec/settings/eviction.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
 import { APPLICATIONS } from '../../../helpers/api/applications.ts';
+import { layout } from '../../../helpers/api/evictions.ts';
 import { healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeMachine, makeSpec } from '../../../helpers/spec/spec.ts';
 import { makeFacts } from '../../node/helpers.ts';
@@ -54,4 +59,17 @@ it("the user's own pinned busybox stays pinned", () => {
     unpinSteps(plain, makeMachine({ name: 'w1', role: 'worker' }), { ...makeFacts(), pinnedImages: [image] });
   expect(unpinned('docker.io/library/busybox:1.36')).toEqual([]);
   expect(unpinned('docker.io/library/busybox:1.37.0-musl')).toHaveLength(1);
+});
+
+it("a plan names the rule that the taint hold adds to a role of Kubernetes, and the rule's removal", async () => {
+  const held = layout({ workers: 2 });
+  const unheld = { ...held, machines: held.machines.map(withoutEviction) };
+  const [withHold, withoutHold] = await Promise.all([healthyCluster(held), healthyCluster(unheld)]);
+  const details = async (found: readonly Step[]) =>
+    (await Promise.all(found.map((step) => step.explain?.(silentContext(), {} as Toolbox) ?? []))).flat();
+  const line = (how: string) =>
+    `ClusterRole system:auth-delegator: ${how} the rule to list and watch leases.coordination.k8s.io`;
+  expect(await details(objectSteps(held, withoutHold).first)).toContain(line('add'));
+  expect(await details(retireObjectSteps(unheld, withHold))).toEqual([line('remove')]);
+  expect(await details(objectSteps(held, withHold).first)).toEqual([]);
 });
