@@ -1,5 +1,6 @@
 // Waits until applications have what they had before a machine went out of service.
 import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
+import { named, readNodes } from '../../cluster/observe/read-kube.ts';
 import { podsOnNode } from '../../cluster/pods/pods.ts';
 import type { Context } from '../../core/context.ts';
 import { waitsForApplications, waitTimeout } from '../../spec/settings/rolling-update.ts';
@@ -22,6 +23,12 @@ export async function readAbsent(kube: KubeClient): Promise<ReadonlyMap<string, 
   return absent;
 }
 
+interface RecoveryOptions {
+  /** The run deletes the machine's Node next. */
+  readonly isRetiring?: boolean;
+  readonly keep?: (entry: PendingRecovery) => PendingRecovery;
+}
+
 /**
  * Waits for what the machine's entry lists, and removes the entry unless `keep` gives a new one. Throws
  * APPLICATIONS_NOT_READY; the entry then stays for the next run.
@@ -30,12 +37,12 @@ export async function awaitApplications(
   ctx: Context,
   tools: Toolbox,
   machine: string,
-  keep?: (entry: PendingRecovery) => PendingRecovery,
+  { isRetiring = false, keep }: RecoveryOptions = {},
 ): Promise<void> {
   const { spec } = tools.fleet;
   const entry = (await AWAITED.read(await tools.kube(ctx))).get(machine);
   if (entry !== undefined && rulesOf(tools.run).expectsHealth) {
-    if (waitsForApplications(spec)) await awaitWorkloads(ctx, tools, machine, entry);
+    if (waitsForApplications(spec)) await awaitWorkloads(ctx, tools, machine, entry, isRetiring);
     const kube = await tools.kube(ctx);
     // Storage stays degraded while a node is missing, so the last machine that returns waits for it.
     if (entry.excused !== undefined && (await readAbsent(kube)).size === 0) {
@@ -53,7 +60,13 @@ export async function awaitApplications(
   tools.run.out.delete(machine);
 }
 
-async function awaitWorkloads(ctx: Context, tools: Toolbox, machine: string, entry: PendingRecovery): Promise<void> {
+async function awaitWorkloads(
+  ctx: Context,
+  tools: Toolbox,
+  machine: string,
+  entry: PendingRecovery,
+  isRetiring: boolean,
+): Promise<void> {
   let { workloads, daemons } = entry;
   if (workloads.length + daemons.length === 0) return;
   const condition = `the workloads of ${machine} have as many ready pods as before`;
@@ -66,7 +79,11 @@ async function awaitWorkloads(ctx: Context, tools: Toolbox, machine: string, ent
     // What has recovered is not read again.
     workloads = degraded.map(({ object }) => object);
     daemons = unready.map(({ object }) => object);
-    return [...degraded, ...unready];
+    const problems = [...degraded, ...unready];
+    if (problems.length === 0 || !isRetiring || (await readNodes(kube, named(machine)))[0]?.ready) return problems;
+    // The pods of a dead node stay Terminating, and keep their names and volumes, until its Node is deleted.
+    ctx.emit('warning', { text: `not waiting for the workloads of ${machine}: the node is not Ready` });
+    return [];
   });
 }
 

@@ -56,8 +56,8 @@ export function retireSteps(
     // The user has removed the machine, so pods without a controller are deleted too.
     const outage = { machine, what: 'drain', drain: { force: true, isNeeded: true } } as const;
     await takeOut(ctx, tools, { ...outage, mode: modeFor(spec, observed, machine) });
-    const again = isReplaced ? awaitedAgain(deletes(tools.fleet).includes('/')) : undefined;
-    await awaitApplications(ctx, tools, name, again);
+    const keep = isReplaced ? awaitedAgain(deletes(tools.fleet).includes('/')) : undefined;
+    await awaitApplications(ctx, tools, name, { isRetiring: true, keep });
   };
   const stop: Step['run'] = async (ctx, tools) => {
     await stopApi(ctx, tools, name, 'aside');

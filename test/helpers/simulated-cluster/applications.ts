@@ -106,8 +106,9 @@ export class Applications {
 
   reconcile(): void {
     const now = Date.now();
+    const hasEnded = ({ node, endsMs = Infinity }: Slot) => endsMs <= now && !this.#hasLostKubelet(node);
     this.#slots = this.#slots.filter(
-      ({ app, index, endsMs = Infinity }) => endsMs > now && this.all.includes(app) && index < replicasOf(app),
+      (slot) => !hasEnded(slot) && this.all.includes(slot.app) && slot.index < replicasOf(slot.app),
     );
     for (const app of this.all) {
       for (let index = 0; index < replicasOf(app); index++) {
@@ -124,6 +125,12 @@ export class Applications {
     }
     for (const { name } of this.all)
       this.fewest[name] = Math.min(this.fewest[name] ?? Infinity, this.#serving(name).length);
+  }
+
+  /** The pods of such a node stay Terminating until the Node is deleted. */
+  #hasLostKubelet(name: string | undefined): boolean {
+    const node = this.#objects.ofKind('Node').find(({ metadata }) => metadata.name === name);
+    return node?.status?.conditions?.some(({ type, status }: Json) => type === 'Ready' && status !== 'True') ?? false;
   }
 
   #serving(name: string): Slot[] {
