@@ -9,7 +9,6 @@ import { fileGroupInput } from '../files/node-groups.ts';
 import type { RepairPhase, Step } from '../plan/step.ts';
 import { podRetrySteps } from '../pod-network/new-pods.ts';
 import { tcpTimeoutSteps } from '../pod-network/tcp-timeouts.ts';
-import { containerdImportSteps } from '../software/containerd-imports.ts';
 import { packageSteps } from '../software/packages.ts';
 import { permissionSteps } from '../software/permissions.ts';
 import { cniPluginSteps, softwareSteps } from '../software/software.ts';
@@ -39,7 +38,6 @@ function machineSteps(spec: ClusterSpec, observed: Observation, machine: Machine
       ...withHostFileSteps(input, packageSteps(spec, observed, machine)),
       ...softwareSteps(spec, observed, machine),
     ]),
-    ...containerdImportSteps(input),
     ...cniPluginSteps(spec, observed, machine),
     ...tcpTimeoutSteps(spec, observed, machine),
     ...podRetrySteps(spec, observed, machine),

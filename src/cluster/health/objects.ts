@@ -3,7 +3,6 @@
 import { memoizeByObject } from '../../core/per-object.ts';
 import { ifPresent, isPresent } from '../../core/reading.ts';
 import { addonsOf, monitoring } from '../../node/addons/catalogue.ts';
-import { FLANNEL_STANDBY } from '../../node/addons/flannel/standby.ts';
 import { addonObjects } from '../../node/addons/index.ts';
 import { alertmanagerSecret } from '../../node/addons/monitoring/alertmanager.ts';
 import { withRecordedRules } from '../../spec/settings/eviction.ts';
@@ -44,15 +43,9 @@ export function wrongAddresses({ kube }: Pick<Observation, 'kube'>): readonly st
   );
 }
 
-/** A cluster of an earlier release has no object of flannel's standby until its next `up`, and is healthy. */
-export function isAbsent({ addons }: ObservedKube, key: string): boolean {
-  const isOfStandby = (one: string): boolean => one.endsWith(`/${FLANNEL_STANDBY}`);
-  return !(key in addons) && (!isOfStandby(key) || Object.keys(addons).some(isOfStandby));
-}
-
 function absentFrom(kube: ObservedKube, spec: ClusterSpec, except: readonly string[] = []): readonly string[] {
   return wantedKeys(withRecordedRules(spec, kube.record))
-    .filter((key) => isAbsent(kube, key) && !except.includes(key))
+    .filter((key) => !(key in kube.addons) && !except.includes(key))
     .map((key) => {
       const [kind, namespace, name] = key.split('/');
       return `${kind} ${namespace === '' ? '' : `${namespace}/`}${name}`;

@@ -8,7 +8,6 @@ import { repairWithUp } from '../../cluster/advice/next-step.ts';
 import type { ConditionId, Problem } from '../../cluster/findings/condition.ts';
 import { type Explanation, explainsAll, NEEDS_POD_NETWORK } from '../../cluster/findings/explains.ts';
 import type { Situation } from '../../cluster/findings/finding.ts';
-import { isAbsent } from '../../cluster/health/objects.ts';
 import { addonKey, objectOfKey } from '../../cluster/kube/addons.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { lacksReadyReplicas, workloadKey } from '../../cluster/pods/pod-trouble.ts';
@@ -143,7 +142,7 @@ export function deletedObjects(spec: ClusterSpec, observed: Observation, situati
   const finding = situations.find(({ place }) => place === 'missing-objects');
   const kube = ifPresent(observed.kube);
   if (finding === undefined || kube === undefined) return [];
-  const isGone = (key: string) => isAbsent(kube, key) || kube.misplaced?.some((one) => one.key === key) === true;
+  const isGone = (key: string) => !(key in kube.addons) || kube.misplaced?.some((one) => one.key === key) === true;
   const gone = Object.entries(addonGroups(spec, { caCertificate: '' })).flatMap(([addon, stages]) =>
     stages
       .flat()

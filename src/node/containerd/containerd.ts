@@ -1,11 +1,9 @@
 // containerd and the command-line tools that speak to it.
 
-import { createHash } from 'node:crypto';
 import { dirname } from 'node:path/posix';
 import { imageReference } from '../../artifacts/catalog.ts';
 import { RUNC_SHIM, type RuntimeSpec } from '../../spec/settings/applications.ts';
 import { versionOn } from '../../spec/settings/held-workers.ts';
-import { hostFilesOn } from '../../spec/settings/host-settings.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { type Component, type NodeInput, PLACEMENTS, unitPath } from '../component.ts';
 import type { MachineFacts } from '../facts/facts.ts';
@@ -35,7 +33,9 @@ export const containerd: Component = {
   about: 'Runs containers. A new version or configuration drains the node first.',
   runsOn: PLACEMENTS.nodes,
   files: [
-    textFile(CONTAINERD_CONFIG_PATH, configFile, { restarts: UNIT }),
+    textFile(CONTAINERD_CONFIG_PATH, ({ spec, facts, machine }) => containerdConfig(spec, facts, machine), {
+      restarts: UNIT,
+    }),
     textFile(unitPath(UNIT), ({ facts, spec }) => containerdUnit(facts, spec.proxy !== undefined)),
     rootFile(PROXY_PATH, proxyFile, { restarts: UNIT }),
     textFile('/etc/crictl.yaml', crictlConfig),
@@ -60,19 +60,6 @@ export function defaultRuntimePrograms(dump: string): readonly string[] {
   const shim =
     setting(...runtime, 'runtime_path') || type?.replace(/^[^/]*\.([^./]+)\.([^./]+)$/, 'containerd-shim-$1-$2');
   return [shim, type === RUNC_SHIM ? setting(...runtime, 'options', 'BinaryName') : ''].flatMap((one) => one || []);
-}
-
-/** True if the machine's configuration is right but for the import, and that would import nothing. */
-export function lacksOnlyImports({ spec, facts, machine }: NodeInput): boolean {
-  const earlier = containerdConfig(spec, facts, machine).replace(IMPORTS, '');
-  if (facts.files[CONTAINERD_CONFIG_PATH]?.sha256 !== createHash('sha256').update(earlier).digest('hex')) return false;
-  return ![...Object.keys(facts.files), ...hostFilesOn(spec, machine).map(({ path }) => path)].some(isContainerdDropIn);
-}
-
-/** The import alone is no reason for a drain: change/software/containerd-imports.ts adds it. */
-function configFile(input: NodeInput): string {
-  const text = containerdConfig(input.spec, input.facts, input.machine);
-  return lacksOnlyImports(input) ? text.replace(IMPORTS, '') : text;
 }
 
 /** See docs/cri/config.md of containerd 2.x. */

@@ -200,12 +200,6 @@ function assignments(settings: Readonly<Record<string, string | number>>): strin
     .join(' ');
 }
 
-/** False for settings that releases without TUNE_CONNECTIONS_PATH set differently, until the next `up`. */
-export function isSysctlDue(key: string, { files }: MachineFacts): boolean {
-  const isRevised = key in TCP_WITH_CAP || key === CONNTRACK_MAX || key === 'net.ipv4.tcp_keepalive_probes';
-  return !isRevised || TUNE_CONNECTIONS_PATH in files;
-}
-
 function minimumsOn({ kubeProxy }: ClusterSpec, machine: MachineSpec): Readonly<Record<string, number>> {
   const isSetByProxy = isNode(machine) && isMap(kubeProxy?.conntrack) && Boolean(kubeProxy.conntrack.maxPerCore);
   return { ...(isNode(machine) ? MINIMUM_SYSCTLS : {}), ...(isSetByProxy ? {} : { [CONNTRACK_MAX]: CONNTRACK.min }) };
@@ -264,7 +258,6 @@ export function kernelDrift(spec: ClusterSpec, machine: MachineSpec, facts: Mach
   const wanted = { ...wantedSysctls(spec, machine), ...(RTO_CAP in sysctls ? TCP_WITH_CAP : TCP_WITHOUT_CAP) };
   const minimums = minimumsOn(spec, machine);
   const settings = Object.entries(sysctls).flatMap(([key, value]) => {
-    if (!isSysctlDue(key, facts)) return [];
     if (key in wanted) return value === wanted[key] ? [] : [`${key} is ${value} instead of ${wanted[key]}`];
     const least = minimums[key];
     return least !== undefined && Number(value) < least ? [`${key} is ${value} instead of at least ${least}`] : [];

@@ -146,10 +146,7 @@ it('a deleted Service kube-dns explains the failed lookups, so no machine is com
   expect(suspectNames(found, unexplainedProblems(spec, observed, found))).toEqual([]);
 });
 
-it.each([
-  ['/flannel-standby', []],
-  ['DaemonSet/kube-system/flannel-standby', ['quorate up']],
-])('tells a cluster from before the standby from a deletion (without %s)', (suffix, expected) => {
+it.each(['/flannel-standby', 'DaemonSet/kube-system/flannel-standby'])('up restores a deleted %s', (suffix) => {
   const addons = Object.fromEntries(Object.entries(kube().addons).filter(([key]) => !key.endsWith(suffix)));
-  expect(commands({ ...healthy, kube: { ...kube(), addons } })).toEqual(expected);
+  expect(commands({ ...healthy, kube: { ...kube(), addons } })).toEqual(['quorate up']);
 });

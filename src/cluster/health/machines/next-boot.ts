@@ -4,7 +4,7 @@ import { join, relative } from 'node:path/posix';
 import { shellJoin, shellQuote } from '../../../core/text.ts';
 import { componentsOn, pathsOf } from '../../../node/catalogue.ts';
 import { damagedBinaries, type MachineFacts } from '../../../node/facts/facts.ts';
-import { isSysctlDue, kernelModules, SYSCTL_PATH, wantedSysctls } from '../../../node/host/kernel-settings.ts';
+import { kernelModules, SYSCTL_PATH, wantedSysctls } from '../../../node/host/kernel-settings.ts';
 import { appliesIn, type OfPart } from '../../../spec/owners.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../../spec/types.ts';
 import type { NextStep } from '../../advice/next-step.ts';
@@ -46,14 +46,14 @@ const changedFiles: Check = ({ spec, machine, facts }) => {
 const KERNEL_DEFAULTS: Readonly<Record<string, string>> = { 'net.ipv4.conf.all.rp_filter': '0' };
 
 /** quorate-network.service sets sysctls last at boot, but a package upgrade can apply all files again. */
-const overriddenSysctls: Check = ({ spec, machine, facts, boot }) => {
+const overriddenSysctls: Check = ({ spec, machine, boot }) => {
   const last = new Map(
     boot.sysctls.map((line) => {
       const [key = '', value = ''] = line.text.split('=').map((part) => part.trim());
       return [key.replace(/^-/, '').replaceAll('/', '.'), { line, value }];
     }),
   );
-  const wanted = Object.entries(wantedSysctls(spec, machine)).filter(([key]) => isSysctlDue(key, facts));
+  const wanted = Object.entries(wantedSysctls(spec, machine));
   const own = boot.sysctls.filter(({ file }) => file === SYSCTL_PATH);
   const unset = wanted
     .filter(([key, value]) => last.has(key) || KERNEL_DEFAULTS[key] !== value)

@@ -105,20 +105,6 @@ describe('what is not in force, or will not be after a reboot', () => {
     expect(planned(spec, observed)).toMatchObject([{ machine: 'w1', title: 'restart quorate-network', why: what }]);
   });
 
-  it('leaves out the values of an earlier release, which up replaces', () => {
-    const sysctls = {
-      'net.ipv4.tcp_rto_max_ms': '1000',
-      'net.ipv4.tcp_retries2': '8',
-      'net.netfilter.nf_conntrack_max': '8192',
-    };
-    const observed = withFacts(healthy, 'w1', ({ files }) => ({
-      sysctls,
-      files: Object.fromEntries(Object.entries(files).filter(([path]) => !path.endsWith('/tune-connections'))),
-    }));
-    expect(failing(observed)).toEqual([]);
-    expect(planned(spec, observed)).toMatchObject([{ title: expect.stringContaining('restart quorate-network') }]);
-  });
-
   it('includes a service that runs and is not enabled', () => {
     const unit = { active: true, enabled: false, activeSinceMs: healthy.takenAtMs, state: 'active' };
     const observed = withFacts(healthy, 'w1', ({ units }) => ({

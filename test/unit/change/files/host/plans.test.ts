@@ -5,10 +5,9 @@ import { writtenCopyPath } from '../../../../../src/change/files/written.ts';
 import { machineChange, requiresDrain } from '../../../../../src/change/own/machine-change.ts';
 import { readHostFiles } from '../../../../../src/cluster/named-files/host-files.ts';
 import { unreadHostFiles } from '../../../../../src/cluster/named-files/notes.ts';
-import { containerdConfig, defaultRuntimePrograms } from '../../../../../src/node/containerd/containerd.ts';
+import { defaultRuntimePrograms } from '../../../../../src/node/containerd/containerd.ts';
 import { haveSameSettings } from '../../../../../src/node/containerd/toml-settings.ts';
 import { NO_HOST_FACTS } from '../../../../../src/node/facts/host-facts.ts';
-import { CONTAINERD_CONFIG_PATH as CONFIG } from '../../../../../src/node/paths.ts';
 import type { HostFile, HostSettings } from '../../../../../src/spec/settings/host-settings.ts';
 import { healthyCluster, type Seen } from '../../../../helpers/observed.ts';
 import { makeSpec } from '../../../../helpers/spec/spec.ts';
@@ -137,13 +136,6 @@ describe('containerd', () => {
       true,
       [`restart containerd: ${DROP_IN}: not present yet`],
     ]);
-  });
-
-  it('of an earlier release is restarted for the import only if there is a drop-in', async () => {
-    const text = containerdConfig(plain, healthy.machines.w1?.facts ?? expect.fail()).replace(/^imports.*\n/m, '');
-    const earlier = withFile(withFile(healthy, 'w1', CONFIG, text), 'w1', writtenCopyPath(CONFIG), text);
-    expect(await idsOn('w1', {}, earlier)).toEqual(['containerd-imports']);
-    expect(await idsOn('w1', {}, withFile(earlier, 'w1', DROP_IN, 'x'))).toEqual(['roll']);
   });
 
   it.each([

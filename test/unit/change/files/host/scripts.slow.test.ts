@@ -12,7 +12,6 @@ import { restoreRollbackState, saveRollbackState } from '../../../../../src/chan
 import { wipeMachine } from '../../../../../src/change/own/wipe-machine.ts';
 import type { Step } from '../../../../../src/change/plan/step.ts';
 import type { Toolbox } from '../../../../../src/change/plan/toolbox.ts';
-import { containerdImportSteps } from '../../../../../src/change/software/containerd-imports.ts';
 import { alteredFiles } from '../../../../../src/cluster/findings/machine.ts';
 import { inspectMachine } from '../../../../../src/cluster/machines/machine-facts.ts';
 import { readHostFiles } from '../../../../../src/cluster/named-files/host-files.ts';
@@ -72,7 +71,7 @@ async function observe(settings: HostSettings): Promise<FileGroupInput> {
 
 async function plan(settings: HostSettings): Promise<readonly Step[]> {
   const input = await observe(settings);
-  const steps = [...withHostKernelSteps(input, withHostFileSteps(input, [])), ...containerdImportSteps(input)];
+  const steps = withHostKernelSteps(input, withHostFileSteps(input, []));
   // No systemd runs here, so the service never looks started.
   return steps.filter(({ title }) => title !== 'restart quorate-host-sysctls');
 }
@@ -275,12 +274,10 @@ describe.runIf(canChroot())('on a machine', () => {
     });
   });
 
-  it("containerd's configuration gets the import unnoticed, and may be saved in another format", async () => {
+  it("containerd's configuration may be saved in another format", async () => {
     const text = containerdConfig(plain, (await observe({})).facts, worker);
-    await writeManagedFiles(ctx, remote, [textFile(CONFIG, text.replace(/^imports.*\n/m, ''))]);
+    await writeManagedFiles(ctx, remote, [textFile(CONFIG, text)]);
     utimesSync(at(CONFIG), 1, 1);
-    await up({});
-    expect([host.get(CONFIG), statSync(at(CONFIG)).mtimeMs]).toEqual([text, 1000]);
     host.put(CONFIG, text.replace(/#.*/g, '').replaceAll("'", '"'));
     const { facts } = await observe({});
     expect([alteredFiles(facts, [CONFIG]), facts.files[CONFIG]?.mtimeMs]).toEqual([[], 1000]);
