@@ -11,7 +11,7 @@ import { ARCHIVE_ARGUMENT, BACKUP_API_OPTIONS, type BackupApiFlags, backupApiOpt
 export const command: CommandDefinition = {
   kind: 'BackupRestore',
   description:
-    'Brings a namespace or single objects back from a backup, and leaves the rest of the cluster alone. Shows a plan first. Objects that exist are kept. A claim binds to its old volume if that survived; if the data is gone, nothing is changed without --empty-volumes. Jobs and other one-time work run again only if you name them. Waits for the restored workloads, then names what differs from the backup. After an interruption, run it again. Exits with 12 if an object was refused, a kind could not be read, or, with --wait, a workload did not become ready. To rewind the whole cluster, use quorate restore.',
+    'Brings a namespace or single objects back from a backup, and leaves the rest of the cluster alone. Shows a plan first. Objects that exist are kept. A claim binds to its old volume if that survived; if the data is gone, nothing is changed without --empty-volumes. Jobs and other one-time work run again only if you name them. Waits for the restored workloads, then names what differs from the backup. After an interruption, run it again. Exits with 12 if an object was refused, a kind could not be read, or a workload did not become ready. To rewind the whole cluster, use quorate restore.',
   examples: [
     ['quorate backup restore latest -n shop', 'a deleted namespace'],
     ['quorate backup restore latest -n shop configmap/settings --overwrite', 'undo an edit'],
@@ -25,10 +25,9 @@ export const command: CommandDefinition = {
     new Option('--dry-run', 'only show the plan'),
     new Option('--overwrite', 'replace objects that differ, except claims, volumes, snapshots, Jobs and CRDs'),
     new Option('--empty-volumes', 'give new, empty volumes to claims whose data is gone'),
-    new Option(
-      '--wait <duration>',
-      'fail unless the workloads are ready in this time (default: report after at most 5m)',
-    ).argParser(parseDuration),
+    new Option('--wait <duration>', 'fail unless the workloads are ready in this time (default: 5m)').argParser(
+      parseDuration,
+    ),
     new Option('--no-wait', 'do not check whether they become ready'),
     new Option('--yaml', 'print the objects instead; the cluster may be down').conflicts([
       'dryRun',
@@ -76,7 +75,6 @@ export async function run(
   const isWhole =
     report.unreadable.length === 0 &&
     report.objects.every(({ error }) => error === undefined) &&
-    // A script may restore a Deployment before its Secret.
-    !(flags.wait && report.readiness?.some(({ state }) => state === 'not-ready'));
+    !report.readiness?.some(({ state }) => state === 'not-ready');
   return { data: report, text: (theme) => renderObjects(report, theme), exitCode: isWhole ? 0 : FAMILIES.incomplete };
 }
