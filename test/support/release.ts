@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { mustRun, ROOT } from './cli.ts';
 
-export const LAST_RELEASE = 'dc66ef3cffc93bc6a457f1947bbc5e846d1cb274';
+export const LAST_RELEASE = 'ee2e47490a3d1ff96d6570ec8cd237ea17360a11';
 
 /** Returns the directory, which the caller removes. */
 export async function checkOutRelease(commit: string): Promise<string> {

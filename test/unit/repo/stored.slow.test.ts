@@ -1,9 +1,10 @@
-// What dc66ef3c has left on machines and on the operator's host, read with today's code and the real scripts.
+// What dc66ef3c and ee2e4749 have left on machines and on the operator's host, read with today's code and scripts.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parseLabel, parseMeta, requireLabelMatchesMeta } from '../../../src/backup-archive/format.ts';
 import { isIntactOn, listArchives } from '../../../src/backup-archive/store.ts';
+import { parseHistory } from '../../../src/change/records/history.ts';
 import { readNodeVolumes } from '../../../src/change/recovery/rewind/node-volumes.ts';
 import { clusterBackups } from '../../../src/cluster/machines/backup-attempts.ts';
 import { inspectMachine } from '../../../src/cluster/machines/machine-facts.ts';
@@ -14,6 +15,7 @@ import { recordingContext } from '../../helpers/context.ts';
 import { ChrootMachine, canChroot } from '../../helpers/machines/chroot-machine.ts';
 import { useDirectory } from '../../helpers/system/directory.ts';
 import stored from './released/stored-dc66ef3c.json' with { type: 'json' };
+import storedLater from './released/stored-ee2e4749.json' with { type: 'json' };
 
 const stateDirectory = useDirectory('QUORATE_STATE_DIR');
 const { spec } = parseSpec(stored.clusterFile);
@@ -27,6 +29,11 @@ it('the label and the meta.json of its backup are read, and agree', () => {
   const [label, meta] = [parseLabel(stored.backup.label, 'label'), parseMeta(stored.backup.meta)];
   expect([label, meta]).toEqual([JSON.parse(stored.backup.label), JSON.parse(stored.backup.meta)]);
   expect(() => requireLabelMatchesMeta(label, meta)).not.toThrow();
+});
+
+it('the history of ee2e4749 is read, also with the name of a command that is gone', () => {
+  const runs = [{ who: 'alice@desk', verb: 'etcd snapshot save', outcome: 'unfinished' }];
+  expect(parseHistory(storedLater.history)).toMatchObject({ version: '0.4.0', runs });
 });
 
 describe.runIf(canChroot())('on a machine', () => {
@@ -62,6 +69,12 @@ describe.runIf(canChroot())('on a machine', () => {
     putAll(files);
     const backups = clusterBackups(spec, { [name]: await inspectMachine(ctx, host.machine) }, Date.now());
     expect(backups).toMatchObject({ newest: { machine: 'cp1' }, holders: [name], failures: [] });
+  });
+
+  it('a job that has failed under ee2e4749 keeps its count and its next attempt', async () => {
+    putAll(storedLater.failedJob);
+    const { facts } = await inspectMachine(ctx, host.machine);
+    expect(facts?.jobs).toMatchObject({ backup: { attempts: 1, retryAt: '2027-01-05T13:52:44Z' } });
   });
 
   it('a volume that its unfinished restore has noted is found, to be detached', async () => {

@@ -21,6 +21,7 @@ import type { ClusterSpec } from '../../../../../src/spec/types.ts';
 import { API_DOWN, healthyCluster, type Seen } from '../../../../helpers/observed.ts';
 import { makeSpec } from '../../../../helpers/spec/spec.ts';
 import { kubeadmWorker } from '../../../../support/hosts/layouts.ts';
+import stored from '../../../repo/released/stored-ee2e4749.json' with { type: 'json' };
 
 const [OLD, NEW] = ['v1.36.3', 'v1.37.3'];
 const at = (kubernetesVersion: string, workers = 2) => makeSpec({ workers, overrides: { kubernetesVersion } });
@@ -62,6 +63,17 @@ describe('a stage', () => {
     expect(stageForward(at(OLD), before, ['w1'], NEW).held).toEqual({ w2: OLD });
     expect(stageForward(SPEC, staged, ['w1'], NEW).held).toEqual({ w2: OLD });
     expect(stageForward(SPEC, staged, ['w2'], NEW).held).toEqual({});
+  });
+
+  it.each([
+    ['duringStage', { kubernetesVersion: OLD, upgradingTo: NEW }],
+    ['afterStage', { kubernetesVersion: NEW, previousVersion: OLD }],
+  ] as const)('that ee2e4749 has recorded (%s) still holds its worker', (moment, versions) => {
+    const record = parseRecord(stored.records[moment]) ?? expect.fail('unreadable');
+    expect(record).toMatchObject({ ...versions, heldWorkers: { w2: OLD }, machines: { length: 5 } });
+    const seen = { ...staged, kube: { ...kubeOf(staged), record } };
+    expect(heldWorkers(SPEC, seen)).toEqual({ w2: OLD });
+    expect(changesOf(SPEC, seen)).toEqual([]);
   });
 
   it('keeps each version when the control planes go further', () => {
