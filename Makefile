@@ -125,7 +125,7 @@ newer: node_modules/.ready ## list the components that have a newer patch releas
 release: node_modules/.ready ## write archives for Linux and macOS, the npm package, checksums and SBOMs to dist/release
 	@node scripts/run-ts.mjs scripts/release/main.ts '$(or $(RELEASE_DIR),dist/release)' '$(NODE_FROM)' $(PLATFORMS)
 
-record-release: node_modules/.ready ## add the current commands and fields to the released interface
+record-release: node_modules/.ready ## record the current commands and fields as the released interface
 	@node scripts/run-ts.mjs scripts/released/main.ts
 
 site: site/.venv/.ready ## build the manual as a web site, which also works without a web server

@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
 import type { Command } from 'commander';
-import { ALIAS_OF, type CommandRuntime } from '../../src/cli/command.ts';
+import type { CommandRuntime } from '../../src/cli/command.ts';
 import type { Io } from '../../src/cli/io.ts';
 import { buildProgram } from '../../src/cli/program.ts';
 import { code, fence, page, table } from './markdown.ts';
@@ -26,9 +26,7 @@ export async function renderCliPage(): Promise<string> {
   };
   const below = (command: Command, path: string): Help[] => [
     { path, text: helpOf(command) },
-    ...command.commands
-      .filter((child) => !child.summary().startsWith(ALIAS_OF))
-      .flatMap((child) => below(child, `${path} ${child.name()}`)),
+    ...command.commands.flatMap((child) => below(child, `${path} ${child.name()}`)),
   ];
   const helps = program
     .createHelp()

@@ -11,8 +11,7 @@ interface Named {
 
 /** For downloads that failed after a response. Throws ARTIFACT_UNAVAILABLE, unless builds are allowed. */
 export function refuseBuild(failed: readonly (readonly [Named, unknown])[]): void {
-  if (failed.length === 0 || isEnvEnabled('QUORATE_ALLOW_BUILD') || isEnvEnabled('QUORATE_BUILD_IF_INTERRUPTED'))
-    return;
+  if (failed.length === 0 || isEnvEnabled('QUORATE_ALLOW_BUILD')) return;
   const errors = failed.map(([, error]) => error);
   const isInterrupted = errors.every((error) => error instanceof InterruptedError);
   const lines = failed.map(([{ name, version }, error]) => `\n  ${name} ${version}: ${messageOf(error)}`);

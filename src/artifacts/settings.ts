@@ -1,6 +1,6 @@
 // Environment variables that change how artifacts are obtained.
 
-type Name = 'QUORATE_REQUIRE_SIGNATURES' | 'QUORATE_ALLOW_BUILD' | 'QUORATE_BUILD_IF_INTERRUPTED';
+type Name = 'QUORATE_REQUIRE_SIGNATURES' | 'QUORATE_ALLOW_BUILD';
 
 export function isEnvEnabled(name: Name): boolean {
   return !['', '0', 'false'].includes(process.env[name] ?? '');

@@ -9,8 +9,6 @@ export interface Comparison {
   readonly added: readonly string[];
   /** What the baseline could check, and this run could not. */
   readonly addedUnknowns: readonly string[];
-  /** Not counted: the release that wrote the baseline did not look for these. */
-  readonly notCompared: readonly string[];
   readonly known: number;
   readonly gone: number;
 }
@@ -23,7 +21,6 @@ const impact = z.object({
   accepted,
   outcome: z.enum(OUTCOMES),
   why: text,
-  cause: text.optional(),
   stops: z.boolean().optional(),
   blocksDrain: z.boolean().optional(),
 });
@@ -40,8 +37,6 @@ const risk = z
 
 /** The part of an Assessment that is compared. Every release has written it. */
 export const BASELINE = z.object({
-  revision: z.number().optional(),
-  applications: z.array(z.object({ kind: text, weakest: z.object({ subject }).optional() })).optional(),
   scenarios: z.array(z.object({ kind: text, impacts: z.array(impact) })),
   risks: z.array(risk),
   unknowns: z.array(z.object({ code: text, message: text, kind: text.optional(), subject: subject.optional() })),
@@ -92,45 +87,17 @@ function findingsIn({ scenarios, risks, unknowns }: Baseline): Map<string, Basel
   return all;
 }
 
-const SINCE_REVISION_3 = /^(named-member|named-node|maybe-sharded|shard|instance|no-pods|no-status)$/;
-
-/** The findings as the baseline's release judged them, so that an upgrade of quorate alone fails no pipeline. */
-function comparable(now: Baseline, { revision = 0, applications = [], unknowns }: Baseline): Baseline {
-  if (revision >= 4) return now;
-  const isNew = (code = '') => revision < 3 && SINCE_REVISION_3.test(code);
-  const wasBlind = revision < 3 || unknowns.some(({ kind = '' }) => /^(services|ingresses|webhooks)$/.test(kind));
-  const links = applications.flatMap(({ kind, weakest }) => (weakest ? { kind, ...weakest } : []));
-  const paused = links.flatMap((one) =>
-    wasBlind && /controller|monitoring/.test(one.kind) ? nameOf(one.subject) : [],
-  );
-  // The members of `zk*` were judged one by one.
-  const wasSplit = ({ name }: { name: string }) =>
-    name.endsWith('*') && links.some(({ subject: one }) => one.name !== name && one.name.startsWith(name.slice(0, -1)));
-  const scenarios = now.scenarios.map(({ kind, impacts }) => ({
-    kind,
-    impacts: impacts
-      .filter((one) => !isNew(one.cause) && !paused.includes(nameOf(one.subject)) && !wasSplit(one.subject))
-      .map((one) =>
-        revision < 3 && one.cause === 'start-dependency' && isOutage(one)
-          ? { ...one, outcome: 'returns' as const }
-          : one,
-      ),
-  }));
-  return { ...now, scenarios, unknowns: now.unknowns.filter(({ code }) => !isNew(code)) };
-}
-
 export function compare(now: Baseline, before: Baseline): Comparison {
-  const [every, present, former] = [findingsIn(now), findingsIn(comparable(now, before)), findingsIn(before)];
+  const [present, former] = [findingsIn(now), findingsIn(before)];
   const covered = (all: ReadonlyMap<string, BaselineFinding>) =>
     new Set([...all.values()].flatMap(({ covers }) => covers));
-  const [known, remaining] = [covered(former), covered(every)];
+  const [known, remaining] = [covered(former), covered(present)];
   const fresh = [...present].flatMap(([key, finding]) => (known.has(key) ? [] : finding));
   const isCertain = ({ isUnknown }: BaselineFinding) => !isUnknown;
   const added = fresh.filter(isCertain).map(({ words }) => words);
   return {
     added,
     addedUnknowns: fresh.flatMap(({ words, isUnknown }) => (isUnknown ? words : [])),
-    notCompared: [...every].flatMap(([key, { words }]) => (known.has(key) || present.has(key) ? [] : words)),
     known: [...present.values()].filter(isCertain).length - added.length,
     gone: [...former].filter(([key, finding]) => isCertain(finding) && !remaining.has(key) && !present.has(key)).length,
   };

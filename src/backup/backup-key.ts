@@ -100,7 +100,7 @@ export async function setBackupKey(
   { passphrase, ...options }: BackupKeyOptions = {},
 ): Promise<BackupKeyReport> {
   if (passphrase !== undefined) ctx.redactor.add(passphrase);
-  return changeCluster(ctx, spec, { ...options, verb: 'etcd snapshot key create' }, async ({ alone }) => {
+  return changeCluster(ctx, spec, { ...options, verb: 'backup key create' }, async ({ alone }) => {
     const fleet = openFleet(ctx, spec, options);
     const observed = await observe(ctx, fleet, { parts: [] });
     const names = fleet.controlPlanes.map(({ name }) => name);

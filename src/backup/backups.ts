@@ -177,7 +177,7 @@ export interface PruneReport {
 
 /** Removes old backups from every place, but never the newest. Throws LOCKED, ABORTED and what `confirm` throws. */
 export async function pruneBackups(ctx: Context, spec: ClusterSpec, options: PruneOptions): Promise<PruneReport> {
-  return changeCluster(ctx, spec, { verb: 'etcd snapshot prune' }, async () => {
+  return changeCluster(ctx, spec, { verb: 'backup prune' }, async () => {
     const fleet = openFleet(ctx, spec, options);
     const { archives, problems } = await listArchives(ctx, fleet);
     const old = await withoutLastCopies(ctx, fleet, archives, expiredArchives(archives, options, Date.now()));

@@ -53,7 +53,7 @@ export async function saveBackup(ctx: Context, spec: ClusterSpec, options: SaveO
   const fleet = openFleet(ctx, spec, options);
   const observed = await observeAfterBoot(ctx, spec, 'etcd', () => observe(ctx, fleet, { parts: ['etcd'] }));
   const machine = chooseMachine(fleet, observed, options.machine);
-  const settings = { verb: 'etcd snapshot save', isMinor: true };
+  const settings = { verb: 'backup save', isMinor: true };
   const { state, places } = await changeCluster(ctx, spec, settings, async () => {
     await refreshMachineFiles(ctx, fleet, observed);
     const state = await runBackupUnit(ctx, machine, options.deadlineMs);

@@ -21,9 +21,6 @@ export type { Session } from './session.ts';
 /** `apiVersion` of every JSON document that quorate writes. */
 export const API_VERSION = 'quorate/v1alpha1';
 
-/** Begins the summary of a command that has another, preferred name. */
-export const ALIAS_OF = 'the same as ';
-
 /** A line to type and what it does. */
 export type Example = readonly [line: string, does: string];
 

@@ -22,7 +22,7 @@ describe('M: etcd on two control planes and a worker', () => {
   it('is backed up, and restored on all three', async () => {
     await cluster.kubectl('create configmap before');
     const archive = await save(cluster);
-    await cluster.run('etcd', 'snapshot', 'rehearse', archive);
+    await cluster.run('backup', 'rehearse', archive);
     await cluster.kubectl('create configmap after');
     await cluster.run('restore', archive, '--confirm', NAME);
     expect(await cluster.kubectl('get configmap before after --ignore-not-found -o name')).toBe('configmap/before\n');

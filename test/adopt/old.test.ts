@@ -86,7 +86,7 @@ describe('L: one control plane and two workers, at v1.32', () => {
   });
 
   it('has a backup that etcd 3.5 and its own API server open', async () => {
-    expect(await cluster.run('etcd', 'snapshot', 'rehearse', await save(cluster))).toContain(FIRST);
+    expect(await cluster.run('backup', 'rehearse', await save(cluster))).toContain(FIRST);
   });
 
   it('starts its climb with v1.33, where the operator is killed', async () => {

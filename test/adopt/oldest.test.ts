@@ -16,7 +16,7 @@ describe('A: one control plane and a worker, at v1.30', () => {
   it('is adopted, and its backup is rehearsed', async () => {
     const { exitCode, stdout } = await cluster.adopt('--yes');
     expect([exitCode, stdout.includes('version-unsupported')]).toEqual([0, false]);
-    expect(await cluster.run('etcd', 'snapshot', 'rehearse', await save(cluster))).toContain(OLD);
+    expect(await cluster.run('backup', 'rehearse', await save(cluster))).toContain(OLD);
   });
 
   it('is restored on an empty disk, with etcd 3.5', async () => {

@@ -15,7 +15,7 @@ function isAdoptedAndHealthy(cluster: Cluster): void {
     const before = await cluster.processes();
     expect((await cluster.adopt('--yes')).exitCode).toBe(0);
     await cluster.run('health', '--wait', '90s');
-    expect(await cluster.run('recover')).toMatch(/needs no recovery|passes its checks/);
+    expect(await cluster.run('diagnose')).toMatch(/needs no recovery|passes its checks/);
     expect(await cluster.run('status')).not.toMatch(/quorum lost|not installed|To fix/);
     expect(await cluster.processes()).toEqual(before);
   });
@@ -35,8 +35,8 @@ describe("B: three control planes behind the owner's load balancer", () => {
     expect(await cluster.run('node', 'list')).toContain('cp3');
     expect(await cluster.run('kubeconfig')).toContain(`${PREFIX}.10:8443`);
     // While its Node is Ready, the machine counts as only unreachable from here.
-    const isDown = async () => (await cluster.attempt('recover')).stdout.includes('control plane cp1 is down');
-    await until('recover says that cp1 is down', isDown, { everyMs: 5_000 });
+    const isDown = async () => (await cluster.attempt('diagnose')).stdout.includes('control plane cp1 is down');
+    await until('diagnose says that cp1 is down', isDown, { everyMs: 5_000 });
   });
 
   it('is healthy once that machine is back, which makes the backup that it missed', async () => {

@@ -69,7 +69,7 @@ describe('three control planes with encrypted Secrets and their own balancer', (
     await c.hosts.kill('cp1');
     const archive = await save(c);
     await c.hosts.kill('cp2', 'cp3');
-    const { conditions } = await json<RehearsalReport>(c, 'etcd', 'snapshot', 'rehearse', archive);
+    const { conditions } = await json<RehearsalReport>(c, 'backup', 'rehearse', archive);
     const states = Object.fromEntries(conditions.map(({ id, state }) => [id, state]));
     expect.soft(states, JSON.stringify(conditions)).toMatchObject({ files: 'ok', 'api-counts': 'ok', secrets: 'ok' });
 

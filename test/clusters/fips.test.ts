@@ -35,7 +35,7 @@ async function expectEncryptedSecret(): Promise<void> {
 
 /** Makes a backup, checks its algorithms, and returns its copy on this host. */
 async function approvedBackup(): Promise<string> {
-  const { path } = JSON.parse(await on('etcd', 'snapshot', 'save', '--to', directory, '-o', 'json')) as {
+  const { path } = JSON.parse(await on('backup', 'save', '--to', directory, '-o', 'json')) as {
     path: string;
   };
   expect(path).toMatch(/\.cms\.tar$/);
@@ -113,21 +113,21 @@ it('encrypts Secrets in etcd with AES', () => expectEncryptedSecret());
 it('seals backups with approved algorithms, and rehearses them with a passphrase', async () => {
   const passphrase = join(directory, 'passphrase');
   await writeFile(passphrase, 'only for this test\n', { mode: 0o600 });
-  await on('etcd', 'snapshot', 'key', 'create', '--passphrase-file', passphrase, '--yes');
+  await on('backup', 'key', 'create', '--passphrase-file', passphrase, '--yes');
   await approvedBackup();
   expect(await inside('jq -r .lockedIdentity /var/lib/quorate/backups/*.json')).toContain('ENCRYPTED PRIVATE KEY');
-  await on('etcd', 'snapshot', 'verify', '--all');
-  const rehearsal = await on('etcd', 'snapshot', 'rehearse', '--passphrase-file', passphrase, '-o', 'json');
+  await on('backup', 'verify', '--all');
+  const rehearsal = await on('backup', 'rehearse', '--passphrase-file', passphrase, '-o', 'json');
   expect(JSON.parse(rehearsal)).toMatchObject({ outcome: 'ok' });
 });
 
 it('is restored on a new machine, which makes backups again', async () => {
   const key = join(directory, 'key.pem');
-  await on('etcd', 'snapshot', 'key', 'export', key);
+  await on('backup', 'key', 'export', key);
   const archive = await approvedBackup();
   await on('down', '--yes');
   await on('restore', archive, '--identity', key, '--confirm', 'e2e-fips');
   await expectHealthy(FILE);
   await expectEncryptedSecret();
-  await on('etcd', 'snapshot', 'verify', await approvedBackup());
+  await on('backup', 'verify', await approvedBackup());
 });

@@ -44,7 +44,7 @@ const claimed = (name: string, mode = 'ReadWriteOnce') => [
   }),
 ];
 
-/** Returns what `recover` finds, once the jobs and nothing else fail. */
+/** Returns what `diagnose` finds, once the jobs and nothing else fail. */
 async function noticed(): Promise<string> {
   await until('health notices every broken job', async () => {
     const failures = failuresOf(await read<HealthReport>('health'));
@@ -54,7 +54,7 @@ async function noticed(): Promise<string> {
     ).toEqual(JOBS);
     return true;
   });
-  const { situations } = await read<Diagnosis>('recover');
+  const { situations } = await read<Diagnosis>('diagnose');
   const text = situations.map(({ found, command }) => `${found.join('; ')} -> ${command}`).join('\n');
   process.stdout.write(`${text}\n`);
   return text;

@@ -79,9 +79,9 @@ it('is backed up, rehearsed and restored within the memory limit', async () => {
     filling: filling(OBJECT_BYTES),
   }));
 
-  const save = await measured('backup', 1, 'etcd', 'snapshot', 'save', '--to', directory, '-o', 'json');
+  const save = await measured('backup', 1, 'backup', 'save', '--to', directory, '-o', 'json');
   const { path } = JSON.parse(save) as { path: string };
-  const rehearsal = JSON.parse(await measured('rehearsal', 1, 'etcd', 'snapshot', 'rehearse', path, '-o', 'json')) as {
+  const rehearsal = JSON.parse(await measured('rehearsal', 1, 'backup', 'rehearse', path, '-o', 'json')) as {
     outcome: string;
     snapshotBytes: number;
   };
@@ -105,7 +105,7 @@ it('is backed up although etcd has compacted the revision of the snapshot', asyn
 PATH=/run/wrapped:$PATH /usr/local/lib/quorate/backup run`;
   await on('machine', 'exec', 'cp1', '--', 'sh', '-c', wrapped, 'sh', COMPACTING);
   expect(await inside('ctr -n k8s.io containers ls -q')).not.toContain('quorate-backup');
-  const { conditions } = JSON.parse(await on('etcd', 'snapshot', 'rehearse', 'latest', '-o', 'json')) as {
+  const { conditions } = JSON.parse(await on('backup', 'rehearse', 'latest', '-o', 'json')) as {
     conditions: { id: string; state: string }[];
   };
   expect(conditions.find(({ id }) => id === 'content-hash')?.state).toBe('ok');

@@ -125,9 +125,9 @@ describe('hosts without a network', () => {
 
   it('are restored from a backup after they have lost everything', async () => {
     await kubectl('create', 'configmap', 'kept', '--from-literal=word=offline');
-    await operate(NEW, 'etcd', 'snapshot', 'key', 'export', IDENTITY);
+    await operate(NEW, 'backup', 'key', 'export', IDENTITY);
     await inside(OPERATOR, 'mkdir', '-p', ARCHIVES);
-    const saved = JSON.parse(await operate(NEW, 'etcd', 'snapshot', 'save', '--to', ARCHIVES, '-o', 'json'));
+    const saved = JSON.parse(await operate(NEW, 'backup', 'save', '--to', ARCHIVES, '-o', 'json'));
     await operate(NEW, 'down', '--yes');
     await withBundle(NEW, 'restore', saved.path, '--identity', IDENTITY, '--confirm', NAME);
     await operate(NEW, 'health', '--wait', '10m');

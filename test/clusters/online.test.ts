@@ -152,10 +152,10 @@ describe('then, without any network', () => {
 
   it('the cluster is backed up, rehearsed and restored', async () => {
     await quorate('kubectl', 'create', 'configmap', 'kept', '--from-literal=word=online');
-    await quorate('etcd', 'snapshot', 'save');
+    await quorate('backup', 'save');
     await quorate('kubectl', 'delete', 'configmap', 'kept');
-    await quorate('etcd', 'snapshot', 'verify');
-    expect(await json<RehearsalReport>('etcd', 'snapshot', 'rehearse')).toMatchObject({ outcome: 'ok' });
+    await quorate('backup', 'verify');
+    expect(await json<RehearsalReport>('backup', 'rehearse')).toMatchObject({ outcome: 'ok' });
     // A restore does not need the binary that only rehearsals run.
     rmSync(join(env.QUORATE_CACHE_DIR, 'artifacts/kube-apiserver', VERSION, 'kube-apiserver'));
     await quorate('restore', 'latest', '--confirm', NAME);

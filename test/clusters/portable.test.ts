@@ -51,8 +51,8 @@ it('builds a dual-stack cluster over SSH, and inspects it', async () => {
 
 it('backs it up, and rehearses on the control plane', async () => {
   await run('kubectl', 'create', 'secret', 'generic', 'kept', '--from-literal=word=plain');
-  await run('etcd', 'snapshot', 'save');
-  const report = JSON.parse(await run('etcd', 'snapshot', 'rehearse', '-o', 'json')) as RehearsalReport;
+  await run('backup', 'save');
+  const report = JSON.parse(await run('backup', 'rehearse', '-o', 'json')) as RehearsalReport;
   expect(report).toMatchObject({ outcome: 'ok', ranOn: 'cp1' });
   expect(report.conditions.at(-1)).toMatchObject({ id: 'secrets', state: 'ok' });
   await until('the rehearsal has left nothing', async () => (await rehearsalTraces()) === '');
@@ -66,7 +66,7 @@ it("refuses a rehearsal that would cross the kubelet's own eviction threshold", 
 });
 
 it('leaves no backup on a worker, nor on a control plane after a kill', async () => {
-  const rehearse = ['etcd', 'snapshot', 'rehearse', '-f', FILE, '--on'];
+  const rehearse = ['backup', 'rehearse', '-f', FILE, '--on'];
   expect((await quorate([...rehearse, 'w1'], { env })).stderr).toContain('w1 is not a control plane');
   const killed = start([...rehearse, 'cp1'], env);
   await until('its etcd runs', async () => killed.exitCode ?? /copy-etcd$/m.exec(await rehearsalTraces())?.[0]);

@@ -200,8 +200,8 @@ it('names the volumes that a replaced worker loses, and their pods stay Pending 
     );
     expect(status?.phase).toBe('Pending');
   }
-  print((await attempt('recover')).stdout);
-  const { situations } = JSON.parse((await attempt('recover', '-o', 'json')).stdout) as Diagnosis;
+  print((await attempt('diagnose')).stdout);
+  const { situations } = JSON.parse((await attempt('diagnose', '-o', 'json')).stdout) as Diagnosis;
   expect(situations.map(({ id }) => id)).toEqual(['volume-lost', 'volume-lost']);
   const command = situations.find(({ title }) => title.includes('notes'))?.command ?? '';
   await kubectl(command.split(' ').slice(2));
@@ -220,7 +220,7 @@ it("moves a StatefulSet's pod off a fenced worker, which returns without it", as
   print(`db-0 is ready elsewhere ${Date.now() - startMs} ms after the command began`);
 
   await onCluster('machine', 'start', node);
-  expect((await attempt('recover')).stdout).toContain(`quorate node unfence ${node}`);
+  expect((await attempt('diagnose')).stdout).toContain(`quorate node unfence ${node}`);
   print(await onCluster('node', 'unfence', node));
   expect(await mustOnMachine(node, 'ctr -n k8s.io tasks ls -q')).not.toBe('');
   expect(await kubectl(['get', 'pods', '--field-selector', `spec.nodeName=${node}`, '-o', 'name'])).toBe('');

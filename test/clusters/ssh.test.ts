@@ -172,9 +172,9 @@ describe('hosts over SSH', () => {
 
   it('save a backup, which a control plane can rehearse', async () => {
     await kubectl('create', 'secret', 'generic', 'kept', '--from-literal=word=plain');
-    backup = JSON.parse(await must('etcd', 'snapshot', 'save', '--to', alice.home, '-o', 'json')).path;
-    expect(await must('etcd', 'snapshot', 'verify', 'latest')).toContain('is intact');
-    await must('etcd', 'snapshot', 'rehearse', '--on', 'cp2');
+    backup = JSON.parse(await must('backup', 'save', '--to', alice.home, '-o', 'json')).path;
+    expect(await must('backup', 'verify', 'latest')).toContain('is intact');
+    await must('backup', 'rehearse', '--on', 'cp2');
   });
 
   it('move to another endpoint', async () => {

@@ -47,13 +47,9 @@ describe('total loss', () => {
     await startWorkload();
     await fillDatabase(DATABASE_MIB);
     await kubectl(['create', 'secret', 'generic', 'kept', '--from-literal=a=b']);
-    await mustRun(['etcd', 'snapshot', 'save', '--to', directory, '-f', CLUSTER_FILE]);
+    await mustRun(['backup', 'save', '--to', directory, '-f', CLUSTER_FILE]);
     const [backup] = (
-      await json<{ archives: { name: string; label: { contentHash: string; keys: number } }[] }>(
-        'etcd',
-        'snapshot',
-        'list',
-      )
+      await json<{ archives: { name: string; label: { contentHash: string; keys: number } }[] }>('backup', 'list')
     ).archives;
     const archive = join(directory, `${backup?.name}.tar.age`);
     await kubectl(['create', 'configmap', 'after-the-backup']);

@@ -91,7 +91,7 @@ it.each([
   const { identity, recipient } = await newAgeKey();
   await mkdir(join(home, 'keys'));
   await writeFile(join(home, 'keys/demo.agekey'), identity, { mode: 0o600 });
-  await quorate('etcd', 'snapshot', 'key', 'export', 'copy');
+  await quorate('backup', 'key', 'export', 'copy');
   expect(await readFile(join(home, 'keys/demo.agekey.copied'), 'utf8')).toContain(recipient);
 
   // A library can warn when it is loaded, and most are loaded only by commands that need a cluster.

@@ -48,7 +48,7 @@ afterAll(async () => {
 describe('a backup', () => {
   it('is made now, by the control plane that is named, and copied here', async () => {
     const report = await json<{ machine: string; archive: string; path: string; sizeBytes: number }>(
-      ...['etcd', 'snapshot', 'save', '--machine', 'cp2', '--to', directory],
+      ...['backup', 'save', '--machine', 'cp2', '--to', directory],
     );
     expect(report.machine).toBe('cp2');
     expect((await readFile(report.path)).length).toBe(report.sizeBytes);
@@ -60,16 +60,16 @@ describe('a backup', () => {
   });
 
   it('is listed with its machine, and described without a key', async () => {
-    const { archives } = await json<{ archives: { name: string; places: string[] }[] }>('etcd', 'snapshot', 'list');
+    const { archives } = await json<{ archives: { name: string; places: string[] }[] }>('backup', 'list');
     expect(archives[0]?.places).toContain('cp2');
     expect(saved).toContain(archives[0]?.name ?? 'none');
-    const status = await json<{ facts: { objects: Record<string, number> } }>('etcd', 'snapshot', 'status');
+    const status = await json<{ facts: { objects: Record<string, number> } }>('backup', 'status');
     expect(status.facts.objects.secrets).toBeGreaterThan(0);
   });
 
   it('is whole, fetched from the machine or given as a file', async () => {
     for (const which of ['latest', saved]) {
-      const report = await json<{ ok: boolean; archives: { name: string }[] }>('etcd', 'snapshot', 'verify', which);
+      const report = await json<{ ok: boolean; archives: { name: string }[] }>('backup', 'verify', which);
       expect(report.ok).toBe(true);
       expect(report.archives).toHaveLength(1);
     }
@@ -78,17 +78,17 @@ describe('a backup', () => {
 
   it('of another cluster, or that does not exist, is refused', async () => {
     const file = await variant((document) => document.setIn(['metadata', 'name'], 'other'));
-    const run = await quorate(['etcd', 'snapshot', 'verify', saved, '--identity', identityFile, '-f', file]);
+    const run = await quorate(['backup', 'verify', saved, '--identity', identityFile, '-f', file]);
     expect(run.exitCode).toBe(3);
     expect(run.stdout).toContain('WRONG_CLUSTER');
-    const none = await quorate(['etcd', 'snapshot', 'fetch', `${CLUSTER}-19700101T000000Z-cp1`, '-f', CLUSTER_FILE]);
+    const none = await quorate(['backup', 'fetch', `${CLUSTER}-19700101T000000Z-cp1`, '-f', CLUSTER_FILE]);
     expectError(none, 'ARCHIVE_NOT_FOUND', 3);
   });
 });
 
 describe('a rehearsal', () => {
   const rehearse = (path: string) =>
-    quorate(['etcd', 'snapshot', 'rehearse', path, '--identity', identityFile, '-f', CLUSTER_FILE, '-o', 'json']);
+    quorate(['backup', 'rehearse', path, '--identity', identityFile, '-f', CLUSTER_FILE, '-o', 'json']);
   const left = async () => (await readdir(join(state, 'work'))).filter((name) => name.startsWith('rehearsal.'));
 
   interface Report {
@@ -111,7 +111,7 @@ describe('a rehearsal', () => {
   });
 
   it('that is killed leaves no program running', async () => {
-    const run = start(['etcd', 'snapshot', 'rehearse', saved, '--identity', identityFile, '-f', CLUSTER_FILE]);
+    const run = start(['backup', 'rehearse', saved, '--identity', identityFile, '-f', CLUSTER_FILE]);
     const record = await until('etcd of the rehearsal runs', async () => {
       const [name = ''] = await left();
       return readFile(join(state, 'work', name, 'run', 'etcd.process'), 'utf8');
@@ -187,16 +187,16 @@ describe('a bucket', () => {
       const older = await olderCopy();
       for (const path of [saved, older]) await upload(s3, path);
       const { archives, problems } = JSON.parse(
-        (await mustRun(['etcd', 'snapshot', 'list', '-f', file, '-o', 'json'])).stdout,
+        (await mustRun(['backup', 'list', '-f', file, '-o', 'json'])).stdout,
       ) as { archives: { places: string[] }[]; problems: { place: string }[] };
       expect(archives.map(({ places }) => places)).toEqual([['s3'], ['s3']]);
       expect(problems.map(({ place }) => place)).toEqual(['cp1']);
       const to = join(directory, 'fetched');
-      await mustRun(['etcd', 'snapshot', 'fetch', 'latest', '--to', to, '-f', file]);
+      await mustRun(['backup', 'fetch', 'latest', '--to', to, '-f', file]);
       const [name = ''] = (await readdir(to)).filter((entry) => entry.endsWith('.tar.age'));
       expect((await readFile(join(to, name))).equals(await readFile(saved))).toBe(true);
       // 12: the machine could not be asked.
-      const pruned = await quorate(['etcd', 'snapshot', 'prune', '--keep', '1', '--yes', '-f', file]);
+      const pruned = await quorate(['backup', 'prune', '--keep', '1', '--yes', '-f', file]);
       expect(pruned.exitCode, pruned.stderr).toBe(12);
       expect((await readdir(join(root, 'backups', CLUSTER))).filter((entry) => entry.endsWith('.age'))).toEqual([name]);
     } finally {

@@ -127,8 +127,8 @@ describe('a cluster of three control planes and two workers', () => {
 
   it('comes back from a backup after all control planes are lost, disks included', async () => {
     await kubectl(['create', 'secret', 'generic', 'kept', '--from-literal=word=plain']);
-    backup = (await json<{ path: string }>('etcd', 'snapshot', 'save', '--to', directory)).path;
-    const { archives } = await json<{ archives: readonly { label: Label }[] }>('etcd', 'snapshot', 'list');
+    backup = (await json<{ path: string }>('backup', 'save', '--to', directory)).path;
+    const { archives } = await json<{ archives: readonly { label: Label }[] }>('backup', 'list');
     await kubectl(['create', 'configmap', 'after-the-backup']);
     const pods = await workloadPods();
     await losePermanently(CONTROL_PLANES);

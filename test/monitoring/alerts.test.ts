@@ -123,7 +123,7 @@ describe('control planes that lose their power', () => {
     const { stdout } = await quorate(['status', '-f', file]);
     expect(stdout).toContain('quorum lost');
     expect(stdout).toContain('quorate machine start cp2 cp3');
-    const recover = await quorate(['recover', '-o', 'json', '-f', file]);
+    const recover = await quorate(['diagnose', '-o', 'json', '-f', file]);
     expect(recover.exitCode).toBe(6);
     expect(JSON.parse(recover.stdout)).toMatchObject({
       situations: [{ id: 'quorum-lost-machines-down', command: 'quorate machine start cp2 cp3' }],

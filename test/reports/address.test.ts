@@ -13,7 +13,7 @@ const NEW = addressOf(77);
 const MACHINES = ['cp1', 'cp2', 'cp3', 'w1', 'w2'] as const;
 
 describe.each(['w1', 'cp2'] as const)('%s has another address', (name) => {
-  it('recover and plan name the same way back, and it works', async () => {
+  it('diagnose and plan name the same way back, and it works', async () => {
     // `up` cannot repair this, so the next file builds a new cluster.
     onTestFailed(async () => void (await mustRun(['down', '--yes', '-f', CLUSTER_FILE])));
     await mustOnMachine(

@@ -43,15 +43,15 @@ afterAll(async () => {
   for (const directory of [checkout, cluster.directory]) if (directory !== '') await rm(directory, { recursive: true });
 });
 
-it('splits without an up; status and recover say so, and up changes nothing', async () => {
+it('splits without an up; status and diagnose say so, and up changes nothing', async () => {
   await startCp1AloneWithoutDisk();
   await expect(expectOneHistory(cluster, origin)).rejects.toThrow('split brain');
-  await until('recover sees the split', async () => (await firstAdvice(cluster)).id === 'etcd-split');
-  const { stdout } = await cluster.run('recover');
+  await until('diagnose sees the split', async () => (await firstAdvice(cluster)).id === 'etcd-split');
+  const { stdout } = await cluster.run('diagnose');
   say(stdout);
   expect(stdout).toContain('to repair it: quorate recover split --discard cp1\n');
   expect(await cluster.must('status')).toContain('etcd members disagree about who is in the cluster');
-  for (const words of [['up'], ['etcd', 'member', 'replace', 'cp2'], ['etcd', 'snapshot', 'save']])
+  for (const words of [['up'], ['etcd', 'member', 'replace', 'cp2'], ['backup', 'save']])
     expect((await cluster.run(...words)).stderr, words.join(' ')).toContain('code: ETCD_SPLIT');
   // Otherwise the second history stays below the mount point, and returns when the disk is missing again.
   await cluster.must('recover', 'split', '--discard', 'cp1');

@@ -104,7 +104,7 @@ describe('the upgrade', () => {
     expectOneAfterAnother(rolled);
     expect(await runningVersions(file)).toEqual([AFTER]);
     expect(await upgradeState(file)).toMatchObject({ version: AFTER, previous: BEFORE });
-    const { archives } = JSON.parse((await mustRun(['etcd', 'snapshot', 'list', '-f', file, '-o', 'json'])).stdout);
+    const { archives } = JSON.parse((await mustRun(['backup', 'list', '-f', file, '-o', 'json'])).stdout);
     expect(archives.map(({ label }: StoredArchive) => label.kubernetesVersion)).toContain(BEFORE);
     for (const name of CONTROL_PLANES) await mustOnMachine(name, 'test ! -e /var/lib/quorate/snapshots');
     expect((await mustRun(['up', '--yes', '-f', file])).stdout).toContain('nothing to do');

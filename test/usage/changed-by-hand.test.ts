@@ -1,4 +1,4 @@
-// People delete and change what belongs to a cluster. `health` sees it, `recover` names the command, and that command
+// People delete and change what belongs to a cluster. `health` sees it, `diagnose` names the command, and that command
 // mends it.
 import { copyFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -26,8 +26,8 @@ describe('Debian 13 as the control plane', () => {
   it('runs a pod, and saves a backup', async () => {
     const { operator, startPod } = server();
     await startPod('cp1');
-    await operator.must(['etcd', 'snapshot', 'save']);
-    expect(await operator.must(['etcd', 'snapshot', 'verify', 'latest'])).toContain('is intact');
+    await operator.must(['backup', 'save']);
+    expect(await operator.must(['backup', 'verify', 'latest'])).toContain('is intact');
   });
 
   it("is unhealthy when etcd's disk is almost full", async () => {

@@ -131,7 +131,6 @@ function sinceBaseline({ report: { baseline }, theme }: Screen): string[][] {
   return [
     ...(baseline?.added ?? []).map((one) => signed('failed', one, theme)),
     ...(baseline?.addedUnknowns ?? []).map((one) => signed('unknown', one, theme)),
-    ...(baseline?.notCompared ?? []).map((one) => signed('warning', `not counted: ${one}`, theme)),
   ];
 }
 

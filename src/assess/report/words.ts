@@ -226,14 +226,13 @@ export function notModelledWords({ message, examples }: NotModelled): string {
 }
 
 /** How to see what was unknown. */
-export function unknownHints({ unknowns, kubectl, baseline }: Assessment): string[] {
+export function unknownHints({ unknowns, kubectl }: Assessment): string[] {
   const isHidden = unknowns.some(({ code }) => code === 'certificates') && kubectl.includes('--context');
   return [
     unknowns.some(({ permission }) => permission) && 'For the missing permissions, run: quorate assess --print-role',
     unknowns.some(({ kind, permission }) => kind === 'nodes' && !permission) &&
       'To add the Nodes, pass this to --from too: kubectl get nodes -o json > nodes.json',
     isHidden && 'To read the certificates, etcd members and kubelet settings on the nodes, add --ssh USER.',
-    !!baseline?.notCompared[0] && 'An earlier release wrote the baseline. To compare everything, write it again.',
   ].filter((hint) => hint !== false);
 }
 

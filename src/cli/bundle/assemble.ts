@@ -27,8 +27,6 @@ import { cliDistribution } from './own-files.ts';
 /** What `quorate artifacts bundle -o json` prints. */
 export interface BundleReport {
   readonly path: string;
-  /** The first of `architectures`. */
-  readonly architecture: string;
   /** Of the machines that the bundle serves. */
   readonly architectures: readonly string[];
   /** Absent with --verify. */
@@ -47,12 +45,10 @@ export interface BundleReport {
 /** The part of the report that comes from the checksum list. */
 export function bundleReport(bundle: Bundle): Omit<BundleReport, 'problems'> {
   const { dir: path, sums } = bundle;
-  const architectures = bundledArchitectures(bundle);
   const hasQuorate = sums.has(`${QUORATE_PROGRAM}/quorate`);
   return {
     path,
-    architecture: architectures[0] ?? '',
-    architectures,
+    architectures: bundledArchitectures(bundle),
     files: sums.size,
     systems: bundledSystems(sums),
     hasQuorate,

@@ -97,8 +97,13 @@ export const COMMANDS: Readonly<Record<string, readonly CommandNode[]>> = {
     },
     {
       name: 'recover',
-      summary: 'repair a lost quorum or a split etcd; alone, the same as diagnose',
-      load: () => import('./diagnose.ts'),
+      summary: 'repair a lost quorum or a split etcd',
+      description:
+        'Repairs etcd when it cannot recover by itself. Both commands can lose writes. Run quorate diagnose first: it names the command that fits, with its arguments.',
+      examples: [
+        ['quorate diagnose', 'find out which repair is needed'],
+        ['quorate recover quorum --survivor cp1 --lost cp2,cp3', 'when two of three are permanently lost'],
+      ],
       commands: [
         {
           name: 'quorum',

@@ -25,6 +25,8 @@ export interface Situation extends NextStep {
   readonly layer?: Layer;
   /** A run in progress looks the same. */
   readonly isOfRun?: true;
+  /** A service is stopped, and has not failed. A run that was interrupted leaves that too. */
+  readonly isStopped?: true;
   /** The error with which `up` refuses to run. */
   readonly refusal?: ErrorCode;
   /** Where its cause lies, if there is evidence. */

@@ -43,10 +43,11 @@ function unfinishedRuns(spec: ClusterSpec, observed: Observation, reboots: Reboo
 }
 
 /** What a run leaves behind, or ends by itself. Any other finding on its machine would stop it again. */
-function isTrace(observed: Observation, { id, kind, needsUp, layer, machine = '', remedy }: Situation): boolean {
+function isTrace(observed: Observation, situation: Situation): boolean {
+  const { id, kind, needsUp, layer, machine = '', remedy, isStopped } = situation;
   if (id === 'machine-down' || id === 'control-plane-lost') return observed.machines[machine]?.state === 'unreachable';
-  if (layer === 'machine' && id !== 'changed-by-hand') return false;
-  return kind === 'inspect' || needsUp === true || id === 'changed-by-hand' || remedy !== undefined;
+  if (isStopped || id === 'changed-by-hand') return true;
+  return layer !== 'machine' && (kind === 'inspect' || needsUp === true || remedy !== undefined);
 }
 
 export function withUnfinishedRuns(

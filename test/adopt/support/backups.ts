@@ -21,7 +21,7 @@ export async function json<T>(c: Cluster, ...args: readonly string[]): Promise<T
 export async function save(c: Cluster): Promise<string> {
   const directory = join(c.hosts.directory, 'backups');
   rmSync(directory, { recursive: true, force: true });
-  await c.run('etcd', 'snapshot', 'save', '--to', directory);
+  await c.run('backup', 'save', '--to', directory);
   return join(directory, readdirSync(directory).find((name) => name.endsWith('.age')) ?? '');
 }
 

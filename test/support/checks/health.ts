@@ -39,7 +39,7 @@ export function useSharedCluster(): void {
       (await quorate(['status', '-o', 'json', '-f', CLUSTER_FILE])).stdout,
     ) as StatusReport;
     for (const { machine } of backups.failures)
-      await mustRun(['etcd', 'snapshot', 'save', '--machine', machine, '-f', CLUSTER_FILE]);
+      await mustRun(['backup', 'save', '--machine', machine, '-f', CLUSTER_FILE]);
     await expectHealthy();
   });
 }

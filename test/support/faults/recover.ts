@@ -10,10 +10,10 @@ import { until } from '../wait.ts';
 
 const parse = <T>(text: string) => JSON.parse(text) as T;
 
-/** The situation of this kind, as soon as `recover` sees it. */
+/** The situation of this kind, as soon as `diagnose` sees it. */
 export function untilSituation(id: string, about = ''): Promise<Situation> {
-  return until(`recover names ${id} ${about}`, async () => {
-    const { stdout, exitCode } = await quorate(['recover', '-o', 'json', '-f', CLUSTER_FILE]);
+  return until(`diagnose names ${id} ${about}`, async () => {
+    const { stdout, exitCode } = await quorate(['diagnose', '-o', 'json', '-f', CLUSTER_FILE]);
     const situation = parse<Diagnosis>(stdout).situations.find(
       (candidate) => candidate.id === id && `${candidate.title} ${candidate.found.join(' ')}`.includes(about),
     );

@@ -309,14 +309,9 @@ describe('a baseline of an earlier release', () => {
     expect(compare(now, before).added).toEqual(['renew b']);
   });
 
-  it('lists what that release did not look for, and counts the rest', () => {
+  it('is compared like a new one', () => {
     const parts = [web(ALL, naming('db-0.db')), db(ALL)];
-    expect(compare(judge(...parts), saved())).toMatchObject({
-      added: [],
-      addedUnknowns: [],
-      notCompared: { length: 6 },
-    });
-    expect(compare(judge(...parts, app('new', ['w1'])), saved()).added).toHaveLength(3);
+    expect(compare(judge(...parts), saved()).added).toHaveLength(3);
     expect(compare(judge(...parts), judge()).added).toHaveLength(3);
   });
 });

@@ -1,6 +1,5 @@
 // What is down or unseen now, what a failure loses, and what comes first.
 import { describe, expect, it } from 'vitest';
-import { compare } from '../../../src/assess/baseline.ts';
 import { assess } from '../../../src/assess/model/index.ts';
 import type { Kind, Recording } from '../../../src/assess/recording.ts';
 import { renderAssessment } from '../../../src/assess/report/terminal.ts';
@@ -97,13 +96,6 @@ describe('what was not seen gets no tick', () => {
     expect(findings.applications).toMatchObject([{ name: 'shop/web', outcome: 'keeps-serving' }]);
     expect(findings.unknowns.filter(({ kind }) => !kind).map(({ code }) => code)).toEqual(['control-plane']);
     expect(findings.scenarios.find(({ kind }) => kind === 'node')?.api).toBe('unknown');
-  });
-
-  it('and fails no pipeline with the baseline of an earlier release', () => {
-    const now = assess(without(recorded(ingress), 'services'));
-    const applications = now.applications.map((one) => ({ ...one, kind: 'controller' }));
-    const { added, notCompared } = compare(now, { ...now, revision: 3, applications, scenarios: [] });
-    expect([added, notCompared.join()]).toEqual([[], expect.stringContaining('ingress-controller')]);
   });
 });
 

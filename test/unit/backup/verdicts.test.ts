@@ -6,7 +6,7 @@ import { ERRORS, type ErrorCode } from '../../../src/core/error-codes.ts';
 import { errorData, QuorateError, toQuorateError } from '../../../src/core/errors.ts';
 import { recordingContext } from '../../helpers/context.ts';
 
-describe('etcd snapshot verify', () => {
+describe('backup verify', () => {
   function exitCodeAfter(codes: readonly (ErrorCode | undefined)[], places: readonly string[] = []): number {
     const archives = codes.map((code) => ({
       ...{ name: 'a', ok: code === undefined, durationMs: 0 },

@@ -60,7 +60,7 @@ describe('help', () => {
       ['drill', 'run', 'api-server-kill'],
     ])
       expect(await cli(['help', ...words])).toEqual(wanted);
-    expect((await cli(['help', 'etcd', 'snapshot', 'save'])).stdout).toContain('Usage: quorate etcd snapshot save');
+    expect((await cli(['help', 'backup', 'key', 'show'])).stdout).toContain('Usage: quorate backup key show');
     expect((await cli(['help', 'drill'])).stdout).toContain('Usage: quorate drill [options]');
   });
 

@@ -1,4 +1,4 @@
-// `recover`, `plan` and `up` agree: the cause comes before its symptoms, and no advice is refused.
+// `diagnose`, `plan` and `up` agree: the cause comes before its symptoms, and no advice is refused.
 
 import { describe, expect, it } from 'vitest';
 import { planOf } from '../../../src/change/engine/change-cluster.ts';
@@ -89,7 +89,7 @@ describe('a member with data that does not respond', () => {
   it('is not replaced if its kubelet is stopped, or has just started', () => {
     const kubelet = { active: false, enabled: true, activeSinceMs: 0, state: 'inactive' };
     const stopped = withFacts(down, 'cp2', { units: { ...units, 'kubelet.service': kubelet } });
-    expect(advice(stopped)).toEqual(['changed-by-hand: quorate up']);
+    expect(advice(stopped)).toEqual(['node-broken: quorate up']);
     const started = { active: true, enabled: true, activeSinceMs: healthy.takenAtMs - 5_000, state: 'active' };
     expect(advice(withFacts(down, 'cp2', { units: { ...units, 'kubelet.service': started } }))).toEqual([]);
   });

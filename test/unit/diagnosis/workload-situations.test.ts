@@ -59,7 +59,7 @@ describe('what `quorate up` restores', () => {
   it('a service that does not run, and a cordon that an interrupted change left', () => {
     const down = { active: false, enabled: true, activeSinceMs: 0, state: 'inactive' };
     const idle = withFacts(healthy, 'w1', ({ units }) => ({ units: { ...units, 'kubelet.service': down } }));
-    expect(commands(idle)).toEqual([['changed-by-hand', 'quorate up']]);
+    expect(commands(idle)).toEqual([['node-broken', 'quorate up']]);
     expect(commands(withNode(healthy, 'w1', { schedulable: false, cordonedFor: 'change' }))).toEqual([
       ['changed-by-hand', 'quorate up'],
     ]);

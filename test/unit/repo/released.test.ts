@@ -1,4 +1,4 @@
-// Users' scripts and files rely on these lists. Never remove an entry: docs/development/releases.md.
+// Users' scripts and files rely on these lists. Before you remove an entry, read docs/development/releases.md.
 import { describe, expect, it } from 'vitest';
 import { INTERFACES } from '../../../scripts/released/interface.ts';
 import { missingFrom, readList } from '../../../scripts/released/list.ts';

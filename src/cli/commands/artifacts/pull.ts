@@ -2,7 +2,6 @@ import { Option } from 'commander';
 import { withRehearsalPrograms } from '../../../artifacts/catalog.ts';
 import { pullArtifacts } from '../../../artifacts/pull.ts';
 import { pullFixedRunc } from '../../../artifacts/releases/fixed-runc.ts';
-import { makeBundle } from '../../bundle/assemble.ts';
 import { pullCharts } from '../../bundle/charts.ts';
 import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../../bundle/options.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
@@ -26,21 +25,18 @@ export const command: CommandDefinition = {
     ...SELECTION_OPTIONS.options,
     ...BUNDLE_OPTIONS,
     new Option('--replace-packed', "replace locally packed images with upstream's, if a registry is reachable"),
-    new Option('--to-bundle <dir>', 'also write the artifacts to a bundle, like quorate artifacts bundle'),
   ],
 };
 
 interface Flags extends SelectionFlags, BundleFlags {
   readonly replacePacked?: boolean;
-  readonly toBundle?: string;
 }
 
 export async function run(session: Session, call: Invocation<Flags, [string[]]>): Promise<Result> {
   const bundle = bundleFromFlags(call.options);
   const selection = await selectArtifacts(session, call, bundle);
-  const { toBundle } = call.options;
   const isWhole = call.args[0].length === 0;
-  const cached = await pullArtifacts(
+  await pullArtifacts(
     session.ctx,
     isWhole ? withRehearsalPrograms(selection.artifacts, selection.kubernetesVersion) : selection.artifacts,
     {
@@ -49,15 +45,7 @@ export async function run(session: Session, call: Invocation<Flags, [string[]]>)
       replacesPacked: call.options.replacePacked,
     },
   );
-  const runc = await pullFixedRunc(session.ctx, await session.spec(), selection.artifacts, bundle);
-  const charts = isWhole ? await pullCharts(session.ctx, await session.spec(), bundle) : undefined;
-  if (toBundle !== undefined) {
-    const hostPackages = isWhole ? (await session.spec()).hostPackages : undefined;
-    const { problems } = await makeBundle(session.ctx, toBundle, selection.kubernetesVersion, [...cached, ...runc], {
-      charts,
-      hostPackages,
-    });
-    for (const text of problems) session.ctx.emit('warning', { text });
-  }
+  await pullFixedRunc(session.ctx, await session.spec(), selection.artifacts, bundle);
+  if (isWhole) await pullCharts(session.ctx, await session.spec(), bundle);
   return showArtifacts(selection);
 }

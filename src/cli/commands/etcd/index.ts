@@ -1,5 +1,4 @@
-import { ALIAS_OF, type CommandGroup } from '../../command.ts';
-import { backup } from '../backup/index.ts';
+import type { CommandGroup } from '../../command.ts';
 
 const alarms: CommandGroup = {
   name: 'alarms',
@@ -74,12 +73,5 @@ export const etcd: CommandGroup = {
     alarms,
     { name: 'move-leader', summary: 'transfer leadership to another member', load: () => import('./move-leader.ts') },
     member,
-    // `etcd snapshot restore` would read like etcdutl's, which rewinds everything.
-    {
-      ...backup,
-      name: 'snapshot',
-      summary: `${ALIAS_OF}quorate backup`,
-      commands: backup.commands.filter(({ name }) => !/^(kubectl|diff|restore)$/.test(name)),
-    },
   ],
 };

@@ -25,8 +25,8 @@ export const command: CommandDefinition = {
 
 /** The result on the last machine that ran the command. */
 export interface MachineExec extends ExecResult {
-  /** With several machines: the results of those before it. */
-  readonly earlier?: readonly ExecResult[];
+  /** Of each machine that ran it, in order. */
+  readonly results: readonly ExecResult[];
 }
 
 export async function run(
@@ -54,6 +54,6 @@ export async function run(
   const skipped = hosts.slice(results.length).map(({ name }) => name);
   if (skipped.length > 0)
     ctx.emit('warning', { text: `the command failed on ${last.machine}, and did not run on ${skipped.join(',')}` });
-  const data: MachineExec = { ...last, ...(hosts.length > 1 && { earlier: results.slice(0, -1) }) };
+  const data: MachineExec = { ...last, results };
   return isCaptured ? { data, text: () => last.stdout, exitCode: last.exitCode } : last.exitCode;
 }

@@ -60,13 +60,10 @@ export const command: CommandDefinition = {
       '--repair',
       "for a broken node: discard the state of containerd, the kubelet and the pod network; persistent volumes and etcd's data stay, emptyDir volumes start empty, and other data is set aside",
     ).conflicts(['ifRequired', 'upgradePackages']),
-    new Option('--reset-containerd', 'an alias of --repair').conflicts(['ifRequired', 'upgradePackages']),
   ],
 };
 
 const NO_API = 'the API is unavailable, so no node can be drained; nothing was changed';
-
-type RebootOptions = RebootSettings & { readonly resetContainerd?: boolean };
 
 export interface RebootReport extends RebalanceReport {
   readonly cluster: string;
@@ -163,10 +160,9 @@ function requireRunning(observed: Observation): Observed {
 
 export async function run(
   session: Session,
-  { args: [names], options }: Invocation<RebootOptions, [names: string[]]>,
+  { args: [names], options }: Invocation<RebootSettings, [names: string[]]>,
 ): Promise<Result> {
-  const { ifRequired, upgradePackages, runtime } = options;
-  const repair = options.repair ?? options.resetContainerd;
+  const { ifRequired, upgradePackages, runtime, repair } = options;
   const spec = await session.spec();
   if (runtime && isOurs(spec, 'runtime'))
     throw new QuorateError(

@@ -58,7 +58,7 @@ function describeService(input: MachineInput, unit: string): Omit<MachineFinding
   const name = unit.replace(/\.service$/, '');
   if (state === 'inactive' || (state === 'deactivating' && crashes === undefined))
     return {
-      id: 'changed-by-hand',
+      isStopped: true,
       title: `${name} is stopped on ${machine.name}`,
       found: [`${unit} is ${state}`],
       ...diagnosisFor(spec).startUnits(machine.name, [unit]),

@@ -1,4 +1,4 @@
-// Advice for a machine whose address has changed, shared by doctor, plan, up and recover.
+// Advice for a machine whose address has changed, shared by doctor, plan, up and diagnose.
 
 import { findByName } from '../../../core/per-object.ts';
 import { ifPresent } from '../../../core/reading.ts';

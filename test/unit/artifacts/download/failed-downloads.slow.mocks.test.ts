@@ -29,7 +29,7 @@ describe('a download that breaks off', () => {
     ['kubectl', /kubectl$/],
     ['pause', /pause\/manifests\/sha256:/],
     ['pause', /pause\/manifests\/.*\.sig/],
-  ])('starts no build of %s (%s), unless the older variable allows it', async (name, cut) => {
+  ])('starts no build of %s (%s), unless the variable allows it', async (name, cut) => {
     replica.isCut = (url) => cut.test(url);
     const artifacts = named(name);
     await expect(pull(artifacts)).rejects.toMatchObject({
@@ -38,7 +38,7 @@ describe('a download that breaks off', () => {
       hint: expect.stringContaining('QUORATE_ALLOW_BUILD=1'),
     });
     expect(replica.compiler.asked).toEqual([]);
-    vi.stubEnv('QUORATE_BUILD_IF_INTERRUPTED', '1');
+    vi.stubEnv('QUORATE_ALLOW_BUILD', '1');
     await pull(artifacts);
     expect(replica.compiler.asked).toEqual([name]);
   });

@@ -1,4 +1,4 @@
-// What plans, questions, results and `recover` say about users' volumes.
+// What plans, questions, results and `diagnose` say about users' volumes.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -10,7 +10,10 @@ import { makeSpec } from '../../../helpers/spec/spec.ts';
 vi.mock('../../../../src/change/open/open-fleet.ts', () => ({ openFleet: vi.fn() }));
 
 /** The command fails on w1. */
-async function exec(names: string): Promise<{ readonly ran: readonly string[]; readonly result: unknown }> {
+async function exec(
+  names: string,
+  options = {},
+): Promise<{ readonly ran: readonly string[]; readonly result: unknown }> {
   const ran: string[] = [];
   const answer = vi.fn((_command, { spec: { name } }) => {
     ran.push(name);
@@ -18,7 +21,7 @@ async function exec(names: string): Promise<{ readonly ran: readonly string[]; r
   });
   const driver = createFakeDriver({ power: 'running', rules: [{ when: ['uptime'], answer }] });
   vi.mocked(openFleet).mockReturnValue(createFleet(makeSpec(), () => driver));
-  const session = { ctx: silentContext(), options: {}, spec: async () => makeSpec() } as unknown as Session;
+  const session = { ctx: silentContext(), options, spec: async () => makeSpec() } as unknown as Session;
   const result = await run(session, { args: [names, ['uptime']], options: {} }).catch(() => 'refused');
   return { ran, result };
 }
@@ -29,4 +32,13 @@ it.each([
   ['cp1,typo', [], 'refused'],
 ])('machine exec %s runs on %j, and ends with %s', async (names, ran, result) => {
   expect(await exec(names)).toEqual({ ran, result });
+});
+
+it('machine exec -o json lists the result of each machine that ran the command', async () => {
+  const results = [
+    { machine: 'cp1', exitCode: 0 },
+    { machine: 'w1', exitCode: 3 },
+  ];
+  const { result } = await exec('cp1,w1,w2', { output: 'json' });
+  expect(result).toMatchObject({ exitCode: 3, data: { ...results[1], results } });
 });

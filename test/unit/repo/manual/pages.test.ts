@@ -37,15 +37,6 @@ const OF_OTHERS = [
   '--snapshot-count=1000',
 ];
 
-/** Earlier releases print these in alerts, errors, diagnoses and help. Never remove an entry. */
-const RELEASED_LINKS = [
-  'docs/concepts/high-availability.md#faster-failover',
-  'docs/guides/own-prometheus.md',
-  'docs/guides/upgrade-quorate.md',
-  'docs/runbooks/certificates-expiring.md',
-  'docs/runbooks/quorum-recovery-unfinished.md',
-];
-
 /** quorate at the start of a command, after sudo or variables, after a pipe, or in a substitution. */
 const CALL = /(?:^|[|;&(] *|\bsudo (?:-\S+ )*|\b[A-Z_]+=\S* )(?:\.\/)?quorate +([^|;&)>]+)/g;
 
@@ -86,10 +77,6 @@ describe('links', () => {
     const named = ({ text }: Page) => text.match(/(?<![\w/])docs\/[\w/-]+\.md(#[\w-]+)?(?! of containerd)/g) ?? [];
     const top = page('README.md');
     expect(inPages(sourcesBelow('src'), (file) => named(file).filter((link) => isBroken(top, link)))).toEqual([]);
-  });
-
-  it('of earlier releases still resolve', () => {
-    expect(RELEASED_LINKS.filter((link) => isBroken(page('README.md'), link))).toEqual([]);
   });
 
   it('lead to every picture', () => {
