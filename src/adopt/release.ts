@@ -22,7 +22,7 @@ import { ifPresent, isUnread } from '../core/reading.ts';
 import { firstLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/time/wait.ts';
 import { healBeforeLeaving } from '../drills/heal.ts';
-import { RECORD_NAME, RUNS_NAME } from '../node/cluster-record.ts';
+import { RECORD_NAME, RUNS_NAME, requireReadable } from '../node/cluster-record.ts';
 import { sharedFilesPrefix } from '../node/jobs/machine-files.ts';
 import { identityOf } from '../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, loadBalancers } from '../spec/types.ts';
@@ -58,6 +58,8 @@ export function release(ctx: Context, spec: ClusterSpec, options: ReleaseOptions
     const marked = seen.flatMap(({ name, facts }) => (facts?.adopted?.id === identity.id ? [name] : []));
     const skipped = seen.flatMap(({ name, error }) => (error ? [{ name, reason: firstLine(error.message) }] : []));
     const isOwnApi = await servesThisCluster(ctx, cluster);
+    // Only the record names the machines that were dropped from cluster.yaml.
+    if (isOwnApi) requireReadable(ifPresent(cluster.observed.kube));
     const base = { cluster: spec.name, loadBalancers: loadBalancers(spec).map(({ name }) => name) };
     const { kube } = cluster.observed;
     if (marked.length === 0 && !(isOwnApi && ifPresent(kube)?.record)) {

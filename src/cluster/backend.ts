@@ -25,7 +25,7 @@ export const clusterBackend = byBackend<ClusterBackend>({
     adminKubeconfigs: [SUPER_ADMIN],
     placeMembers: (_spec, etcd) => etcd,
     hasFormed: hasServed,
-    managedMachines: (kube) => ifPresent(kube)?.record?.machines,
+    managedMachines: (kube) => (ifPresent(kube)?.unreadableRecord ? [] : ifPresent(kube)?.record?.machines),
   },
   kubeadm: {
     // kubeadm writes super-admin.conf only on the first control plane, and only since v1.29.

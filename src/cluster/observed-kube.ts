@@ -1,4 +1,4 @@
-import type { ClusterRecord } from '../node/cluster-record.ts';
+import type { RecordReading } from '../node/cluster-record.ts';
 import type { MeshCertificates } from '../pki/mesh.ts';
 import type { ApiUser } from './addons/api-users.ts';
 import type { FenceWatcher } from './fencing/fence-watcher.ts';
@@ -74,12 +74,11 @@ export interface KubeState {
   readonly dnsNodes: readonly string[];
 }
 
-export interface ObservedKube extends KubeState {
+/** It has no record until the cluster is complete. */
+export interface ObservedKube extends KubeState, RecordReading {
   /** Digests of all objects that quorate applied, by `kind/namespace/name`. */
   readonly addons: Readonly<Record<string, string>>;
   readonly misplaced?: readonly MisplacedService[];
-  /** See node/cluster-record.ts; absent until the cluster is complete. */
-  readonly record?: ClusterRecord;
   /** Read only if cluster.yaml has a mesh. */
   readonly meshCertificates?: MeshCertificates;
   /** Objects that hold an address of the API. */

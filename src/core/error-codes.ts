@@ -162,6 +162,11 @@ export const ERRORS = {
     meaning: 'a newer quorate has changed the cluster',
     hint: 'install that version or a later one: docs/guides/upgrade-quorate.md',
   },
+  RECORD_UNREADABLE: {
+    family: 'precondition',
+    meaning: 'a record that quorate keeps in the cluster is damaged',
+    hint: 'correct or remove the record that the error names',
+  },
   OBJECT_NOT_FOUND: {
     family: 'config',
     meaning: 'the backup has no such namespace or object',

@@ -2,6 +2,8 @@
 // cluster.yaml, and which version a rollback returns to.
 
 import * as z from 'zod';
+import { QuorateError } from '../core/errors.ts';
+import { parseJson } from '../core/text.ts';
 import { withoutEviction } from '../spec/settings/eviction.ts';
 import { type HeldWorkers, heldWorkersOf } from '../spec/settings/held-workers.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
@@ -16,6 +18,8 @@ export const RECORD_ETCD_KEY: string = `/registry/configmaps/kube-system/${RECOR
 /** The ConfigMap with the history of runs. */
 export const RUNS_NAME = 'quorate-runs';
 const RECORD_KEY = 'record.json';
+/** Raise it when an older quorate would misread the record, or do harm by dropping a field. Absent: 1. */
+export const RECORD_FORMAT = 1;
 
 const machine = z.looseObject({
   name: z.string(),
@@ -69,7 +73,7 @@ export function recordObject(content: ClusterRecord): KubeObject {
 /** One line for each machine, because people read it too. */
 function recordText({ machines, ...rest }: ClusterRecord): string {
   const lines = machines.map((entry) => `    ${JSON.stringify(inOrder(entry))}`);
-  const head = JSON.stringify(inOrder(rest), null, 2).slice(0, -2);
+  const head = JSON.stringify(inOrder({ ...rest, format: RECORD_FORMAT }), null, 2).slice(0, -2);
   return `${head},\n  "machines": [\n${lines.join(',\n')}\n  ]\n}\n`;
 }
 
@@ -81,14 +85,54 @@ function inOrder(value: unknown): unknown {
   return Object.fromEntries(entries.map(([key, item]) => [key, inOrder(item)]));
 }
 
-/** Undefined if the record is unreadable, in which case it gets rewritten. */
-export function parseRecord(data: Readonly<Record<string, string>> | undefined): ClusterRecord | undefined {
-  try {
-    const parsed = record.parse(JSON.parse(data?.[RECORD_KEY] ?? ''));
-    return { ...parsed, machines: parsed.machines as unknown as MachineSpec[] };
-  } catch {
-    return undefined;
-  }
+export interface UnreadableRecord {
+  readonly why: string;
+  /** A newer quorate can read it. */
+  readonly isNewer: boolean;
+}
+
+/** The cluster has no record only if both fields are absent. */
+export interface RecordReading {
+  readonly record?: ClusterRecord;
+  readonly unreadableRecord?: UnreadableRecord;
+}
+
+const formatted = z.object({ format: z.int().positive().default(1) });
+
+/** `data`: of the ConfigMap; undefined if there is none. */
+export function readRecord(data: Readonly<Record<string, string>> | undefined): RecordReading {
+  if (data === undefined) return {};
+  const unreadable = (why: string, isNewer = false) => ({ unreadableRecord: { why, isNewer } });
+  if (data[RECORD_KEY] === undefined) return unreadable(`it has no key ${RECORD_KEY}`);
+  const json = parseJson(data[RECORD_KEY]);
+  if (json === undefined) return unreadable(`${RECORD_KEY} is not JSON`);
+  const [marked, parsed] = [formatted.safeParse(json), record.safeParse(json)];
+  if (marked.success && marked.data.format > RECORD_FORMAT)
+    return unreadable(`it has format ${marked.data.format}, and this quorate reads up to ${RECORD_FORMAT}`, true);
+  if (marked.success && parsed.success)
+    return { record: { ...parsed.data, machines: parsed.data.machines as unknown as MachineSpec[] } };
+  const [issue] = (marked.error ?? parsed.error)?.issues ?? [];
+  return unreadable(`${issue?.path.join('.') || RECORD_KEY}: ${issue?.message}`);
+}
+
+/** `what`: whose record it is. */
+export function recordError({ why, isNewer }: UnreadableRecord, what = 'the cluster record'): QuorateError {
+  const text = `cannot read ${what} (ConfigMap kube-system/${RECORD_NAME}): ${why}`;
+  if (isNewer) return new QuorateError('QUORATE_TOO_OLD', text, { hint: NEWER_HINT });
+  const ways = [
+    `correct it: quorate kubectl -n kube-system edit configmap ${RECORD_NAME}`,
+    `or take it from a backup that is older than the damage: quorate backup restore latest -n kube-system configmap/${RECORD_NAME} --overwrite`,
+    `or forget held workers, dropped machines and the version for a rollback: quorate kubectl -n kube-system delete configmap ${RECORD_NAME}`,
+  ];
+  return new QuorateError('RECORD_UNREADABLE', text, { hint: ways.join('\n') });
+}
+
+const NEWER_HINT = 'install a newer quorate: docs/guides/upgrade-quorate.md';
+
+/** Undefined if the cluster has none. Throws RECORD_UNREADABLE, QUORATE_TOO_OLD. */
+export function requireReadable({ record, unreadableRecord }: RecordReading = {}): ClusterRecord | undefined {
+  if (unreadableRecord !== undefined) throw recordError(unreadableRecord);
+  return record;
 }
 
 /**

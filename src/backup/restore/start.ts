@@ -36,6 +36,7 @@ import { controlPlanes, isNode, loadBalancers } from '../../spec/types.ts';
 import type { MovedSinceBackup } from './addresses.ts';
 import { newRevision, type RestoreSource } from './fence.ts';
 import podSandboxes from './pod-sandboxes.sh';
+import { damagedRecordWarning } from './stage.ts';
 
 /** Three API servers at once need half a minute on two cores. */
 export const API_DEADLINE_MS = 240_000;
@@ -108,7 +109,8 @@ export function resumeNodes(source: Pick<RestoreSource, 'meta'>): Phase {
 /** Only nodes in the restored record: other nodes may have been joined manually. */
 async function removeOldNodes(ctx: Context, { fleet, ...tools }: Toolbox): Promise<MovedSinceBackup> {
   const kube = await tools.kube(ctx);
-  const { record, nodes, clusterConfiguration } = await readKube(kube);
+  const { record, unreadableRecord, nodes, clusterConfiguration } = await readKube(kube);
+  if (unreadableRecord) ctx.emit('warning', { text: damagedRecordWarning(unreadableRecord), isLeftUndone: true });
   const named = new Set(fleet.spec.machines.map(({ name }) => name));
   const retired = (record?.machines ?? []).filter(({ name }) => !named.has(name));
   for (const { name } of retired) {

@@ -43,6 +43,8 @@ export interface ApplyOptions {
   readonly unconfirmed?: readonly Phase[];
   /** What the confirmed plan was made from. */
   readonly earlier?: Observation;
+  /** Throws to end the run before the first phase of `rest`. */
+  readonly beforeRest?: () => Promise<void>;
 }
 
 export const stepKey = (phase: { readonly id: string }, step: { readonly id: string }): string =>
@@ -54,7 +56,7 @@ export async function applyPhases(
   tools: Toolbox,
   initial: Observation,
   first: readonly Phase[],
-  { rest = [], unconfirmed = [], earlier = initial }: ApplyOptions = {},
+  { rest = [], unconfirmed = [], earlier = initial, beforeRest }: ApplyOptions = {},
 ): Promise<ApplyResult> {
   const { spec } = tools.fleet;
   const isNew = clusterView(spec, initial).life === 'new';
@@ -70,6 +72,7 @@ export async function applyPhases(
     withObserved(phase, observer.observed)?.plan(specInCluster(spec, observer.observed), results) ?? [];
   for (const [index, phase] of phases.entries()) {
     throwIfAborted(ctx);
+    if (phase === phases.find((one) => !first.includes(one))) await beforeRest?.();
     await observer.refresh(ctx, phase.needs === undefined ? 'machines' : 'all');
     const mayRepair = () =>
       observer.isDown && !first.includes(phase) && phases.slice(index).some((one) => one.startsApi);

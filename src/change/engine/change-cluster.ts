@@ -25,7 +25,7 @@ import { type DriverOptions, openFleet } from '../open/open-fleet.ts';
 import { type AffectedVolume, volumesIn } from '../plan/affected-volumes.ts';
 import { type ChangeMode, rulesOf } from '../plan/modes.ts';
 import { type Phase, withObserved } from '../plan/step.ts';
-import { parseHistory, refuseOlderQuorate, withHistory } from '../records/history.ts';
+import { parseHistory, readHistory, refuseOlderQuorate, withHistory } from '../records/history.ts';
 import { withOperatorLock } from '../records/operator-lock.ts';
 import { requireBundledPackages } from '../software/packages.ts';
 import { courierOf } from '../software/transfer/courier.ts';
@@ -317,18 +317,23 @@ async function refuseEarly(
   await requirePodAdmission(ctx, fleet, observed, all);
 }
 
+/** True for the phases of `up`, which write whole configurations and end a stage that they do not know. */
+function convergesAll(phases: readonly Phase[] = []): boolean {
+  return phases.some(({ startsApi }) => startsApi);
+}
+
 /** The read-only checks that need queries. Throws FOREIGN_MACHINE, and what the phases' checks throw. */
 export async function runPrechecks(
   ctx: Context,
   { fleet, observed }: OpenCluster,
-  { phases, expected, mode }: ChangePlan,
+  { phases, rest, expected, mode }: ChangePlan,
   planned: readonly PlannedPhase[],
   options: ToolboxOptions,
 ): Promise<void> {
   const tools = createToolbox(fleet, options);
   const { readsApi, checksVersions } = rulesOf({ mode });
   if (readsApi) await refuseOtherCluster(ctx, tools, observed);
-  if (checksVersions && planned.length > 0) {
+  if ((checksVersions || (readsApi && convergesAll(rest))) && planned.length > 0) {
     if (isPresent(observed.kube)) await refuseVersionJumps(fleet.spec, await tools.kube(ctx));
     else refuseOlderQuorate(parseHistory(observed.stored?.runs));
   }
@@ -359,8 +364,11 @@ function run(
     }
     const tools = createToolbox(fleet, settings, plan.mode);
     const earlier = readsApi ? seen : observed;
+    // Any quorate may bring the API back, which has the history.
+    const refuseOlder = async () => refuseOlderQuorate(await readHistory(await tools.kube(alone)));
+    const beforeRest = plan.mode === 'recovery' && convergesAll(rest) ? refuseOlder : undefined;
     const applied = await reportingCordons(tools.run, () =>
-      applyPhases(alone, tools, observed, phases, { rest, unconfirmed, earlier }),
+      applyPhases(alone, tools, observed, phases, { rest, unconfirmed, earlier, beforeRest }),
     );
     await courierOf(fleet).clear(alone);
     return { ...applied, agreed: confirmed };

@@ -1,7 +1,7 @@
 // What fence watchers remember. It is in the cluster, so that any watcher can continue another's work.
 import * as z from 'zod';
 import type { KubeClient } from '../../cluster/kube/client.ts';
-import { progressMap } from '../../cluster/kube/progress-map.ts';
+import { progressMap, removeEntryCommand, unreadableEntry } from '../../cluster/kube/progress-map.ts';
 
 const at = z.string();
 /** Earlier releases stored a step. They counted a restart before the step `off`. */
@@ -52,11 +52,10 @@ const keyOf = (kind: Kind, node: string): string => `${node}_${kind}`;
 
 /** For a person. */
 export function removeRecordCommand(kind: Kind, node: string): string {
-  const patch = JSON.stringify({ data: { [keyOf(kind, node)]: null } });
-  return `quorate kubectl -n kube-system patch configmap ${MAP_NAME} -p '${patch}'`;
+  return removeEntryCommand(MAP_NAME, keyOf(kind, node));
 }
 
-/** `get` returns what was stored when the records were read. The others throw API_UNREACHABLE, KUBE_FAILED. */
+/** `get` returns what was stored when the records were read, or throws RECORD_UNREADABLE. The others throw API_UNREACHABLE, KUBE_FAILED. */
 export interface Records {
   get<K extends Kind>(kind: K, node: string): Entry<K> | undefined;
   write<K extends Kind>(kind: K, node: string, entry: Omit<Entry<K>, 'at'>): Promise<void>;
@@ -67,15 +66,18 @@ export interface Records {
 
 export type ReadRecords = (kube: KubeClient) => Promise<Records>;
 
-function parse<K extends Kind>(kind: K, stored: Stored | undefined): Entry<K> | undefined {
-  return stored && (KINDS[kind].safeParse(stored).data as Entry<K> | undefined);
+function parse<K extends Kind>(kind: K, node: string, stored: Stored | undefined): Entry<K> | undefined {
+  if (stored === undefined) return undefined;
+  const { data } = KINDS[kind].safeParse(stored);
+  if (data === undefined) throw unreadableEntry(MAP_NAME, keyOf(kind, node));
+  return data as Entry<K>;
 }
 
 /** Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function readRecords(kube: KubeClient): Promise<Records> {
   const entries = await MAP.read(kube);
   return {
-    get: (kind, node) => parse(kind, entries.get(keyOf(kind, node))),
+    get: (kind, node) => parse(kind, node, entries.get(keyOf(kind, node))),
     write: (kind, node, entry) => MAP.write(kube, { [keyOf(kind, node)]: entry }),
     remove: (kind, node) => MAP.remove(kube, keyOf(kind, node)),
     keepOnly: async (nodes) => {
@@ -95,7 +97,7 @@ export function dryRunRecords(): ReadRecords {
       get: (kind, node) => {
         // A dry run also reports what another watcher has reported.
         const isOwn = kind === 'refused' || changed.has(keyOf(kind, node));
-        return isOwn ? parse(kind, changed.get(keyOf(kind, node))) : stored.get(kind, node);
+        return isOwn ? parse(kind, node, changed.get(keyOf(kind, node))) : stored.get(kind, node);
       },
       write: async (kind, node, entry) => {
         changed.set(keyOf(kind, node), { ...entry, at: new Date().toISOString() });

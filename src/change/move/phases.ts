@@ -19,7 +19,7 @@ import { runsEtcd } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { checkAll } from '../../core/obstacles.ts';
-import { recordObject } from '../../node/cluster-record.ts';
+import { recordObject, requireReadable } from '../../node/cluster-record.ts';
 import { csrApproval } from '../../node/control-plane/approval.ts';
 import { expectedCertificates } from '../../pki/expected.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
@@ -239,7 +239,7 @@ function recordStep({ spec, observed, move }: Scene): Step {
         for (const step of networkObjectSteps(spec, seen, SERIAL_LANE)) await step.run(ctx, tools);
         await restartKubeProxy(spec, await tools.kube(ctx));
       }
-      const { record } = seen.kube;
+      const record = requireReadable(seen.kube);
       if (record === undefined) return;
       const machines = record.machines.map((old) => {
         const { address, address6, ssh } = move.hosts.find(({ machine }) => machine.name === old.name)?.machine ?? old;

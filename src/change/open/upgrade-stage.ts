@@ -30,7 +30,7 @@ export function heldWorkers(spec: ClusterSpec, observed: Observation): HeldWorke
   if (spec.stage?.isChosen) return spec.stage.held;
   const record = (isPresent(kube) ? kube : stored)?.record;
   if (record !== undefined) return heldByRecord(spec, observed, record);
-  if (isPresent(kube) || clusterView(spec, observed).life === 'new') return {};
+  if ((isPresent(kube) && !kube.unreadableRecord) || clusterView(spec, observed).life === 'new') return {};
   return spec.stage?.held ?? heldByMachines(spec, observed);
 }
 

@@ -11,7 +11,7 @@ export type ChangeMode = 'normal' | 'repair' | 'recovery' | 'move';
 export interface ModeRules {
   /** The plan is made from the API and etcd too, and passes the guards that need them. */
   readonly readsApi: boolean;
-  /** Refuses an older quorate and a jump of versions, because the change writes whole configurations. */
+  /** Refuses an older quorate and a jump of versions. The phases of `up` refuse an older quorate in every mode. */
   readonly checksVersions: boolean;
   /** Waits for applications and for new leaders, and refuses a join that weakens etcd. A broken cluster cannot. */
   readonly expectsHealth: boolean;

@@ -16,6 +16,7 @@ import { QuorateError } from '../../core/errors.ts';
 import { ifPresent, isPresent } from '../../core/reading.ts';
 import { type Column, renderTable } from '../../core/terminal/table.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
+import { recordError } from '../../node/cluster-record.ts';
 import { isOurs } from '../../spec/owners.ts';
 import type { HeldWorkers } from '../../spec/settings/held-workers.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -105,7 +106,8 @@ export async function upgradeReport(
 ): Promise<UpgradeReport> {
   const [{ observed }, upstream] = await Promise.all([openCluster(ctx, spec, options), releases(ctx)]);
   const version = hasReadApi(observed) ? reachedVersion(observed) : undefined;
-  const { record, nodes = [] } = ifPresent(observed.kube) ?? {};
+  const { record, unreadableRecord, nodes = [] } = ifPresent(observed.kube) ?? {};
+  if (unreadableRecord) ctx.emit('warning', { text: recordError(unreadableRecord).message });
   const previous = rollbackVersion(record);
   return {
     cluster: spec.name,

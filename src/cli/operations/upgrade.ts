@@ -1,6 +1,8 @@
 // `quorate up` with another version of Kubernetes, for all machines or in stages.
+
 import { rebalanceReportOf } from '../../change/applications/rebalance.ts';
 import type { ChangeOptions, ChangeReport } from '../../change/engine/change-cluster.ts';
+import { refuseUnreadableRecord } from '../../change/engine/guards/versions.ts';
 import { upgradePathTo } from '../../change/kubeadm/upgrade/upgrade-path.ts';
 import { knownRecord } from '../../change/open/known-state.ts';
 import { type OpenCluster, openCluster } from '../../change/open/open-cluster.ts';
@@ -90,6 +92,7 @@ async function changeVersion(
 }
 
 function previousVersion(spec: ClusterSpec, { observed }: OpenCluster): string {
+  refuseUnreadableRecord(observed);
   const previous = rollbackVersion(knownRecord(observed));
   if (previous !== undefined) return previous;
   if (!isPresent(observed.kube) && observed.stored?.record === undefined)

@@ -156,7 +156,7 @@ export function splitSides({ etcd, kube, machines }: Partial<Observation>): read
   if (!isPresent(etcd) || etcd.split !== undefined) return ifPresent(etcd)?.split;
   const all = Object.values(machines ?? {});
   const hasFormed = all.some(({ facts }) => facts?.files[FORMED_PATH] !== undefined);
-  const isEmpty = isPresent(kube) && kube.record === undefined && Object.keys(kube.addons).length === 0;
+  const isEmpty = isPresent(kube) && !kube.record && !kube.unreadableRecord && Object.keys(kube.addons).length === 0;
   if (!hasFormed || !isEmpty) return undefined;
   const members = etcd.members.map(({ name, id }) => name || id).sort();
   const status = etcd.members.find((member) => member.status !== undefined)?.status;

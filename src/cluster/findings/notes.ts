@@ -13,6 +13,7 @@ export interface Note {
     | 'limit-near'
     | 'lease-taken'
     | 'upgrade-staged'
+    | 'record-unreadable'
     | 'host-clock'
     | 'job-unfinished'
     | 'backups-removed-early'

@@ -1,7 +1,9 @@
 // What `health` and `status` mention although no condition fails.
 
 import { groupBy } from '../../core/group-by.ts';
+import { ifPresent } from '../../core/reading.ts';
 import { abbreviateNames } from '../../core/text.ts';
+import { recordError } from '../../node/cluster-record.ts';
 import { isRetryUnsupported, RETRY_UNIT } from '../../node/network/service-retry.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { UnavailableApi } from '../addons/api-services.ts';
@@ -27,6 +29,7 @@ import { type BootRisk, bootRisks } from './machines/next-boot.ts';
 export function healthNotes(spec: ClusterSpec, observed: Observation): readonly Note[] {
   return [
     ...diagnosisFor(spec).healthNotes(spec, observed),
+    ...recordNotes(observed),
     ...stageNotes(observed),
     ...maintenanceNotes(spec, observed),
     ...clockNotes(observed),
@@ -45,6 +48,13 @@ export function healthNotes(spec: ClusterSpec, observed: Observation): readonly 
     ...jobNotes(observed),
     ...removedBackupNotes(spec, observed),
   ];
+}
+
+function recordNotes({ kube, stored }: Observation): readonly Note[] {
+  const unreadable = (ifPresent(kube) ?? stored)?.unreadableRecord;
+  if (unreadable === undefined) return [];
+  const [text, more] = [recordError(unreadable).message, 'docs/guides/teams.md#the-cluster-record'];
+  return [{ id: 'record-unreadable', text, fix: 'quorate plan', fixKind: 'inspect', more }];
 }
 
 /** A stopped run, or a machine that was down during it, leaves a fix half applied. */

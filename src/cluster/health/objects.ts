@@ -34,7 +34,7 @@ export function missingObjects(spec: ClusterSpec, { kube, inspection }: Observat
   // An object that has only lost its label is an edit.
   const edited = inspection?.edits?.edits.map(({ key }) => key);
   // The record is written once everything has been applied.
-  return isPresent(kube) && kube.record !== undefined ? absentFrom(kube, spec, edited) : [];
+  return isPresent(kube) && (kube.record ?? kube.unreadableRecord) ? absentFrom(kube, spec, edited) : [];
 }
 
 export function wrongAddresses({ kube }: Pick<Observation, 'kube'>): readonly string[] {

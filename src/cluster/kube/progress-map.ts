@@ -1,5 +1,6 @@
 // A ConfigMap in kube-system with one entry for each machine of an unfinished run, so that any operator can resume it.
 import type * as z from 'zod';
+import { QuorateError } from '../../core/errors.ts';
 import { parseJson } from '../../core/text.ts';
 import type { V1ConfigMap } from './api-types.ts';
 import { httpStatus, type KubeClient, unlessMissing } from './client.ts';
@@ -16,12 +17,24 @@ const CONFLICT = 409;
 
 /** All methods throw API_UNREACHABLE, KUBE_FAILED. */
 export interface ProgressMap<T extends { readonly at: string }> {
-  /** By machine. */
+  /** By machine. Also throws RECORD_UNREADABLE. */
   read(kube: KubeClient): Promise<ReadonlyMap<string, T>>;
   write(kube: KubeClient, entries: Readonly<Record<string, Omit<T, 'at'>>>): Promise<void>;
   /** Deletes the ConfigMap with its last entry. */
   remove(kube: KubeClient, machine: string): Promise<void>;
   delete(kube: KubeClient): Promise<void>;
+}
+
+/** For a person. */
+export function removeEntryCommand(map: string, key: string): string {
+  const patch = JSON.stringify({ data: { [key]: null } });
+  return `quorate kubectl -n kube-system patch configmap ${map} -p '${patch}'`;
+}
+
+export function unreadableEntry(map: string, key: string): QuorateError {
+  return new QuorateError('RECORD_UNREADABLE', `cannot read the entry ${key} of ConfigMap kube-system/${map}`, {
+    hint: `if a newer quorate wrote it, use that one; to forget what it says: ${removeEntryCommand(map, key)}`,
+  });
 }
 
 /** `what` names the content in errors. Each machine has its own key, so parallel steps do not conflict. */
@@ -42,7 +55,8 @@ export function progressMap<T extends { readonly at: string }>(
       return new Map(
         Object.entries(found?.data ?? {}).flatMap(([machine, text]) => {
           const { data } = schema.safeParse(parseJson(text));
-          return data === undefined || Date.parse(data.at) < oldestMs ? [] : [[machine, data] as const];
+          if (data === undefined) throw unreadableEntry(name, machine);
+          return Date.parse(data.at) < oldestMs ? [] : [[machine, data] as const];
         }),
       );
     },

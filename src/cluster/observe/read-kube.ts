@@ -1,4 +1,4 @@
-import { parseRecord, RECORD_NAME } from '../../node/cluster-record.ts';
+import { RECORD_NAME, readRecord } from '../../node/cluster-record.ts';
 import { POD_DIGEST_ANNOTATION } from '../../node/control-plane/static-pod.ts';
 import { meshOf } from '../../spec/network/mesh.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
@@ -40,7 +40,6 @@ export async function readKube(kube: KubeClient, spec?: ClusterSpec): Promise<Ob
     spec && meshOf(spec) && readMeshCertificates(kube),
   ]);
   const misplaced = spec === undefined ? [] : misplacedServices(spec, addons);
-  const record = parseRecord(recorded);
   const clusterConfiguration = config?.ClusterConfiguration;
   // Without its digest, a misplaced Service is applied again.
   const digests = { ...digestsOf(addons), ...Object.fromEntries(misplaced.map(({ key }) => [key, ''])) };
@@ -54,7 +53,7 @@ export async function readKube(kube: KubeClient, spec?: ClusterSpec): Promise<Ob
     ...(awaited === undefined ? {} : { awaited: Object.keys(awaited) }),
     ...(spread === undefined ? {} : { hasSpreadRecord: true }),
     ...(clusterConfiguration === undefined ? {} : { clusterConfiguration }),
-    ...(record === undefined ? {} : { record }),
+    ...readRecord(recorded),
   };
 }
 
@@ -143,7 +142,7 @@ export async function readNodeHeartbeat(kube: KubeClient, node: string): Promise
 /** Data of a ConfigMap in kube-system; undefined before it is written. */
 async function readConfigMap(kube: KubeClient, name: string): Promise<Record<string, string> | undefined> {
   const maps = await kube.list('ConfigMap', { namespace: 'kube-system', ...named(name) });
-  return maps.items[0]?.data;
+  return maps.items[0] && (maps.items[0].data ?? {});
 }
 
 /** On CoreDNS (node/addons/coredns.ts), as kubeadm labels it. */

@@ -5,7 +5,7 @@ import { parseJson } from '../../core/text.ts';
 import { throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { Machine } from '../../machines/machine.ts';
-import { type ClusterRecord, parseRecord, RECORD_NAME, RUNS_NAME } from '../../node/cluster-record.ts';
+import { RECORD_NAME, type RecordReading, RUNS_NAME, readRecord } from '../../node/cluster-record.ts';
 import {
   CLUSTER_FILE_PATH,
   LAST_GOOD_DIR,
@@ -22,9 +22,8 @@ import type { Observation } from '../observed.ts';
 import { clusterView } from '../view/view.ts';
 
 /** A source that could not be read is left out. */
-export interface StoredSettings {
-  /** These three come from etcd. */
-  readonly record?: ClusterRecord;
+export interface StoredSettings extends RecordReading {
+  /** The record and these two come from etcd. */
   readonly clusterConfiguration?: string;
   readonly runs?: ConfigMapData;
   /** Each control plane's copy of cluster.yaml, newest first. */
@@ -61,7 +60,7 @@ async function readFromEtcd(ctx: Context, fleet: Fleet, observed: Observation): 
       readStoredConfigMap(ctx, members, name).catch(() => undefined),
     ),
   );
-  return { record: parseRecord(record), clusterConfiguration: config?.ClusterConfiguration, runs };
+  return { ...readRecord(record), clusterConfiguration: config?.ClusterConfiguration, runs };
 }
 
 async function readCopies(ctx: Context, fleet: Fleet, { machines }: Observation): Promise<readonly ClusterSpec[]> {

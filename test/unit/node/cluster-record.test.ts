@@ -2,11 +2,13 @@
 import { describe, expect, it } from 'vitest';
 import {
   type ClusterRecord,
-  parseRecord,
+  RECORD_FORMAT,
   RECORD_NAME,
+  readRecord,
   recordAfterChange,
   recordBeforeChange,
   recordObject,
+  requireReadable,
 } from '../../../src/node/cluster-record.ts';
 import { makeMachine, makeSpec } from '../../helpers/spec/spec.ts';
 
@@ -37,7 +39,8 @@ describe('the record', () => {
       makeMachine({ name: 'lb1', role: 'loadbalancer' }),
     ];
     const whole = { ...record, machines, previousVersion: 'v1.36.1', upgradingTo: 'v1.36.3' };
-    expect(parseRecord(dataOf(whole))).toEqual(whole);
+    expect(readRecord(dataOf(whole))).toEqual({ record: whole });
+    expect(JSON.parse(dataOf(whole)['record.json'] ?? '').format).toBe(RECORD_FORMAT);
   });
 
   it('is an object that people can read: one line a machine', () => {
@@ -52,7 +55,7 @@ describe('the record', () => {
   });
 
   it.each<[what: string, data: Record<string, string> | undefined]>([
-    ['nothing', undefined],
+    ['a format that is no number', { 'record.json': JSON.stringify({ ...record, format: 'two' }) }],
     ['no key', {}],
     ['no JSON', { 'record.json': 'kubernetesVersion: v1.36.3' }],
     ['a list', { 'record.json': '[]' }],
@@ -64,14 +67,35 @@ describe('the record', () => {
           '{"kubernetesVersion":"v1","etcdTopology":"stacked","machines":[{"name":"a","role":"boss","address":"b","driver":"ssh"}]}',
       },
     ],
-  ])('that holds %s cannot be read, and is no exception', (_what, data) => {
-    expect(parseRecord(data)).toBeUndefined();
+  ])('that holds %s is unreadable, not absent', (_what, data) => {
+    expect(readRecord(data)).toEqual({ unreadableRecord: { why: expect.any(String), isNewer: false } });
+    expect(() => requireReadable(readRecord(data))).toThrow(expect.objectContaining({ code: 'RECORD_UNREADABLE' }));
+  });
+
+  it('is absent only without its ConfigMap', () => {
+    expect(readRecord(undefined)).toEqual({});
+  });
+
+  it.each([record, {}])('is refused in a newer format, whether or not its fields are known', (fields) => {
+    const reading = readRecord({ 'record.json': JSON.stringify({ ...fields, format: RECORD_FORMAT + 1 }) });
+    expect(() => requireReadable(reading)).toThrow(`it has format ${RECORD_FORMAT + 1}`);
+    expect(() => requireReadable(reading)).toThrow(expect.objectContaining({ code: 'QUORATE_TOO_OLD' }));
+  });
+
+  it('keeps its held workers without a format, as ee2e4749 wrote it', () => {
+    const fields = {
+      kubernetesVersion: 'v1.37.3',
+      heldWorkers: { w1: 'v1.36.3' },
+      etcdTopology: 'stacked',
+      machines: [],
+    };
+    expect(readRecord({ 'record.json': JSON.stringify(fields) })).toEqual({ record: fields });
   });
 
   it('is readable in the format of an older release, without labels and taints', () => {
     const text =
       '{"kubernetesVersion":"v1","etcdTopology":"stacked","machines":[{"name":"a","role":"worker","address":"b","driver":"ssh"}]}';
-    expect(parseRecord({ 'record.json': text })?.machines).toMatchObject([{ name: 'a', labels: {}, taints: [] }]);
+    expect(readRecord({ 'record.json': text }).record?.machines).toMatchObject([{ name: 'a', labels: {}, taints: [] }]);
   });
 });
 

@@ -4,7 +4,7 @@ import { stringify } from 'yaml';
 import { refuseImpossibleChanges } from '../../../src/change/engine/guards/guard.ts';
 import { connectionsOf, inspectionRequests } from '../../../src/doctor/machines/connections.ts';
 import { podNetworkOf } from '../../../src/node/addons/cni.ts';
-import { parseRecord, recordAfterChange, recordObject } from '../../../src/node/cluster-record.ts';
+import { readRecord, recordAfterChange, recordObject } from '../../../src/node/cluster-record.ts';
 import { firewallRules } from '../../../src/node/network/network.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
@@ -31,7 +31,7 @@ describe.each(['flannel', 'cilium'])('with %s, the port', (cni) => {
     ['the copy of cluster.yaml', clusterFileText(spec)],
     [
       'the cluster record',
-      parseRecord(recordObject(recordAfterChange(spec, undefined)).data as Record<string, string>),
+      readRecord(recordObject(recordAfterChange(spec, undefined)).data as Record<string, string>).record,
     ],
   ])('replaces the default in %s', (_what, value) => {
     expect(new Set(JSON.stringify(value).match(/\b84(23|72)\b/g))).toEqual(new Set(['8423']));

@@ -30,7 +30,7 @@ import type { FieldChange } from './field-change.ts';
 import { refuseSwappedHosts, refuseUnfinishedMove, refuseUnsafeMove } from './move.ts';
 import { networkChanges } from './network.ts';
 import { refuseChangesWithoutApi, refuseUncheckedFile } from './repair.ts';
-import { refuseEtcdJump } from './versions.ts';
+import { refuseEtcdJump, refuseUnreadableRecord } from './versions.ts';
 
 /**
  * Throws IMMUTABLE_CHANGE with every immutable field, VERSION_SKEW, FOREIGN_MACHINE, ETCD_SPLIT, API_UNREACHABLE, or a
@@ -41,6 +41,7 @@ export function refuseImpossibleChanges(spec: ClusterSpec, observed: Observation
   refuseSwappedHosts(spec, observed);
   refuseSplit(observed);
   refuseUnmounted(spec, observed);
+  refuseUnreadableRecord(observed);
   const known = knownState(spec, observed);
   // `diagnose` passes no phases, and asks on behalf of `up`.
   const isDiagnosis = phases.length === 0;

@@ -5,10 +5,20 @@ import { type KubeClient, unlessMissing } from '../../../cluster/kube/client.ts'
 import type { Observation } from '../../../cluster/observed.ts';
 import { clusterView } from '../../../cluster/view/view.ts';
 import { QuorateError } from '../../../core/errors.ts';
+import { ifPresent } from '../../../core/reading.ts';
+import { requireReadable } from '../../../node/cluster-record.ts';
 import { isOurs } from '../../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines } from '../../../spec/types.ts';
 import { parseVersion } from '../../../spec/versions/versions.ts';
 import { readHistory, refuseOlderQuorate } from '../../records/history.ts';
+
+/**
+ * Only the API can correct a damaged record. While it is down, repairs go by the control planes' copies of cluster.yaml.
+ * Pure. Throws RECORD_UNREADABLE, QUORATE_TOO_OLD.
+ */
+export function refuseUnreadableRecord({ kube, stored }: Observation): void {
+  requireReadable(stored?.unreadableRecord?.isNewer ? stored : ifPresent(kube));
+}
 
 /** Cilium tests upgrades and rollbacks only between neighbouring minor versions. Pure. Throws VERSION_SKEW. */
 export function refuseCiliumJump(image: string | undefined, wanted: string): void {

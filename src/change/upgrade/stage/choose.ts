@@ -6,6 +6,7 @@ import type { Context } from '../../../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../../../core/errors.ts';
 import { findByName } from '../../../core/per-object.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
+import { requireReadable } from '../../../node/cluster-record.ts';
 import type { HeldWorkers } from '../../../spec/settings/held-workers.ts';
 import { type ClusterSpec, machinesOf } from '../../../spec/types.ts';
 import { isOlder, newestFirst } from '../../../spec/versions/versions.ts';
@@ -35,6 +36,7 @@ export async function chooseStage(
 ): Promise<ChosenStage> {
   const hint = 'quorate up resumes an interrupted stage; otherwise find the cause: quorate diagnose';
   const seen = requireApi(observed, 'a stage is recorded in the cluster', hint);
+  requireReadable(seen.kube);
   const chosen = await chosenWorkers(ctx, fleet, choice);
   return to === 'previous' ? stageBack(fleet.spec, seen, chosen) : stageForward(fleet.spec, seen, chosen, to);
 }

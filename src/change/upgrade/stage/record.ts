@@ -1,7 +1,7 @@
 // Writes a chosen stage into the cluster record.
 import { applyObject } from '../../../cluster/kube/objects.ts';
 import { readKube } from '../../../cluster/observe/read-kube.ts';
-import { recordObject, withHeldWorkers } from '../../../node/cluster-record.ts';
+import { recordObject, requireReadable, withHeldWorkers } from '../../../node/cluster-record.ts';
 import { heldWorkersOf } from '../../../spec/settings/held-workers.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../../plan/step.ts';
@@ -15,7 +15,7 @@ export function recordStageStep(spec: ClusterSpec, why: string): Step {
     why,
     run: async (ctx, tools) => {
       const kube = await tools.kube(ctx);
-      const { record } = await readKube(kube);
+      const record = requireReadable(await readKube(kube));
       if (record === undefined) return;
       const wanted = withHeldWorkers(record, heldWorkersOf(spec));
       if (!isSameRecord(wanted, record)) await applyObject(kube, recordObject(wanted));

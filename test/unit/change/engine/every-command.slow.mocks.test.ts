@@ -156,6 +156,28 @@ describe.each(Object.keys(LAYOUTS) as Layout[])('%s', (layout) => {
     return { cluster, line: named(row.line), stopped };
   }
 
+  it.runIf(layout === 'three')(
+    'an older quorate recovers the quorum, and leaves the rest to the newer one',
+    async () => {
+      const { cluster, line } = prepare(ROWS.find((row) => row.line.startsWith('recover quorum')) ?? expect.fail());
+      const metadata = { namespace: 'kube-system', name: 'quorate-runs' };
+      cluster.objects.delete(...cluster.objects.all.filter((one) => one.metadata.name === metadata.name));
+      cluster.objects.add({ apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { version: '99.0.0' } });
+      expect(await quorate(line)).toMatch('QUORATE_TOO_OLD: ');
+      expect([cluster.hasApi, cluster.etcd.state.members.length]).toEqual([true, 1]);
+    },
+  );
+
+  it.runIf(layout === 'three')('status names a damaged record, and up writes a deleted one', async () => {
+    const { cluster } = prepare({ line: 'up' });
+    const record = cluster.objects.get('ConfigMap', 'quorate-cluster') ?? expect.fail();
+    record.data = {};
+    expect((await cli(['status', '-f', file, '-o', 'json'])).stdout).toContain('record-unreadable');
+    cluster.objects.delete(record);
+    expect(await quorate('up')).toBe('finished');
+    expect(cluster.objects.get('ConfigMap', 'quorate-cluster')?.data['record.json']).toContain('"format"');
+  });
+
   for (const row of ROWS.filter(({ only }) => only?.includes(layout) ?? true)) {
     const code = row.refuses?.[layout];
     if (code !== undefined) {

@@ -95,6 +95,38 @@ function hangDisk(cluster: SimulatedCluster): void {
   cluster.host('cp1').write(HARDWARE_REPORT_PATH, report);
 }
 
+const setData = (name: string, data: object) => (cluster: SimulatedCluster) => {
+  const metadata = { namespace: 'kube-system', name };
+  const { objects } = cluster;
+  (objects.get('ConfigMap', name) ?? objects.add({ apiVersion: 'v1', kind: 'ConfigMap', metadata })).data = data;
+};
+
+function loseMemberUnderNewerQuorate(cluster: SimulatedCluster): void {
+  setData('quorate-runs', { version: '99.0.0' })(cluster);
+  cluster.host('cp1').remove(ETCD_DATA_DIR, ETCD_MANIFEST);
+}
+
+/** What a record or a newer quorate rules out. */
+const refused = (line: string, what: string, before: Row['before'], code: ErrorCode): Row => ({
+  line,
+  with: what,
+  before,
+  only: ['three', 'adoptedThree'],
+  refuses: each(ALL, code),
+});
+const RECORD_ROWS: readonly Row[] = [
+  ...['up', 'machine replace cp1', 'upgrade --rollback', `upgrade --to ${VERSION} --control-planes-only`].map((line) =>
+    refused(line, 'a damaged record', setData('quorate-cluster', { 'record.json': '{' }), 'RECORD_UNREADABLE'),
+  ),
+  refused('up', 'a newer record', setData('quorate-cluster', { 'record.json': '{"format":99}' }), 'QUORATE_TOO_OLD'),
+  refused('machine reboot', 'a damaged entry', setData('quorate-reboot', { cp1: '{' }), 'RECORD_UNREADABLE'),
+  refused('machine replace cp1', 'an older quorate', loseMemberUnderNewerQuorate, 'QUORATE_TOO_OLD'),
+  {
+    ...refused('etcd member replace cp1', 'an older quorate', loseMemberUnderNewerQuorate, 'QUORATE_TOO_OLD'),
+    only: ['three'],
+  },
+];
+
 const FENCE: Row = {
   line: 'node fence cp1',
   with: 'a dead disk',
@@ -103,6 +135,7 @@ const FENCE: Row = {
 };
 
 export const ROWS: readonly Row[] = [
+  ...RECORD_ROWS,
   setting('a flag of the API server', apiFlag),
   setting('a field of the kubelet', () => ({ kubelet: { maxPods: 100 } })),
   setting('a flag of etcd', etcdFlag),

@@ -9,7 +9,7 @@ import { HEALTH_CONDITIONS } from '../../../../../src/cluster/health/health.ts';
 import { situationsOf } from '../../../../../src/diagnosis/rules/situations.ts';
 import { isPortUsed } from '../../../../../src/doctor/machines/connections.ts';
 import { inspectionRequests } from '../../../../../src/doctor/machines/index.ts';
-import { parseRecord, recordAfterChange, recordObject } from '../../../../../src/node/cluster-record.ts';
+import { readRecord, recordAfterChange, recordObject } from '../../../../../src/node/cluster-record.ts';
 import type { CiliumSettings, ClusterSpec } from '../../../../../src/spec/types.ts';
 import { recordingContext } from '../../../../helpers/context.ts';
 import { healthyCluster, type Seen } from '../../../../helpers/observed.ts';
@@ -85,7 +85,7 @@ describe("a change of Cilium's settings", () => {
   it('leaves a record that reads back unchanged', () => {
     const extraConfig = { debug: 'true', 'max-connected-clusters': '511' };
     const record = recordAfterChange(cluster({ clusterName: 'east', clusterID: 300, extraConfig }), undefined);
-    expect(parseRecord(recordObject(record).data as Record<string, string>)).toEqual(record);
+    expect(readRecord(recordObject(record).data as Record<string, string>).record).toEqual(record);
   });
 });
 

@@ -11,7 +11,7 @@ import { stageNotes } from '../../../../../src/cluster/findings/upgrade-stage.ts
 import type { ObservedMachine } from '../../../../../src/cluster/observed.ts';
 import {
   type ClusterRecord,
-  parseRecord,
+  readRecord,
   recordAfterChange,
   recordBeforeChange,
   recordObject,
@@ -69,7 +69,7 @@ describe('a stage', () => {
     ['duringStage', { kubernetesVersion: OLD, upgradingTo: NEW }],
     ['afterStage', { kubernetesVersion: NEW, previousVersion: OLD }],
   ] as const)('that ee2e4749 has recorded (%s) still holds its worker', (moment, versions) => {
-    const record = parseRecord(stored.records[moment]) ?? expect.fail('unreadable');
+    const record = readRecord(stored.records[moment]).record ?? expect.fail('unreadable');
     expect(record).toMatchObject({ ...versions, heldWorkers: { w2: OLD }, machines: { length: 5 } });
     const seen = { ...staged, kube: { ...kubeOf(staged), record } };
     expect(heldWorkers(SPEC, seen)).toEqual({ w2: OLD });
@@ -152,7 +152,7 @@ describe('between the stages', () => {
   it('the record keeps the stage, and loses it with the last held worker or a rollback', () => {
     const [record, spec] = [recordOf(staged), chosen(SPEC, { w2: OLD })];
     const { data } = recordObject(recordAfterChange(spec, record)) as { data?: Record<string, string> };
-    expect(parseRecord(data)?.heldWorkers).toEqual({ w2: OLD });
+    expect(readRecord(data).record?.heldWorkers).toEqual({ w2: OLD });
     expect(recordBeforeChange(spec, record, [], 0).heldWorkers).toEqual({ w2: OLD });
     expect(recordAfterChange(chosen(at(NEW, 1), { w2: OLD }), record, [{ name: 'w2' }])).not.toHaveProperty(
       'heldWorkers',
