@@ -5,9 +5,12 @@ import { ownedTable } from './owned.ts';
 const TEXT = `The file is YAML 1.2, in UTF-8 or UTF-16.
 
 - Quote strings that look like numbers: \`rack: "007"\`, \`kubernetes: "1.30"\`. \`on\`, \`yes\` and \`no\` are strings.
-- Helm and Kubernetes read \`no\` as false and \`0644\` as octal. In chart values and component settings, \`validate\`, \`plan\` and \`up\`
-  warn of each such difference. Write \`false\` and \`420\`, or quote the text.
-- Variables such as \`\${NAME}\` are not substituted, and get a warning. If you mean that text, write \`!!str \${NAME}\`.
+- Helm and Kubernetes read \`no\` as false and \`0644\` as octal. In chart values and component settings, each such
+  difference is an error. Write \`false\` and \`420\`, or quote the text.
+- Variables such as \`\${NAME}\` are not substituted, and are errors. If you mean that text, write \`!!str "\${NAME}"\`, or
+  \`!!str |\` before a block. Scripts in \`hostFiles\` and \`powerOffCommand\` need no such mark.
+- To Kubernetes, \`512m\` is half a byte, so it is an error for memory and disk space. Write \`512Mi\`.
+- Restores, recoveries, backups and diagnoses load a file with these errors, and warn.
 - In braces, a comma ends a value. Quote such values: \`{ ports: "80,443" }\`.
 - After a syntax error, the rest of the file is not checked. Correct it, and run \`validate\` again.
 - \`validate\` warns of each file that cluster.yaml names and that is missing or broken. In CI, use \`validate --strict\`.

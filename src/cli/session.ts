@@ -6,6 +6,7 @@ import { EventBus } from '../core/events.ts';
 import { proxyPasswords } from '../core/network/proxy.ts';
 import { Redactor } from '../core/secrets/redact.ts';
 import { makeTheme, type Theme } from '../core/terminal/theme.ts';
+import { shellJoin } from '../core/text.ts';
 import { defaultTimeFactor } from '../core/time/time-factor.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { type ConfirmationPrompt, confirm, confirmName, type PromptContext, showPrompt } from './confirm.ts';
@@ -40,6 +41,8 @@ export interface Session {
 
 interface SpecSettings {
   readonly showWarnings?: boolean;
+  /** The command applies new settings, so it refuses misread values. Default: showWarnings. */
+  readonly isStrict?: boolean;
   /** For commands that compare the cluster with what quorate builds. Default: showWarnings. */
   readonly warnIfLab?: boolean;
   readonly single?: boolean;
@@ -196,15 +199,19 @@ function questions(
 
 async function readSpec(
   { ctx, options }: Session,
-  { showWarnings, warnIfLab = showWarnings, single = false }: SpecSettings = {},
+  { showWarnings, isStrict = showWarnings, warnIfLab = showWarnings, single = false }: SpecSettings = {},
 ): Promise<ClusterSpec> {
   const { findSpec } = await import('./options/cluster-file.ts');
-  const { spec, warnings } = await findSpec({ ...options, single });
+  const { spec, warnings } = await findSpec({ ...options, single, misread: isStrict ? 'refuse' : 'allow' });
   defaultTimeFactor(spec.timeFactor);
   const { http: HTTP_PROXY, https: HTTPS_PROXY } = spec.proxy ?? {};
   for (const password of proxyPasswords({ HTTP_PROXY, HTTPS_PROXY })) ctx.redactor.add(password);
   for (const { path, message, fix } of showWarnings ? warnings : [])
     ctx.emit('warning', { text: `${message.startsWith(path) ? '' : `${path}: `}${message}; fix: ${fix}` });
+  if (!showWarnings && warnings.some(({ code }) => code === 'SPEC_INVALID')) {
+    const validate = shellJoin(['quorate', 'validate', ...(options.file === undefined ? [] : [options.file])]);
+    ctx.emit('warning', { text: `quorate up refuses values of this cluster file; to see the fixes: ${validate}` });
+  }
   if (warnIfLab && options.cluster && (await (await import('../lab/record-path.ts')).isLab(spec.name))) {
     const text = `${spec.name} is a lab built with kubeadm, so this command may report faults that it does not have; use: quorate lab check`;
     ctx.emit('warning', { text });

@@ -9,6 +9,7 @@ import { applicationSettings } from './settings/applications.ts';
 import { withoutValues } from './settings/charts.ts';
 import { fencingPolicy } from './settings/fencing.ts';
 import { withoutContent } from './settings/host-settings.ts';
+import { VARIABLE } from './syntax.ts';
 import type { ClusterSpec, MachineSpec } from './types.ts';
 import { isMap } from './yaml/values.ts';
 
@@ -19,12 +20,13 @@ const MIB = 2 ** 20;
  * always gives the same text, and the text gives the same specification.
  */
 export function clusterFileText(spec: ClusterSpec): string {
-  return writeYaml({
+  const file = {
     apiVersion: 'quorate/v1alpha1',
     kind: 'Cluster',
     metadata: { name: spec.name },
     spec: exportedFields(specSchema, asWritten(spec)),
-  });
+  };
+  return writeYaml(file, { tagged: VARIABLE });
 }
 
 /** Keeps what the schema declares, in its order: to reorder the schema changes the text on control planes. */

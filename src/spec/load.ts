@@ -26,6 +26,8 @@ export interface ParseOptions {
   readonly today?: string;
   /** allow: unsupported features become warnings, for tools that only read a file. Default: refuse. */
   readonly unsupported?: 'refuse' | 'allow';
+  /** allow: values that do not mean what they seem to become warnings, for restores and diagnoses. Default: refuse. */
+  readonly misread?: 'refuse' | 'allow';
   /** The results of checks outside the file. */
   readonly findings?: readonly SpecFinding[];
 }
@@ -53,7 +55,7 @@ export async function loadSpec(path: string, { inspect, ...options }: LoadOption
 export async function specWithVersion(spec: ClusterSpec, version: string): Promise<ClusterSpec> {
   const text = spec.file === undefined ? clusterFileText(spec) : await readSpecFile(spec.file);
   const changed = withValues(text, [{ path: ['spec', 'kubernetesVersion'], value: version }]);
-  parseSpec(changed, spec.file, { unsupported: 'allow' });
+  parseSpec(changed, spec.file, { unsupported: 'allow', misread: 'allow' });
   return { ...spec, kubernetesVersion: version };
 }
 
@@ -142,7 +144,10 @@ function unlessReported(findings: readonly SpecFinding[], reported: readonly Spe
 }
 
 function soften(finding: SpecFinding, options: ParseOptions): SpecFinding {
-  return finding.kind === 'unsupported' && options.unsupported === 'allow' ? { ...finding, kind: 'warning' } : finding;
+  const isAllowed = finding.isMisread
+    ? options.misread === 'allow'
+    : finding.kind === 'unsupported' && options.unsupported === 'allow';
+  return isAllowed ? { ...finding, kind: 'warning' } : finding;
 }
 
 function syntaxProblems(document: SpecDocument): readonly SpecProblem[] {

@@ -16,13 +16,15 @@ export interface SpecFinding {
   readonly fallback?: SpecPath;
   /** What the caret points at. Default: the value. */
   readonly at?: 'key' | 'value';
+  /** The value can be read, but not as its author meant. Stored files have such values. */
+  readonly isMisread?: true;
   readonly message: string;
   readonly fix: string;
 }
 
 export interface SpecProblem {
   readonly kind: ProblemKind;
-  /** Absent for plain warnings. A warning about an unsupported feature has SPEC_UNSUPPORTED. */
+  /** Absent for plain warnings. A warning that other commands make an error has that error's code. */
   readonly code?: 'SPEC_INVALID' | 'SPEC_UNSUPPORTED';
   /** spec.machines[2].address */
   readonly path: string;
@@ -37,6 +39,10 @@ export interface SpecProblem {
 
 export function invalid(path: SpecPath, message: string, fix: string, place: Partial<SpecFinding> = {}): SpecFinding {
   return { kind: 'invalid', code: 'SPEC_INVALID', path, message, fix, ...place };
+}
+
+export function misread(path: SpecPath, message: string, fix: string, place: Partial<SpecFinding> = {}): SpecFinding {
+  return invalid(path, message, fix, { ...place, isMisread: true });
 }
 
 export function unsupported(

@@ -42,6 +42,8 @@ export const BUCKET: RegExp = /^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/;
 export const MEMORY: RegExp = /^[0-9]+(\.[0-9]+)?(Mi|Gi|MiB|GiB)$/;
 /** v1.36.3 or 1.36.3. */
 export const KUBERNETES_VERSION: RegExp = /^v?[0-9]+\.[0-9]+\.[0-9]+$/;
+/** A shell's variable. `$(NAME)` belongs to Kubernetes, `${1}` to regular expressions, and `$${NAME}` is escaped. */
+export const VARIABLE: RegExp = /(?<!\$)\$\{[A-Za-z_]\w*(?::?[-=?+][^}]*)?\}|^\$[A-Z][A-Z_]*[A-Z][0-9]?(?=$|\/)/;
 
 const MAX_SUBDOMAIN = 253;
 

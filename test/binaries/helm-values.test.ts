@@ -56,13 +56,13 @@ describe('Helm', () => {
     };
   }
 
-  it('reads inline values differently exactly where quorate warns', () => {
+  it('reads inline values differently exactly where quorate refuses them', () => {
     const { different, warned } = compare([...SCALARS, ...MERGES, ...TAGS].map((text) => `\n  - ${text}`));
     expect(warned).toEqual(different);
     expect(different).toEqual(expect.arrayContaining(DIFFERENT.map((text) => `\n  - ${text}`)));
   });
 
-  it('reads no key differently without a warning', () => {
+  it('reads no key differently that quorate accepts', () => {
     const keys = [...SCALARS, '1.23456789', '0.00001', '1234567.5'].filter((key) => !/^(?:~|null|0xF+)$/i.test(key));
     const { different, warned } = compare(keys.map((key) => `\n  ${key}: 1`));
     expect(different.length).toBeGreaterThan(DIFFERENT.length);

@@ -85,7 +85,7 @@ describe('a worker of the cluster', () => {
   it('keeps the content of a file secret, and says that a replaced file becomes private', async () => {
     const secret = 'violet-otter';
     const isReadable = async () => (await onMachine('w1', 'runuser -u nobody -- cat /etc/issue')).exitCode === 0;
-    const replaced = on('w1', { path: '/etc/issue', content: secret });
+    const replaced = on('w1', { path: '/etc/issue', content: secret, mode: '0600' });
     clusterFile('host-files', replaced);
     const output = (await onCluster('plan')) + (await expectUp(replaced));
     expect(output).toMatch(/mode changes from 0644 to 0600/);
@@ -101,6 +101,17 @@ describe('a worker of the cluster', () => {
     expect(elsewhere.map((text) => text.includes(secret))).not.toContain(true);
     await expectUp(on('w1', { path: '/etc/issue', content: secret, mode: '0644' }));
     expect(await isReadable()).toBe(true);
+  });
+
+  it('keeps the mode and the owner of a replaced file, until its entry has named another owner', async () => {
+    const entry = { path: '/etc/app.conf', content: 'new' };
+    const read = () => mustOnMachine('w1', `stat -c '%a %U:%G' ${entry.path}`);
+    await mustOnMachine('w1', `install -m 640 -o daemon -g adm /dev/null ${entry.path}`);
+    await expectUp(on('w1', entry));
+    expect(await read()).toContain('640 daemon:adm');
+    await expectUp(on('w1', { ...entry, owner: 'root:root' }));
+    await expectUp(on('w1', { ...entry, content: 'newer' }));
+    expect(await read()).toContain('640 root:root');
   });
 
   it('has its sysctls after a boot, also one that a service overwrites and one of a late interface', async () => {

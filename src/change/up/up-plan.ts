@@ -5,6 +5,7 @@ import type { Context } from '../../core/context.ts';
 import { planRestore, type RestoreRequest } from '../addons/restore-objects.ts';
 import { rebalanceOnRequest } from '../applications/rebalance-workloads.ts';
 import type { ChangePlan } from '../engine/change-cluster.ts';
+import { refuseUnreadableHostFiles } from '../files/host/permissions.ts';
 import { MOVE_PHASES } from '../move/phases.ts';
 import type { OpenCluster } from '../open/open-cluster.ts';
 import type { FleetOptions } from '../open/open-fleet.ts';
@@ -29,13 +30,17 @@ export const MOVE_PLAN: ChangePlan = {
   incomplete: 'add-ons, the addresses of Services and other changes are planned after the move',
 };
 
-/** After a plan of mode `move`, observe the cluster and ask again. Throws like planRestore and openBundle. */
+/**
+ * After a plan of mode `move`, observe the cluster and ask again. Throws HOST_SETTING_REFUSED, and like
+ * planRestore and openBundle.
+ */
 export async function upPlan(
   ctx: Context,
   cluster: OpenCluster,
   { restore, rebalance, first = [], bundle }: UpRequest & Pick<FleetOptions, 'bundle'> = {},
 ): Promise<ChangePlan> {
   if (findMove(cluster.fleet.spec, cluster.observed) !== undefined) return MOVE_PLAN;
+  refuseUnreadableHostFiles(cluster.fleet.spec, cluster.observed);
   const restoring = restore && (await planRestore(ctx, cluster, restore));
   const rest = withoutPluginSteps(UP_PHASES.rest, await nodesWithUnbundledPlugins(ctx, cluster, bundle));
   return {

@@ -173,7 +173,7 @@ async function userKubeconfig({ ctx, io, options }: Session, flags: Flags): Prom
 /** Undefined if there is no file. Without `spec` if it is not a valid cluster file. */
 async function readExisting(file: string): Promise<{ readonly spec?: ClusterSpec } | undefined> {
   if ((await lstat(file).catch(() => undefined)) === undefined) return undefined;
-  return loadSpec(file).catch(() => ({}));
+  return loadSpec(file, { misread: 'allow' }).catch(() => ({}));
 }
 
 /** The existing file, with the user's edits. Throws FILE_EXISTS if it is another cluster's, or contradicts a flag. */

@@ -19,7 +19,7 @@ export const command: CommandDefinition = {
 };
 
 export async function run(session: Session): Promise<Result> {
-  const report = await doctor(session.ctx, await session.spec());
+  const report = await doctor(session.ctx, await session.spec({ isStrict: true }));
   return {
     data: report,
     text: (theme) => renderDoctor(report, theme),

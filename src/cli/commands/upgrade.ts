@@ -169,7 +169,7 @@ export function workerChoice({ controlPlanesOnly, workers, zone, selector }: Upg
 
 export async function run(session: Session, { options }: Invocation<UpgradeFlags>): Promise<Result> {
   const { to, rollback } = options;
-  const spec = await session.spec({ showWarnings: true });
+  const spec = await session.spec({ showWarnings: true, isStrict: !rollback });
   if (options.rehearse && to === undefined)
     throw new QuorateError('USAGE', '--rehearse needs --to', { hint: 'list the versions: quorate upgrade' });
   const workers = workerChoice(options);

@@ -3,19 +3,22 @@ import { QuorateError } from '../../core/errors.ts';
 import { decodeText } from '../../core/files/user-text.ts';
 import { listLocalClusters, readClusterRecord } from '../../machines/local/index.ts';
 import type { InitOptions } from '../../spec/init.ts';
-import type { LoadedSpec } from '../../spec/load.ts';
+import type { LoadedSpec, ParseOptions } from '../../spec/load.ts';
 import { DEFAULT_FILE, type GlobalOptions } from './global-options.ts';
 
 const DEMO_NAME = 'demo';
 
 // A cluster of this host has its record, and needs neither the parser nor the schema.
-const loadSpec = async (path: string) => (await import('../../spec/load.ts')).loadSpec(path);
+const loadSpec = async (path: string, { misread = 'allow' }: FileOptions) =>
+  (await import('../../spec/load.ts')).loadSpec(path, { misread });
 const demoSpec = async (options?: InitOptions) => (await import('../../spec/init.ts')).demoSpec(options);
 
 /** Where a command looks for its cluster. */
 interface FileOptions extends Pick<GlobalOptions, 'file' | 'cluster'> {
   /** Use the single-machine demo. */
   readonly single?: boolean;
+  /** Default: allow. */
+  readonly misread?: ParseOptions['misread'];
 }
 
 /**
@@ -25,8 +28,8 @@ interface FileOptions extends Pick<GlobalOptions, 'file' | 'cluster'> {
 export async function findSpec(options: FileOptions): Promise<LoadedSpec> {
   if (options.single) return withoutWarnings(await singleDemo(options));
   if (options.cluster !== undefined) return withoutWarnings(await specOnHost(options.cluster));
-  if (options.file !== undefined) return loadSpec(options.file);
-  if (await exists(DEFAULT_FILE)) return loadSpec(DEFAULT_FILE);
+  if (options.file !== undefined) return loadSpec(options.file, options);
+  if (await exists(DEFAULT_FILE)) return loadSpec(DEFAULT_FILE, options);
   const standing = await readClusterRecord(DEMO_NAME);
   return { spec: standing?.spec ?? (await demoSpec()), warnings: await misnamedFiles() };
 }

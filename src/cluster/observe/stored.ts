@@ -81,7 +81,7 @@ async function parseCopy(text: string): Promise<readonly ClusterSpec[]> {
   // The schema is slow to load, and few observations need it.
   const { parseSpec } = await import('../../spec/load.ts');
   try {
-    return [parseSpec(text, CLUSTER_FILE_PATH, { unsupported: 'allow' }).spec];
+    return [parseSpec(text, CLUSTER_FILE_PATH, { unsupported: 'allow', misread: 'allow' }).spec];
   } catch {
     return [];
   }

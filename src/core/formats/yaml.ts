@@ -25,16 +25,24 @@ interface Layout {
   readonly flow?: boolean;
   /** Writes the values of these keys on one line. */
   readonly flowFrom?: RegExp;
+  /** Marks these strings with !!str. */
+  readonly tagged?: RegExp;
 }
 
 /** Long lines stay whole. */
-export function writeYaml(value: unknown, { sortKeys = false, flow = false, flowFrom }: Layout = {}): string {
+export function writeYaml(value: unknown, { sortKeys = false, flow = false, flowFrom, tagged }: Layout = {}): string {
   const document = new Document(value, { sortMapEntries: sortKeys, aliasDuplicateObjects: false });
   quoteAmbiguousStrings(document.contents);
   if (flowFrom !== undefined)
     visit(document, {
       Pair: (_, pair) => {
         if (isCollection(pair.value) && flowFrom.test(String(pair.key))) pair.value.flow = true;
+      },
+    });
+  if (tagged !== undefined)
+    visit(document, {
+      Scalar: (_, scalar) => {
+        if (typeof scalar.value === 'string' && tagged.test(scalar.value)) scalar.tag = 'tag:yaml.org,2002:str';
       },
     });
   return document.toString({ lineWidth: 0, collectionStyle: flow ? 'flow' : 'any' });

@@ -1,7 +1,7 @@
 // In braces, a comma ends a value: { ports: 80,443 } has the value 80, and the key 443 without a value.
 import { isMap, isScalar, type Pair, Scalar } from 'yaml';
 import { schemaAt } from '../json-schema.ts';
-import { formatPath, invalid, mayBeSecret, type SpecFinding, type SpecPath, warning } from '../problem.ts';
+import { formatPath, invalid, mayBeSecret, misread, type SpecFinding, type SpecPath } from '../problem.ts';
 import type { Written } from '../yaml/written.ts';
 
 interface CutValue {
@@ -12,7 +12,7 @@ interface CutValue {
   readonly parts: readonly SpecPath[];
 }
 
-/** Replaces the findings about the parts of such a value with one. A file that is valid stays valid. */
+/** Replaces the findings about the parts of such a value with one. If they are valid, the value is misread. */
 export function attributeToCommas(
   written: readonly Written[],
   findings: readonly SpecFinding[],
@@ -20,7 +20,7 @@ export function attributeToCommas(
   return written.flatMap(cutValues).reduce((rest, { path, text, parts }) => {
     const names = new Set([path, ...parts].map(formatPath));
     const isAbout = (finding: SpecFinding) => names.has(formatPath(finding.path));
-    const report = rest.some((finding) => isAbout(finding) && finding.kind !== 'warning') ? invalid : warning;
+    const report = rest.some((finding) => isAbout(finding) && finding.kind !== 'warning') ? invalid : misread;
     const message = `${formatPath(path)} ends at its first comma, because it is in braces`;
     const fix = mayBeSecret(path)
       ? 'put the value in quotes'

@@ -1,15 +1,15 @@
-// Warns of valid YAML that does not mean what it seems to. The values stay as YAML 1.2 reads them.
+// Refuses valid YAML that does not mean what it seems to. Where it is allowed, values stay as YAML 1.2 reads them.
 import { isCollection, isScalar, type Node, Scalar } from 'yaml';
 import { readAsKubernetes } from '../../core/formats/kubernetes-yaml.ts';
-import { formatPath, mayBeSecret, type SpecFinding, type SpecPath, warning } from '../problem.ts';
+import { formatPath, mayBeSecret, misread, type SpecFinding, type SpecPath } from '../problem.ts';
+import { VARIABLE } from '../syntax.ts';
 import type { Written } from '../yaml/written.ts';
+import { checkBytes } from './bytes.ts';
 import { decimalMode } from './meant.ts';
-import { type Reader, readerOf } from './readers.ts';
+import { isChartValue, type Reader, readerOf } from './readers.ts';
 
 const AT_KEY = { at: 'key' } as const;
 const TAG_PREFIX = 'tag:yaml.org,2002:';
-/** `$(NAME)` belongs to Kubernetes, `${1}` to regular expressions, and `$${NAME}` is escaped. */
-const VARIABLE = /(?<!\$)\$\{[A-Za-z_]\w*(?::?[-=?+][^}]*)?\}|^\$[A-Z][A-Z_]*[A-Z][0-9]?(?=$|\/)/;
 /** As in Helm's messages, longer values are not shown. */
 const LONGEST_SHOWN = 5;
 
@@ -20,7 +20,7 @@ export function* checkMisreadings(values: readonly Written[]): Iterable<SpecFind
     yield* [key && checkKey(path, key, reader), ofValue].filter((finding) => finding !== undefined);
     if (!isMergedOver || !reader?.hasOldYaml) continue;
     const message = `${formatPath(path)} keeps this value, but ${reader.name} would take the one of the << below it`;
-    yield warning(path, message, 'to keep this value, move that << above it; otherwise remove the value', AT_KEY);
+    yield misread(path, message, 'to keep this value, move that << above it; otherwise remove the value', AT_KEY);
   }
 }
 
@@ -28,18 +28,18 @@ function checkKey(path: SpecPath, key: Node, reader?: Reader): SpecFinding | und
   const parent = path.slice(0, -1);
   if (isCollection(key)) {
     const message = `${formatPath(parent)} has a map or list as a key, as an unquoted {{ template }} has`;
-    return warning(parent, message, 'quorate expands no templates: write the value itself, or put the text in quotes');
+    return misread(parent, message, 'quorate expands no templates: write the value itself, or put the text in quotes');
   }
   if (!isScalar(key) || key.type !== Scalar.PLAIN || key.tag !== undefined) return undefined;
   const { source = '', value } = key;
   const quote = `put it in quotes: "${source}"`;
   if (typeof value === 'number' && source !== String(value))
-    return warning(path, `${source} without quotes is the number ${value}`, quote, AT_KEY);
-  if (value === null) return warning(parent, `${formatPath(parent)} has the key ${source}, which is empty`, quote);
+    return misread(path, `${source} without quotes is the number ${value}`, quote, AT_KEY);
+  if (value === null) return misread(parent, `${formatPath(parent)} has the key ${source}, which is empty`, quote);
   const theirs = keyInKubernetes(source);
   if (!reader?.hasOldYaml || theirs === String(value)) return undefined;
   const message = `the key ${source} stays as it is, but ${reader.name} would read it as ${theirs ?? 'a rounded number'}`;
-  return warning(path, message, quote, AT_KEY);
+  return misread(path, message, quote, AT_KEY);
 }
 
 /** Undefined for a fraction that Go may spell differently. */
@@ -56,7 +56,7 @@ function checkTag(path: SpecPath, node: Node): SpecFinding | undefined {
   const isUnderstood = isScalar(node) && node.value === readAsKubernetes(node.source ?? '');
   if (isUnderstood && ['int', 'float', 'bool', 'null'].includes(name)) return undefined;
   const message = `${formatPath(path)} begins with !, which starts a YAML tag that quorate does not support`;
-  return warning(
+  return misread(
     path,
     message,
     'if the ! belongs to the value, put the value in quotes; otherwise write it without a tag',
@@ -64,7 +64,8 @@ function checkTag(path: SpecPath, node: Node): SpecFinding | undefined {
 }
 
 function checkScalar(path: SpecPath, scalar: Scalar, reader?: Reader): SpecFinding | undefined {
-  if (scalar.tag !== undefined) return undefined;
+  const tooSmall = checkBytes(path, scalar);
+  if (tooSmall !== undefined || scalar.tag !== undefined) return tooSmall;
   const isPlain = reader !== undefined && scalar.type === Scalar.PLAIN;
   const found = isPlain ? (checkDialect(path, scalar, reader) ?? checkSpelling(path, scalar, reader)) : undefined;
   return found ?? checkMode(path, scalar.value) ?? checkVariable(path, scalar.value);
@@ -75,7 +76,7 @@ function checkMode(path: SpecPath, value: unknown): SpecFinding | undefined {
   const meant = isMode ? decimalMode(value) : undefined;
   if (meant === undefined) return undefined;
   const message = `${formatPath(path)} is octal, but ${value} looks like the decimal for ${meant}`;
-  return warning(path, message, `write "${meant}", or "0${value}" to keep this mode`);
+  return misread(path, message, `write "${meant}", or "0${value}" to keep this mode`);
 }
 
 const isShown = (path: SpecPath, source: string): boolean => source.length <= LONGEST_SHOWN || !mayBeSecret(path);
@@ -87,19 +88,25 @@ function checkDialect(path: SpecPath, { source = '', value }: Scalar, reader: Re
   if (reader.getsText) {
     const message = `${name} is the text "${source}", not ${theirs}`;
     return typeof theirs === 'boolean'
-      ? warning(path, message, `write ${theirs}, or "${source}" for the text`)
+      ? misread(path, message, `write ${theirs}, or "${source}" for the text`)
       : undefined;
   }
   if (!isShown(path, source)) {
     const other = typeof theirs === 'string' ? 'text' : `${typeof value === 'number' ? 'an octal' : 'a'} number`;
     const ours = typeof value === 'string' ? 'text' : 'a decimal number';
     const fix = 'put it in quotes if it is text; write a number in decimal, without leading zeros and underscores';
-    return warning(path, `${name} is ${ours}, but ${reader.name} would read it as ${other}`, fix);
+    return misread(path, `${name} is ${ours}, but ${reader.name} would read it as ${other}`, fix);
   }
   const message = `${name} is ${describe(value)}, but ${reader.name} would read ${source} as ${describe(theirs)}`;
-  if (typeof theirs === 'string') return warning(path, message, `put it in quotes: "${source}"`);
-  const same = typeof value === 'number' ? `${value} to keep the number, or ` : '';
-  return warning(path, message, `write ${theirs} for ${reader.name}'s meaning, or ${same}"${source}" for the text`);
+  if (typeof theirs === 'string') return misread(path, message, `put it in quotes: "${source}"`);
+  const isNumber = typeof value === 'number';
+  const choices = [
+    `${theirs} for ${reader.name}'s meaning`,
+    ...(isNumber ? [`${value} to keep the number`] : []),
+    // A field of Kubernetes that took this number takes no text.
+    ...(isNumber && !isChartValue(path) ? [] : [`"${source}" for the text`]),
+  ];
+  return misread(path, message, `write ${choices.join(', or ')}`);
 }
 
 function describe(value: unknown): string {
@@ -114,19 +121,28 @@ function checkSpelling(path: SpecPath, { source = '', value }: Scalar, reader: R
   if (!reader.getsText && !isRounded && !/(?:^t|T)ag$|(?:^v|V)ersion$/.test(String(path.at(-1)))) return undefined;
   const name = formatPath(path);
   if (!isShown(path, source))
-    return warning(path, `${name} is read as a number, which changes its digits`, 'put it in quotes');
-  return warning(path, `${name} is the number ${value}, not ${source}`, `put it in quotes: "${source}"`);
+    return misread(path, `${name} is read as a number, which changes its digits`, 'put it in quotes');
+  return misread(path, `${name} is the number ${value}, not ${source}`, `put it in quotes: "${source}"`);
 }
 
 function checkVariable(path: SpecPath, value: unknown): SpecFinding | undefined {
-  // Scripts and configuration files have variables of their own.
-  if (path[1] === 'powerOffCommand' || (path[1] === 'hostFiles' && path[3] === 'content')) return undefined;
-  const [variable] = (typeof value === 'string' ? VARIABLE.exec(value) : null) ?? [];
+  if (typeof value !== 'string') return undefined;
+  const [variable] = VARIABLE.exec(value) ?? [];
   if (variable === undefined) return undefined;
+  // Scripts and configuration files have variables of their own, but consist of more than one.
+  const isScript = path[1] === 'powerOffCommand' || (path[1] === 'hostFiles' && path[3] === 'content');
+  if (isScript && variable !== value.trim()) return undefined;
   // A default value can be a password, and so can a word after a $.
   const name = /^\$\{(\w+)/.exec(variable)?.[1];
   const what = name === undefined ? 'a $VARIABLE' : `\${${name}}`;
-  const instead = path[3] === 'values' ? ', or generate a file for valuesFiles' : '';
-  const fix = `write the value itself${instead}; if this text is meant, put !!str before it`;
-  return warning(path, `${formatPath(path)} has ${what}, but quorate substitutes no variables`, fix);
+  const fix = `${insteadOfVariable(path, value)}; if this text is meant, put !!str before it`;
+  return misread(path, `${formatPath(path)} has ${what}, but quorate substitutes no variables`, fix);
+}
+
+function insteadOfVariable(path: SpecPath, value: string): string {
+  if (isChartValue(path)) return 'write the value itself, or generate a file for valuesFiles';
+  if (path[1] === 'powerOffCommand') return 'run the command through sh -c, which substitutes it';
+  if (path[1] === 'hostFiles' && path[3] === 'content') return 'write the text itself, or generate a file for source';
+  const isHome = readerOf(path) === undefined && path.at(-1) !== 'path' && /^\$(?:HOME|\{HOME\})\//.test(value);
+  return isHome ? 'write ~ for your home directory' : 'write the value itself';
 }

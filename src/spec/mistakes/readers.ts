@@ -50,6 +50,8 @@ export function readerOf(path: SpecPath): Reader | undefined {
   return isNumericFlag(map.field, String(path[map.depth])) ? KUBERNETES : map.reader;
 }
 
+export const isChartValue = (path: SpecPath): boolean => readerOf(path) === HELM;
+
 /** To these, 0.50 is 0.5. */
 function isNumericFlag(field: string, name: string): boolean {
   const [component] = Object.entries(EXTRA_ARGS).find(([, path]) => path.join('.') === field) ?? [];

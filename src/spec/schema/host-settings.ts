@@ -37,13 +37,13 @@ const file = z.strictObject({
     true,
   ),
   mode: fieldDocs(
-    patternString(/^0?[0-7]{3}$/, 'is not a mode of three octal digits').default('0600'),
-    'Permissions, in octal and in quotes.',
+    patternString(/^0?[0-7]{3}$/, 'is not a mode of three octal digits').optional(),
+    'Permissions, in octal and in quotes. Default: those of the file that it replaces, or 0600 for a new file.',
     '0644',
   ),
   owner: fieldDocs(
-    patternString(/^\w[\w.-]*:\w[\w.-]*$/, 'is not USER:GROUP').default('root:root'),
-    'User and group, by name or ID.',
+    patternString(/^\w[\w.-]*:\w[\w.-]*$/, 'is not USER:GROUP').optional(),
+    'User and group, by name or ID. Default: those of the file that it replaces, or root:root for a new file.',
     'root:adm',
   ),
   ...selector,

@@ -3,9 +3,11 @@ import { parseSpec } from '../../../src/spec/load.ts';
 import type { SpecProblem } from '../../../src/spec/problem.ts';
 import { clusterText } from '../spec/follow-fix.ts';
 
+/** As a restore reads them. Each warning is an error of `up`. */
 export function inlineValues(text: string): { readonly values: unknown; readonly warnings: readonly SpecProblem[] } {
   const indented = text.replace(/^/gm, '        ');
-  const { spec, warnings } = parseSpec(clusterText(`addons:\n  - name: a\n    chart: ./a\n    values:\n${indented}`));
+  const file = clusterText(`addons:\n  - name: a\n    chart: ./a\n    values:\n${indented}`);
+  const { spec, warnings } = parseSpec(file, 'cluster.yaml', { misread: 'allow' });
   return { values: spec.addons?.[0]?.values, warnings };
 }
 

@@ -19,7 +19,7 @@ async function outputOf(...args: readonly string[]): Promise<string> {
 async function takeOver(original: string): Promise<void> {
   await editFile((document) => {
     const machines = ['cp2'];
-    document.addIn(['spec', 'hostFiles'], { path: '/etc/issue.net', content: `${SECRET}\n`, machines });
+    document.addIn(['spec', 'hostFiles'], { path: '/etc/issue.net', content: `${SECRET}\n`, mode: '0600', machines });
     document.addIn(['spec', 'hostSysctls'], { values: { 'net.ipv4.tcp_fin_timeout': 45 }, machines });
   });
   await atConsole('cp1', 'echo green-heron >> /etc/site/token; echo 5000 > /proc/sys/net/core/somaxconn');

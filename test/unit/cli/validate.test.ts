@@ -141,3 +141,26 @@ it('other commands load a cluster.yaml without its files', async () => {
   const file = project('addons: [{ name: a, manifests: [m] }]\nfencing: { passwordFile: a }');
   expect((await findSpec({ file })).warnings).toEqual([]);
 });
+
+describe('a file whose values do not mean what they seem to', () => {
+  const lines = [
+    'addons: [{ name: a, chart: ./a, values: { enabled: no } }]',
+    'kubelet: { systemReserved: { memory: 512m } }',
+    'hostFiles: [{ path: /etc/apt/keyrings/a.asc, content: a, mode: "0600" }]',
+  ].join('\n');
+
+  it.each(['validate', 'plan', 'up', 'doctor', 'upgrade', 'machine replace w1'])('stops %s', async (command) => {
+    const { exitCode, stderr } = await cli([...command.split(' '), '-f', project(lines)]);
+    expect([exitCode, stderr]).toEqual([2, expect.stringContaining('has 3 problems')]);
+  });
+
+  it('loads for other commands as it always did, with one warning', async () => {
+    const file = project(lines);
+    expect((await findSpec({ file })).spec).toMatchObject({
+      addons: [{ values: { enabled: 'no' } }],
+      kubelet: { systemReserved: { memory: '512m' } },
+    });
+    const { exitCode, stderr } = await cli(['drill', 'list', '-f', file]);
+    expect([exitCode, stderr]).toEqual([0, expect.stringContaining(`quorate validate ${file}`)]);
+  });
+});

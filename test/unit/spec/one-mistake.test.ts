@@ -99,8 +99,10 @@ describe('a comma in braces', () => {
     expect(said(clusterText(lines.replace('%s', `"${value}"`)))).toEqual([]);
   });
 
-  it("is a warning in a chart's values, which keep their meaning", () => {
-    const { spec, warnings } = parseSpec(clusterText(chart('values: { hosts: a.io,b.io }')));
+  it("is only a warning for a restore, where a chart's values keep their meaning", () => {
+    const { spec, warnings } = parseSpec(clusterText(chart('values: { hosts: a.io,b.io }')), 'stored', {
+      misread: 'allow',
+    });
     expect(spec.addons?.[0]?.values).toEqual({ hosts: 'a.io', 'b.io': null });
     expect(warnings).toMatchObject([{ path: 'spec.addons[0].values.hosts', fix: 'put the value in quotes' }]);
   });

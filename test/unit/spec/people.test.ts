@@ -132,9 +132,12 @@ describe('advice', () => {
     expect(problemsOf(text).map((problem) => problem.fix)).toEqual([fix]);
   });
 
-  it('warns about a key that is read as another one', () => {
+  it('refuses a key that is read as another one', () => {
     const text = fileWith({ worker: workerWith('labels: { 1.30: a, 12: b }') });
-    expect(parseSpec(text).spec.machines.at(-1)?.labels).toEqual({ '1.3': 'a', 12: 'b' });
+    expect(parseSpec(text, 'stored', { misread: 'allow' }).spec.machines.at(-1)?.labels).toEqual({
+      '1.3': 'a',
+      12: 'b',
+    });
     expect(shortly(text)).toEqual(['11: 1.30 without quotes is the number 1.3 | put it in quotes: "1.30"']);
   });
 });

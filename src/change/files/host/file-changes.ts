@@ -9,6 +9,7 @@ import { CONTAINERD_CONFIG_PATH } from '../../../node/paths.ts';
 import { type HostFile, hostFilesOn } from '../../../spec/settings/host-settings.ts';
 import type { FileGroupInput } from '../node-groups.ts';
 import { writtenCopyPath } from '../written.ts';
+import { type Permissions, permissionsOf, wantedPermissions, withPrivacy } from './permissions.ts';
 
 /** `holder`: the machine whose copy stands in for content that this host lacks. */
 export type Content = HostFileContent | { readonly holder: string; readonly sha256: string };
@@ -64,14 +65,15 @@ function changeOf(input: FileGroupInput, entry: HostFile): HostFileChange | unde
   const { path } = entry;
   const { files, host } = input.facts;
   const content = contentOf(input, entry);
-  const change = { path, wanted: { entry, content } };
+  const change = { path, wanted: { entry: withPrivacy(input, entry), content } };
   const [seen, written] = [files[path], files[writtenCopyPath(path)]];
   const present = host?.paths[path];
-  const permissions = present?.type ? permissionChanges(present, entry) : [];
+  const wanted = wantedPermissions(input, entry);
+  const permissions = present ? permissionChanges(present, wanted) : [];
   const why = (...reasons: readonly string[]) => [...reasons, ...permissions].join('; ');
   if (written === undefined || host?.originals[path] === undefined) {
     if (!present?.type) return { ...change, why: 'not present yet' };
-    const hidesOriginal = ((present.mode ?? 0) & 0o004) !== 0 && (Number.parseInt(entry.mode, 8) & 0o044) === 0;
+    const hidesOriginal = ((present.mode ?? 0) & 0o004) !== 0 && (Number.parseInt(wanted.mode, 8) & 0o044) === 0;
     return { ...change, why: why('replaces a file; the original is kept'), hidesOriginal };
   }
   const sha256 = 'sha256' in content ? content.sha256 : undefined;
@@ -81,16 +83,18 @@ function changeOf(input: FileGroupInput, entry: HostFile): HostFileChange | unde
   return permissions.length === 0 ? undefined : { ...change, why: why() };
 }
 
-function permissionChanges(present: HostPath, entry: HostFile): readonly string[] {
-  const octal = (mode = 0) => mode.toString(8).padStart(4, '0');
-  const [mode, owner] = [Number.parseInt(entry.mode, 8), `${present.user.at(-1)}:${present.group.at(-1)}`];
+function permissionChanges(present: HostPath, wanted: Permissions): readonly string[] {
+  const now = permissionsOf(present);
+  if (now === undefined) return [];
   return [
-    ...(present.mode === mode ? [] : [`mode changes from ${octal(present.mode)} to ${octal(mode)}`]),
-    ...(hasOwner(present, entry) ? [] : [`owner changes from ${owner} to ${entry.owner}`]),
+    ...(now.mode === wanted.mode ? [] : [`mode changes from ${now.mode} to ${wanted.mode}`]),
+    ...(hasOwner(present, wanted) ? [] : [`owner changes from ${now.owner} to ${wanted.owner}`]),
   ];
 }
 
-export function hasOwner({ user, group }: HostPath, { owner }: HostFile): boolean {
+/** True without an owner: the machine has the one that the file keeps. */
+export function hasOwner({ user, group }: HostPath, { owner }: Pick<HostFile, 'owner'>): boolean {
+  if (owner === undefined) return true;
   const [wantedUser = '', wantedGroup = ''] = owner.split(':');
   return user.includes(wantedUser) && group.includes(wantedGroup);
 }

@@ -21,6 +21,7 @@ import {
   type MachineInCluster,
   obstacleTo,
 } from './file-changes.ts';
+import { keptPermissionsPath } from './permissions.ts';
 import { changeHost, refused } from './run.ts';
 
 /** Needs no facts, so that `machine replace` refuses before it wipes the last copy. Throws HOST_SETTING_REFUSED. */
@@ -101,7 +102,8 @@ export function describeChange({ path, why, wanted }: HostFileChange): string {
 
 /** The files that a rollback needs in order to undo the change. */
 export function affectedPaths({ path }: HostFileChange): readonly string[] {
-  return [path, writtenCopyPath(path), `${ORIGINALS_DIR}/kept${path}`, `${ORIGINALS_DIR}/absent${path}`];
+  const originals = [`${ORIGINALS_DIR}/kept${path}`, `${ORIGINALS_DIR}/absent${path}`, keptPermissionsPath(path)];
+  return [path, writtenCopyPath(path), ...originals];
 }
 
 /** Throws CONFIG_REJECTED. */
@@ -132,7 +134,8 @@ export async function applyHostFiles(
       continue;
     }
     await remote.writeFiles(ctx, [rootFile(STAGED_HOST_FILE, await bytesOf(ctx, fleet, name, path, wanted.content))]);
-    await changeHost(ctx, remote, `write ${path}`, ['write_file', path, wanted.entry.mode, wanted.entry.owner]);
+    const { mode = '', owner = '' } = wanted.entry;
+    await changeHost(ctx, remote, `write ${path}`, ['write_file', path, mode, owner]);
   }
   // A unit that keeps crashing would go on with the drop-in that has just been corrected.
   if (changes.some(({ path }) => path.includes('/systemd/system/')))

@@ -6,9 +6,11 @@ umask 022
 install -d -m 0700 "$ORIGINALS_DIR"
 new=$ORIGINALS_DIR/new
 
+is_taken_over() { is_there "$ORIGINALS_DIR/kept$1" || [ -e "$ORIGINALS_DIR/absent$1" ]; }
+
 # Only the first run finds the original.
 keep_original() {
-  if is_there "$ORIGINALS_DIR/kept$1" || [ -e "$ORIGINALS_DIR/absent$1" ]; then return; fi
+  if is_taken_over "$1"; then return; fi
   if is_there "$1"; then
     duplicate "$1" "$new"
     commit "$new" "$ORIGINALS_DIR/kept$1"
@@ -19,7 +21,17 @@ keep_original() {
   fi
 }
 
-# write_file PATH MODE OWNER: the content is in $STAGED_HOST_FILE, which becomes quorate's copy.
+# keep_permissions PATH MODE OWNER: what later runs give the file if its entry does not say.
+keep_permissions() {
+  rm -f "$new"
+  : > "$new"
+  chown -- "$3" "$new"
+  chmod -- "$2" "$new"
+  commit "$new" "$ORIGINALS_DIR/permissions$1"
+}
+
+# write_file PATH MODE OWNER: the content is in $STAGED_HOST_FILE, which becomes quorate's copy. MODE and OWNER can be
+# empty. A package may have brought the original since the plan.
 write_file() {
   trap 'rm -f "$STAGED_HOST_FILE"' EXIT
   require_plain_path "$1"
@@ -27,8 +39,17 @@ write_file() {
   trap 'rm -f -- "$STAGED_HOST_FILE" "$temporary"' EXIT
   mkdir -p -- "${1%/*}"
   duplicate "$STAGED_HOST_FILE" "$temporary"
-  chown -h -- "$3" "$temporary"
-  chmod -- "$2" "$temporary"
+  if is_taken_over "$1"; then model=$ORIGINALS_DIR/permissions$1; else model=$1; fi
+  mode=0600 owner=0:0
+  if [ -f "$model" ]; then
+    mode=$(find -L "$model" -maxdepth 0 -printf '0%m')
+    owner=$(find -L "$model" -maxdepth 0 -printf '%U:%G')
+  fi
+  chown -h -- "${3:-$owner}" "$temporary"
+  chmod -- "${2:-$mode}" "$temporary"
+  # To leave out mode or owner later must not open a file that they have closed.
+  [ -z "$3" ] || owner=0:0
+  [ ! -f "$model" ] || keep_permissions "$1" "$(printf %o $((mode & 0${2:-$mode})))" "$owner"
   keep_original "$1"
   commit "$temporary" "$1"
   commit "$STAGED_HOST_FILE" "$WRITTEN_DIR$1"

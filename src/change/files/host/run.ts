@@ -22,6 +22,9 @@ export async function changeHost(
   throw refused(remote.name, what, result.stderr.trim() || `the script ${describeExit(result)}`);
 }
 
-export function refused(machine: string, what: string, why: string): QuorateError {
-  return new QuorateError('HOST_SETTING_REFUSED', `cannot ${what} on ${machine}: ${why}`, { data: { machine } });
+export function refused(machine: string, what: string, why: string, hint?: string): QuorateError {
+  return new QuorateError('HOST_SETTING_REFUSED', `cannot ${what} on ${machine}: ${why}`, {
+    data: { machine },
+    ...(hint && { hint }),
+  });
 }

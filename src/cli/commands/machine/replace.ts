@@ -54,5 +54,6 @@ export async function run(
   { args: [machine], options }: Invocation<BundleFlags, [machine: string]>,
 ): Promise<Result> {
   const settings = { ...bundleFromFlags(options), confirm: confirmPlan(session) };
-  return changeResult(await replaceMachine(session.ctx, await session.spec(), machine, settings));
+  const spec = await session.spec({ isStrict: true });
+  return changeResult(await replaceMachine(session.ctx, spec, machine, settings));
 }

@@ -82,7 +82,7 @@ export async function run(
   session: Session,
   { args: [names], options }: Invocation<RenderOptions, [readonly string[]]>,
 ): Promise<Result> {
-  const made = await renderRke2(await session.spec(), names, options);
+  const made = await renderRke2(await session.spec({ isStrict: true }), names, options);
   for (const { setting, instead } of made.left)
     session.ctx.emit('warning', { text: `${setting} is not in these files: RKE2 configures it in ${instead}` });
   return { data: made, text: (theme) => renderResult(made, theme, options.dir) };

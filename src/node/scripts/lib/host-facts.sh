@@ -8,10 +8,8 @@ host_fact() { printf 'host\t%s\t%s\t%s\n' "$1" "$2" "$3"; }
 host_facts() {
   [ ! -d "$ORIGINALS_DIR" ] || original_facts
   for path in ${LISTED_FILES-}; do
-    # Readers of a link get the owner and the mode of its target.
-    found=$(find "$path" -maxdepth 0 -printf '%y\t' 2>/dev/null &&
-      find -L "$path" -maxdepth 0 -printf '%U\t%u\t%G\t%g\t%m' 2>/dev/null)
-    printf 'host\tpath\t%s\t%s\t%s\n' "$path" "$(realpath -m -- "${path%/*}")" "$found"
+    path_fact "$path"
+    [ ! -f "$ORIGINALS_DIR/permissions$path" ] || path_fact "$ORIGINALS_DIR/permissions$path"
   done
   for path in ${LISTED_SYSCTLS-}; do
     if value=$(cat "$PROC_SYS/$path" 2>/dev/null); then host_fact sysctl "$path" "$value"; fi
@@ -20,6 +18,13 @@ host_facts() {
     if is_module_loaded "$name"; then printf 'host\tmodule\t%s\n' "$name"; fi
   done
   [ -z "${LISTED_SYSCTLS-}" ] || [ ! -e /run/systemd/container ] || printf 'host\tcontainer\n'
+}
+
+path_fact() {
+  # Readers of a link get the owner and the mode of its target.
+  found=$(find "$1" -maxdepth 0 -printf '%y\t' 2>/dev/null &&
+    find -L "$1" -maxdepth 0 -type f -printf '%U\t%u\t%G\t%g\t%m' 2>/dev/null)
+  printf 'host\tpath\t%s\t%s\t%s\n' "$1" "$(realpath -m -- "${1%/*}")" "$found"
 }
 
 original_facts() {

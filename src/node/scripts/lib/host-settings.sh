@@ -55,7 +55,9 @@ restore_file() {
     rm -f -- "$1" "$temporary"
     sync_directories "${1%/*}"
   fi
-  for directory in "$WRITTEN_DIR" "$ORIGINALS_DIR/kept" "$ORIGINALS_DIR/absent"; do forget "$directory" "$1"; done
+  for directory in "$WRITTEN_DIR" "$ORIGINALS_DIR/permissions" "$ORIGINALS_DIR/kept" "$ORIGINALS_DIR/absent"; do
+    forget "$directory" "$1"
+  done
 }
 
 # Prints `unrestored PATH` if the kernel refuses: some settings cannot be switched back.

@@ -3,7 +3,7 @@ import { assignment, withDroppedFields } from '../../mistakes/fixes.ts';
 import { didYouMean } from '../../mistakes/suggest.ts';
 import { formatPath, invalid, type SpecFinding, type SpecPath } from '../../problem.ts';
 import { describeValue } from '../../shape.ts';
-import { kindNamed } from '../../upstream/kinds.ts';
+import { kindNamed, parseQuantity } from '../../upstream/kinds.ts';
 import { flagAsField } from '../../upstream/kubelet-flags.ts';
 import { findEntry, namesIn, UPSTREAM } from '../../upstream/table.ts';
 import { isMap, isScalar, nestAtPath } from '../../yaml/values.ts';
@@ -97,8 +97,18 @@ export function* checkArgument(component: string, value: unknown, type: string, 
   const kind = kindNamed(type);
   for (const item of Array.isArray(value) ? value : [value]) {
     if (isScalar(item) && (kind === undefined || kind.pattern.test(String(item)))) continue;
-    const meant = isScalar(item) ? kind?.repair?.(String(item)) : undefined;
+    const meant = isScalar(item) ? (kind?.repair?.(String(item)) ?? bytesOf(path, String(item))) : undefined;
     const fix = `write${meant === undefined ? ', for example' : ''}: ${assignment(path, meant ?? kind?.example ?? 'value')}`;
     yield invalid(path, `${formatPath(path)} must be ${kind?.what ?? 'text'}, not ${describeValue(item)}`, fix);
   }
+}
+
+/** A flag for bytes takes no unit. Its author means mebibytes by m. */
+function bytesOf(path: SpecPath, text: string): number | undefined {
+  if (!/-bytes\b/.test(String(path.at(-1)))) return undefined;
+  const quantity = text.replace(/\s*([kmgt])(?:i?b)?$/i, (unit, letter: string) =>
+    /^[kMGT]$/.test(unit) ? unit : `${letter.toUpperCase()}i`,
+  );
+  const bytes = parseQuantity(quantity);
+  return bytes !== undefined && bytes >= 1 ? Math.round(bytes) : undefined;
 }

@@ -10,6 +10,7 @@ interface Reader {
   readonly isSecret?: true;
 }
 
+const READABLE = 'set mode: "0644", or "0600" if it holds a secret';
 const SYSTEMD = '/(etc|usr/lib|usr/local/lib)/systemd';
 
 /** The first match counts. */
@@ -30,22 +31,30 @@ const READERS: readonly Reader[] = [
 const PROGRAMS =
   /^(\/usr(\/local)?\/s?bin|\/etc\/(cron\.(hourly|daily|weekly|monthly)|update-motd\.d|networkd-dispatcher\/\w+\.d))\/[^/]+$/;
 
+/** Debian and Ubuntu have these files, so an entry replaces them and gets their mode. */
+const INSTALLED =
+  /^\/etc\/(hosts|(resolv|nsswitch|gai)\.conf|services|localtime|issue|profile|bash\.bashrc|ssh\/ssh_config|ssl\/openssl\.cnf|systemd\/(networkd|resolved|timesyncd)\.conf)$/;
+
 interface Permissions {
   readonly path: string;
   readonly mode?: string | null;
   readonly owner?: string | null;
 }
 
-/** An explicit mode counts as the owner's decision, unless it is known to lock out a service. */
-export function modeRisk({ path, mode, owner }: Permissions): Refusal | undefined {
-  const bits = Number.parseInt(mode ?? '0600', 8);
-  const shown = mode ? `mode ${mode}` : 'the default mode 0600';
-  if (!mode && PROGRAMS.test(path)) return { why: `with ${shown}, it cannot be executed`, fix: 'set mode: "0755"' };
+/**
+ * An explicit mode counts as the owner's decision, unless it is known to lock out a service. `seen`: what a machine
+ * gives the file without one.
+ */
+export function modeRisk({ path, mode, owner }: Permissions, seen?: string): Refusal | undefined {
+  if (!mode && seen === undefined && INSTALLED.test(path)) return undefined;
+  const bits = Number.parseInt(mode ?? seen ?? '0600', 8);
+  const shown = (mode ?? seen) ? `mode ${mode ?? seen}` : 'the mode 0600 of a new file';
+  if (!mode && PROGRAMS.test(path) && (bits & 0o100) === 0)
+    return { why: `with ${shown}, it cannot be executed`, fix: 'set mode: "0755"' };
   const reader = READERS.find(({ pattern }) => new RegExp(`^(${pattern})$`).test(path));
   if (reader === undefined || Number.isNaN(bits) || (bits & 0o004) !== 0) return undefined;
   const { user, isSecret } = reader;
-  if (user === undefined)
-    return mode ? undefined : { why: `with ${shown}, only its owner can read it`, fix: 'set mode: "0644"' };
+  if (user === undefined) return mode ? undefined : { why: `with ${shown}, other users cannot read it`, fix: READABLE };
   // An ID or another account may be the service's.
   const [ofUser, ofGroup] = (owner ?? 'root:root').split(':').map((name) => !['root', '0'].includes(name));
   if (ofUser || (ofGroup && (bits & 0o040) !== 0)) return undefined;

@@ -1,4 +1,4 @@
-import { formatPath, invalid, type SpecFinding, type SpecPath, warning } from '../../problem.ts';
+import { formatPath, invalid, misread, type SpecFinding, type SpecPath, warning } from '../../problem.ts';
 import {
   HOST_SETTING_FIELDS,
   isNamespaced,
@@ -56,7 +56,7 @@ function* checkFiles({ spec }: SpecView): Iterable<SpecFinding> {
     const refusal = refusalOfPath(path, spec.registries);
     if (refusal !== undefined) yield invalid(place, `${path} cannot be a host file: ${refusal.why}`, refusal.fix);
     const risk = refusal === undefined ? modeRisk({ ...entry, path }) : undefined;
-    if (risk !== undefined) yield warning(place, `${path}: ${risk.why}`, risk.fix);
+    if (risk !== undefined) yield misread(place, `${path}: ${risk.why}`, risk.fix);
     const given = [content, source, contentOmitted || undefined].filter((one) => one !== undefined);
     if (given.length === 0) yield invalid(place, `${path} has no content`, 'add content or source');
     if (given.length > 1)

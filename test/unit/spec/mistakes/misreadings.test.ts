@@ -3,20 +3,23 @@
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { parseDocuments } from '../../../../src/charts/objects.ts';
+import { clusterFileText } from '../../../../src/spec/export.ts';
 import { parseSpec } from '../../../../src/spec/load.ts';
 import { FREE_FORM } from '../../../../src/spec/mistakes/readers.ts';
 import { DIFFERENT, inlineValues, SAME } from '../../../helpers/artifacts/helm-values.ts';
-import { clusterText, problemsOf } from '../../../helpers/spec/follow-fix.ts';
+import { clusterText, clusterWith, followFixes, problemsOf } from '../../../helpers/spec/follow-fix.ts';
 import { schemaFields } from '../../../helpers/spec/schema-fields.ts';
 
 const said = (text: string) => inlineValues(text).warnings.map(({ message, fix }) => `${message} | ${fix}`);
 const saidOf = (lines: string) => problemsOf(clusterText(lines)).map(({ message, fix }) => `${message} | ${fix}`);
 
 describe("a chart's inline values", () => {
-  it.each(DIFFERENT)('keep the meaning of %s, with a warning whose fixes work', (text) => {
+  it.each(DIFFERENT)('keep the meaning of %s in a restore, and are otherwise refused with fixes that work', (text) => {
     const { values, warnings } = inlineValues(`a: ${text}`);
     expect(values).toEqual(parse(`a: ${text}`));
     expect(warnings).toMatchObject([{ kind: 'warning', path: 'spec.addons[0].values.a' }]);
+    const file = clusterText(`addons: [{ name: a, chart: ./a, values: { a: ${text} } }]`);
+    expect(problemsOf(file)).toMatchObject([{ kind: 'invalid', path: 'spec.addons[0].values.a' }]);
     expect(inlineValues(`a: "${text}"`)).toEqual({ values: { a: text }, warnings: [] });
     const [, meant] = /^write (\S+) for Helm's/.exec(warnings[0]?.fix ?? '') ?? [];
     if (meant) expect(inlineValues(`a: ${meant}`)).toEqual({ values: parseDocuments(`a: ${text}`)[0], warnings: [] });
@@ -42,7 +45,20 @@ describe("a chart's inline values", () => {
     ['a: {{ password }}', 'quorate expands no templates'],
     ['a: !vault x', 'a begins with !'],
     ['a: !!binary aGk=', 'a begins with !'],
-  ])('get one warning for %s', (text, words) => expect(said(text)).toEqual([expect.stringContaining(words)]));
+    ['a: { ports: 80,443 }', 'ends at its first comma'],
+    ['resources: { limits: { cpu: 500m, memory: 512m } }', 'reads as 0.512 bytes | write: memory: 512Mi'],
+    ['persistence: { size: 0.5 }', 'size: 0.5Gi'],
+  ])('get one error for %s', (text, words) => {
+    expect(said(text)).toEqual([expect.stringContaining(words)]);
+    expect(inlineValues(text).warnings[0]?.code).toBe('SPEC_INVALID');
+  });
+
+  it.each([
+    'java: { memory: 512m }',
+    'limits: { memory: !!str 512m }',
+    'limits: { memory: 1288490188800m }',
+    'limits: { memory: 0 }',
+  ])('accept the amount %s', (text) => expect(said(text)).toEqual([]));
 
   it.each(['a: !!str ${A}', 'a: !!str |\n  ${A}', 'a: $(POD_IP)', 'a: ${1}', 'a: $${A}', 'a: $2y$05$abc', '"on": a'])(
     'get no warning for %s',
@@ -59,7 +75,7 @@ describe("a chart's inline values", () => {
     'do not show the password %s, also beside an error',
     (password) => {
       const text = clusterText(`failover: 1\naddons:\n- name: a\n  chart: ./a\n  values:\n    password: ${password}`);
-      expect(() => parseSpec(text)).toThrow(/1 problem and 1 warning(?!.*3456)/s);
+      expect(() => parseSpec(text)).toThrow(/2 problems(?!.*3456)/s);
     },
   );
 });
@@ -81,7 +97,9 @@ describe('other free-form fields', () => {
     ['traefik: { extraArgs: { accesslog: yes } }\ngateway: false', `write true, or "yes" for the text`],
     ['fencing: { options: { plug: 01 } }', 'is the number 1, not 01 | put it in quotes: "01"'],
     ['hostSysctls: [{ values: { net.core.somaxconn: 0400 } }]', 'put it in quotes: "0400"'],
-    ['registries: { credentialsFile: $HOME/auth.json }', 'quorate substitutes no variables'],
+    ['registries: { credentialsFile: $HOME/auth.json }', 'quorate substitutes no variables | write ~ for'],
+    ['hostFiles: [{ path: /etc/a/b, content: "${TOKEN}" }]', 'generate a file for source'],
+    ['powerOffCommand: [off, "${QUORATE_MACHINE}"]', 'through sh -c'],
   ])('get one message for %s', (lines, words) => {
     const about = saidOf(lines).filter((text) => !/gateway|ImagePolicyWebhook/.test(text));
     expect(about).toEqual([expect.stringContaining(words)]);
@@ -91,6 +109,42 @@ describe('other free-form fields', () => {
     'scheduler: { extraArgs: { kube-api-qps: 50.0 } }',
     'fencing: { options: { lanplus: yes } }',
     'powerOffCommand: [sh, -c, "off ${QUORATE_MACHINE}"]',
-    'hostFiles: [{ path: /etc/a/b, content: "${A}" }]',
+    'hostFiles: [{ path: /etc/a/b, content: "echo ${A}" }]',
+    'hostFiles: [{ path: /etc/a/b, content: !!str "${A}" }]',
   ])('get no warning for %s', (lines) => expect(saidOf(lines)).toEqual([]));
+});
+
+describe('an amount of bytes', () => {
+  const logging = (size: string) => ({ logging: { options: { text: { infoBufferSize: size } } } });
+  const cases: Readonly<Record<string, (amount: string) => ReturnType<typeof clusterWith>>> = {
+    containerLogMaxSize: (amount) => clusterWith({ kubelet: { containerLogMaxSize: amount } }),
+    systemReserved: (memory) => clusterWith({ kubelet: { systemReserved: { memory, cpu: '500m' } } }),
+    "a machine's disk": (amount) => clusterWith({}, { kubelet: { kubeReserved: { 'ephemeral-storage': amount } } }),
+    evictionHard: (amount) => clusterWith({ kubelet: { evictionHard: { 'memory.available': amount } } }),
+    reclaim: (amount) => clusterWith({ kubelet: { evictionMinimumReclaim: { 'imagefs.available': amount } } }),
+    reservedMemory: (memory) => clusterWith({ kubelet: { reservedMemory: [{ numaNode: 0, limits: { memory } }] } }),
+    "kube-proxy's log": (amount) => clusterWith({ kubeProxy: logging(amount) }),
+    'a flag': (amount) => clusterWith({ scheduler: { extraArgs: { 'log-text-info-buffer-size': amount } } }),
+    memoryLimit: (memoryLimit) => clusterWith({ scheduler: { memoryLimit } }),
+  };
+
+  it.each(Object.entries(cases))('in %s is refused with the unit m, and the fix has Mi', (_name, fileWith) => {
+    for (const amount of ['512', '1500'])
+      expect(followFixes(fileWith(`${amount}m`)).file).toEqual(fileWith(`${amount}Mi`));
+  });
+
+  it.each([
+    ['8Gi', 8 * 2 ** 30],
+    ['8 GB', 8 * 2 ** 30],
+    ['8G', 8e9],
+    ['512m', 2 ** 29],
+  ])('of %s in a flag without units becomes %i', (amount, bytes) => {
+    const fileWith = (quota: unknown) => clusterWith({ etcd: { extraArgs: { 'quota-backend-bytes': quota } } });
+    expect(followFixes(fileWith(amount)).file).toEqual(fileWith(bytes));
+  });
+});
+
+it("a variable that is meant stays valid in quorate's copy of the file", () => {
+  const { spec } = parseSpec(clusterText('apiServer: { extraArgs: { audit-log-mode: !!str "${A}" } }'));
+  expect(parseSpec(clusterFileText(spec)).spec).toEqual(spec);
 });

@@ -36,7 +36,7 @@ it.each([
   '/var/lib/kubelet/seccomp/audit.json',
   '/root/.ssh/config',
 ])('%s is accepted', (path) => {
-  expect(parse(`hostFiles: [{ path: "${path}", content: "" }]`).spec.hostFiles?.[0]).toMatchObject({ mode: '0600' });
+  expect(parse(`hostFiles: [{ path: "${path}", content: "" }]`).spec.hostFiles?.[0]).toEqual({ path, content: '' });
 });
 
 it.each([
@@ -76,11 +76,11 @@ it.each([
   ['/etc/systemd/network/10-eth.network.d/mtu.conf', 'owner: root:adm', 'mode: "0644"'],
   ['/etc/systemd/network/wg0.netdev', '', 'mode: "0640" and owner: root:systemd-network'],
   ['/etc/systemd/timesyncd.conf.d/ntp.conf', '', 'mode: "0644"'],
-  ['/etc/issue', '', 'mode: "0644"'],
+  ['/etc/krb5.conf', '', 'mode: "0644"'],
   ['/etc/cron.daily/trim', '', 'mode: "0755"'],
-])('%s with %j gets a warning, which %s ends', (path, fields, fix) => {
+])('%s with %j is refused, which %s ends', (path, fields, fix) => {
   const reportWith = (more: string) => reportOf(`hostFiles: [{ path: ${path}, content: a, ${more} }]`);
-  expect(reportWith(fields)).toContain(JSON.stringify(`set ${fix}`).slice(1, -1));
+  expect(reportWith(fields)).toContain(`fix: set ${fix}`);
   expect(reportWith(fix.replace(' and', ','))).toBe('[]');
 });
 
@@ -101,4 +101,8 @@ it('the last entry whose selectors all match wins', () => {
   const nodeSelector = { 'topology.kubernetes.io/zone': machines[0]?.zone ?? '' };
   const hostSysctls = [{ values: { a: 1 } }, { values: { a: 2 }, roles: ['control-plane'] as const, nodeSelector }];
   expect(machines.map((machine) => hostSysctlsOn({ hostSysctls }, machine).get('a')).join('')).toBe('21111');
+});
+
+it.each(['/etc/hosts', '/etc/systemd/timesyncd.conf'])('%s needs no mode, because it replaces a file', (path) => {
+  expect(reportOf(`hostFiles: [{ content: a, path: ${path} }]`)).toBe('[]');
 });

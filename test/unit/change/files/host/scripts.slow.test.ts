@@ -6,6 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { hostFileChanges } from '../../../../../src/change/files/host/file-changes.ts';
 import { affectedPaths, withHostFileSteps } from '../../../../../src/change/files/host/files.ts';
 import { withHostKernelSteps } from '../../../../../src/change/files/host/kernel.ts';
+import { refuseUnreadableHostFiles } from '../../../../../src/change/files/host/permissions.ts';
 import { type FileGroupInput, fileGroupInput } from '../../../../../src/change/files/node-groups.ts';
 import { writeManagedFiles, writtenCopyPath } from '../../../../../src/change/files/written.ts';
 import { restoreRollbackState, saveRollbackState } from '../../../../../src/change/own/rollback-state.ts';
@@ -19,14 +20,14 @@ import type { FileContent } from '../../../../../src/core/files/file.ts';
 import type { Machine } from '../../../../../src/machines/machine.ts';
 import { driftOn } from '../../../../../src/node/catalogue.ts';
 import { containerdConfig } from '../../../../../src/node/containerd/containerd.ts';
-import { hostFactsRequest } from '../../../../../src/node/facts/host-facts.ts';
+import { hostFactsRequest, NO_HOST_FACTS } from '../../../../../src/node/facts/host-facts.ts';
 import { textFile } from '../../../../../src/node/file.ts';
 import { CLUSTER_PATH, CONTAINERD_CONFIG_PATH as CONFIG, STAGED_HOST_FILE } from '../../../../../src/node/paths.ts';
 import { parseSpec } from '../../../../../src/spec/load.ts';
 import type { HostFile, HostSettings } from '../../../../../src/spec/settings/host-settings.ts';
 import { recordingContext } from '../../../../helpers/context.ts';
 import { ChrootMachine, canChroot } from '../../../../helpers/machines/chroot-machine.ts';
-import { healthyCluster } from '../../../../helpers/observed.ts';
+import { healthyCluster, type Seen } from '../../../../helpers/observed.ts';
 import { makeSpec } from '../../../../helpers/spec/spec.ts';
 import { machineOf } from '../../../node/helpers.ts';
 import stored from '../../../repo/released/stored-dc66ef3c.json' with { type: 'json' };
@@ -146,7 +147,7 @@ describe.runIf(canChroot())('on a machine', () => {
     expect(host.existing([STAGED_HOST_FILE, '/etc/app/.quorate-host-file'])).toEqual([]);
   });
 
-  it.each([1, 2, 3])('the original survives a run that dies at rename %i, and a dying restore', async (number) => {
+  it.each([1, 2, 3, 4])('the original survives a run that dies at rename %i, and a dying restore', async (number) => {
     const dieAt = (call: number): void => {
       host.put('/calls', '');
       host.fake('mv', `echo >> /calls; [ $(wc -l < /calls) != ${call} ] || exec sh -c "kill -9 $PPID"; /bin/mv "$@"`);
@@ -155,7 +156,7 @@ describe.runIf(canChroot())('on a machine', () => {
     host.boot += '\ntrap : EXIT';
     dieAt(number);
     await expect(up(file())).rejects.toThrow('cannot write');
-    expect(host.get(PATH)).toBe(number < 3 ? 'original' : SECRET);
+    expect(host.get(PATH)).toBe(number < 4 ? 'original' : SECRET);
     await up(file());
     dieAt(1);
     await expect(up({})).rejects.toThrow('cannot restore');
@@ -194,6 +195,77 @@ describe.runIf(canChroot())('on a machine', () => {
     expect(step?.details).toEqual([`${PATH}: replaces a file; the original is kept; ${changes}`]);
     expect(await step?.explain?.(ctx, tools)).toEqual([{ warning: expect.stringContaining('mode: "0644"') }]);
     expect(await up(file({ mode: '0644' }))).not.toMatch(/changes from|warning/);
+  });
+
+  describe('without mode and owner,', () => {
+    const bare = (fields: Partial<HostFile> = {}) => file({ mode: undefined, owner: undefined, ...fields });
+    const asReleased = async (path: string) => {
+      await up(file({ path, mode: '0600' }));
+      rmSync(at('/var/lib/quorate/originals/permissions'), { recursive: true });
+    };
+    beforeEach(() => chmodSync(at(PATH), 0o644));
+
+    it('a replaced file keeps its mode, also after a change by hand, and a new file is private', async () => {
+      expect(await up(bare())).not.toMatch(/changes from|warning/);
+      expect([host.get(PATH), modeOf(PATH), modeOf(writtenCopyPath(PATH))]).toEqual([SECRET, 0o644, 0o600]);
+      chmodSync(at(PATH), 0o666);
+      expect(await up(bare())).toContain('mode changes from 0666 to 0644');
+      rmSync(at(PATH));
+      await up(bare());
+      expect(modeOf(PATH)).toBe(0o644);
+      await up(bare({ path: '/etc/new' }));
+      expect(modeOf('/etc/new')).toBe(0o600);
+    });
+
+    it('a file keeps the mode of an original that a package brings after the plan', async () => {
+      const steps = await plan(bare({ path: '/etc/late' }));
+      host.put('/etc/late', 'original');
+      chmodSync(at('/etc/late'), 0o640);
+      for (const step of steps) await step.run(ctx, tools);
+      expect([modeOf('/etc/late'), await plan(bare({ path: '/etc/late' }))]).toEqual([0o640, []]);
+    });
+
+    it.each([
+      ['app/a.conf', '644'],
+      ['nothing', '600'],
+      ['app', '600'],
+    ])('a link to %s gives the mode %s', async (target, mode) => {
+      symlinkSync(target, at('/etc/link'));
+      await up(bare({ path: '/etc/link' }));
+      expect(modeOf('/etc/link').toString(8)).toBe(mode);
+    });
+
+    it.each([
+      ['its entry', () => up(file({ mode: '0600' }))],
+      ['an earlier version', () => asReleased(PATH)],
+    ])('a file that %s has made private stays so, also if its original is put back by hand', async (_who, close) => {
+      await close();
+      expect(await plan(bare())).toEqual([]);
+      host.put(PATH, 'original');
+      chmodSync(at(PATH), 0o644);
+      await up(bare());
+      expect([host.get(PATH), modeOf(PATH)]).toEqual([SECRET, 0o600]);
+    });
+
+    it('a file that is private on another machine is private on a new one', async () => {
+      const input = await observe(bare());
+      const other = { ...NO_HOST_FACTS, originals: { [PATH]: 'kept' as const } };
+      const observed = withFacts(input.observed as Seen, 'w2', () => ({ host: other }));
+      for (const step of withHostFileSteps({ ...input, observed }, [])) await step.run(ctx, tools);
+      expect([modeOf(PATH), await plan(bare())]).toEqual([0o600, []]);
+    });
+
+    it('up refuses an /etc/hosts that an earlier version has made private, until the entry has a mode', async () => {
+      const check = async (mode?: string) => {
+        const { spec, observed } = await observe(bare({ path: '/etc/hosts', mode }));
+        refuseUnreadableHostFiles(spec, observed);
+      };
+      host.put('/etc/hosts', 'original');
+      await check();
+      await asReleased('/etc/hosts');
+      await expect(check()).rejects.toThrow('/etc/hosts on w1: with mode 0600, other users cannot read it');
+      for (const mode of ['0644', '0600']) await check(mode);
+    });
   });
 
   it('after a boot, a sysctl is set again, and one that appears later too', async () => {
