@@ -162,7 +162,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     adopted: 'adopt/restore',
   },
   'rotation of CAs and keys': { local: 'clusters/rotate', adopted: NO },
-  'access for people, join tokens': { local: 'look/access look/kubeadm' },
+  'access for people, join tokens': { local: 'look/access look/kubeadm clusters/revocations' },
   backups: {
     local: 'loss/backups loss/snapshots',
     ssh: SSH,

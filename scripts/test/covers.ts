@@ -30,7 +30,8 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/artifacts': 'main contract arm64 clusters/online clusters/offline clusters/patches',
   'src/assess': 'assess look/assess clusters/prediction clusters/prediction-quorum',
   'src/backup': `${BACKUPS} adopt/settings`,
-  'src/backup/objects': 'clusters/objects clusters/deleted-namespace contract/restore adopt/upgrade',
+  'src/backup/objects':
+    'clusters/objects clusters/revocations clusters/deleted-namespace contract/restore adopt/upgrade',
   'src/backup/restore-kubeadm': 'adopt/restore adopt/adopt adopt/operate',
   'src/backup-archive': `${BACKUPS} contract/snapshot-keys`,
   'src/certificates': 'operations power clusters/rotate usage/expired adopt/restore adopt/adopt adopt/operate',
@@ -55,7 +56,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/change/pod-network': `${CHANGES} ${PHASES} ${OWN}`,
   'src/change/power/reboot': `${CHANGES} ${PHASES} ${ON_MACHINES} adopt/joins adopt/upgrade`,
   'src/change/recovery': `${RESTORES} reports/split-brain adopt/restore histories`,
-  'src/change/recovery/rewind': `${RESTORES} clusters/second-writer adopt/second-writer reports/split-brain adopt/restore`,
+  'src/change/recovery/rewind': `${RESTORES} clusters/revocations clusters/second-writer adopt/second-writer reports/split-brain adopt/restore`,
   'src/change/software': `${CHANGES} ${OWN}`,
   'src/change/software/transfer': `contract/transfers ${OVER_SSH}`,
   'src/change/up': `${CHANGES} ${PHASES}`,

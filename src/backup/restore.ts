@@ -36,6 +36,7 @@ import { type ClusterSpec, etcdMachines } from '../spec/types.ts';
 import { parseVersion } from '../spec/versions/versions.ts';
 import { valueAt } from '../spec/yaml/edit.ts';
 import { findBackup, type OpenBackup, type OpenBackupOptions, withOpenBackup } from './open-backup.ts';
+import { withRevocations } from './restore/access.ts';
 import { replaceOldAddresses, restartMovedPods } from './restore/addresses.ts';
 import { compareData, restoreMembers } from './restore/etcd.ts';
 import { fenceControlPlanes, newRevision } from './restore/fence.ts';
@@ -91,7 +92,7 @@ export async function restoreBackup(
       const staged = await withStageOfRestore(spec, observed, backup);
       const whole = staged === spec ? fleet : openFleet(ctx, staged, options);
       const cluster = await withDefaultRunc(ctx, { fleet: whole, observed }, { ...options, archived });
-      const { report, results } = await apply(cluster, plan);
+      const { report, results } = await apply(cluster, await withRevocations(ctx, fleet, observed, backup, plan));
       const restoredRevision = newRevision(backup, results);
       return {
         ...report,

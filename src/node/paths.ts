@@ -134,6 +134,8 @@ export const TEXTFILE_METRICS_DIR = '/var/lib/prometheus/node-exporter';
 
 /** `{"revision":N}`: the revision that the last restore started from. Clients here may have seen later revisions. */
 export const RESTORED_PATH = '/var/lib/quorate/restored.json';
+/** An empty file for each revoked credential. Like backups, it outlasts the cluster on this machine. */
+export const REVOCATIONS_DIR = '/var/lib/quorate/revocations';
 /** Where a restore keeps the data that it replaces; seconds since the Unix epoch follow. */
 export const FORMER_DATA_PREFIX = '/var/lib/etcd/before-restore-';
 /** Exists until the restored data is first written to. Until then, that data is not worth keeping. */

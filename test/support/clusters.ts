@@ -111,6 +111,7 @@ const CLUSTERS = {
   prediction: ['10.147.0'],
   promote: ['10.170.0', { controlPlanes: 1 }],
   reb: ['10.159.0', {}, { gateway: true }],
+  revocations: ['10.88.78', SMALL, NO_APPLICATIONS],
   rotate: ['10.88.94', IS_SLOW_HOST ? SMALL : {}],
   // The test replaces the file with that of a released `init`.
   takeover: ['10.88.4', { ...NO_WORKERS, cni: 'cilium' }],

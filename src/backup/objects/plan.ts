@@ -3,6 +3,7 @@ import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { shellQuote } from '../../core/text.ts';
+import { withoutRevoked } from './access.ts';
 import { withAddresses } from './addresses.ts';
 import { type StoredObject, titleOf } from './catalogue.ts';
 import { withVolumes } from './claims.ts';
@@ -29,7 +30,7 @@ export async function planObjects(
     const compared = compare(one, await readPresent(kube, one), overwrite);
     return isStillSuspended(compared, restore) ? suspended(compared) : withToken(kube, compared);
   });
-  planned = withRevisions(planned);
+  planned = withRevisions(await withoutRevoked(ctx, restore, planned));
   refuseTerminating(planned);
   planned = await withVolumes(ctx, restore, withSnapshots(planned));
   planned = await withDatabases(ctx, planned);

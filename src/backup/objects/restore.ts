@@ -8,6 +8,7 @@ import { QuorateError } from '../../core/errors.ts';
 import { type Timeout, unscaled } from '../../core/time/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
+import { withAccess, withoutRevoked } from './access.ts';
 import { type BackupApiOptions, withBackupApi } from './backup-api.ts';
 import { type StoredObject, titleOf, type Unreadable } from './catalogue.ts';
 import { type NewerVolume, newerVolumes } from './newer-volumes.ts';
@@ -84,7 +85,10 @@ export async function restoreObjects(
   const what = [options.namespace, ...options.names, 'from', source.archive].filter(Boolean).join(' ');
   const settings = { drivers: options.drivers, verb: 'backup restore', what };
   const written = await changeCluster(ctx, spec, settings, async ({ alone }) =>
-    alone(await openCluster(ctx, spec, options), (own) => writeObjects(own, restore, planned)),
+    // Somebody may have revoked access while the plan was shown.
+    alone(await openCluster(ctx, spec, options), async (own) =>
+      writeObjects(own, restore, await withoutRevoked(own, restore, planned)),
+    ),
   );
   // Without the lock, so that others can repair what the workloads wait for. A failure is reported at once.
   const wait = options.wait && written.some(({ error }) => error !== undefined) ? unscaled(0) : options.wait;
@@ -139,7 +143,8 @@ export function exported(ctx: Context, selected: readonly Selected[], showSecret
   const warn = (what: string, left: readonly PlannedObject[]) =>
     left.length > 0 &&
     ctx.emit('warning', { text: `${what}: ${left.map(({ object }) => titleOf(object)).join(', ')}` });
-  const all = withRevisions(selected.flatMap((one) => (one.isNeeded ? [] : compare(one, undefined, false))));
+  const compared = selected.flatMap((one) => (one.isNeeded ? [] : compare(one, undefined, false)));
+  const all = withRevisions(compared.map((one) => withAccess(one, { revoked: [], alive: [] })));
   for (const { object, action, note, isWarning } of all)
     if (isWarning)
       ctx.emit('warning', { text: `${titleOf(object)}${action === 'skip' ? ' is left out' : ''}: ${note}` });

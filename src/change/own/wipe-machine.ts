@@ -53,8 +53,8 @@ const WIPE_SCRIPT = renderScript(wipe, {
   KNOWN_ENTRIES: Object.entries(KNOWN_DIRECTORY_ENTRIES)
     .map((words) => words.join(' '))
     .join('\n'),
-  // The default backup directory is kept even if cluster.yaml now names another one.
-  KEPT_STATE: [...OPERATOR_STATE_ENTRIES, 'backups'].join(' '),
+  // The default backup directory is kept even if cluster.yaml now names another one. Its backups need the revocations.
+  KEPT_STATE: [...OPERATOR_STATE_ENTRIES, 'backups', 'revocations'].join(' '),
 });
 
 /**

@@ -22,6 +22,7 @@ import { rejoinAdvice } from './fence-kubeadm.ts';
 import { holdApi } from './hold-api.ts';
 import { stopAllPods } from './rewind/newer-pods.ts';
 import { type RewindReport, rewindReportOf } from './rewind/phases.ts';
+import { keepingRevocations } from './rewind/revocations.ts';
 import { kubeadmStandInSource, type StandInSource } from './stand-in-source.ts';
 import { endStandIns, recoverWithStandIns } from './stand-ins.ts';
 
@@ -49,16 +50,18 @@ export function recoverQuorum(
     const members = await sortMembers(ctx, fleet, observed, options);
     const lost = members.lost.map(({ name }) => name);
     const api = holdApi({ source: SURVIVOR_SOURCE, members: [members.survivor.name], without: lost }, observed, lost);
-    const phasesWith = (source?: StandInSource): readonly Phase[] => [
-      { id: 'stop-api-servers', title: 'Stop the API servers', plan: api.stopSteps },
-      recoveryPhase(members, source),
-      ...api.rewind,
-      ...api.afterNodes,
-      removalPhase(members),
-    ];
+    const access = { source: SURVIVOR_SOURCE, members: [members.survivor.name], witnesses: [] };
+    const phasesWith = (source?: StandInSource): Promise<readonly Phase[]> =>
+      keepingRevocations(ctx, fleet, observed, access, [
+        { id: 'stop-api-servers', title: 'Stop the API servers', plan: api.stopSteps },
+        recoveryPhase(members, source),
+        ...api.rewind,
+        ...api.afterNodes,
+        removalPhase(members),
+      ]);
     if (!isOurs(spec, 'control-plane')) {
       const source = await kubeadmStandInSource(ctx, fleet, observed, members.survivor);
-      const phases = [...phasesWith(source), api.atEnd];
+      const phases = [...(await phasesWith(source)), api.atEnd];
       const { report, results } = await apply({ fleet, observed }, { phases, mode: 'recovery' });
       for (const machine of members.lost) {
         const isOff = observed.machines[machine.name]?.facts === undefined;
@@ -68,7 +71,7 @@ export function recoverQuorum(
       return { ...report, ...rewindReportOf(results) };
     }
     const { report, results } = await apply(await withDefaultRunc(ctx, { fleet, observed }, options), {
-      phases: phasesWith(),
+      phases: await phasesWith(),
       rest: [...PHASES, api.atEnd],
       expected: (seen) => withoutLost(seen, fleet, members),
       mode: 'recovery',

@@ -12,6 +12,7 @@ import type { Phase, RepairPhase } from '../plan/step.ts';
 import { fenceFor } from './fence.ts';
 import { holdApi } from './hold-api.ts';
 import { type RewindReport, rewindReportOf } from './rewind/phases.ts';
+import { keepingRevocations } from './rewind/revocations.ts';
 
 export interface SplitOptions extends ChangeOptions {
   /** Machines whose etcd data is given up. */
@@ -31,7 +32,9 @@ export function recoverSplit(
     const sides = splitSides(await observe(ctx, fleet));
     const side = chosenSide(sides, options.discard);
     const observed = await observe(ctx, fleet, MACHINES_ONLY);
-    const phases = phasesOf(ctx, side, sides ?? [], observed);
+    const members = servingSide(sides ?? [], side)?.machines ?? [];
+    const access = { source: KEPT_SIDE_SOURCE, members, witnesses: side.machines };
+    const phases = await keepingRevocations(ctx, fleet, observed, access, phasesOf(ctx, side, sides ?? [], observed));
     const { report, results } = await apply({ fleet, observed }, { phases, mode: 'recovery' });
     return { ...report, ...rewindReportOf(results) };
   });
@@ -44,7 +47,7 @@ function phasesOf(ctx: Context, side: SplitSide, sides: readonly SplitSide[], ob
   if (isRebootstrapped(side)) return [discard];
   const kept = servingSide(sides, side);
   if (kept === undefined) {
-    const text = `no other side has a leader, so pods that only ${side.machines.join(', ')} knew are not stopped. Reboot their nodes before the API returns`;
+    const text = `no other side has a leader, so pods that only ${side.machines.join(', ')} knew are not stopped. Reboot their nodes before the API returns. Then revoke again what was revoked during the split: quorate kubeconfig list`;
     ctx.emit('warning', { text, isLeftUndone: true });
     return [discard];
   }

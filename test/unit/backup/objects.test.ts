@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { withAccess } from '../../../src/backup/objects/access.ts';
 import { addressRequest } from '../../../src/backup/objects/addresses.ts';
 import type { Served, StoredObject } from '../../../src/backup/objects/catalogue.ts';
 import { claimAndVolume, lostBy } from '../../../src/backup/objects/claims.ts';
@@ -32,6 +33,30 @@ it.each([
   expect(isDerived(object(kind, {}, { ownerReferences: [{ apiVersion, kind: ownerKind, controller: true }] }))).toBe(
     is,
   );
+});
+
+describe("a person's role binding", () => {
+  const name = 'quorate:access:dana-1';
+  const planned = (isNamed: boolean, expires = '2999-01-01T00:00:00Z') => {
+    const annotations = { 'quorate/access': JSON.stringify({ user: 'dana', groups: [], expires, authority: '' }) };
+    return compare({ ...selected(object('RoleBinding', {}, { name, annotations })), isNamed }, undefined, false);
+  };
+
+  it.each([
+    ['was revoked', false, [name], [], 'skip', 'it was revoked'],
+    ['was revoked, and is named', true, [name], [], 'skip', 'it was revoked'],
+    ['has its anchor', false, [], [name], 'create', 'dana gets access again'],
+    ['has no trace', false, [], [], 'skip', `dana may have been revoked; if not, restore rolebinding/${name}`],
+    ['has no trace, and is named', true, [], [], 'create', 'dana gets access again, and may have been revoked'],
+  ])('that %s', (_what, isNamed, revoked, alive, action, note) => {
+    const once = withAccess(planned(isNamed), { revoked, alive });
+    expect(once).toMatchObject({ action, note });
+    expect(withAccess(once, { revoked, alive })).toEqual(once);
+  });
+
+  it('is left out once its certificate has expired', () => {
+    expect(withAccess(planned(true, '2020-01-01T00:00:00Z'), { revoked: [], alive: [name] }).action).toBe('skip');
+  });
 });
 
 describe('a restored object', () => {

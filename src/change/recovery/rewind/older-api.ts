@@ -72,17 +72,22 @@ interface RangeResponse {
   readonly more?: boolean;
 }
 
-async function* keysBelow(ctx: Context, member: Machine, prefix: string, consistency: string) {
+export async function* keysBelow(
+  ctx: Context,
+  member: Machine,
+  prefix: string,
+  consistency: string,
+): AsyncGenerator<readonly [string, Buffer]> {
   // A member that has restarted without a quorum accepts the connection and never responds.
   const timeoutFlags = consistency === 's' ? [] : [LARGE_REQUEST_FLAG];
   const flags = [`--limit=${PAGE}`, `--consistency=${consistency}`, ...timeoutFlags, '-w', 'json'];
-  // `0` follows the slash, and no name has a space.
-  const end = `${prefix.slice(0, -1)}0`;
+  const end = prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
   for (let from: string | undefined = prefix; from !== undefined; ) {
     const { stdout } = await member.exec(ctx, etcdctl('get', from, end, ...flags), LARGE_REQUEST_OPTIONS);
     const { kvs = [], more }: RangeResponse = parseJson(stdout);
     const page = kvs.map(({ key, value = '' }) => [atob(key), Buffer.from(value, 'base64')] as const);
     yield* page;
+    // No name has a space.
     from = more ? `${page.at(-1)?.[0]} ` : undefined;
   }
 }

@@ -1,7 +1,8 @@
 import { Argument } from 'commander';
 import { changeCluster } from '../../../change/engine/change-cluster.ts';
 import { openFleet } from '../../../change/open/open-fleet.ts';
-import { revokeToken } from '../../../cluster/kube/access/tokens.ts';
+import { rememberRevoked } from '../../../cluster/kube/access/revocations.ts';
+import { revokeToken, TOKEN_PREFIX } from '../../../cluster/kube/access/tokens.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { connectKube } from '../../../cluster/kube/connect.ts';
 import type { Context } from '../../../core/context.ts';
@@ -28,10 +29,14 @@ export async function revokeTokens(
   spec: ClusterSpec,
   kube: KubeClient,
   tokens: readonly string[],
+  remember: (names: readonly string[]) => Promise<void>,
 ): Promise<RevokedTokens> {
   const revoked = tokens.map((token) => idOf(ctx, token));
   await changeCluster(ctx, spec, { verb: 'token revoke', isMinor: true }, async () => {
-    for (const id of revoked) await revokeToken(kube, id);
+    for (const id of revoked) {
+      await revokeToken(kube, id);
+      await remember([TOKEN_PREFIX + id]);
+    }
   });
   return { revoked };
 }
@@ -53,7 +58,9 @@ export async function run(
   { args: [tokens] }: Invocation<object, [tokens: string[]]>,
 ): Promise<Result> {
   const cluster = await spec();
-  const report = await revokeTokens(ctx, cluster, await connectKube(ctx, openFleet(ctx, cluster)), tokens);
+  const fleet = openFleet(ctx, cluster);
+  const remember = (names: readonly string[]) => rememberRevoked(ctx, fleet, names);
+  const report = await revokeTokens(ctx, cluster, await connectKube(ctx, fleet), tokens, remember);
   const text = `revoked: ${report.revoked.join(', ')}`;
   return { data: report, text: ({ style, glyphs }) => `${style.green(glyphs.ok)} ${text}` };
 }

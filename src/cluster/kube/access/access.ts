@@ -5,6 +5,7 @@ import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
+import { parseJson } from '../../../core/text.ts';
 import { clusterRoleBinding } from '../../../node/addons/rbac.ts';
 import type { KubeObject } from '../../../node/object.ts';
 import type { KeyPair } from '../../../pki/certificate.ts';
@@ -17,10 +18,19 @@ import { newClientCertificate } from './client-certificate.ts';
 
 /** Annotation on every binding of a grant: the user and the expiry, as JSON. */
 const RECORD_ANNOTATION = 'quorate/access';
+/**
+ * The same on the anchor of a grant: a RoleBinding without subjects that outlives the grant's namespaces. It has the
+ * name of the bindings, so every release's revocation deletes it. A grant that has its anchor was never revoked.
+ */
+const ANCHOR_ANNOTATION = 'quorate/access-anchor';
+const ANCHOR_NAMESPACE = 'kube-system';
 /** The group of one certificate, and the name of its bindings: quorate:access:alice-3f9a12bc. */
 export const GROUP_PREFIX = 'quorate:access:';
 /** Every authenticated user has this role, so it grants nothing extra. */
 const NO_ROLE = 'system:basic-user';
+
+/** Ends every service account token that exists. */
+export const END_TOKENS_COMMAND = 'quorate certs rotate-sa-key && quorate certs rotate-sa-key --finish --min-age 1s';
 
 export interface AccessRequest {
   readonly user: string;
@@ -84,7 +94,13 @@ export async function grantAccess(
 
 export async function listAccess(kube: KubeClient): Promise<AccessReport> {
   const bindings = await readBindings(kube);
-  return { access: accessIn(bindings), standing: standingIn(bindings) };
+  return { access: accessIn(bindings.filter(({ isAnchor }) => !isAnchor)), standing: standingIn(bindings) };
+}
+
+/** The names of the grants that have a binding or an anchor. Throws KUBE_FAILED, API_UNREACHABLE. */
+export async function readGrantNames(kube: KubeClient): Promise<readonly string[]> {
+  const names = (await readBindings(kube)).map(({ binding }) => binding.metadata?.name ?? '');
+  return names.filter((name) => name.startsWith(GROUP_PREFIX));
 }
 
 export interface RevokedAccess {
@@ -93,8 +109,15 @@ export interface RevokedAccess {
   readonly remaining: readonly ActiveAccess[];
 }
 
-/** `who`: users, or ids for one certificate each. Throws ACCESS_NOT_FOUND, KUBE_FAILED, API_UNREACHABLE. */
-export async function revokeAccess(kube: KubeClient, who: readonly string[]): Promise<RevokedAccess> {
+/**
+ * `who`: users, or ids for one certificate each. `remember` gets the names of their bindings. Throws ACCESS_NOT_FOUND,
+ * KUBE_FAILED, API_UNREACHABLE.
+ */
+export async function revokeAccess(
+  kube: KubeClient,
+  who: readonly string[],
+  remember: (names: readonly string[]) => Promise<void>,
+): Promise<RevokedAccess> {
   const bindings = await readBindings(kube);
   const isMeant = ({ id, user }: Access, word: string) => word === id || word === user;
   const access = accessIn(bindings);
@@ -105,10 +128,15 @@ export async function revokeAccess(kube: KubeClient, who: readonly string[]): Pr
   }
   const ended = access.filter((one) => who.some((word) => isMeant(one, word)));
   const names = ended.map(({ id }) => GROUP_PREFIX + id);
+  const due = bindings.filter(({ binding, isOver }) => isOver || names.includes(binding.metadata?.name ?? ''));
+  const anchors = due.filter(({ isAnchor }) => isAnchor);
   await removeBindings(
     kube,
-    bindings.filter(({ binding, isOver }) => isOver || names.includes(binding.metadata?.name ?? '')),
+    due.filter((one) => !anchors.includes(one)),
   );
+  await remember(names);
+  // Last, so that a run that was killed finds the grant again.
+  await removeBindings(kube, anchors);
   const isLeft = ({ kind, name }: ActiveAccess) =>
     ended.some(({ user, groups }) => (kind === 'User' ? name === user : groups.includes(name)));
   return { ended, remaining: standingIn(bindings).filter(isLeft) };
@@ -157,8 +185,20 @@ function bindingsOf(access: Access, signer: string): readonly KubeObject[] {
   const everywhere = clusterRoleBinding(name, role, { kind: 'Group', name });
   const record = { user, groups, expires: new Date(expiresMs).toISOString(), authority: caHash(signer) };
   const metadata = { name, annotations: { [RECORD_ANNOTATION]: JSON.stringify(record) } };
-  if (namespaces.length === 0) return [{ ...everywhere, metadata }];
-  return namespaces.map((namespace) => ({ ...everywhere, kind: 'RoleBinding', metadata: { ...metadata, namespace } }));
+  const inNamespace = (namespace: string) => ({
+    ...everywhere,
+    kind: 'RoleBinding',
+    metadata: { ...metadata, namespace },
+  });
+  const bindings = namespaces.length === 0 ? [{ ...everywhere, metadata }] : namespaces.map(inNamespace);
+  if (namespaces.includes(ANCHOR_NAMESPACE)) return bindings;
+  const anchor = {
+    ...clusterRoleBinding(name, NO_ROLE, { kind: 'Group', name }),
+    subjects: [],
+    kind: 'RoleBinding',
+    metadata: { name, namespace: ANCHOR_NAMESPACE, annotations: { [ANCHOR_ANNOTATION]: JSON.stringify(record) } },
+  };
+  return [anchor, ...bindings];
 }
 
 /** The CA certificates that API servers trust: two during a rotation. */
@@ -179,35 +219,39 @@ interface FoundBinding {
   readonly record?: z.output<typeof recordSchema>;
   /** The certificate has expired, or its CA has been replaced. */
   readonly isOver: boolean;
+  readonly isAnchor: boolean;
 }
 
 async function readBindings(kube: KubeClient): Promise<readonly FoundBinding[]> {
   const [everywhere, inNamespaces] = await Promise.all([kube.list('ClusterRoleBinding'), kube.list('RoleBinding')]);
   const trusted = trustedCas(kube).map(caHash);
   return [...everywhere.items, ...inNamespaces.items].map((binding) => {
-    const record = readRecord(binding.metadata?.annotations?.[RECORD_ANNOTATION]);
-    if (record === undefined) return { binding, isOver: false };
-    return { binding, record, isOver: record.expires <= Date.now() || !trusted.includes(record.authority) };
+    const { annotations } = binding.metadata ?? {};
+    const record = grantIn(annotations);
+    const isOver = record !== undefined && (record.expires <= Date.now() || !trusted.includes(record.authority));
+    return { binding, record, isOver, isAnchor: annotations?.[ANCHOR_ANNOTATION] !== undefined };
   });
 }
 
-function readRecord(text = ''): FoundBinding['record'] {
-  try {
-    return recordSchema.parse(JSON.parse(text));
-  } catch {
-    return undefined;
-  }
+/** From the annotations of a binding or an anchor. */
+export function grantIn(annotations: Readonly<Record<string, string>> = {}): FoundBinding['record'] {
+  return recordSchema.safeParse(parseJson(annotations[RECORD_ANNOTATION] ?? annotations[ANCHOR_ANNOTATION])).data;
 }
 
-/** All bindings of one grant share a name across its namespaces. */
+/** All bindings of one grant share a name across its namespaces. An anchor counts only if nothing else is left. */
 function accessIn(bindings: readonly FoundBinding[]): readonly Access[] {
   const found = new Map<string, Access>();
-  for (const { binding, record, isOver } of bindings) {
+  for (const { binding, record, isOver, isAnchor } of bindings) {
     if (record === undefined || isOver) continue;
     const { name = '', namespace } = binding.metadata ?? {};
     const id = name.slice(GROUP_PREFIX.length);
+    if (isAnchor && bindings.some((one) => !one.isAnchor && one.record && one.binding.metadata?.name === name))
+      continue;
     const role = binding.roleRef.name;
-    const namespaces = [...(found.get(id)?.namespaces ?? []), ...(namespace === undefined ? [] : [namespace])];
+    const namespaces = [
+      ...(found.get(id)?.namespaces ?? []),
+      ...(namespace === undefined || isAnchor ? [] : [namespace]),
+    ];
     const { user, groups, expires: expiresMs } = record;
     found.set(id, { id, user, groups, ...(role === NO_ROLE ? {} : { role }), namespaces, expiresMs });
   }

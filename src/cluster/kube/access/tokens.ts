@@ -10,6 +10,8 @@ import { applyObject } from '../objects.ts';
 
 const NAMESPACE = 'kube-system';
 const TOKEN_TYPE = 'bootstrap.kubernetes.io/token';
+/** The name of a token's Secret, before its ID. */
+export const TOKEN_PREFIX = 'bootstrap-token-';
 const USAGE_PREFIX = 'usage-bootstrap-';
 
 /** A bootstrap token without its secret. */
@@ -69,7 +71,7 @@ export async function revokeToken(kube: KubeClient, id: string): Promise<void> {
   try {
     await kube.delete(`revoke bootstrap token ${id}`, 'Secret', {
       namespace: NAMESPACE,
-      name: `bootstrap-token-${id}`,
+      name: TOKEN_PREFIX + id,
     });
   } catch (error) {
     if (httpStatus(error) !== 404) throw error;

@@ -49,6 +49,7 @@ beforeEach(async () => {
   bindings = [];
   csrs = new Map();
   isRefused = false;
+  remembered = [];
   ctx = recordingContext();
   api = await startApi(ctx, (request) => csrAnswer(request) ?? rbacAnswer(request));
   Object.assign(api.kube, { ca: ca.certificate });
@@ -121,6 +122,9 @@ function rbacAnswer({ method, path, body }: ApiRequest): ApiAnswer {
   return found ? { body: { kind: 'Status', status: 'Success' } } : undefined;
 }
 
+let remembered: string[];
+const remember = async (names: readonly string[]) => void remembered.push(...names);
+
 const give = (flags: UserAccessFlags) =>
   kubeconfigFor(ctx, spec, api.kube, accessRequest(flags) ?? expect.fail('is for a person'));
 
@@ -142,6 +146,7 @@ describe('access for a person', () => {
     // Certificates have whole seconds.
     expect(access.expiresMs).toBeGreaterThanOrEqual(before + 8 * HOUR_MS - 1000);
     expect(bindings).toMatchObject([
+      { kind: 'RoleBinding', metadata: { name: group, namespace: 'kube-system' }, subjects: [] },
       { kind: 'ClusterRoleBinding', roleRef: { kind: 'ClusterRole', name: 'view' }, subjects: [{ name: group }] },
     ]);
     expect(csrs.size).toBe(0);
@@ -154,6 +159,7 @@ describe('access for a person', () => {
       contexts: [{ name: `bob@example.com@quorate-${spec.name}`, context: { namespace: 'shop' } }],
     });
     expect(bindings.map(({ kind, metadata }) => `${kind} ${metadata.namespace}`)).toEqual([
+      'RoleBinding kube-system',
       'RoleBinding shop',
       'RoleBinding stock',
     ]);
@@ -246,7 +252,7 @@ describe('people with access', () => {
 
   it('lose access immediately, and a later certificate does not restore the first', async () => {
     const { access: lost } = await give({ for: 'alice' });
-    const { ended, remaining } = await revokeAccess(api.kube, ['alice']);
+    const { ended, remaining } = await revokeAccess(api.kube, ['alice'], remember);
     expect([ended, remaining, bindings]).toEqual([[lost], [], []]);
     const { access: later } = await give({ for: 'alice' });
     expect(JSON.stringify(bindings)).not.toContain(lost.id);
@@ -256,9 +262,9 @@ describe('people with access', () => {
   it('lose one certificate by its id, in every namespace, and keep the other', async () => {
     const { access: first } = await give({ for: 'alice', namespace: ['shop', 'stock'] });
     const { access: second } = await give({ for: 'alice' });
-    await revokeAccess(api.kube, [first.id]);
+    await revokeAccess(api.kube, [first.id], remember);
     expect((await listAccess(api.kube)).access).toEqual([second]);
-    expect(bindings).toHaveLength(1);
+    expect(JSON.stringify(bindings)).not.toContain(first.id);
   });
 
   it('are warned of bindings that apply until the certificate expires', async () => {
@@ -268,14 +274,23 @@ describe('people with access', () => {
       standing('others', { kind: 'Group', name: 'others' }),
     );
     await give({ for: 'alice', group: ['developers'] });
-    const report = await revokeAccess(api.kube, ['alice']);
+    const report = await revokeAccess(api.kube, ['alice'], remember);
     expect(report.remaining.map(({ binding }) => binding)).toEqual(['by-hand', 'developers']);
-    expect(renderRevoked(report, PLAIN_THEME)).toContain('apply until the certificate expires');
+    const text = renderRevoked({ ...report, endTokens: 'the command' }, PLAIN_THEME);
+    expect(text).toMatch(/apply until the certificate expires.*tokens.*stay valid.*to end them: the command/s);
+  });
+
+  it('can be revoked after their namespace was deleted, and again after a run that was killed', async () => {
+    const { access } = await give({ for: 'alice', namespace: ['shop'] });
+    bindings = bindings.filter(({ metadata }) => metadata.namespace !== 'shop');
+    await expect(revokeAccess(api.kube, ['alice'], () => Promise.reject(new Error('killed')))).rejects.toThrow();
+    await revokeAccess(api.kube, ['alice'], remember);
+    expect([bindings, remembered]).toEqual([[], [`quorate:access:${access.id}`]]);
   });
 
   it('cannot lose what they do not have', async () => {
     const { access } = await give({ for: 'alice' });
-    await expect(revokeAccess(api.kube, ['alice', 'carol'])).rejects.toMatchObject({
+    await expect(revokeAccess(api.kube, ['alice', 'carol'], remember)).rejects.toMatchObject({
       code: 'ACCESS_NOT_FOUND',
       data: { unknown: ['carol'] },
     });
@@ -296,13 +311,13 @@ describe('people with access', () => {
 
   it('disappear once their certificate has expired, and the next change removes their bindings', async () => {
     await give({ for: 'alice' });
-    const [binding] = bindings;
+    const binding = bindings.at(-1);
     const record = JSON.parse(binding?.metadata.annotations?.['quorate/access'] ?? '');
     const annotations = { 'quorate/access': JSON.stringify({ ...record, expires: '2026-01-01T00:00:00.000Z' }) };
     bindings = bindings.map((one) => ({ ...one, metadata: { ...one.metadata, annotations } }));
     expect(await listAccess(api.kube)).toEqual({ access: [], standing: [] });
-    await expect(revokeAccess(api.kube, ['alice'])).rejects.toMatchObject({ code: 'ACCESS_NOT_FOUND' });
+    await expect(revokeAccess(api.kube, ['alice'], remember)).rejects.toMatchObject({ code: 'ACCESS_NOT_FOUND' });
     const { access } = await give({ for: 'bob' });
-    expect(bindings.map(({ metadata }) => metadata.name)).toEqual([`quorate:access:${access.id}`]);
+    expect([...new Set(bindings.map(({ metadata }) => metadata.name))]).toEqual([`quorate:access:${access.id}`]);
   });
 });

@@ -97,17 +97,22 @@ describe('bootstrap tokens', () => {
     expect(renderTokens([], PLAIN_THEME)).toBe('there are no bootstrap tokens');
   });
 
+  const remembered: string[] = [];
+  const remember = async (names: readonly string[]) => void remembered.push(...names);
+
   it('are revoked by id or in full, whose secret is then redacted too', async () => {
     secrets = [secret({ 'token-id': 'aaaaaa' }), secret({ 'token-id': 'bbbbbb' })];
-    const report = await revokeTokens(ctx, spec, api.kube, ['aaaaaa', 'bbbbbb.0123456789abcdef']);
+    const report = await revokeTokens(ctx, spec, api.kube, ['aaaaaa', 'bbbbbb.0123456789abcdef'], remember);
     expect(report).toEqual({ revoked: ['aaaaaa', 'bbbbbb'] });
-    expect(secrets).toEqual([]);
+    expect([secrets, remembered]).toEqual([[], ['bootstrap-token-aaaaaa', 'bootstrap-token-bbbbbb']]);
     expect(ctx.redactor.redact('0123456789abcdef')).toBe('[redacted]');
   });
 
   it('cannot be revoked if they are unknown or malformed', async () => {
-    await expect(revokeTokens(ctx, spec, api.kube, ['cccccc'])).rejects.toMatchObject({ code: 'TOKEN_NOT_FOUND' });
-    const wrong = revokeTokens(ctx, spec, api.kube, ['cccccc.too-short-secret']);
+    await expect(revokeTokens(ctx, spec, api.kube, ['cccccc'], remember)).rejects.toMatchObject({
+      code: 'TOKEN_NOT_FOUND',
+    });
+    const wrong = revokeTokens(ctx, spec, api.kube, ['cccccc.too-short-secret'], remember);
     await expect(wrong).rejects.toMatchObject({ code: 'USAGE', message: expect.not.stringContaining('too-short') });
   });
 });
