@@ -40,13 +40,34 @@ const MANAGERS: readonly Manager[] = [
 
 export const STATE_FILES: readonly string[] = MANAGERS.map(({ file }) => file);
 
-/** A kubelet does not start with one in the format of a later minor version. */
-export const CHECKPOINTS: readonly string[] = [
+const CHECKPOINTS: readonly string[] = [
   ...STATE_FILES,
   ...['dra_manager', 'allocated_pods', 'actuated_pods', 'pod_status_manager'].map(
     (one) => `/var/lib/kubelet/${one}_state`,
   ),
 ];
+
+/** These kubelets read each other's checkpoints (k8s.io/kubernetes, `state/checkpoint.go` of each manager). */
+const COMPATIBLE = { oldest: 'v1.34.0', newest: 'v1.37.0' } as const;
+
+/**
+ * What a kubelet of version `to` would not start with. The others must stay: pods of DaemonSets keep their devices and
+ * CPUs through a drain.
+ */
+export async function unreadableCheckpoints(
+  ctx: Context,
+  remote: Machine,
+  from: string,
+  to: string,
+): Promise<readonly string[]> {
+  if (!isOlderMinor(to, from)) return [];
+  if (isOlderMinor(to, COMPATIBLE.oldest) || isOlderMinor(COMPATIBLE.newest, from)) return CHECKPOINTS;
+  // With the gate PodLevelResourceManagers, v1.36 writes another checksum, and nothing in the file shows that.
+  if (from.startsWith('v1.36.')) return STATE_FILES;
+  const states = await Promise.all(STATE_FILES.map((file) => remote.readFile(ctx, file)));
+  // The older format, which v1.37 embeds, lacks the assignments of whole pods.
+  return STATE_FILES.filter((_, index) => Buffer.from(states[index] ?? '').includes('podEntries'));
+}
 
 /** Fields whose changes do not apply to running pods (admission, cgroups, IDs, logs), with their upstream defaults. */
 const NEED_A_DRAIN: Readonly<Record<string, unknown>> = {
@@ -82,8 +103,13 @@ export async function findKubeletReset(
   if (!parts.some(({ component }) => component === kubelet)) return { fields: [], files: [] };
   const reset = await readKubeletReset(ctx, remote, input, isResumed);
   const { spec, observed, machine } = input;
-  const goesBack = isOlderMinor(versionOn(spec, machine), nodeVersion(observed, machine.name) ?? '');
-  return goesBack ? { ...reset, files: CHECKPOINTS } : reset;
+  const newer = await unreadableCheckpoints(
+    ctx,
+    remote,
+    nodeVersion(observed, machine.name) ?? '',
+    versionOn(spec, machine),
+  );
+  return { ...reset, files: [...new Set([...reset.files, ...newer])] };
 }
 
 /** Reads the machine, because files and flags may have been changed by hand. */

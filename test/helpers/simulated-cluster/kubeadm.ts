@@ -12,8 +12,17 @@ const withVersion = (manifest = '', version = ''): string =>
   manifest.replace(/(image: \S+\/kube-\S+:)\S+/g, `$1${version}`);
 const printed = (path: string, content = ''): string => `600\t${path}\t${Buffer.from(content).toString('base64')}\n`;
 
-function upgrade({ cluster, host, args: [, , verb, version = '', ...flags] }: Call): FakeAnswer | undefined {
+/** Has a line for each `kubeadm upgrade`, with the versions of that kubeadm and of the kubelet that it found. */
+export const UPGRADES_LOG = '/var/log/kubeadm-upgrades';
+
+function upgrade({
+  cluster,
+  host,
+  args: [kubeadm = '', , verb, version = '', ...flags],
+}: Call): FakeAnswer | undefined {
   if (!cluster.hasApi) return NO_API;
+  const line = `kubeadm ${host.read(kubeadm)}, kubelet ${host.read('/usr/local/bin/kubelet')}\n`;
+  host.write(UPGRADES_LOG, (host.read(UPGRADES_LOG) ?? '') + line);
   if (verb !== 'apply') return undefined;
   for (const path of COMPONENTS.map(manifestPath)) host.write(path, withVersion(host.read(path), version));
   if (flags.some((flag) => flag.includes('upload-config'))) return undefined;

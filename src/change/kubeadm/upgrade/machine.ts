@@ -8,13 +8,13 @@ import { messageOf } from '../../../core/errors.ts';
 import type { Layout } from '../../../node/facts/layout.ts';
 import { versionOn } from '../../../spec/settings/held-workers.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../../spec/types.ts';
-import { isOlder, isOlderMinor } from '../../../spec/versions/versions.ts';
+import { isOlder } from '../../../spec/versions/versions.ts';
 import { prepareEtcdVersion } from '../../etcd/etcd-version.ts';
 import type { Attempt, Change } from '../../lifecycle/backend.ts';
 import { rollBack } from '../../lifecycle/change.ts';
 import { componentsOf } from '../../lifecycle/out-of-service.ts';
 import { type HealthyState, waitUntilHealthy } from '../../machine/await-node.ts';
-import { CHECKPOINTS, removeKubeletState } from '../../own/kubelet-state.ts';
+import { removeKubeletState, unreadableCheckpoints } from '../../own/kubelet-state.ts';
 import { SERIAL_LANE, type Step } from '../../plan/step.ts';
 import type { Toolbox } from '../../plan/toolbox.ts';
 import { STAGED_KUBEADM } from '../apt.ts';
@@ -27,6 +27,7 @@ import { installVersion, stageSoftware } from '../upgrade-software.ts';
 import { interruptedEtcd } from './etcd.ts';
 import restartKubeletScript from './restart-kubelet.sh';
 import { discardFormerState, type FormerState, readFormerState, restoreFormerState, saveFormerState } from './state.ts';
+import { minorsBetween, workerStops } from './upgrade-path.ts';
 import { configMapsAtRisk, hasApplyPhases, restoreConfigMaps } from './without-phases.ts';
 
 /** quorate upgrades CoreDNS without touching the Corefile, and kubeadm's test Job needs a node that is not cordoned. */
@@ -54,16 +55,22 @@ export function pendingUpgrade(spec: ClusterSpec, observed: Observed, machine: M
   const from = [versions.apiServer, versions.kubelet].find((version) => version !== undefined && version !== to);
   // A rollback of an interrupted upgrade needs only the saved state.
   const isSaved = (saved: FormerState | undefined) => saved?.kubelet === to && (saved.apiServer ?? to) === to;
+  const passed = machine.role === 'worker' ? minorsBetween(node.version, to) : [];
+  const through = passed.length === 0 ? '' : `through ${passed.join(' and ')} `;
+  let way = [to];
   return {
     id: 'upgrade',
-    title: `change Kubernetes ${from === undefined ? '' : `from ${from} `}to ${to} with kubeadm`,
+    title: `change Kubernetes ${from === undefined ? '' : `from ${from} `}${through}to ${to} with kubeadm`,
     why: isUpgrading(facts) ? 'the last run was interrupted before the health check' : 'differs from cluster.yaml',
     disruption: machine.role === 'control-plane' ? { machine: name, kind: 'restart' } : undefined,
     drain: async () => ({}),
     prepare: async (ctx, tools) => {
-      await awaitKubeadm(ctx, tools.fleet.machine(name));
-      if (!isSaved(await readFormerState(ctx, tools.fleet.machine(name))))
-        await stageSoftware(ctx, tools, name, layout, to);
+      const host = tools.fleet.machine(name);
+      await awaitKubeadm(ctx, host);
+      if (passed.length > 0) way = [...(await workerStops(ctx, host, layout, node.version, to)), to];
+      // Every version is fetched before the drain, and the first one stays staged.
+      if (!isSaved(await readFormerState(ctx, host)))
+        for (const version of way.toReversed()) await stageSoftware(ctx, tools, name, layout, version);
       return { components: componentsOf(spec, machine).filter((one) => one !== 'etcd' || layout.member !== undefined) };
     },
     begin: async (ctx, tools) => {
@@ -79,10 +86,13 @@ export function pendingUpgrade(spec: ClusterSpec, observed: Observed, machine: M
           to,
         ));
       const undo = undoOf(ctx, tools, { machine, layout }, former);
-      return {
-        ...undo,
-        apply: isSaved(saved) ? undo.rollBack : () => upgrade(ctx, tools, { machine, layout }, former, to),
+      const climb = async () => {
+        for (const [index, version] of way.entries()) {
+          if (index > 0) await stageSoftware(ctx, tools, name, layout, version);
+          await upgrade(ctx, tools, { machine, layout }, former, version);
+        }
       };
+      return { ...undo, apply: isSaved(saved) ? undo.rollBack : climb };
     },
   };
 }
@@ -128,8 +138,8 @@ async function upgrade(
 ): Promise<void> {
   const host = tools.fleet.machine(machine.name);
   const hasPatches = (await readFiles(ctx, host, [PATCHES_DIR])).length > 0;
-  // kubeadm must have the control plane's version, and what it has written also suits an older kubelet.
-  if (version === tools.fleet.spec.kubernetesVersion)
+  // A worker that goes back alone needs no kubeadm: what the newer one has written also suits an older kubelet.
+  if (version === tools.fleet.spec.kubernetesVersion || isOlder(former.kubelet ?? version, version))
     await runKubeadm(ctx, host, [STAGED_KUBEADM, ...upgradeArguments(machine, version, hasPatches)]);
   await restoreConfigMaps(
     ctx,
@@ -137,7 +147,7 @@ async function upgrade(
     former.configMaps?.filter(({ name }) => name === 'coredns'),
   );
   await installVersion(ctx, host, layout, version, former.held);
-  if (isOlderMinor(version, former.kubelet ?? '')) await removeKubeletState(ctx, host, CHECKPOINTS);
+  await removeKubeletState(ctx, host, await unreadableCheckpoints(ctx, host, former.kubelet ?? '', version));
   await host.exec(ctx, ['sh', '-c', restartKubeletScript, 'restart-kubelet']);
   await waitUntilHealthy(ctx, tools, healthyAt({ machine, layout }, version));
 }

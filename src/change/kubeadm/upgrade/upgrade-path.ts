@@ -2,6 +2,8 @@
 import { hasReadApi } from '../../../cluster/observed.ts';
 import type { Context } from '../../../core/context.ts';
 import { QuorateError } from '../../../core/errors.ts';
+import type { Machine } from '../../../machines/machine.ts';
+import type { Layout } from '../../../node/facts/layout.ts';
 import { controlPlanes } from '../../../spec/types.ts';
 import { ADOPTED_VERSIONS, KUBERNETES_VERSIONS } from '../../../spec/versions/releases.ts';
 import { newestFirst, parseVersion } from '../../../spec/versions/versions.ts';
@@ -41,11 +43,37 @@ export function upgradePathTo(ctx: Context, { fleet, observed }: OpenCluster, to
   const { name = '' } =
     controlPlanes(fleet.spec).find((one) => observed.machines[one.name]?.facts?.layout.apiServer) ?? {};
   const layout = observed.machines[name]?.facts?.layout;
+  return stopsOnTheWay({ reached, inFile, to }, (minor) => releasesOn(ctx, () => fleet.machine(name), layout, minor));
+}
+
+/** The minor versions that a worker passes, because it has stayed behind. Pure. */
+export function minorsBetween(from: string, to: string): readonly string[] {
+  const first = minorOf(from) + 1;
+  const length = parseVersion(from) ? Math.max(0, minorOf(to) - first) : 0;
+  return Array.from({ length }, (_, index) => `v1.${first + index}`);
+}
+
+/** Their releases. Each kubeadm migrates only what the one before it wrote. Changes nothing. Throws KUBEADM_UNFIT. */
+export async function workerStops(
+  ctx: Context,
+  host: Machine,
+  layout: Layout,
+  from: string,
+  to: string,
+): Promise<string[]> {
+  if (minorsBetween(from, to).length === 0) return [];
+  return stopsOnTheWay({ reached: from, inFile: to, to }, (minor) => releasesOn(ctx, () => host, layout, minor));
+}
+
+async function releasesOn(
+  ctx: Context,
+  hostOf: () => Machine,
+  layout: Layout | undefined,
+  minor: string,
+): Promise<readonly string[]> {
   const packaged = layout?.programs.kubeadm?.package;
-  return stopsOnTheWay({ reached, inFile, to }, async (minor) => {
-    if (layout === undefined || packaged === undefined || packaged.manager === 'rpm')
-      return [...KUBERNETES_VERSIONS, ...ADOPTED_VERSIONS];
-    const host = fleet.machine(name);
-    return releasesIn(ctx, host, packaged.name, minor, await newSources(ctx, host, layout, `${minor}.0`));
-  });
+  if (layout === undefined || packaged === undefined || packaged.manager === 'rpm')
+    return [...KUBERNETES_VERSIONS, ...ADOPTED_VERSIONS];
+  const host = hostOf();
+  return releasesIn(ctx, host, packaged.name, minor, await newSources(ctx, host, layout, `${minor}.0`));
 }

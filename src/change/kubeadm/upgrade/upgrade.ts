@@ -11,12 +11,13 @@ import { versionOn } from '../../../spec/settings/held-workers.ts';
 import { type ClusterSpec, controlPlanes, type MachineSpec } from '../../../spec/types.ts';
 import { isOlder, withVPrefix } from '../../../spec/versions/versions.ts';
 import { inRollOrder, rollSteps } from '../../lifecycle/roll.ts';
+import { nodeVersion } from '../../open/known-state.ts';
 import { type ApiPhase, type Phase, SERIAL_LANE, type Step } from '../../plan/step.ts';
 import type { Toolbox } from '../../plan/toolbox.ts';
 import { upgradeBackupSteps } from '../../upgrade/upgrade-backup.ts';
 import { STAGED_KUBEADM } from '../apt.ts';
 import { kubeadmBackend } from '../backend.ts';
-import { compareWithKubeadm, refuseObstacles, refuseUnequal } from '../compare.ts';
+import { compareWithKubeadm, type Obstacle, refuseObstacles, refuseUnequal } from '../compare.ts';
 import { type ClusterConfiguration, readKubeadmConfig } from '../config.ts';
 import { flagsOf, splitImage } from '../differences.ts';
 import { runKubeadm, textFile } from '../host.ts';
@@ -28,6 +29,7 @@ import { upgradeAddons } from './addons.ts';
 import { explainOwnersParts, versionObstacles } from './checks.ts';
 import { etcdPatchSteps, etcdPatchTag, pinnedEtcdObstacle } from './etcd.ts';
 import { pendingUpgrade, rescueStep } from './machine.ts';
+import { workerStops } from './upgrade-path.ts';
 import { returningAddons } from './without-phases.ts';
 
 interface Outdated extends MachineSpec {
@@ -80,11 +82,15 @@ async function checkUpgrade(ctx: Context, tools: Toolbox, observed: Observed): P
   const what = `changing to ${spec.kubernetesVersion}`;
   refuseUnequal(await compareWithKubeadm(ctx, fleet, observed, await tools.kube(ctx)), what);
   const machines = (['control-plane', 'worker'] as const).flatMap((role) => outdatedMachines(spec, observed, role));
-  const obstacles = await mapLimit(machines, MACHINES_AT_ONCE, async (machine) =>
-    isUpgrading(observed.machines[machine.name]?.facts)
-      ? []
-      : softwareObstacles(ctx, fleet.machine(machine.name), machine.layout, versionOn(spec, machine)),
-  );
+  const obstacles = await mapLimit(machines, MACHINES_AT_ONCE, async (machine) => {
+    const { name, role, layout } = machine;
+    if (isUpgrading(observed.machines[name]?.facts)) return [];
+    const [host, to] = [fleet.machine(name), versionOn(spec, machine)];
+    const stops = role === 'worker' ? await workerStops(ctx, host, layout, nodeVersion(observed, name) ?? to, to) : [];
+    const found: Obstacle[] = [];
+    for (const version of [...stops, to]) found.push(...(await softwareObstacles(ctx, host, layout, version)));
+    return found;
+  });
   const config = await readKubeadmConfig(await tools.kube(ctx));
   const appliesAddons = machines.some(({ role }) => role === 'control-plane');
   const addons = appliesAddons ? await returningAddons(await tools.kube(ctx), spec.kubernetesVersion) : [];

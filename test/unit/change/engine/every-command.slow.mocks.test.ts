@@ -14,6 +14,7 @@ import { parseSpec } from '../../../../src/spec/load.ts';
 import { backupOf } from '../../../helpers/simulated-cluster/backup.ts';
 import { type ClusterState, SimulatedCluster } from '../../../helpers/simulated-cluster/cluster.ts';
 import type { Host } from '../../../helpers/simulated-cluster/host.ts';
+import { UPGRADES_LOG } from '../../../helpers/simulated-cluster/kubeadm.ts';
 import { asKubeadmCluster, builtCluster, sha256Of } from '../../../helpers/simulated-cluster/start.ts';
 import { cli } from '../../cli/harness.ts';
 import { LAYOUTS, type Layout, ROWS, type Row, type Settings, WITHOUT_ROW } from './every-command.ts';
@@ -207,6 +208,55 @@ describe.each(Object.keys(LAYOUTS) as Layout[])('%s', (layout) => {
       }
     });
   }
+});
+
+describe('a held worker of an adopted cluster', () => {
+  const DEVICES = '/var/lib/kubelet/dra_manager_state';
+  let held: ClusterState;
+  let yaml: string;
+
+  beforeAll(async () => {
+    const settings = { ...LAYOUTS.adoptedOne, kubernetesVersion: 'v1.34.4' };
+    const cluster = await builtCluster(parseSpec(writeSpec(settings)).spec, tick);
+    writeSpec({ ...settings, adopted: asKubeadmCluster(cluster) });
+    letTimePass(cluster);
+    for (const line of ['up', 'upgrade --to v1.37.3 --control-planes-only'])
+      expect(await quorate(line)).toBe('finished');
+    [held, yaml] = [cluster.save(), readFileSync(file, 'utf8')];
+  });
+
+  it('passes through each minor version, and keeps its devices when it goes back', async () => {
+    const worker = new SimulatedCluster(held, tick).host('w1');
+    writeFileSync(file, yaml);
+    const { stdout, stderr } = await cli(['upgrade', '--to', 'v1.37.3', '--yes', '-f', file]);
+    expect(stdout + stderr).toContain('from v1.34.4 through v1.35 and v1.36 to v1.37.3');
+    expect(worker.read(UPGRADES_LOG)?.trim().split('\n')).toEqual([
+      'kubeadm v1.35.4, kubelet v1.34.4',
+      'kubeadm v1.36.3, kubelet v1.35.4',
+      'kubeadm v1.37.3, kubelet v1.36.3',
+    ]);
+    worker.write(DEVICES, 'claims');
+    expect(await quorate('upgrade --rollback --workers w1')).toBe('finished');
+    expect([worker.read('/usr/local/bin/kubelet'), worker.read(DEVICES)]).toEqual(['v1.36.3', 'claims']);
+  });
+
+  it('skips no version if up resumes a run that was killed on the way', async () => {
+    const cluster = new SimulatedCluster(held, tick);
+    writeFileSync(file, yaml);
+    let killed: ClusterState | undefined;
+    cluster.onProgress = () => {
+      if (cluster.host('w1').read('/usr/local/bin/kubelet') === 'v1.35.4') killed ??= cluster.save();
+    };
+    expect(await quorate('upgrade --to v1.37.3')).toBe('finished');
+    const left = new SimulatedCluster(killed ?? expect.fail('never at v1.35.4'), tick, held);
+    letTimePass(left);
+    expect(await quorate('up')).toBe('finished');
+    const kubeadms = left
+      .host('w1')
+      .read(UPGRADES_LOG)
+      ?.match(/(?<=kubeadm )[v\d.]+/g);
+    expect([...new Set(kubeadms)]).toEqual(['v1.35.4', 'v1.36.3', 'v1.37.3']);
+  });
 });
 
 async function changingCommands(nodes: readonly CommandNode[], parent = ''): Promise<string[]> {

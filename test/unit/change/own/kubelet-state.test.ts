@@ -1,7 +1,7 @@
 // Settings of the kubelet that need a drain, or the removal of its state files.
 import { describe, expect, it } from 'vitest';
 import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
-import { kubeletReset } from '../../../../src/change/own/kubelet-state.ts';
+import { kubeletReset, unreadableCheckpoints } from '../../../../src/change/own/kubelet-state.ts';
 import { machineChange } from '../../../../src/change/own/machine-change.ts';
 import { startApi } from '../../../helpers/api/kube-server.ts';
 import { mergePatch } from '../../../helpers/api/merge-patch.ts';
@@ -38,6 +38,21 @@ it.each([
 
 it('after a killed run, a state with assignments is not trusted', () => {
   expect(kubeletReset({ config: STATIC, states: PINNED }, STATIC, true).files).toEqual([CPU]);
+});
+
+it.each([
+  ['v1.36.3', 'v1.37.3', '', []],
+  ['v1.37.3', 'v1.37.2', '', []],
+  ['v1.37.3', 'v1.34.4', JSON.stringify({ data: state('static') }), []],
+  ['v1.37.3', 'v1.36.3', JSON.stringify({ data: '{"podEntries":{"uid":{}}}' }), [CPU]],
+  ['v1.36.3', 'v1.35.4', '', [CPU, MEMORY]],
+  ['v1.35.4', 'v1.34.4', '', []],
+  ['v1.34.4', 'v1.33.13', '', expect.arrayContaining([CPU, '/var/lib/kubelet/dra_manager_state'])],
+  ['v1.99.0', 'v1.37.3', '', expect.arrayContaining([CPU, '/var/lib/kubelet/dra_manager_state'])],
+])('from %s to %s, only the checkpoints that the kubelet cannot read go %s', async (from, to, cpu, files) => {
+  const readFile = async (_ctx: unknown, path: string) => (path === CPU ? Buffer.from(cpu) : undefined);
+  const machine = { ...recordingTools(makeSpec()).tools.fleet.machine('w1'), readFile };
+  expect(await unreadableCheckpoints(recordingContext(), machine, from, to)).toEqual(files);
 });
 
 describe('cpuManagerPolicy: static for a running node', () => {
