@@ -40,5 +40,5 @@ export function withAccess(one: PlannedObject, { revoked, alive }: KnownAccess):
   if (!alive.includes(name) && !one.isNamed)
     return warned(skipped, `${user} may have been revoked; if not, restore ${one.object.kind.toLowerCase()}/${name}`);
   const text = `${user} gets access again${alive.includes(name) ? '' : ', and may have been revoked'}`;
-  return one.note?.includes(text) ? one : warned(one, text);
+  return one.isWarning ? one : warned(one, text);
 }

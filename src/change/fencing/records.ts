@@ -55,7 +55,10 @@ export function removeRecordCommand(kind: Kind, node: string): string {
   return removeEntryCommand(MAP_NAME, keyOf(kind, node));
 }
 
-/** `get` returns what was stored when the records were read, or throws RECORD_UNREADABLE. The others throw API_UNREACHABLE, KUBE_FAILED. */
+/**
+ * `get` returns what was stored when the records were read, or throws RECORD_UNREADABLE. The others throw
+ * API_UNREACHABLE, KUBE_FAILED.
+ */
 export interface Records {
   get<K extends Kind>(kind: K, node: string): Entry<K> | undefined;
   write<K extends Kind>(kind: K, node: string, entry: Omit<Entry<K>, 'at'>): Promise<void>;

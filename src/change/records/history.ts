@@ -5,13 +5,14 @@ import * as z from 'zod';
 import manifest from '../../../package.json' with { type: 'json' };
 import { httpStatus, type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
+import { unreadableEntry } from '../../cluster/kube/progress-map.ts';
 import type { Context } from '../../core/context.ts';
 import { failureOutcome, messageOf, QuorateError } from '../../core/errors.ts';
 import { firstLine, parseJson } from '../../core/text.ts';
 import { timeoutSignal } from '../../core/time/time-factor.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { RUNS_NAME } from '../../node/cluster-record.ts';
-import { isOlder } from '../../spec/versions/versions.ts';
+import { isOlder, parseVersion } from '../../spec/versions/versions.ts';
 
 const PLACE = { namespace: 'kube-system', name: RUNS_NAME };
 export const KEPT_RUNS = 100;
@@ -61,8 +62,9 @@ export function withRun({ version, runs }: History, run: SharedRun): Required<Hi
   };
 }
 
-/** An older quorate would write its older files and add-ons. Pure. Throws QUORATE_TOO_OLD. */
+/** An older quorate would write its older files and add-ons. Pure. Throws QUORATE_TOO_OLD, RECORD_UNREADABLE. */
 export function refuseOlderQuorate({ version, runs }: History, own: string = manifest.version): void {
+  if (version !== undefined && parseVersion(`v${version}`) === undefined) throw unreadableEntry(RUNS_NAME, 'version');
   if (!isBehind(own, version)) return;
   const run = runs.find(({ quorate }) => quorate === version);
   const by = run ? ` (${run.who}, ${run.startedAt})` : '';

@@ -69,8 +69,10 @@ export function findMove(spec: ClusterSpec, observed: Machines): Move | undefine
   return { isWhole, hosts, others: all.filter((host) => !hosts.includes(host)), members };
 }
 
-export function moveMarkOf(facts: MachineFacts | undefined): MoveMark | undefined {
-  return parseJson(facts?.endpoint?.pending[MOVE_MARK]) as MoveMark | undefined;
+/** A damaged mark still says that the move is unfinished. */
+export function moveMarkOf(facts: MachineFacts | undefined): Partial<MoveMark> | undefined {
+  const text = facts?.endpoint?.pending[MOVE_MARK];
+  return text === undefined ? undefined : (parseJson(text) ?? {});
 }
 
 export function addressDigest({ endpoint, machines }: ClusterSpec): string {

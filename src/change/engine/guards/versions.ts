@@ -5,7 +5,7 @@ import { type KubeClient, unlessMissing } from '../../../cluster/kube/client.ts'
 import type { Observation } from '../../../cluster/observed.ts';
 import { clusterView } from '../../../cluster/view/view.ts';
 import { QuorateError } from '../../../core/errors.ts';
-import { ifPresent } from '../../../core/reading.ts';
+import { isPresent } from '../../../core/reading.ts';
 import { requireReadable } from '../../../node/cluster-record.ts';
 import { isOurs } from '../../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines } from '../../../spec/types.ts';
@@ -13,11 +13,12 @@ import { parseVersion } from '../../../spec/versions/versions.ts';
 import { readHistory, refuseOlderQuorate } from '../../records/history.ts';
 
 /**
- * Only the API can correct a damaged record. While it is down, repairs go by the control planes' copies of cluster.yaml.
- * Pure. Throws RECORD_UNREADABLE, QUORATE_TOO_OLD.
+ * Only the API can correct a damaged record. While it is down, repairs go by the control planes' copies of
+ * cluster.yaml. Pure. Throws RECORD_UNREADABLE, QUORATE_TOO_OLD.
  */
 export function refuseUnreadableRecord({ kube, stored }: Observation): void {
-  requireReadable(stored?.unreadableRecord?.isNewer ? stored : ifPresent(kube));
+  if (isPresent(kube)) requireReadable(kube);
+  else if (stored?.unreadableRecord?.isNewer) requireReadable(stored);
 }
 
 /** Cilium tests upgrades and rollbacks only between neighbouring minor versions. Pure. Throws VERSION_SKEW. */

@@ -9,7 +9,7 @@ import marksScript from './revocation-marks.sh';
 /** Credentials go by the name of their objects: quorate:access:alice-3f9a12bc, bootstrap-token-abcdef. */
 export interface Revocations {
   readonly revoked: readonly string[];
-  /** A restore found no trace of them in the cluster that it replaced. An older quorate's revocation looks like that. */
+  /** A restore found no trace of them in the old cluster, as after a revocation by an older quorate. */
   readonly missing: readonly string[];
 }
 

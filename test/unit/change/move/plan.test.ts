@@ -10,7 +10,7 @@ import { PHASES } from '../../../../src/change/up/phases.ts';
 import { MOVE_PLAN, upPlan } from '../../../../src/change/up/up-plan.ts';
 import { changedAddressHint } from '../../../../src/cluster/health/network/address.ts';
 import type { Observation } from '../../../../src/cluster/observed.ts';
-import { addressDigest, findMove, MOVE_MARK } from '../../../../src/cluster/view/moved-hosts.ts';
+import { addressDigest, findMove, MOVE_MARK, moveMarkOf } from '../../../../src/cluster/view/moved-hosts.ts';
 import { evaluateExamination } from '../../../../src/diagnosis/rules/examination.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import type { MachineFacts } from '../../../../src/node/facts/facts.ts';
@@ -274,4 +274,9 @@ it.each([
   ],
 ])('a pod with %j restarts: %s', (fields, restarts) => {
   expect(holdsNodeAddress({ spec: { containers: [], ...fields } })).toBe(restarts);
+});
+
+it('a damaged mark of a move does not count as absent', () => {
+  const markOf = (pending: object) => moveMarkOf({ endpoint: { pending } } as never);
+  expect([markOf({}), markOf({ [MOVE_MARK]: '{"addre' })]).toEqual([undefined, {}]);
 });

@@ -20,6 +20,11 @@ it('the history has a fixed size, and remembers the newest quorate beyond it', (
   expect(() => refuseOlderQuorate(history, '0.10.0')).not.toThrow();
 });
 
+it('a version that cannot be read does not count as absent', () => {
+  expect(() => refuseOlderQuorate({ version: 'ten', runs: [] })).toThrow('cannot read the entry version');
+  expect(() => refuseOlderQuorate({ runs: [] })).not.toThrow();
+});
+
 it('Cilium moves one minor version at a time', () => {
   expect(() => refuseCiliumJump('registry:5000/cilium:v1.18.2@sha256:0', 'v1.20.5')).toThrow('from v1.18 to v1.20.5');
   expect(() => refuseCiliumJump('cilium:v1.19.0', 'v1.20.5')).not.toThrow();
