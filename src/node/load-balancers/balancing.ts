@@ -7,7 +7,8 @@ import {
   servedAddresses,
 } from '../../spec/network/previous-endpoints.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
-import { PLACEMENTS, type Placement } from '../component.ts';
+import { type Component, PLACEMENTS, type Placement, unitPath } from '../component.ts';
+import { textFile } from '../file.ts';
 
 /** One socket to the client, one to the API server. */
 export const DESCRIPTORS_PER_CONNECTION = 2;
@@ -60,4 +61,21 @@ RestartSec=500ms
 # With cgroup v1 systemd is not told that a killed service has no process left, and would wait 90 s before it starts it again (measured by a drill).
 TimeoutStopSec=3
 `;
+}
+
+/** Below the -997 of critical pods, so that the kernel kills a runaway API server first. */
+export const OOM_SCORE = -999;
+
+/**
+ * systemd sets the score only at a start, which would cut connections or move the virtual IP. So a reload sets it too:
+ * first in the main process, whose new children inherit it. Without CAP_SYS_RESOURCE, both ways fail harmlessly.
+ */
+const OOM_DROP_IN = `[Service]
+OOMScoreAdjust=${OOM_SCORE}
+ExecReload=-/bin/sh -c 'exec 2> /dev/null; protect() { echo ${OOM_SCORE} > /proc/$$1/oom_score_adj; }; protect $$MAINPID; for pid in $$(pgrep -P $$MAINPID); do protect $$pid; done'
+`;
+
+/** Lets a packaged unit outlive the process that takes the machine's memory. */
+export function oomProtection(unit: string): Component['files'][number] {
+  return textFile(`${unitPath(unit)}.d/20-quorate-oom.conf`, () => OOM_DROP_IN, { reloads: unit });
 }

@@ -14,7 +14,14 @@ import { failoverTimings } from '../failover.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { HAPROXY_CONFIG_PATH, HAPROXY_STATS_SOCKET, NODE_BALANCER_CONFIG_PATH } from '../paths.ts';
 import { renderScript } from '../scripts/script.ts';
-import { balancerDropIn, balancerPlacement, boundAddresses, CONNECT_TIMEOUT_MS, maxConnections } from './balancing.ts';
+import {
+  balancerDropIn,
+  balancerPlacement,
+  boundAddresses,
+  CONNECT_TIMEOUT_MS,
+  maxConnections,
+  oomProtection,
+} from './balancing.ts';
 import checkHaproxy from './check-haproxy.sh';
 import closeSessions from './close-sessions.lua';
 import skipStartingServers from './skip-starting-servers.lua';
@@ -49,6 +56,7 @@ export const haproxy: Component = {
     ),
     textFile(TRUST_ANCHORS_PATH, ({ facts }) => trustAnchorsOn(facts), { reloads: UNIT }),
     textFile(dropInPath(UNIT), balancerDropIn, { restarts: UNIT }),
+    oomProtection(UNIT),
     ...CHECK_HAPROXY_PATHS.map((path) =>
       scriptFile(path, ({ spec, machine }: NodeInput) =>
         path === nodeBackend(spec).checkHaproxyPath ? renderScript(checkHaproxy, { MACHINE: machine.name }) : undefined,

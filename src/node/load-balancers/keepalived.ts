@@ -9,7 +9,7 @@ import type { MachineFacts } from '../facts/facts.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { KEEPALIVED_CONFIG_PATH, SCRIPTS_DIR, VRRP_STATE_DIR } from '../paths.ts';
 import { renderScript } from '../scripts/script.ts';
-import { balancerPlacement, boundAddresses } from './balancing.ts';
+import { balancerPlacement, boundAddresses, oomProtection } from './balancing.ts';
 import { CHECK_NGINX_PATH } from './nginx.ts';
 import recordVrrpState from './record-vrrp-state.sh';
 import virtualIpMetrics from './virtual-ip-metrics.sh';
@@ -46,6 +46,7 @@ export const keepalived: Component = {
     }),
     // A restart would move the virtual IP, and no setting of the drop-in needs one.
     textFile(dropInPath(UNIT), ({ spec, machine }) => keepalivedDropIn(spec, machine), { reloads: UNIT }),
+    oomProtection(UNIT),
   ],
   units: [UNIT],
   change: 'in place',

@@ -16,6 +16,7 @@ import {
   CONNECT_TIMEOUT_MS,
   DESCRIPTORS_PER_CONNECTION,
   maxConnections,
+  oomProtection,
   SPARE_DESCRIPTORS,
 } from './balancing.ts';
 import checkNginx from './check-nginx.sh';
@@ -41,6 +42,7 @@ export const nginx: Component = {
       check: ['nginx', '-t', '-q', '-c', '{}'],
     }),
     textFile(dropInPath(UNIT), balancerDropIn, { restarts: UNIT }),
+    oomProtection(UNIT),
     scriptFile(CHECK_NGINX_PATH, () => renderScript(checkNginx, { STUB_PORT, STUB_ANSWER })),
   ],
   units: [UNIT],

@@ -13,7 +13,7 @@ import { scriptFile, textFile } from '../file.ts';
 import { NODE_BALANCER_CONFIG_PATH, NODE_BALANCER_SOCKET, SCRIPTS_DIR } from '../paths.ts';
 import { sandbox } from '../scripts/sandbox.ts';
 import { renderScript } from '../scripts/script.ts';
-import { maxConnections } from './balancing.ts';
+import { maxConnections, OOM_SCORE } from './balancing.ts';
 import {
   CHECK_CONFIG,
   globalSection,
@@ -212,7 +212,7 @@ ExecReload=${haproxy} -c
 ExecReload=/bin/kill -USR2 $MAINPID
 KillMode=mixed
 SuccessExitStatus=143
-OOMScoreAdjust=-999
+OOMScoreAdjust=${OOM_SCORE}
 Restart=always
 RestartSec=500ms
 TimeoutStopSec=3

@@ -41,6 +41,7 @@ const EXCEPTIONS = [
   'node/addons/flannel/flannel.ts',
   'node/addons/local-path/local-path.ts',
   'node/network/chained-plugin.ts',
+  'node/load-balancers/balancing.ts',
   'node/load-balancers/keepalived.ts',
   'node/network/network.ts',
   'node/load-balancers/node-balancer.ts',

@@ -52,7 +52,7 @@ describe('the steps of a machine that balances', () => {
     const nginx: ClusterSpec = { ...spec, loadBalancer: { type: 'nginx' } };
     const [step, ...others] = balancerSteps(nginx, absentCluster(nginx), machine('lb1'));
     expect(others).toEqual([]);
-    expect(step?.title).toBe('write nginx and keepalived configuration (6 files), start nginx, keepalived');
+    expect(step?.title).toBe('write nginx and keepalived configuration (8 files), start nginx, keepalived');
   });
 
   it('mark an intermediate CA as trusted before HAProxy checks its configuration, also on a new machine', async () => {
@@ -88,6 +88,14 @@ describe('the steps of a machine that balances', () => {
     );
     const steps2 = balancerSteps(external, withFacts('cp1', { files }), machine('cp1'));
     expect(steps2.map(({ title }) => title)).toEqual(['remove keepalived', 'remove haproxy']);
+  });
+
+  it('protect a running load balancer from the OOM killer with a reload, which keeps connections and the virtual IP', () => {
+    const entries = Object.entries(healthy.machines.lb1?.facts?.files ?? {});
+    const files = Object.fromEntries(entries.filter(([path]) => !path.endsWith('/20-quorate-oom.conf')));
+    expect(balancerSteps(spec, withFacts('lb1', { files }), machine('lb1'))).toMatchObject([
+      { title: 'write haproxy and keepalived configuration (2 files), reload haproxy, keepalived' },
+    ]);
   });
 
   it('never stop an NGINX that is not quorate’s', () => {
