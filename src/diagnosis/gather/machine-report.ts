@@ -16,13 +16,22 @@ const UNITS = ['kubelet', 'containerd', 'etcd', 'haproxy', 'keepalived', 'nginx'
 /** A container that was asked to stop, or that a reboot has ended. */
 const ORDERLY = [0, 143];
 const KILLED = 137;
+const NO_MEMORY = 'the machine ran out of memory';
+/** The kernel, systemd and containerd each note one kill within this time. */
+const SAME_KILL_MS = 5_000;
 
 type Workloads = KubeState['workloads'];
 
-/** Throws what exec throws. */
-export async function readMachineReport(ctx: Context, machine: Machine, workloads: Workloads): Promise<MachineReport> {
+/** `allowedBytes`: the memory limit of a local machine. Throws what exec throws. */
+export async function readMachineReport(
+  ctx: Context,
+  machine: Machine,
+  workloads: Workloads,
+  allowedBytes?: number,
+): Promise<MachineReport> {
   const namespaces = new Set(['kube-system', ...workloads.map(({ namespace }) => namespace)]);
-  const { stdout } = await machine.exec(ctx, ['sh', '-c', SCRIPT, 'self-report', ...namespaces], { timeoutMs: 20_000 });
+  const argv = ['sh', '-c', SCRIPT, 'self-report', String(allowedBytes ?? 'max'), ...namespaces];
+  const { stdout } = await machine.exec(ctx, argv, { timeoutMs: 20_000 });
   return parseMachineReport(machine.name, stdout, workloads);
 }
 
@@ -39,7 +48,7 @@ export function parseMachineReport(machine: string, text: string, workloads: Wor
       component,
       atMs: msOf(at),
       how: 'no-memory' as const,
-      words: 'the machine ran out of memory',
+      words: NO_MEMORY,
     })),
   ];
   const clientsOf = (unit: string) =>
@@ -49,7 +58,7 @@ export function parseMachineReport(machine: string, text: string, workloads: Wor
   return {
     machine,
     bootMs: msOf(of('boot')[0]?.[0]),
-    exits: exits.map((exit) => ({ ...exit, machine })),
+    exits: mergeOomKills(exits.map((exit) => ({ ...exit, machine }))),
     elections: of('election').map(([at = '']) => ({ component: 'etcd', winner: machine, atMs: Date.parse(at) })),
     gauges: of('gauge').map(([resource = '', component = '', used, limit, pid]) => ({
       machine,
@@ -62,6 +71,22 @@ export function parseMachineReport(machine: string, text: string, workloads: Wor
     })),
     unread: [...of('unread').flat(), ...(of('complete').length === 0 ? ['its restarts and limits'] : [])],
   };
+}
+
+/**
+ * With cgroup v2, systemd and containerd report an OOM kill also if the whole machine lacked memory, and systemd
+ * reports a SIGKILL beside it. Only the kernel's line tells the cause.
+ */
+function mergeOomKills(exits: readonly Exit[]): readonly Exit[] {
+  const near = ({ atMs }: Exit, how: Exit['how']) =>
+    exits.filter((other) => other.how === how && Math.abs(other.atMs - atMs) <= SAME_KILL_MS);
+  return exits.flatMap((exit): Exit | [] => {
+    if (exit.how === 'oom')
+      return near(exit, 'no-memory').length > 0 ? { ...exit, words: NO_MEMORY, isMachineFull: true } : exit;
+    // The kernel cuts names after 15 characters.
+    const isRepeat = near(exit, 'oom').some(({ component }) => component.startsWith(exit.component));
+    return isRepeat && exit.how !== 'error' ? [] : exit;
+  });
 }
 
 /** The fields of containerd's pkg/cri/store/container/status.go that are read here. */

@@ -53,8 +53,10 @@ export async function readReports(
   const reached = machineInputs(fleet.spec, observed).filter(({ machine }) => isThorough || machine.role !== 'worker');
   const servers = isThorough && isPresent(observed.kube) ? observed.apiServers.filter(({ ready }) => ready) : [];
   const [machines, api, throttled] = await Promise.all([
-    mapLimit(reached, MACHINES_AT_ONCE, ({ machine: { name } }) =>
-      attempt(`restarts and limits on ${name}`, () => readMachineReport(ctx, fleet.machine(name), workloads)),
+    mapLimit(reached, MACHINES_AT_ONCE, ({ machine: { name, local } }) =>
+      attempt(`restarts and limits on ${name}`, () =>
+        readMachineReport(ctx, fleet.machine(name), workloads, local?.memoryBytes),
+      ),
     ),
     isPresent(observed.kube) ? readApiReports(ctx, fleet, observed, isThorough, attempt) : undefined,
     mapLimit(servers, MACHINES_AT_ONCE, ({ machine }) =>

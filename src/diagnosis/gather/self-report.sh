@@ -1,8 +1,11 @@
 #!/bin/sh
 # Prints what a machine's components have recorded about themselves, for diagnosis/gather/machine-report.ts.
-# Times are in seconds since the epoch. Arguments: the namespaces of the cluster's own pods. It writes no file.
+# Times are in seconds since the epoch. It writes no file.
+# Arguments: the memory limit of a local machine or `max`, then the namespaces of the cluster's own pods.
 . lib/containerd-root.sh
 export LC_ALL=C
+allowed=$1
+shift
 now=$(date +%s)
 since=$((now - 60 * HISTORY_MINUTES))
 briefly() { timeout $((4 * TIME_FACTOR)) "$@" 2>/dev/null; }
@@ -40,6 +43,8 @@ cgroup_of() {
   if [ -f /sys/fs/cgroup/cgroup.controllers ]; then sed -n 's|^0::|/sys/fs/cgroup|p' "/proc/$1/cgroup"
   else sed -n "s|^[0-9]*:$2:|/sys/fs/cgroup/$2|p" "/proc/$1/cgroup"; fi 2>/dev/null
 }
+# tasks COMPONENT CGROUP
+tasks() { gauge tasks "$1" "$(value "$2/pids.current")" "$(value "$2/pids.max")"; }
 for component in etcd kube-apiserver kube-controller-manager kube-scheduler kubelet containerd haproxy kube-proxy; do
   # The kernel cuts names after 15 characters. Workloads may use the same names, but not the machine's network.
   for pid in $(pgrep -x "$(printf %.15s $component)" --ns 1 --nslist net); do
@@ -51,17 +56,20 @@ for component in etcd kube-apiserver kube-controller-manager kube-scheduler kube
     gauge memory $component "$(sed -nE 's/^(anon|total_rss) //p' "$group/memory.stat" 2>/dev/null)" \
       "$([ "$limit" = max ] && echo 0 || echo "$limit")"
     group=$(cgroup_of "$pid" pids)
-    gauge tasks $component "$(value "$group/pids.current")" "$(value "$group/pids.max")"
+    tasks $component "$group"
+    # The kubelet sets podPidsLimit on the pod, which is the parent of the container.
+    case $group in */kubepods*/*) tasks $component "${group%/*}" ;; esac
   done
 done
-for group in /sys/fs/cgroup/kubepods.slice /sys/fs/cgroup/pids/kubepods.slice; do
-  gauge tasks pods "$(value $group/pids.current)" "$(value $group/pids.max)"
-done
+# With systemd's driver, the name ends in .slice.
+for group in /sys/fs/cgroup/kubepods* /sys/fs/cgroup/pids/kubepods*; do tasks pods "$group"; done
 
 # Without a limit of its own, a component can take what the machine has left.
 memory=$(awk '/^MemTotal/ { all = $2 } /^MemAvailable/ { printf "%.0f %.0f", (all - $2) * 1024, all * 1024 }' /proc/meminfo)
 # A machine that is a container sees all memory of its host, and may be allowed less.
-allowed=$(value /sys/fs/cgroup/memory.max || sed -n 's/^hierarchical_memory_limit //p' /sys/fs/cgroup/memory/memory.stat 2>/dev/null)
+# With cgroup v2, it cannot read a limit above its own cgroup, which is where a local machine has it.
+[ "$allowed" != max ] ||
+  allowed=$(value /sys/fs/cgroup/memory.max || sed -n 's/^hierarchical_memory_limit //p' /sys/fs/cgroup/memory/memory.stat 2>/dev/null)
 if [ "${allowed:-max}" != max ] && [ "$allowed" -lt "${memory#* }" ]; then
   gauge memory machine "$(cat /sys/fs/cgroup/memory.stat /sys/fs/cgroup/memory/memory.stat 2>/dev/null | sed -nE 's/^(anon|total_rss) //p')" "$allowed"
 else gauge memory machine "${memory% *}" "${memory#* }"; fi

@@ -15,7 +15,7 @@ import { MEMORY_LIMITS } from '../../node/control-plane/memory-limits.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { isSymptom } from '../advice/suspects.ts';
 import type { Cause } from '../fold.ts';
-import { moreMemory } from './limits.ts';
+import { moreMachineMemory, moreMemory } from './limits.ts';
 import { growsWithObjects, storedLines } from './stored-kinds.ts';
 import type { Exit, Reports } from './types.ts';
 import { HISTORY_MS } from './types.ts';
@@ -113,7 +113,7 @@ function downIn(situations: readonly Situation[], component: string): readonly S
 }
 
 function afterKill(spec: ClusterSpec, observed: Observation, exits: readonly [Exit, ...Exit[]]): NextStep {
-  const [{ machine, component, how, pod }] = exits;
+  const [{ machine, component, how, pod, isMachineFull }] = exits;
   if (how !== 'oom')
     return inspectWith(
       onMachine(
@@ -125,6 +125,7 @@ function afterKill(spec: ClusterSpec, observed: Observation, exits: readonly [Ex
       ),
       'shows the minute before the kill: a failed liveness probe, the kernel, or a login',
     );
+  if (isMachineFull) return moreMachineMemory(machine);
   if (pod === undefined || Object.hasOwn(MEMORY_LIMITS, component))
     return moreMemory(spec, observed, component, machinesIn(exits));
   return inspectWith(kubectl('-n', pod.namespace, 'describe', 'pod', pod.name), 'shows its memory limit; raise that');

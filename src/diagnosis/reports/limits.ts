@@ -112,8 +112,7 @@ function stepOf(spec: ClusterSpec, observed: Observation, gauges: Group): NextSt
       kubectl('get', 'services', '--all-namespaces'),
       'shows the Services that hold them; delete some, or add a range with a ServiceCIDR object',
     );
-  if (component === 'machine')
-    return inspectWith(largestCgroups(machine), 'shows what uses the memory; give the machine more, or move that');
+  if (component === 'machine') return moreMachineMemory(machine);
   if (resource === 'memory') return moreMemory(spec, observed, component, names);
   if (resource === 'files')
     return repairWith(
@@ -149,6 +148,10 @@ const USUAL: Readonly<Record<string, number>> = {
 
 function largestCgroups(machine: string): string {
   return onMachine(machine, 'systemd-cgtop', '--batch', '--iterations=1', '--order=memory', '--depth=4');
+}
+
+export function moreMachineMemory(machine: string): NextStep {
+  return inspectWith(largestCgroups(machine), 'shows what uses the memory; give the machine more, or move that');
 }
 
 /** For a component that has run out of memory on these machines, or is about to. */

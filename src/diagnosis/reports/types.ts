@@ -103,6 +103,8 @@ export interface Exit {
   readonly atMs: number;
   /** `no-memory`: the whole machine ran out of memory. */
   readonly how: 'oom' | 'no-memory' | 'killed' | 'error';
+  /** With `oom`: the whole machine lacked memory, so a higher limit would not help. */
+  readonly isMachineFull?: true;
   /** `exit code 1` */
   readonly words: string;
   /** Set for a pod. */

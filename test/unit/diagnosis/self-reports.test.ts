@@ -42,6 +42,13 @@ const withoutApiServers = (...names: string[]): Seen => ({
   ),
 });
 
+it('one OOM kill of a unit is one event, although cgroup v2 has three lines for it', () => {
+  const at = secondsAgo(60);
+  const lines = [`unit\t${at}\tetcd\tcode=killed, status=9/KILL`, `unit\t${at}\tetcd\toom-kill`, `oom\t${at}\tetcd`];
+  const { recent } = diagnose((name) => (name === 'cp1' ? lines : []));
+  expect(recent).toEqual(['etcd ended on cp1: the machine ran out of memory']);
+});
+
 describe('API servers that ran out of memory', () => {
   const killed = (seconds: number) => (name: string) => [exit(`kube-apiserver-${name}`, seconds, 137, 'OOMKilled')];
 
@@ -58,6 +65,14 @@ describe('API servers that ran out of memory', () => {
     expect(diagnose(killed(20), withoutApiServers('cp2', 'cp3')).situations).toMatchObject([
       { id: 'replicas-failed', consequences: ['kube-apiserver is down on cp2', 'kube-apiserver is down on cp3'] },
     ]);
+  });
+
+  it('point to the machine, not to their limit, if the kernel says that it was full', () => {
+    const found = diagnose((name) => [...killed(120)(name), `oom\t${secondsAgo(121)}\tkube-apiserver`]);
+    expect(found).toMatchObject({
+      situations: [{ command: expect.stringContaining('systemd-cgtop'), does: expect.not.stringContaining('limit') }],
+      recent: ['kube-apiserver ended on cp1, cp2, cp3: the machine ran out of memory'],
+    });
   });
 
   it('are forgotten after an hour', () => {
