@@ -21,6 +21,7 @@ locals {
     kube-proxy-health    = { exists = true, from = "machine", to = "machine", protocol = "tcp", ports = [10256, 10256] }
     controller-manager   = { exists = true, from = "machine", to = "control-plane", protocol = "tcp", ports = [10257, 10257] }
     scheduler            = { exists = true, from = "machine", to = "control-plane", protocol = "tcp", ports = [10259, 10259] }
+    transfer             = { exists = !var.rke2, from = "machine", to = "machine", protocol = "tcp", ports = [10290, 10290] }
     pod-network          = { exists = var.cni != "none", from = "machine", to = "machine", protocol = "udp", ports = [8472, 8472] }
     node-ports           = { exists = true, from = "machine", to = "machine", protocol = "tcp", ports = [30000, 32767] }
     node-ports-udp       = { exists = true, from = "machine", to = "machine", protocol = "udp", ports = [30000, 32767] }

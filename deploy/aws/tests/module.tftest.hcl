@@ -76,7 +76,7 @@ run "only_ports_in_use" {
   assert {
     condition = toset([
       for rule in aws_vpc_security_group_ingress_rule.connection : rule.from_port
-    ]) == toset([22, 2379, 2381, 6443, 8472, 10250, 10256, 10257, 10259, 30000])
+    ]) == toset([22, 2379, 2381, 6443, 8472, 10250, 10256, 10257, 10259, 10290, 30000])
     error_message = "The default must open only what a cluster with flannel and without monitoring uses."
   }
   assert {

@@ -18,11 +18,13 @@ import {
   HAPROXY_METRICS_PORT,
   KUBE_PROXY_HEALTH_PORT,
   KUBE_PROXY_METRICS_PORT,
+  KUBELET_HEALTH_PORT,
   KUBELET_PORT,
   NODE_BALANCER_PORT,
   NODE_EXPORTER_PORT,
   SCHEDULER_PORT,
   SECOND_VXLAN_PORT,
+  TRANSFER_PORT,
 } from '../../spec/network/ports.ts';
 import { apiServerPortOf, isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode, loadBalancers, type MachineSpec } from '../../spec/types.ts';
@@ -57,7 +59,8 @@ function neededPorts(spec: ClusterSpec, machine: MachineSpec): readonly string[]
   const isPlane = machine.role === 'control-plane';
   const isBalancer = has(loadBalancers(spec));
   const tcp = [
-    ...(isNode(machine) ? [KUBELET_PORT, KUBE_PROXY_METRICS_PORT, KUBE_PROXY_HEALTH_PORT] : []),
+    ...(isNode(machine) ? [KUBELET_PORT, KUBELET_HEALTH_PORT, KUBE_PROXY_METRICS_PORT, KUBE_PROXY_HEALTH_PORT] : []),
+    ...(isNode(machine) ? (podNetworkOf(spec).loopbackPorts ?? []) : []),
     ...(isNode(machine) ? (podNetworkOf(spec).internalPorts?.(spec) ?? []) : []),
     ...(isNode(machine) ? addonPorts(spec, 'tcp') : []),
     ...(isNode(machine) && spec.loadBalancer.nodeLocal ? [NODE_BALANCER_PORT] : []),
@@ -65,6 +68,7 @@ function neededPorts(spec: ClusterSpec, machine: MachineSpec): readonly string[]
     ...(has(etcdMachines(spec)) ? [ETCD_CLIENT_PORT, ETCD_PEER_PORT, ETCD_METRICS_PORT] : []),
     ...(isBalancer ? [spec.endpoint.port] : []),
     ...(spec.monitoring.enabled ? [NODE_EXPORTER_PORT, ...(isBalancer ? [HAPROXY_METRICS_PORT] : [])] : []),
+    ...(differsIn('software', machine) ? [] : [TRANSFER_PORT]),
   ];
   return [...new Set(tcp)].map((port) => `${port}/tcp`).concat(isNode(machine) ? udpPorts(spec) : []);
 }

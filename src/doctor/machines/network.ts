@@ -3,7 +3,7 @@
 import type { ConnectionProbe } from '../../cluster/connections/probe.ts';
 import { type Connection, portName } from '../../cluster/connections/required.ts';
 import type { HostInspection } from '../../cluster/machines/inspect-host.ts';
-import { HAPROXY_METRICS_PORT, NODE_EXPORTER_PORT } from '../../spec/network/ports.ts';
+import { HAPROXY_METRICS_PORT, NODE_EXPORTER_PORT, TRANSFER_PORT } from '../../spec/network/ports.ts';
 import { isNode } from '../../spec/types.ts';
 import { attemptsByMachine, isPortUsed } from './connections.ts';
 import { growthOf, needsRepair } from './growth.ts';
@@ -33,15 +33,15 @@ export const portsCheck: MachineCheck = {
         .filter(([port]) => isPortUsed(input, port))
         .map(([port, owner]) => ({
           machine: name,
-          // Without these ports, the cluster only lacks metrics.
-          state: METRICS_PORTS.includes(port) ? ('warning' as const) : ('failed' as const),
+          state: OPTIONAL_PORTS.includes(port) ? ('warning' as const) : ('failed' as const),
           what: `already uses port ${port}${owner === '' ? '' : ` for ${owner}`}`,
           fix: { action: `find and stop the program: ss -lnp 'sport = :${port.split('/')[0]}'` },
         })),
     ),
 };
 
-const METRICS_PORTS = [`${NODE_EXPORTER_PORT}/tcp`, `${HAPROXY_METRICS_PORT}/tcp`];
+/** Without these, the cluster only lacks metrics, or a host gets its own copy of each file. */
+const OPTIONAL_PORTS = [NODE_EXPORTER_PORT, HAPROXY_METRICS_PORT, TRANSFER_PORT].map((port) => `${port}/tcp`);
 
 export const reachabilityCheck: MachineCheck = {
   id: 'machine-reachability',

@@ -2,8 +2,11 @@
 // catalogue.ts.
 import {
   CILIUM_AGENT_METRICS_PORT,
+  CILIUM_AGENT_PROBE_PORT,
   CILIUM_HEALTH_PORT,
   CILIUM_OPERATOR_METRICS_PORT,
+  CILIUM_OPERATOR_PROBE_PORT,
+  FLANNEL_PROBE_PORT,
   HUBBLE_METRICS_PORT,
   vxlanPortOf,
 } from '../../spec/network/ports.ts';
@@ -34,6 +37,8 @@ interface PodNetwork {
   readonly tunnelPorts: (spec: ClusterSpec) => readonly number[];
   /** TCP ports of its own for machines of the cluster and their pods. */
   readonly internalPorts?: (spec: ClusterSpec) => readonly number[];
+  /** TCP ports on which it listens only on loopback. */
+  readonly loopbackPorts?: readonly number[];
   readonly kernelModules: readonly string[];
   /** The node's CNI agent process, and the CNI configuration that it writes once it is ready. */
   readonly agent?: { readonly process: string; readonly conflist: string; readonly pods: PodSelector };
@@ -44,6 +49,7 @@ const POD_NETWORKS: Readonly<Record<Networking['cni'], PodNetwork>> = {
     objects: (spec) => [...flannelObjects(spec), ...flannelStandbyObjects(spec)],
     manualNodeObjects: unmanagedNodeFlannelObjects,
     tunnelPorts: ({ networking }) => [vxlanPortOf(networking)],
+    loopbackPorts: [FLANNEL_PROBE_PORT],
     kernelModules: ['vxlan'],
     agent: {
       process: 'flanneld',
@@ -60,6 +66,7 @@ const POD_NETWORKS: Readonly<Record<Networking['cni'], PodNetwork>> = {
       CILIUM_HEALTH_PORT,
       ...(monitoring.enabled ? [CILIUM_AGENT_METRICS_PORT, CILIUM_OPERATOR_METRICS_PORT, HUBBLE_METRICS_PORT] : []),
     ],
+    loopbackPorts: [CILIUM_AGENT_PROBE_PORT, CILIUM_OPERATOR_PROBE_PORT],
     kernelModules: ['vxlan'],
     agent: {
       process: 'cilium-agent',
@@ -88,6 +95,7 @@ function bothOf(a: PodNetwork, b: PodNetwork): PodNetwork {
     manualNodeObjects: (spec, nodes) => [...a.manualNodeObjects(spec, nodes), ...b.manualNodeObjects(spec, nodes)],
     tunnelPorts: (spec) => [...a.tunnelPorts(spec), ...b.tunnelPorts(spec)],
     internalPorts: (spec) => [a, b].flatMap(({ internalPorts }) => internalPorts?.(spec) ?? []),
+    loopbackPorts: [a, b].flatMap(({ loopbackPorts = [] }) => loopbackPorts),
     kernelModules: [...new Set([...a.kernelModules, ...b.kernelModules])],
     ...(b.agent === undefined ? {} : { agent: b.agent }),
   };

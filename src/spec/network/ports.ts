@@ -26,6 +26,10 @@ export const vxlanPortOf = ({ vxlanPort }: { readonly vxlanPort?: number }): num
 export const SECOND_VXLAN_PORT = 8473;
 /** Cilium agents use this port to check connectivity to each other and to each other's pods. */
 export const CILIUM_HEALTH_PORT = 4240;
+/** Probes of the pod networks, on loopback. */
+export const CILIUM_AGENT_PROBE_PORT = 9879;
+export const CILIUM_OPERATOR_PROBE_PORT = 9234;
+export const FLANNEL_PROBE_PORT = 8081;
 /** The NodePort of clustermesh-apiserver. */
 export const MESH_NODE_PORT = 32379;
 /** Metrics, with monitoring only. */

@@ -329,7 +329,7 @@ describe('what a machine is asked', () => {
     expect(requests.cp1?.ports).toContain('2380/tcp');
     expect(requests.w1).toMatchObject({
       targets: ['10.88.0.11:6443', '10.88.0.12:6443', '10.88.0.13:6443'],
-      ports: ['10250/tcp', '10249/tcp', '10256/tcp', '8472/udp'],
+      ports: ['10250/tcp', '10248/tcp', '10249/tcp', '10256/tcp', '8081/tcp', '10290/tcp', '8472/udp'],
       diskMs: 0,
     });
   });

@@ -2,6 +2,7 @@
 
 import { imageReference } from '../../../artifacts/catalog.ts';
 import { meshOf } from '../../../spec/network/mesh.ts';
+import { CILIUM_AGENT_PROBE_PORT } from '../../../spec/network/ports.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { KubeObject } from '../../object.ts';
 import { migrationPlacement } from './beside-flannel.ts';
@@ -10,7 +11,6 @@ import { PEERS_MOUNT, peersVolume } from './mesh-clients.ts';
 
 const NAME = 'cilium';
 const LABELS = { 'k8s-app': 'cilium' };
-const HEALTH_PORT = 9879;
 
 /**
  * Runs on the host. systemd mounts cgroup2 and bpffs on most hosts, but not in containers. A local machine's cgroup
@@ -95,7 +95,10 @@ function pluginContainer(image: string): object {
 
 function probeWith(headers: Readonly<Record<string, string>>): object {
   const httpHeaders = Object.entries(headers).map(([name, value]) => ({ name, value }));
-  return { httpGet: { host: '127.0.0.1', path: '/healthz', port: HEALTH_PORT, httpHeaders }, timeoutSeconds: 5 };
+  return {
+    httpGet: { host: '127.0.0.1', path: '/healthz', port: CILIUM_AGENT_PROBE_PORT, httpHeaders },
+    timeoutSeconds: 5,
+  };
 }
 
 function agentContainer(spec: ClusterSpec, image: string): object {

@@ -1,5 +1,7 @@
 // Cilium's operator: creates its custom resources, and removes identities and endpoints that nothing uses.
+
 import { imageReference } from '../../../artifacts/catalog.ts';
+import { CILIUM_OPERATOR_PROBE_PORT } from '../../../spec/network/ports.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { KubeObject } from '../../object.ts';
 import {
@@ -13,7 +15,6 @@ import { CONFIG_DIR, CONFIG_NAME, configChecksumAnnotation, environment } from '
 
 const NAME = 'cilium-operator';
 const LABELS = { 'io.cilium/app': 'operator', name: NAME };
-const HEALTH_PORT = 9234;
 
 export function operatorObjects(spec: ClusterSpec, namespace: string): readonly KubeObject[] {
   return [
@@ -33,7 +34,10 @@ export function operatorObjects(spec: ClusterSpec, namespace: string): readonly 
 }
 
 function podSpec(spec: ClusterSpec): object {
-  const probe = { httpGet: { host: '127.0.0.1', path: '/healthz', port: HEALTH_PORT }, timeoutSeconds: 3 };
+  const probe = {
+    httpGet: { host: '127.0.0.1', path: '/healthz', port: CILIUM_OPERATOR_PROBE_PORT },
+    timeoutSeconds: 3,
+  };
   return {
     ...spreadReplicas(LABELS),
     containers: [

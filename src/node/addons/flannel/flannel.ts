@@ -2,7 +2,7 @@
 import { imageReference } from '../../../artifacts/catalog.ts';
 import { isDualStack } from '../../../spec/network/dual-stack.ts';
 import { nodeEndpointEnv } from '../../../spec/network/node-api.ts';
-import { vxlanPortOf } from '../../../spec/network/ports.ts';
+import { FLANNEL_PROBE_PORT, vxlanPortOf } from '../../../spec/network/ports.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import { http2KeepaliveEnv } from '../../failover.ts';
 import type { KubeObject } from '../../object.ts';
@@ -12,7 +12,6 @@ import { restartWhenHung } from '../replicated.ts';
 
 const NAMESPACE = 'kube-flannel';
 const LABELS = { app: 'flannel', 'k8s-app': 'flannel', tier: 'node' };
-export const HEALTH_PORT = 8081;
 export const CONFIG_DIR = '/etc/kube-flannel/';
 /** A stub iptables, last on the PATH, for manually joined nodes without iptables: flanneld only needs a version. */
 const NO_IPTABLES = '#!/usr/bin/echo v1.8.0\n';
@@ -91,13 +90,13 @@ export function flannelPod(flanneld: object, serviceAccountName: string, configM
 }
 
 function container(spec: ClusterSpec): object {
-  const health = { host: '127.0.0.1', path: '/healthz', port: HEALTH_PORT };
+  const health = { host: '127.0.0.1', path: '/healthz', port: FLANNEL_PROBE_PORT };
   // The order of the fields is part of the object's digest.
   const { securityContext, volumeMounts, ...flanneld } = flannelContainer(spec, '/usr/sbin');
   return {
     name: 'kube-flannel',
     ...flanneld,
-    args: [...flanneld.args, '--healthz-ip=127.0.0.1', `--healthz-port=${HEALTH_PORT}`],
+    args: [...flanneld.args, '--healthz-ip=127.0.0.1', `--healthz-port=${FLANNEL_PROBE_PORT}`],
     ...restartWhenHung(health),
     resources: { requests: { cpu: '50m', memory: '50Mi' } },
     securityContext,

@@ -1,9 +1,10 @@
 // Starts the pod network from kube-system while admission refuses the pods of kube-flannel (ADR 0031).
+import { FLANNEL_PROBE_PORT } from '../../../spec/network/ports.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { KubeObject } from '../../object.ts';
 import { renderScript, type ScriptConstants } from '../../scripts/script.ts';
 import { clusterRoleBinding, configMap, serviceAccount } from '../rbac.ts';
-import { CONFIG_DIR, flannelContainer, flannelFiles, flannelPod, HEALTH_PORT } from './flannel.ts';
+import { CONFIG_DIR, flannelContainer, flannelFiles, flannelPod } from './flannel.ts';
 import script from './flannel-standby.sh';
 
 /** The name of all its objects. */
@@ -37,7 +38,7 @@ export function standbyScript(overrides: ScriptConstants = {}): string {
     POLL_SECONDS: 5,
     SOCKET_TABLE: '/proc/net/tcp',
     // 127.0.0.1 and the port, no peer, state LISTEN.
-    HEALTH_LISTENER: `0100007F:${HEALTH_PORT.toString(16).toUpperCase()} 00000000:0000 0A`,
+    HEALTH_LISTENER: `0100007F:${FLANNEL_PROBE_PORT.toString(16).toUpperCase()} 00000000:0000 0A`,
     ...overrides,
   });
 }
