@@ -1,9 +1,17 @@
 import { FLANNEL_EXCLUDED_BACKENDS } from '../../src/artifacts/addons/flannel.ts';
 import { projects } from '../../src/artifacts/build/index.ts';
-import { allArtifacts, HELM_VERSION, supportedKubernetesVersions, testArtifacts } from '../../src/artifacts/catalog.ts';
+import {
+  allArtifacts,
+  componentVersions,
+  HELM_VERSION,
+  supportedKubernetesVersions,
+  testArtifacts,
+} from '../../src/artifacts/catalog.ts';
+import { versionPairs } from '../../src/artifacts/releases/upstream-ranges.ts';
 import type { Artifact } from '../../src/artifacts/types.ts';
 import { ADDONS } from '../../src/node/addons/catalogue.ts';
 import { FIXED_RUNC } from '../../src/spec/settings/security-defaults.ts';
+import { minorRelease } from '../../src/spec/versions/releases.ts';
 import { code, page, table } from './markdown.ts';
 
 export function renderArtifactsPage(): string {
@@ -16,6 +24,8 @@ export function renderArtifactsPage(): string {
     'Artifacts',
     `The upstream binaries, images and manifests of a cluster, with pinned versions. This release supports Kubernetes ${versions.map(code).join(', ')}; the tables show ${code(versions[0] ?? '')}. A cluster gets only those of its [add-ons](#add-ons), and node_exporter only with [monitoring](../guides/monitoring.md). Where the files come from: [Downloads](../guides/downloads.md).`,
     [
+      '## Versions',
+      ...versionsSection(versions),
       '## Binaries on the machines',
       table(
         ['binary', 'version', 'path'],
@@ -55,4 +65,35 @@ export function renderArtifactsPage(): string {
       ].join('\n'),
     ],
   );
+}
+
+function versionsSection(releases: readonly string[]): readonly string[] {
+  const pairs = releases.map((kubernetesVersion) => versionPairs({ kubernetesVersion }));
+  const unranged = (name: 'etcd' | 'coredns') => [
+    name,
+    '',
+    ...releases.map((release) => componentVersions(release)[name]),
+  ];
+  const ranged = (pairs[0] ?? []).map(({ component }) => {
+    const own = pairs.flat().filter((pair) => pair.component === component);
+    const listed = [...new Set(own.map((pair) => pair.listed))].join('; ');
+    return [
+      component,
+      listed,
+      ...own.map(({ version, isTested }) => (isTested ? version : `${version}, **untested**`)),
+    ];
+  });
+  return [
+    'Each column is a release of Kubernetes. **untested** marks a component whose makers do not list that release. `quorate upgrade` names those pairs for your cluster. [What quorate has run](tested.md)',
+    table(
+      ['component', 'upstream lists', ...releases],
+      [
+        ['end of life', '', ...releases.map((release) => minorRelease(release)?.endOfLife ?? '')],
+        ...ranged,
+        unranged('etcd'),
+        unranged('coredns'),
+      ],
+    ),
+    'Traefik and the Gateway API name no versions, but support at least the newest three and five minor versions at their release. Other add-ons are not compared.',
+  ];
 }

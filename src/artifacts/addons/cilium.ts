@@ -72,6 +72,8 @@ export const cilium = {
   isWanted: hasNetwork('cilium'),
   versions: { cilium: MODULE.version },
   modules: { cilium: MODULE.path },
+  // Documentation/network/kubernetes/requirements.rst
+  range: { line: 'v1.20', oldest: 'v1.33', newest: 'v1.36' },
   images: {
     cilium: { reference: `quay.io/cilium/cilium:${MODULE.version}`, recipe: AGENT_IMAGE },
     'cilium-operator': {

@@ -23,6 +23,8 @@ export const metallb = {
   isWanted: ({ services }) => (services?.addresses.length ?? 0) > 0,
   versions: { metallb: MODULE.version },
   modules: { metallb: MODULE.path },
+  // kubeVersion in charts/metallb/Chart.yaml
+  range: { line: 'v0.16', oldest: 'v1.19' },
   images: {
     'metallb-controller': {
       reference: `quay.io/metallb/controller:${MODULE.version}`,

@@ -20,6 +20,8 @@ export const metricsServer = {
   isWanted: () => true,
   versions: { metricsServer: MODULE.version },
   modules: { metricsServer: MODULE.path },
+  // README.md, "Compatibility Matrix"
+  range: { line: 'v0.9', oldest: 'v1.34' },
   images: {
     'metrics-server': {
       reference: `registry.k8s.io/metrics-server/metrics-server:${MODULE.version}`,

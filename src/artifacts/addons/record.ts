@@ -2,6 +2,7 @@
 
 import type { TcpTimeoutSettings } from '../../spec/network/tcp-timeouts.ts';
 import type { PinnedVersions } from '../../spec/versions/pinned-versions.ts';
+import type { UpstreamRange } from '../../spec/versions/releases.ts';
 import type { BinaryRecipe, ImageRecipe, ManifestRecipe } from '../recipes/recipe-types.ts';
 
 /** The part of a ClusterSpec that decides which artifacts a cluster needs. */
@@ -33,6 +34,8 @@ export interface AddonRecord {
   readonly versions: Readonly<Record<string, string>>;
   /** The Go module whose tags show newer releases, by the same names. */
   readonly modules: Readonly<Record<string, string>>;
+  /** Absent if upstream lists no versions of Kubernetes. */
+  readonly range?: UpstreamRange;
   readonly images: Readonly<Record<string, AddonImage>>;
   readonly manifests?: Readonly<Record<string, ManifestRecipe>>;
   /** The binaries in its images, and those that it needs on machines. */

@@ -2,6 +2,7 @@ import { Option } from 'commander';
 import { knownArchitectures } from '../../artifacts/architectures.ts';
 import { newestPatch } from '../../artifacts/releases/patches.ts';
 import { lookUpReleases, type UpstreamReleases } from '../../artifacts/releases/upstream.ts';
+import { describeUntested, type VersionPair } from '../../artifacts/releases/upstream-ranges.ts';
 import { rehearseUpgrade } from '../../backup/rehearse-upgrade.ts';
 import { openCluster } from '../../change/open/open-cluster.ts';
 import type { DriverOptions } from '../../change/open/open-fleet.ts';
@@ -25,7 +26,7 @@ import { withVPrefix } from '../../spec/versions/versions.ts';
 import { bundleFromFlags } from '../bundle/options.ts';
 import { changeResult, confirmPlan, renderChange } from '../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
-import { type UpgradeResult, upgrade } from '../operations/upgrade.ts';
+import { type UpgradeResult, untestedAt, upgrade } from '../operations/upgrade.ts';
 import { type ComponentReport, componentLines } from '../screens/component-versions.ts';
 import { renderUpgradeRehearsal } from '../screens/upgrade-rehearsal.ts';
 import { type UpgradeTarget, upgradeTargets } from '../screens/upgrade-targets.ts';
@@ -85,6 +86,8 @@ export interface UpgradeReport {
   readonly components: readonly ComponentReport[];
   /** Releases, newest first, and whether the cluster can be upgraded to them. */
   readonly targets: readonly UpgradeTarget[];
+  /** The pairs that upstream has not tested, at the running version and at those that can be reached. */
+  readonly untested: readonly VersionPair[];
   /** When upstream was last asked for releases; absent if never. */
   readonly releasesCheckedAt?: string;
   /** Why upstream could not be queried. */
@@ -109,6 +112,18 @@ export async function upgradeReport(
   const { record, unreadableRecord, nodes = [] } = ifPresent(observed.kube) ?? {};
   if (unreadableRecord) ctx.emit('warning', { text: recordError(unreadableRecord).message });
   const previous = rollbackVersion(record);
+  const targets = await upgradeTargets(
+    spec,
+    version,
+    upstream.versions,
+    today,
+    await knownArchitectures(spec),
+    !isOurs(spec, 'control-plane'),
+  );
+  const inReach = [
+    ...targets.flatMap((target) => (target.ok ? target.version : [])),
+    version ?? spec.kubernetesVersion,
+  ];
   return {
     cluster: spec.name,
     ...(version === undefined ? { problem: whyUnknown(observed) } : { version }),
@@ -124,14 +139,8 @@ export async function upgradeReport(
         newest: upstream.problem === undefined ? await patches(ctx, one.name, one.wanted) : undefined,
       })),
     ),
-    targets: await upgradeTargets(
-      spec,
-      version,
-      upstream.versions,
-      today,
-      await knownArchitectures(spec),
-      !isOurs(spec, 'control-plane'),
-    ),
+    targets,
+    untested: [...new Set(inReach)].flatMap((one) => untestedAt(spec, one)),
     releasesCheckedAt: upstream.checkedAt,
     releasesProblem: upstream.problem,
   };
@@ -236,6 +245,7 @@ export function renderVersions(report: UpgradeReport, theme: Theme): string {
     ...componentLines(report.components, theme),
     style.cyan('Releases'),
     renderTargets(report.targets, theme),
+    ...describeUntested(report.untested).map((text) => `  ${text}`),
     ...stageLines(report.heldWorkers, upgradingTo ?? report.version ?? report.wanted),
     ...(recommended === undefined ? [] : [`recommended: quorate upgrade --to ${recommended.version}`]),
     ...(previous === undefined ? [] : [`to return to ${previous}: quorate upgrade --rollback`]),

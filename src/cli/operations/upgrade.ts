@@ -1,5 +1,6 @@
 // `quorate up` with another version of Kubernetes, for all machines or in stages.
 
+import { describeUntested, untestedPairs, type VersionPair } from '../../artifacts/releases/upstream-ranges.ts';
 import { rebalanceReportOf } from '../../change/applications/rebalance.ts';
 import type { ChangeOptions, ChangeReport } from '../../change/engine/change-cluster.ts';
 import { refuseUnreadableRecord } from '../../change/engine/guards/versions.ts';
@@ -30,6 +31,12 @@ export interface UpgradeResult extends ChangeReport {
   readonly kubernetesVersion: string;
   /** The workers that later stages upgrade. */
   readonly heldWorkers?: HeldWorkers;
+  readonly untested: readonly VersionPair[];
+}
+
+/** The pairs that upstream has not tested. The owner of an adopted cluster chooses its components. */
+export function untestedAt(spec: ClusterSpec, kubernetesVersion: string): readonly VersionPair[] {
+  return isOurs(spec, 'runtime') ? untestedPairs({ ...spec, kubernetesVersion }) : [];
 }
 
 /**
@@ -50,6 +57,8 @@ export async function upgrade(ctx: Context, spec: ClusterSpec, options: UpgradeO
     ctx.emit('note', {
       text: `one minor version at a time, each with a plan and a backup: ${[...stops, to].join(', ')}`,
     });
+  const untested = untestedAt(spec, stage.version);
+  for (const text of describeUntested(untested)) ctx.emit('note', { text });
   const reports: ChangeReport[] = [];
   for (const version of stops) reports.push(await changeVersion(ctx, spec, { ...stage, version }, options));
   const last = await changeVersion(ctx, spec, stage, options);
@@ -59,6 +68,7 @@ export async function upgrade(ctx: Context, spec: ClusterSpec, options: UpgradeO
     ...rebalanceReportOf([...reports, last]),
     kubernetesVersion: stage.version,
     ...(Object.keys(stage.held).length === 0 ? {} : { heldWorkers: stage.held }),
+    untested,
     changes: total('changes'),
     durationMs: total('durationMs'),
     phases: [...reports, last].flatMap(({ phases }) => phases),

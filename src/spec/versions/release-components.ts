@@ -1,5 +1,5 @@
 // The components of the Kubernetes releases that quorate lists.
-import { isOnlyAdopted, KUBERNETES_VERSIONS } from './releases.ts';
+import { isOnlyAdopted, KUBERNETES_VERSIONS, type UpstreamRange } from './releases.ts';
 import { isOlder } from './versions.ts';
 
 /** Versions as upstream's tags spell them. Other add-ons than CoreDNS have theirs in artifacts/addons/. */
@@ -54,6 +54,9 @@ const COMPONENTS: Parts = {
   coredns: 'v1.14.6',
   pause: '3.10.2',
 };
+
+/** From containerd's RELEASES.md, "Kubernetes Support". One for each line that a release has. */
+export const CONTAINERD_RANGES: readonly UpstreamRange[] = [{ line: 'v2.4', oldest: 'v1.37', newest: 'v1.37' }];
 
 /** An unlisted release has the components of the previous listed release. */
 export function listedComponents(version: string): Parts {

@@ -19,6 +19,15 @@ export interface MinorRelease {
   readonly endOfLife: string;
 }
 
+/** The minor versions of Kubernetes that a component's makers list for one of its release lines. */
+export interface UpstreamRange {
+  /** Of the component: v1.20. */
+  readonly line: string;
+  readonly oldest: string;
+  /** Absent if upstream names no upper limit. */
+  readonly newest?: string;
+}
+
 /** Newest first. */
 export const MINOR_RELEASES: readonly MinorRelease[] = [
   { minor: 'v1.37', endOfLife: '2027-10-28' },

@@ -87,6 +87,16 @@ describe('upgrade', () => {
     expect(text()).toContain('v1.36.1');
   });
 
+  it('names a pair that upstream has not tested before it asks', async () => {
+    seen.changes = 1;
+    const notes: unknown[] = [];
+    const asked = vi.fn(async () => expect(JSON.stringify(notes)).toContain('has not tested containerd v2.4.2 with'));
+    const noting = { ...ctx, emit: (_type: string, data: unknown) => void notes.push(data) };
+    const { untested } = await upgrade(noting, spec, { to: 'v1.36.3', confirm: asked });
+    expect(asked).toHaveBeenCalledOnce();
+    expect(untested).toEqual([{ component: 'containerd', version: 'v2.4.2', kubernetes: 'v1.36.3', listed: 'v1.37' }]);
+  });
+
   it('needs no file: the demo has none', async () => {
     const { file: _file, ...demo } = spec;
     await upgrade(ctx, demo, { to: 'v1.36.3', confirm });
@@ -134,6 +144,13 @@ describe('the report of versions', () => {
     expect(screen).toContain('the API is unreachable; see: quorate status');
     expect(screen).toContain('v1.36.3');
     expect(screen).not.toContain('Nodes');
+  });
+
+  it('names the untested pairs of the running version, and of those that it can reach', async () => {
+    const cilium = { ...spec, networking: { ...spec.networking, cni: 'cilium' as const } };
+    const screen = renderVersions(await upgradeReport(ctx, cilium, { releases, patches, today }), PLAIN_THEME);
+    expect(screen).toContain('upstream has not tested cilium v1.20.5 with Kubernetes v1.37.3; it lists v1.33 to v1.36');
+    expect(screen).toMatch(/has not tested containerd v2\.4\.2 with Kubernetes v1\.36\.9, v1\.36\.3;/);
   });
 
   it('recommends the newest patch release, and the next minor version after the end of life', async () => {
