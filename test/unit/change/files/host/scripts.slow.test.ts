@@ -349,7 +349,7 @@ describe.runIf(canChroot())('on a machine', () => {
   it("containerd's configuration may be saved in another format", async () => {
     const text = containerdConfig(plain, (await observe({})).facts, worker);
     await writeManagedFiles(ctx, remote, [textFile(CONFIG, text)]);
-    utimesSync(at(CONFIG), 1, 1);
+    utimesSync(at(writtenCopyPath(CONFIG)), 1, 1);
     host.put(CONFIG, text.replace(/#.*/g, '').replaceAll("'", '"'));
     const { facts } = await observe({});
     expect([alteredFiles(facts, [CONFIG]), facts.files[CONFIG]?.mtimeMs]).toEqual([[], 1000]);
