@@ -65,7 +65,7 @@ export interface Observation {
   /** The bucket's private CA, if cluster.yaml names one. */
   readonly backupCa?: OperatorFile;
   /** Registry credentials and CA certificates. Secrets are in a Map, so that JSON output never includes them. */
-  readonly registryAccess?: RegistryAccess | FileProblem;
+  readonly registryAccess?: RegistryAccess | (FileProblem & { readonly isUnnamed?: true });
   /** The operator's alertmanager.yml; absent when it cannot be read. `problem`: why Alertmanager rejects it. */
   readonly alertmanagerConfig?: { readonly sha256: string; readonly problem?: string };
   readonly bgpPassword?: ObservedBgpPassword;

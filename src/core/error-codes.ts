@@ -533,6 +533,11 @@ export const ERRORS = {
     meaning: 'an entry of spec.hostFiles, spec.hostSysctls or spec.hostModules cannot be applied to a machine',
     hint: 'correct or remove the entry in cluster.yaml, or fix the cause; then run the same command again',
   },
+  CREDENTIALS_UNNAMED: {
+    family: 'precondition',
+    meaning: 'registries.credentialsFile has credentials of registries that cluster.yaml does not name',
+    hint: 'list the registries that pods pull from in registries.credentialsFor',
+  },
   CREDENTIALS_UNREADABLE: {
     family: 'precondition',
     meaning:

@@ -59,7 +59,8 @@ function passwordOf(credential: string): string {
     .replace(/^[^:]*:/, '');
 }
 
-async function readAuthFile(path: string, registries: RegistriesSpec): Promise<ReadonlyMap<string, string>> {
+/** Throws CREDENTIALS_UNREADABLE. */
+export async function readAuthFile(path: string, registries: RegistriesSpec): Promise<ReadonlyMap<string, string>> {
   const text = await readUserText(expandHome(path)).catch((error: unknown) => {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     const why = isMissing ? 'there is no such file' : messageOf(error);
@@ -109,8 +110,9 @@ function keyOf(name: string): string {
 }
 
 /** Registries and mirrors that cluster.yaml names. */
-function namedIn({ default: own, mirrors = {}, caFiles = {} }: RegistriesSpec): readonly string[] {
-  const hosts = [own ?? [], Object.values(mirrors), Object.keys(caFiles)].flat(2).map(registryOf);
+export function namedIn(registries: RegistriesSpec): readonly string[] {
+  const { default: own, mirrors = {}, caFiles = {}, credentialsFor = [] } = registries;
+  const hosts = [own ?? [], Object.values(mirrors), Object.keys(caFiles), credentialsFor].flat(2).map(registryOf);
   return [...new Set(hosts)];
 }
 

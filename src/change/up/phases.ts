@@ -12,6 +12,7 @@ import { retireNodeBalancers, updateNodeBalancers } from '../load-balancers/node
 import type { Phase } from '../plan/step.ts';
 import { changePodNetwork } from '../pod-network/change-pod-network.ts';
 import { repairPodNetwork } from '../pod-network/repair-pod-network.ts';
+import { checkRegistryCredentials } from '../software/registries.ts';
 import { guardVolumes } from '../volumes/guard-volumes.ts';
 import { markMachines, requireManage, shareBackupKey, startTimers } from './adopt-machines.ts';
 import { announceChange } from './announce-change.ts';
@@ -105,5 +106,11 @@ export const PHASES: readonly Phase[] = [
 export const UP_PHASES = {
   phases: ours('host', wipeForeign),
   expected: withoutForeign,
-  rest: [...ours('pki', checkCompanyCas), ...ours('charts', prepareAddons), ...PHASES, ...ours('charts', applyAddons)],
+  rest: [
+    ...ours('pki', checkCompanyCas),
+    ...ours('runtime', checkRegistryCredentials),
+    ...ours('charts', prepareAddons),
+    ...PHASES,
+    ...ours('charts', applyAddons),
+  ],
 } as const;

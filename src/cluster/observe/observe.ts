@@ -2,7 +2,7 @@
 
 import { architecturesOf } from '../../artifacts/architectures.ts';
 import { requiredArtifacts } from '../../artifacts/catalog.ts';
-import { readRegistryAccess } from '../../artifacts/download/registry-access.ts';
+import { readNodeAccess } from '../../artifacts/download/node-access.ts';
 import { listArtifacts } from '../../artifacts/list.ts';
 import { isLocallyBuilt } from '../../artifacts/oci.ts';
 import { forArchitectures } from '../../artifacts/platform.ts';
@@ -225,9 +225,10 @@ export async function observeArtifacts(
 
 async function observeRegistryAccess(ctx: Context, registries: RegistriesSpec): Promise<Observation['registryAccess']> {
   try {
-    return await readRegistryAccess(registries, ctx);
+    return await readNodeAccess(registries, ctx);
   } catch (error) {
     if (hasCode(error, 'CREDENTIALS_UNREADABLE')) return { problem: error.message, hint: error.hint };
+    if (hasCode(error, 'CREDENTIALS_UNNAMED')) return { problem: error.message, hint: error.hint, isUnnamed: true };
     throw error;
   }
 }

@@ -1,7 +1,8 @@
 // The fields of cluster.yaml that name a file on the operator's host, each with the reader that other commands use.
 import { constants } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { readRegistryAccess } from '../../artifacts/download/registry-access.ts';
+import { namedCredentials } from '../../artifacts/download/node-access.ts';
+import { readAuthFile } from '../../artifacts/download/registry-access.ts';
 import { checkEntryFile } from '../../charts/content.ts';
 import { readBgpPassword } from '../../cluster/addons/metallb/password.ts';
 import { readCaFile } from '../../cluster/cilium/mesh/ca.ts';
@@ -13,6 +14,7 @@ import { exists } from '../../core/files/file.ts';
 import { readPasswordFile } from '../../core/files/password-file.ts';
 import { readCertificates } from '../../core/formats/pem.ts';
 import type { SpecPath } from '../../spec/problem.ts';
+import { registries } from '../../spec/schema/registries.ts';
 import type { Fields } from '../../spec/yaml/values.ts';
 
 export interface FileField {
@@ -41,7 +43,14 @@ async function readCa(path: string): Promise<void> {
   }
 }
 
-const readAuth = (credentialsFile: string) => readRegistryAccess({ credentialsFile });
+const readAuth = (credentialsFile: string) => readAuthFile(credentialsFile, {});
+
+/** Wrong fields beside the file are reported by themselves. */
+async function readNodeAuth(credentialsFile: string, parent: Fields): Promise<void> {
+  const { data } = registries.safeParse(parent);
+  const credentials = await readAuthFile(credentialsFile, data ?? {});
+  if (data !== undefined) namedCredentials(data, credentials);
+}
 
 async function readAlertmanager(path: string): Promise<void> {
   const { problem } = await readAlertmanagerFile(path);
@@ -92,7 +101,7 @@ export const FILE_FIELDS: Readonly<Record<string, FileField>> = {
     isProgram: true,
     isPath: (_word, _parent, field) => field.at(-1) === 0,
   },
-  'spec.registries.credentialsFile': here(readAuth),
+  'spec.registries.credentialsFile': here(readNodeAuth),
   'spec.registries.caFiles.*': here(readCa),
   'spec.services.bgp.passwordFile': beside((path, _parent, ctx) => readBgpPassword(ctx, path)),
   ...fenceDevice('spec.fencing'),

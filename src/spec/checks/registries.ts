@@ -8,9 +8,20 @@ const REGISTRIES: SpecPath = ['spec', 'registries'];
 const PROXY: SpecPath = ['spec', 'proxy'];
 
 export function* checkRegistries({ spec }: SpecView): Iterable<SpecFinding> {
-  const { default: own, mirrors, caFiles } = spec.registries ?? {};
+  const { default: own, mirrors, caFiles, credentialsFile, credentialsFor } = spec.registries ?? {};
   for (const [field, entries] of Object.entries({ mirrors, caFiles })) {
     for (const [name, value] of Object.entries(entries ?? {})) yield* checkName([...REGISTRIES, field], name, value);
+  }
+  for (const [index, name] of (credentialsFor ?? []).entries()) {
+    if (typeof name !== 'string' || (name === registryOf(name) && REGISTRY.test(name))) continue;
+    const meant = REGISTRY.test(registryOf(name)) ? registryOf(name) : undefined;
+    const fix = meant === undefined ? 'write, for example: ghcr.io' : `write: ${meant}`;
+    yield invalid([...REGISTRIES, 'credentialsFor', index], whyNoName(name), fix);
+  }
+  if (credentialsFor?.length && credentialsFile === undefined) {
+    const message = 'spec.registries.credentialsFor has no effect without credentialsFile';
+    const fix = 'add, for example: credentialsFile: ~/.docker/config.json';
+    yield invalid([...REGISTRIES, 'credentialsFor'], message, fix, { at: 'key' });
   }
   const host = own?.split('/', 1)[0] ?? '';
   if (own && registryOf(host) !== host) {
@@ -29,15 +40,16 @@ function* checkName(parent: SpecPath, name: string, value: unknown): Iterable<Sp
   const isWhole = value !== null && !(Array.isArray(value) && value.includes(null));
   const example = isWhole ? assignment([...parent, meant], value) : meant;
   const fix = isName ? `write: ${example}` : 'write, for example: docker.io';
-  const why = registryOf(name) === DOCKER_HUB && REGISTRY.test(name) ? hubMessage(name) : wrongName(name, isName);
-  yield invalid(path, why, fix, { at: 'key' });
+  yield invalid(path, whyNoName(name), fix, { at: 'key' });
 }
 
 function hubMessage(host: string): string {
   return `${host} is Docker Hub, whose images are named ${DOCKER_HUB}/…`;
 }
 
-function wrongName(name: string, isName: boolean): string {
+function whyNoName(name: string): string {
+  const isName = REGISTRY.test(registryOf(name));
+  if (registryOf(name) === DOCKER_HUB && REGISTRY.test(name)) return hubMessage(name);
   if (name.includes('://')) return `"${name}" is a URL, not the name of a registry`;
   if (isName && name.includes('/')) return `"${name}" has a path, but this setting applies to whole registries`;
   return `"${name}" is not the name of a registry, as in docker.io/library/nginx`;

@@ -24,9 +24,15 @@ export const registries = z.strictObject({
   /** In the format of Docker's config.json. */
   credentialsFile: fieldDocs(
     text().optional(),
-    "File on the operator's host with registry credentials, as docker login writes it. quorate copies all of its credentials to the nodes, " +
-      'readable only by root.',
+    "File on the operator's host with registry credentials, as docker login writes it. Nodes get the credentials of the " +
+      'registries that cluster.yaml names, readable only by root.',
     '~/.docker/config.json',
+  ),
+  credentialsFor: fieldDocs(
+    z.array(text()).optional(),
+    'Registries whose credentials the nodes get, besides default, the mirrors and those in caFiles. Required if ' +
+      'credentialsFile has credentials of any other registry; [] gives the nodes none of those.',
+    ['ghcr.io'],
   ),
   caFiles: fieldDocs(
     z.record(z.string(), fieldDocs(text(), 'File with certificates in PEM form.', '~/registry-ca.crt')).optional(),

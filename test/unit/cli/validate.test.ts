@@ -90,6 +90,11 @@ describe('validate', () => {
     ['monitoring: { alertmanagerConfig: DIR/a }', { a: 'route: [' }, 'DIR/a: line 1'],
     ['monitoring: { alertmanagerConfig: a.yml }', { 'a.yml': 'a: 1' }, 'write: alertmanagerConfig: DIR/a.yml'],
     ['registries: { credentialsFile: DIR/a }', { a: 'hunter2' }, 'not a file that docker login writes'],
+    [
+      'registries: { credentialsFile: DIR/a }',
+      { a: '{"auths": {"ghcr.io": {"username": "a", "password": "hunter2"}}}' },
+      'credentialsFor: [ghcr.io]',
+    ],
     ['registries: { caFiles: { a.example.com: DIR/a } }', { a: 'hunter2' }, 'has no certificate'],
     ['fencing: { passwordFile: a }', { a: '\nhunter2' }, 'its first line is empty'],
     ['powerOffCommand: [./off, /absent]', { off: '' }, 'DIR/off is not executable'],

@@ -2,6 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { readNodeAccess } from '../../../../src/artifacts/download/node-access.ts';
 import { readRegistryAccess } from '../../../../src/artifacts/download/registry-access.ts';
 import { createCa } from '../../../../src/pki/certificate.ts';
 import type { RegistriesSpec } from '../../../../src/spec/types.ts';
@@ -83,4 +85,33 @@ it('certificates are read, and anything else in their file is an error', async (
   expect([...(await readRegistryAccess({ caFiles })).caBundles.keys()]).toEqual(['r.example.com']);
   writeFileSync(file, 'text');
   await expect(readRegistryAccess({ caFiles })).rejects.toThrow(`${file} has no certificate`);
+});
+
+describe('the credentials for nodes', () => {
+  const names = ['https://index.docker.io/v1/', 'ghcr.io', 'quay.io/team', 'r.example.com', 'm.example.com'];
+  const named = { default: 'r.example.com/k8s', mirrors: { 'docker.io': ['https://m.example.com'] } };
+  async function forNodes(settings: RegistriesSpec, present = names) {
+    const auths = Object.fromEntries(present.map((name) => [name, { auth: encoded('a:b') }]));
+    writeFileSync(file, JSON.stringify({ auths }));
+    return [...(await readNodeAccess({ ...settings, credentialsFile: file })).credentials.keys()];
+  }
+
+  it('are only those that cluster.yaml names', async () => {
+    const own = ['r.example.com', 'm.example.com'];
+    expect(await forNodes({ ...named, credentialsFor: ['quay.io'] })).toEqual(['quay.io/team', ...own]);
+    expect(await forNodes({ ...named, credentialsFor: [] })).toEqual(own);
+    expect(await forNodes(named, own)).toEqual(own);
+  });
+
+  it('must be chosen if the file has others, and the printed line keeps them all', async () => {
+    const error = await forNodes(named).catch((thrown) => thrown);
+    expect(error.code).toBe('CREDENTIALS_UNNAMED');
+    const line = parse(/credentialsFor: .*/.exec(error.hint)?.[0] ?? '');
+    expect(line).toEqual({ credentialsFor: ['docker.io', 'ghcr.io', 'quay.io'] });
+    expect(await forNodes({ ...named, ...line })).toHaveLength(names.length);
+  });
+
+  it('must be in the file if cluster.yaml lists them', async () => {
+    await expect(forNodes({ credentialsFor: ['gcr.io'] })).rejects.toThrow('has no credentials for gcr.io');
+  });
 });

@@ -3,7 +3,7 @@
 import { beforeAll, expect, it } from 'vitest';
 import type { RegistryAccess } from '../../../../src/artifacts/download/registry-access.ts';
 import { fileGroupInput } from '../../../../src/change/files/node-groups.ts';
-import { registrySteps } from '../../../../src/change/software/registries.ts';
+import { checkRegistryCredentials, registrySteps } from '../../../../src/change/software/registries.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import { WRITTEN_DIR } from '../../../../src/node/paths.ts';
 import type { RegistriesSpec } from '../../../../src/spec/types.ts';
@@ -57,6 +57,34 @@ it('needs the operator’s files only while a machine lacks its own', () => {
   expect(() => stepsFor(host, settings, problem)).toThrowError(/cannot read c/);
   host.put(CREDENTIALS, '{}');
   expect(stepsFor(host, settings, problem)).toEqual([]);
+  host.remove();
+});
+
+it('stops up while credentials are unnamed, and lets a repair keep what machines have', () => {
+  const host = new RootedMachine();
+  const registryAccess = { problem: 'c has others', hint: 'add credentialsFor', isUnnamed: true } as const;
+  const refusal = expect.objectContaining({ code: 'CREDENTIALS_UNNAMED', hint: 'add credentialsFor' });
+  expect(() => stepsFor(host, { credentialsFile: 'c' }, registryAccess)).toThrow(refusal);
+  host.put(CREDENTIALS, '{}');
+  expect(stepsFor(host, { credentialsFile: 'c' }, registryAccess)).toEqual([]);
+  expect(() => checkRegistryCredentials.plan(makeSpec(), { ...healthy, registryAccess })).toThrow(refusal);
+  host.remove();
+});
+
+it('takes credentials that are no longer named from a node, and from its copies', async () => {
+  const host = new RootedMachine();
+  const tools = { fleet: { machine: () => host.machine } } as never;
+  const settings = { mirrors, credentialsFile: 'c' };
+  const credentials = new Map([...access.credentials, ['docker.io', 'cGVyc29uYWw='], ['ghcr.io', 'cGVyc29uYWw=']]);
+  await stepsFor(host, settings, { ...access, credentials })[0]?.run(silentContext(), tools);
+  const holders = async () => {
+    const paths = Object.keys(host.files());
+    const texts = await Promise.all(paths.map((path) => host.machine.readFile(silentContext(), path)));
+    return texts.filter((text) => Buffer.from(text ?? '').includes('cGVyc29uYWw=')).length;
+  };
+  expect(await holders()).toBeGreaterThan(1);
+  await stepsFor(host, settings)[0]?.run(silentContext(), tools);
+  expect(await holders()).toBe(0);
   host.remove();
 });
 

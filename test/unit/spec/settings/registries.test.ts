@@ -45,6 +45,8 @@ describe('registries', () => {
     ],
     ['caFiles: { "https://registry.example.com:5000": ca.crt }', 'write: registry.example.com:5000: ca.crt'],
     ['credentialFile: ~/.docker/config.json', 'did you mean credentialsFile?'],
+    ['credentialsFile: c, credentialsFor: ["https://ghcr.io/me"]', 'write: ghcr.io'],
+    ['credentialsFor: [ghcr.io]', 'add, for example: credentialsFile: ~/.docker/config.json'],
   ])('%s: %s', (field, fix) => {
     expect(fixes(`registries: { ${field} }`)).toEqual([fix]);
   });
