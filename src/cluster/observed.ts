@@ -24,6 +24,7 @@ import type { HostFileContents } from './named-files/host-files.ts';
 import type { ClusterInspection } from './observe/inspect-cluster.ts';
 import type { StoredSettings } from './observe/stored.ts';
 import type { ObservedApiServer, ObservedKube } from './observed-kube.ts';
+import type { OpenDirectory } from './volumes/open-directories.ts';
 
 /** It has a hardware report of its own only if it has no facts. */
 export interface ObservedMachine extends HardwareReport {
@@ -91,6 +92,8 @@ export interface Observation {
   /** spec.addons on this host. */
   readonly chartFiles?: ChartFiles;
   readonly hostFiles?: HostFileContents;
+  /** Read with `kube`. */
+  readonly openVolumeDirectories?: readonly OpenDirectory[];
   /** Machines that hold the virtual IP. More than one is a fault. */
   readonly vipHolders: readonly string[];
   readonly inspection?: ClusterInspection;

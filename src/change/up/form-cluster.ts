@@ -19,6 +19,7 @@ import { type Phase, SERIAL_LANE, type Step } from '../plan/step.ts';
 import { recordSteps } from '../records/cluster-record.ts';
 import { exporterSteps } from '../software/exporter.ts';
 import { metricsSocketSteps } from '../software/metrics-sockets.ts';
+import { closeDirectorySteps } from '../volumes/close-directories.ts';
 import { needsRollingUpdate } from './roll-control-planes.ts';
 
 /** Applies the objects of the cluster while workers join and nodes get their labels, each in its own lane. */
@@ -33,6 +34,7 @@ export const formCluster: Phase = {
     const inputs = spec.machines.flatMap((machine) => fileGroupInput(spec, observed, machine) ?? []);
     return [
       ...inputs.flatMap(controllerSteps),
+      ...spec.machines.flatMap((machine) => closeDirectorySteps(observed, machine)),
       ...objects.first,
       ...rootCaSteps(spec, observed),
       ...spec.machines

@@ -8,7 +8,8 @@ while read -r mode path; do
   if [ -e "$path" ] && ! { [ -f "$path" ] && head -c 64 "$path" | grep -qF "$LOST_VOLUME_TEXT"; }; then continue; fi
   printf '%s\n' "$path"
   if [ "$mode" = block ] && [ ! -e "$path" ] && [ ! -L "$path" ]; then
-    mkdir -p "${path%/*}/"
+    # shellcheck disable=SC2174 # only the parent of volumes keeps the host's users out
+    mkdir -p -m 700 "${path%/*}/"
     echo "$LOST_VOLUME_TEXT. To use it again, replace this file by a directory with its data." > "$path"
   fi
 done

@@ -31,6 +31,7 @@ export interface Note {
     | 'bgp-session'
     | 'bgp-withdrawn'
     | 'policies-not-enforced'
+    | 'volumes-not-private'
     | 'pods-not-limited'
     | 'backups-not-copied'
     | 'not-monitored'

@@ -19,6 +19,7 @@ import { hostClockProblem } from '../machines/clocks.ts';
 import { foreignHolder } from '../observe/lease-holders.ts';
 import type { Observation } from '../observed.ts';
 import { componentStates } from '../view/pinnable-versions.ts';
+import { openVolumeNotes } from '../volumes/open-directories.ts';
 import { unservedApplicationNotes } from './addon-checks.ts';
 import { diagnosisFor } from './diagnosis.ts';
 import { shutdownNotes } from './machines/graceful-shutdown.ts';
@@ -42,6 +43,7 @@ export function healthNotes(spec: ClusterSpec, observed: Observation): readonly 
     ...bootNotes(spec, observed),
     ...shutdownNotes(spec, observed),
     ...policyNotes(observed),
+    ...openVolumeNotes(observed),
     ...meshNotes(spec, observed),
     ...retryNotes(spec, observed),
     ...patchNotes(spec, observed),

@@ -108,6 +108,7 @@ for wal in "$ETCD_DATA_DIR"/member/wal/*.wal; do
   break
 done
 is_etcd_disk_away && fact etcd-disk away
+[ -d "$LOCAL_VOLUMES_DIR" ] && find -H "$LOCAL_VOLUMES_DIR" -maxdepth 0 \( -perm /077 -o ! -uid 0 \) -printf 'open-volumes\t%m\n'
 for file in /proc/[0-9]*/comm; do
   read -r program < "$file"
   case $program in

@@ -9,7 +9,7 @@ type BinaryFacts = Pick<MachineFacts, 'binaries' | 'deletedBinaries' | 'alteredB
 
 export function parseFileFacts(
   of: RecordsOf,
-): Pick<MachineFacts, 'files' | 'openDirectories' | 'dropIns'> & BinaryFacts {
+): Pick<MachineFacts, 'files' | 'openDirectories' | 'hasOpenVolumes' | 'dropIns'> & BinaryFacts {
   const sums = new Map(of('sum').map(([sum = '', path = '']) => [path, sum]));
   const files = of('stat').map(([mode, mtime = '0', path = '', uid]): [string, FileState] => [
     path,
@@ -21,6 +21,7 @@ export function parseFileFacts(
   return {
     files: ignoringFormat(Object.fromEntries(files), of),
     ...(directories.length > 0 && { openDirectories: Object.fromEntries(directories) }),
+    ...(of('open-volumes').length > 0 && { hasOpenVolumes: true }),
     ...(of('drop-in').length > 0 && { dropIns }),
     ...parseBinaries(of, sums),
   };

@@ -47,8 +47,9 @@ import { readHostFiles } from '../named-files/host-files.ts';
 import type { Observation, ObservedMachine } from '../observed.ts';
 import type { ObservedApiServer } from '../observed-kube.ts';
 import { clusterView } from '../view/view.ts';
+import { configuredPaths, readOpenDirectories } from '../volumes/open-directories.ts';
 import { withMachineNames } from './lease-holders.ts';
-import { readKube } from './read-kube.ts';
+import { observedAddons, readKube } from './read-kube.ts';
 import { observeStored } from './stored.ts';
 
 /** An election takes a second or two. */
@@ -116,12 +117,19 @@ async function observeAll(ctx: Context, fleet: Fleet, options: ObserveOptions): 
     vipHolders: vipHolders(fleet, machines),
   };
   const observed = { ...base, ...(await observeParts(ctx, fleet, machines, options)) };
-  const [stored, paths] = await Promise.all([
+  const addons = (isPresent(observed.kube) && observedAddons(observed.kube)) || [];
+  const [stored, paths, open] = await Promise.all([
     observed.kube === NOT_ASKED || options.isForming ? {} : observeStored(ctx, fleet, observed),
     options.parts?.includes('paths') ? probeFailoverPaths(ctx, fleet, observed) : undefined,
+    readOpenDirectories(ctx, fleet, observed, configuredPaths(addons)),
   ]);
   throwIfOverdue();
-  return { ...observed, ...stored, ...(paths && { inspection: { paths } }) };
+  return {
+    ...observed,
+    ...stored,
+    ...(paths && { inspection: { paths } }),
+    ...(open.length > 0 && { openVolumeDirectories: open }),
+  };
 }
 
 type ApiPart = Pick<Observation, 'apiServers' | 'endpoint' | 'kube' | 'charts' | 'bgpPassword'>;

@@ -162,6 +162,8 @@ export interface MachineFacts extends CgroupFacts, HardwareReport {
   readonly files: Readonly<Record<string, FileState>>;
   /** Observed directories that others than root can write to, by absolute path. */
   readonly openDirectories?: Readonly<Record<string, Permissions>>;
+  /** The default directory of local volumes exists, and is not root's alone. */
+  readonly hasOpenVolumes?: true;
   readonly units: Readonly<Record<string, UnitState>>;
   /** Drop-ins of the observed units by path, with the names of their settings. */
   readonly dropIns?: Readonly<Record<string, readonly string[]>>;

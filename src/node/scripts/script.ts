@@ -42,6 +42,7 @@ import movedPeers from './lib/moved-peers.sh';
 import originals from './lib/originals.sh';
 import ownHost from './lib/own-host.sh';
 import podNetworks from './lib/pod-networks.sh';
+import privateVolumes from './lib/private-volumes.sh';
 import programs from './lib/programs.sh';
 import reboot from './lib/reboot.sh';
 import removeCilium from './lib/remove-cilium.sh';
@@ -107,6 +108,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   originals,
   'own-host': ownHost,
   'pod-networks': podNetworks,
+  'private-volumes': privateVolumes,
   programs,
   reboot,
   'remove-cilium': removeCilium,

@@ -8,40 +8,23 @@ import { renderScript } from '../../scripts/script.ts';
 import { type Addon, KINDS, seed, upstreamObjects } from '../addon.ts';
 import { configMap } from '../rbac.ts';
 import { addonTolerations, PROMPT_PROBES, restartOn } from '../replicated.ts';
+import createVolume from './create-volume.sh';
 import keepVolume from './keep-volume.sh';
 
 export const LOCAL_PATH_NAMESPACE = 'local-path-storage';
 export const LOCAL_PATH_NAME = 'local-path-provisioner';
+export const LOCAL_PATH_CONFIG = 'local-path-config';
 export const HELPER_POD = 'helper-pod';
 const HELPER_FILE = 'helperPod.yaml';
 const STORAGE_CLASS = ['storage.k8s.io/v1', 'StorageClass'] as const;
 
 const USER_SCRIPTS = '/user-scripts';
 
-/** What storage.keepDeleted adds. The provisioner takes both scripts from one ConfigMap, so ours call the user's. */
-export const KEEPING = {
-  scripts: {
-    setup: `#!/bin/sh\nexec sh ${USER_SCRIPTS}/setup "$@"\n`,
-    teardown: renderScript(keepVolume, { USER_SCRIPTS }),
-  },
-  // The second flag admits the volumes below. Editors of the template can already run scripts on any host path.
-  flags: ['--configmap-name=local-path-helper', '--allow-unsafe-helper-pod-template'],
-  container: {
-    env: [{ name: 'POD_NAME', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } }],
-    volumeMounts: [
-      { name: 'user-scripts', mountPath: USER_SCRIPTS },
-      { name: 'index', mountPath: KEPT_INDEX_DIR },
-    ],
-  },
-  pod: {
-    volumes: [
-      { name: 'user-scripts', configMap: { name: 'local-path-config' } },
-      { name: 'index', hostPath: { path: KEPT_INDEX_DIR, type: 'DirectoryOrCreate' } },
-    ],
-  },
-} as const;
-
-const keeping = ({ storage }: ClusterSpec): Partial<typeof KEEPING> => (storage?.keepDeleted ? KEEPING : {});
+/** The provisioner takes both scripts from one ConfigMap, so ours call the user's. */
+export const HELPER_SCRIPTS: Readonly<Record<'setup' | 'teardown', string>> = {
+  setup: renderScript(createVolume, { USER_SCRIPTS }),
+  teardown: renderScript(keepVolume, { USER_SCRIPTS }),
+};
 
 export const localPath: Addon = {
   id: 'local-path',
@@ -86,15 +69,15 @@ function objects(spec: ClusterSpec): readonly KubeObject[] {
     upstream(KINDS.clusterRole, { name: `${LOCAL_PATH_NAME}-role` }),
     upstream(KINDS.clusterRoleBinding, { name: `${LOCAL_PATH_NAME}-bind` }),
     // Users own the paths and scripts. The helper's image follows quorate, so it has a ConfigMap of its own.
-    seed(upstream(KINDS.configMap, named('local-path-config'), { data: { [HELPER_FILE]: null } })),
-    configMap(LOCAL_PATH_NAMESPACE, 'local-path-helper', { [HELPER_FILE]: helper, ...keeping(spec).scripts }),
+    seed(upstream(KINDS.configMap, named(LOCAL_PATH_CONFIG), { data: { [HELPER_FILE]: null } })),
+    configMap(LOCAL_PATH_NAMESPACE, 'local-path-helper', { [HELPER_FILE]: helper, ...HELPER_SCRIPTS }),
     seed(upstream(STORAGE_CLASS, { name: 'local-path', annotations })),
   ];
 }
 
 function provisionerPod(spec: ClusterSpec): object {
   const sources = [
-    { configMap: { name: 'local-path-config', items: [{ key: 'config.json', path: 'config.json' }] } },
+    { configMap: { name: LOCAL_PATH_CONFIG, items: [{ key: 'config.json', path: 'config.json' }] } },
     { configMap: { name: 'local-path-helper' } },
   ];
   return {
@@ -106,7 +89,9 @@ function provisionerPod(spec: ClusterSpec): object {
           'start',
           '--config=/etc/config/config.json',
           `--helper-pod-file=/etc/config/${HELPER_FILE}`,
-          ...(keeping(spec).flags ?? []),
+          '--configmap-name=local-path-helper',
+          // Admits the helper pod's volumes. Editors of the template can already run scripts on any host path.
+          '--allow-unsafe-helper-pod-template',
         ],
         env: http2KeepaliveEnv(),
         startupProbe: { initialDelaySeconds: null, periodSeconds: 1, failureThreshold: 120 },
@@ -130,17 +115,29 @@ function provisionerPod(spec: ClusterSpec): object {
 
 function helperPod(spec: ClusterSpec): object {
   const image = imageReference('busybox', spec.kubernetesVersion);
+  // Without the index, the teardown script keeps nothing.
+  const keeps = spec.storage?.keepDeleted !== undefined;
+  const container = {
+    env: [{ name: 'POD_NAME', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } }],
+    volumeMounts: [
+      { name: 'user-scripts', mountPath: USER_SCRIPTS },
+      ...(keeps ? [{ name: 'index', mountPath: KEPT_INDEX_DIR }] : []),
+    ],
+  };
   return {
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: { name: HELPER_POD },
     spec: {
       automountServiceAccountToken: false,
-      containers: [{ name: HELPER_POD, image, imagePullPolicy: 'IfNotPresent', ...keeping(spec).container }],
+      containers: [{ name: HELPER_POD, image, imagePullPolicy: 'IfNotPresent', ...container }],
       priorityClassName: 'system-node-critical',
       // It must run on the volume's node, and a kubelet rejects a pod that does not tolerate a NoExecute taint.
       tolerations: [{ operator: 'Exists' }],
-      ...keeping(spec).pod,
+      volumes: [
+        { name: 'user-scripts', configMap: { name: LOCAL_PATH_CONFIG } },
+        ...(keeps ? [{ name: 'index', hostPath: { path: KEPT_INDEX_DIR, type: 'DirectoryOrCreate' } }] : []),
+      ],
     },
   };
 }

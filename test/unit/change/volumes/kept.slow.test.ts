@@ -9,7 +9,7 @@ import type { ClaimedVolume } from '../../../../src/cluster/volumes/volumes.ts';
 import { silentContext } from '../../../../src/core/context.ts';
 import type { Fleet } from '../../../../src/machines/fleet.ts';
 import type { Machine } from '../../../../src/machines/machine.ts';
-import { KEEPING } from '../../../../src/node/addons/local-path/local-path.ts';
+import { HELPER_SCRIPTS } from '../../../../src/node/addons/local-path/local-path.ts';
 import { expiryScript, reserveOf } from '../../../../src/node/addons/local-path/volume-expiry.ts';
 import { KEPT_ENABLED_PATH, KEPT_INDEX_DIR, LOCAL_VOLUMES_DIR as ROOT } from '../../../../src/node/paths.ts';
 import { demoSpec } from '../../../../src/spec/init.ts';
@@ -53,7 +53,7 @@ describe.runIf(canChroot())('deleted volumes', () => {
     node = new ChrootMachine();
     node.put(KEPT_ENABLED_PATH);
     node.put('/user-scripts/teardown', 'rm -rf "$VOL_DIR"');
-    node.put('/teardown', KEEPING.scripts.teardown);
+    node.put('/teardown', HELPER_SCRIPTS.teardown);
     node.put('/fakes/expire', expiryScript('1d', NO_RESERVE));
     node.put('/fakes/expire-or-give-way', expiryScript('1d', {}));
     node.fake('teardown', `POD_NAME=helper-pod-delete-$1 VOL_DIR=$2 exec ${SHELL} /teardown`);

@@ -1,0 +1,7 @@
+#!/bin/sh
+# local-path-provisioner's setup, in BusyBox: closes the parent directory to the host's users, then runs the user's script.
+set -eu
+. lib/private-volumes.sh
+
+if may_close "${VOL_DIR%/*}" && has_only_volumes "${VOL_DIR%/*}" "$VOL_DIR"; then chmod go= "${VOL_DIR%/*}"; fi
+exec sh "$USER_SCRIPTS/setup" "$@"
