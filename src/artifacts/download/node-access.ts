@@ -7,7 +7,7 @@ import { namedIn, type RegistryAccess, readRegistryAccess } from './registry-acc
 
 type Credentials = RegistryAccess['credentials'];
 
-/** Has only the credentials of registries that cluster.yaml names. Throws CREDENTIALS_UNREADABLE, CREDENTIALS_UNNAMED. */
+/** Only for registries that cluster.yaml names. Throws CREDENTIALS_UNREADABLE, CREDENTIALS_UNNAMED. */
 export async function readNodeAccess(
   registries: RegistriesSpec,
   ctx?: Pick<Context, 'redactor'>,

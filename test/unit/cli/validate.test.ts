@@ -40,6 +40,7 @@ const NO_FILES = [
   /\.runtimes\.\*\.(binary|options\.\*)$/,
   /\.(nodeSelector|fencing\.options|fallback\.options|extraArgs|hostSysctls\[\]\.values)\.\*$/,
   /\.hostFiles\[\]\.(path|content)$/,
+  /\.(credentialsFor|allowedSources)\[\]$/,
   /\.snapshots\.(directory|schedule|s3\.region|s3\.profile)$/,
   /\.machines\[\]\.(address6|ssh\.host|ssh\.user|taints\[\]\.key)$/,
   /\.waitFor\[\]\.(expr|labelSelector)$/,

@@ -39,7 +39,6 @@ const EXCEPTIONS = [
   'node/addons/cilium/agent.ts',
   'node/addons/flannel/manual-nodes.ts',
   'node/addons/flannel/flannel.ts',
-  'node/addons/local-path/local-path.ts',
   'node/network/chained-plugin.ts',
   'node/load-balancers/balancing.ts',
   'node/load-balancers/keepalived.ts',

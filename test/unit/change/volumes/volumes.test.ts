@@ -133,10 +133,9 @@ describe('storage.keepDeleted', () => {
     return to.machines.filter(({ name }) => name === 'w1').flatMap((w1) => softwareSteps(to, observed, w1));
   };
 
-  it('leaves the provisioner of a file without it as released', () => {
+  it('gives the helper pod the index only with it, and without the index nothing is kept', () => {
     const rendered = (spec: ClusterSpec) => JSON.stringify(localPath.objects(spec, { caCertificate: '' }));
-    for (const text of ['teardown', 'configmap-name', 'unsafe', 'hostPath'])
-      expect([rendered(off).includes(text), rendered(on).includes(text)], text).toEqual([false, true]);
+    expect([off, on].map((spec) => rendered(spec).includes('hostPath'))).toEqual([false, true]);
   });
 
   it('is switched on without a disruption, and off with a warning', async () => {
