@@ -172,7 +172,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   },
   '`restore`': {
     local: 'main/main clusters/total-loss',
-    ssh: `${life('restore')} ${SSH} clusters/second-writer`,
+    ssh: `${life('restore')} ${SSH} clusters/second-writer clusters/same-name`,
     adopted: 'adopt/restore adopt/oldest adopt/second-writer',
   },
   '`backup restore`, `upgrade --rehearse`': {

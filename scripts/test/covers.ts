@@ -6,7 +6,7 @@ const ROLLS =
 const JOINS =
   'life operations change/etcd clusters/settings clusters/external clusters/terraform clusters/promote clusters/corrections reports/address';
 const RESTORES = 'main life operations clusters/total-loss clusters/ssh clusters/fips clusters/large-database';
-const BACKUPS = `${RESTORES} loss/backups loss/snapshots adopt/restore adopt/adopt adopt/operate`;
+const BACKUPS = `${RESTORES} clusters/same-name loss/backups loss/snapshots adopt/restore adopt/adopt adopt/operate`;
 const DRILLS = 'drills life/extras alerts monitoring/alerts clusters/reboot clusters/prediction';
 const CILIUM =
   'life change/pod-network clusters/cilium clusters/cilium-alone clusters/mesh clusters/ssh-cilium policies';

@@ -2,6 +2,7 @@
 
 import { uncopiedKey } from '../backup/uncopied-key.ts';
 import type { UncopiedKey } from '../backup-archive/keys.ts';
+import { markBackups } from '../change/backups/backup-owner.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster } from '../change/engine/change-cluster.ts';
 import { openFleet } from '../change/open/open-fleet.ts';
 import { ADOPTION_PHASES } from '../change/up/phases.ts';
@@ -13,7 +14,7 @@ import { isPresent } from '../core/reading.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 
 export interface AdoptedReport extends ChangeReport {
-  /** The backup key, while this host has the only copy. */
+  /** The backup key, from the run that first copies it to the control planes. */
   readonly backupKey?: UncopiedKey;
 }
 
@@ -34,7 +35,7 @@ export function adopt(ctx: Context, spec: ClusterSpec, options: ChangeOptions): 
     // An existing record can hold an unfinished upgrade.
     const record = isPresent(observed.kube) && !observed.kube.record ? [recordCluster] : [];
     // The record comes first, so that an API that takes no writes stops the run before a machine changes.
-    const phases = [...record, ...ADOPTION_PHASES];
+    const phases = [...record, ...ADOPTION_PHASES, ...(unknown ? [] : [markBackups])];
     const { report } = await apply(
       { fleet, observed },
       { phases, mode: unknown === undefined ? 'normal' : 'recovery' },

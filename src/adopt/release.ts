@@ -1,6 +1,8 @@
 // Removes what quorate has added to an adopted cluster. The cluster keeps running.
 
+import { rescueKeyCopies } from '../backup-archive/key-copies.ts';
 import { SPREAD } from '../change/applications/spread-record.ts';
+import { readKeyCopies } from '../change/backups/backup-key.ts';
 import { changeCluster } from '../change/engine/change-cluster.ts';
 import { refuseOtherCluster } from '../change/engine/guards/adopted.ts';
 import { createToolbox } from '../change/engine/toolbox.ts';
@@ -108,6 +110,7 @@ async function removeAll(
   const { fleet } = cluster;
   // No timer stops while any machine has an unfinished change.
   await mapLimit(marked, MACHINES_AT_ONCE, (name) => stopTimers(ctx, fleet, name, 'check'));
+  await rescueKeyCopies(ctx, fleet.spec, await readKeyCopies(ctx, fleet, marked));
   await healBeforeLeaving(ctx, fleet);
   await mapLimit(marked, MACHINES_AT_ONCE, (name) => stopTimers(ctx, fleet, name, 'stop'));
   const skipped = isOwnApi ? await removeStored(ctx, cluster) : [];

@@ -134,7 +134,12 @@ export function rcloneErrorReason(text: string): { readonly reason: string; read
   // The command and the URL are in the message already.
   const reason = (cause ?? dated ?? lastLine(text))
     .replace(/^\w+ "[^"]*": /, '')
-    .replace(/^Failed to \w+ with \d+ errors: last error was: (error in ListJSON: )?/, '');
+    .replace(/^Failed to \w+ with \d+ errors: last error was: (error in ListJSON: )?/, '')
+    // rclone's words for that error. A prefix without objects is no error.
+    .replace(
+      /^(Failed to \w+: )?(error in ListJSON: )?directory not found$/,
+      'the bucket does not exist (NoSuchBucket)',
+    );
   const hint = ADVICE.find(([pattern]) => pattern.test(text))?.[1];
   return { reason, hint };
 }

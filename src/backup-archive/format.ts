@@ -2,6 +2,7 @@
 // functions here read the label and meta.json and compare them.
 import * as z from 'zod';
 import { QuorateError } from '../core/errors.ts';
+import { parseJson } from '../core/text.ts';
 import { ARCHIVE_SUFFIXES } from '../spec/settings/backup-ciphers.ts';
 
 /** Raised when older readers cannot read an archive any more. */
@@ -22,10 +23,27 @@ export function withoutSuffix(file: string): string | undefined {
 
 const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
 
+const backupOwner = z.object({
+  /** The UID of the namespace kube-system. */
+  clusterId: z.string().regex(/^[\w-]+$/),
+  clusterCreatedAt: z.iso.datetime(),
+  /** Backups of that name without an ID are this cluster's too, if they are from between its creation and this time. */
+  claimsUntil: z.iso.datetime().optional(),
+});
+
+export type BackupOwner = z.infer<typeof backupOwner>;
+
+/** Undefined for a damaged file. */
+export function parseOwner(text: string): BackupOwner | undefined {
+  return backupOwner.safeParse(parseJson(text)).data;
+}
+
 const facts = {
   format: z.literal(ARCHIVE_FORMAT),
   /** metadata.name of cluster.yaml. */
   cluster: z.string().min(1),
+  /** Earlier releases wrote none of these. */
+  ...backupOwner.partial().shape,
   /** The control plane that made it. */
   machine: z.string().min(1),
   /** When the snapshot was taken: 2026-11-21T11:45:00Z. */
@@ -103,6 +121,7 @@ function parse<T>(schema: z.ZodType<T>, text: string, what: string): T {
 /** Facts that a label and the meta.json of its archive must share. */
 const SHARED = [
   'cluster',
+  'clusterId',
   'machine',
   'takenAt',
   'kubernetesVersion',

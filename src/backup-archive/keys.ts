@@ -17,13 +17,94 @@ export function identityPath(cluster: string, cipher: CipherName): string {
 
 /** Empty if the file does not exist. */
 export async function findIdentities(cluster: string, cipher: CipherName, ctx?: Secrets): Promise<readonly string[]> {
+  const identities = CIPHERS[cipher].identitiesIn(await keyFileText(cluster, cipher));
+  for (const identity of identities) ctx?.redactor.add(identity);
+  return identities;
+}
+
+async function keyFileText(cluster: string, cipher: CipherName): Promise<string> {
   const bytes = await readFile(identityPath(cluster, cipher)).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return Buffer.alloc(0);
     throw error;
   });
-  const identities = CIPHERS[cipher].identitiesIn(decodeText(bytes).text);
-  for (const identity of identities) ctx?.redactor.add(identity);
-  return identities;
+  return decodeText(bytes).text;
+}
+
+/** A key that quorate has created. A key file can also have the user's own keys, which never leave this host. */
+export interface CreatedKey {
+  readonly identity: string;
+  readonly recipient: string;
+  /** ISO 8601. */
+  readonly createdAt: string;
+  /** As in a key file. Its comment marks the key as quorate's. */
+  readonly text: string;
+}
+
+const CREATED_KEY =
+  /^# Opens the backups of the cluster (\S+); made (\S+)\. Keep it safe\.\s+# public key: \S+([^#]+)/gm;
+
+async function createdKey(cluster: string, identity: string, createdAt: string, ctx?: Secrets): Promise<CreatedKey> {
+  ctx?.redactor.add(identity);
+  const recipient = await recipientOf(identity);
+  const text = `# Opens the backups of the cluster ${cluster}; made ${createdAt}. Keep it safe.\n# public key: ${recipient}\n${identity}\n`;
+  return { identity, recipient, createdAt, text };
+}
+
+async function newKey(cluster: string, cipher: CipherName, ctx?: Secrets): Promise<CreatedKey> {
+  return createdKey(cluster, await CIPHERS[cipher].newIdentity(), new Date().toISOString(), ctx);
+}
+
+export async function createdKeysIn(text: string, cluster: string, ctx?: Secrets): Promise<readonly CreatedKey[]> {
+  const keys = [...text.replaceAll('\r', '').matchAll(CREATED_KEY)].flatMap(([, name, createdAt = '', rest = '']) => {
+    const [identity] = identitiesIn(rest);
+    return name === cluster && identity !== undefined ? [createdKey(cluster, identity, createdAt, ctx)] : [];
+  });
+  return newestFirst(await Promise.all(keys));
+}
+
+/** Each key once. */
+export function newestFirst(keys: readonly CreatedKey[]): readonly CreatedKey[] {
+  const unique = new Map(keys.map((key) => [key.recipient, key]));
+  return [...unique.values()].sort((a, b) => b.createdAt.localeCompare(a.createdAt));
+}
+
+/** Those on this host, the newest first. */
+export async function findCreatedKeys(
+  cluster: string,
+  cipher: CipherName,
+  ctx?: Secrets,
+): Promise<readonly CreatedKey[]> {
+  return createdKeysIn(await keyFileText(cluster, cipher), cluster, ctx);
+}
+
+/** Adds keys to the files of this host. Returns whether one was missing. */
+export async function keepKeys(cluster: string, keys: readonly CreatedKey[]): Promise<boolean> {
+  let hasAdded = false;
+  for (const cipher of Object.keys(CIPHERS) as CipherName[]) {
+    const before = await keyFileText(cluster, cipher);
+    const after = withKeys(before, cipher, keys);
+    if (after === before) continue;
+    await makePrivateDirectory(identityPath(cluster, cipher));
+    await writeAtomic(identityPath(cluster, cipher), after, 0o600);
+    hasAdded = true;
+  }
+  return hasAdded;
+}
+
+/** The text of a key file, with the keys of its cipher that it lacks. */
+function withKeys(text: string, cipher: CipherName, keys: readonly CreatedKey[]): string {
+  const known = CIPHERS[cipher].identitiesIn(text.replaceAll('\r', ''));
+  const added = newestFirst(keys).filter(
+    ({ identity }) => cipherOfIdentity(identity) === CIPHERS[cipher] && !known.includes(identity),
+  );
+  return added.length === 0 ? text : [text.replace(/[^\n]$/, '$&\n'), ...added.map((key) => key.text)].join('');
+}
+
+/** Creates a further key on this host. */
+export async function addKey(cluster: string, cipher: CipherName, ctx?: Secrets): Promise<CreatedKey> {
+  const key = await newKey(cluster, cipher, ctx);
+  await keepKeys(cluster, [key]);
+  return key;
 }
 
 /** Older backups of a cluster may have another cipher than its new ones. */
@@ -44,26 +125,28 @@ export interface BackupIdentity {
 }
 
 /**
- * The cluster's identity on this host, created if missing. It is written to disk before use: a lost key loses its
+ * The cluster's newest identity on this host, created if missing. It is written to disk before use: a lost key loses its
  * backups. Concurrent processes get the same identity.
  */
 export async function ensureIdentity(cluster: string, cipher: CipherName, ctx?: Secrets): Promise<BackupIdentity> {
-  const [known] = await findIdentities(cluster, cipher, ctx);
+  const [newest] = await findCreatedKeys(cluster, cipher, ctx);
+  const known = newest?.identity ?? (await findIdentities(cluster, cipher, ctx))[0];
   if (known !== undefined) return { identity: known, recipient: await recipientOf(known), isNew: false };
-  const identity = await CIPHERS[cipher].newIdentity();
-  ctx?.redactor.add(identity);
-  const recipient = await recipientOf(identity);
-  const text = `# Opens the backups of the cluster ${cluster}; made ${new Date().toISOString()}. Keep it safe.\n# public key: ${recipient}\n${identity}\n`;
+  const { identity, recipient, text } = await newKey(cluster, cipher, ctx);
   if (await writeOnce(identityPath(cluster, cipher), text)) return { identity, recipient, isNew: true };
   const [winner] = await findIdentities(cluster, cipher, ctx);
   if (winner !== undefined) return { identity: winner, recipient: await recipientOf(winner), isNew: false };
   throw new QuorateError('SEALING_KEY_UNUSABLE', `${identityPath(cluster, cipher)} contains no identity`);
 }
 
+async function makePrivateDirectory(file: string): Promise<void> {
+  await mkdir(dirname(file), { recursive: true, mode: 0o700 });
+  await chmod(dirname(file), 0o700);
+}
+
 /** Writes a private file atomically. Returns false if the file already exists. */
 async function writeOnce(path: string, text: string): Promise<boolean> {
-  await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-  await chmod(dirname(path), 0o700);
+  await makePrivateDirectory(path);
   try {
     await createFile(path, text, 0o600);
     return true;
@@ -115,7 +198,7 @@ export function isEncryptedKeyFile(content: Uint8Array): boolean {
   return ALL_CIPHERS.some(({ isLocked }) => isLocked(content));
 }
 
-/** A key that exists only on this host, which `up` and `status` mention until its owner has a copy. */
+/** A key that its owner has not exported. */
 export interface UncopiedKey {
   readonly path: string;
   /** The command that copies it. */
@@ -129,27 +212,48 @@ function copiedMark(cluster: string, cipher: CipherName): string {
   return `${identityPath(cluster, cipher)}.copied`;
 }
 
-export async function findUncopiedKey(cluster: string, cipher: CipherName): Promise<UncopiedKey | undefined> {
-  const [identity] = await findIdentities(cluster, cipher).catch(() => []);
-  if (identity === undefined) return undefined;
+/** `recipients`: those of the backups; default: that of this host's newest key. One copied key is enough. */
+export async function findUncopiedKey(
+  cluster: string,
+  cipher: CipherName,
+  recipients?: readonly string[],
+): Promise<UncopiedKey | undefined> {
+  const [newest] = recipients ? [] : await findCreatedKeys(cluster, cipher).catch(() => []);
+  const wanted = recipients ?? (newest ? [newest.recipient] : []);
   const mark = await readFile(copiedMark(cluster, cipher), 'utf8').catch(() => '');
-  if (mark.includes(await recipientOf(identity))) return undefined;
+  if (wanted.length === 0 || wanted.some((recipient) => mark.includes(recipient))) return undefined;
   const command = 'quorate backup key';
   return { path: identityPath(cluster, cipher), export: `${command} export FILE`, confirm: `${command} confirm` };
 }
 
-/** Records that copies of the keys are kept elsewhere. Throws SEALING_KEY_UNUSABLE without a key on this host. */
-export async function confirmKeyCopy(cluster: string, cipher: CipherName): Promise<void> {
-  const recipients = await Promise.all((await requireIdentities(cluster, cipher)).map(recipientOf));
+/**
+ * Records that copies of the keys are kept elsewhere. `others`: the keys on control planes. Throws SEALING_KEY_UNUSABLE
+ * without any key.
+ */
+export async function confirmKeyCopy(
+  cluster: string,
+  cipher: CipherName,
+  others: readonly CreatedKey[] = [],
+): Promise<void> {
+  const identities = CIPHERS[cipher].identitiesIn(await requireKeys(cluster, cipher, others));
+  const recipients = await Promise.all(identities.map(recipientOf));
   const text = `# Copies of these keys are kept elsewhere, says their owner (${new Date().toISOString()}).\n`;
+  await makePrivateDirectory(copiedMark(cluster, cipher));
   await writeAtomic(copiedMark(cluster, cipher), `${text}${recipients.join('\n')}\n`, 0o600);
 }
 
-/** Copies the keys to a new private file. Returns its absolute path. Throws FILE_EXISTS, SEALING_KEY_UNUSABLE. */
-export async function exportKey(cluster: string, cipher: CipherName, file: string, ctx?: Secrets): Promise<string> {
-  await requireIdentities(cluster, cipher, ctx);
+/**
+ * Copies this host's keys and `others` to a new private file. Returns its absolute path. Throws FILE_EXISTS,
+ * SEALING_KEY_UNUSABLE.
+ */
+export async function exportKey(
+  cluster: string,
+  cipher: CipherName,
+  file: string,
+  others: readonly CreatedKey[] = [],
+): Promise<string> {
+  const content = await requireKeys(cluster, cipher, others);
   const target = resolve(file);
-  const content = await readFile(identityPath(cluster, cipher));
   try {
     await mkdir(dirname(target), { recursive: true });
     await createFile(target, content, 0o600);
@@ -161,18 +265,17 @@ export async function exportKey(cluster: string, cipher: CipherName, file: strin
       hint: 'name a file that this user may write',
     });
   }
-  await confirmKeyCopy(cluster, cipher);
+  await confirmKeyCopy(cluster, cipher, others);
   return target;
 }
 
-async function requireIdentities(cluster: string, cipher: CipherName, ctx?: Secrets): Promise<readonly string[]> {
-  const identities = await findIdentities(cluster, cipher, ctx);
-  if (identities.length > 0) return identities;
+/** The text of a key file with all keys. */
+async function requireKeys(cluster: string, cipher: CipherName, others: readonly CreatedKey[]): Promise<string> {
+  const text = withKeys(await keyFileText(cluster, cipher), cipher, others);
+  if (CIPHERS[cipher].identitiesIn(text).length > 0) return text;
   throw new QuorateError(
     'SEALING_KEY_UNUSABLE',
-    `${identityPath(cluster, cipher)}: no key of ${cluster} is on this host`,
-    {
-      hint: 'run this on the host that built the cluster, or make a key here: quorate backup key create',
-    },
+    `no key of ${cluster} is in ${identityPath(cluster, cipher)}, or on a control plane that responds`,
+    { hint: 'run this on the host that built the cluster, or make a key here: quorate backup key create' },
   );
 }

@@ -47,6 +47,9 @@ export interface OpenArchive {
   readonly files: ReadonlyMap<string, Uint8Array>;
   /** Only in backups of kubeadm clusters. Lacks a machine whose files are encrypted to another key. */
   readonly machines?: readonly SavedMachine[];
+  readonly label?: ArchiveLabel | undefined;
+  /** Those that were given, and the one that a passphrase has unlocked. */
+  readonly identities: readonly string[];
   close(): Promise<void>;
 }
 
@@ -90,7 +93,7 @@ export async function openArchive(ctx: Context, path: string, options: OpenArchi
     await rm(tar);
     await requireRevision(ctx, options.etcdutl, snapshotPath, meta);
     const machines = meta.machines && (await openMachines(ctx, meta, files, identities, scratch.path));
-    return { meta, snapshotPath, files, ...(machines && { machines }), close: scratch.remove };
+    return { meta, snapshotPath, files, ...(machines && { machines }), label, identities, close: scratch.remove };
   } catch (error) {
     await scratch.remove();
     throwIfAborted(ctx);

@@ -6,6 +6,7 @@ import type { Context } from '../core/context.ts';
 import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { moveFile } from '../core/files/atomic-file.ts';
 import { fileSize } from '../core/files/scratch.ts';
+import { count } from '../core/terminal/format.ts';
 import { lastLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/time/wait.ts';
 import type { Fleet } from '../machines/fleet.ts';
@@ -14,10 +15,11 @@ import { renderScript } from '../node/scripts/script.ts';
 import { ARCHIVE_SUFFIXES } from '../spec/settings/backup-ciphers.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { type ListedArchive, listBucket, readFromBucket, removeFromBucket } from './bucket.ts';
-import { type ArchiveLabel, LABEL_SUFFIX, parseLabel, withoutSuffix } from './format.ts';
+import { type ArchiveLabel, type BackupOwner, LABEL_SUFFIX, parseLabel, parseOwner, withoutSuffix } from './format.ts';
 import listBackups from './list-backups.sh';
 import { copiesDirectory, listCopies, removeCopies } from './on-this-host.ts';
 import { verifyAgainstLabel } from './open.ts';
+import { clusterIdsOf, shortId } from './owners.ts';
 
 /** Names in `places`; all other entries are machine names. */
 export const BUCKET = 's3';
@@ -31,6 +33,11 @@ export interface StoredArchive {
   readonly places: readonly string[];
 }
 
+export interface OwnedArchive extends StoredArchive {
+  /** The cluster that made it (owners.ts). */
+  readonly clusterId: string;
+}
+
 /** An unreachable machine or bucket, or a damaged archive stored there. */
 export interface StoreProblem {
   readonly place: string;
@@ -39,8 +46,10 @@ export interface StoreProblem {
 }
 
 export interface ArchiveList {
-  /** The newest first. */
-  readonly archives: readonly StoredArchive[];
+  /** The cluster on the control planes. Absent if they have none, disagree or cannot be read. */
+  readonly clusterId?: string;
+  /** Of all clusters with this name, the newest first. */
+  readonly archives: readonly OwnedArchive[];
   readonly problems: readonly StoreProblem[];
 }
 
@@ -53,22 +62,23 @@ const PROGRESS_MS = 1_000;
 
 export const LIST_SCRIPT = renderScript(listBackups, { ARCHIVE_SUFFIXES: ARCHIVE_SUFFIXES.join(' ') });
 
-/** All archives of a cluster that can be reached. Problems are listed, not thrown. Throws ABORTED. */
+/** All archives with the cluster's name that can be reached. Problems are listed, not thrown. Throws ABORTED. */
 export async function listArchives(ctx: Context, fleet: Fleet): Promise<ArchiveList> {
   const { spec } = fleet;
-  const places: { place: string; list: () => Promise<readonly ListedArchive[]> }[] = fleet.controlPlanes.map(
+  const places: { place: string; list: () => Promise<Omit<LocationListing, 'place'>> }[] = fleet.controlPlanes.map(
     (machine) => ({
       place: machine.name,
       list: () => listMachine(ctx, machine, spec),
     }),
   );
   const { s3 } = spec.etcd.snapshots;
-  if (s3 !== undefined) places.push({ place: BUCKET, list: () => listBucket(ctx, s3, spec.name) });
-  places.push({ place: THIS_HOST, list: () => listCopies(spec.name) });
+  if (s3 !== undefined)
+    places.push({ place: BUCKET, list: async () => ({ listed: await listBucket(ctx, s3, spec.name) }) });
+  places.push({ place: THIS_HOST, list: async () => ({ listed: await listCopies(spec.name) }) });
   const answers = await Promise.all(
     places.map(async ({ place, list }): Promise<LocationListing> => {
       try {
-        return { place, listed: await list() };
+        return { place, ...(await list()) };
       } catch (error) {
         if (hasCode(error, 'ABORTED')) throw error;
         const hint = hasCode(error, 'STORE_UNREACHABLE', 'CREDENTIALS_UNREADABLE') ? { hint: error.hint } : {};
@@ -80,10 +90,11 @@ export async function listArchives(ctx: Context, fleet: Fleet): Promise<ArchiveL
   return mergeListings(answers, spec.name);
 }
 
-async function listMachine(ctx: Context, machine: Machine, spec: ClusterSpec): Promise<readonly ListedArchive[]> {
+async function listMachine(ctx: Context, machine: Machine, spec: ClusterSpec): Promise<Omit<LocationListing, 'place'>> {
   const argv = ['sh', '-c', LIST_SCRIPT, 'sh', spec.etcd.snapshots.directory, spec.name];
   const { stdout } = await machine.exec(ctx, argv, { timeoutMs: LIST_TIMEOUT_MS });
-  return parseListing(stdout);
+  const line = (word: string) => new RegExp(`^${word} (.*)$`, 'm').exec(stdout)?.[1];
+  return { listed: parseListing(stdout), owner: parseOwner(line('owner') ?? ''), made: line('made') };
 }
 
 /** Parses the output of LIST_SCRIPT. */
@@ -98,6 +109,9 @@ export function parseListing(text: string): readonly ListedArchive[] {
 export interface LocationListing {
   readonly place: string;
   readonly listed?: readonly ListedArchive[];
+  /** Of a control plane: its cluster, and the file name of its last backup. */
+  readonly owner?: BackupOwner | undefined;
+  readonly made?: string | undefined;
   readonly problem?: string;
   readonly hint?: string;
 }
@@ -122,8 +136,48 @@ export function mergeListings(answers: readonly LocationListing[], cluster: stri
       }
     }
   }
-  const archives = [...found].map(([name, entry]) => ({ name, ...entry }));
-  return { archives: archives.sort(newestFirst), problems };
+  const owners = answers.flatMap(({ owner }) => owner ?? []);
+  const labels = [...found.values()].map(({ label }) => label);
+  const ids = clusterIdsOf(labels, owners);
+  const archives = [...found].map(([name, entry]) => ({ name, ...entry, clusterId: ids.get(entry.label) ?? '' }));
+  // Until `up` has given control planes the ID, their last backups show which cluster they run.
+  const made = archives.filter(({ label }) => answers.some((answer) => answer.made === label.archive));
+  const clusterId = onlyClusterOf(owners.length > 0 ? owners : made);
+  return { ...(clusterId && { clusterId }), archives: archives.sort(newestFirst), problems };
+}
+
+function onlyClusterOf(items: readonly { readonly clusterId: string }[]): string | undefined {
+  const [first, ...others] = new Set(items.map(({ clusterId }) => clusterId));
+  return others.length === 0 ? first : undefined;
+}
+
+/** The cluster on the control planes, or else the only one that has backups. */
+export function meantCluster({ clusterId, archives }: ArchiveList): string | undefined {
+  return clusterId ?? onlyClusterOf(archives);
+}
+
+export function ownArchives(list: ArchiveList): readonly OwnedArchive[] {
+  const meant = meantCluster(list);
+  return list.archives.filter(({ clusterId }) => clusterId === meant);
+}
+
+/** For each cluster: `3 backups on cp1, s3 (cluster ID 1f0c2a9e)`, and the name of its newest. */
+export function describeOwners(archives: readonly OwnedArchive[]): readonly { text: string; newest: string }[] {
+  return [...new Set(archives.map(({ clusterId }) => clusterId))].map((id) => {
+    const own = archives.filter(({ clusterId }) => clusterId === id);
+    const places = [...new Set(own.flatMap((one) => one.places))].sort().join(', ');
+    return {
+      text: `${count(own.length, 'backup')} on ${places} (cluster ID ${shortId(id)})`,
+      newest: own[0]?.name ?? '',
+    };
+  });
+}
+
+/** A line for each cluster, to end a message with. */
+export function ownerLines(archives: readonly OwnedArchive[]): string {
+  return describeOwners(archives)
+    .map(({ text, newest }) => `\n  ${text}; the newest is ${newest}`)
+    .join('');
 }
 
 function matchingLabel(name: string, text: string, sizeBytes: number, cluster: string): ArchiveLabel {
@@ -145,18 +199,27 @@ function newestFirst(a: StoredArchive, b: StoredArchive): number {
   return Date.parse(b.label.takenAt) - Date.parse(a.label.takenAt) || a.name.localeCompare(b.name);
 }
 
-/** The archive of that name, with or without suffix, or `latest`. Throws ARCHIVE_NOT_FOUND. */
-export function chooseArchive({ archives, problems }: ArchiveList, wanted: string): StoredArchive {
+/** The archive of that name, with or without suffix. `latest` is the cluster's own newest. Throws ARCHIVE_NOT_FOUND. */
+export function chooseArchive(list: ArchiveList, wanted: string): OwnedArchive {
+  const { archives, problems } = list;
   const name = withoutSuffix(wanted) ?? wanted;
-  const found = wanted === 'latest' ? archives[0] : archives.find((archive) => archive.name === name);
+  const found = wanted === 'latest' ? ownArchives(list)[0] : archives.find((archive) => archive.name === name);
   if (found !== undefined) return found;
   const data = { wanted, problems };
+  const unseen = problems.map(({ place, problem }) => `\n  ${place}: ${problem}`).join('');
+  if (wanted === 'latest' && archives.length > 0) {
+    const why =
+      list.clusterId === undefined
+        ? 'latest is ambiguous: several clusters with this name have backups'
+        : 'no backup of this cluster was found, only those of another with its name';
+    const hint = 'use the name of a backup instead of latest; to see them all: quorate backup list';
+    throw new QuorateError('ARCHIVE_NOT_FOUND', `${why}:${ownerLines(archives)}${unseen}`, { data, hint });
+  }
   if (problems.length === 0) {
     const what = wanted === 'latest' ? 'there are no backups' : `there is no backup ${name}`;
     const hint = archives.length === 0 ? { hint: 'make one with: quorate backup save' } : {};
     throw new QuorateError('ARCHIVE_NOT_FOUND', what, { data, ...hint });
   }
-  const unseen = problems.map(({ place, problem }) => `\n  ${place}: ${problem}`).join('');
   const seen =
     archives.length === 0 ? 'backups cannot be listed' : `${name} is not among the backups that can be listed`;
   const hint = problems.find((problem) => problem.hint !== undefined)?.hint;

@@ -1,6 +1,16 @@
 // The backup key (ADR 0012): who can decrypt backups, and the passphrase-protected identity stored with them.
 
-import { encryptIdentity, ensureIdentity, findIdentities, identityPath, recipientOf } from '../backup-archive/keys.ts';
+import { keyCopyFile, readKeyCopy } from '../backup-archive/key-copies.ts';
+import {
+  addKey,
+  encryptIdentity,
+  findCreatedKeys,
+  findIdentities,
+  identityPath,
+  keepKeys,
+  recipientOf,
+} from '../backup-archive/keys.ts';
+import { hasPassphrase, planesOf, readKeyCopies, removeKeyCopies } from '../change/backups/backup-key.ts';
 import { refreshMachineFiles } from '../change/backups/share-files.ts';
 import { changeCluster } from '../change/engine/change-cluster.ts';
 import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
@@ -21,8 +31,12 @@ export interface KeyReport {
    * Where the recipients come from. Control planes keep those of the first `up` unless cluster.yaml lists recipients.
    */
   readonly source: 'cluster.yaml' | 'control planes';
-  /** Public keys, and whether their identities are on this host. */
-  readonly recipients: readonly { readonly recipient: string; readonly isHere: boolean }[];
+  /** Public keys, whether their identities are on this host, and the control planes that have them. */
+  readonly recipients: readonly {
+    readonly recipient: string;
+    readonly isHere: boolean;
+    readonly copies: readonly string[];
+  }[];
   /** The file with the cluster's identities on this host. It may not exist. */
   readonly identityPath: string;
   readonly identities: number;
@@ -43,7 +57,11 @@ export async function showKey(ctx: Context, spec: ClusterSpec, options: DriverOp
   return {
     cluster: spec.name,
     source: listed.length > 0 ? 'cluster.yaml' : 'control planes',
-    recipients: recipients.map((recipient) => ({ recipient, isHere: own.includes(recipient) })),
+    recipients: recipients.map((recipient) => ({
+      recipient,
+      isHere: own.includes(recipient),
+      copies: answers.flatMap(({ name, held }) => (held.includes(recipient) ? [name] : [])).sort(),
+    })),
     identityPath: identityPath(spec.name, cipherNameOf(spec)),
     identities: identities.length,
     ...(answers.length === 0 ? {} : { isLocked: answers.some(({ isLocked }) => isLocked) }),
@@ -52,14 +70,15 @@ export async function showKey(ctx: Context, spec: ClusterSpec, options: DriverOp
 }
 
 async function askMachines(ctx: Context, fleet: Fleet) {
-  const answers: { readonly recipients: readonly string[]; readonly isLocked: boolean }[] = [];
+  const answers: { name: string; recipients: readonly string[]; held: readonly string[]; isLocked: boolean }[] = [];
   const unreachable: string[] = [];
   await Promise.all(
     fleet.controlPlanes.map(async (machine) => {
       try {
         const recipients = recipientsIn(fleet.spec, await machine.readFile(ctx, RECIPIENTS_PATH));
         const locked = await machine.readFile(ctx, encryptedIdentityPath(fleet.spec));
-        answers.push({ recipients, isLocked: (locked?.length ?? 0) > 0 });
+        const held = (await readKeyCopy(ctx, machine, fleet.spec.name)).map(({ recipient }) => recipient);
+        answers.push({ name: machine.name, recipients, held, isLocked: (locked?.length ?? 0) > 0 });
       } catch (error) {
         if (hasCode(error, 'ABORTED')) throw error;
         ctx.emit('warning', { text: `${machine.name}: ${messageOf(error)}` });
@@ -71,8 +90,10 @@ async function askMachines(ctx: Context, fleet: Fleet) {
 }
 
 export interface BackupKeyOptions extends DriverOptions {
-  /** Encrypts the identity, which is then stored with every backup. Without a passphrase it stays on this host. */
-  readonly passphrase?: string;
+  /** Encrypts the identity, which is then stored with every backup. Control planes then keep no unencrypted copy. */
+  readonly passphrase?: string | undefined;
+  /** A new key becomes the only recipient. Earlier keys are kept for earlier backups. */
+  readonly rotate?: boolean | undefined;
 }
 
 /** Contains no secret. */
@@ -92,12 +113,12 @@ export interface BackupKeyReport {
 /**
  * Makes sure that this host's identity can decrypt new backups; existing backups do not change. Throws LOCKED,
  * MACHINE_UNREACHABLE when no control plane answers, and SEALING_KEY_UNUSABLE when cluster.yaml lists recipients and
- * this host has the identity of none.
+ * this host has the identity of none. Throws USAGE for a rotation that would drop recipients or a passphrase.
  */
 export async function setBackupKey(
   ctx: Context,
   spec: ClusterSpec,
-  { passphrase, ...options }: BackupKeyOptions = {},
+  { passphrase, rotate = false, ...options }: BackupKeyOptions = {},
 ): Promise<BackupKeyReport> {
   if (passphrase !== undefined) ctx.redactor.add(passphrase);
   return changeCluster(ctx, spec, { ...options, verb: 'backup key create' }, async ({ alone }) => {
@@ -106,16 +127,25 @@ export async function setBackupKey(
     const names = fleet.controlPlanes.map(({ name }) => name);
     const machines = names.filter((name) => observed.machines[name]?.facts !== undefined);
     if (machines.length === 0) throw new QuorateError('MACHINE_UNREACHABLE', `${names.join(', ')}: no answer`);
+    const isListed = spec.etcd.snapshots.recipients.length > 0;
+    const wasLocked = hasPassphrase(planesOf(spec, observed));
+    if (rotate) requireRotatable(isListed, wasLocked && passphrase === undefined, names, machines);
+    const isCopied = !isListed && !wasLocked && passphrase === undefined;
     const { recipient, recipients } = await alone({ fleet, observed }, async (locked) => {
-      const key = await chooseKey(locked, fleet, machines);
-      // Write the passphrase-protected identity first: a backup made in between is still encrypted to the old
-      // recipients.
+      const copies = await readKeyCopies(locked, fleet, machines);
+      await keepKeys(spec.name, copies);
+      const key = await chooseKey(locked, fleet, machines, rotate);
+      const here = await findCreatedKeys(spec.name, cipherNameOf(spec), locked);
+      const keys = [...copies, ...here.filter((one) => key.recipients.includes(one.recipient))];
+      // Write the private keys first: a backup made in between is still encrypted to the old recipients.
       const identity = passphrase === undefined ? undefined : await encryptIdentity(key.identity, passphrase);
       const files = [
         ...(identity === undefined ? [] : [rootFile(encryptedIdentityPath(spec), `${identity.trim()}\n`)]),
+        ...(isCopied && keys.length > 0 ? [keyCopyFile(keys)] : []),
         recipientsFile(key.recipients),
       ];
       for (const name of machines) await fleet.machine(name).writeFiles(locked, files);
+      if (!isCopied) await removeKeyCopies(locked, fleet, machines);
       await refreshMachineFiles(locked, fleet, observed);
       return key;
     });
@@ -130,12 +160,37 @@ export async function setBackupKey(
   });
 }
 
+function requireRotatable(
+  isListed: boolean,
+  lacksPassphrase: boolean,
+  all: readonly string[],
+  reached: readonly string[],
+): void {
+  if (isListed) {
+    const hint = 'replace them in etcd.snapshots.recipients, then run: quorate up';
+    throw new QuorateError('USAGE', 'the recipients in cluster.yaml are your own keys', { hint });
+  }
+  if (lacksPassphrase) {
+    const hint = 'run: quorate backup key create --rotate --passphrase-file FILE';
+    throw new QuorateError('USAGE', 'the key has a passphrase, so the new key needs one too', { hint });
+  }
+  const missing = all.filter((name) => !reached.includes(name));
+  if (missing.length > 0)
+    throw new QuorateError(
+      'MACHINE_UNREACHABLE',
+      `${missing.join(', ')} would go on encrypting backups to the old key`,
+      {
+        hint: 'bring the machine back, or remove it from cluster.yaml; then run the same command again',
+      },
+    );
+}
+
 /** Picks this host's identity if it is a recipient; otherwise creates an identity and adds it as a recipient. */
-async function chooseKey(ctx: Context, fleet: Fleet, machines: readonly string[]) {
+async function chooseKey(ctx: Context, fleet: Fleet, machines: readonly string[], rotate: boolean) {
   const { name, etcd } = fleet.spec;
   const cipher = cipherNameOf(fleet.spec);
   const listed = etcd.snapshots.recipients;
-  const before = listed.length > 0 ? listed : await recipientsOn(ctx, fleet, machines);
+  const before = listed.length > 0 || rotate ? listed : await recipientsOn(ctx, fleet, machines);
   for (const identity of await findIdentities(name, cipher, ctx)) {
     const recipient = await recipientOf(identity);
     if (before.includes(recipient)) return { identity, recipient, recipients: before };
@@ -150,8 +205,7 @@ async function chooseKey(ctx: Context, fleet: Fleet, machines: readonly string[]
       },
     );
   }
-  const { identity, recipient, isNew } = await ensureIdentity(name, cipher, ctx);
-  if (isNew) ctx.emit('warning', { text: `${path} on this host decrypts the backups of ${name}: keep it safe` });
+  const { identity, recipient } = await addKey(name, cipher, ctx);
   return { identity, recipient, recipients: [...before, recipient] };
 }
 

@@ -2,6 +2,9 @@
 import { mkdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { ArchiveLabel, ArchiveMeta } from '../backup-archive/format.ts';
+import { findUncopiedKey, type UncopiedKey } from '../backup-archive/keys.ts';
+import { shortId } from '../backup-archive/owners.ts';
+import { type RetentionLimits, removableArchives } from '../backup-archive/retention.ts';
 import {
   type ArchiveList,
   BUCKET,
@@ -9,6 +12,10 @@ import {
   fetchArchive,
   firstIntactArchive,
   listArchives,
+  meantCluster,
+  type OwnedArchive,
+  ownArchives,
+  ownerLines,
   removeArchives,
   type StoredArchive,
   type StoreProblem,
@@ -19,6 +26,7 @@ import type { Context } from '../core/context.ts';
 import { errorData, hasCode, messageOf, QuorateError, toQuorateError } from '../core/errors.ts';
 import type { ErrorData } from '../core/events.ts';
 import type { Fleet } from '../machines/fleet.ts';
+import { cipherNameOf } from '../spec/settings/backup-ciphers.ts';
 import type { ClusterSpec } from '../spec/types.ts';
 import { type FoundBackup, findBackup, type OpenBackupOptions, withOpenBackup } from './open-backup.ts';
 
@@ -35,6 +43,8 @@ export interface BackupStatus {
   readonly places: readonly string[];
   /** From the label, or from the archive if it has none. */
   readonly facts: ArchiveLabel | ArchiveMeta;
+  /** Until a key of this backup has been exported from this host. */
+  readonly backupKey?: UncopiedKey;
 }
 
 /** Only a file without a label is decrypted. Throws ARCHIVE_NOT_FOUND and withOpenBackup's errors. */
@@ -48,7 +58,10 @@ export async function backupStatus(
   const found = await findBackup(ctx, fleet, wanted);
   const places = 'path' in found ? [found.path] : found.places;
   const facts = found.label ?? (await withOpenBackup(ctx, fleet, found, options, async ({ meta }) => meta));
-  return { name: found.name, places, facts };
+  const { label } = found;
+  const isUsersKey = label === undefined || label.lockedIdentity || spec.etcd.snapshots.recipients.length > 0;
+  const backupKey = isUsersKey ? undefined : await findUncopiedKey(spec.name, cipherNameOf(spec), label.recipients);
+  return { name: found.name, places, facts, ...(backupKey && { backupKey }) };
 }
 
 export interface FetchedBackup {
@@ -90,7 +103,7 @@ export interface VerifyReport {
 }
 
 /**
- * Fully decrypts backups one at a time; all backups if `wanted` is absent. Damage is reported, not thrown. Throws
+ * Fully decrypts backups one at a time; all of the cluster if `wanted` is absent. Damage is reported, not thrown. Throws
  * ARCHIVE_NOT_FOUND, USAGE, HOST_TOOL_MISSING, ABORTED.
  */
 export async function verifyBackups(
@@ -120,42 +133,31 @@ export async function verifyBackups(
 }
 
 function allOf(list: ArchiveList): readonly StoredArchive[] {
-  return list.archives.length > 0 ? list.archives : [chooseArchive(list, 'latest')];
+  const archives = list.clusterId === undefined ? list.archives : ownArchives(list);
+  return archives.length > 0 ? archives : [chooseArchive(list, 'latest')];
 }
 
-/** An archive is removed if either rule matches. */
-export interface PruneRules {
-  /** Archives older than this are removed. */
-  readonly olderThanMs?: number;
-  /** How many of the newest archives to keep. */
-  readonly keep?: number;
-}
-
-/** The archives to remove. `archives` is sorted newest first, and the newest is always kept. */
-export function expiredArchives(
-  archives: readonly StoredArchive[],
-  { olderThanMs = Infinity, keep = Infinity }: PruneRules,
-  nowMs: number,
-): readonly StoredArchive[] {
-  return archives.filter(
-    ({ label }, index) => index > 0 && (index >= keep || nowMs - Date.parse(label.takenAt) > olderThanMs),
-  );
-}
-
-/** Spares the newest intact backup and the newest backup in the bucket, even if they have expired. */
-export async function withoutLastCopies(
+/** What the rule of retention allows, for all places together and for the bucket alone. */
+export async function expiredArchives(
   ctx: Context,
   fleet: Fleet,
-  archives: readonly StoredArchive[],
-  old: readonly StoredArchive[],
-): Promise<readonly StoredArchive[]> {
+  archives: readonly OwnedArchive[],
+  clusterId: string,
+  limits: RetentionLimits,
+): Promise<readonly OwnedArchive[]> {
+  const old = await removableArchives(ctx, archives, clusterId, limits);
   if (old.length === 0) return old;
-  const intact = await firstIntactArchive(ctx, fleet, archives);
-  const inBucket = archives.find(({ places }) => places.includes(BUCKET));
-  const whyKept = (archive: StoredArchive): string | undefined => {
-    if (intact === undefined) return 'no backup matches the checksum in its label';
-    if (archive === intact) return 'all newer backups are damaged';
-    return archive === inBucket ? 'it is the newest backup in the bucket' : undefined;
+  const own = archives.filter((archive) => archive.clusterId === clusterId);
+  const intact = await firstIntactArchive(ctx, fleet, own);
+  const anywhere = await removableArchives(ctx, archives, clusterId, limits, (archive) => archive === intact);
+  const inBucket = archives.filter(({ places }) => places.includes(BUCKET));
+  const fromBucket = await removableArchives(ctx, inBucket, clusterId, { keep: 0 });
+  const whyKept = (archive: OwnedArchive): string | undefined => {
+    if (!anywhere.includes(archive))
+      return intact ? 'all newer backups are damaged' : 'no backup matches the checksum in its label';
+    return inBucket.includes(archive) && !fromBucket.includes(archive)
+      ? 'it is the newest backup in the bucket'
+      : undefined;
   };
   return old.filter((archive) => {
     const why = whyKept(archive);
@@ -164,7 +166,22 @@ export async function withoutLastCopies(
   });
 }
 
-export interface PruneOptions extends DriverOptions, PruneRules {
+/** Undefined without backups. Throws ARCHIVE_NOT_FOUND. */
+function clusterToPrune(list: ArchiveList, wanted: string | undefined): string | undefined {
+  const { archives } = list;
+  const named = archives.find(({ clusterId }) => wanted === clusterId || wanted === shortId(clusterId));
+  const id = wanted === undefined ? meantCluster(list) : named?.clusterId;
+  if (id !== undefined || (wanted === undefined && archives.length === 0)) return id;
+  const why =
+    wanted === undefined ? 'several clusters with this name have backups' : `no backup has the cluster ID ${wanted}`;
+  throw new QuorateError('ARCHIVE_NOT_FOUND', `${why}${ownerLines(archives)}`, {
+    hint: 'take an ID from quorate backup list, and run: quorate backup prune --cluster-id ID',
+  });
+}
+
+export interface PruneOptions extends DriverOptions, RetentionLimits {
+  /** Whose backups to prune. Default: this cluster's. */
+  readonly clusterId?: string | undefined;
   /** Called before anything is removed; throws to decline. */
   readonly confirm: (archives: readonly StoredArchive[]) => Promise<void>;
 }
@@ -175,12 +192,14 @@ export interface PruneReport {
   readonly problems: readonly StoreProblem[];
 }
 
-/** Removes old backups from every place, but never the newest. Throws LOCKED, ABORTED and what `confirm` throws. */
+/** Removes one cluster's old backups from every place. Throws ARCHIVE_NOT_FOUND, LOCKED and what `confirm` throws. */
 export async function pruneBackups(ctx: Context, spec: ClusterSpec, options: PruneOptions): Promise<PruneReport> {
   return changeCluster(ctx, spec, { verb: 'backup prune' }, async () => {
     const fleet = openFleet(ctx, spec, options);
-    const { archives, problems } = await listArchives(ctx, fleet);
-    const old = await withoutLastCopies(ctx, fleet, archives, expiredArchives(archives, options, Date.now()));
+    const list = await listArchives(ctx, fleet);
+    const { archives, problems } = list;
+    const clusterId = clusterToPrune(list, options.clusterId);
+    const old = clusterId === undefined ? [] : await expiredArchives(ctx, fleet, archives, clusterId, options);
     if (old.length === 0) return { removed: [], kept: archives.length, problems };
     await options.confirm(old);
     const failures: StoreProblem[] = [];

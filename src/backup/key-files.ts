@@ -1,12 +1,19 @@
 // Reads the user's files that decrypt backups: identities and passphrases.
 import { readFile } from 'node:fs/promises';
-import { decryptIdentity, findAllIdentities, identitiesIn, isEncryptedKeyFile } from '../backup-archive/keys.ts';
+import {
+  type CreatedKey,
+  createdKeysIn,
+  decryptIdentity,
+  findAllIdentities,
+  identitiesIn,
+  isEncryptedKeyFile,
+} from '../backup-archive/keys.ts';
 import type { Context } from '../core/context.ts';
 import { messageOf, QuorateError } from '../core/errors.ts';
 import { decodeText, readUserText } from '../core/files/user-text.ts';
 
 export interface KeyFiles {
-  /** age identities, or private keys in PEM. Default: those of the cluster on this host. */
+  /** age identities, or private keys in PEM. Default: those of the cluster on this host or its control planes. */
   readonly identityFile?: string;
   /** Unlocks the identity in `identityFile`, or else the identity in backup labels. */
   readonly passphraseFile?: string;
@@ -14,6 +21,8 @@ export interface KeyFiles {
 
 export interface DecryptionKeys {
   readonly identities: readonly string[];
+  /** The keys in `identityFile` that quorate has created. */
+  readonly created?: readonly CreatedKey[];
   /** Possible decodings of the passphrase file, the likeliest first. */
   readonly passphrases: readonly string[];
 }
@@ -30,9 +39,10 @@ export async function readKeys(ctx: Context, cluster: string, files: KeyFiles): 
     }
     throw new QuorateError('USAGE', `${path} is locked with a passphrase`, { hint: 'add --passphrase-file FILE' });
   }
-  const identities = identitiesIn(await orUsage(path, readUserText(path)));
+  const text = await orUsage(path, readUserText(path));
+  const identities = identitiesIn(text);
   for (const identity of identities) ctx.redactor.add(identity);
-  if (identities.length > 0) return { identities, passphrases };
+  if (identities.length > 0) return { identities, created: await createdKeysIn(text, cluster, ctx), passphrases };
   throw new QuorateError('USAGE', `${path} contains no age identity and no private key in PEM`, {
     hint: 'name a file from quorate backup key export, age-keygen or openssl genpkey',
   });

@@ -2,6 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { type ArchiveMeta, CLUSTER_ENTRY } from '../backup-archive/format.ts';
+import { checkBucketAfterRestore } from '../change/backups/check-backups.ts';
 import {
   type ChangeOptions,
   type ChangePlan,
@@ -38,6 +39,7 @@ import { valueAt } from '../spec/yaml/edit.ts';
 import { findBackup, type OpenBackup, type OpenBackupOptions, withOpenBackup } from './open-backup.ts';
 import { withRevocations } from './restore/access.ts';
 import { replaceOldAddresses, restartMovedPods } from './restore/addresses.ts';
+import { continueBackups } from './restore/continue-backups.ts';
 import { compareData, restoreMembers } from './restore/etcd.ts';
 import { fenceControlPlanes, newRevision } from './restore/fence.ts';
 import { rewindPhases } from './restore/rewind.ts';
@@ -141,11 +143,13 @@ async function ownPlan(
     ...rewind.afterNodes,
   ];
   const rest = [
+    continueBackups(backup),
     formCluster,
     restartMovedPods,
     returnMachines,
     rollWorkers,
     finishChange,
+    checkBucketAfterRestore,
     ...rewind.atEnd,
     verifyRestore(source),
   ];

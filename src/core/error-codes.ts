@@ -495,7 +495,7 @@ export const ERRORS = {
   },
   ARCHIVE_LOCKED: {
     family: 'precondition',
-    meaning: 'no key on this host decrypts the backup',
+    meaning: 'no key on this host or on a control plane decrypts the backup',
     hint: 'pass the key with --identity FILE, or its passphrase with --passphrase-file FILE',
   },
   ARCHIVE_VERSION: {
@@ -505,7 +505,7 @@ export const ERRORS = {
   },
   ARCHIVE_NOT_FOUND: {
     family: 'precondition',
-    meaning: 'there is no such backup',
+    meaning: 'there is no such backup, or several clusters of one name have backups',
     hint: 'run: quorate backup list',
   },
   WRONG_CLUSTER: {

@@ -55,7 +55,9 @@ export async function readFileVia(exec: Exec, ctx: Context, path: string): Promi
   const argv = ['sh', '-c', READ_SCRIPT, 'read-file', absolute(path)];
   const result = await exec(ctx, argv, { allowFailure: true });
   if (result.exitCode === NO_SUCH_FILE) return undefined;
-  return Buffer.from(requireSuccess(ctx, result).stdout, 'base64');
+  // The file can be a key, and a broken connection must not put a part of it into the error.
+  requireSuccess(ctx, { ...result, stdout: '' });
+  return Buffer.from(result.stdout, 'base64');
 }
 
 export async function uploadVia(exec: Exec, ctx: Context, local: string, remote: string, mode: number): Promise<void> {

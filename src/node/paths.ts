@@ -110,6 +110,12 @@ export const BACKUP_CONFIG_DIR = '/etc/quorate/backup';
 export const RECIPIENTS_PATH = `${BACKUP_CONFIG_DIR}/recipients`;
 /** An age identity with a passphrase, if the cluster has one. */
 export const LOCKED_IDENTITY_PATH = `${BACKUP_CONFIG_DIR}/identity.age`;
+/** The backup keys that quorate has created, unless the user keeps the keys or has a passphrase. */
+export const BACKUP_KEYS_PATH = `${BACKUP_CONFIG_DIR}/private-keys`;
+/** The cluster that the machine's backups belong to (BackupOwner). */
+export const BACKUP_OWNER_PATH = `${BACKUP_CONFIG_DIR}/owner.json`;
+/** A digest of the bucket's settings, once an upload with them has succeeded. */
+export const BUCKET_TRIED_PATH = `${BACKUP_CONFIG_DIR}/bucket-tried`;
 export const S3_CREDENTIALS_PATH = `${BACKUP_CONFIG_DIR}/s3-credentials`;
 /** The private CA of the bucket's certificate, if there is one. */
 export const S3_CA_PATH = `${BACKUP_CONFIG_DIR}/s3-ca.crt`;

@@ -20,12 +20,12 @@ import { recordAfterChange } from '../../src/node/cluster-record.ts';
 import { staticPodDigests, staticPods } from '../../src/node/control-plane/static-pods.ts';
 import type { MachineFacts } from '../../src/node/facts/facts.ts';
 import { EMPTY_LAYOUT } from '../../src/node/facts/layout.ts';
-import { textFile } from '../../src/node/file.ts';
+import { rootFile, textFile } from '../../src/node/file.ts';
 import { recipientsFile } from '../../src/node/jobs/backup.ts';
 import { nodeLabels, nodeTaints } from '../../src/node/kubelet/node-labels.ts';
 import { haproxy } from '../../src/node/load-balancers/haproxy.ts';
 import { toYaml } from '../../src/node/object.ts';
-import { FORMED_PATH } from '../../src/node/paths.ts';
+import { BACKUP_KEYS_PATH, BACKUP_OWNER_PATH, FORMED_PATH } from '../../src/node/paths.ts';
 import { isSelfSigned } from '../../src/pki/chain.ts';
 import { expectedCertificates, kubeletClientCertificate } from '../../src/pki/expected.ts';
 import { nodeKubeletConf } from '../../src/pki/issue.ts';
@@ -299,8 +299,9 @@ async function filesOf(
     ...managed,
     ...managed.map((file) => ({ ...file, path: writtenCopyPath(file.path), mode: 0o600 })),
     ...(machine.role === 'control-plane' && spec.etcd.snapshots.recipients.length === 0
-      ? [recipientsFile([RECIPIENT])]
+      ? [recipientsFile([RECIPIENT]), rootFile(BACKUP_KEYS_PATH, '')]
       : []),
+    ...(machine.role === 'control-plane' ? [textFile(BACKUP_OWNER_PATH, '{}\n')] : []),
     ...(isMember ? [textFile(FORMED_PATH, 'Written by quorate once the cluster was whole.\n')] : []),
   ];
 }

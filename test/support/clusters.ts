@@ -138,6 +138,7 @@ const CLUSTERS = {
   'e2e-offline': ['10.93.2', { ...SSH, ...SMALL, kubernetesVersion: PREVIOUS_MINOR }, { storage: { local: true } }],
   'e2e-rewind': ['10.93.43', SSH, { storage: { local: true } }],
   'e2e-ssh': ['10.93.0', { ...SSH, workers: 1 }],
+  'e2e-same-name': ['10.93.61', { ...SSH, ...ALONE }],
   'e2e-subnets': [
     '10.93.21',
     { ...SSH, loadBalancer: 'none' },

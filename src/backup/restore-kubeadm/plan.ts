@@ -2,6 +2,7 @@
 
 import type { BundleOpener } from '../../artifacts/bundle/open.ts';
 import { minorVersionNumber } from '../../backup-archive/format.ts';
+import { checkBucketAfterRestore } from '../../change/backups/check-backups.ts';
 import type { ChangePlan } from '../../change/engine/change-cluster.ts';
 import { rejoinAdvice, replacedFilesDir } from '../../change/recovery/fence-kubeadm.ts';
 import { markMachines } from '../../change/up/adopt-machines.ts';
@@ -14,6 +15,7 @@ import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { OpenBackup } from '../open-backup.ts';
 import { canRead, type Etcdutl, nearestEtcdutl } from '../programs.ts';
+import { continueBackups } from '../restore/continue-backups.ts';
 import { compareData } from '../restore/etcd.ts';
 import { rewindPhases } from '../restore/rewind.ts';
 import { resumeNodes } from '../restore/start.ts';
@@ -63,7 +65,9 @@ export async function planKubeadmRestore(
     checkRestoredVolumes(meta.takenAt),
     resumeNodes(source),
     ...rewind.afterNodes,
+    continueBackups(backup),
     ...ADOPTION_PHASES.map((phase) => ({ ...phase, isRepeat: true as const })),
+    checkBucketAfterRestore,
     ...rewind.atEnd,
     verifyPhase(source),
   ];

@@ -2,6 +2,7 @@
 import { mkdir } from 'node:fs/promises';
 import { LABEL_SUFFIX, parseLabel, withoutSuffix } from '../../backup-archive/format.ts';
 import { copiesDirectory, listCopies, removeCopies } from '../../backup-archive/on-this-host.ts';
+import { removableArchives } from '../../backup-archive/retention.ts';
 import {
   BUCKET,
   fetchArchive,
@@ -142,7 +143,8 @@ async function copyHere(ctx: Context, fleet: Fleet, original: Original): Promise
   await fetchArchive(ctx, fleet, original, copiesDirectory(cluster));
   const cutoffMs = Date.parse(original.label.takenAt) - retentionSeconds(etcd.snapshots.retention) * 1000;
   const { archives } = mergeListings([{ place: THIS_HOST, listed: await listCopies(cluster) }], cluster);
-  const expired = archives.filter(({ label }) => Date.parse(label.takenAt) < cutoffMs);
+  const clusterId = archives.find(({ name }) => name === original.name)?.clusterId;
+  const expired = clusterId === undefined ? [] : await removableArchives(ctx, archives, clusterId, { cutoffMs });
   await removeCopies(
     cluster,
     expired.map(({ name }) => name),

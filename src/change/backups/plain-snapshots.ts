@@ -1,5 +1,5 @@
 // Deletes snapshots of etcd that are not encrypted, once an encrypted backup is newer.
-import { firstIntactArchive, listArchives } from '../../backup-archive/store.ts';
+import { firstIntactArchive, listArchives, ownArchives } from '../../backup-archive/store.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
 import { count } from '../../core/terminal/format.ts';
@@ -42,7 +42,7 @@ export function plainSnapshotSteps(spec: ClusterSpec, observed: Observation): St
 
 /** The plan knows only that a backup was made. It may have been deleted or damaged since. */
 async function hasBackupAfter(ctx: Context, fleet: Fleet, timeMs: number): Promise<boolean> {
-  const { archives } = await listArchives(ctx, fleet);
+  const archives = ownArchives(await listArchives(ctx, fleet));
   const newer = archives.filter(({ label }) => Date.parse(label.takenAt) > timeMs);
   return (await firstIntactArchive(ctx, fleet, newer)) !== undefined;
 }

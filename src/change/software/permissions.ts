@@ -5,7 +5,7 @@ import { CATALOGUE } from '../../node/catalogue.ts';
 import { filesOf } from '../../node/component.ts';
 import type { Permissions } from '../../node/facts/facts.ts';
 import { encryptedIdentityPath } from '../../node/jobs/backup.ts';
-import { RECIPIENTS_PATH, S3_CA_PATH, S3_CREDENTIALS_PATH } from '../../node/paths.ts';
+import { BACKUP_KEYS_PATH, RECIPIENTS_PATH, S3_CA_PATH, S3_CREDENTIALS_PATH } from '../../node/paths.ts';
 import { renderScript } from '../../node/scripts/script.ts';
 import { expectedCertificates, keyPathOf } from '../../pki/expected.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH, KUBELET_SERVER_LINK } from '../../pki/names.ts';
@@ -80,7 +80,7 @@ function directoryTargets({ facts }: FileGroupInput, files: readonly Target[]): 
 
 /** Certificates, keys and kubeconfigs: the catalogue does not render them. */
 function credentialPaths({ spec, machine }: FileGroupInput): readonly string[] {
-  const ofBackups = [RECIPIENTS_PATH, encryptedIdentityPath(spec), S3_CREDENTIALS_PATH, S3_CA_PATH];
+  const ofBackups = [RECIPIENTS_PATH, BACKUP_KEYS_PATH, encryptedIdentityPath(spec), S3_CREDENTIALS_PATH, S3_CA_PATH];
   if (!isOurs(spec, 'pki')) return ofBackups;
   return [
     ...ofBackups,

@@ -8,6 +8,7 @@ import { objectSteps, refuseForeignAddons } from '../addons/cluster-objects.ts';
 import { afterDns, dnsWaitOf } from '../addons/dns-first.ts';
 import { rootCaSteps } from '../addons/root-ca.ts';
 import { backupKeySteps } from '../backups/backup-key.ts';
+import { backupOwnerSteps } from '../backups/backup-owner.ts';
 import { credentialSteps } from '../backups/bucket-credentials.ts';
 import { servingCertificateSteps } from '../certificates/serving-certificates.ts';
 import { managedFilesStep } from '../files/managed-files.ts';
@@ -42,6 +43,8 @@ export const formCluster: Phase = {
         .flatMap((machine) => [...joinWorkerSteps(spec, observed, machine), ...labelAndTaintSteps(observed, machine)]),
       ...afterDns(dnsWait, servingCertificateSteps(spec, observed)),
       ...objects.afterCertificates,
+      // Before the record, which the first backup waits for.
+      ...backupOwnerSteps(spec, observed),
       ...(observed.kube?.record === undefined ? recordSteps(spec, observed, undefined) : []),
       ...etcdMachines(spec).flatMap((machine) => formedSteps(spec, observed, machine)),
       ...afterDns(dnsWait, inputs.flatMap(probeAndMetricsSteps)),

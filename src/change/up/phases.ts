@@ -3,6 +3,9 @@ import { denyByDefault } from '../addons/cilium/deny-by-default.ts';
 import { meshCertificates } from '../addons/cilium/mesh-certificates.ts';
 import { applyAddons, prepareAddons } from '../addons/listed-addons.ts';
 import { rebalanceWorkloads } from '../applications/rebalance-workloads.ts';
+import { markBackups } from '../backups/backup-owner.ts';
+import { checkBackups } from '../backups/check-backups.ts';
+import { namingEarlierBackups } from '../backups/earlier-backups.ts';
 import { shareMachineFiles } from '../backups/share-files.ts';
 import { checkCompanyCas } from '../certificates/company-cas.ts';
 import { finishEndpoint, MOVE_BEFORE_ROLL, MOVE_TO_ENDPOINT, serveEndpoint } from '../endpoint/phases.ts';
@@ -83,7 +86,7 @@ export const PHASES: readonly Phase[] = [
   // Before the rolls, which wait for Ready nodes and evict pods.
   ...ours('pod-network', repairPodNetwork),
   ...ours('kubelet', updateNodeBalancers),
-  ...ours('control-plane', startControlPlane, joinControlPlanes),
+  ...ours('control-plane', namingEarlierBackups(startControlPlane), joinControlPlanes),
   ...ours('control-plane', ...MOVE_BEFORE_ROLL, rollControlPlanes, ...MOVE_TO_ENDPOINT),
   ...ours('pod-network', meshCertificates),
   ...ours('cluster-objects', formCluster),
@@ -97,7 +100,7 @@ export const PHASES: readonly Phase[] = [
   ...ours('cluster-objects', finishChange),
   // Machines have joined, or have another version of etcd.
   ...ADOPTION_PHASES.map(repeat),
-  ...besideKubeadm(recordCluster),
+  ...besideKubeadm(recordCluster, markBackups),
   awaitRecovery,
   rebalanceWorkloads,
 ];
@@ -112,5 +115,6 @@ export const UP_PHASES = {
     ...ours('charts', prepareAddons),
     ...PHASES,
     ...ours('charts', applyAddons),
+    checkBackups,
   ],
 } as const;

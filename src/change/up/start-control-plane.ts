@@ -10,10 +10,10 @@ import { nodeBalancerSteps } from '../load-balancers/node-balancers.ts';
 import { pendingControllers } from '../own/controllers.ts';
 import { firstStartStep } from '../own/first-start.ts';
 import { withKubeletCheck } from '../own/try-kubelet.ts';
-import type { Phase, Step } from '../plan/step.ts';
+import type { RepairPhase, Step } from '../plan/step.ts';
 
 /** Starts all control planes that are down or new at once. etcd members find each other through a static list. */
-export const startControlPlane: Phase = {
+export const startControlPlane: RepairPhase = {
   id: 'start-control-plane',
   title: 'Start the control plane',
   needs: 'best-effort',

@@ -2,7 +2,7 @@
 
 import { withoutSuffix } from '../../backup-archive/format.ts';
 import { healthyMachines, runBackupUnit } from '../../backup-archive/run-unit.ts';
-import { listArchives, type StoredArchive } from '../../backup-archive/store.ts';
+import { listArchives, ownArchives, type StoredArchive } from '../../backup-archive/store.ts';
 import { describeRemovedApis, readRemovedApis } from '../../cluster/observe/removed-apis.ts';
 import { hasReadApi, type Observation } from '../../cluster/observed.ts';
 import { componentStates } from '../../cluster/view/pinnable-versions.ts';
@@ -67,7 +67,7 @@ function etcdPatchSteps(spec: ClusterSpec, observed: Observation): Step[] {
 
 /** The backup that an interrupted run saved. A new backup would be from the middle of the upgrade. */
 async function firstSince(ctx: Context, fleet: Fleet, since: string | undefined): Promise<StoredArchive | undefined> {
-  const { archives } = await listArchives(ctx, fleet);
+  const archives = ownArchives(await listArchives(ctx, fleet));
   return archives.findLast(({ label }) => Date.parse(label.takenAt) >= Date.parse(since ?? ''));
 }
 

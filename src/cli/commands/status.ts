@@ -105,19 +105,14 @@ async function inspectAloud(ctx: Context, fleet: Fleet, { early, progress }: Sta
   const own = { ...ctx, signal: AbortSignal.any([ctx.signal, stop.signal]) };
   const glancing = glance(own, fleet, (glimpse) => stop.signal.aborted || early.glimpse(glimpse));
   await Promise.race([glancing, sleep(HEAD_START_MS, ctx)]);
-  let showing: Promise<void> | undefined;
   const onMachine = firstLook(own, fleet, (first) => early.lateMachines(statusReport(spec, first)));
   const onObserved = (observed: Observation): void => {
     stop.abort();
     refuseForeignCluster(spec, observed);
     if (!isPresent(observed.etcd) || ctx.signal.aborted) return;
-    showing = uncopiedKey(spec, observed).then((backupKey) =>
-      early.observed({ ...statusReport(spec, observed), backupKey }),
-    );
+    early.observed(statusReport(spec, observed));
   };
-  const observed = await inspect(ctx, fleet, { onMachine, onObserved, progress });
-  await showing;
-  return observed;
+  return inspect(ctx, fleet, { onMachine, onObserved, progress });
 }
 
 export async function run(session: Session, { options }: Invocation<StatusFlags>): Promise<Result | number> {

@@ -1,6 +1,8 @@
 // Destroys a cluster, for `down` and `lab stop`.
 
+import { findKeyCopies, rescueKeyCopies } from '../../backup-archive/key-copies.ts';
 import { listCopies, removeCopies } from '../../backup-archive/on-this-host.ts';
+import { listArchives, ownArchives } from '../../backup-archive/store.ts';
 import { changeCluster } from '../../change/engine/change-cluster.ts';
 import { refuseForeignMachines } from '../../change/engine/guards/guard.ts';
 import { type FleetOptions, openFleet } from '../../change/open/open-fleet.ts';
@@ -71,6 +73,8 @@ async function destroy(ctx: Context, fleet: Fleet, confirm: DownOptions['confirm
     affected(one, one.machine, one.machine && isDeleted(one, deletes) ? 'deleted' : 'orphaned'),
   );
   if (names.length > 0) await confirm(names, volumes, warning);
+  await rescueKeyCopies(ctx, spec, await findKeyCopies(ctx, fleet));
+  const copies = provider ? await ownCopies(ctx, fleet) : [];
   const gone = new Set<string>();
   await mapLimit(spec.machines, MACHINES_AT_ONCE, async (machine) => {
     if (await wipeMachine(ctx, fleet, machine)) gone.add(machine.name);
@@ -78,12 +82,8 @@ async function destroy(ctx: Context, fleet: Fleet, confirm: DownOptions['confirm
   await provider?.releaseHost(ctx, spec);
   // Drill faults disappeared with the machines.
   if (provider) await forgetFaults(spec.name);
-  // So did their backups. A later cluster of this name must not restore the copies.
-  if (provider)
-    await removeCopies(
-      spec.name,
-      (await listCopies(spec.name)).map(({ name }) => name),
-    );
+  // So did their backups.
+  await removeCopies(spec.name, copies);
   return {
     cluster: spec.name,
     destroyed: names.filter((name) => gone.has(name)),
@@ -91,6 +91,13 @@ async function destroy(ctx: Context, fleet: Fleet, confirm: DownOptions['confirm
     ...(volumes.length === 0 ? {} : { volumes }),
     durationMs: Date.now() - start,
   };
+}
+
+/** The backups whose copies on this host are known to be this cluster's. */
+async function ownCopies(ctx: Context, fleet: Fleet): Promise<readonly string[]> {
+  if ((await listCopies(fleet.spec.name)).length === 0) return [];
+  const list = await listArchives(ctx, fleet);
+  return list.clusterId === undefined ? [] : ownArchives(list).map(({ name }) => name);
 }
 
 /** Removes the cluster from the user's own kubeconfig, if it is there. */

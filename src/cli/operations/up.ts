@@ -25,7 +25,7 @@ import { isOurs } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 
 export interface UpReport extends ChangeReport {
-  /** The backup key, while this host has the only copy. */
+  /** The backup key, from the run that first copies it to the control planes. */
   readonly backupKey?: UncopiedKey;
   /** Absent for an adopted cluster, which runs its owner's. */
   readonly components?: ComponentOrigins;

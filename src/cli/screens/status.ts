@@ -21,7 +21,6 @@ import { describeExpiry } from '../../pki/inspect.ts';
 import { RENEW_BELOW_DAYS } from '../../pki/problems.ts';
 import { noteLines } from '../render/notes.ts';
 import { renderConditions } from './conditions.ts';
-import { uncopiedKeyLines } from './uncopied-key.ts';
 
 /** The report, and the fix when something has failed. */
 export interface ClusterStatus extends StatusReport {
@@ -34,7 +33,7 @@ export interface ClusterStatus extends StatusReport {
   /** What single failures do to workloads. */
   readonly assessment?: AssessmentSummary;
   readonly headroom?: Headroom;
-  /** The backup key, while this host has the only copy. */
+  /** Only in JSON: the backup key, while this host has the only copy. */
   readonly backupKey?: UncopiedKey;
 }
 
@@ -262,11 +261,11 @@ function certificateLines({ certificates, failedRenewals, unread = [] }: StatusR
   return [first.daysLeft < RENEW_BELOW_DAYS ? style.yellow(text) : text, ...unknown, ...failures];
 }
 
-function backupLines({ backups, backupKey }: ShownStatus, theme: Theme): string[] {
-  const { style } = theme;
+function backupLines({ backups }: ShownStatus, { style }: Theme): string[] {
   const { isKnown, lastSuccess, failures, running, places } = backups;
   const where = `in ${places.join(' and ')}`;
-  if (!isKnown) return [`${style.yellow('unknown')}: no control plane is reachable; backups are stored ${where}`];
+  if (!isKnown)
+    return [`${style.yellow('unknown')}: no control plane is reachable; to look ${where}, run: quorate backup list`];
   return [
     ...newestBackupLines(backups, where, style),
     ...failures.map(({ machine, ageMs, ...failure }) => {
@@ -277,7 +276,6 @@ function backupLines({ backups, backupKey }: ShownStatus, theme: Theme): string[
       ? []
       : [`${running.join(', ')} ${running.length === 1 ? 'is' : 'are'} taking a backup now`]),
     ...(lastSuccess === undefined && backups.rehearsal === undefined ? [] : [rehearsalLine(backups, style)]),
-    ...(backupKey === undefined ? [] : uncopiedKeyLines(backupKey, theme)),
   ];
 }
 
@@ -294,11 +292,11 @@ function newestBackupLines(
           `${style.yellow('unknown')}: ${names} cannot be read, and the other control planes have made no backup; run: quorate backup list`,
         ];
   }
-  const { ageMs, machine, archive, sizeBytes, holders = [] } = lastSuccess;
+  const { ageMs, machine, archive, sizeBytes, holders = [], places = [] } = lastSuccess;
   const copies = holders.filter((name) => name !== machine);
   const copied = copies.length === 0 ? '' : `, with a copy on ${copies.join(', ')}`;
   return [
-    `${style.green(`made ${age(ageMs)} ago`)} by ${machine}: ${archive} (${bytes(sizeBytes)}) ${where}${copied}`,
+    `${style.green(`made ${age(ageMs)} ago`)} by ${machine}: ${archive} (${bytes(sizeBytes)}) in ${places.join(' and ')}${copied}`,
     ...(names === undefined ? [] : [style.yellow(`${names} cannot be read, and may have a newer backup`)]),
   ];
 }

@@ -79,7 +79,7 @@ export const backupsRecent: Condition = {
     // The machines that were not read may have a recent one.
     if (unread.length > 0) return seen(notApplicable('the reachable control planes have no recent backup'));
     return failed(
-      newest === undefined ? 'no backup has ever been made' : `the newest backup is from ${newest.takenAt}`,
+      newest === undefined ? 'no control plane has a backup' : `the newest backup is from ${newest.takenAt}`,
     );
   },
 };

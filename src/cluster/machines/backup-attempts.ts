@@ -1,6 +1,7 @@
 // Combines the backup results of all control planes.
 
 import type { BackupState, MachineFacts, RehearsalState, SuccessfulBackup } from '../../node/facts/facts.ts';
+import { bucketUrl } from '../../node/jobs/backup.ts';
 import { BACKUP_SERVICE } from '../../node/jobs/backup-units.ts';
 import { RECIPIENTS_PATH } from '../../node/paths.ts';
 import { retentionSeconds } from '../../spec/syntax.ts';
@@ -26,6 +27,8 @@ export interface ClusterBackups {
   readonly newest?: SuccessfulBackup;
   /** The control planes that were read and have it. */
   readonly holders: readonly string[];
+  /** Its maker has uploaded it to the bucket that cluster.yaml names now. */
+  readonly isUploaded: boolean;
   readonly failures: readonly FailedBackup[];
   /** Control planes with a backup in progress. */
   readonly running: readonly string[];
@@ -43,13 +46,19 @@ export function clusterBackups(spec: ClusterSpec, machines: MachineObservations,
     const facts = machines[name]?.facts;
     return facts === undefined ? [] : [{ name, facts }];
   });
-  const kept = seen.flatMap(({ name, facts }) =>
+  const { s3 } = spec.etcd.snapshots;
+  const uploaded = seen.flatMap(({ facts: { backup } }) =>
+    s3 !== undefined && backup?.uploadedTo === bucketUrl(s3) ? [backup.archive] : [],
+  );
+  const recorded = seen.flatMap(({ name, facts }) =>
     [...madeBy(name, facts.backup), ...(facts.backupCopy ? [facts.backupCopy] : [])].map((backup) => ({
       name,
       backup,
+      isKept: !facts.missingBackups?.includes(backup.archive),
     })),
   );
-  const newest = latest(kept, ({ backup }) => backup.takenAt)?.backup;
+  const existing = recorded.filter(({ backup, isKept }) => isKept || uploaded.includes(backup.archive));
+  const newest = latest(existing, ({ backup }) => backup.takenAt)?.backup;
   const rehearsal = latest(
     seen.flatMap(({ facts }) => facts.rehearsal ?? []),
     ({ at }) => at,
@@ -63,7 +72,10 @@ export function clusterBackups(spec: ClusterSpec, machines: MachineObservations,
   return {
     unread: controlPlanes(spec).flatMap(({ name }) => (machines[name]?.facts === undefined ? [name] : [])),
     newest,
-    holders: kept.flatMap(({ name, backup }) => (backup.archive === newest?.archive ? [name] : [])),
+    holders: recorded.flatMap(({ name, backup, isKept }) =>
+      isKept && backup.archive === newest?.archive ? [name] : [],
+    ),
+    isUploaded: newest !== undefined && uploaded.includes(newest.archive),
     failures,
     running: seen.flatMap(({ name, facts }) =>
       facts.backup?.outcome === 'running' && !hasFailed.has(name) ? [name] : [],

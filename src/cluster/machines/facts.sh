@@ -184,6 +184,15 @@ backup_disk() {
   case $row in *'/ '*) printf '%s %s\n' "$1" "${row#*/ }" ;; *) printf 'df: %s: no answer\n' "$1" ;; esac
 }
 
+# The archives that the machine's records name, and that its directory lacks.
+missing_backups() {
+  # shellcheck disable=SC2016 # the inner shell expands it
+  sed -n 's/.*"archive": *"\([^"]*\)".*/\1/p' "$BACKUP_STATE_DIR/state.json" "$BACKUP_STATE_DIR/copy.json" |
+    timeout -s KILL $((2 * TIME_FACTOR)) sh -c 'while read -r name; do
+      [ -e "$0/$name" ] || printf "missing-backup\t%s\n" "$name"
+    done' "$BACKUP_DIRECTORY"
+}
+
 haproxy_stats() {
   [ ! -S "$1" ] || echo 'show stat' |
     socat -T $((2 * TIME_FACTOR)) -t $((2 * TIME_FACTOR)) stdio "UNIX-CONNECT:$1,nonblock" 2>/dev/null
@@ -289,6 +298,7 @@ vrrp_facts
 encoded 'backup\tstate' "$BACKUP_STATE_DIR/state.json"
 encoded 'backup\trehearsal' "$BACKUP_STATE_DIR/rehearsal.json"
 encoded 'backup\tcopy' "$BACKUP_STATE_DIR/copy.json"
+[ -z "${BACKUP_DIRECTORY-}" ] || missing_backups 2>/dev/null
 encoded renewal "$RENEWAL_STATE_PATH"
 for file in "$JOBS_DIR"/*.json; do encoded "job\t${file##*/}" "$file"; done
 encoded binaries "$BINARIES_STAMP"

@@ -59,6 +59,7 @@ const backupState: z.ZodType<BackupState> = z.object({
   lastSuccess: z.iso.datetime().exactOptional(),
   archive: z.string().exactOptional(),
   sizeBytes: z.number().exactOptional(),
+  uploadedTo: z.string().exactOptional(),
   error: z.string().exactOptional(),
   isRetry: z.boolean().exactOptional(),
   removedUpTo: z.iso.datetime().exactOptional(),
@@ -214,7 +215,7 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     ...parseStarts(of('started'), number('now') / 1e6),
     ...(facts.envoy === undefined ? {} : { hasEnvoy: facts.envoy === 'yes' }),
     ...parseEndpointFacts(of('endpoint')),
-    ...parseBackup(of('backup')),
+    ...parseBackup(of('backup'), of('missing-backup').flat()),
     ...parseJobs(of('job')),
   };
 }
@@ -256,7 +257,10 @@ function certificateFiles(lines: string[][]): Record<string, string> {
 }
 
 /** Ignores a damaged state file: the next attempt replaces it. */
-function parseBackup(records: string[][]): Pick<MachineFacts, 'backup' | 'backupCopy' | 'rehearsal'> {
+function parseBackup(
+  records: string[][],
+  missingBackups: readonly string[],
+): Pick<MachineFacts, 'backup' | 'backupCopy' | 'missingBackups' | 'rehearsal'> {
   const texts = new Map(records.map(([name = '', data = '']) => [name, fromBase64(data)]));
   const backup = backupState.safeParse(parseJson(texts.get('state')));
   const copy = backupCopy.safeParse(parseJson(texts.get('copy')));
@@ -264,6 +268,7 @@ function parseBackup(records: string[][]): Pick<MachineFacts, 'backup' | 'backup
   return {
     ...(backup.success ? { backup: backup.data } : {}),
     ...(copy.success ? { backupCopy: copy.data } : {}),
+    ...(missingBackups.length > 0 ? { missingBackups } : {}),
     ...(rehearsal.success ? { rehearsal: rehearsal.data } : {}),
   };
 }

@@ -92,14 +92,20 @@ export interface StatusReport {
 export interface BackupReport {
   /** Five cron fields, UTC. */
   readonly schedule: string;
-  /** Where archives are stored: a directory on each control plane, and the bucket if there is one. */
+  /** Where new archives go: a directory on each control plane, and the bucket if there is one. */
   readonly places: readonly string[];
   /** false: no control plane answers, so nothing is known about backups. */
   readonly isKnown: boolean;
   /** Control planes that could not be read, and may have other backups. Absent if there are none. */
   readonly unread?: readonly string[];
-  /** The newest backup of any control plane. `holders`: those that were read and have it. */
-  readonly lastSuccess?: SuccessfulBackup & { readonly ageMs: number; readonly holders?: readonly string[] };
+  /** The newest backup of any control plane. */
+  readonly lastSuccess?: SuccessfulBackup & {
+    readonly ageMs: number;
+    /** The control planes that were read and have it. */
+    readonly holders?: readonly string[];
+    /** Those of `places` that it has reached. */
+    readonly places?: readonly string[];
+  };
   /** Control planes whose last attempt failed. */
   readonly failures: readonly (FailedBackup & { readonly ageMs?: number })[];
   /** Control planes that are making a backup now. */
@@ -175,14 +181,20 @@ function fenceWatcherStatus({ fencing }: ClusterSpec, { kube }: Observation): St
 
 function backupReport(spec: ClusterSpec, { machines, takenAtMs }: Observation): BackupReport {
   const { schedule, directory, s3 } = spec.etcd.snapshots;
-  const { unread, newest, holders, failures, running, rehearsal } = clusterBackups(spec, machines, takenAtMs);
+  const { unread, newest, holders, isUploaded, failures, running, rehearsal } = clusterBackups(
+    spec,
+    machines,
+    takenAtMs,
+  );
   const ageOf = (moment: string) => Math.max(0, takenAtMs - Date.parse(moment));
+  const bucket = s3 === undefined ? [] : [`s3://${[s3.bucket, s3.prefix].filter(Boolean).join('/')}`];
+  const places = [...(holders.length > 0 ? [directory] : []), ...(isUploaded ? bucket : [])];
   return {
     schedule,
-    places: [directory, ...(s3 === undefined ? [] : [`s3://${[s3.bucket, s3.prefix].filter(Boolean).join('/')}`])],
+    places: [directory, ...bucket],
     isKnown: unread.length < controlPlanes(spec).length,
     ...(unread.length === 0 ? {} : { unread }),
-    ...(newest === undefined ? {} : { lastSuccess: { ...newest, ageMs: ageOf(newest.takenAt), holders } }),
+    ...(newest === undefined ? {} : { lastSuccess: { ...newest, ageMs: ageOf(newest.takenAt), holders, places } }),
     failures: failures.map((failure) => ({
       ...failure,
       ...(failure.at === undefined ? {} : { ageMs: ageOf(failure.at) }),

@@ -2,6 +2,7 @@ const MASK = '[redacted]';
 /** Shorter values would mask ordinary words. */
 const MIN_SECRET_LENGTH = 6;
 const PEM_PRIVATE_KEY = /-----BEGIN ([A-Z ]*)PRIVATE KEY-----[\s\S]*?-----END \1PRIVATE KEY-----/g;
+const AGE_KEY = /AGE-SECRET-KEY-[A-Z0-9-]{20,}/g;
 /** kubernetes.io, "Authenticating with Bootstrap Tokens". */
 const BOOTSTRAP_TOKEN = /\b[a-z0-9]{6}\.[a-z0-9]{16}\b/g;
 const BEARER = /\b(bearer\s+)[A-Za-z0-9._~+/=-]{8,}/gi;
@@ -21,6 +22,7 @@ export class Redactor {
   redact(text: string): string {
     let clean = text
       .replace(PEM_PRIVATE_KEY, MASK)
+      .replace(AGE_KEY, MASK)
       .replace(BOOTSTRAP_TOKEN, MASK)
       .replace(BEARER, (_match, scheme: string) => scheme + MASK);
     for (const secret of this.#secrets) clean = clean.replaceAll(secret, MASK);

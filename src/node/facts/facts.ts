@@ -53,6 +53,8 @@ export interface BackupState {
   readonly archive?: string;
   /** Size of that archive. */
   readonly sizeBytes?: number;
+  /** The bucket that got that archive (bucketUrl). Empty without a bucket; earlier releases did not record it. */
+  readonly uploadedTo?: string;
   /** While a retry runs, that of the attempt before it. */
   readonly error?: string;
   /** The attempt is an automatic retry, which may only upload an earlier snapshot. */
@@ -236,6 +238,8 @@ export interface MachineFacts extends CgroupFacts, HardwareReport {
   readonly backup?: BackupState;
   /** The last backup of another control plane that quorate has copied here. */
   readonly backupCopy?: SuccessfulBackup;
+  /** The archives of these two that the directory of backups lacks. */
+  readonly missingBackups?: readonly string[];
   readonly rehearsal?: RehearsalState;
   readonly renewal?: RenewalState;
   /** The scheduled jobs that are running or have failed. */

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Written by quorate. `backup await` waits for etcd (ExecStartPre), `backup run` makes a backup, and `backup record`
-# notes how an attempt ended (ExecStopPost).
+# notes how an attempt ended (ExecStopPost). `backup try_bucket` shows whether a backup would reach the bucket.
 # shellcheck disable=SC2154 # the configuration sets the variables in lower case
 set -eu
 . lib/delete.sh
@@ -12,12 +12,14 @@ state=$BACKUP_STATE_DIR
 stage=/run/quorate-backup
 metrics=$TEXTFILE_METRICS_DIR
 root=/
+# An interrupted update can leave the configuration of an earlier release.
+bucket_url=
 # shellcheck source=/dev/null
 . "$etc/config"
 retention_seconds=${QUORATE_BACKUP_RETENTION_SECONDS:-$retention_seconds}
 # A killed run leaves its files in $work and $stage. The next run and `record` remove them.
 work=$(realpath -ms -- "$directory/.quorate-backup-$machine")
-# Only this cluster's archives: its name, the time, the machine.
+# The archives of clusters with this name: the name, the time, the machine.
 ours="$cluster-????????T??????Z-*"
 # The container of a second etcd (read_snapshot_keys).
 copy=quorate-backup
@@ -61,8 +63,8 @@ put_metrics() {
 # finish ok|failed [REASON]
 finish() {
   if [ -s "$stage/made" ]; then
-    put_state '.lastSuccess = $made[0].takenAt | .archive = $made[0].archive | .sizeBytes = $made[0].sizeBytes' \
-      --slurpfile made "$stage/made"
+    put_state '.lastSuccess = $made[0].takenAt | .archive = $made[0].archive | .sizeBytes = $made[0].sizeBytes
+      | .uploadedTo = $bucket' --slurpfile made "$stage/made" --arg bucket "$bucket_url"
   fi
   put_state '.outcome = $outcome | .durationSeconds = (now - (.lastAttempt | fromdateiso8601) | floor)
     | if $error == "" then del(.error) else .error = $error end' --arg outcome "$1" --arg error "${2:-}"
@@ -154,6 +156,21 @@ choose_member() {
   fail "no etcd member responds ($etcd_endpoints): $(grep . "$stage/why" | tail -n 1)"
 }
 
+# Sets $owner (BackupOwner) and $cluster_id. Until `quorate up` has written them, no backup is removed.
+read_owner() {
+  owner=$(jq -ec 'select(.clusterId)' "$BACKUP_OWNER_PATH" 2>/dev/null) || owner='{}'
+  cluster_id=$(echo "$owner" | jq -r '.clusterId // "none"')
+}
+
+# A restore can bring the data of another cluster. An encrypted or missing value proves nothing.
+drop_stale_owner() {
+  etcdctl get /registry/namespaces/kube-system --consistency=s --print-value-only > "$stage/namespace" || return 0
+  if grep -aq kube-system "$stage/namespace" && ! grep -aqF "$cluster_id" "$stage/namespace"; then
+    [ "$cluster_id" = none ] || rm -f "$BACKUP_OWNER_PATH"
+    read_owner
+  fi
+}
+
 # content_hash REVISION: prints the hash. Writes the number of keys to $stage/keys, and of objects to $stage/objects.
 content_hash() {
   read_keys "$1" || { grep -q 'has been compacted' "$stage/why" && read_snapshot_keys "$1"; } || {
@@ -215,12 +232,12 @@ hash_kv() {
 facts() {
   jq -n --arg cluster "$cluster" --arg machine "$machine" --arg taken "$taken" --arg kubernetes "$kubernetes_version" \
     --arg etcd "$etcd_version" --argjson revision "$revision" --argjson bytes "$snapshot_bytes" --arg hash "$content" \
-    --argjson keys "$(cat "$stage/keys")" --argjson kv "$kv" --rawfile objects "$stage/objects" '
+    --argjson keys "$(cat "$stage/keys")" --argjson kv "$kv" --rawfile objects "$stage/objects" --argjson owner "$owner" '
     { format: 1, cluster: $cluster, machine: $machine, takenAt: $taken, kubernetesVersion: $kubernetes,
       etcdVersion: $etcd, revision: $revision, snapshotBytes: $bytes, contentHash: $hash, keys: $keys,
       objects: ($objects | split("\n") | map(select(. != "") | split("\t")
         | { key: .[0], value: (.[1] | tonumber) }) | sort_by(.key) | from_entries) }
-    + (if $kv == null then {} else { hashKV: $kv } end)'
+    + $owner + (if $kv == null then {} else { hashKV: $kv } end)'
 }
 
 # The output of sha256sum as an object.
@@ -281,10 +298,31 @@ label() {
     + (if $locked == "" then {} else { lockedIdentity: $locked } end)' "$stage/facts.json"
 }
 
+# A failure ends with the store's reason. rclone adds request IDs after it, in a line of their own.
 bucket() {
   [ -z "$remote_authority" ] || export RCLONE_CA_CERT="$remote_authority"
-  AWS_SHARED_CREDENTIALS_FILE=$etc/s3-credentials rclone --config "$etc/rclone.conf" --retries 3 --contimeout $((15 * TIME_FACTOR))s \
-    --timeout $((2 * TIME_FACTOR))m "$@"
+  { said=$(AWS_SHARED_CREDENTIALS_FILE=$etc/s3-credentials rclone --config "$etc/rclone.conf" --retries "${retries:-3}" \
+    --contimeout $((15 * TIME_FACTOR))s --timeout $((2 * TIME_FACTOR))m "$@" 2>&1 >&3) && return 0; } 3>&1
+  printf '%s\n' "$said" >&2
+  fail "$(printf '%s\n' "$said" | grep -v '^[[:space:]]*status code: ' | grep . | tail -n 1 | sed 's,^[0-9/]\{10\} [0-9:]\{8\} ,,')"
+}
+
+# upload FILE: without the request that checks the destination, whose refusal has no reason.
+upload() { bucket copyto "$1" "$remote/${1##*/}" --no-check-dest; }
+
+# Does what a backup does, with a small file. Credentials that cannot delete work until a backup expires.
+try_bucket() {
+  # shellcheck source=/dev/null
+  [ ! -f "$PROXY_PATH" ] || { set -a; . "$PROXY_PATH"; set +a; }
+  export RCLONE_LOW_LEVEL_RETRIES=2
+  retries=1
+  probe=quorate-probe-$cluster-$machine
+  echo "$machine" > "$etc/$probe"
+  trap 'rm -f "$etc/$probe"' EXIT
+  upload "$etc/$probe"
+  bucket lsf "$remote" --files-only --include "/$probe" > /dev/null
+  bucket cat "$remote/$probe" > /dev/null
+  (bucket deletefile "$remote/$probe") || echo cannot-delete
 }
 
 . lib/backup-retention.sh
@@ -294,7 +332,8 @@ drop_leftovers() {
   end_copy
   delete_trees "$work"
   for file in "$directory/$cluster"-????????T??????Z-"$machine$SUFFIX"; do
-    [ ! -f "$file" ] || [ -e "${file%"$SUFFIX"}.json" ] || rm -f -- "$file"
+    [ -f "$file" ] && [ ! -e "${file%"$SUFFIX"}.json" ] || continue
+    [ "$(owner_by_time "${file##*/}")" != "$cluster_id" ] || rm -f -- "$file"
   done
 }
 
@@ -307,6 +346,7 @@ make_archive() {
   drop_leftovers
   prune_directory
   choose_member
+  drop_stale_owner
   # The snapshot and the archive.
   make_room $((database_bytes * 2 / 1024))
   mkdir -m 0700 "$work"
@@ -348,11 +388,12 @@ has_unsent() {
 }
 
 attempt() {
+  read_owner
   if [ -z "${QUORATE_JOB_IS_RETRY:-}" ] || ! has_unsent; then make_archive; fi
   if [ -n "$remote" ]; then
     echo "$name" > "$unsent"
-    bucket copyto "$directory/$name$SUFFIX" "$remote/$name$SUFFIX"
-    bucket copyto "$directory/$name.json" "$remote/$name.json"
+    upload "$directory/$name$SUFFIX"
+    upload "$directory/$name.json"
   fi
   cp "$directory/$name.json" "$stage/made"
   prune_directory
@@ -361,6 +402,6 @@ attempt() {
 }
 
 case ${1:-} in
-  await|run|record|attempt) "$1" ;;
-  *) fail 'usage: backup await|run|record' ;;
+  await|run|record|attempt|try_bucket) "$1" ;;
+  *) fail 'usage: backup await|run|record|try_bucket' ;;
 esac

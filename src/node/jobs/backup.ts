@@ -35,8 +35,8 @@ export const backup: Component = {
   what: 'backup configuration',
   about: 'Backs the cluster up on schedule, encrypts the archive and copies it to a bucket.',
   runsOn: PLACEMENTS.controlPlanes,
-  // Other steps write what cluster.yaml does not contain: the recipients of quorate's own key, the locked identity,
-  // and the bucket's credentials.
+  // Other steps write what cluster.yaml does not contain: quorate's own key and its recipients, the locked identity,
+  // the cluster's ID and the bucket's credentials.
   files: [
     textFile(CLUSTER_FILE_PATH, ({ spec }) => clusterFile(spec)),
     textFile(`${BACKUP_CONFIG_DIR}/config`, ({ spec, machine }) => backupConfig(spec, machine)),
@@ -76,8 +76,10 @@ function recipientsText(recipients: readonly string[]): string {
 }
 
 /** One path per encryption format, so that no label carries a key of the wrong kind. */
+export const ENCRYPTED_IDENTITY_PATHS = { age: LOCKED_IDENTITY_PATH, cms: `${BACKUP_CONFIG_DIR}/identity.p8` } as const;
+
 export function encryptedIdentityPath(spec: ClusterSpec): string {
-  return { age: LOCKED_IDENTITY_PATH, cms: `${BACKUP_CONFIG_DIR}/identity.p8` }[cipherNameOf(spec)];
+  return ENCRYPTED_IDENTITY_PATHS[cipherNameOf(spec)];
 }
 
 function backupScript(input: NodeInput): string {
@@ -110,10 +112,16 @@ function backupConfig(spec: ClusterSpec, machine: MachineSpec): string {
     kubernetes_version: spec.kubernetesVersion,
     ...nodeBackend(spec).backupPaths?.(spec, machine),
     remote: s3 === undefined ? '' : remoteOf(s3),
+    bucket_url: s3 === undefined ? '' : bucketUrl(s3),
     remote_authority: s3?.caFile === undefined ? '' : S3_CA_PATH,
   };
   const lines = Object.entries(values).map(([name, value]) => `${name}=${shellQuote(value)}\n`);
   return `# Written by quorate: what ${BACKUP_PATH} reads.\n${lines.join('')}`;
+}
+
+/** Tells buckets apart, also those of one name in two stores. */
+export function bucketUrl({ endpoint, bucket, prefix }: S3Spec): string {
+  return [endpoint, bucket, prefix].filter(Boolean).join('/');
 }
 
 function remoteOf({ bucket, prefix }: S3Spec): string {

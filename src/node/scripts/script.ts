@@ -48,6 +48,7 @@ import reboot from './lib/reboot.sh';
 import removeCilium from './lib/remove-cilium.sh';
 import renew from './lib/renew.sh';
 import repair from './lib/repair.sh';
+import retentionRule from './lib/retention-rule.sh';
 import setDataAside from './lib/set-data-aside.sh';
 import standIns from './lib/stand-ins.sh';
 import stopProgram from './lib/stop-program.sh';
@@ -114,6 +115,7 @@ const LIBRARY: Readonly<Record<string, string>> = {
   'remove-cilium': removeCilium,
   renew,
   repair,
+  'retention-rule': retentionRule,
   'set-data-aside': setDataAside,
   'stand-ins': standIns,
   'stop-program': stopProgram,

@@ -60,7 +60,7 @@ const snapshots = z.strictObject({
       .array(patternString(syntax.RECIPIENT, `is not ${age.recipientTitle} or, for fips, ${cms.recipientTitle}`))
       .default([]),
     'Public age keys; with fips, public P-384 keys in base64. A matching private key decrypts the backups. ' +
-      "Default: a key that quorate creates on the operator's host.",
+      "Default: a key that quorate creates, and keeps on the operator's host and the control planes.",
     ['age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p'],
     { rke2: 'combined' },
   ),

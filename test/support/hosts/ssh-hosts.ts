@@ -26,15 +26,17 @@ export function useSshHosts(name: string, prefix: string, { likeUbuntu, installe
   const lab = makeLab();
   const ctx = silentContext();
 
+  async function install(host: string): Promise<void> {
+    const image = installedFor && (await nodeImageOf(clusterFile(installedFor)));
+    await rack.install(host, likeUbuntu ? { os: 'debian-13' } : undefined, image);
+    await startServer(ctx, lab, rack.console(host));
+    if (image) await rack.console(host).exec(ctx, ['sh', '-c', `${ownBootUnit}\nsystemctl enable ssh.service`]);
+    await rack.sync(host);
+  }
+
   beforeAll(async () => {
     await rack.prepare();
-    const image = installedFor && (await nodeImageOf(clusterFile(installedFor)));
-    for (const host of names) {
-      await rack.install(host, likeUbuntu ? { os: 'debian-13' } : undefined, image);
-      await startServer(ctx, lab, rack.console(host));
-      if (image) await rack.console(host).exec(ctx, ['sh', '-c', `${ownBootUnit}\nsystemctl enable ssh.service`]);
-      await rack.sync(host);
-    }
+    for (const host of names) await install(host);
     if (!likeUbuntu) return;
     await Promise.all(
       names.map(async (host) => {
@@ -60,6 +62,8 @@ export function useSshHosts(name: string, prefix: string, { likeUbuntu, installe
     exec: (machine: string, argv: readonly string[], options: ExecOptions) =>
       rack.console(machine).exec(ctx, argv, options),
     upload: (machine: string, from: string, to: string) => rack.console(machine).upload(ctx, from, to, 0o644),
+    /** Gives the host a new disk. */
+    install,
     cutPower: (machine: string) => rack.cutPower(machine),
     switchOn: (machine: string) => rack.switchOn(machine),
     /** False if this host has no package source. */

@@ -2,9 +2,9 @@ import { mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promis
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { expiredArchives } from '../../../src/backup/backups.ts';
 import { rcloneEnvironment, rcloneErrorReason } from '../../../src/backup-archive/bucket.ts';
 import type { ArchiveLabel } from '../../../src/backup-archive/format.ts';
+import { type RetentionLimits, removableArchives } from '../../../src/backup-archive/retention.ts';
 import {
   chooseArchive,
   fetchArchive,
@@ -123,30 +123,28 @@ describe('merge', () => {
 });
 
 describe('prune', () => {
-  const archives = Array.from({ length: 5 }, (_, days) => {
-    const name = `demo-202611${String(21 - days).padStart(2, '0')}T114500Z-cp1`;
-    return { name, label: label(name, 'x'), places: ['cp1'] };
+  const archives = Array.from({ length: 10 }, (_, index) => {
+    const name = `demo-202611${21 - Math.floor(index / 2)}T114500Z-cp${index}`;
+    return { name, label: label(name, 'x'), places: ['cp1'], clusterId: index % 2 ? 'ours' : 'other' };
   });
-  const now = Date.parse('2026-11-21T12:00:00Z');
-  const DAY = 86_400_000;
-  const kept = (rules: Parameters<typeof expiredArchives>[1], at = now) =>
-    5 - expiredArchives(archives, rules, at).length;
+  const daysAgo = (days: number) => Date.parse('2026-11-21T12:00:00Z') - days * 86_400_000;
 
-  it.each([
+  it.each<[RetentionLimits, number]>([
     [{}, 5],
-    [{ olderThanMs: 2 * DAY }, 2],
-    [{ olderThanMs: 30 * DAY }, 5],
+    [{ cutoffMs: daysAgo(2) }, 2],
+    [{ cutoffMs: daysAgo(30) }, 5],
     [{ keep: 3 }, 3],
     [{ keep: 9 }, 5],
-    [{ keep: 4, olderThanMs: 2 * DAY }, 2],
+    [{ keep: 4, cutoffMs: daysAgo(2) }, 2],
     [{ keep: 1 }, 1],
-  ])('%j keeps %i', (rules, count) => {
-    expect(kept(rules)).toBe(count);
+    [{ cutoffMs: daysAgo(-1000) }, 1],
+  ])("%j keeps the newest %i, and all of another cluster's", async (limits, count) => {
+    const ours = archives.filter(({ clusterId }) => clusterId === 'ours');
+    expect(await removableArchives(recordingContext(), archives, 'ours', limits)).toEqual(ours.slice(count));
   });
 
-  it('the newest stays, however old', () => {
-    expect(kept({ olderThanMs: DAY }, now + 1000 * DAY)).toBe(1);
-    expect(expiredArchives([], { keep: 1 }, now)).toEqual([]);
+  it('has nothing to do without backups', async () => {
+    expect(await removableArchives(recordingContext(), [], 'ours', { keep: 1 })).toEqual([]);
   });
 });
 
@@ -254,7 +252,7 @@ describe('the bucket', () => {
     });
     const twice =
       '2026/11/21 18:41:33 Failed to lsf with 2 errors: last error was: error in ListJSON: directory not found';
-    expect(rcloneErrorReason(twice).reason).toBe('directory not found');
+    expect(rcloneErrorReason(twice).reason).toBe('the bucket does not exist (NoSuchBucket)');
     expect(rcloneErrorReason('no date')).toEqual({ reason: 'no date' });
   });
 });

@@ -10,16 +10,18 @@ import { problemLines } from './shared.ts';
 export const command: CommandDefinition = {
   kind: 'SnapshotPrune',
   description:
-    'Removes backups with all their copies, from control planes, the bucket and this host: those older than --older-than, and all but the newest --keep. Without options, the retention in cluster.yaml applies. The newest backup, the newest with a correct checksum and the newest in the bucket always stay. It lists what it will remove, and asks. Exits with 12 if it could not reach every location.',
+    'Removes backups of this cluster with all their copies, from control planes, the bucket and this host: those older than --older-than, and all but the newest --keep. Without options, the retention in cluster.yaml applies. The newest backup, the newest with a correct checksum and the newest in the bucket always stay. It lists what it will remove, and asks. Exits with 12 if it could not reach every location.',
   examples: [
     ['quorate backup prune', 'according to the retention in cluster.yaml'],
     ['quorate backup prune --older-than 7d', ''],
     ['quorate backup prune --keep 10 --yes', 'in a script'],
+    ['quorate backup prune --cluster-id 1f0c2a9e --keep 1', 'those of an earlier cluster with this name'],
   ],
   takes: ['cluster', 'act'],
   options: [
     new Option('--older-than <age>', 'remove backups older than this: 12h, 7d, 4w').argParser(parseAge),
     new Option('--keep <n>', 'how many of the newest backups to keep').argParser(parseKeep),
+    new Option('--cluster-id <id>', 'prune the backups of another cluster, as quorate backup list names it'),
   ],
 };
 
@@ -41,14 +43,19 @@ function parseKeep(text: string): number {
 interface PruneFlags {
   readonly olderThan?: number;
   readonly keep?: number;
+  readonly clusterId?: string;
 }
 
-export async function run(session: Session, { options: { olderThan, keep } }: Invocation<PruneFlags>): Promise<Result> {
+export async function run(
+  session: Session,
+  { options: { olderThan, keep, clusterId } }: Invocation<PruneFlags>,
+): Promise<Result> {
   const spec = await session.spec();
   const age = olderThan ?? (keep === undefined ? parseAge(spec.etcd.snapshots.retention) : undefined);
   const report = await pruneBackups(session.ctx, spec, {
-    olderThanMs: age,
+    cutoffMs: age && Date.now() - age,
     keep,
+    clusterId,
     confirm: async (archives) => {
       const lines = archives.map(({ name, places }) => `  ${name}  (${places.join(', ')})`);
       session.show(() => ['to be removed:', ...lines].join('\n'));

@@ -16,7 +16,10 @@ export const ARCHIVE_ARGUMENT = new Argument('<archive>', WHICH);
 
 /** Reading a backup needs keys, and binaries of the backup's versions. */
 export const OPEN_BACKUP_OPTIONS = [
-  new Option('--identity <file>', 'private key that decrypts backups (default: the key on this host)'),
+  new Option(
+    '--identity <file>',
+    'private key that decrypts backups (default: the key on this host or on a control plane)',
+  ),
   new Option(
     '--passphrase-file <file>',
     "passphrase for the --identity key, or else for the key in the backup's label",

@@ -3,6 +3,7 @@ import { errorData } from '../../../core/errors.ts';
 import { age, bytes, count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { uncopiedKeyLines } from '../../screens/uncopied-key.ts';
 import {
   BACKUP_ARGUMENT,
   OPEN_BACKUP_OPTIONS,
@@ -34,10 +35,11 @@ export async function run(session: Session, { args, options }: Invocation<OpenBa
   return { data: status, text: (theme) => render(status, theme) };
 }
 
-function render({ name, places, facts }: BackupStatus, { style }: Theme): string {
+function render({ name, places, facts, backupKey }: BackupStatus, theme: Theme): string {
   const objects = Object.entries(facts.objects).sort(([, a], [, b]) => b - a);
   const lines: [string, string][] = [
     ['Cluster', `${facts.cluster}  Kubernetes ${facts.kubernetesVersion}, etcd ${facts.etcdVersion}`],
+    ['Cluster ID', facts.clusterId ?? 'not in its label'],
     ['Taken', `${facts.takenAt} on ${facts.machine}, ${age(Date.now() - Date.parse(facts.takenAt))} ago`],
     ['Revision', `${facts.revision}, ${count(facts.keys, 'key')} without a lease`],
     ['Snapshot', bytes(facts.snapshotBytes)],
@@ -49,5 +51,9 @@ function render({ name, places, facts }: BackupStatus, { style }: Theme): string
     const openers = [...facts.recipients, ...(facts.lockedIdentity === undefined ? [] : ['its passphrase'])];
     lines.push(['Archive', `${bytes(facts.sizeBytes)}, SHA-256 ${facts.sha256}`], ['Opens with', openers.join(', ')]);
   }
-  return [style.bold(name), ...lines.map(([word, text]) => `${word.padEnd(11)}${text}`)].join('\n');
+  return [
+    theme.style.bold(name),
+    ...lines.map(([word, text]) => `${word.padEnd(11)}${text}`),
+    ...(backupKey === undefined ? [] : ['', ...uncopiedKeyLines(backupKey, theme)]),
+  ].join('\n');
 }

@@ -19,7 +19,7 @@ export const command: CommandDefinition = {
     'Decrypts a backup and checks its encryption, label, files, cluster, etcd version and the snapshot itself. Exits with 0 if it is intact, 10 if it is damaged, and 3 without a key or etcdutl, or for another cluster or version. With --all it exits with 12 if a location or a copy cannot be read. To prove that it can restore the cluster, use rehearse.',
   examples: [
     ['quorate backup verify', 'the newest backup'],
-    ['quorate backup verify --all', 'every reachable backup'],
+    ['quorate backup verify --all', 'every reachable backup of this cluster'],
     ['quorate backup verify ./demo-20261121T114500Z-cp1.tar.age --identity key.txt', ''],
   ],
   takes: ['cluster'],

@@ -60,8 +60,9 @@ function Backups({ backups: { unread, lastSuccess, failures, running, schedule, 
         {lastSuccess === undefined ? nothingWord(unread, 'none yet') : `${age(lastSuccess.ageMs)} ago`}
       </dd>
       <dd>
-        {lastSuccess !== undefined && `${bytes(lastSuccess.sizeBytes)} by ${lastSuccess.machine}. `}
-        Scheduled at <code>{schedule}</code> UTC, kept in {places.join(' and ')}.
+        {lastSuccess !== undefined &&
+          `${bytes(lastSuccess.sizeBytes)} by ${lastSuccess.machine}, in ${lastSuccess.places?.join(' and ')}. `}
+        Scheduled at <code>{schedule}</code> UTC, for {places.join(' and ')}.
         {running.length > 0 && ` ${running.join(', ')}: backup in progress.`}
       </dd>
       {unread !== undefined && <dd>{unread.join(', ')} cannot be read, and may have other backups.</dd>}

@@ -1,6 +1,7 @@
 # shellcheck disable=SC2004,SC2154 # quorate finds constants by their dollar sign, and backup.sh sets the variables
 # Which backups are removed: the expired ones, and the oldest when the disk is short of space.
 . lib/backup-space.sh
+. lib/retention-rule.sh
 
 # Reads "SIZE FILE" lines, and prints "SIZE NAME FILE" for the archives of every seal among them.
 archives() {
@@ -12,31 +13,29 @@ archives() {
   done
 }
 
-# removable LABELS ARCHIVES: prints "TIME NAME" lines, the oldest first. LABELS is a directory, ARCHIVES a file from
-# `archives`. The newest archive that is whole always stays: its label is readable and has its size.
-# Without such an archive all stay.
-removable() {
-  # shellcheck disable=SC2231 # a pattern
-  for file in "$1"/$ours.json; do
-    [ -f "$file" ] || continue
-    item=${file##*/}
-    item=${item%.json}
-    size=$(awk -v name="$item" '$2 == name { print $1 }' "$2")
-    jq -er --arg cluster "$cluster" --arg item "$item" --arg size "$size" 'select(.cluster == $cluster)
-      | "\(.takenAt | fromdateiso8601) \(if (.sizeBytes | tostring) == $size then "good" else "bad" end) \($item)"
-      ' "$file" 2>/dev/null || echo "$(time_of "$item") bad $item"
-  done | sort -n > "$stage/ages"
-  # Archives without a label come from interrupted runs.
-  while read -r _ item _; do
-    [ -e "$1/$item.json" ] || echo "$(time_of "$item") bad $item"
-  done < "$2" >> "$stage/ages"
-  awk '
-    { age[$3] = $1 } $2 == "good" { newest = $3 }
-    END { for (name in age) if (newest != "" && name != newest) print age[name], name }' "$stage/ages" | sort -n
+# inventory LABELS ARCHIVES: prints the lines that `removable` reads, the newest first. LABELS is a directory, ARCHIVES
+# a file from `archives`. A backup is good if its label is readable and has its size.
+inventory() {
+  {
+    cut -d ' ' -f 2 "$2"
+    (cd "$1" && find . -maxdepth 1 -type f -name "$ours.json" -printf '%f\n') | sed 's/\.json$//'
+  } | sort -ru | while read -r item; do
+    jq -er --argjson us "$owner" --arg cluster "$cluster" --arg item "$item" --arg size "$(sed -n "s/ $item .*//p" "$2")" '
+      select(.cluster == $cluster)
+      | (.takenAt >= $us.clusterCreatedAt and .takenAt <= $us.claimsUntil) as $claimed
+      | [(.takenAt | fromdateiso8601), .clusterId // (if $claimed then $us.clusterId else "unknown" end),
+        (if (.sizeBytes | tostring) == $size then "good" else "bad" end), $item] | map(tostring) | join(" ")
+      ' "$1/$item.json" 2>/dev/null || echo "$(time_of "$item") $(owner_by_time "$item") bad $item"
+  done
 }
 
-# Reads the lines of `removable`, and prints the names that are older than the retention.
-expired() { awk -v cutoff="$(($(date +%s) - retention_seconds))" '$1 < cutoff { print $2 }'; }
+# owner_by_time NAME: for an archive without a label, as from an interrupted run. None is older than its cluster.
+owner_by_time() {
+  echo "$owner" | jq -r --argjson time "$(time_of "$1")" '
+    if .clusterId and $time >= (.clusterCreatedAt | fromdateiso8601) then .clusterId else "unknown" end'
+}
+
+expired() { removable "$cluster_id" $(($(date +%s) - retention_seconds)); }
 
 # time_of NAME: seconds since the epoch, from a name such as CLUSTER-20261121T114500Z-MACHINE.
 time_of() {
@@ -45,18 +44,19 @@ time_of() {
   date -u -d "$time" +%s 2>/dev/null || date +%s
 }
 
-# Passes lines of `archives` on, newest first. Up to the first with its label's checksum, they get a size that fits none.
+# Passes lines of `inventory` on. This cluster's backups are bad, up to the first that has its label's checksum.
 without_damaged() {
-  sort -r -k 2 | while read -r size item file; do
-    sum=$(jq -r '.sha256 // empty' "$directory/$item.json" 2>/dev/null) || sum=
-    if [ -z "$sum" ]; then
-      echo "$size $item $file"
-    elif [ "$sum" = "$(sha256sum < "$directory/$file" | cut -c 1-64)" ]; then
-      echo "$size $item $file"
-      cat
-    else
-      echo "-1 $item $file"
+  while read -r time id health item; do
+    if [ "$id $health" = "$cluster_id good" ] && sum=$(jq -er .sha256 "$directory/$item.json"); then
+      file=$(sed -n "s/^[0-9]* $item //p" "$stage/archives")
+      if [ "$sum" = "$(sha256sum < "$directory/$file" | cut -c 1-64)" ]; then
+        echo "$time $id good $item"
+        cat
+        break
+      fi
+      health=bad
     fi
+    echo "$time $id $health $item"
   done
 }
 
@@ -70,9 +70,8 @@ remove_archive() { for ending in .json $ARCHIVE_SUFFIXES; do rm -f -- "$director
 
 prune_directory() {
   list_directory > "$stage/archives"
-  without_damaged < "$stage/archives" > "$stage/sizes"
-  removable "$directory" "$stage/sizes" > "$stage/removable"
-  for old in $(expired < "$stage/removable"); do remove_archive "$old"; done
+  inventory "$directory" "$stage/archives" | without_damaged > "$stage/inventory"
+  expired < "$stage/inventory" | while read -r _ old; do remove_archive "$old"; done
 }
 
 prune_bucket() {
@@ -81,7 +80,7 @@ prune_bucket() {
   bucket copy "$remote" "$stage/labels" --max-depth 1 --include "/$ours.json"
   bucket lsf "$remote" --files-only --format sp --separator ' ' --include "/$ours" > "$stage/listed"
   archives < "$stage/listed" > "$stage/sizes"
-  for old in $(removable "$stage/labels" "$stage/sizes" | expired); do
+  for old in $(inventory "$stage/labels" "$stage/sizes" | expired | cut -d ' ' -f 2); do
     [ ! -e "$stage/labels/$old.json" ] || bucket deletefile "$remote/$old.json"
     for ending in $ARCHIVE_SUFFIXES; do
       ! grep -q " $old$ending$" "$stage/sizes" || bucket deletefile "$remote/$old$ending"
@@ -89,12 +88,14 @@ prune_bucket() {
   done
 }
 
-# surplus NEEDED: the lines of $stage/removable that have to go, so that NEEDED KiB fit. Backups give way before the
+# surplus NEEDED: the lines of `removable` that have to go, so that NEEDED KiB fit. Backups give way before the
 # reserve is reached, down to the size of that margin. The rest goes only if that helps: other files have filled the disk.
 surplus() {
   margin=$((disk_size * $MARGIN_PERCENT / 100))
   margin=$((margin < reserve ? margin : reserve))
-  list_directory | awk -v left=$((free - $1)) -v reserve="$reserve" -v least="$untouchable" -v margin="$margin" '
+  removable "$cluster_id" 0 0 < "$stage/inventory" > "$stage/removable"
+  sed -n "s/^[0-9]* $cluster_id [a-z]* //p" "$stage/inventory" > "$stage/own"
+  list_directory | grep -wFf "$stage/own" | awk -v left=$((free - $1)) -v reserve="$reserve" -v least="$untouchable" -v margin="$margin" '
     FILENAME == "-" { kib[$2] += $1 / 1024; total += $1 / 1024; next }
     $2 in kib { line[++n] = $0; gain[n] = kib[$2]; most += kib[$2] }
     END {

@@ -47,7 +47,7 @@ describe('recipients', () => {
   it('are one step for a new cluster, none where all have the same', () => {
     expect(backupKeySteps(spec, absentCluster(spec))).toMatchObject([
       {
-        title: 'write the backup encryption recipients to cp1, cp2, cp3',
+        title: 'write the backup key, for root only, to cp1, cp2, cp3',
         why: 'no control plane has a backup key yet',
       },
     ]);
@@ -56,12 +56,13 @@ describe('recipients', () => {
 
   it('are brought to those that lack them or have others, from the one that was told last', () => {
     expect(titles(withFiles({ cp2: without(RECIPIENTS_PATH) }))).toEqual([
-      'write the backup encryption recipients to cp2',
+      'write the backup key, for root only, to cp2',
     ]);
     const newer = withFiles({ cp3: put(RECIPIENTS_PATH, 'ab', healthy.takenAtMs + 1) });
-    expect(titles(newer)).toEqual(['write the backup encryption recipients to cp1, cp2']);
+    expect(titles(newer)).toEqual(['write the backup key, for root only, to cp1, cp2']);
     expect(titles(withFiles({ cp1: put(LOCKED_IDENTITY_PATH, 'cd') }))).toEqual([
       'write the backup encryption recipients to cp2, cp3',
+      'move the unencrypted backup key from cp1, cp2, cp3 to this host',
     ]);
   });
 

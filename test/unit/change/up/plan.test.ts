@@ -12,6 +12,9 @@ import { FORMED_PATH, PREPARE_ETCD_PATH } from '../../../../src/node/paths.ts';
 import { SHARED_PATHS } from '../../../../src/pki/names.ts';
 import { absentCluster, healthyCluster, type Seen } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec/spec.ts';
+import { useDirectory } from '../../../helpers/system/directory.ts';
+
+useDirectory('QUORATE_STATE_DIR');
 
 const spec = makeSpec();
 let healthy: Seen;
@@ -48,8 +51,10 @@ describe('the plan', () => {
     await expect(`${text}\n`).toMatchFileSnapshot('../../../golden/plan/new-cluster.txt');
   });
 
-  it('needs no further query to a machine for a new cluster', () => {
-    expect(steps(absentCluster(spec)).filter(({ explain }) => explain !== undefined)).toEqual([]);
+  it('asks no machine that does not exist yet, for a new cluster', async () => {
+    const fleet = { spec, controlPlanes: spec.machines.map(({ name }) => ({ name })) };
+    const explained = steps(absentCluster(spec)).map(({ explain }) => explain?.(silentContext(), { fleet } as never));
+    expect((await Promise.all(explained)).flatMap((details) => details ?? [])).toEqual([]);
   });
 
   it('is empty for a cluster that matches cluster.yaml', () => {

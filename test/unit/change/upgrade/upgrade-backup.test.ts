@@ -2,8 +2,8 @@
 
 import { writeFile } from 'node:fs/promises';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { withoutLastCopies } from '../../../../src/backup/backups.ts';
-import { LIST_SCRIPT, type StoredArchive } from '../../../../src/backup-archive/store.ts';
+import { expiredArchives } from '../../../../src/backup/backups.ts';
+import { LIST_SCRIPT, type OwnedArchive, type StoredArchive } from '../../../../src/backup-archive/store.ts';
 import { plainSnapshotSteps } from '../../../../src/change/backups/plain-snapshots.ts';
 import type { Step } from '../../../../src/change/plan/step.ts';
 import type { Toolbox } from '../../../../src/change/plan/toolbox.ts';
@@ -28,10 +28,15 @@ beforeAll(async () => {
   healthy = await healthyCluster(spec);
 });
 
-function archive(machine: string, number: number, places = [machine]): StoredArchive {
+function archive(machine: string, number: number, places = [machine]): OwnedArchive {
   const name = `demo-202611${number}T000000Z-${machine}`;
   const { meta } = contents({ cluster: spec.name, machine, takenAt: day(number) });
-  return { name, places, label: { ...labelOf(meta, name, Buffer.from(name), 'age1'), archive: `${name}.tar.age` } };
+  return {
+    name,
+    places,
+    clusterId: 'ours',
+    label: { ...labelOf(meta, name, Buffer.from(name), 'age1'), archive: `${name}.tar.age` },
+  };
 }
 
 /** Control planes with backups. `fails`: where the unit fails, before or after it has written the archive. */
@@ -181,9 +186,9 @@ describe('unencrypted snapshots', () => {
 });
 
 describe('pruning', () => {
-  const prunable = async (all: StoredArchive[], damaged: readonly string[] = []) => {
+  const prunable = async (all: OwnedArchive[], damaged: readonly string[] = []) => {
     const { ctx, fleet } = world(all, {}, damaged);
-    return withoutLastCopies(ctx, fleet, all, all.slice(1));
+    return expiredArchives(ctx, fleet, all, 'ours', { keep: 1 });
   };
   const [newest, middle, oldest] = [archive('cp1', 23), archive('cp2', 22), archive('cp1', 21)];
 

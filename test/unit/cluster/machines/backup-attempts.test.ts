@@ -31,6 +31,7 @@ const made = (hours: number): BackupState => ({
 interface Told {
   readonly backup?: BackupState;
   readonly backupCopy?: MachineFacts['backupCopy'];
+  readonly missingBackups?: readonly string[];
   readonly rehearsal?: RehearsalState;
   readonly unit?: string;
   readonly jobs?: MachineFacts['jobs'];
@@ -41,7 +42,9 @@ interface Told {
 /** The healthy cluster with what these control planes say. */
 function told(words: Readonly<Record<string, Told>>): Seen {
   const machines = { ...healthy.machines };
-  for (const [name, { backup, backupCopy, rehearsal, jobs, unit = 'inactive', age }] of Object.entries(words)) {
+  for (const [name, { backup, backupCopy, missingBackups, rehearsal, jobs, unit = 'inactive', age }] of Object.entries(
+    words,
+  )) {
     const facts = healthy.machines[name]?.facts as MachineFacts;
     const recipients = facts.files[RECIPIENTS_PATH];
     const state = { active: false, enabled: false, activeSinceMs: 0, state: unit };
@@ -57,6 +60,7 @@ function told(words: Readonly<Record<string, Told>>): Seen {
         files,
         units: { ...facts.units, [BACKUP_SERVICE]: state },
         ...(backup ? { backup } : {}),
+        ...(missingBackups ? { missingBackups } : {}),
         ...(backupCopy ? { backupCopy } : {}),
         ...(rehearsal ? { rehearsal } : {}),
         ...(jobs ? { jobs } : {}),
@@ -73,7 +77,7 @@ describe('backups of a cluster', () => {
       'no backup has ever been made in thirteen hours',
       () => ({ cp1: { age: 13.1 } }),
       'failed',
-      /no backup has ever been made/,
+      /no control plane has a backup/,
     ],
     [
       'twelve hours are two slots, and an hour is granted',
@@ -142,6 +146,21 @@ describe('backups of a cluster', () => {
     );
   });
 
+  it.each<[string, string | undefined, boolean, RegExp]>([
+    ['was made before the bucket was set', '', false, /MiB\) in \/var\/lib\/quorate\/backups\n/],
+    ['is from an earlier release', undefined, false, /MiB\) in \/var\/lib\/quorate\/backups\n/],
+    ['went to another store', 'https://old.example/b/p', false, /MiB\) in \/var\/lib\/quorate\/backups\n/],
+    ['was uploaded', 'https://s3.example/b/p', false, /in \/var\/lib\/quorate\/backups and s3:\/\/b\/p\n/],
+    ['was uploaded, and deleted from the machine', 'https://s3.example/b/p', true, /MiB\) in s3:\/\/b\/p\n/],
+    ['was deleted from its only place', '', true, /none yet/],
+  ])('have only their true places in the status, if the newest %s', (_what, uploadedTo, isDeleted, text) => {
+    const s3 = { endpoint: 'https://s3.example', bucket: 'b', prefix: 'p', region: 'r', credentialsFile: 'c' };
+    const withBucket = { ...spec, etcd: { ...spec.etcd, snapshots: { ...spec.etcd.snapshots, s3 } } };
+    const missingBackups = isDeleted ? ['demo-3.tar.age'] : [];
+    const observed = told({ cp1: { backup: { ...made(3), uploadedTo }, missingBackups } });
+    expect(renderStatus(statusReport(withBucket, observed), PLAIN_THEME).split('Backups')[1]).toMatch(text);
+  });
+
   describe('while a control plane cannot be read', () => {
     const withoutCp1 = (seen: Seen): Seen => ({
       ...seen,
@@ -168,6 +187,7 @@ describe('backups of a cluster', () => {
     expect(clusterBackups(spec, machines, healthy.takenAtMs)).toEqual({
       unread: ['cp1', 'cp2', 'cp3'],
       holders: [],
+      isUploaded: false,
       failures: [],
       running: [],
     });

@@ -47,6 +47,8 @@ export const FIELDS = [
   `"More" : false\n"Count" : ${KEYS.length}\n`,
 ].join('\n');
 
+export const OWNER = { clusterId: 'this-one', clusterCreatedAt: '2019-01-01T00:00:00Z' };
+
 export function put(path: string, text: string, mode = 0o644): void {
   mkdirSync(dirname(join(dir, path)), { recursive: true });
   writeFileSync(join(dir, path), text);
@@ -77,6 +79,7 @@ export function setUp({
   put('etc/quorate/cluster.yaml', fileOf(files, '/etc/quorate/cluster.yaml'));
   put('etc/quorate/backup/config', fileOf(files, '/etc/quorate/backup/config'));
   const identity = execFileSync('age-keygen', { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] });
+  put('etc/quorate/backup/owner.json', JSON.stringify(OWNER));
   put('identity', identity, 0o600);
   put('etc/quorate/backup/recipients', `${/age1\w+/.exec(identity)?.[0]}\n`);
   const shared = /^shared_files='(.*)'$/m.exec(fileOf(files, '/etc/quorate/backup/config'))?.[1]?.split(' ') ?? [];
@@ -97,7 +100,7 @@ export function setUp({
     `#!/bin/sh\necho "1 kubelet --config=${dir}/kubelet.yaml --root-dir=${dir}/kubelet $FLAGS"\n`,
     0o755,
   );
-  // Remote s3:b/p is a directory; copyto, copy, lsf and deletefile are all that is used.
+  // Remote s3:b/p is a directory; copyto, copy, lsf, cat and deletefile are all that is used.
   put(
     'bin/rclone',
     `#!/bin/sh
@@ -108,6 +111,7 @@ case $1 in
   copyto) mkdir -p "$(dirname "$(here "$3")")"; cp "$(here "$2")" "$(here "$3")" ;;
   copy) cp "$(here "$2")"/*.json "$3" 2>/dev/null || true ;;
   lsf) cd "$(here "$2")" && find . -type f -printf '%s %f\\n' ;;
+  cat) cat "$(here "$2")" ;;
   deletefile) rm "$(here "$2")" ;;
   *) echo "unknown: $*" >&2; exit 9 ;;
 esac
@@ -146,7 +150,7 @@ export function older(path: string, takenAt: string, machine = 'cp1', label: obj
   mkdirSync(path, { recursive: true });
   writeFileSync(join(path, `${name}.tar.age`), 'sealed');
   if (label) {
-    const text = JSON.stringify({ cluster: 'demo', takenAt, sizeBytes: 6, ...label });
+    const text = JSON.stringify({ cluster: 'demo', clusterId: OWNER.clusterId, takenAt, sizeBytes: 6, ...label });
     writeFileSync(join(path, `${name}.json`), text);
   }
   return name;

@@ -17,6 +17,7 @@ import {
   metrics,
   missing,
   names,
+  OWNER,
   older,
   put,
   setUp,
@@ -46,6 +47,7 @@ describe.skipIf(missing.length > 0)(`a backup (needs ${tools.join(', ')})`, () =
     );
     expect(label).toMatchObject({
       cluster: 'demo',
+      ...OWNER,
       machine: 'cp1',
       archive: archiveName,
       sizeBytes: encrypted.length,
@@ -293,71 +295,5 @@ describe.skipIf(missing.length > 0)('the retry of a failed upload', () => {
     repairBucket();
     backup('run');
     expect([snapshots(), state().isRetry]).toEqual([2, undefined]);
-  });
-});
-
-describe.skipIf(missing.length > 0)('retention', () => {
-  const ago = (days: number) => new Date(Date.now() - days * 86_400_000).toISOString().replace(/\.\d+/, '');
-
-  it('removes what is older, of whichever machine, and nothing of other clusters', () => {
-    setUp();
-    const kept = [older(directory, ago(1)), older(directory, ago(6.9), 'cp2')];
-    older(directory, ago(7.1), 'cp2');
-    older(directory, ago(30));
-    older(directory, ago(30), 'cp3', { takenAt: 'broken' });
-    for (const name of ['demo-b-20200101T000000Z-cp1.json', 'demo-b-20200101T000000Z-cp1.tar.age', 'notes.json'])
-      writeFileSync(join(directory, name), '{}');
-    backup('run');
-    const left = names().filter((name) => !name.includes(String(state().archive).replace('.tar.age', '')));
-    expect(left).toEqual(
-      [
-        ...kept.flatMap((name) => [`${name}.json`, `${name}.tar.age`]),
-        'demo-b-20200101T000000Z-cp1.json',
-        'demo-b-20200101T000000Z-cp1.tar.age',
-        'notes.json',
-      ].sort(),
-    );
-  });
-
-  it('keeps the newest good one however old it is, while no newer one can be made', () => {
-    setUp();
-    const good = older(directory, ago(90));
-    older(directory, ago(100));
-    older(directory, ago(80), 'cp1', { sizeBytes: 7 });
-    put('bin/etcdctl', '#!/bin/sh\nexit 1\n', 0o755);
-    backup('run');
-    expect(state().outcome).toBe('failed');
-    expect(names()).toEqual([`${good}.json`, `${good}.tar.age`]);
-  });
-
-  it('keeps an older one when the newest has the right size and other content', () => {
-    setUp();
-    const sha256 = execFileSync('sha256sum', { input: 'sealed', encoding: 'utf8' }).slice(0, 64);
-    const good = older(directory, ago(90), 'cp1', { sha256 });
-    writeFileSync(join(directory, `${older(directory, ago(80), 'cp1', { sha256 })}.tar.age`), 'rotten');
-    put('bin/etcdctl', '#!/bin/sh\nexit 1\n', 0o755);
-    backup('run');
-    expect(names()).toEqual([`${good}.json`, `${good}.tar.age`]);
-  });
-
-  it('is in the bucket as in the directory, and the archive is there before its label', () => {
-    setUp({ bucket: true });
-    const remote = join(dir, 's3/b/p');
-    const kept = older(remote, ago(2), 'cp9');
-    older(remote, ago(8), 'cp9');
-    older(remote, ago(9), 'cp8', false);
-    expect(backup('run')).toMatchObject({ status: 0 });
-    const name = String(state().archive).replace('.tar.age', '');
-    expect(names(remote)).toEqual([kept, name].flatMap((each) => [`${each}.json`, `${each}.tar.age`]).sort());
-    expect(readFileSync(join(remote, `${name}.tar.age`))).toEqual(readFileSync(join(directory, `${name}.tar.age`)));
-  });
-
-  it('fails with the error of the bucket when the upload is refused', () => {
-    setUp({ bucket: true });
-    put('bin/rclone', '#!/bin/sh\necho "ERROR : AccessDenied" >&2\nexit 1\n', 0o755);
-    backup('run');
-    expect(state()).toMatchObject({ outcome: 'failed', error: 'ERROR : AccessDenied' });
-    expect(state().lastSuccess).toBeUndefined();
-    expect(names()).toHaveLength(2);
   });
 });

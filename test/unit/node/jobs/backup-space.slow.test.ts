@@ -67,6 +67,17 @@ describe.skipIf(missing.length > 0)('a backup, where the kubelet evicts below 15
     expect(state().removedUpTo).toBe(removed === 0 ? undefined : hoursAgo(all.length - removed + 1));
   });
 
+  it("fails rather than remove another cluster's backups", () => {
+    fill({ others: 74 });
+    const all = [3, 2, 1].map((hours) => {
+      const name = older(directory, hoursAgo(hours), 'cp1', { sizeBytes: 3.5 * GIB, clusterId: 'another' });
+      truncateSync(join(directory, `${name}.tar.age`), 3.5 * GIB);
+      return name;
+    });
+    backup('run');
+    expect([left(all), state().outcome]).toEqual([all, 'failed']);
+  });
+
   it('keeps the last good one if a newer one is damaged', () => {
     const all = fill({ others: 70, backups: [8, 8] });
     const sha256 = createHash('sha256').update('sealed').digest('hex');

@@ -4,7 +4,7 @@ export const key: CommandGroup = {
   name: 'key',
   summary: 'manage backup encryption keys',
   description:
-    'Backups are encrypted for public keys (age recipients; with fips, P-384 keys). Control planes have only the public keys. The private key is on the host that built the cluster; with a passphrase, an encrypted copy of it is part of every backup.',
+    'Backups are encrypted for public keys (age recipients; with fips, P-384 keys). The private key is on the host that built the cluster, and for root on the control planes. With a passphrase or your own recipients, control planes have no unencrypted key.',
   examples: [
     ['quorate backup key export /media/usb/prod.agekey', 'keep a copy elsewhere'],
     ['quorate backup key show', ''],

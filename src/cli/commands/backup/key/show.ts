@@ -5,7 +5,7 @@ import type { CommandDefinition, Result, Session } from '../../../command.ts';
 export const command: CommandDefinition = {
   kind: 'SnapshotKey',
   description:
-    'Shows the public keys that backups are encrypted for, where the private keys are on this host, and whether backups contain a passphrase-protected key. Shows no secret.',
+    'Shows the public keys that backups are encrypted for, where the private keys are, and whether backups contain a passphrase-protected key. Shows no secret.',
   examples: [['quorate backup key show', '']],
   takes: ['cluster'],
 };
@@ -17,16 +17,17 @@ export async function run(session: Session): Promise<Result> {
 
 function render(report: KeyReport, { style, glyphs }: Theme): string {
   const { cluster, recipients, source, identityPath, identities, isLocked } = report;
-  const rows = recipients.map(
-    ({ recipient, isHere }) => `  ${recipient}${isHere ? style.green('  its private key is on this host') : ''}`,
-  );
+  const rows = recipients.map(({ recipient, isHere, copies }) => {
+    const places = [...(isHere ? ['this host'] : []), ...copies];
+    return `  ${recipient}${places.length === 0 ? '' : style.green(`  its private key is on ${places.join(', ')}`)}`;
+  });
   const none =
     isLocked === undefined
       ? '  unknown: no control plane is reachable'
       : report.unreachable.length > 0
         ? `  unknown: ${report.unreachable.join(', ')} cannot be read, and the other control planes have no key`
         : '  none yet: quorate up creates a key';
-  const canOpen = recipients.length === 0 || recipients.some(({ isHere }) => isHere);
+  const canOpen = recipients.length === 0 || recipients.some(({ isHere, copies }) => isHere || copies.length > 0);
   const locked = isLocked ? 'yes, every backup contains the encrypted key' : 'no';
   return [
     `Public keys (${source}):`,
