@@ -94,7 +94,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   },
   '`machine replace`': {
     local: 'clusters/settings',
-    ssh: `${life('replace')} ${changes('replace-holder')} clusters/subnets`,
+    ssh: `${life('replace')} ${changes('replace-holder')} clusters/subnets clusters/cut-off-worker`,
     adopted: 'adopt/joins adopt/restore',
   },
   'node-local load balancers': {

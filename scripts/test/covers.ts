@@ -42,7 +42,8 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/change/certificates': `${CHANGES} ${PHASES} ${ON_MACHINES}`,
   'src/change/endpoint': 'change/endpoint clusters/node-local clusters/ssh adopt/life adopt/adopt adopt/tutorial',
   'src/change/etcd': `${CHANGES} ${PHASES} ${ON_MACHINES}`,
-  'src/change/fencing': `life operations contract/fence-agents contract/fence-memory contract/fence-watcher clusters/fence-watcher main ${ON_MACHINES}`,
+  'src/fence-watcher': `life operations contract/fence-agents contract/fence-memory contract/fence-watcher clusters/fence-watcher main ${ON_MACHINES}`,
+  'src/change/fencing': `clusters/cut-off-worker life operations contract/fence-agents contract/fence-memory contract/fence-watcher clusters/fence-watcher main ${ON_MACHINES}`,
   'src/change/files/by-hand': 'usage/changed-by-hand reports/kubelet-settings',
   'src/change/files/host': 'life clusters/host-files',
   'src/change/kubeadm':
@@ -56,7 +57,7 @@ export const COVERS: Readonly<Record<string, string>> = {
   'src/change/pod-network': `${CHANGES} ${PHASES} ${OWN}`,
   'src/change/power/reboot': `${CHANGES} ${PHASES} ${ON_MACHINES} adopt/joins adopt/upgrade`,
   'src/change/recovery': `${RESTORES} reports/split-brain adopt/restore histories`,
-  'src/change/recovery/rewind': `${RESTORES} clusters/revocations clusters/second-writer adopt/second-writer reports/split-brain adopt/restore`,
+  'src/change/recovery/rewind': `${RESTORES} clusters/revocations clusters/cut-off-worker clusters/second-writer adopt/second-writer reports/split-brain adopt/restore`,
   'src/change/software': `${CHANGES} ${OWN}`,
   'src/change/software/transfer': `contract/transfers ${OVER_SSH}`,
   'src/change/up': `${CHANGES} ${PHASES}`,

@@ -2,14 +2,16 @@
 
 import type { ComponentOrigins } from '../artifacts/stock.ts';
 import type { UncopiedKey } from '../backup-archive/keys.ts';
+import type { ConfirmPlan } from '../change/engine/agreement.ts';
 import type { ChangeReport } from '../change/engine/change-cluster.ts';
-import type { PlanReport } from '../change/engine/plan.ts';
+import { irreversibleIn, type PlanReport } from '../change/engine/plan.ts';
 import { FAMILIES } from '../core/error-codes.ts';
 import { count } from '../core/terminal/format.ts';
 import type { Theme } from '../core/terminal/theme.ts';
 import { formatDuration } from '../core/time/wait.ts';
 import type { Result } from './command.ts';
 import type { ConfirmationPrompt } from './confirm.ts';
+import { confirmEffects, type Question } from './irreversible.ts';
 import { originsLine } from './screens/origins.ts';
 import { planVolumes, planWarnings, renderPlan } from './screens/plan-screen.ts';
 import { rebalanceLines } from './screens/rebalance.ts';
@@ -18,10 +20,26 @@ import { volumeClause, volumeResults } from './screens/volumes.ts';
 import type { Session } from './session.ts';
 
 /** Shows the plan and asks. With --yes it only shows the warnings. */
-export function confirmPlan(session: Session): (plan: PlanReport) => Promise<void> {
-  return (plan) =>
-    session.confirm(`Apply this plan to cluster ${plan.cluster}${volumeClause(planVolumes(plan))}?`, planSummary(plan));
+export function confirmPlan(session: Session): ConfirmPlan {
+  return asking(session, (plan) => ({
+    text: `Apply this plan to cluster ${plan.cluster}${volumeClause(planVolumes(plan))}?`,
+  }));
 }
+
+/** Shows the plan, and asks for the name of the cluster. `loss` says what the command gives up. */
+export function confirmLoss(session: Session, loss: (plan: PlanReport) => string): ConfirmPlan {
+  return asking(session, (plan) => ({ text: loss(plan), cluster: plan.cluster }));
+}
+
+function asking(session: Session, question: (plan: PlanReport) => Pick<Question, 'text' | 'cluster'>): ConfirmPlan {
+  return async (plan, evidence) => {
+    const irreversible = irreversibleIn(plan);
+    evidence.confirm(await confirmEffects(session, { ...planSummary(plan), ...question(plan), irreversible }));
+  };
+}
+
+export const LOSS_CONFIRMATION =
+  'the name of the cluster, instead of typing it, and the other names that the plan asks for: prod,w1';
 
 export function planSummary(plan: PlanReport): ConfirmationPrompt {
   return { details: (theme) => renderPlan(plan, theme), warnings: planWarnings(plan) };

@@ -8,9 +8,16 @@ import type { Theme } from '../core/terminal/theme.ts';
 import { withTimeFactor } from '../core/time/time-factor.ts';
 import { isTimeout } from '../core/time/timeout-error.ts';
 import { abortError } from '../core/time/wait.ts';
+import { withConfirmHint } from './command-line.ts';
 import { reportError, warningEvents } from './error-report.ts';
 import type { Io } from './io.ts';
-import { addGlobalOptions, type GlobalOptions, globalOptionsOf, type OptionSet } from './options/global-options.ts';
+import {
+  addGlobalOptions,
+  CONFIRM_FLAG,
+  type GlobalOptions,
+  globalOptionsOf,
+  type OptionSet,
+} from './options/global-options.ts';
 import { leftUndoneLines } from './screens/left-undone.ts';
 import { type OpenSession, openSession, type Session } from './session.ts';
 import { withStallCause } from './waits/stalled-waits.ts';
@@ -188,7 +195,9 @@ async function runModule(
     await close();
     // After --timeout or Ctrl-C, machines that were cut off look slow.
     const { signal } = session.ctx;
-    const hinted = signal.aborted ? causeOf(error, signal) : withTimeoutHint(toQuorateError(error), argv, frame.io.env);
+    const confirming = command.options?.some(({ long }) => long === CONFIRM_FLAG) ? argv : undefined;
+    const failure = withConfirmHint(toQuorateError(error), confirming, frame.io.env);
+    const hinted = signal.aborted ? causeOf(error, signal) : withTimeoutHint(failure, argv, frame.io.env);
     const explained = withStallCause(hinted, session.stalls.latest());
     frame.exitCode = reportError(frame.io, explained, { ...options, logFile: logFile(), warnings: warnings() });
   }

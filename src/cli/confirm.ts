@@ -33,8 +33,14 @@ export function showPrompt(
   { details, warnings = [] }: ConfirmationPrompt = {},
 ): string {
   if (!audience.isAsked) for (const text of warnings) audience.warn(text);
-  else if (details !== undefined) audience.show(details);
+  else if (details !== undefined) audience.show((theme) => withWarnings(details(theme), warnings, theme));
   return details === undefined ? [...warnings, question].join('. ') : question;
+}
+
+/** A person must see every warning that a script gets. */
+function withWarnings(details: string, warnings: readonly string[], { style, glyphs }: Theme): string {
+  const missing = [...new Set(warnings)].filter((text) => !details.includes(text));
+  return [details, ...missing.map((text) => `${style.yellow(glyphs.warning)} ${text}`)].filter(Boolean).join('\n');
 }
 
 /** Asks y/N on standard error. Throws ABORTED for no, and CONFIRMATION_NEEDED without a terminal. */
@@ -69,11 +75,19 @@ export async function confirmName(
   }
   if (options.given === undefined) io.stderr.write(`${question} `);
   const answer = options.given ?? (await readLine(io, options.signal));
-  if (answer.trim() === name) return;
+  if (sorted(answer) === sorted(name)) return;
   throw new QuorateError('ABORTED', `"${answer.trim()}" is not ${name}: nothing was changed`, {
     hint: 'to continue, run the same command again',
   });
 }
+
+/** Several names may be typed in any order. */
+const sorted = (names: string): string =>
+  names
+    .split(/[\s,]+/)
+    .filter(Boolean)
+    .sort()
+    .join();
 
 async function readLine(io: Io, signal: AbortSignal): Promise<string> {
   // Without `output` the terminal echoes what is typed, and Ctrl-C stays a signal.

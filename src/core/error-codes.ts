@@ -109,7 +109,7 @@ export const ERRORS = {
   },
   CONFIRMATION_NEEDED: {
     family: 'precondition',
-    meaning: 'standard input is not a terminal, so quorate cannot ask for confirmation',
+    meaning: 'quorate cannot ask without a terminal, or a step that cannot be taken back needs --confirm',
     hint: 'pass --yes to confirm in advance',
   },
   CLUSTER_NOT_FOUND: {

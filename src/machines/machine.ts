@@ -68,6 +68,8 @@ export interface MachineProvider {
   releaseHost(ctx: Context, spec: ClusterSpec): Promise<void>;
   /** Works while the machine is down. */
   logs(ctx: Context, spec: ClusterSpec, machine: MachineSpec, options: LogOptions): Promise<void>;
+  /** The directory on this host with the files that the machine has written. Works while the machine is down. */
+  filesOf?(spec: ClusterSpec, name: string): string;
   /** argv on this host for a root shell in the machine, to run with `stdio: 'inherit'`. */
   shellArgv(ctx: Context, spec: ClusterSpec, machine: MachineSpec): Promise<readonly string[]>;
 }

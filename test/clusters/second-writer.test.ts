@@ -22,8 +22,8 @@ const databases = new Databases(hosts.rack, async (args, stdin) => {
 /** Without a terminal, the command ends at its question. */
 const planOf = async (...args: readonly string[]) => (await quorate(['-f', FILE, ...args])).stderr;
 
-async function rewind(...args: readonly string[]): Promise<number> {
-  const { exitCode, stdout } = await quorate(['-f', FILE, ...args, '--confirm', CLUSTER, '-o', 'json']);
+async function rewind(confirmed: string, ...args: readonly string[]): Promise<number> {
+  const { exitCode, stdout } = await quorate(['-f', FILE, ...args, '--confirm', confirmed, '-o', 'json']);
   expect(stdout).toContain('stoppedPods');
   await databases.expectRewound(JSON.parse(stdout));
   return exitCode;
@@ -41,7 +41,7 @@ it('restore stops the newer pods before the restored ones start, and leaves the 
   await must('backup', 'save');
   await databases.recreate();
   databases.expectNamed(await planOf('restore', 'latest'));
-  expect(await rewind('restore', 'latest')).toBe(0);
+  expect(await rewind(CLUSTER, 'restore', 'latest')).toBe(0);
 });
 
 it('so does a quorum recovery whose survivor has missed the new pods', async () => {
@@ -57,5 +57,5 @@ it('so does a quorum recovery whose survivor has missed the new pods', async () 
   // A member that has restarted without a quorum serves no reads.
   expect.soft(await planOf(...recover)).toContain('cannot be named yet, but they will be stopped');
   // 12: the lost machines were skipped.
-  expect(await rewind(...recover)).toBe(12);
+  expect(await rewind(`${CLUSTER},cp2,cp3`, ...recover)).toBe(12);
 });

@@ -120,7 +120,7 @@ it('brings a deleted volume back with a restore of the whole cluster', async () 
 
 it('shows the volume of a replaced machine as missing, though no pod waits for it', async () => {
   await run('kubectl -n notes delete statefulset db --cascade=foreground; kubectl uncordon worker2');
-  await run('quorate machine replace worker1 --yes');
+  await run('quorate machine replace worker1 --yes --confirm worker1');
   const status = await run('quorate status');
   expect(status).toContain('the volume of claim notes/data-db-0 (1Gi on worker1) is missing');
   expect(status).not.toContain('no warnings');

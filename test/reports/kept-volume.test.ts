@@ -58,6 +58,6 @@ it('a wipe keeps the data of a mounted volume', async () => {
   } finally {
     await kubectl(['delete', 'pod,pvc,pv', 'orders', '--force', '--ignore-not-found', '--wait=false']);
     await kubectl(['delete', 'node', worker.name]);
-    await onCluster('reset', worker.name, '--yes');
+    await onCluster('reset', worker.name, '--yes', '--confirm', worker.name);
   }
 });

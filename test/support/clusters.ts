@@ -128,6 +128,7 @@ const CLUSTERS = {
     { ...SSH, ...SMALL, cni: 'cilium' },
     { networking: { cilium: { kubeProxyReplacement: true, routing: 'native' } } },
   ],
+  'e2e-cut-off': ['10.93.44', { ...SSH, controlPlanes: 1, cni: 'flannel' }],
   'e2e-external-balancer': [
     '10.84.0',
     { ...BEHIND_BALANCER, ...NO_WORKERS },

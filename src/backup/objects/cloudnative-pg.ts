@@ -1,10 +1,13 @@
 // What CloudNativePG expects of a restore (internal/controller/cluster_restore.go).
+
 import type { Context } from '../../core/context.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { escapeControlCharacters } from '../../core/terminal/escape.ts';
 import { renderScript } from '../../node/scripts/script.ts';
 import type { StoredObject } from './catalogue.ts';
 import { unlessUnreachable } from './claims.ts';
 import { PAUSED } from './content.ts';
-import { noted, type PlannedObject, warned } from './planned.ts';
+import { noted, type PlannedObject } from './planned.ts';
 import script from './postgres-role.sh';
 import { withAnnotations } from './prepare.ts';
 
@@ -46,7 +49,7 @@ function withRole(claim: PlannedObject, primary: string | undefined): PlannedObj
   if (primary === undefined || role === labelOf(claim, 'instanceRole')) return claim;
   const labels = { ...claim.body.metadata.labels, role, 'cnpg.io/instanceRole': role };
   const body = { ...claim.body, metadata: { ...claim.body.metadata, labels } };
-  return noted({ ...claim, body }, `its data has become that of a ${role}`);
+  return noted({ ...claim, body }, `it starts as a ${role}`);
 }
 
 /** Until its Services have their owner, the operator would delete them, and their addresses with them. */
@@ -56,10 +59,33 @@ function paused(cluster: StoredObject): StoredObject {
   return withAnnotations(cluster, { ...annotations, [RECONCILIATION]: 'disabled', [PAUSED]: RECONCILIATION });
 }
 
-const IN_DOUBT =
-  'its volumes do not show which instance was the last primary; if that changed after the backup, rows that the former primary lacks are lost';
+const instanceOf = (claim: PlannedObject): string => labelOf(claim, 'instanceName') ?? claim.object.metadata.name;
 
-export async function withDatabases(ctx: Context, planned: readonly PlannedObject[]): Promise<PlannedObject[]> {
+/** The instance that the user has named, or else the primary of the backup. `data`: the claims of the instances. */
+function guess(cluster: PlannedObject, data: readonly PlannedObject[], confirmed: readonly string[]) {
+  const { name, namespace } = cluster.object.metadata;
+  const idOf = (claim: PlannedObject) => `${namespace}/${instanceOf(claim)}`;
+  const named = data.filter((claim) => confirmed.includes(idOf(claim)));
+  if (named.length > 1)
+    throw new QuorateError('USAGE', `--confirm names more than one primary: ${named.map(idOf).join(', ')}`, {
+      hint: 'name only the instance with the newest rows',
+    });
+  const [chosen = cluster] = [...named, ...data.filter((one) => labelOf(one, 'instanceRole') === 'primary'), ...data];
+  const others = data.filter((claim) => claim !== chosen).map(idOf);
+  const text = [
+    `the volumes of CloudNativePG ${namespace}/${name} do not show its last primary: it starts from ${instanceOf(chosen)}, and loses the rows that this instance lacks`,
+    ...(others.length === 0 ? [] : [`to start from another one, confirm ${others.join(' or ')} instead`]),
+  ].join('; ');
+  const irreversible = { effect: 'deletes-data', name: idOf(chosen), text: escapeControlCharacters(text) } as const;
+  return { primary: instanceOf(chosen), irreversible };
+}
+
+/** `confirmed`: the names of --confirm. Throws USAGE. */
+export async function withDatabases(
+  ctx: Context,
+  planned: readonly PlannedObject[],
+  confirmed: readonly string[] = [],
+): Promise<PlannedObject[]> {
   const changed = new Map<PlannedObject, PlannedObject>();
   for (const cluster of planned) {
     if (cluster.served.id !== 'clusters.postgresql.cnpg.io' || cluster.action === 'skip') continue;
@@ -73,11 +99,11 @@ export async function withDatabases(ctx: Context, planned: readonly PlannedObjec
     const data = claims.filter((one) => labelOf(one, 'pvcRole') === 'PG_DATA' && one.data !== 'gone');
     const isNew = cluster.action === 'create';
     const instances = isNew ? await Promise.all(data.map((one) => readInstance(ctx, one))) : [];
-    const primary = primaryOf(instances);
-    for (const claim of claims) changed.set(claim, withRole(claim, primary));
-    const isInDoubt = primary === undefined && (instances.length > 1 || instances[0]?.role === 'standby');
-    const held = { ...cluster, body: paused(cluster.body) };
-    if (isNew) changed.set(cluster, isInDoubt ? warned(held, IN_DOUBT) : held);
+    const known = primaryOf(instances);
+    const isInDoubt = known === undefined && (instances.length > 1 || instances[0]?.role === 'standby');
+    const guessed = isInDoubt ? guess(cluster, data, confirmed) : undefined;
+    for (const claim of claims) changed.set(claim, withRole(claim, known ?? guessed?.primary));
+    if (isNew) changed.set(cluster, { ...cluster, body: paused(cluster.body), irreversible: guessed?.irreversible });
   }
   return planned.map((one) => changed.get(one) ?? one);
 }

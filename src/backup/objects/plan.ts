@@ -33,7 +33,7 @@ export async function planObjects(
   planned = withRevisions(await withoutRevoked(ctx, restore, planned));
   refuseTerminating(planned);
   planned = await withVolumes(ctx, restore, withSnapshots(planned));
-  planned = await withDatabases(ctx, planned);
+  planned = await withDatabases(ctx, planned, restore.confirmed);
   planned = await withAddresses(kube, planned);
   planned = await withExpectedDifferences(restore, withStaleUids(planned));
   return planned.sort((a, b) => rankOf(a.object) - rankOf(b.object));

@@ -1,4 +1,5 @@
 // What a restore does with one object, and what became of it.
+import type { Irreversible } from '../../change/plan/irreversible.ts';
 import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
 import { objectPath } from '../../cluster/kube/resources.ts';
 import type { ClaimedVolume } from '../../cluster/volumes/volumes.ts';
@@ -12,6 +13,8 @@ export interface Restore {
   readonly fleet: Fleet;
   readonly kube: KubeClient;
   readonly overwrite: boolean;
+  /** The names of --confirm. */
+  readonly confirmed?: readonly string[];
   /** Of the backup. */
   readonly takenAt: string;
 }
@@ -42,6 +45,7 @@ export interface PlannedObject extends Selected {
   readonly isWarning?: true;
   /** A Service's former address, which another Service has taken. */
   readonly lostAddress?: string;
+  readonly irreversible?: Irreversible;
   /** Why it was not written. */
   readonly error?: string;
 }

@@ -1,7 +1,9 @@
 // `quorate backup restore`: brings a namespace or single objects back, and leaves the rest of the cluster alone.
+
 import { changeCluster } from '../../change/engine/change-cluster.ts';
 import { openCluster } from '../../change/open/open-cluster.ts';
 import { type DriverOptions, openFleet } from '../../change/open/open-fleet.ts';
+import { Evidence, type Irreversible } from '../../change/plan/irreversible.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
@@ -22,7 +24,16 @@ import { contentNameOf } from './snapshots.ts';
 import { withDifferences } from './verify.ts';
 import { writeObjects } from './write.ts';
 
-type Reported = 'action' | 'fields' | 'differs' | 'data' | 'note' | 'isWarning' | 'lostAddress' | 'error';
+type Reported =
+  | 'action'
+  | 'fields'
+  | 'differs'
+  | 'data'
+  | 'note'
+  | 'isWarning'
+  | 'lostAddress'
+  | 'irreversible'
+  | 'error';
 
 export interface ObjectResult extends Pick<PlannedObject, Reported> {
   readonly kind: string;
@@ -51,7 +62,9 @@ export interface RestoreObjectsOptions extends BackupApiOptions, DriverOptions, 
   readonly dryRun?: boolean;
   /** For the restored workloads. */
   readonly wait?: Timeout;
-  readonly confirm: (plan: ObjectsReport) => Promise<void>;
+  /** The names of --confirm. */
+  readonly confirmed?: readonly string[];
+  readonly confirm: (plan: ObjectsReport, evidence: Evidence) => Promise<void>;
 }
 
 /** The decrypted backup is gone when this returns. */
@@ -74,14 +87,16 @@ export async function restoreObjects(
   const fleet = openFleet(ctx, spec, options);
   const kube = await connectKube(ctx, fleet);
   const { objects, ...source } = await read(ctx, fleet, wanted, options);
-  const { overwrite = false, dryRun = false } = options;
-  const restore: Restore = { fleet, kube, overwrite, takenAt: source.takenAt };
+  const { overwrite = false, dryRun = false, confirmed } = options;
+  const restore: Restore = { fleet, kube, overwrite, confirmed, takenAt: source.takenAt };
   const planned = await planObjects(ctx, restore, objects);
   const about = { cluster: spec.name, ...source, dryRun, newerVolumes: await newerVolumes(ctx, restore, objects) };
   const plan = { ...about, ...resultsOf(planned) };
   if (dryRun) return plan;
   if (!options.emptyVolumes) refuseEmptyVolumes(planned);
-  if (planned.some(isWritten)) await options.confirm(plan);
+  const evidence = new Evidence();
+  if (planned.some(isWritten)) await options.confirm(plan, evidence);
+  evidence.agree(irreversibleOf(plan));
   const what = [options.namespace, ...options.names, 'from', source.archive].filter(Boolean).join(' ');
   const settings = { drivers: options.drivers, verb: 'backup restore', what };
   const written = await changeCluster(ctx, spec, settings, async ({ alone }) =>
@@ -96,6 +111,10 @@ export async function restoreObjects(
   return { ...about, ...resultsOf(await withDifferences(restore, written)), readiness };
 }
 
+export function irreversibleOf({ objects }: Pick<ObjectsReport, 'objects'>): readonly Irreversible[] {
+  return objects.flatMap(({ irreversible }) => irreversible ?? []);
+}
+
 /** Pure. */
 export function resultsOf(planned: readonly PlannedObject[]): Pick<ObjectsReport, 'objects' | 'skipped'> {
   const all = planned.filter((one) => !one.isNeeded || one.action !== 'keep' || one.note).map(resultOf);
@@ -106,10 +125,23 @@ export function resultsOf(planned: readonly PlannedObject[]): Pick<ObjectsReport
 }
 
 function resultOf(one: PlannedObject): ObjectResult {
-  const { object, action, data, note, isWarning, lostAddress, error } = one;
+  const { object, action, data, note, isWarning, lostAddress, irreversible, error } = one;
   const { namespace, name } = object.metadata;
   const [fields, differs] = [one.fields, one.differs].map((paths) => (paths?.length ? paths : undefined));
-  return { action, kind: object.kind, namespace, name, fields, differs, data, note, isWarning, lostAddress, error };
+  return {
+    action,
+    kind: object.kind,
+    namespace,
+    name,
+    fields,
+    differs,
+    data,
+    note,
+    isWarning,
+    lostAddress,
+    irreversible,
+    error,
+  };
 }
 
 function refuseEmptyVolumes(planned: readonly PlannedObject[]): void {

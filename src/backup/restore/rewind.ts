@@ -3,7 +3,10 @@
 import type { Phase } from '../../change/plan/step.ts';
 import { readFromSnapshot } from '../../change/recovery/rewind/older-api.ts';
 import { confirmAttachments, detachMovedPhase, stopNewerPodsPhase } from '../../change/recovery/rewind/phases.ts';
+import { connectBriefly } from '../../cluster/kube/connect.ts';
 import { once } from '../../core/concurrency.ts';
+import { caHashesOf, hasClusterFiles, hashesIn } from '../../node/facts/joined.ts';
+import { certificatePath } from '../../pki/names.ts';
 import type { OpenBackup } from '../open-backup.ts';
 import { etcdPrefixOf } from '../saved-machines.ts';
 
@@ -24,6 +27,7 @@ interface RewindPhases {
 export function rewindPhases(backup: OpenBackup, members: readonly string[]): RewindPhases {
   const { objects } = backup.meta;
   const prefix = etcdPrefixOf(backup);
+  const cas = hashesIn(Buffer.from(backup.files.get(certificatePath('ca').slice(1)) ?? '').toString());
   // The counts cover only the default prefix.
   const mayAttach = Boolean(objects.volumeattachments) || !objects.minions;
   return {
@@ -31,6 +35,10 @@ export function rewindPhases(backup: OpenBackup, members: readonly string[]): Re
       source: BACKUP_SOURCE,
       members,
       read: once(() => readFromSnapshot(backup.snapshotPath, prefix)),
+      present: connectBriefly,
+      // A kubeadm cluster may have its CA at another path.
+      isMember: (facts) =>
+        cas.length === 0 ? hasClusterFiles(facts) : caHashesOf(facts).some((ca) => cas.includes(ca)),
       warnings: objects['longhorn.io/volumes'] ? [LONGHORN_WARNING] : [],
     }),
     afterNodes: mayAttach ? [detachMovedPhase()] : [],

@@ -152,12 +152,12 @@ async function runLanes(ctx: Context, tools: Toolbox, phase: Phase, steps: reado
   let gate: Promise<unknown> = Promise.resolve();
   const throughGate = (step: Step): Promise<unknown> => {
     const { disruption } = step;
-    if (!disruption) return step.run(ctx, tools);
+    if (!disruption) return withEvidence(ctx, tools, step);
     const turn = gate.then(async () => {
       if (failures.length > 0) throw new QuorateError('ABORTED', `${step.title} was not started: another step failed`);
       await checkQuorumGate(ctx, tools, step.title, disruption);
       // A step returns only when its etcd member is back, promoted or removed.
-      return step.run(ctx, tools);
+      return withEvidence(ctx, tools, step);
     });
     gate = turn.catch(() => {});
     return turn;
@@ -179,6 +179,12 @@ async function runLanes(ctx: Context, tools: Toolbox, phase: Phase, steps: reado
   await Promise.all([...new Set(steps.map(({ lane }) => lane))].map(runLane));
   if (failures.length > 0) throw failures[0];
   return results;
+}
+
+/** A machine may have become unreachable since the first change. */
+async function withEvidence(ctx: Context, tools: Toolbox, step: Step): Promise<unknown> {
+  if (step.irreversible) await tools.run.evidence.obtain(ctx, await step.irreversible(ctx, tools, true));
+  return step.run(ctx, tools);
 }
 
 async function runStep<T>(ctx: Context, phase: Phase, step: Step, run: () => Promise<T>): Promise<T> {

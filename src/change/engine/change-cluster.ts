@@ -5,8 +5,6 @@ import { architecturesOf } from '../../artifacts/architectures.ts';
 import { refuseBadBundle } from '../../artifacts/bundle/open.ts';
 import { refuseSplit } from '../../cluster/etcd/split.ts';
 import type { CheckedCondition } from '../../cluster/findings/condition.ts';
-import { awaitHealthy, confirmHealth, type Health } from '../../cluster/health/await-healthy.ts';
-import { withoutPreviousNetwork } from '../../cluster/network/former-network.ts';
 import { type ObserveOptions, observe } from '../../cluster/observe/observe.ts';
 import { hasFailedRead, hasReadApi, type Observation, requireApi } from '../../cluster/observed.ts';
 import type { Context } from '../../core/context.ts';
@@ -21,15 +19,17 @@ import { reportingCordons } from '../lifecycle/failed-drain.ts';
 import { syncMachines } from '../machine/sync-machines.ts';
 import { ensureReleaseKnown } from '../open/known-release.ts';
 import { type OpenCluster, observeWithRetries, openCluster } from '../open/open-cluster.ts';
-import { type DriverOptions, openFleet } from '../open/open-fleet.ts';
+import type { DriverOptions } from '../open/open-fleet.ts';
 import { type AffectedVolume, volumesIn } from '../plan/affected-volumes.ts';
+import { Evidence } from '../plan/irreversible.ts';
 import { type ChangeMode, rulesOf } from '../plan/modes.ts';
 import { type Phase, withObserved } from '../plan/step.ts';
 import { parseHistory, readHistory, refuseOlderQuorate, withHistory } from '../records/history.ts';
 import { withOperatorLock } from '../records/operator-lock.ts';
 import { requireBundledPackages } from '../software/packages.ts';
 import { courierOf } from '../software/transfer/courier.ts';
-import { type ApplyResult, applyPhases, stepKey } from './apply.ts';
+import { type Agreement, agreeTo, type ConfirmPlan, hasMore } from './agreement.ts';
+import { type ApplyResult, applyPhases } from './apply.ts';
 import { refuseCordoned, refuseFailoverRisk, refuseQuorumRisk, requirePodAdmission } from './gate.ts';
 import { refuseOtherCluster } from './guards/adopted.ts';
 import { refuseUnfinishedRecovery } from './guards/guard.ts';
@@ -45,11 +45,12 @@ import {
   skippedMachines,
   unplanned,
 } from './plan.ts';
+import { settle } from './settle.ts';
 import { createToolbox, type ToolboxOptions } from './toolbox.ts';
 
 export interface ChangeOptions extends ToolboxOptions, DriverOptions {
   /** Called with the plan before any change; throws to decline. Not called for an empty plan. */
-  readonly confirm?: (plan: PlanReport) => Promise<void>;
+  readonly confirm?: ConfirmPlan;
 }
 
 export interface ChangeSettings extends ChangeOptions {
@@ -183,7 +184,8 @@ async function apply<T>(
 ): Promise<AppliedChange<T>> {
   const { spec, wipeForeign } = cluster.fleet;
   const start = Date.now();
-  const first = await applyOnce(ctx, cluster, plan, settings);
+  const evidence = new Evidence();
+  const first = await applyOnce(ctx, cluster, plan, { ...settings, evidence });
   const passes = [first];
   let last = cluster;
   if (first.isUnfinished) {
@@ -193,7 +195,7 @@ async function apply<T>(
       ? { ...cluster, observed: await observeWithRetries(ctx, cluster.fleet) }
       : await openCluster(ctx, spec, { ...settings, wipeForeign });
     const second = { phases: plan.rest ?? [], mode: afterwards };
-    passes.push(await applyOnce(ctx, last, second, isConfirmed ? { ...settings, confirm: undefined } : settings));
+    passes.push(await applyOnce(ctx, last, second, { ...settings, evidence, isConfirmed }));
   }
   const [phases, results] = [passes.flatMap((one) => one.phases), passes.flatMap((one) => one.results)];
   const health = plan.rest ? await settle(ctx, last, phases.length > 0, settings) : undefined;
@@ -222,7 +224,7 @@ async function applyOnce(
   ctx: Context,
   cluster: OpenCluster,
   plan: ChangePlan,
-  settings: ChangeSettings,
+  settings: ChangeSettings & Agreement,
 ): Promise<Pass> {
   const { fleet, observed } = cluster;
   if (rulesOf(plan).readsApi) refuseUnreadable(fleet.spec, observed, plan);
@@ -233,7 +235,7 @@ async function applyOnce(
   if (agreed.changes > 0) {
     await refuseBadBundle(ctx, settings.bundle, architecturesOf(observed.machines));
     await requireBundledPackages(ctx, settings.bundle, fleet.spec, observed);
-    await settings.confirm?.(agreed);
+    await agreeTo(agreed, settings);
   }
   if (agreed.changes > 0 || agreed.incomplete !== undefined) return run(ctx, cluster, plan, agreed, settings);
   return { agreed, steps: 0, phases: [], results: [], ran: new Set(), missed: new Map(), isUnfinished: false };
@@ -347,7 +349,7 @@ function run(
   { fleet, observed: seen }: OpenCluster,
   plan: ChangePlan,
   agreed: PlanReport,
-  settings: ChangeSettings,
+  settings: ChangeSettings & Agreement,
 ): Promise<Pass> {
   const { readsApi } = rulesOf(plan);
   return asOperator(ctx, { fleet, observed: seen }, settings, agreed, async (alone) => {
@@ -357,12 +359,16 @@ function run(
     const unconfirmed = readsApi ? unplanned(fleet.spec, seen, rest).map(({ phase }) => phase) : [];
     const planned = planOf(fleet.spec, observed, plan).filter(({ phase }) => !unconfirmed.includes(phase));
     let confirmed = agreed;
-    if (hasMore(planned, agreed)) {
+    const { evidence } = settings;
+    const tools = createToolbox(fleet, settings, plan.mode, evidence);
+    const steps = planned.flatMap((one) => one.steps);
+    const effects = (await Promise.all(steps.map((step) => step.irreversible?.(alone, tools, false) ?? []))).flat();
+    if (hasMore(planned, agreed) || !evidence.covers(effects)) {
       ctx.emit('note', { text: 'the cluster has changed since the plan was made' });
       confirmed = { ...(await describePlan(ctx, { fleet, observed }, plan, planned)), incomplete: agreed.incomplete };
-      await settings.confirm?.(confirmed);
+      await agreeTo(confirmed, settings);
     }
-    const tools = createToolbox(fleet, settings, plan.mode);
+    await evidence.obtain(alone, effects);
     const earlier = readsApi ? seen : observed;
     // Any quorate may bring the API back, which has the history.
     const refuseOlder = async () => refuseOlderQuorate(await readHistory(await tools.kube(alone)));
@@ -373,29 +379,4 @@ function run(
     await courierOf(fleet).clear(alone);
     return { ...applied, agreed: confirmed };
   });
-}
-
-function hasMore(planned: readonly PlannedPhase[], agreed: PlanReport): boolean {
-  const known = new Set(agreed.phases.flatMap((phase) => phase.steps.map((step) => stepKey(phase, step))));
-  return planned.some(({ phase, steps }) => steps.some((step) => !known.has(stepKey(phase, step))));
-}
-
-/** Waits until the cluster is healthy, without the machines that have left it. */
-async function settle(
-  ctx: Context,
-  { fleet, observed }: OpenCluster,
-  hasChanged: boolean,
-  settings: ChangeSettings,
-): Promise<Health> {
-  const spec = withoutPreviousNetwork(fleet.spec);
-  const rest = fleet.leaving.length === 0 && spec === fleet.spec ? fleet : openFleet(ctx, spec, settings);
-  const wait = { mayMissMachines: true, ...(hasChanged ? {} : { seen: observed }) };
-  const health = await awaitHealthy(ctx, rest, wait);
-  const { problem } = health;
-  if (problem?.code === 'WAIT_TIMED_OUT') {
-    const hint = 'find the cause: quorate diagnose; or run the same command again to continue';
-    throw new QuorateError(problem.code, problem.message, { data: problem.data, hint });
-  }
-  if (problem !== undefined) throw problem;
-  return confirmHealth(ctx, rest, health, hasChanged);
 }

@@ -12,6 +12,7 @@ import { type HeldWorkers, heldWorkersOf } from '../../spec/settings/held-worker
 import { type ClusterSpec, etcdMachines, publicUrl } from '../../spec/types.ts';
 import { specInCluster } from '../open/upgrade-stage.ts';
 import type { AffectedVolume } from '../plan/affected-volumes.ts';
+import { type Irreversible, withoutAction } from '../plan/irreversible.ts';
 import { isPhaseDue, type Phase, type Step, whyUnplanned, withObserved } from '../plan/step.ts';
 import type { Disruption } from '../plan/toolbox.ts';
 import { incompletePlan } from '../plan/warnings.ts';
@@ -23,7 +24,9 @@ export interface PlannedPhase {
   readonly steps: readonly PlannedStep[];
 }
 
-interface PlannedStep extends Step, Pick<PlanStep, 'reverts' | 'warnings' | 'interrupts' | 'volumes'> {}
+interface PlannedStep extends Step, Pick<PlanStep, 'reverts' | 'warnings' | 'interrupts' | 'volumes'> {
+  readonly declared?: readonly Irreversible[];
+}
 
 /** Pure. Throws the errors of refuseImpossibleChanges, and of phases that must not touch a machine. */
 export function makePlan(
@@ -62,7 +65,7 @@ export function unplanned(
 /** How many steps are explained in parallel. */
 const EXPLAINED_AT_ONCE = 16;
 
-/** Adds details that need a query to a machine or the API. A query that fails adds a warning. */
+/** Adds details that need a query to a machine or the API. A failed query adds a warning, unless it is for the gate. */
 export async function explainPlan(
   ctx: Context,
   fleet: Fleet,
@@ -75,7 +78,10 @@ export async function explainPlan(
   };
   const explain = async (step: Step): Promise<PlannedStep> => {
     const query = async () => (await step.explain?.(ctx, { fleet, kube })) ?? [];
-    const more = await query().catch(incompletePlan);
+    const [more, declared = []] = await Promise.all([
+      query().catch(incompletePlan),
+      step.irreversible?.(ctx, { fleet, kube }, false),
+    ]);
     const parts = more.map((detail) => (typeof detail === 'string' ? { text: detail } : detail));
     const lines = parts.flatMap((part) => ('text' in part ? (part.text ?? []) : []));
     const reverts = parts.flatMap((part) => ('reverts' in part ? [part.reverts] : []));
@@ -89,6 +95,7 @@ export async function explainPlan(
       ...(warnings.length === 0 ? {} : { warnings }),
       ...(interrupts.length === 0 ? {} : { interrupts }),
       ...(volumes.length === 0 ? {} : { volumes }),
+      ...(declared.length === 0 ? {} : { declared: declared.map(withoutAction) }),
     };
   };
   const all = planned.flatMap(({ steps }) => steps);
@@ -112,6 +119,8 @@ export interface PlanStep {
   readonly interrupts?: readonly string[];
   /** The volumes whose data the step deletes or orphans. */
   readonly volumes?: readonly AffectedVolume[];
+  /** What cannot be taken back, and needs a fence device or `--confirm`. */
+  readonly irreversible?: readonly Irreversible[];
   /** The step stops a control plane component or changes etcd membership, so it must pass the quorum gate. */
   readonly disruptive: boolean;
   /** What the gate will count: `3 voters, 1 planned down, tolerance left 0`. */
@@ -145,19 +154,22 @@ export function planReport(spec: ClusterSpec, observed: Observation, planned: re
   const phases = planned.map(({ phase, steps }) => ({
     id: phase.id,
     title: phase.title,
-    steps: steps.map(({ id, machine, title, why, details, reverts, warnings, interrupts, volumes, disruption }) => ({
-      id,
-      machine,
-      title,
-      why,
-      details,
-      reverts,
-      warnings,
-      interrupts,
-      volumes,
-      disruptive: disruption !== undefined,
-      ...(disruption === undefined ? {} : { quorum: countVotes(disruption) }),
-    })),
+    steps: steps.map(
+      ({ id, machine, title, why, details, reverts, warnings, interrupts, volumes, declared, disruption }) => ({
+        id,
+        machine,
+        title,
+        why,
+        details,
+        reverts,
+        warnings,
+        interrupts,
+        volumes,
+        irreversible: declared,
+        disruptive: disruption !== undefined,
+        ...(disruption === undefined ? {} : { quorum: countVotes(disruption) }),
+      }),
+    ),
   }));
   const heldWorkers = heldWorkersOf(specInCluster(spec, observed));
   return {
@@ -170,6 +182,10 @@ export function planReport(spec: ClusterSpec, observed: Observation, planned: re
     phases,
     skipped: skippedMachines(spec, observed),
   };
+}
+
+export function irreversibleIn({ phases }: Pick<PlanReport, 'phases'>): readonly Irreversible[] {
+  return phases.flatMap(({ steps }) => steps.flatMap(({ irreversible = [] }) => irreversible));
 }
 
 /** Omits machines that are leaving: they can be removed while unreachable. */

@@ -21,6 +21,7 @@ import {
   sharedPathsOf,
 } from '../../pki/shared.ts';
 import { apiServerPortOf, isOurs, requireLevel } from '../../spec/owners.ts';
+import type { Evidence } from '../plan/irreversible.ts';
 import type { ChangeMode } from '../plan/modes.ts';
 import { RunState } from '../plan/run-state.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
@@ -32,7 +33,12 @@ export interface ToolboxOptions {
   readonly bundle?: BundleOpener;
 }
 
-export function createToolbox(fleet: Fleet, options: ToolboxOptions = {}, mode?: ChangeMode): Toolbox {
+export function createToolbox(
+  fleet: Fleet,
+  options: ToolboxOptions = {},
+  mode?: ChangeMode,
+  evidence?: Evidence,
+): Toolbox {
   const shared = once((ctx: Context, observed?: Observation) => loadShared(ctx, fleet, observed));
   const ca = once(async (ctx: Context) =>
     isOurs(fleet.spec, 'pki') ? (await shared(ctx)).cas.ca.certificate : readCa(ctx, fleet),
@@ -41,7 +47,7 @@ export function createToolbox(fleet: Fleet, options: ToolboxOptions = {}, mode?:
     observe(ctx, { ...fleet, machines }, { parts });
   return {
     fleet,
-    run: new RunState(mode),
+    run: new RunState(mode, evidence),
     artifacts: (ctx, wanted) => pullArtifacts(ctx, wanted, { ...options, registries: fleet.spec.registries }),
     bundle: options.bundle,
     shared,

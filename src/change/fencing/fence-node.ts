@@ -10,6 +10,7 @@ import { observe } from '../../cluster/observe/observe.ts';
 import { readNode } from '../../cluster/observe/read-node.ts';
 import type { ObservedNode } from '../../cluster/observed-kube.ts';
 import { drainActionFor, isMirrorPod, podName, podsOnNode } from '../../cluster/pods/pods.ts';
+import { isEvictedByTaints } from '../../cluster/pods/tolerations.ts';
 import { clusterView } from '../../cluster/view/view.ts';
 import { claimsOf, isOnNode, readVolumes } from '../../cluster/volumes/volumes.ts';
 import { mapLimit } from '../../core/concurrency.ts';
@@ -20,7 +21,6 @@ import { throwIfAborted, waitFor } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { describeStall, stalledDisk } from '../../node/facts/disk-writes.ts';
 import { servesApi } from '../../spec/types.ts';
-import { isEvictedByTaints } from '../lifecycle/settle-node.ts';
 import { readBoot } from '../machine/boot.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
 import { planWarning } from '../plan/warnings.ts';
@@ -61,8 +61,6 @@ export interface FenceOptions {
 export interface ChosenDevice {
   readonly title: string;
   readonly isTrusted: boolean;
-  /** It reports "on" now, so it is no device that always reports "off". */
-  readonly isOn?: boolean;
 }
 
 interface Connected {
@@ -158,7 +156,7 @@ async function chooseSwitches(
   const switches = isTrusted ? usable : responding.switches.slice(0, 1);
   return {
     switches,
-    device: { title: switches.map(({ title }) => title).join(' or '), isTrusted, isOn: responding.power === 'on' },
+    device: { title: switches.map(({ title }) => title).join(' or '), isTrusted },
   };
 }
 

@@ -93,11 +93,12 @@ async function reset(
   spec: ClusterSpec,
   observed: Observation,
   { name, role }: MachineSpec,
-): Promise<void> {
+): Promise<boolean> {
   const { facts } = clusterView(spec, observed).machine(name);
   if (facts === undefined) {
     const text = `${name} is unreachable, so its disk was not wiped; once it is back, run: quorate reset ${name}`;
-    return ctx.emit('warning', { text });
+    ctx.emit('warning', { text });
+    return false;
   }
   const host = fleet.machine(name);
   const { layout } = facts;
@@ -120,4 +121,5 @@ async function reset(
       isLeftUndone: true,
     });
   }
+  return true;
 }

@@ -27,8 +27,8 @@ export interface Backend {
     readonly title: string;
     /** The directories that it deletes. `/` if the disk goes with the machine. */
     deletes(fleet: Fleet, facts: MachineFacts | undefined): readonly string[];
-    /** `observed` is from before the removal. */
-    run(ctx: Context, fleet: Fleet, spec: ClusterSpec, observed: Observation, machine: MachineSpec): Promise<void>;
+    /** `observed` is from before the removal. Returns false if the machine is unreachable. */
+    run(ctx: Context, fleet: Fleet, spec: ClusterSpec, observed: Observation, machine: MachineSpec): Promise<boolean>;
   };
 }
 

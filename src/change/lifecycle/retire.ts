@@ -4,6 +4,7 @@ import { deleteNode } from '../../cluster/nodes/cordon.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { clusterView, runsEtcd } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
+import { QuorateError } from '../../core/errors.ts';
 import { isPresent } from '../../core/reading.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { type ClusterSpec, isNode, loadBalancers, type MachineSpec } from '../../spec/types.ts';
@@ -15,8 +16,9 @@ import { handOverLeadership } from '../machine/hand-over.ts';
 import { SERIAL_LANE, type Step } from '../plan/step.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
 import type { PendingRecovery } from '../plan/workload-record.ts';
-import { explainWipe } from '../volumes/removal.ts';
+import { dataDeleted, explainWipe } from '../volumes/removal.ts';
 import type { Backend } from './backend.ts';
+import { podsFreed, releaseVolumes, writersLeft } from './free-pods.ts';
 import { modeFor, takeOut } from './out-of-service.ts';
 import { requireEndpointWithout, stopApi } from './stop-api.ts';
 
@@ -48,10 +50,9 @@ export function retireSteps(
   // If etcd is unreachable, the quorum gate refuses the removal, so no other step may run before it.
   if (runsEtcd(spec, machine) && !isPresent(observed.etcd) && view.life !== 'new') return leave(true);
   const deletes = (fleet: Fleet) => (state === 'absent' ? ['/'] : backend.wipe.deletes(fleet, facts));
-  const explainData: Step['explain'] = (c, t) =>
-    isNode(machine)
-      ? explainWipe(c, t, { name, node, state, isReplaced, deletes: deletes(t.fleet) })
-      : Promise.resolve([]);
+  const wipeOn = (fleet: Fleet) => ({ name, node, state, isReplaced, deletes: deletes(fleet) });
+  const explainData: Step['explain'] = async (c, t) => (isNode(machine) ? explainWipe(c, t, wipeOn(t.fleet)) : []);
+  const lastCopies: Step['irreversible'] = async (c, t) => (isNode(machine) ? dataDeleted(c, t, wipeOn(t.fleet)) : []);
   const drain: Step['run'] = async (ctx, tools) => {
     // The user has removed the machine, so pods without a controller are deleted too.
     const outage = { machine, what: 'drain', drain: { force: true, isNeeded: true } } as const;
@@ -64,11 +65,25 @@ export function retireSteps(
     // quorate's own load balancers know every control plane, so this machine is not why they fail.
     if (loadBalancers(spec).length === 0 || observed.endpoint?.ready) await requireEndpointWithout(ctx, tools, name);
   };
+  let isWiped = false;
   const wipe: Step['run'] = async (ctx, { fleet, observe }) => {
+    if (isWiped) return;
     // Its own facts are from before its manifests were moved, which say where its keys are.
     const machines = { ...(await observe(ctx, [])).machines, [name]: { name, state, facts } };
     await backend.refuseLastKeys(ctx, fleet, spec, { ...observed, machines }, machine);
-    await backend.wipe.run(ctx, fleet, spec, observed, machine);
+    isWiped = await backend.wipe.run(ctx, fleet, spec, observed, machine);
+  };
+  const remove: Step['run'] = async (ctx, tools) => {
+    if ((await writersLeft(ctx, tools, name)).length > 0) {
+      // They outlive their kubelet, so only the wipe stops them.
+      if (facts !== undefined || tools.fleet.provider) await wipe(ctx, tools);
+      if (facts !== undefined && !isWiped)
+        throw new QuorateError('MACHINE_UNREACHABLE', `${name} has become unreachable before its pods were stopped`, {
+          hint: 'run the same command again',
+        });
+      await releaseVolumes(ctx, tools, name);
+    }
+    await removeNode(ctx, tools, name, facts !== undefined && !isWiped);
   };
   const isAlive = node && !isDead(spec, observed, machine);
   return [
@@ -80,10 +95,11 @@ export function retireSteps(
       explain: (c, t) => explainEarlyStop(c, t.fleet, name),
     }),
     ...leave(member),
-    ...step(node, 'node', 'remove its node from Kubernetes', (c, t) => removeNode(c, t, name, facts !== undefined), {
+    ...step(node, 'node', 'remove its node from Kubernetes', remove, {
       explain: state === 'absent' ? explainData : undefined,
+      irreversible: (c, t, isDue) => podsFreed(c, t, { name, facts, isReplaced, isDrained: Boolean(isAlive) }, isDue),
     }),
-    ...step(state !== 'absent', 'wipe', backend.wipe.title, wipe, { explain: explainData }),
+    ...step(state !== 'absent', 'wipe', backend.wipe.title, wipe, { explain: explainData, irreversible: lastCopies }),
   ];
 }
 

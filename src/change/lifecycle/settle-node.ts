@@ -1,9 +1,10 @@
-import type { V1Pod, V1Toleration } from '../../cluster/kube/api-types.ts';
+import type { V1Pod } from '../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { describeLabelTaintDrift, labelTaintDrift, patchNode } from '../../cluster/nodes/nodes.ts';
 import type { Observed } from '../../cluster/observed.ts';
 import type { ObservedNode } from '../../cluster/observed-kube.ts';
 import { drainActionFor, isDaemonSetPod, podsOnNode } from '../../cluster/pods/pods.ts';
+import { isEvictedByTaints } from '../../cluster/pods/tolerations.ts';
 import type { Context } from '../../core/context.ts';
 import { findByName } from '../../core/per-object.ts';
 import { isSameTaint, nodeLabels, nodeTaints, unwantedLabelsAndTaints } from '../../node/kubelet/node-labels.ts';
@@ -106,21 +107,6 @@ function tokenSteps(machine: MachineSpec, observed: Observed): Step[] {
       },
     },
   ];
-}
-
-/** True if a pod does not tolerate one of these NoExecute taints, or tolerates it only for a while. */
-export function isEvictedByTaints({ spec }: V1Pod, taints: readonly Taint[]): boolean {
-  return taints.some(
-    (taint) => taint.effect === 'NoExecute' && !spec?.tolerations?.some((toleration) => tolerates(toleration, taint)),
-  );
-}
-
-/** k8s.io/component-helpers scheduling/corev1/helpers.go, and core/v1/toleration.go, ToleratesTaint. */
-function tolerates({ key, operator, value, effect, tolerationSeconds }: V1Toleration, taint: Taint): boolean {
-  if (tolerationSeconds !== undefined) return false;
-  if (effect && effect !== taint.effect) return false;
-  if (key && key !== taint.key) return false;
-  return operator === 'Exists' || (Boolean(key) && (value ?? '') === (taint.value ?? ''));
 }
 
 /**

@@ -20,7 +20,7 @@ export const ownBackend: Backend = {
   wipe: {
     title: 'wipe the cluster from the machine',
     deletes: ({ provider }) => (provider ? ['/'] : CATALOGUE.flatMap(({ data = [] }) => data)),
-    run: async (ctx, fleet, _spec, _observed, machine) => void (await wipeMachine(ctx, fleet, machine)),
+    run: (ctx, fleet, _spec, _observed, machine) => wipeMachine(ctx, fleet, machine),
   },
 };
 

@@ -10,6 +10,7 @@ import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { issueLeafCertificates } from '../certificates/certificates.ts';
 import { renderKubeletConf } from '../certificates/kubelet-conf.ts';
 import { componentSteps, type FileGroupInput, fileGroupInput } from '../files/node-groups.ts';
+import { podsFreed } from '../lifecycle/free-pods.ts';
 import type { Step } from '../plan/step.ts';
 import type { Toolbox } from '../plan/toolbox.ts';
 import { binarySteps, runsNodeOrMember } from '../software/software.ts';
@@ -19,8 +20,13 @@ import { withKubeletCheck } from './try-kubelet.ts';
 export function joinWorkerSteps(spec: ClusterSpec, observed: Observed, machine: MachineSpec): Step[] {
   const input = fileGroupInput(spec, observed, machine);
   if (machine.role !== 'worker' || input === undefined) return [];
+  const { name } = machine;
+  // A new kubelet starts the pods of the Node that has its name.
+  const takesOver: Pick<Step, 'irreversible'> = findByName(observed.kube?.nodes, name)
+    ? { irreversible: (c, t, isDue) => podsFreed(c, t, { name, facts: input.facts, isReplaced: true }, isDue) }
+    : {};
   return [
-    ...identitySteps(spec, machine, input.facts, observed.takenAtMs),
+    ...identitySteps(spec, machine, input.facts, observed.takenAtMs).map((step) => ({ ...step, ...takesOver })),
     ...(hasJoined(observed, machine) ? [] : startSteps(input)),
   ];
 }

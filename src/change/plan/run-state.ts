@@ -1,11 +1,14 @@
 // What the steps of one run know about each other's machines. Losing it loses nothing that a resumed run needs.
+
 import { Semaphore } from '../../core/semaphore.ts';
+import { Evidence } from './irreversible.ts';
 import type { ChangeMode } from './modes.ts';
 import type { PendingRecovery, WorkloadBaseline } from './workload-record.ts';
 
 export class RunState {
   readonly startedMs: number = Date.now();
   readonly mode: ChangeMode;
+  readonly evidence: Evidence;
   /** Machines go out of service one at a time, so that each decision counts the earlier ones. */
   readonly door: Semaphore = new Semaphore(1);
   /** The machines that are out of service, with the UIDs of their DaemonSets. */
@@ -23,7 +26,8 @@ export class RunState {
   /** A step has failed, so no further machine may go. */
   hasFailed = false;
 
-  constructor(mode: ChangeMode = 'normal') {
+  constructor(mode: ChangeMode = 'normal', evidence: Evidence = new Evidence()) {
     this.mode = mode;
+    this.evidence = evidence;
   }
 }

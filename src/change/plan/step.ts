@@ -3,6 +3,7 @@ import { hasReadApi, type Observation, type Observed, whyUnread } from '../../cl
 import type { Context } from '../../core/context.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { AffectedVolume } from './affected-volumes.ts';
+import type { Declared } from './irreversible.ts';
 import type { Disruption, Toolbox } from './toolbox.ts';
 
 /** The lane for changes of running machines, one at a time. */
@@ -36,6 +37,11 @@ export interface Step<T = unknown> {
   readonly replacesPods?: true;
   /** Details for the plan that need a query: pods that will move, lines of a file that change. */
   explain?(ctx: Context, tools: Pick<Toolbox, 'fleet' | 'kube'>): Promise<readonly StepDetail[]>;
+  /**
+   * What the step does that cannot be taken back. What cannot be ruled out counts. It is asked for the plan, before the
+   * first change, and with `isDue` just before the step.
+   */
+  irreversible?(ctx: Context, tools: Pick<Toolbox, 'fleet' | 'kube'>, isDue: boolean): Promise<readonly Declared[]>;
   /** The result is passed to the caller of changeCluster. */
   run(ctx: Context, tools: Toolbox): Promise<T>;
 }

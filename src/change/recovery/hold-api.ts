@@ -6,14 +6,9 @@ import { waitFor } from '../../core/time/wait.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 import { killProgram } from '../machine/processes.ts';
 import { type Phase, type RepairPhase, SERIAL_LANE, type Step } from '../plan/step.ts';
+import type { Rewind } from './rewind/gate.ts';
 import { etcdPrefixIn, readFromMembers } from './rewind/older-api.ts';
-import {
-  confirmAttachments,
-  detachMovedPhase,
-  forgetRevisionsSteps,
-  type Rewind,
-  stopNewerPodsPhase,
-} from './rewind/phases.ts';
+import { confirmAttachments, detachMovedPhase, forgetRevisionsSteps, stopNewerPodsPhase } from './rewind/phases.ts';
 
 /** An API server reads all objects into its caches first. */
 const API_DEADLINE_MS = 600_000;

@@ -204,7 +204,7 @@ function removalPhase({ survivor, lost }: Members): Phase {
             `${machine.name}/pods`,
             'stop the pods that are left there, and unmount their volumes',
             'their replacements start on other nodes',
-            (ctx, { fleet }) => stopAllPods(ctx, fleet, observed, machine.name),
+            (ctx, tools) => stopAllPods(ctx, tools, observed, machine.name),
             machine,
           ),
         ),

@@ -32,8 +32,7 @@ export async function run(
         ? `Remove cluster ${spec.name} with all data from ${count(machines.length, 'host')} (${machines.join(', ')})`
         : `Destroy ${count(machines.length, 'machine')} of cluster ${spec.name} with all data (${machines.join(', ')})`;
     const warnings = [...volumeTexts(volumes), ...(warning === undefined ? [] : [warning])];
-    const details = ({ style, glyphs }: Theme) =>
-      warnings.map((text) => `${style.yellow(glyphs.warning)} ${text}`).join('\n');
+    const details = () => '';
     return session.confirm(`${question}${volumeClause(volumes)}?`, warnings.length === 0 ? {} : { warnings, details });
   };
   const report = await down(ctx, spec, { ...options, confirm });

@@ -12,14 +12,14 @@ import { requireLevel } from '../../spec/owners.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { confirmPlan } from '../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
-import { wipeForeignOption } from '../options/global-options.ts';
+import { confirmOption, wipeForeignOption } from '../options/global-options.ts';
 import { rebalanceLines } from '../screens/rebalance.ts';
 import { volumeResults } from '../screens/volumes.ts';
 
 export const command: CommandDefinition = {
   kind: 'Reset',
   description:
-    'Drains a machine, removes its etcd member if etcd keeps its quorum, deletes its Node, and removes all cluster files and data from it. A machine that quorate created is destroyed; on other hosts Debian packages and local volumes stay. The plan names the volumes on the machine. The machine is still in cluster.yaml, so the next quorate up adds it again.',
+    'Drains a machine, removes its etcd member if etcd keeps its quorum, deletes its Node, and removes all cluster files and data from it. A machine that quorate created is destroyed; on other hosts Debian packages and local volumes stay. The plan names the volumes on the machine. Deleting them, or freeing the stateful pods of an unreachable machine, needs its name, and --yes is not enough. The machine is still in cluster.yaml, so the next quorate up adds it again.',
   examples: [
     ['quorate reset worker2', ''],
     ['quorate reset worker2 --wipe-foreign worker2', 'even if another cluster is on it'],
@@ -28,7 +28,7 @@ export const command: CommandDefinition = {
   takes: ['cluster', 'act'],
   diagnosesWaits: false,
   arguments: [new Argument('<machine>', 'its name')],
-  options: [wipeForeignOption()],
+  options: [confirmOption(), wipeForeignOption()],
 };
 
 export interface ResetOptions extends ChangeOptions {

@@ -3,8 +3,9 @@ import { BACKUP_SOURCE } from '../../backup/restore/rewind.ts';
 import { type RestoreReport, restoreBackup, writeArchivedSpec } from '../../backup/restore.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
 import { formatDuration } from '../../core/time/wait.ts';
-import { planSummary } from '../change.ts';
+import { confirmLoss, LOSS_CONFIRMATION } from '../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
+import { confirmOption } from '../options/global-options.ts';
 import { planVolumes } from '../screens/plan-screen.ts';
 import { rewindLines } from '../screens/rewind.ts';
 import { volumeClause, volumeResults } from '../screens/volumes.ts';
@@ -18,19 +19,19 @@ export const command: CommandDefinition = {
     ['quorate restore latest', 'the newest backup, from a control plane or the bucket'],
     ['quorate restore ./demo-20261121T060000Z-cp1.tar.age --identity key.txt', 'a file on this host'],
     ['quorate restore latest --confirm demo', 'skip the confirmation'],
+    ['quorate restore latest --confirm demo,worker2', 'worker2 is unreachable, and you have seen that it is off'],
     ['quorate restore ARCHIVE --write-spec cluster.yaml', 'only write the cluster.yaml of the backup'],
   ],
   takes: ['cluster', 'act'],
   arguments: [ARCHIVE_ARGUMENT],
   options: [
     ...OPEN_BACKUP_OPTIONS,
-    new Option('--confirm <name>', 'the name of the cluster, instead of typing it'),
+    confirmOption(LOSS_CONFIRMATION),
     new Option('--write-spec <file>', 'only write the cluster.yaml of the backup to this file'),
   ],
 };
 
 interface RestoreFlags extends OpenBackupFlags {
-  readonly confirm?: string;
   readonly writeSpec?: string;
 }
 
@@ -38,7 +39,7 @@ export async function run(session: Session, { args, options }: Invocation<Restor
   const startedMs = Date.now();
   const { ctx } = session;
   const spec = await session.spec();
-  const { writeSpec, confirm: given } = options;
+  const { writeSpec } = options;
   const keys = openBackupOptions(options);
   if (writeSpec !== undefined) {
     const written = await writeArchivedSpec(ctx, spec, args[0], keys, writeSpec);
@@ -49,10 +50,10 @@ export async function run(session: Session, { args, options }: Invocation<Restor
     keys,
     startedMs,
     bundle: keys.bundle,
-    confirm: async (plan) => {
-      const question = `The state of cluster ${spec.name} will be replaced${volumeClause(planVolumes(plan), 'which will')}. Type its name to continue:`;
-      await session.confirmName(question, spec.name, given, planSummary(plan));
-    },
+    confirm: confirmLoss(
+      session,
+      (plan) => `The state of cluster ${spec.name} will be replaced${volumeClause(planVolumes(plan), 'which will')}`,
+    ),
   });
   return { data: report, text: (theme) => render(report, theme) };
 }

@@ -1,11 +1,11 @@
 // Runs the fence watcher until it is stopped, and prints a line for each thing that it reports.
 
-import type { WatchReport } from '../../change/fencing/report.ts';
-import { watchNodes } from '../../change/fencing/watch.ts';
 import { openFleet } from '../../change/open/open-fleet.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
+import type { WatchReport } from '../../fence-watcher/report.ts';
+import { watchNodes } from '../../fence-watcher/watch.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { API_VERSION, type Session } from '../command.ts';

@@ -6,7 +6,7 @@ import { QuorateError } from '../../core/errors.ts';
 import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../bundle/options.ts';
 import { changeResult, confirmPlan } from '../change.ts';
 import type { Invocation, Result, Session } from '../command.ts';
-import { wipeForeignOption } from '../options/global-options.ts';
+import { confirmOption, wipeForeignOption } from '../options/global-options.ts';
 import { withEndpointClients } from './endpoint-clients.ts';
 import { showPlan } from './plan.ts';
 import { up } from './up.ts';
@@ -26,6 +26,7 @@ export const UP_OPTIONS = [
   new Option('--remove-added-fields', 'with --restore-objects: also remove fields that quorate does not set'),
   new Option('--rebalance', 'also spread stateless workloads that are crowded on one node or zone'),
   ...BUNDLE_OPTIONS,
+  confirmOption(),
   wipeForeignOption(),
 ];
 

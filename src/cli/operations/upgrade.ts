@@ -85,8 +85,8 @@ async function changeVersion(
     if (spec.file !== undefined) await rewriteKubernetesVersion(spec.file, version);
   };
   const isStaged = Object.keys(held).length > 0;
-  const confirm: ChangeOptions['confirm'] = async (plan) => {
-    await options.confirm?.(plan);
+  const confirm: ChangeOptions['confirm'] = async (plan, evidence) => {
+    await options.confirm?.(plan, evidence);
     // Write the version before the first change, so that `quorate up` resumes a killed upgrade.
     if (!isStaged) await writeVersion();
   };

@@ -18,6 +18,8 @@ export interface GlobalOptions {
   /** For the whole command, milliseconds. */
   readonly timeoutMs?: number;
   readonly timeFactor?: number;
+  /** The names of confirmOption. */
+  readonly confirmed?: readonly string[];
 }
 
 /** Options that only some commands take. */
@@ -58,6 +60,18 @@ export function wipeForeignOption(): Option {
   return new Option('--wipe-foreign <machines...>', 'delete other clusters on these machines, with their data');
 }
 
+export const CONFIRM_FLAG = '--confirm';
+
+/** For what cannot be taken back. It may be repeated. */
+export function confirmOption(
+  description = 'machines that you have seen switched off, or whose volumes may be deleted: w1,w2',
+): Option {
+  return new Option(`${CONFIRM_FLAG} <names>`, description).argParser((text, earlier: readonly string[] = []) => [
+    ...earlier,
+    ...text.split(',').map((name) => name.trim()),
+  ]);
+}
+
 export function addGlobalOptions(command: Command, sets: readonly OptionSet[]): Command {
   const options = [...sets.flatMap((set) => SETS[set]()), ...commonOptions()];
   for (const option of options) command.addOption(option.helpGroup(GLOBAL_GROUP));
@@ -82,6 +96,7 @@ export function globalOptionsOf(command: Command, io: Io): GlobalOptions {
     yes: given.yes === true,
     ...(typeof given.timeout === 'number' ? { timeoutMs: given.timeout } : {}),
     ...(typeof given.timeFactor === 'number' ? { timeFactor: given.timeFactor } : {}),
+    ...(Array.isArray(given.confirm) ? { confirmed: given.confirm } : {}),
   };
 }
 

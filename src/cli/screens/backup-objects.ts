@@ -69,7 +69,8 @@ function noteOf({ action, fields, differs, note, data, error }: ObjectResult): s
   return [fieldsText(replaced), different && `differs in ${different}`, note].filter(Boolean).join('; ');
 }
 
-const otherWarnings = ({ newerVolumes, unreadable }: ObjectsReport): string[] => [
+const otherWarnings = ({ objects, newerVolumes, unreadable }: ObjectsReport): string[] => [
+  ...objects.flatMap(({ irreversible }) => irreversible?.text ?? []),
   ...newerVolumes.map(
     ({ claim, machine, keptPath }) =>
       `a volume of claim ${claim} is newer than the backup, and is not restored; copy ${keptPath} on ${machine} before it expires`,

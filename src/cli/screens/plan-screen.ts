@@ -1,6 +1,7 @@
 import { interruptionWarning } from '../../assess/drains.ts';
-import type { PlanReport, PlanStep } from '../../change/engine/plan.ts';
+import { irreversibleIn, type PlanReport, type PlanStep } from '../../change/engine/plan.ts';
 import { type AffectedVolume, volumesIn } from '../../change/plan/affected-volumes.ts';
+import { describeIrreversible, namesToConfirm } from '../../change/plan/irreversible.ts';
 import type { Note } from '../../cluster/findings/notes.ts';
 import { describeHeld } from '../../cluster/findings/upgrade-stage.ts';
 import { count } from '../../core/terminal/format.ts';
@@ -29,7 +30,9 @@ export function renderPlan(report: PlanReport & Checked, theme: Theme): string {
   if (report.changes === 0) return [...above, withoutSteps(report, failures > 0 ? until : undefined)].join('\n');
   const phases = report.phases.map((phase) => renderPhase(phase, theme));
   const refusal = failures === 0 ? '' : `; quorate up refuses to run them ${until}`;
-  return [...above, '', ...phases, '', `${count(report.changes, 'step')}${refusal}`].join('\n');
+  const names = namesToConfirm(irreversibleIn(report));
+  const gate = names.length === 0 ? '' : `; what cannot be taken back needs --confirm ${names.join(',')}`;
+  return [...above, '', ...phases, '', `${count(report.changes, 'step')}${gate}${refusal}`].join('\n');
 }
 
 function withoutSteps({ skipped, incomplete, notes }: PlanReport & Checked, refusedUntil: string | undefined): string {
@@ -47,6 +50,7 @@ export function planWarnings({ phases, incomplete }: Pick<PlanReport, 'phases' |
   return [
     ...(incomplete === undefined ? [] : [`the plan is incomplete: ${incomplete}`]),
     ...volumeTexts(planVolumes({ phases })),
+    ...irreversibleIn({ phases }).map(describeIrreversible),
     ...revertedText(steps),
     ...interruptionWarning(steps.flatMap(({ interrupts = [] }) => interrupts)),
     ...new Set(steps.flatMap(({ warnings = [] }) => warnings)),

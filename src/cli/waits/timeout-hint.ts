@@ -1,9 +1,9 @@
 // Extends a failure's hint if a larger time factor may prevent the failure.
 import { QuorateError } from '../../core/errors.ts';
 import type { QuorateEvent } from '../../core/events.ts';
-import { shellJoin } from '../../core/text.ts';
 import { MAX_TIME_FACTOR, TIME_FACTOR_VARIABLE, timeFactor } from '../../core/time/time-factor.ts';
 import { isTimeout } from '../../core/time/timeout-error.ts';
+import { commandLine } from '../command-line.ts';
 
 const FLAG = '--time-factor';
 const STEP = 3;
@@ -48,6 +48,5 @@ function timeoutAdvice(argv: readonly string[], env: NodeJS.ProcessEnv): string 
   const start = 'on slow machines, raise the timeouts';
   if (env.MAKELEVEL !== undefined) return `${start}: add ${TIME_FACTOR_VARIABLE}=${larger} to the arguments of make`;
   const rest = argv.filter((word, at) => word !== FLAG && argv[at - 1] !== FLAG && !word.startsWith(`${FLAG}=`));
-  const sudo = env.SUDO_USER === undefined ? [] : ['sudo'];
-  return `${start}: ${shellJoin([...sudo, 'quorate', FLAG, String(larger), ...rest])}`;
+  return `${start}: ${commandLine([FLAG, String(larger), ...rest], env)}`;
 }

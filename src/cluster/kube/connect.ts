@@ -2,7 +2,7 @@ import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { hostPort } from '../../core/network/host-port.ts';
 import { sharedValue } from '../../core/sharing.ts';
-import type { Timeout } from '../../core/time/time-factor.ts';
+import { scaledTimeout, type Timeout } from '../../core/time/time-factor.ts';
 import { waitFor } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import { apiServerPortOf } from '../../spec/owners.ts';
@@ -25,6 +25,20 @@ const POLL_MS = 500;
 export function connectKube(ctx: Context, fleet: Fleet): Promise<KubeClient> {
   const connect = async (own: Context) => connectWith(own, fleet, await readOperatorKubeconfig(own, fleet));
   return sharedValue(ctx, `client ${fleet.spec.name}`, connect, (client) => client.isBroken());
+}
+
+/** An API server that is down takes half a minute to time out. */
+const BRIEF_MS = 8_000;
+
+/** Like connectKube, for an API that may be down or about to be replaced. The client is not shared. */
+export async function connectBriefly(ctx: Context, fleet: Fleet): Promise<KubeClient> {
+  const timeout = scaledTimeout(BRIEF_MS);
+  const own = { ...ctx, signal: AbortSignal.any([ctx.signal, timeout.signal]) };
+  try {
+    return await connectWith(own, fleet, await readOperatorKubeconfig(own, fleet));
+  } finally {
+    timeout.end();
+  }
 }
 
 /**

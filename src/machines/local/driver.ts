@@ -91,6 +91,7 @@ function createProvider(options: LocalOptions): MachineProvider {
       await pruneNodeImages(ctx);
     },
     logs: (ctx, spec, machine, logOptions) => reportLogs(ctx, spec.name, machine, logOptions),
+    filesOf: (spec, name) => machineLayout(spec.name, name).upper,
     shellArgv: async (_ctx, spec, machine) => {
       const leader = await initPid(spec.name, machine.name);
       const options = { cwd: '/root', terminal: process.env.TERM ?? 'dumb' };

@@ -9,6 +9,11 @@ export function hasJoined({ layout }: Pick<MachineFacts, 'layout'>): boolean {
   );
 }
 
+/** False for a host that was installed anew, or wiped. */
+export function hasClusterFiles(facts: MachineFacts): boolean {
+  return hasJoined(facts) || facts.certificates[facts.layout.caFile] !== undefined;
+}
+
 /** The hashes of the CAs that the host trusts as the cluster's. A bundle has several. */
 export function caHashesOf({ layout, certificates }: MachineFacts): readonly string[] {
   return hashesIn(certificates[layout.caFile]);

@@ -58,7 +58,8 @@ export const replace: Step = {
     const host = await databaseNode();
     const before = await ofNodes('metadata.uid', host);
     await installHosts([host], { bare: [host] });
-    await joinWith([host], 'machine', 'replace', host, '--yes');
+    // The hosts have no system UUID that would show that the bare host is the same machine.
+    await joinWith([host], 'machine', 'replace', host, '--yes', '--confirm', host);
     await checkNow();
     expect.soft(await ofNodes('metadata.uid', host)).not.toBe(before);
   },

@@ -76,7 +76,7 @@ export const betweenStages: Step = {
     await moveDatabaseTo('w2');
     // The new disk has the binaries of cluster.yaml.
     await installHosts(['w2']);
-    await joinWith(['w2'], 'machine', 'replace', 'w2', '--yes');
+    await joinWith(['w2'], 'machine', 'replace', 'w2', '--yes', '--confirm', 'w2');
     await checkNow();
     await expectHeld('w2');
   },

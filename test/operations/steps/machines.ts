@@ -36,7 +36,7 @@ export const replace: Step = {
     const refused = await quorate(['up', '--yes', '-f', CLUSTER_FILE]);
     expectError(refused, 'ETCD_MEMBER_LOST', 6);
     expect(refused.stderr).toContain(`quorate etcd member replace ${holder}`);
-    await onCluster('machine', 'replace', holder, '--yes');
+    await onCluster('machine', 'replace', holder, '--yes', '--confirm', holder);
     const { etcd } = await untilStatus({ quorum: { voters: 3, up: 3 } });
     expect(before.etcd.filter(({ id }) => !etcd.some((member) => member.id === id))).toMatchObject([{ name: holder }]);
 

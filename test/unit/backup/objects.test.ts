@@ -3,13 +3,15 @@ import { withAccess } from '../../../src/backup/objects/access.ts';
 import { addressRequest } from '../../../src/backup/objects/addresses.ts';
 import type { Served, StoredObject } from '../../../src/backup/objects/catalogue.ts';
 import { claimAndVolume, lostBy } from '../../../src/backup/objects/claims.ts';
-import { primaryOf } from '../../../src/backup/objects/cloudnative-pg.ts';
+import { primaryOf, withDatabases } from '../../../src/backup/objects/cloudnative-pg.ts';
 import { changedFields, isDerived } from '../../../src/backup/objects/content.ts';
 import { compare } from '../../../src/backup/objects/plan.ts';
+import type { PlannedObject } from '../../../src/backup/objects/planned.ts';
 import { prepared, rankOf } from '../../../src/backup/objects/prepare.ts';
 import { requireSelection } from '../../../src/backup/objects/select.ts';
 import { isTask } from '../../../src/backup/objects/tasks.ts';
 import { removedApisIn } from '../../../src/cluster/observe/removed-apis.ts';
+import { silentContext } from '../../../src/core/context.ts';
 
 const object = (kind: string, rest: object = {}, metadata: object = {}, apiVersion = 'v1'): StoredObject => ({
   ...{ apiVersion, kind, metadata: { name: 'a', namespace: 'shop', uid: 'old', ...metadata } },
@@ -159,6 +161,30 @@ it.each([
       instances.map(([name = '', role, line]) => ({ name, role: role as 'primary', timeline: Number(line ?? 0) })),
     ),
   ).toBe(primary);
+});
+
+describe('a CloudNativePG whose volumes cannot be read', () => {
+  const planned = (id: string, one: StoredObject) =>
+    ({ served: { id }, object: one, body: one, action: 'create', data: 'unchecked' }) as PlannedObject;
+  const instance = (name: string, instanceRole: string) => {
+    const labels = Object.entries({ cluster: 'db', pvcRole: 'PG_DATA', instanceName: name, instanceRole });
+    const metadata = { name, labels: Object.fromEntries(labels.map(([key, value]) => [`cnpg.io/${key}`, value])) };
+    return planned('persistentvolumeclaims', object('PersistentVolumeClaim', {}, metadata));
+  };
+  const cluster = planned('clusters.postgresql.cnpg.io', object('Cluster', {}, { name: 'db' }));
+  const plan = (...confirmed: readonly string[]) =>
+    withDatabases(silentContext(), [cluster, instance('db-1', 'replica'), instance('db-2', 'primary')], confirmed);
+
+  it.each([
+    [[], 'shop/db-2', ['replica', 'primary']],
+    [['shop/db-1'], 'shop/db-1', ['primary', 'replica']],
+  ])('with --confirm %j needs the name %s, and starts from that instance', async (confirmed, name, roles) => {
+    const [first, ...claims] = await plan(...confirmed);
+    expect(first?.irreversible).toMatchObject({ effect: 'deletes-data', name });
+    expect(claims.map(({ body }) => body.metadata.labels?.['cnpg.io/instanceRole'])).toEqual(roles);
+  });
+
+  it('has only one primary', () => expect(plan('shop/db-1', 'shop/db-2')).rejects.toMatchObject({ code: 'USAGE' }));
 });
 
 it.each([

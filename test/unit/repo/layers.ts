@@ -16,6 +16,7 @@ export const LAYERS = [
   'assess',
   'charts',
   'change',
+  'fence-watcher',
   'doctor',
   'support',
   'diagnosis',

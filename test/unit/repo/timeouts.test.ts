@@ -50,8 +50,8 @@ describe('timeouts follow the time factor', () => {
     expect(
       check(CODE, new RegExp(String.raw`${now} \+ |${now} - [^,;]* [<>]=? `), {
         'src/certificates/await-renewed.ts': 'the age of a lease',
-        'src/change/fencing/situation.ts': 'bootTime, which the user sets',
-        'src/change/fencing/watch.ts': 'a pause between two checks',
+        'src/fence-watcher/situation.ts': 'bootTime, which the user sets',
+        'src/fence-watcher/watch.ts': 'a pause between two checks',
         'src/change/recovery/rewind/runtime-pods.ts': "a pod's grace period",
         'src/cluster/health/await-healthy.ts': 'the interval between full checks',
         'src/cluster/cilium/hubble/observe.ts': 'when to report the state of a stream',

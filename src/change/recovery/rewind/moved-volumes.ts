@@ -28,7 +28,7 @@ export function findMoves<N extends NodeVolumes>(
 ): readonly Move[] {
   const all = nodes.flatMap(({ volumes }) => volumes);
   const isStored = ({ id }: NodeVolume, node: string) => stored.attachments.has(attachmentName(id, node));
-  const storedOn = (volume: NodeVolume) => [...stored.nodes].filter((node) => isStored(volume, node));
+  const storedOn = (volume: NodeVolume) => [...stored.nodes.keys()].filter((node) => isStored(volume, node));
   // The volumes of drivers without attachment, such as NFS, would all look moved.
   const drivers = [...new Set(all.map(({ record }) => record.driverName))].filter((driver) =>
     all.some((volume) => volume.record.driverName === driver && storedOn(volume).length > 0),

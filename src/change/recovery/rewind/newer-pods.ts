@@ -1,4 +1,5 @@
 // Finds the pods that the older API lacks, stops them, and releases their volumes.
+
 import type { Observation } from '../../../cluster/observed.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../../core/concurrency.ts';
 import type { Context } from '../../../core/context.ts';
@@ -12,6 +13,8 @@ import type { Fleet } from '../../../machines/fleet.ts';
 import { CONTAINERD_SOCKET } from '../../../node/paths.ts';
 import { isNode } from '../../../spec/types.ts';
 import { TIERS, type Tier, tierOf } from '../../applications/stop-order.ts';
+import { freesPods } from '../../fencing/second-writer.ts';
+import type { Toolbox } from '../../plan/toolbox.ts';
 import { type NodeVolumes, readNodeVolumes, releaseMounts, unusedMounts } from './node-volumes.ts';
 import type { OlderApi } from './older-api.ts';
 import { graceSecondsOf, listRunningPods, podName, type RunningPod, stopPod } from './runtime-pods.ts';
@@ -106,17 +109,29 @@ export async function stopNewerPods(
   );
 }
 
-const EMPTY_API: OlderApi = { pods: new Map(), attachments: new Map(), volumes: new Set(), nodes: new Set() };
+const EMPTY_API: OlderApi = {
+  pods: new Map(),
+  attachments: new Map(),
+  volumes: new Set(),
+  nodes: new Map(),
+  hasWriters: false,
+  databases: new Map(),
+};
 
-/** For a lost node whose kubelet is stopped. A broken machine must not block a recovery, so a failure is a warning. */
-export async function stopAllPods(ctx: Context, fleet: Fleet, observed: Observation, name: string): Promise<void> {
+/** For a lost node whose kubelet is stopped. Throws CONFIRMATION_NEEDED if its pods do not stop. */
+export async function stopAllPods(
+  ctx: Context,
+  { fleet, run }: Toolbox,
+  observed: Observation,
+  name: string,
+): Promise<void> {
   const machines = Object.fromEntries(Object.entries(observed.machines).filter(([other]) => other === name));
   try {
     await stopNewerPods(ctx, EMPTY_API, await readPodsOfNodes(ctx, fleet, { ...observed, machines }));
   } catch (error) {
     throwIfAborted(ctx);
-    const text = `switch ${name} off, because its pods may still write to their volumes: ${firstLine(messageOf(error))}`;
-    ctx.emit('warning', { text, isLeftUndone: true });
+    const why = `the pods of ${name} cannot be stopped (${firstLine(messageOf(error))})`;
+    await run.evidence.obtain(ctx, [freesPods(name, why, undefined)]);
   }
 }
 

@@ -1,16 +1,17 @@
 // The one rule for a command that takes the API back in time (ADR 0032): before a kubelet reaches the older API, the
 // pods that it lacks have stopped, their volumes are released, and no VolumeAttachment says "attached".
+
 import type { Observation } from '../../../cluster/observed.ts';
 import { MACHINES_AT_ONCE, mapLimit } from '../../../core/concurrency.ts';
 import type { Context } from '../../../core/context.ts';
 import type { Fleet } from '../../../machines/fleet.ts';
-import type { Machine } from '../../../machines/machine.ts';
 import { renderScript } from '../../../node/scripts/script.ts';
 import { type ClusterSpec, isNode } from '../../../spec/types.ts';
 import { type Phase, SERIAL_LANE, type Step, type StepDetail } from '../../plan/step.ts';
 import { incompletePlan } from '../../plan/warnings.ts';
 import { resetAttachments } from './attachments.ts';
 import forgetRevisions from './forget-revisions.sh';
+import { type Rewind, rewindGate } from './gate.ts';
 import { describeMove, findMoves, type MovedVolume } from './moved-volumes.ts';
 import {
   describePod,
@@ -28,19 +29,6 @@ import { noteMoved } from './node-volumes.ts';
 import type { OlderApi } from './older-api.ts';
 import restartKubelet from './restart-kubelet.sh';
 import { awaitConfirmed, detachMoved } from './return-volumes.ts';
-
-export interface Rewind {
-  /** Where the older state comes from: `the backup`. */
-  readonly source: string;
-  /** The machines whose etcd members have that state when the phase runs. */
-  readonly members: readonly string[];
-  readonly read: (ctx: Context, members: readonly Machine[]) => Promise<OlderApi>;
-  /** For the plan, if `read` works only later. */
-  readonly preview?: Rewind['read'];
-  /** Machines that leave the cluster first. */
-  readonly without?: readonly string[];
-  readonly warnings?: readonly string[];
-}
 
 /** As `-o json` prints it. */
 export interface RewindReport {
@@ -60,13 +48,14 @@ export function rewindReportOf(results: readonly unknown[]): RewindReport {
 
 /** For the time when etcd has the older state, and no API server runs. */
 export function stopNewerPodsPhase(rewind: Rewind): Phase {
+  const gate = rewindGate(rewind);
   return {
     id: 'stop-newer-pods',
     title: `Stop the pods that ${rewind.source} lacks`,
     precheck: async (ctx, { fleet }, observed) => void (await readPodsOfNodes(ctx, fleet, staying(rewind, observed))),
-    plan: (spec, all) => {
+    plan: (_spec, all) => {
       const observed = staying(rewind, all);
-      const warnings = [...(rewind.warnings ?? []), ...unreachableWarnings(spec, observed)];
+      const { warnings = [] } = rewind;
       return [
         {
           id: 'pods',
@@ -82,6 +71,7 @@ export function stopNewerPodsPhase(rewind: Rewind): Phase {
               ),
             )),
           ],
+          irreversible: (ctx, { fleet }, isDue) => gate(ctx, fleet, all, isDue),
           run: (ctx, { fleet }) => run(ctx, fleet, observed, rewind),
         },
       ];
@@ -92,16 +82,6 @@ export function stopNewerPodsPhase(rewind: Rewind): Phase {
 function staying({ without = [] }: Pick<Rewind, 'without'>, observed: Observation): Observation {
   const machines = Object.entries(observed.machines).filter(([name]) => !without.includes(name));
   return { ...observed, machines: Object.fromEntries(machines) };
-}
-
-/** No refusal: the disaster may have taken workers too. */
-function unreachableWarnings(spec: ClusterSpec, { machines }: Observation): readonly string[] {
-  return spec.machines
-    .filter((machine) => isNode(machine) && machines[machine.name]?.state === 'unreachable')
-    .map(
-      ({ name }) =>
-        `${name} is unreachable, so its pods cannot be stopped. Make sure that it is off: a second pod could write a volume that it still uses`,
-    );
 }
 
 const membersOf = (fleet: Fleet, { members }: Rewind) => members.map((name) => fleet.machine(name));
@@ -120,7 +100,6 @@ async function namePods(ctx: Context, fleet: Fleet, observed: Observation, rewin
 }
 
 async function run(ctx: Context, fleet: Fleet, observed: Observation, rewind: Rewind): Promise<RewindReport> {
-  for (const text of unreachableWarnings(fleet.spec, observed)) ctx.emit('warning', { text, isLeftUndone: true });
   const members = membersOf(fleet, rewind);
   const older = await rewind.read(ctx, members);
   // A kubelet that starts without an API knows only static pods, so it neither starts nor stops others.

@@ -1,10 +1,17 @@
 import { Argument, Option } from 'commander';
-import { exportObjects, type ObjectsReport, restoreObjects } from '../../../backup/objects/restore.ts';
+import {
+  exportObjects,
+  irreversibleOf,
+  type RestoreObjectsOptions,
+  restoreObjects,
+} from '../../../backup/objects/restore.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { writeYaml } from '../../../core/formats/yaml.ts';
 import { unscaled } from '../../../core/time/time-factor.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { confirmEffects } from '../../irreversible.ts';
 import { parseDuration } from '../../options/duration.ts';
+import { confirmOption } from '../../options/global-options.ts';
 import { objectWarnings, renderObjects, unreadableText } from '../../screens/backup-objects.ts';
 import { ARCHIVE_ARGUMENT, BACKUP_API_OPTIONS, type BackupApiFlags, backupApiOptions } from './shared.ts';
 
@@ -28,6 +35,7 @@ export const command: CommandDefinition = {
     new Option('--wait <duration>', 'fail unless the workloads are ready in this time (default: 5m)').argParser(
       parseDuration,
     ),
+    confirmOption('the last primary of a CloudNativePG cluster whose volumes do not show it: shop/db-2'),
     new Option('--no-wait', 'do not check whether they become ready'),
     new Option('--yaml', 'print the objects instead; the cluster may be down').conflicts([
       'dryRun',
@@ -65,13 +73,18 @@ export async function run(
     const exitCode = data.unreadable.length > 0 ? FAMILIES.incomplete : 0;
     return { data, text: () => data.items.map((one) => writeYaml(one)).join('---\n'), exitCode };
   }
-  const confirm = (plan: ObjectsReport) =>
-    session.confirm(`Restore these objects into cluster ${plan.cluster}?`, {
-      details: (theme) => renderObjects({ ...plan, dryRun: true }, theme),
-      warnings: objectWarnings(plan),
-    });
+  const confirm: RestoreObjectsOptions['confirm'] = async (plan, evidence) =>
+    evidence.confirm(
+      await confirmEffects(session, {
+        text: `Restore these objects into cluster ${plan.cluster}?`,
+        details: (theme) => renderObjects({ ...plan, dryRun: true }, theme),
+        warnings: objectWarnings(plan),
+        irreversible: irreversibleOf(plan),
+      }),
+    );
+  const { confirmed } = session.options;
   const wait = flags.wait === false ? undefined : flags.wait ? unscaled(flags.wait) : DEFAULT_WAIT_MS;
-  const report = await restoreObjects(ctx, spec, wanted, { ...options, wait, confirm });
+  const report = await restoreObjects(ctx, spec, wanted, { ...options, wait, confirm, confirmed });
   const isWhole =
     report.unreadable.length === 0 &&
     report.objects.every(({ error }) => error === undefined) &&

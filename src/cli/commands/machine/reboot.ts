@@ -82,7 +82,7 @@ export function rebootMachines(
   options: ChangeOptions,
 ): Promise<RebootReport> {
   let isConfirmed = false;
-  const confirm: ChangeOptions['confirm'] = async (plan) => (isConfirmed ? undefined : options.confirm?.(plan));
+  const confirm: ChangeOptions['confirm'] = async (...asked) => (isConfirmed ? undefined : options.confirm?.(...asked));
   return changeCluster(ctx, spec, { ...options, confirm, verb: REBOOT_VERB }, async ({ apply }) => {
     let cluster = await openCluster(ctx, spec, options);
     for (const name of request.names) machineNamed(cluster.fleet, name);

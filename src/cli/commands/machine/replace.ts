@@ -11,18 +11,20 @@ import type { ClusterSpec } from '../../../spec/types.ts';
 import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../../bundle/options.ts';
 import { changeResult, confirmPlan } from '../../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { confirmOption } from '../../options/global-options.ts';
 
 export const command: CommandDefinition = {
   kind: 'MachineReplace',
   description:
-    'Removes what is left of a machine from the cluster and creates a new machine with the same name. Its etcd member is removed only if etcd keeps its quorum. It works for every machine, reachable or not. The volumes on a local machine are deleted with its disk, and the plan names them.',
+    'Removes what is left of a machine from the cluster and creates a new machine with the same name. Its etcd member is removed only if etcd keeps its quorum. It works for every machine, reachable or not. An unreachable machine with stateful pods must be off: a trusted fence device switches it off, or you confirm its name. You also confirm a local machine with volumes, which are deleted with its disk.',
   examples: [
     ['quorate machine replace cp2', 'its disk is lost, or the whole machine'],
     ['quorate machine replace cp2 --yes', 'skip the confirmation'],
+    ['quorate machine replace worker1 --yes --confirm worker1', 'it ran a database, and you have seen that it is off'],
   ],
   takes: ['cluster', 'act'],
   arguments: [new Argument('<machine>', 'its name')],
-  options: BUNDLE_OPTIONS,
+  options: [confirmOption(), ...BUNDLE_OPTIONS],
 };
 
 /** Throws MACHINE_NOT_FOUND, ETCD_UNAVAILABLE, and changeCluster's errors. */

@@ -1,8 +1,9 @@
 import { Option } from 'commander';
 import { recoverQuorum, SURVIVOR_SOURCE } from '../../../change/recovery/recover-quorum.ts';
 import { adviceFor } from '../../../cluster/advice/advice.ts';
-import { changeResult, planSummary, renderChange, skippedLines } from '../../change.ts';
+import { changeResult, confirmLoss, LOSS_CONFIRMATION, renderChange, skippedLines } from '../../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { confirmOption } from '../../options/global-options.ts';
 import { rewindLines } from '../../screens/rewind.ts';
 
 export const command: CommandDefinition = {
@@ -19,27 +20,23 @@ export const command: CommandDefinition = {
     new Option('--lost <machines>', 'the machines whose data is permanently lost: cp2,cp3')
       .argParser((text: string) => text.split(',').filter(Boolean))
       .makeOptionMandatory(),
-    new Option('--confirm <name>', 'the name of the cluster, instead of typing it'),
+    confirmOption(LOSS_CONFIRMATION),
   ],
 };
 
 interface QuorumFlags {
   readonly survivor: string;
   readonly lost: readonly string[];
-  readonly confirm?: string;
 }
 
 export async function run(session: Session, { options }: Invocation<QuorumFlags>): Promise<Result> {
   const spec = await session.spec();
-  const { survivor, lost, confirm: given } = options;
+  const { survivor, lost } = options;
   const [advice, names] = [adviceFor(spec), lost.join(', ')];
   const report = await recoverQuorum(session.ctx, spec, {
     survivor,
     lost,
-    confirm: async (plan) => {
-      const question = `${advice.lostMachines(names)}. Type the name of the cluster to continue:`;
-      await session.confirmName(question, spec.name, given, planSummary(plan));
-    },
+    confirm: confirmLoss(session, () => advice.lostMachines(names)),
   });
   const text = advice.quorumRecovered?.(spec.name, names);
   const stopped = rewindLines(report, SURVIVOR_SOURCE);

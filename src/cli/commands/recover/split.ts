@@ -1,7 +1,8 @@
 import { Option } from 'commander';
 import { KEPT_SIDE_SOURCE, recoverSplit } from '../../../change/recovery/recover-split.ts';
-import { planSummary } from '../../change.ts';
+import { confirmLoss, LOSS_CONFIRMATION } from '../../change.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
+import { confirmOption } from '../../options/global-options.ts';
 import { rewindLines } from '../../screens/rewind.ts';
 
 export const command: CommandDefinition = {
@@ -17,13 +18,12 @@ export const command: CommandDefinition = {
     new Option('--discard <machines>', 'all machines of the side to discard: cp1')
       .argParser((text: string) => text.split(',').filter(Boolean))
       .makeOptionMandatory(),
-    new Option('--confirm <name>', 'the name of the cluster, instead of typing it'),
+    confirmOption(LOSS_CONFIRMATION),
   ],
 };
 
 interface SplitFlags {
   readonly discard: readonly string[];
-  readonly confirm?: string;
 }
 
 export async function run(session: Session, { options }: Invocation<SplitFlags>): Promise<Result> {
@@ -31,10 +31,7 @@ export async function run(session: Session, { options }: Invocation<SplitFlags>)
   const names = options.discard.join(', ');
   const report = await recoverSplit(session.ctx, spec, {
     discard: options.discard,
-    confirm: async (plan) => {
-      const question = `Writes that only ${names} accepted will be lost. Type the name of the cluster to continue:`;
-      await session.confirmName(question, spec.name, options.confirm, planSummary(plan));
-    },
+    confirm: confirmLoss(session, () => `Writes that only ${names} accepted will be lost`),
   });
   return {
     data: report,

@@ -1,4 +1,5 @@
 // Each read of a command fails in turn, on simulated hosts with a simulated API.
+
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,6 +10,7 @@ import { growthSpec } from '../../../../bench/growth/spec.ts';
 import { setStage } from '../../../../bench/growth/stage.ts';
 import type { ChangeOptions, ChangeReport } from '../../../../src/change/engine/change-cluster.ts';
 import type { PlanReport } from '../../../../src/change/engine/plan.ts';
+import { Evidence } from '../../../../src/change/plan/irreversible.ts';
 import { health } from '../../../../src/cli/commands/health.ts';
 import { replaceMachine } from '../../../../src/cli/commands/machine/replace.ts';
 import { resetMachine } from '../../../../src/cli/commands/reset.ts';
@@ -163,7 +165,7 @@ const stock = async () => ({ official: 0, built: 0, fromBundle: 0, notCached: 0 
 const COMMANDS: Readonly<Record<string, Parameters<typeof outcomeOf>[0]>> = {
   plan: async (ctx, options) => {
     const report = await plan(ctx, edited, options);
-    await options.confirm?.(report);
+    await options.confirm?.(report, new Evidence());
     return report.skipped.map(({ reason }) => reason).concat(report.incomplete ?? []);
   },
   up: async (ctx, options) => gapsOf(await up(ctx, edited, { ...options, stock })),

@@ -170,8 +170,7 @@ describe('with --yes', () => {
     expect(await ask('operator', { confirm: 'w1' })).toBeUndefined();
   });
 
-  it('a device is enough only if it is trusted, or reports "on" before it switches', async () => {
-    expect(await ask('agent', {}, [], { title: 'BMC', isTrusted: false, isOn: true })).toBeUndefined();
+  it('a device is enough only if it is trusted', async () => {
     expect(await ask('agent', {}, [], { title: 'BMC', isTrusted: true })).toBeUndefined();
     expect((await ask('agent', {}, [], { title: 'BMC', isTrusted: false }))?.hint).toContain('--confirm w1');
   });

@@ -19,18 +19,21 @@ function loseKubelet(api: SimulatedApi): void {
   Object.assign(api.nodes.w1?.status ?? {}, { conditions: [{ type: 'Ready', status: 'Unknown' }] });
 }
 
-/** Runs the steps that need no host, of a plan that was made while w1 was Ready. */
+/** Runs the steps of a plan that was made while w1 was Ready. */
 async function retire(api: SimulatedApi, isReplaced: boolean) {
-  const { ctx, tools } = toolsOn(api, { timeout: '1m' });
-  const { spec } = tools.fleet;
+  const { ctx, tools: some } = toolsOn(api, { timeout: '1m' });
+  const { spec } = some.fleet;
   const observed = await healthyCluster(spec);
+  const tools = { ...some, observe: async () => observed };
+  const wipe = async () => api.log.push('w1: wipe') > 0;
+  const backend = { ...backendOf(spec), wipe: { ...backendOf(spec).wipe, run: wipe } };
   const steps = machinesOf(spec, 'worker')
     .slice(0, 1)
-    .flatMap((machine) => retireSteps(spec, observed, backendOf(spec), { machine, why: '', isReplaced }));
+    .flatMap((machine) => retireSteps(spec, observed, backend, { machine, why: '', isReplaced }));
   const run = async () => {
-    for (const step of steps.filter(({ id }) => id !== 'w1/wipe')) await step.run(ctx, tools);
+    for (const step of steps) await step.run(ctx, tools);
   };
-  const code = await run().catch((error: QuorateError) => error.code);
+  const code = await run().catch((error: QuorateError) => error.code ?? error);
   // For an evicted pod to end, and to start elsewhere.
   await sleep(5_000, ctx);
   const warnings = ctx.events.flatMap((event) => (event.code === 'warning' ? event.data.text : []));
@@ -46,6 +49,8 @@ describe.each([
     api.onChange = (line) => line === 'evict db-0' && loseKubelet(api);
     const { code, isDeleted, warnings } = await retire(api, isReplaced);
     expect([code, isDeleted, api.apps.nodesOf('db')]).toEqual([undefined, true, 'w2']);
+    // The pod outlives its kubelet.
+    expect(api.log.filter((line) => /wipe|delete (Node|db-0)/.test(line))[0]).toBe('w1: wipe');
     expect(warnings).toContain('not waiting for the workloads of w1: the node is not Ready');
   });
 

@@ -30,7 +30,7 @@ vi.mock('../../../../src/artifacts/list.ts', () => ({
 vi.mock('../../../../src/cli/operations/up.ts', () => ({
   up: async (_ctx: unknown, { kubernetesVersion }: ClusterSpec, { confirm }: ChangeOptions) => {
     seen.wanted.push(kubernetesVersion);
-    if (seen.changes > 0) await confirm?.({} as never);
+    if (seen.changes > 0) await confirm?.({} as never, {} as never);
     if (seen.fails) throw new Error('killed');
     return { changes: seen.changes } as ChangeReport;
   },

@@ -129,9 +129,7 @@ it('fails if a volume hangs, and says how to go on', async () => {
   });
 });
 
-it('warns about an unreachable node, in the plan and in the result', async () => {
+it('declares that it frees the pods of an unreachable node', async () => {
   stage.observed = withDead(healthy, 'w2');
-  expect(await plan()).toEqual([{ warning: expect.stringContaining('w2 is unreachable') }, 'no pod is running']);
-  await stage.rewind();
-  expect(stage.said()).toContain('isLeftUndone');
+  expect(await stage.stepOf().irreversible?.(stage.ctx, stage.tools, false)).toMatchObject([{ name: 'w2' }]);
 });

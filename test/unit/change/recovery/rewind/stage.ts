@@ -50,7 +50,9 @@ export class Stage {
     pods: new Map(),
     attachments: new Map(),
     volumes: new Set(),
-    nodes: new Set(spec.machines.map(({ name }) => name)),
+    nodes: new Map(spec.machines.map(({ name }) => [name, { name, uid: name, bootId: name, systemUuid: name }])),
+    hasWriters: true,
+    databases: new Map(),
   };
   /** Thrown by the script that unmounts. */
   releaseError: Error | undefined;

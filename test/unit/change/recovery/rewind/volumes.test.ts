@@ -9,8 +9,7 @@ import { protobufField as field } from '../../../../../src/core/formats/protobuf
 import { startApi } from '../../../../helpers/api/kube-server.ts';
 import { useDirectory } from '../../../../helpers/system/directory.ts';
 import { skipPauses } from '../../../../helpers/system/pauses.ts';
-import { withDead } from '../../up/scenario.ts';
-import { healthy, Stage, spec, uid } from './stage.ts';
+import { Stage, spec, uid } from './stage.ts';
 
 skipPauses(50);
 const directory = useDirectory();
@@ -152,14 +151,13 @@ it('detaches no volume that has stayed, needs no attachment, is newer, or has on
   expect(stage.said()).toContain('volume pv-2 is not in the backup');
 });
 
-const phasesFor = (objects: object) => rewindPhases({ meta: { objects } } as OpenBackup, ['cp1']);
+const phasesFor = (objects: object) =>
+  rewindPhases({ meta: { objects }, files: new Map() } as unknown as OpenBackup, ['cp1']);
 
-it("warns in a restore's plan about Longhorn and unreachable nodes", async () => {
-  stage.observed = withDead(healthy, 'w2');
+it("warns in a restore's plan about Longhorn", async () => {
   const step = stage.stepOf(phasesFor({ 'longhorn.io/volumes': 1 }).beforeApi);
-  expect((await step.explain?.(stage.ctx, stage.tools))?.slice(0, 2)).toEqual([
+  expect((await step.explain?.(stage.ctx, stage.tools))?.slice(0, 1)).toEqual([
     { warning: expect.stringContaining('longhorn.io/docs') },
-    { warning: expect.stringContaining('w2 is unreachable') },
   ]);
 });
 

@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
-import fenceWatcherMetric from '../../../../../src/change/fencing/fence-watcher-metric.sh';
+import fenceWatcherMetric from '../../../../../src/fence-watcher/fence-watcher-metric.sh';
 import machineMetrics from '../../../../../src/node/addons/monitoring/machine-metrics.sh';
 import { MACHINE_METRICS } from '../../../../../src/node/addons/monitoring/names.ts';
 import virtualIpMetrics from '../../../../../src/node/load-balancers/virtual-ip-metrics.sh';

@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { expect, it } from 'vitest';
-import script from '../../../../src/change/fencing/vitals.sh';
-import { parseVitals } from '../../../../src/change/fencing/vitals.ts';
+import script from '../../../src/fence-watcher/vitals.sh';
+import { parseVitals } from '../../../src/fence-watcher/vitals.ts';
 
 it.runIf(process.platform === 'linux')('reads the boot of this host', () => {
   const vitals = parseVitals(execFileSync('sh', ['-c', script], { encoding: 'utf8' }));

@@ -1,8 +1,8 @@
 // Logs in to a machine, to see whether it is still booting or only busy.
-import { outputOf } from '../../cluster/machines/disk-writes.ts';
-import type { Context } from '../../core/context.ts';
-import type { Fleet } from '../../machines/fleet.ts';
-import { renderScript } from '../../node/scripts/script.ts';
+import { outputOf } from '../cluster/machines/disk-writes.ts';
+import type { Context } from '../core/context.ts';
+import type { Fleet } from '../machines/fleet.ts';
+import { renderScript } from '../node/scripts/script.ts';
 import script from './vitals.sh';
 
 /** Runnable tasks for each CPU. */

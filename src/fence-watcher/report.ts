@@ -1,14 +1,14 @@
 // Tells what the fence watcher did and refused: to its operator, in Events on the Node, and in the cluster's history.
 
-import type { KubeClient } from '../../cluster/kube/client.ts';
-import type { Context } from '../../core/context.ts';
-import { messageOf } from '../../core/errors.ts';
-import { abbreviateNames, firstLine } from '../../core/text.ts';
-import { throwIfAborted } from '../../core/time/wait.ts';
-import { operatorName, recordMoment } from '../records/history.ts';
+import { confirmHint } from '../change/fencing/switching.ts';
+import { operatorName, recordMoment } from '../change/records/history.ts';
+import type { KubeClient } from '../cluster/kube/client.ts';
+import type { Context } from '../core/context.ts';
+import { messageOf } from '../core/errors.ts';
+import { abbreviateNames, firstLine } from '../core/text.ts';
+import { throwIfAborted } from '../core/time/wait.ts';
 import { type Action, NEEDS_PERSON, type Refusal, type RefusalReason } from './decide.ts';
 import type { Sample, SampledNode } from './situation.ts';
-import { confirmHint } from './switching.ts';
 
 export const WATCH_VERB = 'node fence --watch';
 /** The API's limit for the note of an Event. */

@@ -1,6 +1,7 @@
 // The order of records and effects in each action. A watcher can be killed between any two, and another continues.
+
+import type { Progress } from '../change/fencing/records.ts';
 import { type Action, type Fence, recentFailures, recentRestarts, type WatchedNode } from './decide.ts';
-import type { Progress } from './records.ts';
 
 /** For one node. */
 export interface Effects {

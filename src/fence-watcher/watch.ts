@@ -1,23 +1,23 @@
 // `quorate node fence --watch`: a loop that fences and restarts machines that are dead or cannot work.
 
-import { releaseWatcherLease } from '../../cluster/fencing/fence-watcher.ts';
-import type { KubeClient } from '../../cluster/kube/client.ts';
-import type { Context } from '../../core/context.ts';
-import { hasCode, messageOf } from '../../core/errors.ts';
-import { withOwnSignal } from '../../core/processes/own-signal.ts';
-import { count } from '../../core/terminal/format.ts';
-import { firstLine } from '../../core/text.ts';
-import { timeoutSignal } from '../../core/time/time-factor.ts';
-import { formatDuration, sleep, throwIfAborted } from '../../core/time/wait.ts';
-import type { Fleet } from '../../machines/fleet.ts';
-import { operatorName } from '../records/history.ts';
+import { dryRunRecords, readRecords } from '../change/fencing/records.ts';
+import { operatorName } from '../change/records/history.ts';
+import { releaseWatcherLease } from '../cluster/fencing/fence-watcher.ts';
+import type { KubeClient } from '../cluster/kube/client.ts';
+import type { Context } from '../core/context.ts';
+import { hasCode, messageOf } from '../core/errors.ts';
+import { withOwnSignal } from '../core/processes/own-signal.ts';
+import { count } from '../core/terminal/format.ts';
+import { firstLine } from '../core/text.ts';
+import { timeoutSignal } from '../core/time/time-factor.ts';
+import { formatDuration, sleep, throwIfAborted } from '../core/time/wait.ts';
+import type { Fleet } from '../machines/fleet.ts';
 import { act } from './act.ts';
 import { Checks } from './checks.ts';
 import { Chore } from './chore.ts';
 import { type Decision, decide, isAction } from './decide.ts';
 import { gatherEvidence } from './evidence.ts';
 import { beat } from './heartbeat.ts';
-import { dryRunRecords, readRecords } from './records.ts';
 import { Reporter, type WatchReport } from './report.ts';
 import { type Sample, type SampledNode, Sampler } from './situation.ts';
 

@@ -1,10 +1,10 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { dryRunRecords } from '../../../../src/change/fencing/records.ts';
-import { Sampler } from '../../../../src/change/fencing/situation.ts';
-import { silentContext } from '../../../../src/core/context.ts';
-import type { Fleet } from '../../../../src/machines/fleet.ts';
-import { startApi } from '../../../helpers/api/kube-server.ts';
-import { makeSpec } from '../../../helpers/spec/spec.ts';
+import { dryRunRecords } from '../../../src/change/fencing/records.ts';
+import { silentContext } from '../../../src/core/context.ts';
+import { Sampler } from '../../../src/fence-watcher/situation.ts';
+import type { Fleet } from '../../../src/machines/fleet.ts';
+import { startApi } from '../../helpers/api/kube-server.ts';
+import { makeSpec } from '../../helpers/spec/spec.ts';
 
 const ctx = silentContext();
 const fleet = { spec: makeSpec() } as Fleet;

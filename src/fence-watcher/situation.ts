@@ -1,24 +1,24 @@
 // Reads what the fence watcher decides from in every round, and times what it sees.
 
-import { fencedBootOf, isFenced, isUnreachable } from '../../cluster/fencing/fence.ts';
-import type { KubeClient } from '../../cluster/kube/client.ts';
-import { readDiskWrites } from '../../cluster/machines/disk-writes.ts';
-import { readNodes } from '../../cluster/observe/read-kube.ts';
-import type { ObservedNode } from '../../cluster/observed-kube.ts';
-import { MACHINES_AT_ONCE, mapLimit } from '../../core/concurrency.ts';
-import type { Context } from '../../core/context.ts';
-import { findByName } from '../../core/per-object.ts';
-import { withOwnSignal } from '../../core/processes/own-signal.ts';
-import { timeoutSignal } from '../../core/time/time-factor.ts';
-import type { Fleet } from '../../machines/fleet.ts';
-import type { DiskWrites } from '../../node/facts/disk-writes.ts';
-import { bootTimeMs, unhealthyLimits } from '../../spec/settings/fencing.ts';
+import { powerSwitchesOf, trustedNow } from '../change/fencing/power.ts';
+import type { ReadRecords, Records } from '../change/fencing/records.ts';
+import type { PowerReading, PowerSwitch } from '../change/fencing/switching.ts';
+import { withoutWrong } from '../change/fencing/wrong-devices.ts';
+import { fencedBootOf, isFenced, isUnreachable } from '../cluster/fencing/fence.ts';
+import type { KubeClient } from '../cluster/kube/client.ts';
+import { readDiskWrites } from '../cluster/machines/disk-writes.ts';
+import { readNodes } from '../cluster/observe/read-kube.ts';
+import type { ObservedNode } from '../cluster/observed-kube.ts';
+import { MACHINES_AT_ONCE, mapLimit } from '../core/concurrency.ts';
+import type { Context } from '../core/context.ts';
+import { findByName } from '../core/per-object.ts';
+import { withOwnSignal } from '../core/processes/own-signal.ts';
+import { timeoutSignal } from '../core/time/time-factor.ts';
+import type { Fleet } from '../machines/fleet.ts';
+import type { DiskWrites } from '../node/facts/disk-writes.ts';
+import { bootTimeMs, unhealthyLimits } from '../spec/settings/fencing.ts';
 import { isExplained, type Situation, type WatchedNode } from './decide.ts';
 import { Faults, type Symptoms } from './faults.ts';
-import { powerSwitchesOf, trustedNow } from './power.ts';
-import type { ReadRecords, Records } from './records.ts';
-import type { PowerReading, PowerSwitch } from './switching.ts';
-import { withoutWrong } from './wrong-devices.ts';
 
 /** In the Ready condition, until Kubernetes marks the node unreachable (kubelet, nodeshutdown). */
 const SHUTTING_DOWN = 'node is shutting down';

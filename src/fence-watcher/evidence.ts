@@ -1,15 +1,16 @@
 // Asks machines and devices about a node that the fence watcher suspects.
-import { observe } from '../../cluster/observe/observe.ts';
-import type { Observation } from '../../cluster/observed.ts';
-import { clusterView, runsEtcd } from '../../cluster/view/view.ts';
-import type { Context } from '../../core/context.ts';
-import { findByName } from '../../core/per-object.ts';
-import type { Fleet } from '../../machines/fleet.ts';
-import { lockedMachines, otherOperator } from '../records/operator-lock.ts';
+
+import { machineSigns, RENEWS_LEASE, readHeartbeat } from '../change/fencing/signs-of-life.ts';
+import { firstResponding, type Responding } from '../change/fencing/switching.ts';
+import { lockedMachines, otherOperator } from '../change/records/operator-lock.ts';
+import { observe } from '../cluster/observe/observe.ts';
+import type { Observation } from '../cluster/observed.ts';
+import { clusterView, runsEtcd } from '../cluster/view/view.ts';
+import type { Context } from '../core/context.ts';
+import { findByName } from '../core/per-object.ts';
+import type { Fleet } from '../machines/fleet.ts';
 import { type Evidence, isOpen } from './decide.ts';
-import { machineSigns, RENEWS_LEASE, readHeartbeat } from './signs-of-life.ts';
 import type { Sample, SampledNode } from './situation.ts';
-import { firstResponding, type Responding } from './switching.ts';
 import { readVitals } from './vitals.ts';
 
 export interface Gathered extends Evidence, Responding {

@@ -1,15 +1,6 @@
 // Machines, devices, Kubernetes and people, as the fence watcher meets them. It knows the truth behind the evidence.
-import {
-  decide,
-  type Evidence,
-  isAction,
-  isExplained,
-  type Situation,
-  type WatchedNode,
-} from '../../../../src/change/fencing/decide.ts';
-import { Faults } from '../../../../src/change/fencing/faults.ts';
-import type { Progress } from '../../../../src/change/fencing/records.ts';
-import { carryOut, type Effects } from '../../../../src/change/fencing/sequence.ts';
+
+import type { Progress } from '../../../src/change/fencing/records.ts';
 import {
   firstResponding,
   type PowerReading,
@@ -18,12 +9,22 @@ import {
   readSwitch,
   switchOff,
   switchOnWith,
-} from '../../../../src/change/fencing/switching.ts';
-import { type SeenOn, seenOnAfter, trustedSwitches } from '../../../../src/change/fencing/trust.ts';
-import { silentContext } from '../../../../src/core/context.ts';
-import { QuorateError } from '../../../../src/core/errors.ts';
-import type { DiskWrites } from '../../../../src/node/facts/disk-writes.ts';
-import type { UnhealthyLimits } from '../../../../src/spec/settings/fencing.ts';
+} from '../../../src/change/fencing/switching.ts';
+import { type SeenOn, seenOnAfter, trustedSwitches } from '../../../src/change/fencing/trust.ts';
+import { silentContext } from '../../../src/core/context.ts';
+import { QuorateError } from '../../../src/core/errors.ts';
+import {
+  decide,
+  type Evidence,
+  isAction,
+  isExplained,
+  type Situation,
+  type WatchedNode,
+} from '../../../src/fence-watcher/decide.ts';
+import { Faults } from '../../../src/fence-watcher/faults.ts';
+import { carryOut, type Effects } from '../../../src/fence-watcher/sequence.ts';
+import type { DiskWrites } from '../../../src/node/facts/disk-writes.ts';
+import type { UnhealthyLimits } from '../../../src/spec/settings/fencing.ts';
 
 export const MINUTE = 60_000;
 export const AFTER_MS = 30_000;

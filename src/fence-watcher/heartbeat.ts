@@ -1,8 +1,9 @@
 // Shows that a fence watcher is alive, and what it covers: a Lease for `status` and `assess`, metrics for alerts.
-import { type Cover, renewWatcherLease } from '../../cluster/fencing/fence-watcher.ts';
-import type { Context } from '../../core/context.ts';
-import { renderScript } from '../../node/scripts/script.ts';
-import { operatorName } from '../records/history.ts';
+
+import { operatorName } from '../change/records/history.ts';
+import { type Cover, renewWatcherLease } from '../cluster/fencing/fence-watcher.ts';
+import type { Context } from '../core/context.ts';
+import { renderScript } from '../node/scripts/script.ts';
 import publishHeartbeat from './fence-watcher-metric.sh';
 import type { Sample } from './situation.ts';
 

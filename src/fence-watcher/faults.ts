@@ -1,7 +1,7 @@
 // Finds machines that answer but cannot work (fencing.unhealthy). It reads no clock and no machine itself.
-import { formatDuration } from '../../core/time/wait.ts';
-import { type DiskWrites, describeStall, isFrozenForSnapshot, stalledDisk } from '../../node/facts/disk-writes.ts';
-import type { UnhealthyLimits } from '../../spec/settings/fencing.ts';
+import { formatDuration } from '../core/time/wait.ts';
+import { type DiskWrites, describeStall, isFrozenForSnapshot, stalledDisk } from '../node/facts/disk-writes.ts';
+import type { UnhealthyLimits } from '../spec/settings/fencing.ts';
 
 /** A disk that was readable this recently, and is not any more, may hang too. */
 const LOST_DISK_MS = 600_000;

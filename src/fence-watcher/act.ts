@@ -1,21 +1,22 @@
 // Carries out a decision of the fence watcher, as the only operator and in the cluster's history.
-import type { Context } from '../../core/context.ts';
-import { hasCode } from '../../core/errors.ts';
-import { findByName } from '../../core/per-object.ts';
-import { count } from '../../core/terminal/format.ts';
-import { timeoutSignal } from '../../core/time/time-factor.ts';
-import { formatDuration } from '../../core/time/wait.ts';
-import type { Fleet } from '../../machines/fleet.ts';
-import { changeCluster } from '../engine/change-cluster.ts';
-import { askToReboot, reboot } from '../machine/boot.ts';
-import { withOperatorLock } from '../records/operator-lock.ts';
+
+import { changeCluster } from '../change/engine/change-cluster.ts';
+import { cutPower, fenceWarnings, releasePods, unfenceNode } from '../change/fencing/fence-node.ts';
+import { switchOnWith } from '../change/fencing/switching.ts';
+import { askToReboot, reboot } from '../change/machine/boot.ts';
+import { withOperatorLock } from '../change/records/operator-lock.ts';
+import type { Context } from '../core/context.ts';
+import { hasCode } from '../core/errors.ts';
+import { findByName } from '../core/per-object.ts';
+import { count } from '../core/terminal/format.ts';
+import { timeoutSignal } from '../core/time/time-factor.ts';
+import { formatDuration } from '../core/time/wait.ts';
+import type { Fleet } from '../machines/fleet.ts';
 import { type Decision, decide, isAction } from './decide.ts';
 import { type Gathered, gatherEvidence } from './evidence.ts';
-import { cutPower, fenceWarnings, releasePods, unfenceNode } from './fence-node.ts';
 import { type Reporter, WATCH_VERB } from './report.ts';
 import { carryOut, type Effects } from './sequence.ts';
 import type { Sample, SampledNode } from './situation.ts';
-import { switchOnWith } from './switching.ts';
 
 /** The node is Ready by then, so only its former pods can hold it up. */
 const UNFENCE_DEADLINE_MS = 60_000;

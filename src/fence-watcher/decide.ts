@@ -1,13 +1,13 @@
 // What the fence watcher does about one node. Pure.
 
-import { mayDisrupt, type QuorumView } from '../../cluster/etcd/quorum.ts';
-import { abbreviateNames } from '../../core/text.ts';
-import { formatDuration } from '../../core/time/wait.ts';
+import type { Progress } from '../change/fencing/records.ts';
+import { isOff, type PowerReading } from '../change/fencing/switching.ts';
+import { wrongDeviceHint } from '../change/fencing/wrong-devices.ts';
+import { mayDisrupt, type QuorumView } from '../cluster/etcd/quorum.ts';
+import { abbreviateNames } from '../core/text.ts';
+import { formatDuration } from '../core/time/wait.ts';
 import type { Fault } from './faults.ts';
-import type { Progress } from './records.ts';
-import { isOff, type PowerReading } from './switching.ts';
 import type { Vitals } from './vitals.ts';
-import { wrongDeviceHint } from './wrong-devices.ts';
 
 /** A machine that fails again after this many restarts needs a person. */
 const MAX_RESTARTS = 3;

@@ -1,0 +1,22 @@
+// Hints that repeat the user's command line.
+import { amended, type QuorateError } from '../core/errors.ts';
+import { shellJoin } from '../core/text.ts';
+
+/** `argv`: without the program. */
+export function commandLine(argv: readonly string[], env: NodeJS.ProcessEnv): string {
+  return shellJoin([...(env.SUDO_USER === undefined ? [] : ['sudo']), 'quorate', ...argv]);
+}
+
+/** Ends the hint of unconfirmedError with the whole command. `argv`: undefined for a command without --confirm. */
+export function withConfirmHint(
+  error: QuorateError,
+  argv: readonly string[] | undefined,
+  env: NodeJS.ProcessEnv,
+): QuorateError {
+  const { confirm } = error.data ?? {};
+  if (error.code !== 'CONFIRMATION_NEEDED' || !Array.isArray(confirm)) return error;
+  if (argv === undefined) return amended(error, { hint: 'apply that change first: quorate up' });
+  const yes = argv.includes('--yes') || argv.includes('-y') ? [] : ['--yes'];
+  const line = commandLine([...argv, ...yes, '--confirm', confirm.join(',')], env);
+  return amended(error, { hint: `${error.hint}, then run: ${line}` });
+}

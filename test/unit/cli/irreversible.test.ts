@@ -1,0 +1,63 @@
+import { describe, expect, it } from 'vitest';
+import type { Irreversible } from '../../../src/change/plan/irreversible.ts';
+import { withConfirmHint } from '../../../src/cli/command-line.ts';
+import { confirmEffects, type Question } from '../../../src/cli/irreversible.ts';
+import type { GlobalOptions } from '../../../src/cli/options/global-options.ts';
+import { openSession } from '../../../src/cli/session.ts';
+import type { QuorateError } from '../../../src/core/errors.ts';
+import { fakeIo } from './harness.ts';
+
+const off = (name: string): Irreversible => ({ effect: 'frees-pods', name, text: `${name} may run` });
+const SITE = { cluster: 'prod', irreversible: [off('w1'), off('w2')] };
+
+/** `typed`: on a terminal. */
+async function ask(question: Partial<Question>, options: Partial<GlobalOptions>, typed?: string) {
+  const { io, stderr } = fakeIo({ isTTY: typed !== undefined, stdin: `${typed}\n` });
+  const { session, close } = openSession(io, { output: 'plain', ...options } as GlobalOptions, false);
+  const result = await confirmEffects(session, { text: 'Go on?', irreversible: [off('w1')], ...question })
+    .catch((error: QuorateError) => error)
+    .finally(close);
+  return { result, shown: stderr() };
+}
+
+describe('without a terminal', () => {
+  it('--yes is refused, and the hint is the whole command', async () => {
+    const { result } = await ask(SITE, { yes: true, confirmed: ['w2'] });
+    const argv = ['restore', 'my backup', '--confirm', 'w2'];
+    expect(withConfirmHint(result as QuorateError, argv, {}).hint).toBe(
+      "make sure that w1 is off, then run: quorate restore 'my backup' --confirm w2 --yes --confirm prod,w1",
+    );
+  });
+
+  it('the names pass, in any order, but do not replace --yes', async () => {
+    expect((await ask(SITE, { confirmed: ['w2', 'prod', 'w1'] })).result).toEqual(expect.arrayContaining(['w1', 'w2']));
+    expect((await ask({}, { yes: true, confirmed: ['w1'] })).result).toContain('w1');
+    expect((await ask({}, { confirmed: ['w1'] })).result).toMatchObject({ code: 'CONFIRMATION_NEEDED' });
+  });
+
+  it("another cluster's name is refused first", async () => {
+    expect((await ask(SITE, { confirmed: ['test', 'w1'] })).result).toMatchObject({ code: 'ABORTED' });
+  });
+
+  it('a trusted device needs no name', async () => {
+    expect((await ask({ irreversible: [{ ...off('w1'), device: 'BMC' }] }, { yes: true })).result).toEqual([]);
+  });
+});
+
+describe('on a terminal', () => {
+  it('a lost site costs one question', async () => {
+    const { result, shown } = await ask(SITE, {}, 'w2 w1, prod');
+    expect(result).toEqual(['w1', 'w2']);
+    expect(shown).toContain('If you have seen w1, w2 switched off, type prod,w1,w2:');
+  });
+
+  it.each(['y', 'w2', ''])('"%s" is not the name, also with --yes', async (typed) => {
+    expect((await ask({}, { yes: true }, typed)).result).toMatchObject({ code: 'ABORTED' });
+  });
+
+  it('the prompt shows each warning once, whether its details have it or not', async () => {
+    const question = { irreversible: [], details: () => 'plan\n! first', warnings: ['first', 'db stays down'] };
+    const { shown } = await ask(question, {}, 'y');
+    expect(shown.match(/first|db stays down/g)).toEqual(['first', 'db stays down']);
+  });
+});
