@@ -166,7 +166,7 @@ it('so does every command that removes the worker', async () => {
 });
 
 it('reset stops the pods of a reachable worker whose kubelet is down, and asks for no name', async () => {
-  await kubectl(['taint', 'node', 'cp1', 'node-role.kubernetes.io/control-plane-']);
+  await kubectl(['patch', 'node', 'cp1', '-p', '{"spec":{"taints":null}}']);
   await hosts.inside('w2', 'systemctl', 'stop', 'kubelet');
   await kubectl(['wait', 'node/w2', '--for=condition=Ready=Unknown', '--timeout=10m']);
   const { stdout, stderr } = await attempt('reset', 'w2', '--yes');

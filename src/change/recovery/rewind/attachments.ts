@@ -7,13 +7,15 @@ import { mapLimit } from '../../../core/concurrency.ts';
 import type { Context } from '../../../core/context.ts';
 import { protobufField, withProtobufField } from '../../../core/formats/protobuf.ts';
 import type { Machine } from '../../../machines/machine.ts';
-import { attachmentName } from '../../volumes/held.ts';
+import { attachmentName, csiVolumeId } from '../../volumes/held.ts';
 import type { NodeVolume } from './node-volumes.ts';
 import type { StoredAttachment } from './older-api.ts';
 
 const ATTACHER_FINALIZER = 'external-attacher/';
 /** On a VolumeAttachment that exists only to be deleted. */
 const DETACHES = 'quorate/detaches';
+
+type Volume = Pick<NodeVolume, 'id' | 'record'>;
 
 export interface Storage {
   readonly attachments: readonly V1VolumeAttachment[];
@@ -27,23 +29,34 @@ export async function readStorage(kube: KubeClient): Promise<Storage> {
 }
 
 /** Kubernetes has given the volume to this node again. */
-export function isWantedOn({ attachments }: Storage, { id }: NodeVolume, node: string): boolean {
+export function isWantedOn({ attachments }: Storage, { id }: Volume, node: string): boolean {
   const name = attachmentName(id, node);
   return attachments.some(({ metadata }) => metadata?.name === name && !metadata.annotations?.[DETACHES]);
 }
 
-export function persistentVolumeOf({ volumes }: Storage, { record }: NodeVolume): V1PersistentVolume | undefined {
+export function persistentVolumeOf({ volumes }: Storage, { record }: Volume): V1PersistentVolume | undefined {
   return (
     volumes.find(({ metadata }) => metadata?.name === record.specVolID) ??
     volumes.find(({ spec }) => spec?.csi?.driver === record.driverName && spec.csi.volumeHandle === record.volumeHandle)
   );
 }
 
+/** The CSI volumes that a driver has refused to attach. */
+export function refusedVolumes({ attachments, volumes }: Storage): readonly Volume[] {
+  const refused = attachments.filter(({ status }) => !status?.attached && status?.attachError !== undefined);
+  return volumes.flatMap(({ metadata, spec }) => {
+    if (spec?.csi === undefined || !refused.some((one) => one.spec.source.persistentVolumeName === metadata?.name))
+      return [];
+    const { driver: driverName, volumeHandle } = spec.csi;
+    return { id: csiVolumeId(driverName, volumeHandle), record: { driverName, volumeHandle } };
+  });
+}
+
 /**
  * An attacher detaches only when an object with its finalizer is deleted, and the API has none for this node. Throws
  * API_UNREACHABLE, KUBE_FAILED.
  */
-export async function detach(kube: KubeClient, storage: Storage, volume: NodeVolume, nodeName: string): Promise<void> {
+export async function detach(kube: KubeClient, storage: Storage, volume: Volume, nodeName: string): Promise<void> {
   const name = attachmentName(volume.id, nodeName);
   const attacher = volume.record.driverName;
   const persistent = persistentVolumeOf(storage, volume);

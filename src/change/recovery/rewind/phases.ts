@@ -171,13 +171,18 @@ export function detachMovedPhase(rewind: Pick<Rewind, 'without'> = {}): Phase {
 export const confirmAttachments: Phase = {
   id: 'confirm-attachments',
   title: 'Check the attached volumes',
-  plan: () => [
+  plan: (_spec, { machines }) => [
     {
       id: 'attachments',
       lane: SERIAL_LANE,
       title: 'wait until the drivers have confirmed every attachment',
       why: 'no pod can mount its volume before that',
-      run: awaitConfirmed,
+      run: (ctx, tools) =>
+        awaitConfirmed(
+          ctx,
+          tools,
+          Object.values(machines).flatMap(({ name, facts }) => (facts === undefined ? name : [])),
+        ),
     },
   ],
 };

@@ -1,4 +1,5 @@
 // Once the older API runs: detaches the moved volumes, and waits until the drivers have confirmed each attachment.
+import type { KubeClient } from '../../../cluster/kube/client.ts';
 import type { Context } from '../../../core/context.ts';
 import { hasCode, messageOf } from '../../../core/errors.ts';
 import { escapeControlCharacters } from '../../../core/terminal/escape.ts';
@@ -6,7 +7,7 @@ import { firstLine } from '../../../core/text.ts';
 import { scaled } from '../../../core/time/time-factor.ts';
 import { type ProbeResult, throwIfAborted, waitFor } from '../../../core/time/wait.ts';
 import type { Toolbox } from '../../plan/toolbox.ts';
-import { detach, isWantedOn, readStorage } from './attachments.ts';
+import { detach, isWantedOn, readStorage, refusedVolumes } from './attachments.ts';
 import { isMounted } from './moved-volumes.ts';
 import { type NodeVolume, type NodeVolumes, noteMoved } from './node-volumes.ts';
 
@@ -40,8 +41,27 @@ export function detachMoved(
   });
 }
 
-/** Throws only ABORTED. */
-export function awaitConfirmed(ctx: Context, tools: Pick<Toolbox, 'kube'>): Promise<void> {
+/**
+ * An unreachable node cannot tell which volumes have moved to it, so a driver's refusal is the only sign. The gate has
+ * made sure that no newer pod runs there. `done`: what was detached before.
+ */
+async function detachRefused(kube: KubeClient, nodes: readonly string[], done: Set<string>): Promise<void> {
+  const storage = await readStorage(kube);
+  for (const volume of refusedVolumes(storage))
+    for (const node of nodes) {
+      const key = `${volume.id} ${node}`;
+      if (!done.has(key) && !isWantedOn(storage, volume, node)) await detach(kube, storage, volume, node);
+      done.add(key);
+    }
+}
+
+/** `unreachable`: machines. Throws only ABORTED. */
+export function awaitConfirmed(
+  ctx: Context,
+  tools: Pick<Toolbox, 'kube'>,
+  unreachable: readonly string[],
+): Promise<void> {
+  const detached = new Set<string>();
   return waitOrWarn(ctx, 'every VolumeAttachment is confirmed', 'pods may wait for their volumes', async () => {
     const kube = await tools.kube(ctx);
     const [attachments, nodes] = await Promise.all([kube.list('VolumeAttachment'), kube.list('Node')]);
@@ -53,6 +73,8 @@ export function awaitConfirmed(ctx: Context, tools: Pick<Toolbox, 'kube'>): Prom
         !status?.attached && !metadata?.deletionTimestamp && ready.includes(spec.nodeName),
     );
     if (first === undefined) return true;
+    const lost = unreachable.filter((name) => nodes.items.some(({ metadata }) => metadata?.name === name));
+    if (lost.length > 0) await detachRefused(kube, lost, detached);
     const { attacher, nodeName, source } = first.spec;
     const more = others.length === 0 ? '' : ` and ${others.length} more`;
     const why = firstLine(first.status?.attachError?.message ?? 'its attacher has not responded');

@@ -1,4 +1,5 @@
 // The older API has the volume on w1.
+
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import type { OpenBackup } from '../../../../../src/backup/open-backup.ts';
 import { rewindPhases } from '../../../../../src/backup/restore/rewind.ts';
@@ -9,7 +10,8 @@ import { protobufField as field } from '../../../../../src/core/formats/protobuf
 import { startApi } from '../../../../helpers/api/kube-server.ts';
 import { useDirectory } from '../../../../helpers/system/directory.ts';
 import { skipPauses } from '../../../../helpers/system/pauses.ts';
-import { Stage, spec, uid } from './stage.ts';
+import { withDead } from '../../up/scenario.ts';
+import { healthy, Stage, spec, uid } from './stage.ts';
 
 skipPauses(50);
 const directory = useDirectory();
@@ -66,7 +68,7 @@ async function writesOf(phase: Phase = detachMovedPhase()) {
   const status = { conditions: [{ type: 'Ready', status: 'True' }] };
   const lists: Record<string, readonly object[]> = {
     volumeattachments: attachments,
-    persistentvolumes: [{ metadata: { name: 'pv-1' } }],
+    persistentvolumes: [{ metadata: { name: 'pv-1' }, spec: { csi: { driver: 'san', volumeHandle: 'lun-7' } } }],
     nodes: spec.machines.map(({ name }) => ({ metadata: { name }, status })),
   };
   const api = await startApi(stage.ctx, ({ path }) => ({ body: { items: lists[path.split('/').at(-1) ?? ''] } }));
@@ -104,6 +106,14 @@ it('waits for the driver to confirm an attachment, and quotes its refusal', asyn
   attachments = [attachmentOn('w1', { attached: false, attachError: { message: 'in use by w2' } })];
   await writesOf(confirmAttachments);
   expect(stage.said()).toMatch(/pods may wait for their volumes[^"]*san has not confirmed pv-1 on w1: in use by w2/);
+});
+
+it('detaches a volume that the driver refuses from an unreachable node, once, unless it belongs there', async () => {
+  stage.observed = withDead(healthy, 'w2');
+  attachments = [attachmentOn('w1', { attached: false, attachError: { message: 'in use by w2' } })];
+  expect(await writesOf(confirmAttachments)).toMatchObject(DETACH_FROM_W2);
+  attachments.push(attachmentOn('w2'));
+  expect(await writesOf(confirmAttachments)).toEqual([]);
 });
 
 it('detaches no raw device while it is mapped', async () => {
