@@ -171,7 +171,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     never: "the manual's systemd units for rehearsals",
   },
   '`restore`': {
-    local: 'main/main clusters/total-loss',
+    local: 'main/main clusters/total-loss loss/interrupted',
     ssh: `${life('restore')} ${SSH} clusters/second-writer clusters/same-name`,
     adopted: 'adopt/restore adopt/oldest adopt/second-writer',
   },
@@ -200,7 +200,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   },
   'a lost zone, and two': { ssh: outages('zone two-zones') },
   'a lost quorum': {
-    local: 'histories/walk',
+    local: 'histories/walk loss/interrupted',
     ssh: `${years('quorum')} clusters/second-writer`,
     adopted: 'adopt/restore',
   },

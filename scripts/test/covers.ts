@@ -5,7 +5,8 @@ const ROLLS =
   'main life operations power clusters/settings upgrades change/endpoint clusters/rotate reports/kubelet-settings';
 const JOINS =
   'life operations change/etcd clusters/settings clusters/external clusters/terraform clusters/promote clusters/corrections reports/address';
-const RESTORES = 'main life operations clusters/total-loss clusters/ssh clusters/fips clusters/large-database';
+const RESTORES =
+  'main life operations loss/interrupted clusters/total-loss clusters/ssh clusters/fips clusters/large-database';
 const BACKUPS = `${RESTORES} clusters/same-name loss/backups loss/snapshots adopt/restore adopt/adopt adopt/operate`;
 const DRILLS = 'drills life/extras alerts monitoring/alerts clusters/reboot clusters/prediction';
 const CILIUM =

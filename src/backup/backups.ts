@@ -1,4 +1,5 @@
 // Lists, downloads, verifies and prunes backups.
+
 import { mkdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { ArchiveLabel, ArchiveMeta } from '../backup-archive/format.ts';
@@ -20,8 +21,10 @@ import {
   type StoredArchive,
   type StoreProblem,
 } from '../backup-archive/store.ts';
-import { changeCluster } from '../change/engine/change-cluster.ts';
+import { changeCluster, MACHINES_ONLY } from '../change/engine/change-cluster.ts';
 import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
+import { observe } from '../cluster/observe/observe.ts';
+import { refuseUnfinishedRewind } from '../cluster/view/unfinished-rewind.ts';
 import type { Context } from '../core/context.ts';
 import { errorData, hasCode, messageOf, QuorateError, toQuorateError } from '../core/errors.ts';
 import type { ErrorData } from '../core/events.ts';
@@ -196,6 +199,8 @@ export interface PruneReport {
 export async function pruneBackups(ctx: Context, spec: ClusterSpec, options: PruneOptions): Promise<PruneReport> {
   return changeCluster(ctx, spec, { verb: 'backup prune' }, async () => {
     const fleet = openFleet(ctx, spec, options);
+    // The backup that is being restored may be the oldest.
+    refuseUnfinishedRewind(await observe(ctx, fleet, MACHINES_ONLY));
     const list = await listArchives(ctx, fleet);
     const { archives, problems } = list;
     const clusterId = clusterToPrune(list, options.clusterId);

@@ -1,6 +1,5 @@
 // `quorate restore`: replaces the state of the cluster with that of a backup, whatever its machines contain now.
 
-import { randomBytes } from 'node:crypto';
 import { type ArchiveMeta, CLUSTER_ENTRY } from '../backup-archive/format.ts';
 import { checkBucketAfterRestore } from '../change/backups/check-backups.ts';
 import {
@@ -12,7 +11,11 @@ import {
 } from '../change/engine/change-cluster.ts';
 import { withDefaultRunc } from '../change/open/default-runc.ts';
 import { openFleet } from '../change/open/open-fleet.ts';
+import type { Phase } from '../change/plan/step.ts';
+import { newEtcdToken } from '../change/recovery/rewind/member-data.ts';
 import { type RewindReport, rewindReportOf } from '../change/recovery/rewind/phases.ts';
+import { recordEnd, recordStage } from '../change/recovery/rewind/progress.ts';
+import { raisedRevisionIn } from '../change/recovery/rewind/revision.ts';
 import { finishChange } from '../change/up/finish-change.ts';
 import { formCluster } from '../change/up/form-cluster.ts';
 import { prepareHost } from '../change/up/prepare-host.ts';
@@ -42,6 +45,7 @@ import { replaceOldAddresses, restartMovedPods } from './restore/addresses.ts';
 import { continueBackups } from './restore/continue-backups.ts';
 import { compareData, restoreMembers } from './restore/etcd.ts';
 import { fenceControlPlanes, newRevision } from './restore/fence.ts';
+import { beginRestore, type ChosenBackup, pinnedLatest, unlessContinued } from './restore/resume.ts';
 import { rewindPhases } from './restore/rewind.ts';
 import { withStageOfRestore } from './restore/stage.ts';
 import { apiReadyTime, resumeNodes, startApiServers, verifyRestore } from './restore/start.ts';
@@ -65,13 +69,16 @@ export interface RestoreReport extends ChangeReport, RewindReport {
   readonly bump: number;
   readonly keys: number;
   readonly contentHash: string;
+  /** The run has only finished an interrupted restore, and has kept the writes since that restore's API started. */
+  readonly isContinued?: true;
   /** Only for a kubeadm cluster: where the replaced data is, and what is left to its owner. */
   readonly notes?: readonly string[];
 }
 
 /**
- * An interrupted run starts over when called again. Throws what withOpenBackup throws, ARCHIVE_VERSION and
- * MACHINE_UNREACHABLE before it changes anything; then RESTORE_UNPROVED, and changeCluster's errors.
+ * An interrupted run is finished when called again. Throws what withOpenBackup throws, ARCHIVE_VERSION,
+ * RESTORE_UNFINISHED and MACHINE_UNREACHABLE before it changes anything; then RESTORE_UNPROVED, and changeCluster's
+ * errors.
  */
 export async function restoreBackup(
   ctx: Context,
@@ -80,15 +87,22 @@ export async function restoreBackup(
   { keys, startedMs = Date.now(), ...options }: RestoreOptions,
 ): Promise<RestoreReport> {
   const fleet = openFleet(ctx, spec, options);
-  const found = await findBackup(ctx, fleet, wanted);
+  const wasLatest = wanted === 'latest';
+  const found = await findBackup(
+    ctx,
+    fleet,
+    wasLatest ? pinnedLatest(await observe(ctx, fleet, MACHINES_ONLY)) : wanted,
+  );
   return withOpenBackup(ctx, fleet, found, keys, async (backup) => {
     const { meta } = backup;
+    const chosen = { found, meta, wasLatest };
     requireSameBuilder(spec, backup);
-    const etcdToken = `${spec.name}-${randomBytes(4).toString('hex')}`;
-    const own = backup.machines === undefined ? await ownPlan(ctx, spec, backup, etcdToken) : undefined;
+    const etcdToken = newEtcdToken(spec.name);
+    const own = backup.machines === undefined ? await ownPlan(ctx, spec, backup, chosen, etcdToken) : undefined;
     return changeCluster(ctx, spec, { ...options, verb: 'restore' }, async ({ apply }) => {
       const observed = await observe(ctx, fleet, MACHINES_ONLY);
-      const { plan, notes } = own ?? (await planKubeadmRestore(ctx, fleet, observed, backup, etcdToken, keys.bundle));
+      const { plan, notes } =
+        own ?? (await planKubeadmRestore(ctx, fleet, observed, backup, chosen, etcdToken, keys.bundle));
       const archivedFile = Buffer.from(backup.files.get(CLUSTER_ENTRY) ?? new Uint8Array()).toString();
       const archived = { runc: valueAt(archivedFile, ['spec', 'versions', 'runc']) };
       const staged = await withStageOfRestore(spec, observed, backup);
@@ -106,6 +120,7 @@ export async function restoreBackup(
         keys: meta.keys,
         contentHash: meta.contentHash,
         ...rewindReportOf(results),
+        ...(raisedRevisionIn(results) !== undefined && { isContinued: true as const }),
         ...(notes === undefined ? {} : { notes }),
       };
     });
@@ -116,6 +131,7 @@ async function ownPlan(
   ctx: Context,
   spec: ClusterSpec,
   backup: OpenBackup,
+  chosen: ChosenBackup,
   etcdToken: string,
 ): Promise<{ readonly plan: ChangePlan; readonly notes?: undefined }> {
   const { meta, snapshotPath } = backup;
@@ -123,27 +139,28 @@ async function ownPlan(
   const material = await archivedKeys(ctx, spec, backup);
   requireApprovedSecrets(spec, material);
   const source = { meta, snapshotPath, material, etcdToken };
-  const rewind = rewindPhases(
-    backup,
-    etcdMachines(spec).map(({ name }) => name),
-  );
-  const phases = [
+  const members = etcdMachines(spec).map(({ name }) => name);
+  const rewind = rewindPhases(backup, members);
+  const begin = beginRestore(chosen, members);
+  const phases: readonly Phase[] = [
+    begin,
     prepareHost,
     startMachines,
-    fenceControlPlanes(source),
+    { ...begin, isRepeat: true },
+    ...unlessContinued(meta, [fenceControlPlanes(source)]),
     replaceOldAddresses,
     // The API is fenced, so there is nothing to ask.
     { ...prepareMachines, needs: undefined },
-    restoreMembers(source),
-    compareData(source),
-    rewind.beforeApi,
+    ...unlessContinued(meta, [restoreMembers(source), compareData(source), rewind.beforeApi]),
+    recordStage('api-started', (results) => newRevision(source, results)),
     startApiServers(source),
     checkRestoredVolumes(meta.takenAt),
     resumeNodes(source),
     ...rewind.afterNodes,
+    continueBackups(backup),
+    recordStage('checks'),
   ];
   const rest = [
-    continueBackups(backup),
     formCluster,
     restartMovedPods,
     returnMachines,
@@ -152,6 +169,7 @@ async function ownPlan(
     checkBucketAfterRestore,
     ...rewind.atEnd,
     verifyRestore(source),
+    recordEnd,
   ];
   return { plan: { phases, rest, mode: 'recovery' } };
 }

@@ -4,13 +4,14 @@ import { LABEL_SUFFIX, parseLabel, withoutSuffix } from '../backup-archive/forma
 import { healthyMachines, runBackupUnit } from '../backup-archive/run-unit.ts';
 import { copyBackup } from '../change/backups/copy-backup.ts';
 import { refreshMachineFiles } from '../change/backups/share-files.ts';
-import { changeCluster } from '../change/engine/change-cluster.ts';
+import { changeCluster, MACHINES_ONLY } from '../change/engine/change-cluster.ts';
 import { observeAfterBoot } from '../change/open/await-boot.ts';
 import { type DriverOptions, openFleet } from '../change/open/open-fleet.ts';
 import { refuseSplit } from '../cluster/etcd/split.ts';
 import { earlyRemoval } from '../cluster/machines/backup-attempts.ts';
 import { observe } from '../cluster/observe/observe.ts';
 import type { Observation } from '../cluster/observed.ts';
+import { refuseUnfinishedRewind } from '../cluster/view/unfinished-rewind.ts';
 import type { Context } from '../core/context.ts';
 import { QuorateError } from '../core/errors.ts';
 import type { Timeout } from '../core/time/time-factor.ts';
@@ -51,7 +52,12 @@ export interface SaveReport {
 export async function saveBackup(ctx: Context, spec: ClusterSpec, options: SaveOptions = {}): Promise<SaveReport> {
   const start = Date.now();
   const fleet = openFleet(ctx, spec, options);
-  const observed = await observeAfterBoot(ctx, spec, 'etcd', () => observe(ctx, fleet, { parts: ['etcd'] }));
+  const observed = await observeAfterBoot(ctx, spec, 'etcd', async () => {
+    const { machines } = await observe(ctx, fleet, MACHINES_ONLY);
+    // The backup could hold the data that a restore is replacing.
+    refuseUnfinishedRewind({ machines });
+    return observe(ctx, fleet, { parts: ['etcd'], machines });
+  });
   const machine = chooseMachine(fleet, observed, options.machine);
   const settings = { verb: 'backup save', isMinor: true };
   const { state, places } = await changeCluster(ctx, spec, settings, async () => {

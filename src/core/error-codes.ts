@@ -475,8 +475,13 @@ export const ERRORS = {
   // Backups, restore, recovery and rotations.
   QUORUM_RECOVERY_UNFINISHED: {
     family: 'precondition',
-    meaning: 'a quorum recovery was interrupted; temporary members still vote in place of the lost members',
+    meaning: '`recover quorum` or `recover split` is in progress, or was interrupted',
     hint: 'finish it first: quorate diagnose shows the command',
+  },
+  RESTORE_UNFINISHED: {
+    family: 'precondition',
+    meaning: 'a restore is in progress, or was interrupted',
+    hint: 'finish it with the same backup: quorate diagnose shows the command',
   },
   ETCD_SPLIT: {
     family: 'etcd',

@@ -20,6 +20,7 @@ import { probeLinks } from '../cluster/machines/links.ts';
 import { inspect } from '../cluster/observe/inspect-cluster.ts';
 import type { InspectionProgress } from '../cluster/observe/progress.ts';
 import type { Observation } from '../cluster/observed.ts';
+import { withoutRewindMarks } from '../cluster/view/unfinished-rewind.ts';
 import { clusterView } from '../cluster/view/view.ts';
 import { pendingClaimNotes } from '../cluster/volumes/pending-claims.ts';
 import { withStrandedVolumes } from '../cluster/volumes/stranded-volumes.ts';
@@ -43,7 +44,7 @@ import { hazardNotes } from './peers/notes.ts';
 import type { RecentEvent } from './reports/history.ts';
 import { recentEvents } from './reports/history.ts';
 import type { MachineExamination } from './rules/examination.ts';
-import { totalLoss } from './rules/quorum-situations.ts';
+import { totalLoss, unfinishedRun } from './rules/quorum-situations.ts';
 
 export interface Diagnosis extends MachineExamination {
   readonly cluster: string;
@@ -104,12 +105,14 @@ async function inspectInStages(
 
 async function diagnoseFleet(ctx: Context, fleet: Fleet, stages: Stages, options: DiagnoseOptions): Promise<Diagnosis> {
   const { spec } = fleet;
-  const observed = await inspectInStages(ctx, fleet, stages, options);
+  const seen = await inspectInStages(ctx, fleet, stages, options);
+  // A run knows that it is unfinished, and asks what stalls it.
+  const observed = options.isOfRun ? withoutRewindMarks(seen) : seen;
   refuseForeignCluster(spec, observed);
   if (clusterView(spec, observed).life === 'new')
     return {
       cluster: spec.name,
-      situations: [await lostCluster(ctx, fleet)],
+      situations: [unfinishedRun(spec, observed)[0] ?? (await lostCluster(ctx, fleet))],
       checks: [],
       problems: [],
       unexplained: [],

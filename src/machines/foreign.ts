@@ -18,6 +18,7 @@ export function withoutForeignFacts({ cluster: _cluster, endpoint: _endpoint, ..
     backends: {},
     layout: EMPTY_LAYOUT,
     hasEtcdData: false,
+    rewind: undefined,
     running: [],
   };
 }

@@ -61,8 +61,8 @@ export interface MachineProvider {
   stop(ctx: Context, spec: ClusterSpec, machine: MachineSpec, timeoutMs?: number): Promise<void>;
   /** Simulates a power cut: the link goes down first, so that no peer receives a RST. */
   kill(ctx: Context, spec: ClusterSpec, machine: MachineSpec): Promise<void>;
-  /** Kills the machine and removes its disk. */
-  destroy(ctx: Context, spec: ClusterSpec, machine: MachineSpec): Promise<void>;
+  /** Kills the machine and removes its disk. `keepsEtcdData`: that moves to this host first, until `down`. */
+  destroy(ctx: Context, spec: ClusterSpec, machine: MachineSpec, options?: { keepsEtcdData?: true }): Promise<void>;
   status(ctx: Context, spec: ClusterSpec): Promise<readonly MachineStatus[]>;
   /** Undoes prepareHost after the last machine. Destroys machines that the specification no longer has. */
   releaseHost(ctx: Context, spec: ClusterSpec): Promise<void>;

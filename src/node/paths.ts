@@ -138,10 +138,12 @@ export const HARDWARE_REPORT_PATH = '/run/quorate-hardware/report.prom';
 /** Metrics that Debian's packaged node exporter reads. */
 export const TEXTFILE_METRICS_DIR = '/var/lib/prometheus/node-exporter';
 
-/** `{"revision":N}`: the revision that the last restore started from. Clients here may have seen later revisions. */
+/** `{"revision":N}`: where the last restore or recovery continued. Clients here may have seen later revisions. */
 export const RESTORED_PATH = '/var/lib/quorate/restored.json';
 /** An empty file for each revoked credential. Like backups, it outlasts the cluster on this machine. */
 export const REVOCATIONS_DIR = '/var/lib/quorate/revocations';
+/** RewindMark as JSON, while a restore or a recovery is unfinished. */
+export const REWIND_MARK_PATH = '/var/lib/quorate/unfinished.json';
 /** Where a restore keeps the data that it replaces; seconds since the Unix epoch follow. */
 export const FORMER_DATA_PREFIX = '/var/lib/etcd/before-restore-';
 /** Exists until the restored data is first written to. Until then, that data is not worth keeping. */

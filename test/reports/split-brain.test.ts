@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { useSharedCluster } from '../support/checks/health.ts';
 import { ADDRESSES, CLUSTER, CLUSTER_FILE, mustOnMachine, mustRun, onMachine, quorate } from '../support/cli.ts';
 import { startWriting } from '../support/clients/writer.ts';
-import { takeWayOut, untilSituation } from '../support/faults/recover.ts';
+import { expectMustListAgain, killAfter, takeWayOut, untilSituation } from '../support/faults/recover.ts';
 import { until } from '../support/wait.ts';
 
 useSharedCluster();
@@ -46,7 +46,12 @@ pkill -KILL -x kube-apiserver; systemctl restart kubelet`,
   expect((await quorate(['up', '--yes', '-f', CLUSTER_FILE])).stderr).toContain('code: ETCD_SPLIT');
   const discard = (side: string) => ['recover', 'split', '--discard', side, '--confirm', CLUSTER, '-f', CLUSTER_FILE];
   expect((await quorate(discard('cp2,cp3'))).stderr).toContain("no other side has the cluster's data");
+  // Above the revision of the remaining side, as if the discarded side had taken more writes.
+  const seen = '900000000';
+  await killAfter('Stop one side of the split', discard('cp1').slice(0, -2));
+  expect((await untilSituation('quorum-recovery-unfinished')).command).toBe(split.command);
   await mustRun(discard('cp1'));
+  await expectMustListAgain(seen);
   const writer = await startWriting('split');
   await mustOnMachine('cp1', 'nft delete table inet report');
   await takeWayOut(await untilSituation('etcd-member-lost'));

@@ -1,6 +1,8 @@
 import type { SavedMachine } from '../../backup-archive/machine-files.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../../change/plan/step.ts';
 import { fenceKubeadmMachine } from '../../change/recovery/fence-kubeadm.ts';
+import { restoreData } from '../../change/recovery/rewind/member-data.ts';
+import { highestRevision } from '../../change/recovery/rewind/revision.ts';
 import { databaseDeadlineMs } from '../../cluster/etcd/deadline.ts';
 import { probeApiServer } from '../../cluster/kube/probe.ts';
 import type { Context } from '../../core/context.ts';
@@ -11,8 +13,7 @@ import type { Machine } from '../../machines/machine.ts';
 import { apiPortOf } from '../../node/facts/layout.ts';
 import { renderScript } from '../../node/scripts/script.ts';
 import { machinesOf } from '../../spec/types.ts';
-import { restoreData } from '../restore/etcd.ts';
-import { highestRevision, newRevision, type RestoreSource, revisionStep } from '../restore/fence.ts';
+import { newRevision, type RestoreSource, revisionStep } from '../restore/fence.ts';
 import { API_DEADLINE_MS, type Ready } from '../restore/start.ts';
 import { renewExpiredSteps } from './expired.ts';
 import { filesOfStage, putFiles } from './files.ts';

@@ -5,6 +5,7 @@ import { minorVersionNumber } from '../../backup-archive/format.ts';
 import { checkBucketAfterRestore } from '../../change/backups/check-backups.ts';
 import type { ChangePlan } from '../../change/engine/change-cluster.ts';
 import { rejoinAdvice, replacedFilesDir } from '../../change/recovery/fence-kubeadm.ts';
+import { recordEnd, recordStage } from '../../change/recovery/rewind/progress.ts';
 import { markMachines } from '../../change/up/adopt-machines.ts';
 import { ADOPTION_PHASES } from '../../change/up/phases.ts';
 import { checkRestoredVolumes } from '../../change/volumes/guard-volumes.ts';
@@ -17,6 +18,8 @@ import type { OpenBackup } from '../open-backup.ts';
 import { canRead, type Etcdutl, nearestEtcdutl } from '../programs.ts';
 import { continueBackups } from '../restore/continue-backups.ts';
 import { compareData } from '../restore/etcd.ts';
+import { newRevision } from '../restore/fence.ts';
+import { beginRestore, type ChosenBackup, unlessContinued } from '../restore/resume.ts';
 import { rewindPhases } from '../restore/rewind.ts';
 import { resumeNodes } from '../restore/start.ts';
 import { requireFitHosts, requireOthersOff } from './hosts.ts';
@@ -30,6 +33,7 @@ export async function planKubeadmRestore(
   fleet: Fleet,
   observed: Observation,
   backup: OpenBackup,
+  chosen: ChosenBackup,
   etcdToken: string,
   bundle: BundleOpener | undefined,
 ): Promise<{ readonly plan: ChangePlan; readonly notes: readonly string[] }> {
@@ -55,21 +59,27 @@ export async function planKubeadmRestore(
   );
   const rewind = rewindPhases(backup, [...dataDirs.keys()]);
   const phases = [
+    beginRestore(chosen, [...dataDirs.keys()]),
     markMachines,
-    fencePhase(source),
-    filesPhase(source),
-    membersPhase(source),
-    compareData(source, dataDirs),
-    rewind.beforeApi,
+    ...unlessContinued(meta, [
+      fencePhase(source),
+      filesPhase(source),
+      membersPhase(source),
+      compareData(source, dataDirs),
+      rewind.beforeApi,
+    ]),
+    recordStage('api-started', (results) => newRevision(source, results)),
     startPhase(source),
     checkRestoredVolumes(meta.takenAt),
     resumeNodes(source),
     ...rewind.afterNodes,
     continueBackups(backup),
+    recordStage('checks'),
     ...ADOPTION_PHASES.map((phase) => ({ ...phase, isRepeat: true as const })),
     checkBucketAfterRestore,
     ...rewind.atEnd,
     verifyPhase(source),
+    recordEnd,
   ];
   const places = [...new Set(dataDirs.values())].map((dataDir) => `${dataDir}/before-restore-*`);
   const notes = [

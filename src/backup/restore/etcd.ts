@@ -5,20 +5,17 @@ import { keyspaceDifferences, readKeyspaceSummary } from '../../backup-archive/c
 import { type FileGroupInput, fileGroupInput } from '../../change/files/node-groups.ts';
 import { startMemberAlone } from '../../change/own/start-member.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../../change/plan/step.ts';
+import { type RestoredMember, restoreData } from '../../change/recovery/rewind/member-data.ts';
 import { databaseDeadlineMs } from '../../cluster/etcd/deadline.ts';
 import { readEtcd } from '../../cluster/etcd/etcdctl.ts';
 import { clusterView } from '../../cluster/view/view.ts';
-import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { waitFor } from '../../core/time/wait.ts';
 import { PORTABLE_ETCDCTL } from '../../machines/etcdctl.ts';
-import type { Machine } from '../../machines/machine.ts';
 import { initialCluster, peerURL } from '../../node/control-plane/etcd.ts';
 import { ETCD_DATA_DIR, UNPROVED_MARK } from '../../node/paths.ts';
-import { renderScript } from '../../node/scripts/script.ts';
 import { etcdMachines } from '../../spec/types.ts';
-import { newRevision, RESTORE_DEADLINE_MS, type RestoreSource } from './fence.ts';
-import restoreMember from './restore-member.sh';
+import { newRevision, type RestoreSource } from './fence.ts';
 
 export function restoreMembers(source: RestoreSource): Phase {
   const { takenAt, revision } = source.meta;
@@ -51,21 +48,6 @@ export function restoreMembers(source: RestoreSource): Phase {
   };
 }
 
-/** On the machine, during the restore. It contains the Secrets of the cluster. */
-const WORK_DIR = '/var/lib/quorate/restore';
-const SNAPSHOT_PATH = `${WORK_DIR}/snapshot.db`;
-const RESTORE_SCRIPT = renderScript(restoreMember, { SNAPSHOT_PATH });
-
-/** A member of the restored cluster, in the words of etcd's flags. */
-export interface RestoredMember {
-  readonly name: string;
-  readonly peerUrls: string;
-  readonly cluster: string;
-  readonly dataDir: string;
-  /** A binary on this host, for a machine whose own may have another version. */
-  readonly etcdutl?: string;
-}
-
 function ownMember({ spec, machine }: FileGroupInput): RestoredMember {
   const cluster = initialCluster(etcdMachines(spec));
   return { name: machine.name, peerUrls: peerURL(machine), cluster, dataDir: ETCD_DATA_DIR };
@@ -73,28 +55,6 @@ function ownMember({ spec, machine }: FileGroupInput): RestoredMember {
 
 export function unprovedMarkIn(dataDir: string): string {
   return dataDir + UNPROVED_MARK.slice(ETCD_DATA_DIR.length);
-}
-
-export async function restoreData(
-  ctx: Context,
-  remote: Machine,
-  { name, peerUrls, cluster, dataDir, etcdutl }: RestoredMember,
-  { meta, snapshotPath, etcdToken }: Omit<RestoreSource, 'material'>,
-  revision: number,
-): Promise<void> {
-  await remote.exec(ctx, ['install', '-d', '-m', '0700', WORK_DIR]);
-  await remote.upload(ctx, snapshotPath, SNAPSHOT_PATH, 0o600);
-  if (etcdutl !== undefined) await remote.upload(ctx, etcdutl, `${WORK_DIR}/etcdutl`, 0o700);
-  const flags = [
-    `--name=${name}`,
-    `--initial-cluster=${cluster}`,
-    `--initial-cluster-token=${etcdToken}`,
-    `--initial-advertise-peer-urls=${peerUrls}`,
-    `--bump-revision=${revision - meta.revision}`,
-    '--mark-compacted',
-  ];
-  const argv = ['sh', '-c', RESTORE_SCRIPT, 'restore', JSON.stringify({ revision }), dataDir, ...flags];
-  await remote.exec(ctx, argv, { timeoutMs: RESTORE_DEADLINE_MS });
 }
 
 /** Members start and elect a leader; reading the database takes longer. */

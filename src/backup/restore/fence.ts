@@ -3,10 +3,17 @@
 
 import type { ArchiveMeta } from '../../backup-archive/format.ts';
 import type { Phase, Step } from '../../change/plan/step.ts';
+import { RESTORE_DEADLINE_MS } from '../../change/recovery/rewind/member-data.ts';
+import {
+  highestRevision,
+  raisedRevisionIn,
+  readSeenRevision,
+  revisionBump,
+  type Seen,
+} from '../../change/recovery/rewind/revision.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { runsEtcd } from '../../cluster/view/view.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { RESTORED_PATH } from '../../node/paths.ts';
 import { renderScript } from '../../node/scripts/script.ts';
 import {
   BOOTSTRAP_KUBELET_CONF_PATH,
@@ -31,39 +38,10 @@ export interface RestoreSource {
   readonly etcdToken: string;
 }
 
-/** For reading or writing all data: a gigabyte takes half a minute on a slow disk, and there may be eight. */
-export const RESTORE_DEADLINE_MS = 20 * 60_000;
-
-/** Enough for more than a week at 1500 writes a second (etcd.io, "Disaster recovery", Restoring with revision bump). */
-export const REVISION_BUMP = 1_000_000_000;
-
-/** The result of the fencing steps. */
-interface Seen {
-  readonly seenRevision: number;
-}
-
 /** Where the restored cluster continues: above every revision that clients may have seen. */
 export function newRevision({ meta }: Pick<RestoreSource, 'meta'>, results: readonly unknown[]): number {
   const seen = results.flatMap((result) => (result as Partial<Seen> | undefined)?.seenRevision ?? []);
-  return meta.revision + revisionBump(meta.revision, Math.max(0, ...seen));
-}
-
-/** The smallest multiple of a billion that is enough. A second restore of the same backup needs two billion. */
-export function revisionBump(revision: number, seen: number): number {
-  const missing = Math.max(1, seen - revision + 1);
-  return Math.ceil(missing / REVISION_BUMP) * REVISION_BUMP;
-}
-
-/**
- * The highest revision in the script's output. `revision N` is exact. After `restored N`, or with `unreadable` data,
- * clients may have made more writes, but fewer than a billion.
- */
-export function highestRevision(text: string, archived = 0): number {
-  const found = [...text.matchAll(/^(revision|restored) (\d+)$/gm)].map(
-    ([, kind, digits]) => Number(digits) + (kind === 'restored' ? REVISION_BUMP - 1 : 0),
-  );
-  const unknown = /^unreadable$/m.test(text) ? archived + REVISION_BUMP : 0;
-  return Math.max(0, unknown, ...found);
+  return raisedRevisionIn(results) ?? meta.revision + revisionBump(meta.revision, Math.max(0, ...seen));
 }
 
 export function fenceControlPlanes(source: RestoreSource): Phase {
@@ -159,10 +137,6 @@ export function revisionStep(name: string): Step {
     id: `${name}/revision`,
     title: 'read the highest revision that the node may have seen',
     why: 'the restored revision must be higher',
-    run: async (ctx, { fleet }): Promise<Seen | undefined> => {
-      const content = await fleet.machine(name).readFile(ctx, RESTORED_PATH);
-      const digits = /"revision":(\d+)/.exec(Buffer.from(content ?? '').toString())?.[1];
-      return digits === undefined ? undefined : { seenRevision: highestRevision(`restored ${digits}`) };
-    },
+    run: async (ctx, { fleet }): Promise<Seen> => ({ seenRevision: await readSeenRevision(ctx, fleet.machine(name)) }),
   };
 }

@@ -8,7 +8,9 @@ import { balancerSteps } from '../../change/load-balancers/load-balancers.ts';
 import { nodeBalancerSteps } from '../../change/load-balancers/node-balancers.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../../change/plan/step.ts';
 import type { Toolbox } from '../../change/plan/toolbox.ts';
+import { writeMarks } from '../../change/records/rewind-marks.ts';
 import { forgetRevisionsSteps } from '../../change/recovery/rewind/phases.ts';
+import { revisionStamp } from '../../change/recovery/rewind/revision.ts';
 import { recordStageStep } from '../../change/upgrade/stage/record.ts';
 import { databaseDeadlineMs } from '../../cluster/etcd/deadline.ts';
 import { connectTo, readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
@@ -17,6 +19,7 @@ import { probeEndpoint } from '../../cluster/kube/probe-endpoint.ts';
 import { deleteNode } from '../../cluster/nodes/cordon.ts';
 import { parseClusterConfiguration } from '../../cluster/observe/cluster-configuration.ts';
 import { readKube } from '../../cluster/observe/read-kube.ts';
+import type { Observation } from '../../cluster/observed.ts';
 import {
   forceDeletePodsOn,
   type PodIdentity,
@@ -24,6 +27,7 @@ import {
   readPodIdentities,
   readRevision,
 } from '../../cluster/pods/reconcile.ts';
+import { unfinishedRewind } from '../../cluster/view/unfinished-rewind.ts';
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 import { findByName } from '../../core/per-object.ts';
@@ -86,28 +90,32 @@ export function startApiServers({ meta, material }: RestoreSource): Phase {
   };
 }
 
-const REMOVE_OLD_NODES: Step = {
+const removeOldNodesStep = (observed: Observation): Step => ({
   id: 'stale-nodes',
   lane: SERIAL_LANE,
   title: 'remove nodes that are not in cluster.yaml',
   why: 'the backup still lists the old machines',
-  run: removeOldNodes,
-};
+  run: (ctx, tools) => removeOldNodes(ctx, tools, observed),
+});
 
 export function resumeNodes(source: Pick<RestoreSource, 'meta'>): Phase {
   return {
     id: 'resume-nodes',
     title: 'Restart the node components',
     plan: (spec, observed, results = []) => [
-      ...(isOurs(spec, 'host') ? [REMOVE_OLD_NODES] : []),
+      ...(isOurs(spec, 'host') ? [removeOldNodesStep(observed)] : []),
       ...(spec.stage?.isChosen ? [recordStageStep(spec, 'the backup may be from another stage of the upgrade')] : []),
-      ...forgetRevisionsSteps(spec, observed, JSON.stringify({ revision: newRevision(source, results) })),
+      ...forgetRevisionsSteps(spec, observed, revisionStamp(newRevision(source, results))),
     ],
   };
 }
 
 /** Only nodes in the restored record: other nodes may have been joined manually. */
-async function removeOldNodes(ctx: Context, { fleet, ...tools }: Toolbox): Promise<MovedSinceBackup> {
+async function removeOldNodes(
+  ctx: Context,
+  { fleet, ...tools }: Toolbox,
+  observed: Observation,
+): Promise<MovedSinceBackup> {
   const kube = await tools.kube(ctx);
   const { record, unreadableRecord, nodes, clusterConfiguration } = await readKube(kube);
   if (unreadableRecord) ctx.emit('warning', { text: damagedRecordWarning(unreadableRecord), isLeftUndone: true });
@@ -119,13 +127,17 @@ async function removeOldNodes(ctx: Context, { fleet, ...tools }: Toolbox): Promi
     await deleteNode(kube, name);
     ctx.emit('note', { text: `removed the node ${name}, which is in the backup and not in cluster.yaml` });
   }
-  // Update the record: the restored record would make quorate refuse changed addresses and roles.
-  await applyObject(kube, recordObject(recordAfterChange(fleet.spec, record, retired)));
   const moved = fleet.spec.machines.filter(
     ({ name, address }) => (findByName(record?.machines, name)?.address ?? address) !== address,
   );
   const hasNewEndpoint = !isCurrent(fleet.spec, parseClusterConfiguration(clusterConfiguration).controlPlaneEndpoint);
-  return { movedMachines: moved.map(({ name }) => name), hasNewEndpoint };
+  const mark = unfinishedRewind(observed);
+  const found = mark?.moved ?? { movedMachines: moved.map(({ name }) => name), hasNewEndpoint };
+  if (mark !== undefined && (moved.length > 0 || hasNewEndpoint))
+    await writeMarks(ctx, fleet, observed, { ...mark, moved: found });
+  // Update the record: the restored record would make quorate refuse changed addresses and roles.
+  await applyObject(kube, recordObject(recordAfterChange(fleet.spec, record, retired)));
+  return found;
 }
 
 /** Kubelets remove the sandboxes of stopped pods, and start the restored ones. */

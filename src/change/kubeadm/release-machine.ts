@@ -36,7 +36,7 @@ export const RELEASE_CONSTANTS = {
     .join(' '),
   // Named one by one: the operator's own state can be in the same directory.
   ADDED_STATE:
-    'added-packages backup endpoint kubeadm last-good metrics rehearsal renewal restore restored.json revocations written',
+    'added-packages backup endpoint kubeadm last-good metrics rehearsal renewal restore restored.json revocations unfinished.json written',
   ADDED_DIRECTORIES: [SCRIPTS_DIR, TEXTFILE_METRICS_DIR, dirname(TEXTFILE_METRICS_DIR), '/var/cache/quorate'].join(' '),
   UNFINISHED_MARKS: `${MARKS_DIR}/joining ${MARKS_DIR}/upgrading* ${STOPPED_MANIFEST_PREFIX}* ${ENDPOINT_PENDING_DIR}/*`,
 } as const;

@@ -1,28 +1,32 @@
 // `quorate recover quorum`: makes the etcd members that are left a cluster of their own (ADR 0013), and grows the
 // cluster again to what cluster.yaml asks for.
+
 import { readSurvivor } from '../../cluster/etcd/survivors.ts';
 import { deleteNode } from '../../cluster/nodes/cordon.ts';
 import { findDamagedMembers } from '../../cluster/observe/damaged-members.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { forceDeletePodsOn } from '../../cluster/pods/reconcile.ts';
+import { withoutRewindMarks } from '../../cluster/view/unfinished-rewind.ts';
 import { clusterView, standInHost } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import { hasReached, type RewindMark } from '../../node/facts/rewind-mark.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../engine/change-cluster.ts';
 import { withDefaultRunc } from '../open/default-runc.ts';
 import { openFleet } from '../open/open-fleet.ts';
+import { withoutMember } from '../own/replace-member.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../plan/step.ts';
+import type { MarkContent } from '../records/rewind-marks.ts';
 import { PHASES } from '../up/phases.ts';
 import { fenceFor } from './fence.ts';
 import { rejoinAdvice } from './fence-kubeadm.ts';
-import { holdApi } from './hold-api.ts';
+import { holdApi, interruptedRun } from './hold-api.ts';
 import { stopAllPods } from './rewind/newer-pods.ts';
 import { type RewindReport, rewindReportOf } from './rewind/phases.ts';
-import { keepingRevocations } from './rewind/revocations.ts';
 import { kubeadmStandInSource, type StandInSource } from './stand-in-source.ts';
 import { endStandIns, recoverWithStandIns } from './stand-ins.ts';
 
@@ -47,21 +51,24 @@ export function recoverQuorum(
   return changeCluster(ctx, spec, { ...options, verb: 'recover quorum' }, async ({ apply }) => {
     const fleet = openFleet(ctx, spec, options);
     const observed = await observe(ctx, fleet, MACHINES_ONLY);
-    const members = await sortMembers(ctx, fleet, observed, options);
-    const lost = members.lost.map(({ name }) => name);
-    const api = holdApi({ source: SURVIVOR_SOURCE, members: [members.survivor.name], without: lost }, observed, lost);
-    const access = { source: SURVIVOR_SOURCE, members: [members.survivor.name], witnesses: [] };
-    const phasesWith = (source?: StandInSource): Promise<readonly Phase[]> =>
-      keepingRevocations(ctx, fleet, observed, access, [
-        { id: 'stop-api-servers', title: 'Stop the API servers', plan: api.stopSteps },
-        recoveryPhase(members, source),
-        ...api.rewind,
-        ...api.afterNodes,
-        removalPhase(members),
-      ]);
+    const interrupted = interruptedRun(observed, 'recover quorum');
+    const members = namedMembers(spec, options);
+    const mark = markOf(members, interrupted);
+    // The members are stopped while the revision is raised.
+    if (!hasReached(mark, 'pods-stopped')) await checkMembers(ctx, fleet, observed, members, interrupted !== undefined);
+    const view = clusterView(spec, observed);
+    const gone = members.lost.filter(({ name }) => !fenceFor(spec).keepsNode(view.machine(name)));
+    const holding = (standIns?: StandInSource) => {
+      const [regain, cleanUp] = [recoveryPhase(fleet, members, standIns), removalPhase(gone)];
+      const recovery = { source: SURVIVOR_SOURCE, without: namesOf(gone), witnesses: [], mark, regain, cleanUp };
+      return holdApi(ctx, fleet, observed, recovery);
+    };
     if (!isOurs(spec, 'control-plane')) {
-      const source = await kubeadmStandInSource(ctx, fleet, observed, members.survivor);
-      const phases = [...(await phasesWith(source)), api.atEnd];
+      const needsStandIns = !hasReached(mark, 'pods-stopped');
+      const api = await holding(
+        needsStandIns ? await kubeadmStandInSource(ctx, fleet, observed, members.survivor) : undefined,
+      );
+      const phases = [...api.phases, api.atEnd];
       const { report, results } = await apply({ fleet, observed }, { phases, mode: 'recovery' });
       for (const machine of members.lost) {
         const isOff = observed.machines[machine.name]?.facts === undefined;
@@ -70,12 +77,17 @@ export function recoverQuorum(
       }
       return { ...report, ...rewindReportOf(results) };
     }
+    const api = await holding();
     const { report, results } = await apply(await withDefaultRunc(ctx, { fleet, observed }, options), {
-      phases: await phasesWith(),
+      phases: api.phases,
       rest: [...PHASES, api.atEnd],
-      expected: (seen) => withoutLost(seen, fleet, members),
+      expected: (seen) => withoutLost(withoutRewindMarks(seen), fleet, members, gone),
       mode: 'recovery',
     });
+    for (const { name } of gone.filter((one) => !fleet.provider && !observed.machines[one.name]?.facts)) {
+      const text = `${name} is unreachable, and may still have its etcd data; once it is back, run: quorate up`;
+      ctx.emit('warning', { text });
+    }
     return { ...report, ...rewindReportOf(results) };
   });
 }
@@ -83,48 +95,62 @@ export function recoverQuorum(
 /** Machines of cluster.yaml that run etcd. */
 interface Members {
   readonly survivor: MachineSpec;
-  /** Includes `survivor`. */
+  /** `survivor` is the first. */
   readonly survivors: readonly MachineSpec[];
   readonly lost: readonly MachineSpec[];
 }
 
-async function sortMembers(
-  ctx: Context,
-  fleet: Fleet,
-  observed: Observation,
-  options: RecoverOptions,
-): Promise<Members> {
-  const machines = etcdMachines(fleet.spec);
+const namesOf = (machines: readonly MachineSpec[]): readonly string[] => machines.map(({ name }) => name);
+
+/** Throws USAGE. */
+function namedMembers(spec: ClusterSpec, options: RecoverOptions): Members {
+  const machines = etcdMachines(spec);
   const find = (name: string) => {
     const machine = machines.find((candidate) => candidate.name === name);
     if (machine !== undefined) return machine;
-    const known = machines.map((candidate) => candidate.name).join(', ');
-    throw new QuorateError('USAGE', `${name} does not run etcd; these do: ${known}`);
+    throw new QuorateError('USAGE', `${name} does not run etcd; these do: ${namesOf(machines).join(', ')}`);
   };
-  const { machine: machineView, quorum } = clusterView(fleet.spec, observed);
-  const hasData = ({ name }: MachineSpec) => machineView(name).facts?.hasEtcdData === true;
-  const names = (some: readonly MachineSpec[]) => some.map(({ name }) => name);
-
   const survivor = find(options.survivor);
   const lost = options.lost.map(find);
   if (lost.includes(survivor)) throw new QuorateError('USAGE', `${survivor.name} cannot be both the survivor and lost`);
+  const others = machines.filter((machine) => machine !== survivor && !lost.includes(machine));
+  return { survivor, survivors: [survivor, ...others], lost };
+}
+
+/** An interrupted run continues if the same members are left, or fewer while they are stopped. */
+function markOf({ survivors, lost }: Members, interrupted: RewindMark | undefined): MarkContent {
+  const mark = { verb: 'recover quorum', stage: 'begun', members: namesOf(survivors), leaving: namesOf(lost) } as const;
+  if (interrupted === undefined || !mark.members.every((name) => interrupted.members.includes(name))) return mark;
+  const { stage, raisedRevision, members } = interrupted;
+  return stage === 'pods-stopped' || members.length === survivors.length ? { ...mark, stage, raisedRevision } : mark;
+}
+
+async function checkMembers(
+  ctx: Context,
+  fleet: Fleet,
+  observed: Observation,
+  { survivor, survivors, lost }: Members,
+  isInterrupted: boolean,
+): Promise<void> {
+  const machines = etcdMachines(fleet.spec);
+  const { machine: machineView, quorum } = clusterView(fleet.spec, observed);
+  const hasData = ({ name }: MachineSpec) => machineView(name).facts?.hasEtcdData === true;
   const { members, hasLeader } = await readSurvivor(ctx, fleet.machine(survivor.name));
   if (members.length === 0) {
     throw new QuorateError('ETCD_UNAVAILABLE', `the etcd member of ${survivor.name} does not answer`, {
       hint: `see why: quorate machine logs ${survivor.name} --component etcd; or choose another survivor: quorate diagnose`,
     });
   }
-  const survivors = machines.filter((machine) => !lost.includes(machine));
   const empty = survivors.filter((machine) => !hasData(machine));
   if (empty.length > 0) {
-    throw new QuorateError('USAGE', `${names(empty).join(', ')}: has no etcd data and is not listed in --lost`, {
+    throw new QuorateError('USAGE', `${namesOf(empty).join(', ')}: has no etcd data and is not listed in --lost`, {
       hint: 'add it to --lost if its data is permanently lost',
     });
   }
-  await refuseAnswering(ctx, fleet, names(lost.filter(hasData)));
+  await refuseAnswering(ctx, fleet, namesOf(lost.filter(hasData)));
   const damaged = await findDamagedMembers(ctx, fleet, observed);
   const canStart = (machine: MachineSpec) => hasData(machine) && !damaged.includes(machine.name);
-  const startable = names(lost.filter(canStart));
+  const startable = namesOf(lost.filter(canStart));
   if (machines.filter(canStart).length >= quorum.needed && startable.length > 0) {
     throw new QuorateError(
       'ETCD_QUORUM_AT_RISK',
@@ -134,14 +160,13 @@ async function sortMembers(
       },
     );
   }
-  if (!hasLeader) refuseDamaged(names(survivors).filter((name) => damaged.includes(name)));
-  const isUnfinished = standInHost(observed) !== undefined;
+  if (!hasLeader) refuseDamaged(namesOf(survivors).filter((name) => damaged.includes(name)));
+  const isUnfinished = isInterrupted || standInHost(observed) !== undefined;
   if (!isUnfinished && (hasLeader || survivors.length >= quorum.needed)) {
     throw new QuorateError('ETCD_QUORUM_AT_RISK', 'the quorum is not lost: enough members are left', {
       hint: 'find out what has failed: quorate diagnose',
     });
   }
-  return { survivor, survivors, lost };
 }
 
 /** The recovery would wait for the votes of these survivors. Throws USAGE. */
@@ -174,13 +199,13 @@ const step = (id: string, title: string, why: string, run: Step['run'], machine?
 const listed = (machines: readonly MachineSpec[]): string => machines.map(({ name }) => name).join(', ') || 'none';
 
 /** `source`: only for a kubeadm cluster. */
-function recoveryPhase({ survivor, survivors, lost }: Members, source?: StandInSource): Phase {
+function recoveryPhase(fleet: Fleet, { survivor, survivors, lost }: Members, source?: StandInSource): Phase {
   return {
     id: 'recover-quorum',
     issuesCertificates: true,
     title: 'Recover etcd quorum',
-    plan: (spec, observed) => [
-      ...lost.flatMap((machine) => fenceSteps(spec, observed, machine)),
+    plan: (_spec, observed) => [
+      ...lost.flatMap((machine) => fenceSteps(fleet, observed, machine)),
       step(
         `${survivor.name}/stand-in`,
         `regain quorum with temporary stand-ins for the lost members (${listed(lost)}), then remove the lost members`,
@@ -188,42 +213,10 @@ function recoveryPhase({ survivor, survivors, lost }: Members, source?: StandInS
         (ctx, tools) => recoverWithStandIns(ctx, tools, survivor, survivors, source),
         survivor,
       ),
-    ],
-  };
-}
-
-function removalPhase({ survivor, lost }: Members): Phase {
-  return {
-    id: 'remove-lost-nodes',
-    title: 'Remove the lost nodes',
-    plan: (_spec, observed) => [
-      ...lost
-        .filter((machine) => isNode(machine) && observed.machines[machine.name]?.facts)
-        .map((machine) =>
-          step(
-            `${machine.name}/pods`,
-            'stop the pods that are left there, and unmount their volumes',
-            'their replacements start on other nodes',
-            (ctx, tools) => stopAllPods(ctx, tools, observed, machine.name),
-            machine,
-          ),
-        ),
-      step(
-        'lost-nodes',
-        `remove the nodes of ${listed(lost)} from Kubernetes`,
-        'the machines rejoin as new nodes',
-        async (ctx, tools) => {
-          const kube = await tools.kube(ctx);
-          for (const { name } of lost.filter(isNode)) {
-            await forceDeletePodsOn(kube, name);
-            await deleteNode(kube, name);
-          }
-        },
-      ),
       step(
         `${survivor.name}/end-stand-ins`,
         'remove the stand-ins',
-        'the recovery is complete',
+        'the remaining members have a quorum of their own',
         (ctx, { fleet }) => endStandIns(ctx, fleet.machine(survivor.name)),
         survivor,
       ),
@@ -231,31 +224,60 @@ function removalPhase({ survivor, lost }: Members): Phase {
   };
 }
 
-function fenceSteps(spec: ClusterSpec, observed: Observation, machine: MachineSpec): readonly Step[] {
-  const { name } = machine;
-  const fence = fenceFor(spec);
-  if (!fence.appliesTo(clusterView(spec, observed).machine(name))) return [];
-  return [
-    {
-      id: `${name}/fence`,
-      lane: SERIAL_LANE,
-      title: fence.title(name),
-      explain: async (ctx, { fleet }) => (await fence.explain?.(ctx, fleet, name)) ?? [],
-      why: 'lost members that return with their data would form a second cluster',
-      run: async (ctx, { fleet }) => {
-        await fence.run(ctx, fleet, machine);
-      },
-      machine: name,
-    },
-  ];
+function removalPhase(lost: readonly MachineSpec[]): Phase {
+  return {
+    id: 'remove-lost-nodes',
+    title: 'Remove the lost nodes',
+    plan: (_spec, observed) =>
+      lost.length === 0
+        ? []
+        : [
+            ...lost
+              .filter((machine) => isNode(machine) && observed.machines[machine.name]?.facts)
+              .map((machine) =>
+                step(
+                  `${machine.name}/pods`,
+                  'stop the pods that are left there, and unmount their volumes',
+                  'their replacements start on other nodes',
+                  (ctx, tools) => stopAllPods(ctx, tools, observed, machine.name),
+                  machine,
+                ),
+              ),
+            step(
+              'lost-nodes',
+              `remove the nodes of ${listed(lost)} from Kubernetes`,
+              'the machines rejoin as new nodes',
+              async (ctx, tools) => {
+                const kube = await tools.kube(ctx);
+                for (const { name } of lost.filter(isNode)) {
+                  await forceDeletePodsOn(kube, name);
+                  await deleteNode(kube, name);
+                }
+              },
+            ),
+          ],
+  };
 }
 
-/** As the cluster will be observed once the lost machines are wiped. */
-function withoutLost(observed: Observation, fleet: Fleet, { lost }: Members): Observation {
-  const machines = { ...observed.machines };
-  for (const { name } of lost) {
+function fenceSteps(fleet: Fleet, observed: Observation, machine: MachineSpec): readonly Step[] {
+  const { spec } = fleet;
+  const fence = fenceFor(spec).lostMachine(fleet, machine, clusterView(spec, observed).machine(machine.name));
+  const why = 'lost members that return with their data would form a second cluster';
+  return fence ? [{ id: `${machine.name}/fence`, lane: SERIAL_LANE, machine: machine.name, why, ...fence }] : [];
+}
+
+/** As the cluster will be observed without the lost members, and without the machines that are `gone`. */
+function withoutLost(
+  observed: Observation,
+  fleet: Fleet,
+  { lost }: Members,
+  gone: readonly MachineSpec[],
+): Observation {
+  const rest = lost.reduce((seen, { name }) => withoutMember(fleet.spec, seen, name), observed);
+  const machines = { ...rest.machines };
+  for (const { name } of gone) {
     const state = machines[name]?.state ?? 'unreachable';
     machines[name] = { name, state: fleet.provider ? 'absent' : state };
   }
-  return { ...observed, machines };
+  return { ...rest, machines };
 }

@@ -1,18 +1,19 @@
 // `quorate recover split`: stops one side of a split etcd and sets its data aside.
+
 import { describeSide, isRebootstrapped, servingSide, splitSides } from '../../cluster/etcd/split.ts';
 import type { SplitSide } from '../../cluster/etcd/types.ts';
 import { observe } from '../../cluster/observe/observe.ts';
-import type { Observation } from '../../cluster/observed.ts';
+import { unfinishedError } from '../../cluster/view/unfinished-rewind.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../engine/change-cluster.ts';
 import { openFleet } from '../open/open-fleet.ts';
-import type { Phase, RepairPhase } from '../plan/step.ts';
+import type { RepairPhase } from '../plan/step.ts';
+import type { MarkContent } from '../records/rewind-marks.ts';
 import { fenceFor } from './fence.ts';
-import { holdApi } from './hold-api.ts';
+import { holdApi, interruptedRun } from './hold-api.ts';
 import { type RewindReport, rewindReportOf } from './rewind/phases.ts';
-import { keepingRevocations } from './rewind/revocations.ts';
 
 export interface SplitOptions extends ChangeOptions {
   /** Machines whose etcd data is given up. */
@@ -29,39 +30,47 @@ export function recoverSplit(
 ): Promise<ChangeReport & RewindReport> {
   return changeCluster(ctx, spec, { ...options, verb: 'recover split' }, async ({ apply }) => {
     const fleet = openFleet(ctx, spec, options);
-    const sides = splitSides(await observe(ctx, fleet));
-    const side = chosenSide(sides, options.discard);
     const observed = await observe(ctx, fleet, MACHINES_ONLY);
-    const members = servingSide(sides ?? [], side)?.machines ?? [];
-    const access = { source: KEPT_SIDE_SOURCE, members, witnesses: side.machines };
-    const phases = await keepingRevocations(ctx, fleet, observed, access, phasesOf(ctx, side, sides ?? [], observed));
+    const interrupted = interruptedRun(observed, 'recover split');
+    if (interrupted !== undefined && !isSame(interrupted.leaving, options.discard)) throw unfinishedError(interrupted);
+    const { mark, stop } = interrupted
+      ? { mark: interrupted, stop: discardPhase(interrupted.leaving, 'the recovery was interrupted') }
+      : recoveryOf(ctx, splitSides(await observe(ctx, fleet)), options.discard);
+    const api =
+      mark && (await holdApi(ctx, fleet, observed, { source: KEPT_SIDE_SOURCE, witnesses: mark.leaving, mark, stop }));
+    const phases = api ? [...api.phases, api.atEnd] : [stop];
     const { report, results } = await apply({ fleet, observed }, { phases, mode: 'recovery' });
     return { ...report, ...rewindReportOf(results) };
   });
 }
 
-/** Kubelets that have used the discarded side get an API without its writes. */
-function phasesOf(ctx: Context, side: SplitSide, sides: readonly SplitSide[], observed: Observation): readonly Phase[] {
-  const discard = discardPhase(side);
-  // An etcd without the cluster's data has no workloads, so the other side's API stays up.
-  if (isRebootstrapped(side)) return [discard];
-  const kept = servingSide(sides, side);
-  if (kept === undefined) {
-    const text = `no other side has a leader, so pods that only ${side.machines.join(', ')} knew are not stopped. Reboot their nodes before the API returns. Then revoke again what was revoked during the split: quorate kubeconfig list`;
+const isSame = (some: readonly string[], others: readonly string[]): boolean =>
+  some.toSorted().join() === others.toSorted().join();
+
+/** Even a side without the cluster's data has given its clients a cache that the other side knows nothing of. */
+function recoveryOf(
+  ctx: Context,
+  sides: readonly SplitSide[] | undefined,
+  discard: readonly string[],
+): { readonly stop: RepairPhase; readonly mark?: MarkContent } {
+  const side = chosenSide(sides, discard);
+  const { machines: leaving, revision: seenRevision } = side;
+  const stop = discardPhase(leaving, describeSide(side));
+  const members = servingSide(sides ?? [], side)?.machines;
+  if (members !== undefined)
+    return { stop, mark: { verb: 'recover split', stage: 'begun', members, leaving, seenRevision } };
+  if (!isRebootstrapped(side)) {
+    const text = `no other side has a leader, so pods that only ${leaving.join(', ')} knew are not stopped, and clients keep what they have read there. Reboot all nodes before the API returns. Then revoke again what was revoked during the split: quorate kubeconfig list`;
     ctx.emit('warning', { text, isLeftUndone: true });
-    return [discard];
   }
-  const api = holdApi({ source: KEPT_SIDE_SOURCE, members: kept.machines }, observed, side.machines);
-  // In one phase, so that no kubelet fails over from one side to the other.
-  const plan = (spec: ClusterSpec, seen: Observation) => [...discard.plan(spec, seen), ...api.stopSteps(spec, seen)];
-  return [{ ...discard, plan }, ...api.rewind, ...api.afterNodes, api.atEnd];
+  return { stop };
 }
 
 /** Throws USAGE. */
 export function chosenSide(sides: readonly SplitSide[] | undefined, discard: readonly string[]): SplitSide {
   const hint = 'see what has failed: quorate diagnose';
   if (sides === undefined) throw new QuorateError('USAGE', 'etcd is not split', { hint });
-  const side = sides.find(({ machines }) => machines.toSorted().join() === discard.toSorted().join());
+  const side = sides.find(({ machines }) => isSame(machines, discard));
   if (side === undefined) {
     const lines = sides.map((one) => `  ${describeSide(one)}`);
     throw new QuorateError('USAGE', [`--discard takes all machines of one side:`, ...lines].join('\n'), { hint });
@@ -71,19 +80,19 @@ export function chosenSide(sides: readonly SplitSide[] | undefined, discard: rea
   throw new QuorateError('USAGE', `${side.machines.join(', ')}: no other side has the cluster's data`, { hint });
 }
 
-function discardPhase(side: SplitSide): RepairPhase {
+function discardPhase(names: readonly string[], why: string): RepairPhase {
   return {
     id: 'discard-side',
     title: 'Stop one side of the split',
     plan: (spec) =>
       spec.machines
-        .filter(({ name }) => side.machines.includes(name))
+        .filter(({ name }) => names.includes(name))
         .map((machine) => ({
           id: `${machine.name}/set-aside`,
           lane: machine.name,
           machine: machine.name,
           title: `stop its ${machine.role === 'etcd' ? '' : 'API server and '}etcd member, and move the data aside`,
-          why: describeSide(side),
+          why,
           run: (ctx, { fleet }) => fenceFor(spec).setAside(ctx, fleet, machine),
         })),
   };

@@ -254,7 +254,6 @@ async function removeLost(ctx: Context, remote: Machine, { id, name }: Surviving
   });
 }
 
-/** Until then, other commands know that the recovery is unfinished. */
 export async function endStandIns(ctx: Context, remote: Machine): Promise<void> {
   await remote.exec(ctx, ['sh', '-c', renderScript(endScript)], { timeoutMs: 60_000 });
 }

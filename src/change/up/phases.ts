@@ -26,6 +26,7 @@ import { prepareHost } from './prepare-host.ts';
 import { prepareMachines } from './prepare-machines.ts';
 import { recordCluster } from './record-cluster.ts';
 import { removeMachines } from './remove-machines.ts';
+import { removeRewindMarks } from './remove-rewind-marks.ts';
 import { awaitRecovery, returnMachines, returnNodes } from './return-nodes.ts';
 import { rollControlPlanes } from './roll-control-planes.ts';
 import { rollWorkers } from './roll-workers.ts';
@@ -62,6 +63,7 @@ export const ADOPTION_PHASES: readonly Phase[] = besideKubeadm(
  */
 export const PHASES: readonly Phase[] = [
   ...ours('host', prepareHost, startMachines),
+  removeRewindMarks,
   ...besideKubeadm(requireManage),
   ...ADOPTION_PHASES,
   ...ours('record', announceChange),

@@ -1,4 +1,5 @@
 import { Option } from 'commander';
+import { CONTINUE_STEP } from '../../backup/restore/resume.ts';
 import { BACKUP_SOURCE } from '../../backup/restore/rewind.ts';
 import { type RestoreReport, restoreBackup, writeArchivedSpec } from '../../backup/restore.ts';
 import type { Theme } from '../../core/terminal/theme.ts';
@@ -14,7 +15,7 @@ import { ARCHIVE_ARGUMENT, OPEN_BACKUP_OPTIONS, type OpenBackupFlags, openBackup
 export const command: CommandDefinition = {
   kind: 'Restore',
   description:
-    'Replaces the state of the cluster with a backup. Use it when the cluster is lost, or when its data is damaged. Everything written since the backup is lost. Pods that the backup lacks stop first, and the plan names them. Checks the backup before it changes anything. Machines may be new or have other addresses; those of an adopted cluster may be empty, but keep their names and addresses. Data that is replaced is kept on the machines. Asks for the name of the cluster.',
+    'Replaces the state of the cluster with a backup. Use it when the cluster is lost, or when its data is damaged. Everything written since the backup is lost. Pods that the backup lacks stop first, and the plan names them. Checks the backup before it changes anything. Machines may be new or have other addresses; those of an adopted cluster may be empty, but keep their names and addresses. Data that is replaced is kept on the machines. To finish an interrupted restore, run it again with the same backup. Asks for the name of the cluster.',
   examples: [
     ['quorate restore latest', 'the newest backup, from a control plane or the bucket'],
     ['quorate restore ./demo-20261121T060000Z-cp1.tar.age --identity key.txt', 'a file on this host'],
@@ -50,9 +51,10 @@ export async function run(session: Session, { args, options }: Invocation<Restor
     keys,
     startedMs,
     bundle: keys.bundle,
-    confirm: confirmLoss(
-      session,
-      (plan) => `The state of cluster ${spec.name} will be replaced${volumeClause(planVolumes(plan), 'which will')}`,
+    confirm: confirmLoss(session, (plan) =>
+      plan.phases[0]?.steps[0]?.id === CONTINUE_STEP
+        ? `The restore of ${spec.name} will be finished`
+        : `The state of cluster ${spec.name} will be replaced${volumeClause(planVolumes(plan), 'which will')}`,
     ),
   });
   return { data: report, text: (theme) => render(report, theme) };
@@ -65,6 +67,9 @@ function render(report: RestoreReport, theme: Theme): string {
     report;
   return [
     `${style.green(glyphs.ok)} cluster ${cluster} is restored to ${takenAt}: ${endpoint}`,
+    ...(report.isContinued
+      ? ['  this run has finished an interrupted restore, and has kept the writes since its API started']
+      : []),
     `  the API responded after ${formatDuration(apiReadyMs)}; all checks finished after ${formatDuration(durationMs)}`,
     `  ${keys} keys with content hash ${contentHash.slice(0, 16)}${glyphs.ellipsis}, as in the backup`,
     `  revision ${revision} continues at ${restoredRevision}, higher than any revision that clients have seen`,

@@ -65,7 +65,7 @@ const own: Advice = {
   memberInUse: (name) =>
     `to replace the member: quorate etcd member replace ${name}; to replace the machine: quorate machine replace ${name}; to remove the machine, delete it from cluster.yaml and run quorate up`,
   newMembers: 'joins new members',
-  lostMachines: (names) => `Everything on ${names} will be deleted`,
+  lostMachines: (names) => `The etcd members of ${names} will be given up`,
   restoreTargets: 'new or old',
   moveLastMachine: {
     command: 'quorate restore latest',

@@ -41,6 +41,7 @@ export interface Situation extends NextStep {
 
 /** All situations, the most serious first. */
 export type SituationId =
+  | 'restore-unfinished'
   | 'quorum-recovery-unfinished'
   | 'etcd-split'
   | 'no-cluster'

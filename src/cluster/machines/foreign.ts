@@ -26,7 +26,7 @@ export function withOwnFacts(
       ? foreignToAdopted(machine.facts, identity, etcdServers)
       : foreignToBuilt(fleet, machine.name, machine.facts);
     if (foreign !== undefined) return { ...machine, facts: { ...withoutForeignFacts(facts), foreign } };
-    return identity ? { ...machine, facts } : machine;
+    return identity || facts.rewind ? { ...machine, facts } : machine;
   });
 }
 
@@ -34,10 +34,12 @@ export function withOwnFacts(
 function foreignToBuilt(
   { spec, provider, wipeForeign }: Pick<Fleet, 'spec' | 'provider' | 'wipeForeign'>,
   name: string,
-  { cluster, foreign }: MachineFacts,
+  { cluster, foreign, rewind }: MachineFacts,
 ): readonly ForeignData[] | undefined {
   // Machines that quorate creates never belong to another cluster.
   if (provider !== undefined) return undefined;
+  // A restore writes its keys to an empty host before the host gets the cluster's name.
+  if (cluster === undefined && rewind?.cluster === spec.name) return undefined;
   const isGivenUp = wipeForeign.includes(name) && cluster !== undefined && cluster !== spec.name;
   return foreign ?? (isGivenUp ? [{ name: `cluster ${cluster}`, place: CLUSTER_PATH }] : undefined);
 }

@@ -24,6 +24,7 @@ import { type HardwareReport, parseHardwareReport } from '../../node/facts/hardw
 import { parseHostFacts } from '../../node/facts/host-facts.ts';
 import type { JobRecord } from '../../node/facts/jobs.ts';
 import { parseAdoptedMark, parseLayout } from '../../node/facts/layout.ts';
+import { parseRewindMark } from '../../node/facts/rewind-mark.ts';
 import { OBSERVED_MODULES, OBSERVED_SYSCTLS } from '../../node/host/kernel-settings.ts';
 import { renderScript } from '../../node/scripts/script.ts';
 import type { ObservedMachine } from '../observed.ts';
@@ -165,6 +166,7 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
   const network = parseNetworkFacts(of, address);
   const mtu = Number(of('mtu').find(([device]) => device === network.interface)?.[1]);
   const admitted = of('admitted').map(([name = '', address = '']) => ({ name, address }));
+  const foreign = of('foreign').map(([name = '', place = '']) => ({ name, place }));
   const clockSkewMs = skewOf(number('now') / 1e6, number(facts.end === undefined ? 'now' : 'end') / 1e6, at);
   return {
     hostname: facts.hostname ?? '',
@@ -200,9 +202,7 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     ...parseVrrp(of('vrrp'), facts['vrrp-socket']),
     packages: of('package').flatMap(([name = '', status]) => (status === 'installed' ? [name] : [])),
     ...(facts.cluster ? { cluster: facts.cluster } : {}),
-    ...(of('foreign').length === 0
-      ? {}
-      : { foreign: of('foreign').map(([name = '', place = '']) => ({ name, place })) }),
+    ...(foreign.length > 0 && { foreign }),
     ...(of('adopted').length === 0 ? {} : { adopted: parseAdoptedMark(fromBase64(of('adopted')[0]?.[0] ?? '')) }),
     ...(admitted.length > 0 && { admitted }),
     layout: parseLayout(of('layout')),
@@ -217,6 +217,7 @@ export function parseMachineFacts(text: string, address: string, at: ClockReadIn
     ...parseEndpointFacts(of('endpoint')),
     ...parseBackup(of('backup'), of('missing-backup').flat()),
     ...parseJobs(of('job')),
+    ...rewindOf(lines('rewind')[0]),
   };
 }
 
@@ -279,6 +280,10 @@ function parseJobs(records: string[][]): Pick<MachineFacts, 'jobs'> {
     return record.success ? [[file.replace(/\.json$/, ''), record.data] as const] : [];
   });
   return jobs.length === 0 ? {} : { jobs: Object.fromEntries(jobs) };
+}
+
+function rewindOf(data: string | undefined): Pick<MachineFacts, 'rewind'> {
+  return data === undefined ? {} : { rewind: parseRewindMark(fromBase64(data)) };
 }
 
 /** Ignores a truncated state, for example after a full disk. */

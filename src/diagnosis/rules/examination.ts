@@ -8,6 +8,7 @@ import type { Situation } from '../../cluster/findings/finding.ts';
 import { brokenPaths } from '../../cluster/health/network/paths.ts';
 import type { PathFault } from '../../cluster/network/path-faults.ts';
 import type { Observation } from '../../cluster/observed.ts';
+import { blockingRewind } from '../../cluster/view/unfinished-rewind.ts';
 import { clusterView } from '../../cluster/view/view.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { attemptsByMachine } from '../../doctor/machines/connections.ts';
@@ -32,7 +33,8 @@ export function evaluateExamination(
   probed: MachineCheckInput['observed'],
   faults: readonly PathFault[] = [],
 ): MachineExamination {
-  if (clusterView(spec, observed).life === 'new') return { situations: [], checks: [] };
+  if (clusterView(spec, observed).life === 'new' || blockingRewind(observed))
+    return { situations: situationsOf(spec, observed), checks: [] };
   const checks = machineProblems({ spec, observed: probed });
   const blocked = blockedMembers(spec, observed, probed, checks);
   const others = faults.filter(({ from, to }) => !blocked.some(({ machine }) => machine === from || machine === to));

@@ -10,6 +10,7 @@ import { diagnosisFor } from '../../cluster/health/diagnosis.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { evidenceOf, FIND_MACHINE, ifProven } from '../../cluster/view/evidence.ts';
 import { clusterView } from '../../cluster/view/view.ts';
+import { FORMED_PATH } from '../../node/paths.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 
@@ -144,16 +145,16 @@ function stoppedMember(spec: ClusterSpec, observed: Observation, name: string): 
   };
 }
 
-/** A member that was removed by hand. Its machine no longer serves. */
+/** A member that was removed by hand, or discarded in a split. Its machine no longer serves. */
 export const removedMembers: SituationRule = (spec, observed) =>
   etcdMachines(spec).flatMap((machine) => {
     const { facts, member } = clusterView(spec, observed).machine(machine.name);
-    if (facts?.hasEtcdData !== true || member !== undefined) return [];
+    if (member !== undefined || !(facts?.hasEtcdData || facts?.files[FORMED_PATH])) return [];
     return [
       {
         id: 'etcd-member-lost',
         title: `${machine.name} is not an etcd member`,
-        found: [`${machine.name} has etcd data, but was removed from the member list`],
+        found: [`${machine.name} ${facts.hasEtcdData ? 'has etcd data, but ' : ''}was removed from the member list`],
         explains: explainsOn([machine.name], NEEDS_MEMBER),
         ...ifManaged(spec, machine.role, adviceFor(spec).rejoinMember(machine.name)),
       },

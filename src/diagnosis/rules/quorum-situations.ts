@@ -9,9 +9,12 @@ import type { Situation, SituationRule } from '../../cluster/findings/finding.ts
 import { diagnosisFor } from '../../cluster/health/diagnosis.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { evidenceOf, ifProven } from '../../cluster/view/evidence.ts';
+import { describeRewind, finishingCommand, unfinishedRewind } from '../../cluster/view/unfinished-rewind.ts';
 import { clusterView, type MemberView, standInHost } from '../../cluster/view/view.ts';
 import { stalledDisk } from '../../node/facts/disk-writes.ts';
-import { STAND_IN_DIR } from '../../node/paths.ts';
+import { hasReached } from '../../node/facts/rewind-mark.ts';
+import { REWIND_MARK_PATH, STAND_IN_DIR } from '../../node/paths.ts';
+import { machinesWithSharedPki } from '../../pki/shared.ts';
 import { type ClusterSpec, etcdMachines, type MachineSpec } from '../../spec/types.ts';
 import { memberLog } from './member-situations.ts';
 
@@ -44,6 +47,32 @@ export const splitEtcd: SituationRule = (_spec, observed) => {
   ];
 };
 
+/** By the marks on the machines. Until its checks, the run itself explains why the control plane is down. */
+export const unfinishedRun: SituationRule = (spec, observed) => {
+  const mark = unfinishedRewind(observed);
+  if (mark === undefined) return [];
+  const holders = Object.values(observed.machines).flatMap(({ name, facts }) => (facts?.rewind ? name : []));
+  const stopped = machinesWithSharedPki(spec).map(({ name }) => name);
+  const about = {
+    title: `${describeRewind(mark)} was interrupted, or is still running`,
+    explains: hasReached(mark, 'checks')
+      ? []
+      : [...explainsOutage(mark.leaving), ...explainsOn(stopped, ['services', 'vip'])],
+    kind: 'repair',
+    command: finishingCommand(mark),
+  } as const;
+  const found = `${holders.join(', ')}: ${REWIND_MARK_PATH} records it`;
+  if (mark.verb !== 'restore')
+    return [{ ...about, id: 'quorum-recovery-unfinished', found: [found], does: 'resumes the recovery' }];
+  const does = hasReached(mark, 'api-started')
+    ? 'finishes the restore, and keeps the writes since its API started'
+    : 'restores the same backup again; to restore another backup instead, name that one';
+  const taken = mark.backup === undefined ? [] : [`the backup was taken at ${mark.backup.takenAt}`];
+  const aside = "etcd's former data is kept on the members, in before-restore-* of its data directory";
+  return [{ ...about, id: 'restore-unfinished', found: [found, ...taken, aside], does }];
+};
+
+/** The stand-ins of a release that left no marks. */
 export const unfinishedRecovery: SituationRule = (spec, observed) => {
   const name = standInHost(observed);
   if (name === undefined) return [];

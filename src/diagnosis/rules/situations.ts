@@ -31,6 +31,7 @@ import { clusterBackups } from '../../cluster/machines/backup-attempts.ts';
 import { withRetry } from '../../cluster/machines/job-retries.ts';
 import type { Observation } from '../../cluster/observed.ts';
 import { FIND_MACHINE, ifProven, signOfLife } from '../../cluster/view/evidence.ts';
+import { blockingRewind } from '../../cluster/view/unfinished-rewind.ts';
 import { clusterView } from '../../cluster/view/view.ts';
 import { findByName } from '../../core/per-object.ts';
 import { ifPresent } from '../../core/reading.ts';
@@ -42,7 +43,7 @@ import { knownFaults, lowestLayers } from '../causes/layers.ts';
 import { fold, foldInTurn } from '../fold.ts';
 import { inactiveComponents } from './leases.ts';
 import { lostMembers, memberLog, removedMembers, stuckLearners } from './member-situations.ts';
-import { lostQuorum, splitEtcd, unfinishedRecovery } from './quorum-situations.ts';
+import { lostQuorum, splitEtcd, unfinishedRecovery, unfinishedRun } from './quorum-situations.ts';
 import {
   brokenAddons,
   drift,
@@ -79,7 +80,7 @@ function withoutLayerHints(finding: Finding): Situation {
 
 function findSituations(spec: ClusterSpec, observed: Observation, known: readonly Situation[]): readonly Finding[] {
   const { life, leader } = clusterView(spec, observed);
-  if (life === 'new') return [];
+  if (life === 'new' || blockingRewind(observed)) return unfinishedRun(spec, observed);
   const { foreignHosts, ownersDrift } = diagnosisFor(spec);
   const apply = (rules: readonly SituationRule[]) => rules.flatMap((rule) => rule(spec, observed));
   const grave = apply([floatingMachines, unfinishedRecovery, splitEtcd, movedCluster]);
@@ -126,6 +127,7 @@ function findSituations(spec: ClusterSpec, observed: Observation, known: readonl
     unusableServices,
     failingAddonChecks,
     failedBackups,
+    unfinishedRun,
   ];
   const others = apply(rules);
   return fold([...causes, ...others], knownFaults(causes, others));

@@ -1,10 +1,13 @@
 // A machine's disk: directories on this host, an overlay over shared read-only layers.
+
 import { chmod, mkdir, rename } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { Context } from '../../core/context.ts';
+import { readdirOrEmpty } from '../../core/files/file.ts';
 import { runCommand } from '../../core/processes/command.ts';
 import { cloneStore } from './images/images-store.ts';
 import type { NodeImage } from './images/node-image.ts';
-import { type MachineLayout, machineLayout } from './layout.ts';
+import { clusterDir, type MachineLayout, machineLayout } from './layout.ts';
 import { type MachineRecord, writeMachineRecord } from './records.ts';
 import { deleteTrees, requireDeletable } from './trees.ts';
 
@@ -28,6 +31,15 @@ export async function makeDisk(
   const record: MachineRecord = { cluster, name: machine, ...base, image: image?.id, createdMs: Date.now() };
   await writeMachineRecord(record);
   return record;
+}
+
+/** Moves the etcd directory of a machine that is off out of its disk. Idempotent. */
+export async function keepEtcdData(ctx: Context, cluster: string, machine: string): Promise<void> {
+  const { etcd } = machineLayout(cluster, machine).binds;
+  if ((await readdirOrEmpty(etcd)).length === 0) return;
+  const kept = join(clusterDir(cluster), `removed-etcd-${machine}-${Date.now()}`);
+  await rename(etcd, kept);
+  ctx.emit('note', { text: `the etcd data of ${machine} is kept in ${kept}` });
 }
 
 /** Unmounts anything that an earlier quorate version or a user mounted at the machine's root. */

@@ -12,7 +12,7 @@ import { type LogOptions, reportLog } from '../log.ts';
 import type { MachineDriver, MachineProvider, MachineStatus } from '../machine.ts';
 import { debianCodename } from '../packages/debian.ts';
 import { allCgroups, cgroupPids } from './cgroups.ts';
-import { makeDisk, removeTree } from './disk.ts';
+import { keepEtcdData, makeDisk, removeTree } from './disk.ts';
 import { isHostSetUp, requireHostPrerequisites, setUpHost, tearDownHost } from './host.ts';
 import { readHostFacts } from './host-facts.ts';
 import { layersOf, prepareImages } from './images/images.ts';
@@ -78,7 +78,7 @@ function createProvider(options: LocalOptions): MachineProvider {
     stop: (ctx, spec, machine, timeoutMs = stopDeadlineOf(spec, machine)) =>
       shutDown(ctx, spec.name, machine.name, timeoutMs),
     kill: (ctx, spec, machine) => kill(ctx, spec.name, machine.name),
-    destroy: (ctx, spec, machine) => destroy(ctx, spec.name, machine.name),
+    destroy: (ctx, spec, machine, { keepsEtcdData } = {}) => destroy(ctx, spec.name, machine.name, keepsEtcdData),
     status: (_ctx, spec) => {
       const local = spec.machines.filter(({ driver }) => driver === 'local');
       return Promise.all(local.map((machine) => statusOf(spec.name, machine)));
@@ -108,8 +108,9 @@ async function repairHost(ctx: Context, spec: ClusterSpec): Promise<LocalCluster
 }
 
 /** An image that no other machine uses moves back to the cache. */
-async function destroy(ctx: Context, cluster: string, machine: string): Promise<void> {
+async function destroy(ctx: Context, cluster: string, machine: string, keepsEtcdData = false): Promise<void> {
   await forcePowerOff(ctx, cluster, machine);
+  if (keepsEtcdData) await keepEtcdData(ctx, cluster, machine);
   await removeTree(ctx, machineLayout(cluster, machine).dir);
   await releaseImages(ctx);
 }

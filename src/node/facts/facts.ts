@@ -1,10 +1,12 @@
 // What is known about a machine.
+
 import type { CgroupFacts } from './cgroup-facts.ts';
 import type { EndpointFacts } from './endpoint-facts.ts';
 import type { HardwareReport } from './hardware-report.ts';
 import type { HostFacts } from './host-facts.ts';
 import type { JobName, JobRecord } from './jobs.ts';
 import type { AdoptedMark, Layout } from './layout.ts';
+import type { RewindMark } from './rewind-mark.ts';
 
 /** Installed programs by path, as JSON. */
 export const BINARIES_STAMP = '/usr/local/share/quorate/binaries.json';
@@ -242,6 +244,8 @@ export interface MachineFacts extends CgroupFacts, HardwareReport {
   readonly missingBackups?: readonly string[];
   readonly rehearsal?: RehearsalState;
   readonly renewal?: RenewalState;
+  /** It may be stale: see unfinishedRewind. */
+  readonly rewind?: RewindMark;
   /** The scheduled jobs that are running or have failed. */
   readonly jobs?: Readonly<Partial<Record<JobName, JobRecord>>>;
 }

@@ -30,6 +30,6 @@ export const KNOWN_DIRECTORY_ENTRIES: Readonly<Record<string, string>> = {
     'written originals last-good stand-in drills rehearsal restored.json kernel-settings* endpoint/pending ' +
     'endpoint/saved renewal/state.json* restore/snapshot.db restore/etcdutl snapshots/before-v*.db* ' +
     'backup/state.json backup/.state.json.new backup/rehearsal.json backup/copy.json backup/lock backup/unsent ' +
-    'deleted-volumes jobs transfer',
+    'unfinished.json deleted-volumes jobs transfer',
   '/var/lib/quorate/metrics': '*.prom',
 };

@@ -1,9 +1,11 @@
 // What the facts script would find on a simulated host.
+
 import { createHash } from 'node:crypto';
 import { memoizeByObject } from '../../../src/core/per-object.ts';
 import { OBSERVED_UNITS } from '../../../src/node/catalogue.ts';
 import { BINARIES_STAMP, type MachineFacts } from '../../../src/node/facts/facts.ts';
 import { EMPTY_LAYOUT, type Layout, parseAdoptedMark } from '../../../src/node/facts/layout.ts';
+import { parseRewindMark } from '../../../src/node/facts/rewind-mark.ts';
 import * as paths from '../../../src/node/paths.ts';
 import { certificatePath, KUBELET_CLIENT_LINK, KUBELET_CONF_PATH } from '../../../src/pki/names.ts';
 import { flagsOf, kubeadmControlPlane, kubeadmWorker } from '../../support/hosts/layouts.ts';
@@ -75,6 +77,7 @@ export function factsOf(cluster: SimulatedCluster, host: Host): MachineFacts {
     },
     layout: layoutOf(host, servers[KUBELET_CONF_PATH]),
     hasEtcdData: host.files.has(ETCD_WAL),
+    ...(host.files.has(paths.REWIND_MARK_PATH) && { rewind: parseRewindMark(host.read(paths.REWIND_MARK_PATH) ?? '') }),
     running: ['etcd', 'kube-apiserver'].filter((program) => program in processes),
     startedMs: Object.fromEntries(Object.entries(processes).map(([program, { startedMs }]) => [program, startedMs])),
   };

@@ -103,6 +103,7 @@ const PROGRAMS: Readonly<Record<string, Program>> = {
     cluster.etcd.state.revision = JSON.parse(stamp).revision;
     host.write(ETCD_WAL, '');
   },
+  'read-database': ({ cluster }) => JSON.stringify({ revision: cluster.etcd.state.revision }),
   'move-manifests': moveManifests,
   etcdctl: ({ cluster, host, args }) => cluster.etcd.etcdctl(host, args),
   status: ({ cluster, args }) => cluster.etcd.status(args),

@@ -5,7 +5,8 @@ import { expect } from 'vitest';
 import type { HealthReport } from '../../../src/cli/commands/health.ts';
 import type { Situation } from '../../../src/cluster/findings/finding.ts';
 import type { Diagnosis } from '../../../src/diagnosis/diagnose.ts';
-import { CLUSTER_FILE, mustRun, quorate } from '../cli.ts';
+import { CLUSTER_FILE, mustRun, quorate, start } from '../cli.ts';
+import { kubectl } from '../kubectl.ts';
 import { until } from '../wait.ts';
 
 const parse = <T>(text: string) => JSON.parse(text) as T;
@@ -45,4 +46,22 @@ export async function takeWayOut({ command, kind }: Situation): Promise<void> {
     const passesArguments = words[0] === 'kubectl' || words[1] === 'exec';
     await mustRun(['-f', CLUSTER_FILE, ...words, ...(passesArguments ? [] : ['--yes'])]);
   }
+}
+
+/** Kills a command on the shared cluster once that phase has ended, and `last` has returned. */
+export async function killAfter(phase: string, args: readonly string[], last?: () => Promise<unknown>): Promise<void> {
+  const run = start([...args, '-o', 'plain', '-f', CLUSTER_FILE]);
+  for await (const line of run.iterable({ from: 'stderr' })) {
+    if (!line.startsWith(`${phase}: ok`)) continue;
+    await last?.();
+    run.kill('SIGKILL');
+  }
+  const { signal, stderr } = await run;
+  expect(signal, stderr).toBe('SIGKILL');
+}
+
+/** A client that has seen this revision must be told to list again, and must not wait for events in vain. */
+export async function expectMustListAgain(revision: string): Promise<void> {
+  const path = `/api/v1/namespaces/default/configmaps?watch=1&resourceVersion=${revision}&timeoutSeconds=10`;
+  expect(JSON.parse(await kubectl(['get', '--raw', path]))).toMatchObject({ type: 'ERROR', object: { code: 410 } });
 }

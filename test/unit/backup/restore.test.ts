@@ -1,8 +1,8 @@
 // The arithmetic of a restore: revisions that never go back, and pods that match the API.
 import { describe, expect, it } from 'vitest';
-import { highestRevision, REVISION_BUMP, revisionBump } from '../../../src/backup/restore/fence.ts';
 import { podMismatches } from '../../../src/backup/restore/start.ts';
 import { requireApprovedSecrets } from '../../../src/backup/restore.ts';
+import { highestRevision, REVISION_BUMP, revisionBump } from '../../../src/change/recovery/rewind/revision.ts';
 import type { PodIdentity } from '../../../src/cluster/pods/reconcile.ts';
 import { silentContext } from '../../../src/core/context.ts';
 import { generateSharedMaterial } from '../../../src/pki/shared.ts';

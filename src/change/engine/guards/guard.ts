@@ -7,6 +7,7 @@ import { changedAddressHint } from '../../../cluster/health/network/address.ts';
 import { parseClusterConfiguration } from '../../../cluster/observe/cluster-configuration.ts';
 import { hasReadApi, type Observation, type Observed } from '../../../cluster/observed.ts';
 import { findMove, type Move } from '../../../cluster/view/moved-hosts.ts';
+import { refuseUnfinishedRewind } from '../../../cluster/view/unfinished-rewind.ts';
 import { clusterView, runsEtcd, standInHost } from '../../../cluster/view/view.ts';
 import type { ErrorCode } from '../../../core/error-codes.ts';
 import { QuorateError } from '../../../core/errors.ts';
@@ -105,8 +106,9 @@ export function refuseForeignMachines(spec: ClusterSpec, observed: Observation, 
   });
 }
 
-/** A plan must not mistake stand-ins for the lost members (ADR 0013). Throws QUORUM_RECOVERY_UNFINISHED. */
+/** A plan must not mistake stand-ins for the lost members (ADR 0013). Throws what refuseUnfinishedRewind does. */
 export function refuseUnfinishedRecovery(observed: Observation): void {
+  refuseUnfinishedRewind(observed);
   const holder = standInHost(observed);
   if (holder === undefined) return;
   throw new QuorateError('QUORUM_RECOVERY_UNFINISHED', `${holder} still has stand-ins for lost etcd members`);

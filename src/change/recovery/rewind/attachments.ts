@@ -5,7 +5,7 @@ import type { V1PersistentVolume, V1VolumeAttachment } from '../../../cluster/ku
 import { type KubeClient, unlessMissing } from '../../../cluster/kube/client.ts';
 import { mapLimit } from '../../../core/concurrency.ts';
 import type { Context } from '../../../core/context.ts';
-import { protobufField, withProtobufField } from '../../../core/formats/protobuf.ts';
+import { protobufField, protobufFields, protobufNumber, withProtobufField } from '../../../core/formats/protobuf.ts';
 import type { Machine } from '../../../machines/machine.ts';
 import { attachmentName, csiVolumeId } from '../../volumes/held.ts';
 import type { NodeVolume } from './node-volumes.ts';
@@ -77,9 +77,15 @@ export async function detach(kube: KubeClient, storage: Storage, volume: Volume,
   await unlessMissing(kube.delete(what, 'VolumeAttachment', { name }));
 }
 
-/** status, and its field `attached` (generated.proto of storage/v1). */
-const [STATUS, ATTACHED] = [3, 1];
+/** status, and its fields `attached` and `attachError` (generated.proto of storage/v1). */
+const [STATUS, ATTACHED, ATTACH_ERROR] = [3, 1, 3];
 const WRITES_AT_ONCE = 8;
+
+/** Its attacher had refused it before, so its pod was stuck already. */
+export function hasFailed({ value }: StoredAttachment): boolean {
+  const [status] = protobufFields(storedMessage(value) ?? Buffer.alloc(0), STATUS);
+  return status !== undefined && !protobufNumber(status, ATTACHED) && protobufFields(status, ATTACH_ERROR).length > 0;
+}
 
 /**
  * A kubelet mounts whatever the metadata of an "attached" object points to, and an attacher skips such an object. So

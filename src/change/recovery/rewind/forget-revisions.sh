@@ -1,9 +1,9 @@
 #!/bin/sh
-# Lets a node forget the revisions and pods that it has seen. Arguments: the revision stamp of a restore, or nothing;
-# `restart` or `keep` for the kubelet. The kubelet restarts kube-proxy and the pod network's agent, which run in pods.
+# Lets a node forget the revisions and pods that it has seen. Arguments: the revision stamp, then `restart` or
+# `keep` for the kubelet. The kubelet restarts kube-proxy and the pod network's agent, which run in pods.
 set -u
 install -d -m 0700 /var/lib/quorate
-[ -z "$1" ] || printf '%s\n' "$1" > "$RESTORED_PATH"
+printf '%s\n' "$1" > "$RESTORED_PATH"
 pkill -TERM -x kube-proxy
 pkill -TERM -x flanneld
 pkill -TERM -x cilium-agent

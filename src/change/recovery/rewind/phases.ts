@@ -9,7 +9,7 @@ import { renderScript } from '../../../node/scripts/script.ts';
 import { type ClusterSpec, isNode } from '../../../spec/types.ts';
 import { type Phase, SERIAL_LANE, type Step, type StepDetail } from '../../plan/step.ts';
 import { incompletePlan } from '../../plan/warnings.ts';
-import { resetAttachments } from './attachments.ts';
+import { hasFailed, resetAttachments } from './attachments.ts';
 import forgetRevisions from './forget-revisions.sh';
 import { type Rewind, rewindGate } from './gate.ts';
 import { describeMove, findMoves, type MovedVolume } from './moved-volumes.ts';
@@ -36,6 +36,11 @@ export interface RewindReport {
   readonly stoppedPods: readonly StoppedPod[];
   /** Attached volumes that were on another node than in the older state. */
   readonly movedVolumes: readonly MovedVolume[];
+}
+
+interface Rewound extends RewindReport {
+  /** The VolumeAttachments that had an error in the older state. Nothing waits for them. */
+  readonly failedAttachments: readonly string[];
 }
 
 export function rewindReportOf(results: readonly unknown[]): RewindReport {
@@ -99,7 +104,7 @@ async function namePods(ctx: Context, fleet: Fleet, observed: Observation, rewin
   ];
 }
 
-async function run(ctx: Context, fleet: Fleet, observed: Observation, rewind: Rewind): Promise<RewindReport> {
+async function run(ctx: Context, fleet: Fleet, observed: Observation, rewind: Rewind): Promise<Rewound> {
   const members = membersOf(fleet, rewind);
   const older = await rewind.read(ctx, members);
   // A kubelet that starts without an API knows only static pods, so it neither starts nor stops others.
@@ -109,8 +114,13 @@ async function run(ctx: Context, fleet: Fleet, observed: Observation, rewind: Re
   const nodes = await readPodsOfNodes(ctx, fleet, observed);
   const movedVolumes = await noteMoves(ctx, rewind, older, nodes);
   const stoppedPods = await stopNewerPods(ctx, older, nodes);
-  await resetAttachments(ctx, members, [...older.attachments.values()]);
-  return { stoppedPods, movedVolumes };
+  await resetAttachments(
+    ctx,
+    members,
+    [...older.attachments.values()].filter((one) => !hasFailed(one)),
+  );
+  const failedAttachments = [...older.attachments].flatMap(([name, one]) => (hasFailed(one) ? name : []));
+  return { stoppedPods, movedVolumes, failedAttachments };
 }
 
 async function noteMoves(ctx: Context, { source }: Rewind, older: OlderApi, nodes: readonly NodePods[]) {
@@ -130,8 +140,8 @@ async function noteMoves(ctx: Context, { source }: Rewind, older: OlderApi, node
 
 const RESTART_DEADLINE_MS = 120_000;
 
-/** For the time when the older API runs. `stamp`: what a later restore must know about this one. */
-export function forgetRevisionsSteps(spec: ClusterSpec, { machines }: Observation, stamp = ''): readonly Step[] {
+/** For the time when the older API runs. `stamp`: what a later restore or recovery must know about this one. */
+export function forgetRevisionsSteps(spec: ClusterSpec, { machines }: Observation, stamp: string): readonly Step[] {
   return spec.machines
     .filter((machine) => isNode(machine) && machines[machine.name]?.facts !== undefined)
     .map(({ name, role }) => ({
@@ -171,7 +181,7 @@ export function detachMovedPhase(rewind: Pick<Rewind, 'without'> = {}): Phase {
 export const confirmAttachments: Phase = {
   id: 'confirm-attachments',
   title: 'Check the attached volumes',
-  plan: (_spec, { machines }) => [
+  plan: (_spec, { machines }, results = []) => [
     {
       id: 'attachments',
       lane: SERIAL_LANE,
@@ -182,6 +192,7 @@ export const confirmAttachments: Phase = {
           ctx,
           tools,
           Object.values(machines).flatMap(({ name, facts }) => (facts === undefined ? name : [])),
+          results.flatMap((one) => (one as Partial<Rewound>).failedAttachments ?? []),
         ),
     },
   ],

@@ -55,11 +55,12 @@ async function detachRefused(kube: KubeClient, nodes: readonly string[], done: S
     }
 }
 
-/** `unreachable`: machines. Throws only ABORTED. */
+/** `unreachable`: machines. `except`: VolumeAttachments that are not awaited. Throws only ABORTED. */
 export function awaitConfirmed(
   ctx: Context,
   tools: Pick<Toolbox, 'kube'>,
   unreachable: readonly string[],
+  except: readonly string[],
 ): Promise<void> {
   const detached = new Set<string>();
   return waitOrWarn(ctx, 'every VolumeAttachment is confirmed', 'pods may wait for their volumes', async () => {
@@ -70,7 +71,10 @@ export function awaitConfirmed(
       .map(({ metadata }) => metadata?.name);
     const [first, ...others] = attachments.items.filter(
       ({ metadata, spec, status }) =>
-        !status?.attached && !metadata?.deletionTimestamp && ready.includes(spec.nodeName),
+        !status?.attached &&
+        !metadata?.deletionTimestamp &&
+        ready.includes(spec.nodeName) &&
+        !except.includes(metadata?.name ?? ''),
     );
     if (first === undefined) return true;
     const lost = unreachable.filter((name) => nodes.items.some(({ metadata }) => metadata?.name === name));

@@ -9,7 +9,7 @@ import { rewindLines } from '../../screens/rewind.ts';
 export const command: CommandDefinition = {
   kind: 'QuorumRecovery',
   description:
-    "For etcd members that are permanently lost, or that keep exiting on damaged data. Removes what is left of them, and keeps every write on the disk of the survivor: temporary empty members on the survivor's machine restore the quorum until the lost members are removed from etcd. The API servers restart, after the pods that the survivor's data lacks have stopped. Then new members join, as in cluster.yaml; in an adopted cluster, nothing is deleted and you join them afterwards. Asks for the name of the cluster first.",
+    "For etcd members that are permanently lost, or that keep exiting on damaged data. Stops what is left of them, sets their data aside, and keeps every write on the disk of the survivor: temporary empty members on the survivor's machine restore the quorum until the lost members are removed from etcd. etcd and the API servers restart, after the pods that the survivor's data lacks have stopped, and every client lists again. Then new members join, as in cluster.yaml; in an adopted cluster, nothing is deleted and you join them afterwards. Asks for the name of the cluster first.",
   examples: [
     ['quorate recover quorum --survivor cp1 --lost cp2,cp3', ''],
     ['quorate recover quorum --survivor cp1 --lost cp2,cp3 --confirm demo', 'skip the confirmation'],

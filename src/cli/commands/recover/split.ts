@@ -8,7 +8,7 @@ import { rewindLines } from '../../screens/rewind.ts';
 export const command: CommandDefinition = {
   kind: 'SplitRecovery',
   description:
-    "For etcd members that disagree about who is in the cluster. Stops the API servers and etcd members of one side, and moves their data to /var/lib/etcd/removed-…. Writes that only this side accepted are not in the cluster afterwards. If that side has the cluster's data, the other API servers restart too, after the pods that only it knew have stopped. Asks for the name of the cluster first.",
+    'For etcd members that disagree about who is in the cluster. Stops the API servers and etcd members of one side, and moves their data to /var/lib/etcd/removed-…. Writes that only this side accepted are not in the cluster afterwards. The other side restarts too, after the pods that it lacks have stopped, and every client lists again. Asks for the name of the cluster first.',
   examples: [
     ['quorate recover split --discard cp1', ''],
     ['quorate recover split --discard cp1 --confirm demo', 'skip the confirmation'],

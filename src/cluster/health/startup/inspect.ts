@@ -20,7 +20,14 @@ import type { Observation } from '../../observed.ts';
 import { isDaemonSetPod, isReady, livePods, podName } from '../../pods/pods.ts';
 import { readRunningContainers } from '../../pods/running-containers.ts';
 import { reconnectingGateways } from './gateway.ts';
-import { hasJustBecomeReady, isStarting, readySinceMs, STARTING_MS, workloadsLackingPods } from './pods.ts';
+import {
+  hasJustBecomeReady,
+  isStarting,
+  readySinceMs,
+  STARTING_MS,
+  wasStuckBefore,
+  workloadsLackingPods,
+} from './pods.ts';
 
 /** Each agent lists all pods of the cluster, so only those that started last are asked. */
 const AGENTS = 8;
@@ -66,7 +73,9 @@ export async function inspectStartup(
 
   const unscheduled = live.filter((pod) => !pod.spec?.nodeName);
   const servers = [...podsOn(nodes, live), ...unscheduled].filter((pod) => pod.spec?.restartPolicy === 'Always');
-  const awaited = waitsForApplications(spec) ? servers : [];
+  const awaited = waitsForApplications(spec)
+    ? servers.filter((pod) => !wasStuckBefore(pod, startOf(pod.spec?.nodeName ?? '')))
+    : [];
   const hasCilium = isOurs(spec, 'pod-network') && spec.networking.cni === 'cilium' && !spec.networking.former;
   // The cheapest first, because starting pods need the CPU.
   const stages: readonly (() => Promise<readonly string[]>)[] = [

@@ -34,6 +34,17 @@ export function isStarting(pod: V1Pod, nowMs: number): boolean {
   return ![...initContainerStatuses, ...containerStatuses].some((container) => isBroken(container, nowMs));
 }
 
+/** The kubelet sets a pod's start time and its first conditions together. */
+const FIRST_STATUS_MS = 2_000;
+
+/** It was on its node before the kubelet's last start, and has never been ready. So the start has not broken it. */
+export function wasStuckBefore(pod: V1Pod, kubeletStartMs: number): boolean {
+  const { startTime = '', conditions = [] } = pod.status ?? {};
+  const since = conditions.find(({ type }) => type === 'Ready')?.lastTransitionTime ?? '';
+  const startMs = Date.parse(startTime);
+  return startMs + FIRST_STATUS_MS < kubeletStartMs && Date.parse(since) <= startMs + FIRST_STATUS_MS && !isReady(pod);
+}
+
 /** Only applications: health sends requests to the add-ons. */
 export function hasJustBecomeReady(pod: V1Pod, nowMs: number): boolean {
   const isApplication = pod.metadata?.namespace !== 'kube-system' && !isCritical(pod);

@@ -2,7 +2,7 @@
 
 # removable CLUSTER_ID CUTOFF [KEEP]: reads "TIME CLUSTER_ID good|bad NAME" lines, and prints "TIME NAME" for the
 # backups that may go, the oldest first: those from before CUTOFF, and all but the newest KEEP. Other clusters' backups
-# stay, and so does the newest good one. Without a good one, all stay.
+# stay, and so do the newest good one and that of an unfinished restore. Without a good one, all stay.
 removable() (
   own=$(grep "^[0-9]* $1 " | sort -k 1,1nr -k 4)
   last_good=$(printf '%s\n' "$own" | sed -n 's/.* good //p' | head -n 1)
@@ -11,6 +11,7 @@ removable() (
   printf '%s\n' "$own" | while read -r time _ _ item; do
     position=$((position + 1))
     [ "$item" != "$last_good" ] || continue
+    ! grep -qsF "\"$item\"" "$REWIND_MARK_PATH" || continue
     if [ "$time" -lt "$2" ] || [ "$position" -gt "${3:-$position}" ]; then echo "$time $item"; fi
   done | sort -n
 )

@@ -9,7 +9,7 @@ import type { Artifact } from '../../../../src/artifacts/types.ts';
 import type { OpenBackup } from '../../../../src/backup/open-backup.ts';
 import type { CommandNode } from '../../../../src/cli/command.ts';
 import { COMMANDS } from '../../../../src/cli/commands/index.ts';
-import { MANIFESTS_DIR } from '../../../../src/node/paths.ts';
+import { MANIFESTS_DIR, REWIND_MARK_PATH } from '../../../../src/node/paths.ts';
 import { parseSpec } from '../../../../src/spec/load.ts';
 import { backupOf } from '../../../helpers/simulated-cluster/backup.ts';
 import { type ClusterState, SimulatedCluster } from '../../../helpers/simulated-cluster/cluster.ts';
@@ -204,7 +204,11 @@ describe.each(Object.keys(LAYOUTS) as Layout[])('%s', (layout) => {
         writeFileSync(file, yaml);
         const left = new SimulatedCluster(state, tick, start);
         letTimePass(left);
-        if (notServing(left).length > 0) expect([await quorate(line), notServing(left)]).toEqual(outcome);
+        const isMarked = left.hosts.some((host) => host.files.has(REWIND_MARK_PATH));
+        if (row.blocksUp && isMarked) expect(await quorate('up')).toMatch(`${row.blocksUp}: `);
+        if (isMarked || notServing(left).join() !== stopped.join())
+          expect([await quorate(line), notServing(left)]).toEqual(outcome);
+        expect(left.hosts.filter((host) => host.files.has(REWIND_MARK_PATH))).toEqual([]);
       }
     });
   }

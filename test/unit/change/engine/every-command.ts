@@ -53,6 +53,8 @@ export interface Row {
   readonly crashes?: string;
   /** It is also killed at each moment at which it has stopped something, and then run again. Implied by `crashes`. */
   readonly isKilled?: true;
+  /** With `isKilled`: `up` refuses with this code meanwhile. */
+  readonly blocksUp?: ErrorCode;
   /** The machines that no longer serve afterwards. */
   readonly stops?: 'all' | 'cp1' | 'MEMBER' | 'OTHERS';
 }
@@ -203,7 +205,8 @@ export const ROWS: readonly Row[] = [
   { line: 'etcd move-leader', refuses: each(LONE, 'ETCD_UNAVAILABLE') },
   { line: 'etcd member replace MEMBER', refuses: { ...LAST_VOTER, ...ONLY_BUILT } },
   { line: 'etcd member remove MEMBER --force', refuses: LAST_VOTER, stops: 'MEMBER' },
-  { line: 'restore latest --confirm table' },
+  { line: 'restore latest --confirm table', only: ['three', 'external', 'adoptedThree'] },
+  { line: 'restore latest --confirm table', only: LONE, isKilled: true, blocksUp: 'RESTORE_UNFINISHED' },
   {
     line: 'recover quorum --survivor MEMBER --lost OTHERS --confirm table',
     only: ['three', 'external'],
@@ -213,6 +216,8 @@ export const ROWS: readonly Row[] = [
     line: 'recover quorum --survivor MEMBER --lost OTHERS --confirm table',
     only: ['adoptedThree'],
     before: loseMajority,
+    isKilled: true,
+    blocksUp: 'QUORUM_RECOVERY_UNFINISHED',
     stops: 'OTHERS',
   },
   { line: 'release', refuses: each(['single', 'three', ...EXTERNALS], 'USAGE') },

@@ -43,7 +43,7 @@ function outage(logs: Readonly<Record<string, string>>, responding = ['cp1'], se
       when: ({ argv }, { spec: { name } }) => argv.includes('members') && responding.includes(name),
       answer: { stdout: '[{"id":"1","name":"cp1"}]' },
     },
-    { when: ({ argv }) => argv.includes('list-mounts'), answer: {} },
+    { when: ({ argv }) => argv.includes('list-mounts') || argv.includes('check-raise'), answer: {} },
     { when: () => true, answer: { exitCode: 1 } },
   ];
   const driver = createFakeDriver({ power: 'running', rules });
@@ -73,7 +73,7 @@ it('two damaged members are named first, and recovered from the third', async ()
   expect(text).toContain('to repair it: quorate recover quorum --survivor cp1 --lost cp2,cp3\n');
   expect(text).not.toContain('more problem');
   await expect(recover(options, ['cp2', 'cp3'])).rejects.toThrow(
-    /^cp1\/stop-api cp2\/fence cp3\/fence cp1\/stand-in pods cp1\/start-api .* lost-nodes cp1\/end-stand-ins/,
+    /^begin .*cp1\/stop-api cp2\/fence cp3\/fence cp1\/stand-in cp1\/end-stand-ins pods .*revision (?!.*lost-nodes)/,
   );
   await expect(recover(options, ['cp2'])).rejects.toThrow('cp3: has damaged etcd data and is not listed');
 });

@@ -100,6 +100,16 @@ it('deletes an attachment that is encrypted', async () => {
   expect(stage.etcdWrites).toMatchObject([{ argv: expect.arrayContaining(['del', KEY]) }]);
 });
 
+it('neither resets nor waits for an attachment that its driver had refused before', async () => {
+  store(stored(Buffer.concat([field(1, 0), field(3, field(2, 'no such disk'))])));
+  const result = await stage.stepOf().run(stage.ctx, stage.tools);
+  expect(stage.etcdWrites).toEqual([]);
+  attachments = [attachmentOn('w1', { attached: false, attachError: { message: 'no such disk' } })];
+  const steps = confirmAttachments.plan(spec, healthy, [result]);
+  await writesOf({ ...confirmAttachments, plan: () => steps });
+  expect(stage.said()).not.toContain('isLeftUndone');
+});
+
 it('waits for the driver to confirm an attachment, and quotes its refusal', async () => {
   await writesOf(confirmAttachments);
   expect(stage.said()).not.toContain('isLeftUndone');

@@ -112,7 +112,20 @@ it('sends no request long after the last start', async () => {
   expect([await awaitStartup(...args), api.requests]).toEqual([false, []]);
 });
 
+/** Its kubelet accepted it an hour ago, and it is not ready since that many seconds. */
+function unready(seconds: number): V1Pod {
+  const pod = friend({ waiting: { reason: 'ContainerCreating' } });
+  const conditions = [{ type: 'Ready', status: 'False', lastTransitionTime: ago(seconds) }];
+  return { ...pod, status: { ...pod.status, startTime: ago(3_600), conditions } } as V1Pod;
+}
+
+it('waits for a pod that was ready before its node went down', async () => {
+  const moments = [() => ({ pods: [unready(1_800)] }), () => ({ pods: [friend(10)] })];
+  expect(await awaitStartup(...(await cluster(moments)).args)).toBe(true);
+});
+
 it.each<[string, Moment, Partial<ClusterSpec>]>([
+  ['a pod that was stuck before its kubelet started', () => ({ pods: [unready(3_600)] }), {}],
   ['a pod that outlived its kubelet', () => ({ pods: [friend(3_600)], output: `${KNOWN}\n${'a'.repeat(64)}` }), {}],
   ['a Job', () => ({ pods: [friend({}, { restartPolicy: 'Never' })] }), {}],
   ['applications, if that is turned off', creating, { rollingUpdate: { waitForApplications: false } }],
