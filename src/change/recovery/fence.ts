@@ -1,4 +1,5 @@
 // How a recovery keeps a machine from forming a second cluster. Its etcd data is never deleted.
+
 import type { MachineView } from '../../cluster/view/view.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -9,7 +10,8 @@ import { killProgram } from '../machine/processes.ts';
 import { stopEtcdMember } from '../own/stop-member.ts';
 import { affected, volumeDetail } from '../plan/affected-volumes.ts';
 import type { Step, StepDetail } from '../plan/step.ts';
-import { findDirectories, findKeptData } from '../volumes/removal.ts';
+import { volumesOnDisk } from '../volumes/on-disk.ts';
+import { deletesData, findDirectories, findKeptData } from '../volumes/removal.ts';
 import { fenceKubeadmMachine, rejoinAdvice } from './fence-kubeadm.ts';
 
 interface Fence {
@@ -20,7 +22,7 @@ interface Fence {
     fleet: Fleet,
     machine: MachineSpec,
     seen: MachineView,
-  ): Pick<Step, 'title' | 'run' | 'explain'> | undefined;
+  ): Pick<Step, 'title' | 'run' | 'explain' | 'irreversible'> | undefined;
   /** For a machine on the discarded side of a split. */
   setAside(ctx: Context, fleet: Fleet, machine: MachineSpec): Promise<void>;
 }
@@ -48,7 +50,8 @@ function ownLostMachine(
   if (seen.state === 'absent' || provider === undefined) return undefined;
   return {
     title: `delete ${name} and its disk, and keep its etcd data on this host`,
-    explain: (ctx, { fleet }) => volumesOnDisk(ctx, fleet, name),
+    explain: (ctx, { fleet }) => explainVolumes(ctx, fleet, name),
+    irreversible: async (_ctx, { fleet }) => deletesData(name, await volumesOnDisk(fleet, name)),
     run: async (ctx, { fleet }) => {
       await provider.destroy(ctx, fleet.spec, machine, { keepsEtcdData: true });
       ctx.emit('machine.changed', { machine: name, state: 'destroyed' });
@@ -57,7 +60,7 @@ function ownLostMachine(
 }
 
 /** The API is down, so the machine itself is asked. */
-async function volumesOnDisk(ctx: Context, fleet: Fleet, name: string): Promise<readonly StepDetail[]> {
+async function explainVolumes(ctx: Context, fleet: Fleet, name: string): Promise<readonly StepDetail[]> {
   const { volumes, unseen } = await findDirectories(ctx, fleet, [name]);
   const warnings = unseen.map(() => ({ warning: `any volumes on ${name} are deleted with its disk` }));
   const all = [...volumes, ...(await findKeptData(ctx, fleet, [name])).volumes];

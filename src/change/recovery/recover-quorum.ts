@@ -16,6 +16,7 @@ import { hasReached, type RewindMark } from '../../node/facts/rewind-mark.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../engine/change-cluster.ts';
+import { freesPods } from '../fencing/second-writer.ts';
 import { withDefaultRunc } from '../open/default-runc.ts';
 import { openFleet } from '../open/open-fleet.ts';
 import { withoutMember } from '../own/replace-member.ts';
@@ -58,8 +59,11 @@ export function recoverQuorum(
     if (!hasReached(mark, 'pods-stopped')) await checkMembers(ctx, fleet, observed, members, interrupted !== undefined);
     const view = clusterView(spec, observed);
     const gone = members.lost.filter(({ name }) => !fenceFor(spec).keepsNode(view.machine(name)));
+    const unjudged = hasReached(mark, 'pods-stopped')
+      ? mark.leaving.filter((name) => !interrupted?.leaving.includes(name))
+      : [];
     const holding = (standIns?: StandInSource) => {
-      const [regain, cleanUp] = [recoveryPhase(fleet, members, standIns), removalPhase(gone)];
+      const [regain, cleanUp] = [recoveryPhase(fleet, members, standIns), removalPhase(gone, unjudged)];
       const recovery = { source: SURVIVOR_SOURCE, without: namesOf(gone), witnesses: [], mark, regain, cleanUp };
       return holdApi(ctx, fleet, observed, recovery);
     };
@@ -224,39 +228,37 @@ function recoveryPhase(fleet: Fleet, { survivor, survivors, lost }: Members, sou
   };
 }
 
-function removalPhase(lost: readonly MachineSpec[]): Phase {
-  return {
-    id: 'remove-lost-nodes',
-    title: 'Remove the lost nodes',
-    plan: (_spec, observed) =>
-      lost.length === 0
-        ? []
-        : [
-            ...lost
-              .filter((machine) => isNode(machine) && observed.machines[machine.name]?.facts)
-              .map((machine) =>
-                step(
-                  `${machine.name}/pods`,
-                  'stop the pods that are left there, and unmount their volumes',
-                  'their replacements start on other nodes',
-                  (ctx, tools) => stopAllPods(ctx, tools, observed, machine.name),
-                  machine,
-                ),
-              ),
-            step(
-              'lost-nodes',
-              `remove the nodes of ${listed(lost)} from Kubernetes`,
-              'the machines rejoin as new nodes',
-              async (ctx, tools) => {
-                const kube = await tools.kube(ctx);
-                for (const { name } of lost.filter(isNode)) {
-                  await forceDeletePodsOn(kube, name);
-                  await deleteNode(kube, name);
-                }
-              },
-            ),
-          ],
+/** `unjudged`: those that were lost after the gate for newer pods had been passed. */
+function removalPhase(lost: readonly MachineSpec[], unjudged: readonly string[]): Phase {
+  const nodes = lost.filter(isNode);
+  const remove: Step['run'] = async (ctx, tools) => {
+    const kube = await tools.kube(ctx);
+    for (const { name } of nodes) {
+      await forceDeletePodsOn(kube, name);
+      await deleteNode(kube, name);
+    }
   };
+  const plan = (_spec: ClusterSpec, observed: Observation): readonly Step[] => [
+    ...nodes
+      .filter(({ name }) => observed.machines[name]?.facts)
+      .map((machine) =>
+        step(
+          `${machine.name}/pods`,
+          'stop the pods that are left there, and unmount their volumes',
+          'their replacements start on other nodes',
+          (ctx, tools) => stopAllPods(ctx, tools, observed, machine.name),
+          machine,
+        ),
+      ),
+    {
+      ...step('lost-nodes', `remove the nodes of ${listed(nodes)} from Kubernetes`, 'they rejoin as new nodes', remove),
+      irreversible: async () =>
+        namesOf(nodes)
+          .filter((name) => unjudged.includes(name) && observed.machines[name]?.state === 'unreachable')
+          .map((name) => freesPods(name, `${name} is unreachable`, undefined)),
+    },
+  ];
+  return { id: 'remove-lost-nodes', title: 'Remove the lost nodes', plan: nodes.length === 0 ? () => [] : plan };
 }
 
 function fenceSteps(fleet: Fleet, observed: Observation, machine: MachineSpec): readonly Step[] {
