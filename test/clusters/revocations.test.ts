@@ -57,7 +57,7 @@ it('a whole restore lets nobody in, although it is killed when etcd has their ro
   const { dana, wide, older, kept } = people;
   await kubectl(['-n', 'shop', 'delete', 'rolebinding', nameOf(kept)]);
   const { archives } = await json<{ archives: { name: string }[] }>('backup', 'list');
-  const restore = ['restore', archives[0]?.name ?? '', '--yes'];
+  const restore = ['restore', archives[0]?.name ?? '', '--yes', '--confirm', 'revocations'];
   const letIn = new Set<string>();
   let isOver = false;
   const trying = (async () => {
