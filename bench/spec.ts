@@ -15,7 +15,7 @@ export const PREVIOUS_MINOR: string =
 /** As `init` writes it for hosts over SSH. */
 const NO_ADDONS = { services: { addresses: [] }, storage: { local: false } };
 /** kubeadm's machines get quorate's runtime and pod network, but not what these fields add to them. */
-const FOR_KUBEADM = { applicationFailover: undefined, loadBalancer: { nodeLocal: undefined } };
+const FOR_KUBEADM = { applicationFailover: 'default', loadBalancer: { nodeLocal: false } };
 
 export interface BenchCluster {
   readonly yaml: string;

@@ -1,7 +1,6 @@
 // Clusters of any size: three control planes, the rest workers.
 
 import { supportedKubernetesVersions } from '../../src/artifacts/catalog.ts';
-import { SECURITY_DEFAULTS_YAML } from '../../src/spec/settings/security-defaults.ts';
 import type { ClusterSpec, MachineSpec, Role } from '../../src/spec/types.ts';
 
 const CONTROL_PLANES = 3;
@@ -71,6 +70,6 @@ spec:
   kubernetesVersion: ${supportedKubernetesVersions()[0]}
   controlPlaneEndpoint: 10.89.0.10:6443
   networking: { podSubnet: ${POD_SUBNET}, serviceSubnet: 10.44.0.0/16 }
-${SECURITY_DEFAULTS_YAML}  machines:
+  machines:
 ${lines.join('')}`;
 }

@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { type Context, silentContext } from '../../src/core/context.ts';
 import { runCommand } from '../../src/core/processes/command.ts';
 import { parseSpec } from '../../src/spec/load.ts';
-import { SECURITY_DEFAULTS_YAML } from '../../src/spec/settings/security-defaults.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../src/spec/versions/releases.ts';
 import { describeSetup, requireQuietHost } from '../host.ts';
 import { onMachines } from '../machines.ts';
@@ -30,7 +29,9 @@ spec:
   kubernetesVersion: ${DEFAULT_KUBERNETES_VERSION}
   controlPlaneEndpoint: 10.95.0.10:6443
   networking: { cni: ${cni} }
-${SECURITY_DEFAULTS_YAML}  machines:
+  services: { addresses: [] }
+  storage: { local: false }
+  machines:
     - { name: cp1, role: control-plane, local: {} }
     - { name: w1, role: worker, local: {} }
     - { name: w2, role: worker, local: {} }

@@ -9,7 +9,9 @@ locals {
     bastion       = { exists = var.bastion, description = "SSH jump host" }
   } : name => group.description if group.exists }
 
-  has_cilium = var.cni == "cilium"
+  # Cilium's ports include flannel's, so an unset `cni` suits a cluster with either.
+  cni        = coalesce(var.cni, var.rke2 ? "flannel" : "cilium")
+  has_cilium = local.cni == "cilium"
 
   # From one group to another. Pods have the address of their machine when they leave it.
   # For ICMP, `ports` are type and code.
@@ -22,7 +24,7 @@ locals {
     controller-manager   = { exists = true, from = "machine", to = "control-plane", protocol = "tcp", ports = [10257, 10257] }
     scheduler            = { exists = true, from = "machine", to = "control-plane", protocol = "tcp", ports = [10259, 10259] }
     transfer             = { exists = !var.rke2, from = "machine", to = "machine", protocol = "tcp", ports = [10290, 10290] }
-    pod-network          = { exists = var.cni != "none", from = "machine", to = "machine", protocol = "udp", ports = [8472, 8472] }
+    pod-network          = { exists = local.cni != "none", from = "machine", to = "machine", protocol = "udp", ports = [8472, 8472] }
     node-ports           = { exists = true, from = "machine", to = "machine", protocol = "tcp", ports = [30000, 32767] }
     node-ports-udp       = { exists = true, from = "machine", to = "machine", protocol = "udp", ports = [30000, 32767] }
     cilium-after-flannel = { exists = local.has_cilium, from = "machine", to = "machine", protocol = "udp", ports = [8473, 8473] }
@@ -32,7 +34,7 @@ locals {
     cilium-metrics       = { exists = var.monitoring && local.has_cilium, from = "machine", to = "machine", protocol = "tcp", ports = [9962, 9963] }
     hubble-metrics       = { exists = var.monitoring && local.has_cilium, from = "machine", to = "machine", protocol = "tcp", ports = [9965, 9965] }
     rke2                 = { exists = var.rke2, from = "machine", to = "control-plane", protocol = "tcp", ports = [9345, 9345] }
-    rke2-canal-health    = { exists = var.rke2 && var.cni == "flannel", from = "machine", to = "machine", protocol = "tcp", ports = [9099, 9099] }
+    rke2-canal-health    = { exists = var.rke2 && local.cni == "flannel", from = "machine", to = "machine", protocol = "tcp", ports = [9099, 9099] }
 
     balanced-api    = { exists = true, from = "api", to = "control-plane", protocol = "tcp", ports = [6443, 6443] }
     balanced-rke2   = { exists = var.rke2, from = "api", to = "control-plane", protocol = "tcp", ports = [9345, 9345] }

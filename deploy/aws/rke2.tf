@@ -34,7 +34,7 @@ locals {
     },
     { for key, value in {
       tls-san        = distinct(concat([local.endpoint], local.cert_sans))
-      cni            = var.cni == "flannel" ? "canal" : var.cni
+      cni            = local.cni == "flannel" ? "canal" : local.cni
       cluster-cidr   = var.pod_cidr
       service-cidr   = var.service_cidr
       cluster-domain = "cluster.local"

@@ -21,12 +21,12 @@ variable "kubernetes_version" {
 }
 
 variable "cni" {
-  description = "Pod network: `flannel`, `cilium` or `none`. Opens the ports that it needs."
+  description = "Pod network: `flannel`, `cilium` or `none`. Opens the ports that it needs. Unset: a new cluster gets Cilium, a running one keeps its network, and RKE2 gets Canal."
   type        = string
-  default     = "flannel"
+  default     = null
 
   validation {
-    condition     = contains(["flannel", "cilium", "none"], var.cni)
+    condition     = contains(["flannel", "cilium", "none"], coalesce(var.cni, "cilium"))
     error_message = "Choose flannel, cilium or none."
   }
 }

@@ -44,9 +44,7 @@ spec:
   controlPlaneEndpoint: 192.0.2.10:6443
   allowSchedulingOnControlPlanes: true
   networking: { cni: ${2:-flannel} }
-  versions: { runc: v1.5.4 }
-  security: { podSecurity: { enforce: baseline }, longLivedTokens: false }
-  kubelet: { seccompDefault: true, podPidsLimit: 4096, evictionHard: { nodefs.available: 1Gi, imagefs.available: 1Gi } }
+  kubelet: { evictionHard: { nodefs.available: 1Gi, imagefs.available: 1Gi } }
   machines:
     - { name: cp1, role: control-plane, address: 192.0.2.11, ssh: { host: runner } }
 EOF

@@ -10,14 +10,16 @@ import {
 import { versionPairs } from '../../src/artifacts/releases/upstream-ranges.ts';
 import type { Artifact } from '../../src/artifacts/types.ts';
 import { ADDONS } from '../../src/node/addons/catalogue.ts';
-import { FIXED_RUNC } from '../../src/spec/settings/security-defaults.ts';
+import { DEFAULTS } from '../../src/spec/defaults.ts';
 import { minorRelease } from '../../src/spec/versions/releases.ts';
 import { code, page, table } from './markdown.ts';
 
 export function renderArtifactsPage(): string {
   const versions = supportedKubernetesVersions();
   const forTests = testArtifacts().map(({ name }) => name);
-  const artifacts = allArtifacts(versions[0] ?? '').filter(({ name }) => name !== 'helm' && !forTests.includes(name));
+  const artifacts = allArtifacts(versions[0] ?? '', { runc: DEFAULTS.runc }).filter(
+    ({ name }) => name !== 'helm' && !forTests.includes(name),
+  );
   const of = <K extends Artifact['kind']>(kind: K) =>
     artifacts.filter((artifact): artifact is Extract<Artifact, { kind: K }> => artifact.kind === kind);
   return page(
@@ -31,7 +33,6 @@ export function renderArtifactsPage(): string {
         ['binary', 'version', 'path'],
         of('binary').map(({ name, version, installPath }) => [name, version, code(installPath)]),
       ),
-      `A new cluster gets runc ${FIXED_RUNC} instead, which has [security fixes](../guides/upgrade-kubernetes.md#patch-runc-containerd-or-etcd).`,
       '## Container images',
       table(
         ['image', 'reference'],

@@ -84,7 +84,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   '`upgrade --rollback`': { local: 'upgrades/minor upgrades/patch', ssh: years('minor-rollback') },
   'a running cluster of an earlier quorate': {
     local: 'upgrades/takeover upgrades/first-release upgrades/grown',
-    ssh: years('takeover'),
+    ssh: `${years('takeover')} upgrades/bare-file`,
   },
   'added and removed machines': {
     local: 'histories/walk',

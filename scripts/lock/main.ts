@@ -8,8 +8,8 @@ import { readLock } from '../../src/artifacts/lock.ts';
 import { discoverRelease } from '../../src/artifacts/releases/learn.ts';
 import { silentContext } from '../../src/core/context.ts';
 import { writeAtomic } from '../../src/core/files/atomic-file.ts';
+import { DEFAULTS } from '../../src/spec/defaults.ts';
 import { loadSpec } from '../../src/spec/load.ts';
-import { SECURITY_DEFAULTS } from '../../src/spec/settings/security-defaults.ts';
 import { updateLock } from './update.ts';
 
 const listed = supportedKubernetesVersions();
@@ -27,9 +27,7 @@ try {
   // A release runs with its own components in older clusters, and with the pins of `init` in new ones.
   const releases = names
     .filter((name) => listed.includes(name))
-    .flatMap((kubernetesVersion) =>
-      [{}, SECURITY_DEFAULTS.versions].map((versions) => ({ kubernetesVersion, versions })),
-    );
+    .flatMap((kubernetesVersion) => [{}, { runc: DEFAULTS.runc }].map((versions) => ({ kubernetesVersion, versions })));
   const clusters = [...releases, ...files.map(({ spec }) => spec)];
   for (const { kubernetesVersion } of clusters) await discoverRelease(silentContext(), kubernetesVersion);
   const { lock, problems } = await updateLock(silentContext(), readLock(path), clusters, (name) => console.log(name));

@@ -1,6 +1,6 @@
 // `make newer`: the components that have a newer patch release. Exits with 1 for one, or for an unreadable list.
 import { componentVersions, supportedKubernetesVersions } from '../../src/artifacts/components.ts';
-import { SECURITY_DEFAULTS } from '../../src/spec/settings/security-defaults.ts';
+import { DEFAULTS } from '../../src/spec/defaults.ts';
 import { newerPatches } from './patches.ts';
 
 const [proxy = 'https://proxy.golang.org'] = (process.env.GOPROXY ?? '')
@@ -12,7 +12,7 @@ const list = async (module: string): Promise<readonly string[]> => {
   return (await response.text()).split('\n');
 };
 const lines = await newerPatches(
-  supportedKubernetesVersions().map((one) => componentVersions(one, SECURITY_DEFAULTS.versions)),
+  supportedKubernetesVersions().map((one) => componentVersions(one, { runc: DEFAULTS.runc })),
   list,
 );
 console.log(lines.join('\n') || 'every component has its newest patch release');

@@ -9,7 +9,6 @@ import {
   changeCluster,
   MACHINES_ONLY,
 } from '../change/engine/change-cluster.ts';
-import { withDefaultRunc } from '../change/open/default-runc.ts';
 import { openFleet } from '../change/open/open-fleet.ts';
 import type { Phase } from '../change/plan/step.ts';
 import { newEtcdToken } from '../change/recovery/rewind/member-data.ts';
@@ -35,10 +34,12 @@ import { certificatesIn } from '../pki/inspect.ts';
 import { CA_COMMON_NAMES, CA_NAMES, certificatePath, chainPath, keyPath, SHARED_PATHS } from '../pki/names.ts';
 import { encryptionPrefix } from '../pki/rotation.ts';
 import { parseSharedMaterial, type SharedMaterial } from '../pki/shared.ts';
+import { asArchived } from '../spec/omitted-fields.ts';
 import { isOurs } from '../spec/owners.ts';
+import { migrateStoredFile } from '../spec/stored-file.ts';
 import { type ClusterSpec, etcdMachines } from '../spec/types.ts';
 import { parseVersion } from '../spec/versions/versions.ts';
-import { valueAt } from '../spec/yaml/edit.ts';
+import { parseYamlData } from '../spec/yaml/edit.ts';
 import { findBackup, type OpenBackup, type OpenBackupOptions, withOpenBackup } from './open-backup.ts';
 import { withRevocations } from './restore/access.ts';
 import { replaceOldAddresses, restartMovedPods } from './restore/addresses.ts';
@@ -82,32 +83,32 @@ export interface RestoreReport extends ChangeReport, RewindReport {
  */
 export async function restoreBackup(
   ctx: Context,
-  spec: ClusterSpec,
+  written: ClusterSpec,
   wanted: string,
   { keys, startedMs = Date.now(), ...options }: RestoreOptions,
 ): Promise<RestoreReport> {
-  const fleet = openFleet(ctx, spec, options);
+  const holders = openFleet(ctx, written, options);
   const wasLatest = wanted === 'latest';
   const found = await findBackup(
     ctx,
-    fleet,
-    wasLatest ? pinnedLatest(await observe(ctx, fleet, MACHINES_ONLY)) : wanted,
+    holders,
+    wasLatest ? pinnedLatest(await observe(ctx, holders, MACHINES_ONLY)) : wanted,
   );
-  return withOpenBackup(ctx, fleet, found, keys, async (backup) => {
+  return withOpenBackup(ctx, holders, found, keys, async (backup) => {
     const { meta } = backup;
     const chosen = { found, meta, wasLatest };
-    requireSameBuilder(spec, backup);
+    requireSameBuilder(written, backup);
+    const spec = asArchived(written, parseYamlData(archivedFile(backup)));
+    const fleet = spec === written ? holders : openFleet(ctx, spec, options);
     const etcdToken = newEtcdToken(spec.name);
     const own = backup.machines === undefined ? await ownPlan(ctx, spec, backup, chosen, etcdToken) : undefined;
     return changeCluster(ctx, spec, { ...options, verb: 'restore' }, async ({ apply }) => {
       const observed = await observe(ctx, fleet, MACHINES_ONLY);
       const { plan, notes } =
         own ?? (await planKubeadmRestore(ctx, fleet, observed, backup, chosen, etcdToken, keys.bundle));
-      const archivedFile = Buffer.from(backup.files.get(CLUSTER_ENTRY) ?? new Uint8Array()).toString();
-      const archived = { runc: valueAt(archivedFile, ['spec', 'versions', 'runc']) };
       const staged = await withStageOfRestore(spec, observed, backup);
       const whole = staged === spec ? fleet : openFleet(ctx, staged, options);
-      const cluster = await withDefaultRunc(ctx, { fleet: whole, observed }, { ...options, archived });
+      const cluster = { fleet: whole, observed };
       const { report, results } = await apply(cluster, await withRevocations(ctx, fleet, observed, backup, plan));
       const restoredRevision = newRevision(backup, results);
       return {
@@ -125,6 +126,10 @@ export async function restoreBackup(
       };
     });
   });
+}
+
+function archivedFile({ files }: OpenBackup): string {
+  return migrateStoredFile(Buffer.from(files.get(CLUSTER_ENTRY) ?? '').toString());
 }
 
 async function ownPlan(
@@ -270,10 +275,10 @@ export async function writeArchivedSpec(
 ): Promise<WrittenSpec> {
   const fleet = openFleet(ctx, spec);
   const found = await findBackup(ctx, fleet, wanted);
-  const write = async ({ files, meta }: OpenBackup) => {
+  const write = async (backup: OpenBackup) => {
     try {
-      await createFile(path, files.get(CLUSTER_ENTRY) ?? '');
-      return { path, takenAt: meta.takenAt };
+      await createFile(path, archivedFile(backup));
+      return { path, takenAt: backup.meta.takenAt };
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
       throw new QuorateError('FILE_EXISTS', `${path} already exists`, {

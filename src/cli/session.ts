@@ -46,6 +46,8 @@ interface SpecSettings {
   /** For commands that compare the cluster with what quorate builds. Default: showWarnings. */
   readonly warnIfLab?: boolean;
   readonly single?: boolean;
+  /** The command contacts no machine, or needs none of the values that cluster.yaml leaves to the cluster. */
+  readonly isOffline?: boolean;
 }
 
 export interface OpenSession {
@@ -199,7 +201,7 @@ function questions(
 
 async function readSpec(
   { ctx, options }: Session,
-  { showWarnings, isStrict = showWarnings, warnIfLab = showWarnings, single = false }: SpecSettings = {},
+  { showWarnings, isStrict = showWarnings, warnIfLab = showWarnings, single = false, isOffline }: SpecSettings = {},
 ): Promise<ClusterSpec> {
   const { findSpec } = await import('./options/cluster-file.ts');
   const { spec, warnings } = await findSpec({ ...options, single, misread: isStrict ? 'refuse' : 'allow' });
@@ -216,7 +218,9 @@ async function readSpec(
     const text = `${spec.name} is a lab built with kubeadm, so this command may report faults that it does not have; use: quorate lab check`;
     ctx.emit('warning', { text });
   }
-  return spec;
+  if (spec.omitted === undefined) return spec;
+  const { withClusterValues } = await import('../change/open/defaults/stored-values.ts');
+  return withClusterValues(ctx, spec, { isOffline });
 }
 
 function themeOf(io: Io, stream: 'stdout' | 'stderr', options: GlobalOptions): Theme {

@@ -137,6 +137,11 @@ export const ERRORS = {
     meaning: 'a changed field is immutable in a running cluster',
     hint: 'restore the old value, or build a new cluster under another name',
   },
+  DEFAULT_CHANGED: {
+    family: 'precondition',
+    meaning: 'a new default would harm a running cluster, in a field that cluster.yaml omits',
+    hint: 'write the old or the new value into cluster.yaml',
+  },
   ADOPTION_DECLINED: {
     family: 'precondition',
     meaning: 'the cluster is of a kind that quorate cannot adopt',

@@ -71,7 +71,7 @@ async function checkMachines(
   // Only root can enter local machines; a check of this host reports that.
   if (isLocal(spec) && !(options.host ?? thisHost()).isRoot) return { checks: [], machines: {} };
   const inspections = inspectionRequests(spec, { onlyNew: false, diskMs: DISK_MS });
-  const cluster = await openCluster(ctx, spec, { ...options, nextBoot: true }, inspections);
+  const cluster = await openCluster(ctx, spec, { ...options, nextBoot: true, takesNewDefaults: true }, inspections);
   const { observed } = cluster;
   const answers = answerResults(spec, observed);
   const seen = reachableMachines({ spec, observed });

@@ -1,19 +1,13 @@
 // What a valid cluster.yaml for real hosts still lacks for production. `validate` prints one line for each.
-import { componentVersions } from '../artifacts/components.ts';
 import type { Note } from '../cluster/findings/notes.ts';
 import { DEFAULTS } from '../spec/defaults.ts';
 import { cidrContains, cidrOf, formatCidr, parseIPv4 } from '../spec/network/cidr.ts';
 import { appliesIn, type OfPart } from '../spec/owners.ts';
-import { nodeLossOf, secondsToEviction, UPSTREAM_NODE_TIMINGS } from '../spec/settings/node-timings.ts';
-import { FIXED_RUNC } from '../spec/settings/security-defaults.ts';
-import { type ClusterSpec, loadBalancers, workloadMachines } from '../spec/types.ts';
-import { isOlder } from '../spec/versions/versions.ts';
+import { type ClusterSpec, loadBalancers } from '../spec/types.ts';
 import { isLocal } from './host/types.ts';
 
 const NOTES: readonly (OfPart & { readonly note: (spec: ClusterSpec) => Note | undefined })[] = [
   { note: virtualIpNote },
-  { note: runcNote, part: 'runtime' },
-  { note: evictionNote, part: 'kubelet' },
   { note: backupNote },
   // The file of an adopted cluster cannot say what monitors it.
   { note: monitoringNote, part: 'monitoring' },
@@ -48,23 +42,6 @@ function virtualIpNote(spec: ClusterSpec): Note | undefined {
     fixKind: 'inspect',
     more: 'docs/concepts/load-balancers.md',
   };
-}
-
-function runcNote({ kubernetesVersion, versions }: ClusterSpec): Note | undefined {
-  const { runc } = componentVersions(kubernetesVersion, versions);
-  if (!isOlder(runc, FIXED_RUNC)) return undefined;
-  const subject =
-    versions?.runc === undefined ? `an existing cluster may still run runc ${runc}, which` : `runc ${runc}`;
-  const text = `${subject} has known CVEs; set versions.runc to ${FIXED_RUNC}`;
-  return { id: 'vulnerable-runc', text, more: 'docs/guides/upgrade-kubernetes.md' };
-}
-
-function evictionNote(spec: ClusterSpec): Note | undefined {
-  const seconds = secondsToEviction(nodeLossOf(spec));
-  // Other timings are the owner's choice, and the pods of a single node have nowhere to go.
-  if (seconds !== secondsToEviction(UPSTREAM_NODE_TIMINGS) || workloadMachines(spec).length < 2) return undefined;
-  const text = `the pods of a dead node move after ${Math.round(seconds / 60)} minutes; set applicationFailover to fast`;
-  return { id: 'slow-evictions', text, more: 'docs/guides/applications.md' };
 }
 
 function backupNote({ etcd }: ClusterSpec): Note | undefined {

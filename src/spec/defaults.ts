@@ -20,6 +20,12 @@ export const DEFAULTS = {
   maxUnavailable: '10%',
   applicationTimeoutMinutes: 10,
   sshPort: 22,
+  // changed-defaults.ts says where these apply.
+  runc: 'v1.5.4',
+  podSecurity: { enforce: 'baseline' },
+  podPidsLimit: 4096,
+  unhealthy: { diskStalled: '1m', notReady: '5m' },
+  keepDeleted: '1d',
 } as const;
 
 /** The cluster that `quorate up` builds without a file. */
@@ -38,6 +44,9 @@ export const GATEWAY_OFFSET = 1;
 export const VIP_OFFSET = 10;
 /** The first address for machines without one. */
 export const FIRST_MACHINE_OFFSET = { 'control-plane': 11, worker: 21, etcd: 31, loadbalancer: 41 } as const;
+
+/** The first and last address for Services in the /24 of local machines. */
+export const SERVICE_OFFSETS = [200, 249] as const;
 
 /** Pod network of each node, the controller manager's default. */
 export const NODE_CIDR_PREFIX_LENGTH = 24;

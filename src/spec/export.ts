@@ -2,6 +2,7 @@ import type * as z from 'zod';
 import { writeYaml } from '../core/formats/yaml.ts';
 import { hostPort } from '../core/network/host-port.ts';
 import { podSubnets, serviceSubnets } from './network/dual-stack.ts';
+import { formerValuesOf, withFields } from './omitted-fields.ts';
 import { machine as machineSchema } from './schema/machine.ts';
 import { fieldsOf, notesOf } from './schema/notes.ts';
 import { specSchema } from './schema.ts';
@@ -20,11 +21,12 @@ const MIB = 2 ** 20;
  * always gives the same text, and the text gives the same specification.
  */
 export function clusterFileText(spec: ClusterSpec): string {
+  const written = { spec: asWritten(spec) };
   const file = {
     apiVersion: 'quorate/v1alpha1',
     kind: 'Cluster',
     metadata: { name: spec.name },
-    spec: exportedFields(specSchema, asWritten(spec)),
+    spec: exportedFields(specSchema, withFields(written, formerValuesOf(written)).spec),
   };
   return writeYaml(file, { tagged: VARIABLE });
 }
@@ -54,7 +56,6 @@ function asWritten(spec: ClusterSpec): object {
     loadBalancer: {
       ...loadBalancer,
       type: endpoint.isRoundRobin ? 'none' : loadBalancer.type,
-      nodeLocal: loadBalancer.nodeLocal ?? (spec.applicationFailover === 'fast' ? false : undefined),
       virtualIP: name && vip,
     },
     fencing: fencingPolicy(spec.fencing),

@@ -2,12 +2,10 @@
 import { QuorateError } from '../core/errors.ts';
 import { writeYaml } from '../core/formats/yaml.ts';
 import { hostPort } from '../core/network/host-port.ts';
-import { DEFAULTS, DEMO, FIRST_MACHINE_OFFSET, LOCAL_PREFIX_LENGTH, VIP_OFFSET } from './defaults.ts';
+import { DEFAULTS, DEMO, FIRST_MACHINE_OFFSET, LOCAL_PREFIX_LENGTH, SERVICE_OFFSETS, VIP_OFFSET } from './defaults.ts';
 import { parseSpec } from './load.ts';
 import { type Cidr, cidrOf, cidrsOverlap, formatCidr, nthAddress, parseCidr } from './network/cidr.ts';
 import type { SpecProblem } from './problem.ts';
-import { FENCING_YAML } from './settings/fencing.ts';
-import { SECURITY_DEFAULTS_YAML } from './settings/security-defaults.ts';
 import { hasIPv6, IPV6_UNSUPPORTED } from './syntax.ts';
 import type { ClusterSpec } from './types.ts';
 import { DEFAULT_KUBERNETES_VERSION } from './versions/releases.ts';
@@ -24,7 +22,6 @@ export interface InitOptions {
   /** Machines of role loadbalancer, default 0. */
   readonly loadBalancers?: number;
   readonly loadBalancer?: ClusterSpec['loadBalancer']['type'] | 'none';
-  /** Default flannel. */
   readonly cni?: ClusterSpec['networking']['cni'];
   /** Default local. ssh writes example addresses of 192.0.2.0/24 (TEST-NET-1). */
   readonly driver?: 'local' | 'ssh';
@@ -34,17 +31,10 @@ export interface InitOptions {
 }
 
 const ZONES = ['a', 'b', 'c'];
-/** The first and last address for Services in the machines' /24. */
-const SERVICE_OFFSETS = [200, 249] as const;
 const LOGIN_COMMENT = 'quorate logs in as `ssh HOST` does: set User in ~/.ssh/config, or add user: NAME beside host.';
 const ADDRESS_COMMENT = 'If host is a name, or the machines reach each other elsewhere, add address: IP beside role.';
 const EXAMPLE_NAME = 'api.example.com';
 const EXAMPLE_SUBNET = '192.0.2.0/24';
-
-/** Of every new cluster.yaml, for below `spec:`. */
-export const APPLICATION_FAILOVER_YAML = `  # Applications get over a dead node in seconds, not minutes (docs/guides/applications.md).
-  applicationFailover: fast
-`;
 
 /** All addresses are written, so that removing a machine changes no other. Throws USAGE for an invalid cluster. */
 export function renderClusterYaml(options: InitOptions = {}): string {
@@ -124,12 +114,10 @@ ${isLocal ? `  # The machines are in its /24, on a bridge of this host, which ha
     podSubnet: ${DEFAULTS.podSubnet}
     serviceSubnet: ${DEFAULTS.serviceSubnet}
     dnsDomain: ${DEFAULTS.dnsDomain}
-    cni: ${options.cni ?? 'flannel'}
+    cni: ${options.cni ?? (isLocal ? 'flannel' : 'cilium')}
   # ${balancerComment(options)}
   loadBalancer:
     type: ${options.loadBalancer ?? 'haproxy'}
-    # Each node balances over the API servers itself, and stays Ready while the endpoint is down.
-    nodeLocal: true
   # An etcd member on each control plane.
   etcd:
     topology: stacked
@@ -140,12 +128,12 @@ ${isLocal ? `  # The machines are in its /24, on a bridge of this host, which ha
       # s3: { endpoint: "https://s3.example.com", bucket: backups, credentialsFile: ~/.aws/credentials }
   # fast replaces a dead etcd leader, scheduler or API server sooner. It needs one LAN, and disks that are not shared.
   failover: default
-${APPLICATION_FAILOVER_YAML}  # Prometheus and Alertmanager in the cluster, and a node exporter on every machine. Enable them for production.
+  # Prometheus and Alertmanager in the cluster, and a node exporter on every machine. Enable them for production.
   monitoring:
     enabled: false
     # Where alerts go (docs/guides/monitoring.md).
     # alertmanagerConfig: ~/alertmanager.yml
-${FENCING_YAML}${applicationLines(options, network)}${SECURITY_DEFAULTS_YAML}  # Control planes run only the cluster's own pods, unless this is true.
+${applicationLines(options, network)}  # Control planes run only the cluster's own pods, unless this is true.
   allowSchedulingOnControlPlanes: ${options.workers === 0}
   # ${countComment(options)}
 ${isLocal ? '' : `  # ${LOGIN_COMMENT}\n  # ${ADDRESS_COMMENT}\n`}  machines:
@@ -165,8 +153,6 @@ function applicationLines({ driver, workers = DEMO.workers }: InitOptions, netwo
   # A default StorageClass. Its volumes are directories on one node, and do not move with their pod.
   storage:
     local: ${isOn}
-    # How long the data of a deleted volume stays on its node, for quorate backup restore.
-    keepDeleted: 1d
   # Two replicas of Traefik for Gateway API and Ingress, at one of those addresses.
   gateway: false
 `;

@@ -11,6 +11,7 @@ import { attributeToCommas } from './mistakes/commas.ts';
 import { checkMisreadings } from './mistakes/misreadings.ts';
 import { detectOtherToolFile } from './mistakes/other-tools.ts';
 import { attributeToSlip, type Checked } from './mistakes/slips.ts';
+import { defaultsOf, type FieldValues, withFields, withoutFormerValues } from './omitted-fields.ts';
 import { formatPath, formatReport, type SpecFinding, type SpecProblem } from './problem.ts';
 import { resolveSpec } from './resolve.ts';
 import type { ClusterFile } from './schema.ts';
@@ -30,6 +31,8 @@ export interface ParseOptions {
   readonly misread?: 'refuse' | 'allow';
   /** The results of checks outside the file. */
   readonly findings?: readonly SpecFinding[];
+  /** Values for omitted fields, instead of their defaults. */
+  readonly kept?: FieldValues;
 }
 
 interface LoadOptions extends ParseOptions {
@@ -46,9 +49,14 @@ export interface LoadedSpec {
 export async function loadSpec(path: string, { inspect, ...options }: LoadOptions = {}): Promise<LoadedSpec> {
   const text = await readSpecFile(path);
   if (text.includes('waitFor')) await loadCel();
-  const findings = await inspect?.(checkSchema(readDocument(text)).draft);
+  const { draft } = checkSchema(readDocument(text));
+  const defaults = defaultsOf(draft);
+  const findings = await inspect?.(withFields(draft, defaults));
   const { spec, warnings } = parseSpec(text, path, { today: isoDate(), findings, ...options });
-  return { spec: Object.freeze({ ...spec, file: resolve(path) }), warnings };
+  const file = resolve(path);
+  const again = (kept: FieldValues): ClusterSpec => ({ ...parseSpec(text, path, { ...options, kept }).spec, file });
+  const omitted = Object.keys(defaults).length === 0 ? {} : { omitted: { defaults, resolve: again } };
+  return { spec: Object.freeze({ ...spec, file, ...omitted }), warnings };
 }
 
 /** Loads the file with another Kubernetes version. Throws SPEC_INVALID if that version lacks a flag or field in use. */
@@ -119,9 +127,10 @@ function check(text: string, options: ParseOptions): Checked & { readonly file?:
     return { value, problems, isBroken: true, suspects: suspects.toReversed() };
   }
   const written = document.writtenValues();
+  const omitted = { ...defaultsOf(draft), ...options.kept };
   const found = attributeToCommas(written, [
     ...findings,
-    ...checkSemantics(draft, options.today),
+    ...checkSemantics(withFields(draft, withoutKubelet(omitted)), options.today, omitted),
     ...checkCharacters(file),
   ]);
   const refused = found.filter(({ kind }) => kind !== 'warning');
@@ -133,8 +142,13 @@ function check(text: string, options: ParseOptions): Checked & { readonly file?:
     problems: [...syntax, ...all.map((finding) => problemOf(document, soften(finding, options)))],
     isBroken: false,
     suspects: [...new Set([...suspects, ...misplaced.sort((a, b) => a - b)])],
-    ...(file === undefined ? {} : { file }),
+    ...(file === undefined ? {} : { file: withoutFormerValues(withFields(file, omitted)) }),
   };
+}
+
+/** No check needs these, and a fix that repeats the section must show only what the user wrote. */
+function withoutKubelet(values: FieldValues): FieldValues {
+  return Object.fromEntries(Object.entries(values).filter(([field]) => !field.startsWith('kubelet.')));
 }
 
 /** One mistake gets one message. */

@@ -66,7 +66,7 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
       loadBalancer: {
         ...loadBalancer,
         type: endpoint.isDirect ? 'external' : balancerTypeOf(spec.loadBalancer.type),
-        nodeLocal: isNodeLocal(spec) || undefined,
+        nodeLocal: spec.loadBalancer.nodeLocal || undefined,
         preferLocal: spec.loadBalancer.preferLocal || undefined,
       },
       etcd: withStringArgs(spec.etcd),
@@ -91,10 +91,6 @@ export function resolveSpec({ metadata, spec }: ClusterFile): ClusterSpec {
   );
 }
 
-function isNodeLocal({ loadBalancer, applicationFailover }: ClusterFile['spec']): boolean {
-  return loadBalancer.nodeLocal ?? (loadBalancer.type === 'none' || applicationFailover === 'fast');
-}
-
 function resolveNames(
   spec: ClusterFile['spec'],
   { name }: Endpoint,
@@ -105,7 +101,7 @@ function resolveNames(
   const more = [
     ...(name === undefined ? [] : [name]),
     ...previous.map(({ host }) => host),
-    ...(isNodeLocal(spec) ? [NODE_BALANCER.host] : []),
+    ...(spec.loadBalancer.nodeLocal ? [NODE_BALANCER.host] : []),
   ];
   return {
     previousEndpoints: previous.length === 0 ? undefined : previous,
@@ -119,6 +115,7 @@ function resolveNetworking(networking: ClusterFile['spec']['networking']): Netwo
   return {
     ...networking,
     ...{
+      cni: networking.cni ?? 'flannel',
       podSubnet: pods.v4 ?? '',
       podSubnetV6: parseCidr6(pods.v6)?.network,
       serviceSubnet: services.v4 ?? '',

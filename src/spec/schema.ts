@@ -50,10 +50,10 @@ const networking = z.strictObject({
   /** Which pod network quorate brings: node/addons/cni.ts. */
   cni: fieldDocs(
     // `none` comes first, so that it is suggested for the names of other CNI plugins.
-    z.enum(['none', 'flannel', 'cilium']).default('flannel'),
+    z.enum(['none', 'flannel', 'cilium']).optional(),
     'Pod network. flannel: small, does not enforce NetworkPolicy. cilium: enforces it, and shows connections. none: you ' +
       'install one, such as Calico, and configure it to use podSubnet. A running cluster can only change from ' +
-      'flannel to cilium.',
+      'flannel to cilium. Default: the one that the cluster has; in a new cluster, cilium over SSH and flannel on local machines.',
     'flannel',
     { neutral: 'none', adopted: KEEP_POD_NETWORK, rke2: 'rendered' },
   ),
@@ -114,7 +114,7 @@ const loadBalancer = z.strictObject({
   nodeLocal: fieldDocs(
     z.boolean().optional(),
     `Each node runs HAProxy at ${NODE_BALANCER.authority} for its kubelet, kube-proxy and pod network, so nodes stay Ready ` +
-      'while the endpoint is down. Changing it drains no node. Default: true with type none or applicationFailover fast, else false.',
+      'while the endpoint is down. Changing it drains no node. Default: true.',
     true,
     // RKE2's agents always balance on their node.
     { neutral: false, adopted: { instead: 'how nodes reach the API stays yours' }, rke2: 'ignored' },
@@ -204,7 +204,8 @@ export const specSchema = z.strictObject({
     z.enum(['default', 'fast']).optional(),
     'How quickly applications get over a dead node. fast: the node is NotReady after 17s, and its pods are evicted 20s later; ' +
       'Services and the gateway retry at another pod; every node runs CoreDNS. Nothing is evicted while all workers are ' +
-      'unreachable. Default: the node timings of failover. See docs/guides/applications.md.',
+      'unreachable. default: the node timings of failover. Default: fast, unless the file has node timings of its own, or ' +
+      'nodeLocal: false. See docs/guides/applications.md.',
     'fast',
     {
       neutral: 'default',
@@ -253,7 +254,7 @@ export const specSchema = z.strictObject({
   allowSchedulingOnControlPlanes: fieldDocs(
     z.boolean().optional(),
     'true: control planes also run ordinary pods, as small sites and single machines need. Pods and etcd then share ' +
-      'memory and disks. A change restarts nothing.',
+      'memory and disks. A change restarts nothing. Default: what the cluster has; in a new cluster, true if it has no worker.',
     true,
     { adopted: 'allowed', rke2: 'rendered' },
   ),
@@ -335,7 +336,7 @@ export const adoptedSchema = clusterSchema.extend({
         // A pod network can assign addresses without it.
         podSubnet: cidr().optional(),
         serviceSubnet: cidr().default(DEFAULTS.adoptedServiceSubnet),
-        cni: networking.shape.cni.unwrap().default('none'),
+        cni: networking.shape.cni.unwrap().default('none').optional(),
       })
       .prefault({}),
     machines: z.array(machine.extend({ name: patternString(syntax.SUBDOMAIN, 'is not a valid node name').max(253) })),

@@ -26,6 +26,7 @@ export const NO_PROXY: RegExp = /^\.?[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*(\/[0-9]{1,2
 export const PACKAGE_NAME: RegExp = /^[a-z0-9][a-z0-9+.-]*[a-z0-9+]$/;
 /** 7d, 36h, 90m, 2w. */
 export const RETENTION: RegExp = /^[1-9][0-9]*[mhdw]$/;
+export const RETENTION_OR_NONE: RegExp = /^([1-9][0-9]*[mhdw]|none)$/;
 const UNIT_SECONDS: Readonly<Record<string, number>> = { m: 60, h: 3600, d: 86_400, w: 604_800 };
 export const retentionSeconds = (text: string): number =>
   Number(text.slice(0, -1)) * (UNIT_SECONDS[text.slice(-1)] ?? 0);

@@ -3,6 +3,7 @@
 
 import { hostPort } from '../core/network/host-port.ts';
 import { memoizeByObject } from '../core/per-object.ts';
+import type { DefaultChange, OmittedFields } from './omitted-fields.ts';
 import type { SpecField, SpecFields } from './schema.ts';
 import type { ComponentSettings, WithStringArgs } from './settings/component-settings.ts';
 import type { FencingSpec } from './settings/fencing.ts';
@@ -92,6 +93,7 @@ export type ManagedPodNetwork = 'flannel' | 'cilium';
 
 /** Networks of Pods and Services. */
 export interface Networking extends SpecField<'networking'> {
+  readonly cni: NonNullable<SpecField<'networking'>['cni']>;
   /** Empty if an adopted cluster has none. */
   readonly podSubnet: string;
   /** The IPv6 halves of a dual-stack cluster. */
@@ -154,6 +156,10 @@ export interface ClusterSpec extends Omit<SpecFields, Converted>, ComponentSetti
   readonly machineNetwork?: { readonly subnet: string; readonly gateway: string; readonly prefixLength: number };
   /** Path of the file. Absent for the built-in demo. */
   readonly file?: string;
+  /** The fields of the file whose values can depend on the cluster. */
+  readonly omitted?: OmittedFields;
+  /** The defaults in this specification that the cluster does not have yet. */
+  readonly changedDefaults?: readonly DefaultChange[];
 }
 
 export function machinesOf(spec: ClusterSpec, role: Role): readonly MachineSpec[] {

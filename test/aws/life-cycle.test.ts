@@ -4,7 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseSpec } from '../../src/spec/load.ts';
-import { SECURITY_DEFAULTS } from '../../src/spec/settings/security-defaults.ts';
+import { LIMITS } from '../support/checks/limits.ts';
 import { ROOT } from '../support/cli.ts';
 import { type Emulator, startEmulator } from './emulator.ts';
 import { type Example, openExample } from './workspace.ts';
@@ -87,7 +87,7 @@ describe.each(ROWS)('the example $example', { concurrent: true }, (row) => {
       const { stdout } = await work.quorate('validate', 'cluster.yaml', '-o', 'json');
       expect(JSON.parse(stdout)).toMatchObject({ valid: true, controlPlanes, workers });
       const spec = await readSpec();
-      expect(spec).toMatchObject({ ...SECURITY_DEFAULTS, applicationFailover: 'fast' });
+      expect(spec).toMatchObject({ ...LIMITS, applicationFailover: 'fast' });
       const settingsOf = async (host: string) => (await aws.must(['ssh', '-F', 'ssh-config', '-G', host])).split('\n');
       for (const { name, address, ssh } of spec.machines) {
         const own = [`hostname ${address}`, `hostkeyalias ${cluster}-${name}`, `proxyjump ${cluster}-bastion`];

@@ -9,7 +9,7 @@ import { AGNHOST, loadAgnhost } from '../support/applications/image.ts';
 import { expectError } from '../support/checks/errors.ts';
 import { expectHealthy, untilStatus } from '../support/checks/health.ts';
 import { expectOneAfterAnother, lastRun, stepsOf } from '../support/checks/journal.ts';
-import { LIMITS } from '../support/checks/limits.ts';
+import { LIMITS, NO_LIMITS } from '../support/checks/limits.ts';
 import { servedNames } from '../support/checks/served-names.ts';
 import { expectSettings, withSettings } from '../support/checks/settings.ts';
 import {
@@ -34,7 +34,7 @@ const METRICS = { 'kube-controller-manager': 10257, 'kube-scheduler': 10259 } as
 const FORMER = { extraArgs: { 'bind-address': '0.0.0.0', 'permit-port-sharing': false } };
 
 const asFormer = (document: Document) => {
-  for (const name of Object.keys(LIMITS)) document.deleteIn(['spec', name]);
+  for (const [name, value] of Object.entries(NO_LIMITS)) document.setIn(['spec', name], document.createNode(value));
   for (const name of ['controllerManager', 'scheduler']) document.setIn(['spec', name], document.createNode(FORMER));
 };
 

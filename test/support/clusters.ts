@@ -56,7 +56,8 @@ const withApplications = (subnet: string) => ({
 });
 const LOW_DISK_THRESHOLDS = { kubelet: { evictionHard: { 'nodefs.available': '1Gi', 'imagefs.available': '1Gi' } } };
 const DUAL_STACK = { networking: { podSubnet: '10.42.0.0/16,fd42::/56', serviceSubnet: '10.43.0.0/16,fd43::/112' } };
-const SSH = { driver: 'ssh' } as const;
+/** All hosts share the CPUs of this one, and Cilium takes most of them. */
+const SSH = { driver: 'ssh', cni: 'flannel' } as const;
 const BEHIND_BALANCER = { ...SSH, loadBalancer: 'external' } as const;
 
 /** By name: the subnet, other options of `init`, and what differs. */
@@ -117,6 +118,8 @@ const CLUSTERS = {
   takeover: ['10.88.4', { ...NO_WORKERS, cni: 'cilium' }],
 
   // Over SSH.
+  // Only for the artifacts on its hosts.
+  'bare-file': ['10.93.61', { ...SSH, ...SMALL }],
   'ct-transfers': ['10.88.30', { ...SSH, controlPlanes: 1 }],
   'e2e-bgp': [
     '10.93.51',

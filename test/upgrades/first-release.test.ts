@@ -14,8 +14,6 @@ import { upUnderLoad } from './up-under-load.ts';
 const FIRST_RELEASE = 'f44516843bbc0d4dc467ed3befcb7b432620f46a';
 /** The default of the first release. It stays when the other suites move to newer versions. */
 const RELEASED_VERSION = 'v1.36.3';
-/** Token extension and the PID limit: they can break workloads, so cluster.yaml has to ask for them. */
-const BY_CHOICE = ['1.2.30', '4.2.13'];
 
 /** All that the first release needed. */
 const RELEASED_FIELDS = ['kubernetesVersion', 'controlPlaneEndpoint', 'certSANs', 'machines'];
@@ -55,19 +53,17 @@ afterAll(async () => {
 describe('a cluster of the first release', () => {
   it("fails the controls on etcd's owner, bind addresses and the kubelet's unit", async () => {
     expect(await failedControls(asReleased)).toEqual(
-      expect.arrayContaining(['1.1.12', '1.3.7', '1.4.2', '4.1.1', ...BY_CHOICE]),
+      expect.arrayContaining(['1.1.12', '1.3.7', '1.4.2', '4.1.1', '1.2.30', '4.2.13']),
     );
   });
 
   it('gets the safe defaults with its unchanged cluster.yaml, and loses no write', async () => {
     await upUnderLoad('take-over', asReleased);
-    expect(await failedControls(asReleased)).toEqual(BY_CHOICE);
+    expect(await failedControls(asReleased)).toEqual([]);
     for (const name of CONTROL_PLANES) expect(await etcdOwner(name, asReleased), name).toBe('etcd etcd:etcd 700');
   });
 
-  it('fails no control with the limits of new clusters, and loses no write', async () => {
-    await upUnderLoad('limits', withLimits);
-    expect(await failedControls(withLimits)).toEqual([]);
+  it('keeps its secret files from other users', async () => {
     for (const name of Object.keys(ADDRESSES)) expect((await secretFiles(name, withLimits)).open, name).toEqual([]);
     const { all } = await secretFiles('cp1', withLimits);
     for (const kind of [/\/member\/wal\//, /^\/run\/.*\.key$/, /\/pki\/.*\.key$/])

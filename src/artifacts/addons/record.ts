@@ -18,7 +18,7 @@ export interface ArtifactRequirements extends TcpTimeoutSettings {
     readonly cilium?: { readonly kubeProxyReplacement: boolean; readonly mesh?: object };
   };
   readonly services?: { readonly addresses: readonly string[] };
-  readonly storage?: { readonly local: boolean };
+  readonly storage?: { readonly local?: boolean };
   readonly gateway?: boolean;
 }
 

@@ -17,6 +17,7 @@ import { type ClusterSpec, publicUrl } from '../../spec/types.ts';
 import { type RebalanceReport, rebalanceReportOf } from '../applications/rebalance.ts';
 import { reportingCordons } from '../lifecycle/failed-drain.ts';
 import { syncMachines } from '../machine/sync-machines.ts';
+import { refuseHarmfulDefaults } from '../open/defaults/obstacles.ts';
 import { ensureReleaseKnown } from '../open/known-release.ts';
 import { type OpenCluster, observeWithRetries, openCluster } from '../open/open-cluster.ts';
 import type { DriverOptions } from '../open/open-fleet.ts';
@@ -339,6 +340,8 @@ export async function runPrechecks(
     if (isPresent(observed.kube)) await refuseVersionJumps(fleet.spec, await tools.kube(ctx));
     else refuseOlderQuorate(parseHistory(observed.stored?.runs));
   }
+  if (fleet.spec.changedDefaults !== undefined)
+    await refuseHarmfulDefaults({ ctx, fleet, observed, kube: await tools.kube(ctx), bundle: options.bundle });
   const seenBy = (phase: Phase) => (phases.includes(phase) ? observed : (expected?.(observed) ?? observed));
   await checkAll(planned.map((one) => () => withObserved(one.phase, seenBy(one.phase))?.precheck(ctx, tools)));
 }

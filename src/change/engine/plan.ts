@@ -8,6 +8,7 @@ import { clusterView } from '../../cluster/view/view.ts';
 import { mapLimit } from '../../core/concurrency.ts';
 import type { Context } from '../../core/context.ts';
 import type { Fleet } from '../../machines/fleet.ts';
+import type { DefaultChange } from '../../spec/omitted-fields.ts';
 import { type HeldWorkers, heldWorkersOf } from '../../spec/settings/held-workers.ts';
 import { type ClusterSpec, etcdMachines, publicUrl } from '../../spec/types.ts';
 import { specInCluster } from '../open/upgrade-stage.ts';
@@ -132,6 +133,8 @@ export interface PlanReport {
   readonly kubernetesVersion: string;
   /** Between the stages of an upgrade. */
   readonly heldWorkers?: HeldWorkers;
+  /** Fields that cluster.yaml omits, and in which the cluster gets a new default. */
+  readonly changedDefaults?: readonly DefaultChange[];
   readonly endpoint: string;
   /** `3 voters, quorum 2, tolerates 1 failure`. */
   readonly quorum: string;
@@ -176,6 +179,7 @@ export function planReport(spec: ClusterSpec, observed: Observation, planned: re
     cluster: spec.name,
     kubernetesVersion: spec.kubernetesVersion,
     ...(heldWorkers && { heldWorkers }),
+    ...(spec.changedDefaults && { changedDefaults: spec.changedDefaults }),
     endpoint: publicUrl(spec.endpoint),
     quorum: describeQuorum(etcdMachines(spec).length),
     changes: phases.reduce((sum, { steps }) => sum + steps.length, 0),

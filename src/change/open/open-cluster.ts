@@ -12,7 +12,8 @@ import { sleep, throwIfAborted } from '../../core/time/wait.ts';
 import type { Fleet } from '../../machines/fleet.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { observeAfterBoot } from './await-boot.ts';
-import { withDefaultRunc } from './default-runc.ts';
+import { withDueDefaults } from './defaults/changes.ts';
+import { withObservedValues } from './defaults/stored-values.ts';
 import { type FleetOptions, openFleet } from './open-fleet.ts';
 import { specInCluster } from './upgrade-stage.ts';
 
@@ -49,6 +50,11 @@ export interface OpenCluster {
   readonly observed: Observation;
 }
 
+export interface OpenOptions extends FleetOptions, Pick<ObserveOptions, 'nextBoot'> {
+  /** Only for `up` and its previews. All other commands leave a cluster the values that it has. */
+  readonly takesNewDefaults?: boolean;
+}
+
 /**
  * Observes the cluster, including machines that will leave it, a former pod network and the stage of an upgrade.
  * `inspections`: extra checks beyond the machines' facts.
@@ -56,17 +62,24 @@ export interface OpenCluster {
 export async function openCluster(
   ctx: Context,
   spec: ClusterSpec,
-  options: FleetOptions & Pick<ObserveOptions, 'nextBoot'> = {},
+  options: OpenOptions = {},
   inspections: ObserveOptions['inspections'] = {},
 ): Promise<OpenCluster> {
-  const fleet = openFleet(ctx, spec, options);
-  const observed = await observeWithRetries(ctx, fleet, inspections, options.nextBoot);
-  const leaving = leavingMachines(spec, observed);
-  const found = specInCluster(spec, observed);
-  if (leaving.length === 0 && found === spec) return withDefaultRunc(ctx, { fleet, observed }, options);
-  const whole = openFleet(ctx, found, { ...options, leaving });
-  const seen = leaving.length === 0 ? observed : await observeWithRetries(ctx, whole, inspections, options.nextBoot);
-  return withDefaultRunc(ctx, { fleet: whole, observed: seen }, options);
+  const look = async (wanted: ClusterSpec, leaving: readonly MachineSpec[] = []): Promise<OpenCluster> => {
+    const fleet = openFleet(ctx, wanted, { ...options, leaving });
+    return { fleet, observed: await observeWithRetries(ctx, fleet, inspections, options.nextBoot) };
+  };
+  const first = await look(spec, options.leaving);
+  const leaving = leavingMachines(spec, first.observed);
+  const { fleet, observed } = leaving.length === 0 ? first : await look(specInCluster(spec, first.observed), leaving);
+  const kept = await withObservedValues(ctx, fleet, observed);
+  const wanted = options.takesNewDefaults ? withDueDefaults(ctx, kept, observed) : kept;
+  const found = specInCluster(wanted, observed);
+  // What is observed depends on these values.
+  if (wanted !== fleet.spec) return look(found, leaving);
+  return found === fleet.spec
+    ? { fleet, observed }
+    : { fleet: openFleet(ctx, found, { ...options, leaving }), observed };
 }
 
 /** A machine of cluster.yaml. Throws MACHINE_NOT_FOUND. */

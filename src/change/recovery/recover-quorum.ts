@@ -17,7 +17,6 @@ import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, etcdMachines, isNode, type MachineSpec } from '../../spec/types.ts';
 import { type ChangeOptions, type ChangeReport, changeCluster, MACHINES_ONLY } from '../engine/change-cluster.ts';
 import { freesPods } from '../fencing/second-writer.ts';
-import { withDefaultRunc } from '../open/default-runc.ts';
 import { openFleet } from '../open/open-fleet.ts';
 import { withoutMember } from '../own/replace-member.ts';
 import { type Phase, SERIAL_LANE, type Step } from '../plan/step.ts';
@@ -82,12 +81,15 @@ export function recoverQuorum(
       return { ...report, ...rewindReportOf(results) };
     }
     const api = await holding();
-    const { report, results } = await apply(await withDefaultRunc(ctx, { fleet, observed }, options), {
-      phases: api.phases,
-      rest: [...PHASES, api.atEnd],
-      expected: (seen) => withoutLost(withoutRewindMarks(seen), fleet, members, gone),
-      mode: 'recovery',
-    });
+    const { report, results } = await apply(
+      { fleet, observed },
+      {
+        phases: api.phases,
+        rest: [...PHASES, api.atEnd],
+        expected: (seen) => withoutLost(withoutRewindMarks(seen), fleet, members, gone),
+        mode: 'recovery',
+      },
+    );
     for (const { name } of gone.filter((one) => !fleet.provider && !observed.machines[one.name]?.facts)) {
       const text = `${name} is unreachable, and may still have its etcd data; once it is back, run: quorate up`;
       ctx.emit('warning', { text });

@@ -40,7 +40,7 @@ export const command: CommandDefinition = {
     ).choices(['haproxy', 'nginx', 'external', 'none']),
     new Option(
       '--cni <network>',
-      'cilium enforces NetworkPolicy; none means that you install your own (default: flannel)',
+      'cilium enforces NetworkPolicy; none means that you install your own (default: cilium over SSH, else flannel)',
     ).choices(['flannel', 'cilium', 'none']),
     new Option('--driver <driver>', 'local creates machines on this host, ssh uses yours').choices(['local', 'ssh']),
     new Option('--subnet <cidr>', "the machines' /24 (default: the first free one of 10.87.N.0/24)"),

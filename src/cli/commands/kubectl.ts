@@ -38,4 +38,4 @@ async function routeOf(ctx: Context, fleet: Fleet, ca: string): Promise<ApiRoute
 }
 
 export const run = async ({ ctx, spec }: Session, { args: [words] }: Invocation<object, [words: string[]]>) =>
-  kubectl(ctx, await spec(), words);
+  kubectl(ctx, await spec({ isOffline: true }), words);

@@ -39,8 +39,8 @@ interface RestoreFlags extends OpenBackupFlags {
 export async function run(session: Session, { args, options }: Invocation<RestoreFlags, [string]>): Promise<Result> {
   const startedMs = Date.now();
   const { ctx } = session;
-  const spec = await session.spec();
   const { writeSpec } = options;
+  const spec = await session.spec({ isOffline: writeSpec !== undefined });
   const keys = openBackupOptions(options);
   if (writeSpec !== undefined) {
     const written = await writeArchivedSpec(ctx, spec, args[0], keys, writeSpec);

@@ -16,7 +16,7 @@ import { DEFAULT_FILE } from '../options/global-options.ts';
 export const command: CommandDefinition = {
   kind: 'Validation',
   description:
-    'Reports every problem of a cluster file with its line, its column and a fix. For hosts over SSH, also says if runc has known CVEs, evictions take six minutes, backups stay on the control planes or monitoring is off. Warns of each file that it names and that is missing or broken on this host. Checks the CAs of spec.pki. Contacts no machine. The exit code is 0 if there are only warnings.',
+    'Reports every problem of a cluster file with its line, its column and a fix. For hosts over SSH, also says if backups stay on the control planes or monitoring is off. Warns of each file that it names and that is missing or broken on this host. Checks the CAs of spec.pki. Contacts no machine. The exit code is 0 if there are only warnings.',
   examples: [
     ['quorate validate', 'checks ./cluster.yaml'],
     ['quorate validate prod.yaml', 'another file'],

@@ -1,4 +1,5 @@
 import { componentVersions, supportedKubernetesVersions } from '../../artifacts/components.ts';
+import { DEFAULTS } from '../../spec/defaults.ts';
 import type { CommandDefinition, Result } from '../command.ts';
 import { COMMIT, VERSION } from '../version.ts';
 
@@ -14,7 +15,7 @@ export const command: CommandDefinition = {
 
 export async function run(): Promise<Result> {
   const supported = supportedKubernetesVersions();
-  const components = componentVersions(supported[0] ?? '');
+  const components = componentVersions(supported[0] ?? '', { runc: DEFAULTS.runc });
   const commit = COMMIT === '' ? null : COMMIT;
   const platform = `${process.platform}/${process.arch}`;
   const parts = Object.entries(components).map(([name, version]) => [kebab(name), version] as const);

@@ -35,7 +35,7 @@ type PlanOptions = FleetOptions & UpRequest;
 export async function plan(ctx: Context, spec: ClusterSpec, options: PlanOptions = {}): Promise<CheckedPlan> {
   await ensureReleaseKnown(ctx, spec, options);
   const inspections = inspectionRequests(spec, { onlyNew: false, diskMs: QUICK_DISK_TEST_MS });
-  const { fleet, observed } = await openCluster(ctx, spec, options, inspections);
+  const { fleet, observed } = await openCluster(ctx, spec, { takesNewDefaults: true, ...options }, inspections);
   const [question, inspected, phases] = await Promise.all([
     probeMachines(ctx, { fleet, observed }),
     inspectCluster(ctx, fleet, observed, options.restore ? [] : ['edits']),

@@ -56,6 +56,7 @@ export async function runUp(session: Session, { options }: Invocation<UpFlags>):
   const report = await up(session.ctx, spec, {
     ...bundleFromFlags(options),
     ...request,
+    takesNewDefaults: true,
     confirm: confirmPlan(session),
   });
   const hasBrokenNode = report.conditions.some(({ id, state }) => state === 'failed' && OF_NODES.includes(id));

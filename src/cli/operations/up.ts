@@ -11,11 +11,12 @@ import {
   changeCluster,
 } from '../../change/engine/change-cluster.ts';
 import { refuseDamagedMembers } from '../../change/move/members.ts';
-import { openCluster } from '../../change/open/open-cluster.ts';
+import { type OpenOptions, openCluster } from '../../change/open/open-cluster.ts';
 import { openFleet } from '../../change/open/open-fleet.ts';
 import { type UpRequest, upPlan } from '../../change/up/up-plan.ts';
 import { warnOfCas } from '../../cluster/certificates/notes.ts';
 import { unreadHostFiles } from '../../cluster/named-files/notes.ts';
+import { withoutPreviousNetwork } from '../../cluster/network/former-network.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
@@ -31,7 +32,7 @@ export interface UpReport extends ChangeReport {
   readonly components?: ComponentOrigins;
 }
 
-export interface UpOptions extends ChangeOptions, UpRequest {
+export interface UpOptions extends ChangeOptions, UpRequest, Pick<OpenOptions, 'takesNewDefaults'> {
   /** Machines from which another cluster's data may be deleted. */
   readonly wipeForeign?: readonly string[];
   /** For benchmarks, whose machines are not real. */
@@ -39,10 +40,12 @@ export interface UpOptions extends ChangeOptions, UpRequest {
 }
 
 /** Brings the cluster in line with its specification, whatever state it is in. Throws changeCluster's errors. */
-export function up(ctx: Context, spec: ClusterSpec, options: UpOptions, verb = 'up'): Promise<UpReport> {
+export function up(ctx: Context, spec: ClusterSpec, wanted: UpOptions, verb = 'up'): Promise<UpReport> {
+  // What follows a repair or a move in the same run gets no new default.
+  const { takesNewDefaults, ...options } = wanted;
   return changeCluster(ctx, spec, { ...options, verb }, async ({ apply }) => {
     const inspections = inspectionRequests(spec, { onlyNew: true, diskMs: QUICK_DISK_TEST_MS });
-    const cluster = await openCluster(ctx, spec, options, inspections);
+    const cluster = await openCluster(ctx, spec, { ...options, takesNewDefaults }, inspections);
     await rememberArchitectures(spec, cluster.observed.machines);
     warnOfCas(ctx, spec, cluster.observed);
     for (const { text } of unreadHostFiles(spec, cluster.observed.hostFiles)) ctx.emit('warning', { text });
@@ -53,7 +56,7 @@ export function up(ctx: Context, spec: ClusterSpec, options: UpOptions, verb = '
     const key = await uncopiedKey(spec, cluster.observed);
     const { stock = prefetchArtifacts, bundle } = options;
     const mayBuild = report.changes > 0;
-    const installed = { ...spec, versions: cluster.fleet.spec.versions };
+    const installed = withoutPreviousNetwork(cluster.fleet.spec);
     const components = isOurs(spec, 'kubelet') ? await stock(ctx, installed, { bundle, mayBuild }) : undefined;
     return { ...report, components, ...(key === undefined ? {} : { backupKey: key }) };
   });

@@ -11,5 +11,5 @@ export const STORED_RUN_OPTIONS: readonly Option[] = [
 export async function selectedClusterName(session: Session): Promise<{ readonly cluster?: string }> {
   const { cluster, file } = session.options;
   if (cluster !== undefined) return { cluster };
-  return file === undefined ? {} : { cluster: (await session.spec()).name };
+  return file === undefined ? {} : { cluster: (await session.spec({ isOffline: true })).name };
 }

@@ -1,5 +1,6 @@
 import { interruptionWarning } from '../../assess/drains.ts';
 import { irreversibleIn, type PlanReport, type PlanStep } from '../../change/engine/plan.ts';
+import { describeDefaults } from '../../change/open/defaults/changes.ts';
 import { type AffectedVolume, volumesIn } from '../../change/plan/affected-volumes.ts';
 import { describeIrreversible, namesToConfirm } from '../../change/plan/irreversible.ts';
 import type { Note } from '../../cluster/findings/notes.ts';
@@ -45,10 +46,12 @@ function withoutSteps({ skipped, incomplete, notes }: PlanReport & Checked, refu
 }
 
 /** Warnings before the confirmation: manual changes that are lost, and what the plan would break. */
-export function planWarnings({ phases, incomplete }: Pick<PlanReport, 'phases' | 'incomplete'>): readonly string[] {
+export function planWarnings(plan: Pick<PlanReport, 'phases' | 'incomplete' | 'changedDefaults'>): readonly string[] {
+  const { phases, incomplete, changedDefaults } = plan;
   const steps = phases.flatMap((phase) => phase.steps);
   return [
     ...(incomplete === undefined ? [] : [`the plan is incomplete: ${incomplete}`]),
+    ...(changedDefaults === undefined ? [] : [describeDefaults(changedDefaults)]),
     ...volumeTexts(planVolumes({ phases })),
     ...irreversibleIn({ phases }).map(describeIrreversible),
     ...revertedText(steps),

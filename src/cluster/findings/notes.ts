@@ -1,6 +1,5 @@
 // What people should know about a cluster in which nothing has failed.
 import { count } from '../../core/terminal/format.ts';
-import { configuredPlugins } from '../../node/control-plane/api-server-config.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
 import type { NextStep } from '../advice/next-step.ts';
 import type { Observation } from '../observed.ts';
@@ -32,11 +31,8 @@ export interface Note {
     | 'bgp-withdrawn'
     | 'policies-not-enforced'
     | 'volumes-not-private'
-    | 'pods-not-limited'
     | 'backups-not-copied'
     | 'not-monitored'
-    | 'vulnerable-runc'
-    | 'slow-evictions'
     | 'alerts-not-sent'
     | 'virtual-ip-network'
     | 'api-unavailable'
@@ -87,24 +83,7 @@ export function policyNotes({ inspection }: Observation): readonly Note[] {
 
 /** Notes about a cluster.yaml whose cluster does not exist yet. */
 export function specPolicyNotes(spec: ClusterSpec): readonly Note[] {
-  const isOpen = spec.networking.cni === 'flannel';
-  return [
-    ...(isOpen ? [{ ...NOT_ENFORCED, text: 'flannel does not enforce NetworkPolicies' }] : []),
-    ...unsetPodRestrictions(spec),
-  ];
-}
-
-/** Pod restrictions that can break a workload, and that cluster.yaml does not set. `quorate init` writes them. */
-export function unsetPodRestrictions(spec: ClusterSpec): readonly Note[] {
-  const { kubelet, apiServer, security } = spec;
-  const tokens = security?.longLivedTokens ?? apiServer?.extraArgs?.['service-account-extend-token-expiration'];
-  const missing = [
-    ...(configuredPlugins(spec).some(({ name }) => name === 'PodSecurity') ? [] : ['no Pod Security level']),
-    ...(kubelet?.seccompDefault === undefined ? ['no default seccomp profile'] : []),
-    ...(kubelet?.podPidsLimit === undefined ? ['no PID limit'] : []),
-    ...(tokens === undefined ? ['tokens that stay valid for a year'] : []),
-  ];
-  if (missing.length === 0) return [];
-  const more = 'docs/guides/hardening.md';
-  return [{ id: 'pods-not-limited', text: `pods have ${missing.join(', ')}`, more }];
+  return spec.networking.cni === 'flannel'
+    ? [{ ...NOT_ENFORCED, text: 'flannel does not enforce NetworkPolicies' }]
+    : [];
 }

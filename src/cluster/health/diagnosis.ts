@@ -7,7 +7,7 @@ import { byBackend } from '../../spec/owners.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
 import { type NextStep, repairWithUp } from '../advice/next-step.ts';
 import type { SituationRule } from '../findings/finding.ts';
-import { type Note, unsetPodRestrictions } from '../findings/notes.ts';
+import type { Note } from '../findings/notes.ts';
 import { unreadHostFiles } from '../named-files/notes.ts';
 import type { Observation } from '../observed.ts';
 import { adoptedNotes } from './adopted-notes.ts';
@@ -36,11 +36,7 @@ export const diagnosisFor = byBackend<Diagnosis>({
     startMembers: () => repairWithUp('restores the files of etcd, and starts stopped services'),
     startUnits: () => repairWithUp('enables and starts it'),
     healthNotes: () => [],
-    planNotes: (spec, observed) => [
-      ...unsetPodRestrictions(spec),
-      ...overridingDropIns(spec, observed),
-      ...unreadHostFiles(spec, observed.hostFiles),
-    ],
+    planNotes: (spec, observed) => [...overridingDropIns(spec, observed), ...unreadHostFiles(spec, observed.hostFiles)],
   },
   kubeadm: {
     foreignHosts,

@@ -63,14 +63,22 @@ async function readFromEtcd(ctx: Context, fleet: Fleet, observed: Observation): 
   return { ...readRecord(record), clusterConfiguration: config?.ClusterConfiguration, runs };
 }
 
-async function readCopies(ctx: Context, fleet: Fleet, { machines }: Observation): Promise<readonly ClusterSpec[]> {
+/** The machines that have a copy of cluster.yaml, newest first. */
+export function copyPlaces(
+  spec: ClusterSpec,
+  { machines }: Observation,
+): readonly { readonly name: string; readonly path: string }[] {
   // Any machine may have one: cluster.yaml can be wrong about roles too.
   const places = Object.values(machines).flatMap(({ name, facts }) => {
     const path = [CLUSTER_FILE_PATH, WRITTEN_DIR + CLUSTER_FILE_PATH].find((one) => facts?.files[one]);
-    const isForeign = facts?.cluster !== undefined && facts.cluster !== fleet.spec.name;
+    const isForeign = facts?.cluster !== undefined && facts.cluster !== spec.name;
     return path === undefined || isForeign ? [] : { name, path, mtimeMs: facts?.files[path]?.mtimeMs ?? 0 };
   });
-  places.sort((a, b) => b.mtimeMs - a.mtimeMs);
+  return places.sort((a, b) => b.mtimeMs - a.mtimeMs);
+}
+
+async function readCopies(ctx: Context, fleet: Fleet, observed: Observation): Promise<readonly ClusterSpec[]> {
+  const places = copyPlaces(fleet.spec, observed);
   const texts = await Promise.all(places.map(({ name, path }) => readText(ctx, fleet.machine(name), path)));
   if (texts.some((text) => text.includes('waitFor'))) await loadCel();
   const copies = await Promise.all([...new Set(texts)].map(parseCopy));
@@ -80,8 +88,9 @@ async function readCopies(ctx: Context, fleet: Fleet, { machines }: Observation)
 async function parseCopy(text: string): Promise<readonly ClusterSpec[]> {
   // The schema is slow to load, and few observations need it.
   const { parseSpec } = await import('../../spec/load.ts');
+  const { migrateStoredFile } = await import('../../spec/stored-file.ts');
   try {
-    return [parseSpec(text, CLUSTER_FILE_PATH, { unsupported: 'allow', misread: 'allow' }).spec];
+    return [parseSpec(migrateStoredFile(text), CLUSTER_FILE_PATH, { unsupported: 'allow', misread: 'allow' }).spec];
   } catch {
     return [];
   }

@@ -46,7 +46,7 @@ export async function writeClusterRecord(record: LocalClusterRecord): Promise<vo
 }
 
 /** Without the contents of host files, which can be secret. */
-export function asRecorded(spec: ClusterSpec): ClusterSpec {
+export function asRecorded({ omitted: _omitted, changedDefaults: _changed, ...spec }: ClusterSpec): ClusterSpec {
   return { ...spec, hostFiles: spec.hostFiles?.map(withoutContent) };
 }
 

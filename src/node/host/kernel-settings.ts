@@ -1,6 +1,7 @@
 // Kernel modules and settings, for machines and for the host of local machines.
 import { balancerHosts, ownBalancerType } from '../../spec/network/previous-endpoints.ts';
 import { type ClusterSpec, isNode, type MachineSpec } from '../../spec/types.ts';
+import { SET_BY_CILIUM } from '../../spec/upstream/cilium.ts';
 import { isMap } from '../../spec/yaml/values.ts';
 import { POD_NETWORK_MODULES, podNetworkOf } from '../addons/cni.ts';
 import type { MachineFacts } from '../facts/facts.ts';
@@ -150,14 +151,6 @@ const SET_BY_COMPONENTS: readonly string[] = [
   'kernel.timer_migration',
   'net.core.bpf_jit_enable',
 ];
-
-const SET_BY_CILIUM: Sysctls = {
-  'kernel.timer_migration': '0',
-  'kernel.unprivileged_bpf_disabled': '1',
-  'net.core.bpf_jit_enable': '1',
-  'net.ipv4.conf.all.rp_filter': '0',
-  'net.ipv4.fib_multipath_use_neigh': '1',
-};
 
 const SET_BY_PROXY: readonly string[] = [
   'net.netfilter.nf_conntrack_tcp_timeout_established',

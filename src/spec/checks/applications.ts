@@ -40,6 +40,7 @@ function takenAddresses({ spec, machines, vip, gateway }: SpecView): readonly Ta
 }
 
 function* checkRanges(view: SpecView): Iterable<SpecFinding> {
+  if ('services.addresses' in view.omitted) return;
   const taken = [...takenAddresses(view)];
   for (const [index, text] of (view.spec.services?.addresses ?? []).entries()) {
     if (typeof text !== 'string') continue;

@@ -1,5 +1,6 @@
 import type { SpecFinding } from '../problem.ts';
 import type { ClusterDraft } from '../shape.ts';
+import type { Fields } from '../yaml/values.ts';
 import { checkAddresses, checkEndpoint } from './addresses.ts';
 import { checkAdopted } from './adopted.ts';
 import { checkApplications } from './applications.ts';
@@ -70,8 +71,8 @@ const CHECKS: readonly Check[] = [
 ];
 
 /** Second part of the checks: rules that need more than one value. Also runs on unfinished files. */
-export function checkSemantics(draft: ClusterDraft, today?: string): readonly SpecFinding[] {
-  const view = viewOf(draft, today);
+export function checkSemantics(draft: ClusterDraft, today?: string, omitted?: Fields): readonly SpecFinding[] {
+  const view = viewOf(draft, today, omitted);
   if (view.spec.adopted !== undefined) return checkAdopted(view);
   const ipv4 = withoutIPv6(view);
   return [

@@ -43,8 +43,9 @@ export function* checkVxlanPort({ spec }: SpecView): Iterable<SpecFinding> {
   }
 }
 
-/** Names the parts of a fast failover that the pod network cannot have. */
-export function* checkFailoverLimits({ spec }: SpecView): Iterable<SpecFinding> {
+/** Names the parts of a fast failover that the file asks for, and that the pod network cannot have. */
+export function* checkFailoverLimits({ spec, omitted }: SpecView): Iterable<SpecFinding> {
+  if ('applicationFailover' in omitted && spec.tcpTimeouts === undefined) return;
   const path = ['spec', 'networking', 'cni'];
   const guide = 'docs/guides/connections.md#with-another-pod-network';
   if (spec.networking?.cilium?.kubeProxyReplacement === true && spec.applicationFailover === 'fast') {

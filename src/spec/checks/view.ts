@@ -8,6 +8,7 @@ import type { ClusterInput } from '../schema.ts';
 import type { ClusterDraft, Draft } from '../shape.ts';
 import { splitEndpoint } from '../syntax.ts';
 import type { DriverKind, Role } from '../types.ts';
+import type { Fields } from '../yaml/values.ts';
 
 type SpecDraft = NonNullable<Draft<ClusterInput['spec']>>;
 type MachineDraft = NonNullable<Draft<ClusterInput['spec']['machines'][number]>>;
@@ -43,6 +44,8 @@ export interface SpecView {
   readonly areRolesKnown: boolean;
   /** The current date, such as 2026-12-20; undefined skips checks that need it. */
   readonly today: string | undefined;
+  /** The values in `spec` that the file does not have, by their path below it. */
+  readonly omitted: Fields;
 }
 
 export type Check = (view: SpecView) => Iterable<SpecFinding>;
@@ -54,7 +57,7 @@ export const ENDPOINT_FIELD: SpecPath = ['spec', 'controlPlaneEndpoint'];
 export const VIRTUAL_IP_FIELD: SpecPath = ['spec', 'loadBalancer', 'virtualIP'];
 export const PREFER_LOCAL_FIELD: SpecPath = ['spec', 'loadBalancer', 'preferLocal'];
 
-export function viewOf(draft: ClusterDraft, today?: string): SpecView {
+export function viewOf(draft: ClusterDraft, today?: string, omitted: Fields = {}): SpecView {
   const spec = draft?.spec ?? {};
   const endpoint = endpointOf(spec);
   const isNamed = endpoint !== undefined && parseIPv4(endpoint.host) === undefined;
@@ -82,6 +85,7 @@ export function viewOf(draft: ClusterDraft, today?: string): SpecView {
     ),
     areRolesKnown: Array.isArray(spec.machines) && drafts.every((machine) => typeof machine?.role === 'string'),
     today,
+    omitted,
   };
 }
 

@@ -1,6 +1,7 @@
 // What applications need from the cluster: addresses, volumes, a gateway, DNS zones and container runtimes.
 import * as z from 'zod';
-import { RETENTION } from '../syntax.ts';
+import { DEFAULTS } from '../defaults.ts';
+import { RETENTION_OR_NONE } from '../syntax.ts';
 import { bgp } from './bgp.ts';
 import { fieldDocs, patternString, text } from './field.ts';
 import { type Elsewhere, IN_RUNTIME } from './notes.ts';
@@ -12,7 +13,7 @@ const services = z.strictObject({
   addresses: fieldDocs(
     z.array(fieldDocs(text(), 'FIRST-LAST, a network, or one address.', EXAMPLE_RANGE)).default([]),
     'Free addresses. If there are any, MetalLB assigns them to Services of type LoadBalancer. Without bgp, it ' +
-      `announces them by ARP, so they must be in the nodes' network. ${GUIDE}`,
+      `announces them by ARP, so they must be in the nodes' network. Default: .200 to .249 on local machines, if they are free. ${GUIDE}`,
     [EXAMPLE_RANGE],
     { adopted: { instead: 'install MetalLB from its chart' } },
   ),
@@ -21,16 +22,16 @@ const services = z.strictObject({
 
 const storage = z.strictObject({
   local: fieldDocs(
-    z.boolean().default(false),
+    z.boolean().optional(),
     'true: a default StorageClass whose volumes are directories on one node. They do not move with their pod, and backups ' +
-      `do not contain them. ${GUIDE}`,
+      `do not contain them. Default: true on local machines. ${GUIDE}`,
     true,
     { neutral: false, adopted: { instead: 'install a provisioner from its chart' } },
   ),
   keepDeleted: fieldDocs(
-    patternString(RETENTION, 'is not a duration (a whole number with m, h, d or w)').optional(),
+    patternString(RETENTION_OR_NONE, 'is not a duration (a whole number with m, h, d or w), or none').optional(),
     'How long the data of a deleted local volume stays on its node, for quorate backup restore. It goes earlier if its ' +
-      'disk is short of space. Default: it is deleted with its claim.',
+      `disk is short of space. none: it is deleted with its claim. Default: ${DEFAULTS.keepDeleted}.`,
     '1d',
     { adopted: { instead: 'set reclaimPolicy: Retain in your StorageClass', isTolerated: true } },
   ),

@@ -1,6 +1,7 @@
 // Settings of Kubernetes' own components, named as in kubeadm's ClusterConfiguration. What each flag and field accepts
 // depends on the Kubernetes version: checks/components/ knows that.
 import * as z from 'zod';
+import { DEFAULTS } from '../defaults.ts';
 import { MEMORY_LIMIT } from '../syntax.ts';
 import { fieldDocs, label, patternString } from './field.ts';
 import { type FieldNotes, IN_KUBEADM } from './notes.ts';
@@ -140,7 +141,7 @@ export const components = {
   ),
   kubelet: fieldDocs(
     settings().optional(),
-    `${KUBELET} for all machines. Maps are merged with quorate's own.`,
+    `${KUBELET} for all machines. Maps are merged with quorate's own. Defaults: seccompDefault true, and podPidsLimit ${DEFAULTS.podPidsLimit} (-1: no limit).`,
     {
       containerLogMaxSize: '50Mi',
     },

@@ -35,7 +35,7 @@ export const fencing = fieldDocs(
       ),
       unhealthy: fieldDocs(
         unhealthy.optional(),
-        'When the watcher also restarts a machine that answers, unless another machine has a fault too. Default: never.',
+        'When the watcher also restarts a machine that answers, unless another machine has a fault too. A fault that it omits restarts nothing, so {} means never. Default: diskStalled 1m and notReady 5m.',
         { diskStalled: '1m', notReady: '5m' },
       ),
       agent: fieldDocs(

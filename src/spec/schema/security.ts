@@ -1,12 +1,13 @@
 // spec.security: what pods may do.
 import * as z from 'zod';
+import { DEFAULTS } from '../defaults.ts';
 import { fieldDocs, label } from './field.ts';
 
 const level = () => z.enum(['privileged', 'baseline', 'restricted']);
 
 const podSecurity = z.strictObject({
   enforce: fieldDocs(
-    level(),
+    level().default(DEFAULTS.podSecurity.enforce),
     'New pods that violate this level are rejected. privileged: nothing is rejected. baseline: pods cannot take over their ' +
       'machine, for example with privileged containers or hostPath volumes. restricted: pods also cannot run as root.',
     'baseline',
@@ -45,8 +46,8 @@ const networkPolicy = z.strictObject({
 export const security = z.strictObject({
   podSecurity: fieldDocs(
     podSecurity.optional(),
-    "Level of Kubernetes' Pod Security Standards, for namespaces without a label of their own. Default: pods may do " +
-      'everything.',
+    "Level of Kubernetes' Pod Security Standards, for namespaces without a label of their own. Default: baseline, unless " +
+      'apiServer configures or disables the plugin PodSecurity.',
     { enforce: 'baseline' },
   ),
   networkPolicy: fieldDocs(
@@ -57,7 +58,7 @@ export const security = z.strictObject({
   longLivedTokens: fieldDocs(
     z.boolean().optional(),
     'false: the token of a pod is valid for an hour, and programs have to read its file again, as current client ' +
-      'libraries do. true: it stays valid for a year. Default: true.',
+      'libraries do. true: it stays valid for a year. Default: false.',
     false,
   ),
 });

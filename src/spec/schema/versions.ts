@@ -1,5 +1,6 @@
 // spec.versions
 import * as z from 'zod';
+import { DEFAULTS } from '../defaults.ts';
 import { fieldDocs, patternString } from './field.ts';
 
 const release = () =>
@@ -8,7 +9,7 @@ const release = () =>
 export const versions = fieldDocs(
   z
     .strictObject({
-      runc: fieldDocs(release(), 'A change drains the nodes in turn.', 'v1.5.4'),
+      runc: fieldDocs(release(), `A change drains the nodes in turn. Default: ${DEFAULTS.runc}.`, DEFAULTS.runc),
       containerd: fieldDocs(release(), 'A change drains the nodes in turn.', 'v2.4.3'),
       etcd: fieldDocs(release(), 'A change restarts the members in turn.', 'v3.7.5'),
     })

@@ -33,16 +33,6 @@ type WrittenDevice = Omit<NonNullable<ClusterFile['spec']['machines'][number]['f
 /** Servers may test their memory for ten minutes. */
 const DEFAULT_BOOT_MS = 15 * 60_000;
 
-/** Of every new cluster.yaml. */
-export const NEW_UNHEALTHY = { diskStalled: '1m', notReady: '5m' } as const;
-
-/** For below `spec:`. */
-export const FENCING_YAML = `  # For quorate node fence --watch, which restarts dead machines through their BMC (docs/guides/fence.md).
-  fencing:
-    # It also restarts a machine that answers, if only that one has such a fault for this long.
-    unhealthy: { diskStalled: ${NEW_UNHEALTHY.diskStalled}, notReady: ${NEW_UNHEALTHY.notReady} }
-`;
-
 /** fence-agents reads - and _ alike. */
 export const optionName = (written: string): string => written.replaceAll('-', '_');
 

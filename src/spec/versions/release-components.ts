@@ -49,6 +49,7 @@ const RELEASES: Readonly<Record<(typeof KUBERNETES_VERSIONS)[number], Release>> 
 const COMPONENTS: Parts = {
   etcd: 'v3.7.4',
   containerd: 'v2.4.2',
+  // The oldest that versions.runc can name. Its default is newer.
   runc: 'v1.5.2',
   cniPlugins: 'v1.9.1',
   coredns: 'v1.14.6',

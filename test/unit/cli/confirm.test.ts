@@ -40,7 +40,7 @@ it('no command decides by --yes what it shows', () => {
 });
 
 it('the document of -o json has the warnings', async () => {
-  const { stdout, stderr } = await cli(['render', 'rke2', '-f', clusterFile('e2e'), '-o', 'json']);
-  expect(JSON.parse(stdout).warningEvents).toContainEqual(expect.stringContaining('security is not in these files'));
+  const { stdout, stderr } = await cli(['render', 'rke2', '-f', clusterFile('operations'), '-o', 'json']);
+  expect(JSON.parse(stdout).warningEvents).toContainEqual(expect.stringContaining('storage is not in these files'));
   expect(stderr).toBe('');
 });

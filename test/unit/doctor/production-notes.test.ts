@@ -14,17 +14,6 @@ it('the comments of init end each note', () => {
   expect(ids(edited.replace('# alertmanagerConfig:', 'alertmanagerConfig:'))).toEqual([]);
 });
 
-it.each([
-  [/^ {2}versions:.*/m, /^an existing cluster may still run runc v[\d.]+, which has known CVEs; set versions.runc/],
-  [/^ {2}applicationFailover:.*/m, /^the pods of a dead node move after 6 minutes/],
-])('a file without %s says what that costs', (line, text) => {
-  expect(notes(FILE.replace(line, ''))[0]?.text).toMatch(text);
-});
-
-it('a file that names an old runc says so', () => {
-  expect(notes(FILE.replace(/runc: \S+/, 'runc: v1.5.2'))[0]?.text).toMatch(/^runc v1.5.2 has known CVEs/);
-});
-
 it('a local cluster has none', () => {
   expect(ids(renderClusterYaml())).toEqual([]);
 });

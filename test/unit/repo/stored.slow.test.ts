@@ -2,6 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
 import { parseLabel, parseMeta, requireLabelMatchesMeta } from '../../../src/backup-archive/format.ts';
 import { isIntactOn, listArchives } from '../../../src/backup-archive/store.ts';
 import { parseHistory } from '../../../src/change/records/history.ts';
@@ -11,6 +12,7 @@ import { inspectMachine } from '../../../src/cluster/machines/machine-facts.ts';
 import type { Fleet } from '../../../src/machines/fleet.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
+import { migrateStoredFile } from '../../../src/spec/stored-file.ts';
 import { recordingContext } from '../../helpers/context.ts';
 import { ChrootMachine, canChroot } from '../../helpers/machines/chroot-machine.ts';
 import { useDirectory } from '../../helpers/system/directory.ts';
@@ -18,11 +20,12 @@ import stored from './released/stored-dc66ef3c.json' with { type: 'json' };
 import storedLater from './released/stored-ee2e4749.json' with { type: 'json' };
 
 const stateDirectory = useDirectory('QUORATE_STATE_DIR');
-const { spec } = parseSpec(stored.clusterFile);
+const { spec } = parseSpec(migrateStoredFile(stored.clusterFile));
 const ctx = recordingContext();
 
-it('its cluster.yaml is exported as the same text, so that no control plane changes', () => {
-  expect(clusterFileText(spec)).toBe(stored.clusterFile);
+it('its cluster.yaml is exported with the same values, and means the same', () => {
+  expect(parse(clusterFileText(spec))).toMatchObject(parse(stored.clusterFile));
+  expect(parseSpec(clusterFileText(spec)).spec).toEqual(spec);
 });
 
 it('the label and the meta.json of its backup are read, and agree', () => {

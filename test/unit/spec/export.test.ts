@@ -24,7 +24,7 @@ function reload(spec: ClusterSpec): ClusterSpec {
 
 describe('a specification as cluster.yaml', () => {
   it.each(files)('%s round-trips', async (path) => {
-    const { file: _file, ...spec } = (await loadSpec(path, { unsupported: 'allow' })).spec;
+    const { file: _file, omitted: _omitted, ...spec } = (await loadSpec(path, { unsupported: 'allow' })).spec;
     expect(reload(spec)).toEqual(spec);
     expect(clusterFileText(reload(spec))).toBe(clusterFileText(spec));
   });

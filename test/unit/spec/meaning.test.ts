@@ -76,8 +76,10 @@ describe('number of control planes', () => {
 describe('control planes that run workloads', () => {
   it('need no worker, and one machine alone is told what it risks', () => {
     const machines = controlPlanes(3);
-    expect(messages(check({ machines }))).toContain('warning: there is no worker');
-    expect(check({ machines, allowSchedulingOnControlPlanes: true })).toEqual([]);
+    expect(messages(check({ machines, allowSchedulingOnControlPlanes: false }))).toContain(
+      'warning: there is no worker',
+    );
+    expect(check({ machines })).toEqual([]);
     const [problem, ...others] = check({ machines: controlPlanes(1), allowSchedulingOnControlPlanes: true });
     expect(problem?.message).toContain('one machine runs everything');
     expect(others).toEqual([]);

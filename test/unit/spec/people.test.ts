@@ -54,7 +54,7 @@ describe('a cluster.yaml that was saved again', () => {
     const file = join(directory, 'cluster.yaml');
     writeFileSync(file, content);
     const { spec, warnings } = await loadSpec(file);
-    expect({ ...spec, file: undefined }).toEqual({ ...parseSpec(text).spec, file: undefined });
+    expect({ ...spec, file: undefined, omitted: undefined }).toEqual({ ...parseSpec(text).spec, file: undefined });
     expect(warnings).toEqual([]);
   });
 

@@ -93,7 +93,7 @@ async function expectGoldenValue(value: object, path: string): Promise<void> {
 describe('loadSpec', () => {
   it.each(fixtures('valid-'))('%s: resolves', async (name) => {
     const { spec, warnings } = await loadSpec(join(FIXTURES, name));
-    const result = { spec: { ...spec, file: name }, warnings };
+    const result = { spec: { ...spec, file: name, omitted: undefined }, warnings };
     await expectGoldenValue(result, golden(name.replace('.yaml', '.json')));
     expect(Object.isFrozen(spec) && Object.isFrozen(spec.machines[0])).toBe(true);
   });

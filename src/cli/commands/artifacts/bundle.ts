@@ -3,7 +3,6 @@ import { checkBundle, openBundle } from '../../../artifacts/bundle/open.ts';
 import { readSigningKey } from '../../../artifacts/bundle/signature.ts';
 import { withRehearsalPrograms } from '../../../artifacts/catalog.ts';
 import { pullArtifacts } from '../../../artifacts/pull.ts';
-import { pullFixedRunc } from '../../../artifacts/releases/fixed-runc.ts';
 import { FAMILIES } from '../../../core/error-codes.ts';
 import { bytes, count } from '../../../core/terminal/format.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
@@ -56,12 +55,14 @@ export async function run(session: Session, { args: [dir], options }: Invocation
   }
   // Read the key first, to fail before the downloads, which take minutes.
   const key = options.signKey === undefined ? undefined : await readSigningKey(options.signKey);
-  const { artifacts, kubernetesVersion, registries } = await selectArtifacts(session, { args: [[]], options });
+  const { artifacts, kubernetesVersion, registries } = await selectArtifacts(session, {
+    args: [[]],
+    options: { ...options, withRunning: true },
+  });
   const cached = await pullArtifacts(session.ctx, withRehearsalPrograms(artifacts, kubernetesVersion), { registries });
-  const spec = await session.spec();
-  const runc = await pullFixedRunc(session.ctx, spec, artifacts);
+  const spec = await session.spec({ isOffline: true });
   const charts = await pullCharts(session.ctx, spec);
-  const made = await makeBundle(session.ctx, dir, kubernetesVersion, [...cached, ...runc], {
+  const made = await makeBundle(session.ctx, dir, kubernetesVersion, cached, {
     systems: options.for,
     key,
     charts,

@@ -1,7 +1,6 @@
 import { Option } from 'commander';
 import { withRehearsalPrograms } from '../../../artifacts/catalog.ts';
 import { pullArtifacts } from '../../../artifacts/pull.ts';
-import { pullFixedRunc } from '../../../artifacts/releases/fixed-runc.ts';
 import { pullCharts } from '../../bundle/charts.ts';
 import { BUNDLE_OPTIONS, type BundleFlags, bundleFromFlags } from '../../bundle/options.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
@@ -45,7 +44,6 @@ export async function run(session: Session, call: Invocation<Flags, [string[]]>)
       replacesPacked: call.options.replacePacked,
     },
   );
-  await pullFixedRunc(session.ctx, await session.spec(), selection.artifacts, bundle);
-  if (isWhole) await pullCharts(session.ctx, await session.spec(), bundle);
+  if (isWhole) await pullCharts(session.ctx, await session.spec({ isOffline: true }), bundle);
   return showArtifacts(selection);
 }

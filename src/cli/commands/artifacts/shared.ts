@@ -23,7 +23,8 @@ import { bytes, count } from '../../../core/terminal/format.ts';
 import { renderTable } from '../../../core/terminal/table.ts';
 import type { Theme } from '../../../core/terminal/theme.ts';
 import { didYouMean } from '../../../spec/mistakes/suggest.ts';
-import type { RegistriesSpec } from '../../../spec/types.ts';
+import { withNewDefaults } from '../../../spec/omitted-fields.ts';
+import type { ClusterSpec, RegistriesSpec } from '../../../spec/types.ts';
 import { withVPrefix } from '../../../spec/versions/versions.ts';
 import type { Invocation, Result, Session } from '../../command.ts';
 
@@ -56,6 +57,8 @@ export function listOf(option: string, what: string, choices: readonly string[])
 }
 
 export interface SelectionFlags {
+  /** Also what the cluster runs until `up` gives it new defaults. */
+  readonly withRunning?: boolean;
   readonly arch?: readonly string[];
   readonly kubernetesVersion?: string;
   readonly withMonitoring?: boolean;
@@ -83,6 +86,12 @@ export interface Selection {
   readonly artifacts: readonly Artifact[];
 }
 
+/** Until this host has seen the cluster, an omitted pod network can be flannel. */
+function asItMayRun(spec: ClusterSpec): ClusterSpec {
+  const isOpen = spec.omitted?.stored === undefined && spec.omitted?.defaults['networking.cni'] === 'cilium';
+  return isOpen ? { ...spec, networking: { ...spec.networking, former: 'flannel' } } : spec;
+}
+
 /** `bundle`: searched first. Throws SPEC_UNSUPPORTED for an unknown version, USAGE for an unknown name. */
 export async function selectArtifacts(
   session: Session,
@@ -91,11 +100,12 @@ export async function selectArtifacts(
 ): Promise<Selection> {
   const { options: flags, args } = call;
   const [names] = args;
-  const { registries, monitoring: monitored, networking, ...spec } = await session.spec();
+  const running = await session.spec({ isOffline: true });
+  const { registries, monitoring: monitored, networking, ...spec } = withNewDefaults(running);
   const kubernetesVersion = withVPrefix(flags.kubernetesVersion ?? spec.kubernetesVersion);
   await discoverRelease(session.ctx, kubernetesVersion, bundle);
   const fips = flags.fips ?? spec.fips;
-  const architectures = flags.arch ?? (await knownArchitectures(await session.spec()));
+  const architectures = flags.arch ?? (await knownArchitectures(running));
   if (names.length > 0) {
     const all = allArtifacts(kubernetesVersion, spec.versions);
     for (const name of names) requireKnown(name, all);
@@ -104,7 +114,9 @@ export async function selectArtifacts(
     return { kubernetesVersion, registries, artifacts: withFips(wanted, fips) };
   }
   const monitoring = { enabled: flags.withMonitoring === true || monitored.enabled };
-  const required = requiredArtifacts({ ...spec, kubernetesVersion, monitoring, networking, fips });
+  const needs = [{ ...spec, networking }, ...(flags.withRunning ? [asItMayRun(running)] : [])];
+  const all = needs.flatMap((one) => requiredArtifacts({ ...one, kubernetesVersion, monitoring, fips }));
+  const required = [...new Map(all.map((artifact) => [JSON.stringify(artifact), artifact])).values()];
   const added =
     flags.withCilium && networking.cni !== 'cilium' ? addonArtifacts(kubernetesVersion, ADDON_FILES.cilium) : [];
   return {

@@ -24,7 +24,7 @@ interface Flags extends DrillFilterFlags {
 
 export async function run(session: Session, { options }: Invocation<Flags>): Promise<Result> {
   const { probe = false, family: families, suite: suites } = options;
-  const spec = await session.spec();
+  const spec = await session.spec({ isOffline: true });
   const part = { ...(families && { families }), ...(suites && { suites }) };
   const scenarios = await listScenarios(session.ctx, spec, { probe, ...part });
   const isPart = Object.keys(part).length > 0;

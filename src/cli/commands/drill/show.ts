@@ -15,7 +15,7 @@ export const command: CommandDefinition = {
 };
 
 export async function run(session: Session, { args: [name] }: Invocation<object, [string]>): Promise<Result> {
-  const details = showScenario(await session.spec(), name);
+  const details = showScenario(await session.spec({ isOffline: true }), name);
   return { data: details, text: (theme) => render(details, theme) };
 }
 

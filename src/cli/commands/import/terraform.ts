@@ -1,6 +1,6 @@
 import { readFile, stat } from 'node:fs/promises';
 import { Argument, Option } from 'commander';
-import { initialClusterYaml, missingDefaults } from '../../../cloud/first-file.ts';
+import { initialClusterYaml } from '../../../cloud/first-file.ts';
 import {
   compareMachines,
   sharesNoInstance,
@@ -22,7 +22,7 @@ import { throwIfAborted } from '../../../core/time/wait.ts';
 import { listNames } from '../../../spec/checks/view.ts';
 import { loadSpec, parseSpec } from '../../../spec/load.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
-import { rewriteSpecFile, valueAt, withValues } from '../../../spec/yaml/edit.ts';
+import { rewriteSpecFile, valueAt } from '../../../spec/yaml/edit.ts';
 import { ownValue } from '../../../spec/yaml/values.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { DEFAULT_FILE } from '../../options/global-options.ts';
@@ -235,17 +235,12 @@ async function writeFirst({ session, file, flags }: Import, outputs: TerraformOu
   // Parsed separately, so that errors have this text's line numbers.
   const listed = clusterYaml === undefined ? [] : parseSpec(clusterYaml, source).spec.machines;
   const { found, notes: sshNotes } = await withAliases(session.ctx, outputs, listed);
-  const added = clusterYaml === undefined ? [] : missingDefaults(clusterYaml);
-  const text = clusterYaml === undefined ? initialClusterYaml(found) : withValues(clusterYaml, added);
+  const text = clusterYaml ?? initialClusterYaml(found);
   const { spec } = parseSpec(text, source);
   const notes = [
     ...(clusterYaml === undefined
       ? [`check these before the first quorate up: name ${spec.name}, load balancer ${spec.loadBalancer.type}`]
       : []),
-    ...(added.length === 0
-      ? []
-      : [`added settings of quorate init: ${added.map(({ path }) => path.slice(1).join('.')).join(', ')}`]),
-    `Pod Security level: ${spec.security?.podSecurity?.enforce}; if the cluster is already running, quorate plan names the pods that it would refuse`,
     ...sshNotes,
   ];
   const written = flags.dryRun !== true;

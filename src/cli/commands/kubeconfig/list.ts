@@ -19,7 +19,7 @@ export const command: CommandDefinition = {
 };
 
 export async function run({ ctx, spec }: Session): Promise<Result> {
-  const report = await listAccess(await connectKube(ctx, openFleet(ctx, await spec())));
+  const report = await listAccess(await connectKube(ctx, openFleet(ctx, await spec({ isOffline: true }))));
   return { data: report, text: (theme) => renderAccess(report, theme) };
 }
 

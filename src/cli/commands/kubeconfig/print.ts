@@ -51,7 +51,7 @@ export async function run(
 ): Promise<Result> {
   const { merge, ...flags } = options;
   const request = accessRequest(flags);
-  const cluster = await spec();
+  const cluster = await spec({ isOffline: true });
   const person =
     request && (await kubeconfigFor(ctx, cluster, await connectKube(ctx, openFleet(ctx, cluster)), request));
   if (person !== undefined) ctx.emit('note', { text: describe(person.access) });

@@ -40,7 +40,7 @@ export async function run(
     });
   }
   const isCaptured = options.output === 'json';
-  const fleet = openFleet(ctx, await spec());
+  const fleet = openFleet(ctx, await spec({ isOffline: true }));
   // A misspelt name is refused before the command runs anywhere.
   const hosts = machine.split(',').map((name) => fleet.machine(name));
   const stdio = isCaptured ? 'capture' : 'inherit';

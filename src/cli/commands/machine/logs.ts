@@ -68,7 +68,7 @@ export async function run(
   };
   const lines = Math.max(1, Number.parseInt(options.lines, 10) || 50);
   const wanted = { lines, follow, component };
-  const spec = await session.spec();
+  const spec = await session.spec({ isOffline: true });
   const stop = abortOnSignals();
   const signal = AbortSignal.any([ctx.signal, stop.signal]);
   try {

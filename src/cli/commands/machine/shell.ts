@@ -17,7 +17,7 @@ export async function run(
   { ctx, spec }: Session,
   { args: [name] }: Invocation<object, [name: string]>,
 ): Promise<number> {
-  const fleet = openFleet(ctx, await spec());
+  const fleet = openFleet(ctx, await spec({ isOffline: true }));
   const machine = machineNamed(fleet, name);
   const options = { stdio: 'inherit', allowFailure: true } as const;
   const { exitCode } = fleet.provider

@@ -53,7 +53,7 @@ export async function run(
   session: Session,
   { options: { format, dir, ...operator } }: Invocation<ExportFlags>,
 ): Promise<Result> {
-  const made = await writeMonitoring(await session.spec(), format, operator, dir);
+  const made = await writeMonitoring(await session.spec({ isOffline: true }), format, operator, dir);
   const { path, content } = made;
   return {
     data: made,

@@ -5,6 +5,7 @@ import type { Theme } from '../../../core/terminal/theme.ts';
 import { PROFILES, type Rke2Profile, rke2Config, rke2Machines, type Service, serviceOf } from '../../../rke2/config.ts';
 import { installSteps, type Rke2Step } from '../../../rke2/steps.ts';
 import { type UnrenderedSetting, unrenderedSettings } from '../../../rke2/unrendered-settings.ts';
+import { storedValuesOf, withStoredValues } from '../../../spec/omitted-fields.ts';
 import type { ClusterSpec } from '../../../spec/types.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { writeOutputFile } from '../../options/output-file.ts';
@@ -82,7 +83,10 @@ export async function run(
   session: Session,
   { args: [names], options }: Invocation<RenderOptions, [readonly string[]]>,
 ): Promise<Result> {
-  const made = await renderRke2(await session.spec({ isStrict: true }), names, options);
+  // RKE2 has defaults of its own. A cluster without workers still needs a place for its pods.
+  const { allowSchedulingOnControlPlanes: _open, 'loadBalancer.nodeLocal': _ignored, ...unset } = storedValuesOf({});
+  const spec = withStoredValues(await session.spec({ isStrict: true, isOffline: true }), unset);
+  const made = await renderRke2(spec, names, options);
   for (const { setting, instead } of made.left)
     session.ctx.emit('warning', { text: `${setting} is not in these files: RKE2 configures it in ${instead}` });
   return { data: made, text: (theme) => renderResult(made, theme, options.dir) };

@@ -24,7 +24,10 @@ const [VIP, LOCAL] = ['10.0.0.10:6443', '127.0.0.1:7445'];
 const [ENDPOINT, NAMED] = [`controlPlaneEndpoint: ${VIP}`, 'controlPlaneEndpoint: api.example.test'];
 const ALL = Object.keys(HOSTS);
 const specWith = (...lines: string[]) => parseSpec(clusterFile({ lines, isAdopted: false })).spec;
-const [off, on] = [specWith(ENDPOINT), specWith(ENDPOINT, 'loadBalancer: { nodeLocal: true }')];
+const [off, on] = [
+  specWith(ENDPOINT, 'loadBalancer: { nodeLocal: false }'),
+  specWith(ENDPOINT, 'applicationFailover: default'),
+];
 const none = specWith(NAMED, 'loadBalancer: { type: none }');
 const configOf = (spec: ClusterSpec, name: string) =>
   nodeBalancerConfig({ spec, whole: spec, machine: machineOf(spec, name), facts: makeFacts() });
@@ -115,7 +118,7 @@ describe('cluster.yaml', () => {
   const fast = specWith(ENDPOINT, 'applicationFailover: fast');
   const refused = specWith(ENDPOINT, 'applicationFailover: fast', 'loadBalancer: { nodeLocal: false }');
 
-  it('has it where it is written or needed, also after an export', () => {
+  it('has it unless it is switched off, also after an export', () => {
     const specs = [off, on, none, fast, refused];
     expect(specs.map(({ loadBalancer }) => loadBalancer.nodeLocal)).toEqual([undefined, true, true, true, undefined]);
     for (const spec of specs) {

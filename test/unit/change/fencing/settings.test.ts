@@ -17,7 +17,7 @@ import { ruleFile } from '../../../../src/node/addons/monitoring/rules.ts';
 import { clusterFileText } from '../../../../src/spec/export.ts';
 import { renderClusterYaml } from '../../../../src/spec/init.ts';
 import { parseSpec } from '../../../../src/spec/load.ts';
-import { devicesOf, FENCING_YAML, unhealthyLimits } from '../../../../src/spec/settings/fencing.ts';
+import { devicesOf, unhealthyLimits } from '../../../../src/spec/settings/fencing.ts';
 import { HOSTNAME, inDomain, threeZones } from '../../../helpers/assess/recordings.ts';
 import { healthyCluster } from '../../../helpers/observed.ts';
 import { makeSpec } from '../../../helpers/spec/spec.ts';
@@ -26,7 +26,7 @@ import { withDead } from '../up/scenario.ts';
 
 function specWith(shared: object, ...own: readonly object[]) {
   const text = renderClusterYaml()
-    .replace(FENCING_YAML, `  fencing: ${JSON.stringify(shared)}\n`)
+    .replace('\nspec:\n', `$&  fencing: ${JSON.stringify(shared)}\n`)
     .replace(/name: worker(\d),/g, (all, n) => (own[n - 1] ? `${all} fencing: ${JSON.stringify(own[n - 1])},` : all));
   return parseSpec(text).spec;
 }

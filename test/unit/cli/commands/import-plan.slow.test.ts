@@ -3,9 +3,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parseSpec } from '../../../../src/spec/load.ts';
-import { SECURITY_DEFAULTS } from '../../../../src/spec/settings/security-defaults.ts';
 import { importOnce } from '../../../helpers/spec/import-terraform.ts';
 import { useFileDirectory } from '../../../helpers/system/directory.ts';
+import { LIMITS } from '../../../support/checks/limits.ts';
 
 const dir = useFileDirectory();
 
@@ -166,26 +166,16 @@ describe('a plan cannot be judged', () => {
 describe('the first cluster.yaml', () => {
   it('needs only the output quorate, and has the security settings', async () => {
     const { spec, warnings } = parseSpec(readFileSync(await clusterFile(), 'utf8'));
-    expect(spec).toMatchObject({ name: 'kubernetes', loadBalancer: { type: 'external' }, ...SECURITY_DEFAULTS });
+    expect(spec).toMatchObject({ name: 'kubernetes', loadBalancer: { type: 'external' }, ...LIMITS });
     expect(spec.machines.map(({ name }) => name)).toEqual(NAMES);
     expect(warnings.filter(({ message }) => message.includes('Pod Security'))).toEqual([]);
   });
 
   it("gets missing security settings, and keeps the module's own", async () => {
-    const own = readFileSync(await clusterFile(), 'utf8')
-      .replace('baseline', 'privileged')
-      .replace(/^ {2}kubelet:.*\n/m, '');
+    const own = `${readFileSync(await clusterFile(), 'utf8')}  security: { podSecurity: { enforce: privileged } }\n`;
     const file = join(dir, 'own.yaml');
     await importOnce(save({ quorate: { value: output(NAMES) }, cluster_yaml: { value: own } }), file);
     const { security, kubelet } = parseSpec(readFileSync(file, 'utf8')).spec;
-    expect([security?.podSecurity?.enforce, kubelet]).toEqual(['privileged', SECURITY_DEFAULTS.kubelet]);
-  });
-
-  it('is the only file that gets security settings', async () => {
-    const file = await clusterFile(without('worker10'));
-    writeFileSync(file, readFileSync(file, 'utf8').replace(/^ {2}(security|kubelet| {2}podS| {2}longL).*\n/gm, ''));
-    await importOnce(save(output(NAMES)), file);
-    const { security, machines } = parseSpec(readFileSync(file, 'utf8')).spec;
-    expect([security?.podSecurity, machines.length]).toEqual([undefined, 5]);
+    expect([security?.podSecurity?.enforce, kubelet]).toEqual(['privileged', LIMITS.kubelet]);
   });
 });

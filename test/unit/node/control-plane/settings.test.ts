@@ -7,6 +7,7 @@ import { etcdService } from '../../../../src/node/control-plane/etcd-service.ts'
 import { staticPodDigests, staticPods } from '../../../../src/node/control-plane/static-pods.ts';
 import { OWN_MOUNTS } from '../../../../src/spec/checks/components/volumes.ts';
 import { parseSpec } from '../../../../src/spec/load.ts';
+import { migrateStoredFile } from '../../../../src/spec/stored-file.ts';
 import type { ClusterSpec } from '../../../../src/spec/types.ts';
 import { makeSpec } from '../../../helpers/spec/spec.ts';
 import { nodeInput } from '../../../helpers/system/files.ts';
@@ -14,7 +15,8 @@ import { everyFile, fileOf, filesOn, machineOf, makeFacts } from '../helpers.ts'
 import { fileDifferences, objectDifferences } from '../reference-cluster.ts';
 
 const TEXT = readFileSync(join(import.meta.dirname, '../../spec/fixtures/valid-settings.yaml'), 'utf8');
-const SPEC = parseSpec(TEXT).spec;
+/** The reference cluster has none of the newer defaults. */
+const SPEC = parseSpec(migrateStoredFile(TEXT)).spec;
 
 const digestsOf = (spec: ClusterSpec) => staticPodDigests(nodeInput(spec, machineOf(spec, 'cp1'), makeFacts()));
 

@@ -162,7 +162,9 @@ it.each([
   ['cilium', []],
   ['cilium\n    cilium: { kubeProxyReplacement: true }', [expect.stringMatching(/not retried.*lease/)]],
   ['none', [expect.stringContaining("pods keep the kernel's TCP timeouts")]],
-])('validate says what a cluster with cni %j does not get', (cni, messages) => {
-  const { warnings } = parseSpec(renderClusterYaml({}).replace(/cni: flannel/, `cni: ${cni}`));
+])('validate says what a fast failover with cni %j does not get', (cni, messages) => {
+  const { warnings } = parseSpec(
+    renderClusterYaml({}).replace(/cni: flannel/, `cni: ${cni}\n  applicationFailover: fast`),
+  );
   expect(warnings.filter(({ path }) => path === 'spec.networking.cni').map(({ message }) => message)).toEqual(messages);
 });

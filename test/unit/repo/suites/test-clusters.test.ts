@@ -18,7 +18,7 @@ describe('a test cluster', () => {
   it('names only what differs', () => {
     const text = fromInit(
       { workers: 3 },
-      { kubelet: { maxPods: 50, podPidsLimit: undefined } },
+      { kubelet: { maxPods: 50, podPidsLimit: -1 } },
       { machines: ({ name, zone }) => (['w1', 'w2'].includes(name) ? undefined : { zone: `${zone}1` }) },
     );
     const { kubelet, machines } = parseSpec(text).spec;

@@ -78,7 +78,7 @@ describe('services.bgp', () => {
 });
 
 it('the gateway warns without addresses, and is refused with FIPS', () => {
-  expect(problems({ gateway: true })).toMatch(/^warning: .*node ports/);
+  expect(problems({ gateway: true, services: { addresses: [] } })).toMatch(/^warning: .*node ports/);
   expect(problems({ gateway: true, fips: true })).toMatch(/^invalid: .*FIPS/);
 });
 
@@ -117,11 +117,11 @@ it.each([
   expect(problems({ containerd: { runtimes } })).toContain(text);
 });
 
-it('settings that are off change neither the specification nor the copy on control planes', () => {
+it('settings that are off are absent from the specification', () => {
   const off = { services: { addresses: [] }, storage: { local: false }, gateway: false, dns: {}, containerd: {} };
-  const [plain, written] = [{}, off].map((fields) => parseSpec(JSON.stringify(fileOf(fields))).spec);
-  expect(written).toEqual(plain);
-  expect(written && clusterFileText(written)).not.toMatch(/^ {2}(services|storage|gateway|dns|containerd):/m);
+  const { spec } = parseSpec(JSON.stringify(fileOf(off)));
+  for (const field of Object.keys(off)) expect(spec).not.toHaveProperty(field);
+  expect(clusterFileText(spec)).not.toMatch(/^ {2}(gateway|dns|containerd):/m);
 });
 
 it.each([

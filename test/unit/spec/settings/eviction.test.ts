@@ -32,7 +32,7 @@ describe('the rules', () => {
   });
 
   it('are absent without applicationFailover, from a single machine and from labs', () => {
-    const plain = parseSpec(renderClusterYaml().replace('applicationFailover: fast', '')).spec;
+    const plain = parseSpec(renderClusterYaml().replace('\nspec:\n', '$&  applicationFailover: default\n')).spec;
     const lab = labSpec({ name: 'x' }, '10.87.9.0/24');
     for (const spec of [plain, demoSpec({ single: true }), lab]) {
       expect([excluded(spec), taintHoldSeconds(spec)]).toEqual([[], undefined]);

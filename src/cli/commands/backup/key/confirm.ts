@@ -13,7 +13,7 @@ export const command: CommandDefinition = {
 };
 
 export async function run(session: Session): Promise<Result> {
-  const spec = await session.spec();
+  const spec = await session.spec({ isOffline: true });
   const { name } = spec;
   await confirmKeyCopy(name, cipherNameOf(spec), await findKeyCopies(session.ctx, openFleet(session.ctx, spec)));
   return {

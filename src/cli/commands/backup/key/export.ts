@@ -18,7 +18,7 @@ export const command: CommandDefinition = {
 };
 
 export async function run(session: Session, { args }: Invocation<object, [string]>): Promise<Result> {
-  const spec = await session.spec();
+  const spec = await session.spec({ isOffline: true });
   const { name } = spec;
   const copies = await findKeyCopies(session.ctx, openFleet(session.ctx, spec));
   const path = await exportKey(name, cipherNameOf(spec), args[0], copies);
