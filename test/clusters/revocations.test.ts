@@ -55,7 +55,7 @@ it('a deleted namespace comes back only for the person who was never revoked', a
 
 it('a whole restore lets nobody in, although it is killed when etcd has their role bindings again', async () => {
   const { dana, wide, older, kept } = people;
-  await kubectl(['-n', 'shop', 'delete', 'rolebinding', nameOf(kept)]);
+  await kubectl(['-n', 'shop', 'delete', 'rolebinding', nameOf(kept), '--ignore-not-found']);
   const { archives } = await json<{ archives: { name: string }[] }>('backup', 'list');
   const restore = ['restore', archives[0]?.name ?? '', '--yes', '--confirm', 'revocations'];
   const letIn = new Set<string>();
