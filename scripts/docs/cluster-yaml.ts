@@ -63,7 +63,7 @@ export function renderClusterYamlPage(): string {
   ]);
   return page(
     'cluster.yaml',
-    'This file describes one cluster. `quorate init` writes a commented example, and `quorate validate` checks it. Editors can complete the fields with [schema/cluster.schema.json](../../schema/cluster.schema.json): copy it beside your file, and add the first line `# yaml-language-server: $schema=cluster.schema.json`.',
+    'This file describes one cluster. `quorate init` writes a short one, and `quorate validate` checks it. Editors can complete the fields with [schema/cluster.schema.json](../../schema/cluster.schema.json): copy it beside your file, and add the first line `# yaml-language-server: $schema=cluster.schema.json`.',
     [
       table(['field', 'type', 'default', 'meaning'], rows),
       ...[

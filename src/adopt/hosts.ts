@@ -7,6 +7,7 @@ import { errorData, QuorateError } from '../core/errors.ts';
 import type { ErrorData } from '../core/events.ts';
 import { throwIfAborted } from '../core/time/wait.ts';
 import type { Machine } from '../machines/machine.ts';
+import type { HostChoice } from '../machines/ssh/driver.ts';
 import { hostNameOf } from '../machines/ssh/driver.ts';
 import { floatingAddresses } from '../node/facts/endpoint-facts.ts';
 import type { MachineFacts } from '../node/facts/facts.ts';
@@ -15,13 +16,6 @@ import { demoSpec } from '../spec/init.ts';
 import type { ClusterSpec, MachineSpec } from '../spec/types.ts';
 
 export type SshSpec = NonNullable<MachineSpec['ssh']>;
-
-/** One --host: `[NAME=][USER@]HOST[:PORT]`. */
-export interface HostChoice extends Partial<Pick<SshSpec, 'user' | 'port' | 'keyPath'>> {
-  /** A node's name, or an address in the cluster. */
-  readonly name?: string;
-  readonly host: string;
-}
 
 export interface AccessOptions extends Required<DriverOptions> {
   readonly user?: string;
@@ -48,13 +42,6 @@ export interface WantedHost {
   readonly addresses: readonly string[];
   /** The names of all nodes. */
   readonly nodes?: readonly string[];
-}
-
-/** Undefined if the text has another form. */
-export function parseHostChoice(text: string): HostChoice | undefined {
-  const [, name, user, host, port] = /^(?:(\w[\w.-]*)=)?(?:([^\s=]+)@)?(\w[\w.-]*)(?::(\d{1,5}))?$/.exec(text) ?? [];
-  if (host === undefined || (port !== undefined && (Number(port) < 1 || Number(port) > 65535))) return undefined;
-  return { name, user, host, port: port === undefined ? undefined : Number(port) };
 }
 
 /** The driver needs some cluster, and there is none yet. */

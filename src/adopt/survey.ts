@@ -11,19 +11,12 @@ import { hasCode, messageOf, QuorateError } from '../core/errors.ts';
 import { firstLine } from '../core/text.ts';
 import { throwIfAborted } from '../core/time/wait.ts';
 import { withDiscoveredEtcdctl } from '../machines/etcdctl.ts';
+import type { HostChoice } from '../machines/ssh/driver.ts';
 import type { MachineFacts } from '../node/facts/facts.ts';
 import { caHashesOf } from '../node/facts/joined.ts';
 import { isSubdomain } from '../spec/syntax.ts';
 import { type ApiView, declined, readApi } from './api.ts';
-import {
-  type AccessOptions,
-  findHost,
-  type HostChoice,
-  loginHint,
-  type ReachedHost,
-  reachHost,
-  type WantedHost,
-} from './hosts.ts';
+import { type AccessOptions, findHost, loginHint, type ReachedHost, reachHost, type WantedHost } from './hosts.ts';
 import { addressOf, HOSTS_AT_ONCE, isIPv4, reachNodes } from './identity.ts';
 import type { ControlPlaneHost, Survey, SurveyedMachine } from './surveyed.ts';
 import { readApiThrough, readIdFromDisk, readMembersByHttp, resolveNames } from './through-host.ts';

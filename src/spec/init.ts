@@ -1,12 +1,14 @@
-// Writes a commented cluster.yaml, and checks it before it returns.
+// Writes a cluster.yaml with only what its owner decides, and checks it before it returns.
 import { QuorateError } from '../core/errors.ts';
 import { writeYaml } from '../core/formats/yaml.ts';
 import { hostPort } from '../core/network/host-port.ts';
-import { DEFAULTS, DEMO, FIRST_MACHINE_OFFSET, LOCAL_PREFIX_LENGTH, SERVICE_OFFSETS, VIP_OFFSET } from './defaults.ts';
+import { DEFAULTS, DEMO, FIRST_MACHINE_OFFSET, LOCAL_PREFIX_LENGTH, VIP_OFFSET } from './defaults.ts';
 import { parseSpec } from './load.ts';
-import { type Cidr, cidrOf, cidrsOverlap, formatCidr, nthAddress, parseCidr } from './network/cidr.ts';
+import { type Cidr, formatCidr, nthAddress, parseCidr } from './network/cidr.ts';
+import { clusterSubnets, type Surroundings } from './network/free-subnets.ts';
 import type { SpecProblem } from './problem.ts';
-import { hasIPv6, IPV6_UNSUPPORTED } from './syntax.ts';
+import type { ClusterInput } from './schema.ts';
+import { hasIPv6, IPV6_UNSUPPORTED, splitEndpoint } from './syntax.ts';
 import type { ClusterSpec } from './types.ts';
 import { DEFAULT_KUBERNETES_VERSION } from './versions/releases.ts';
 
@@ -23,17 +25,34 @@ export interface InitOptions {
   readonly loadBalancers?: number;
   readonly loadBalancer?: ClusterSpec['loadBalancer']['type'] | 'none';
   readonly cni?: ClusterSpec['networking']['cni'];
-  /** Default local. ssh writes example addresses of 192.0.2.0/24 (TEST-NET-1). */
+  /** Default local. Without `site`, ssh writes example addresses. */
   readonly driver?: 'local' | 'ssh';
-  /** The machines' /24, default 10.87.0.0/24. */
+  /** The machines' network: a /24 for local machines, default 10.87.0.0/24. */
   readonly subnet?: string;
   readonly kubernetesVersion?: string;
+  /** The user's own hosts, instead of counts. */
+  readonly site?: Site;
+  /** What the operator's host knows of the network. */
+  readonly known?: Omit<Surroundings, 'addresses'>;
 }
 
+export type InitMachine = ClusterInput['spec']['machines'][number];
+
+export interface Site {
+  /** host:port */
+  readonly endpoint: string;
+  /** If the endpoint is a name. */
+  readonly virtualIP?: string;
+  readonly machines: readonly InitMachine[];
+}
+
+export const ROLE_PREFIXES = { 'control-plane': 'cp', worker: 'worker', loadbalancer: 'lb' } as const;
+export type InitRole = keyof typeof ROLE_PREFIXES;
+
+/** Only local machines get zones: those of real hosts are their owner's knowledge. */
 const ZONES = ['a', 'b', 'c'];
-const LOGIN_COMMENT = 'quorate logs in as `ssh HOST` does: set User in ~/.ssh/config, or add user: NAME beside host.';
-const ADDRESS_COMMENT = 'If host is a name, or the machines reach each other elsewhere, add address: IP beside role.';
 const EXAMPLE_NAME = 'api.example.com';
+/** TEST-NET-1. */
 const EXAMPLE_SUBNET = '192.0.2.0/24';
 
 /** All addresses are written, so that removing a machine changes no other. Throws USAGE for an invalid cluster. */
@@ -43,7 +62,7 @@ export function renderClusterYaml(options: InitOptions = {}): string {
       hint: 'run: quorate init --driver ssh --load-balancer none',
     });
   }
-  const text = render(options.single ? { ...options, controlPlanes: 1, workers: 0 } : options);
+  const text = render(options);
   try {
     parseSpec(text, 'cluster.yaml', { unsupported: 'allow' });
   } catch (cause) {
@@ -64,20 +83,7 @@ export function demoSpec(options: InitOptions = {}): ClusterSpec {
   return parseSpec(renderClusterYaml(options), 'the demo cluster').spec;
 }
 
-/** The first 10.87.N.0/24 that overlaps no other network. Throws NETWORK_CLASH if all are in use. */
-export function freeSubnet(usedCidrs: readonly string[]): string {
-  // 0.0.0.0/0 is the default route.
-  const used = usedCidrs.flatMap((text) => parseCidr(text) ?? []).filter(({ prefixLength }) => prefixLength > 0);
-  for (let third = 0; third < 256; third++) {
-    const candidate = parseCidr(`10.87.${third}.0/24`);
-    if (candidate && !used.some((other) => cidrsOverlap(candidate, other))) return formatCidr(candidate);
-  }
-  throw new QuorateError('NETWORK_CLASH', 'no network of 10.87.0.0/16 is free on this host', {
-    hint: 'choose a private /24 yourself: quorate init --subnet 10.99.0.0/24',
-  });
-}
-
-function subnetOf({ driver, subnet }: InitOptions) {
+function subnetOf({ driver, subnet }: InitOptions): Cidr {
   const text = subnet ?? (driver === 'ssh' ? EXAMPLE_SUBNET : DEMO.subnet);
   const cidr = parseCidr(text);
   if (hasIPv6(text)) {
@@ -85,117 +91,95 @@ function subnetOf({ driver, subnet }: InitOptions) {
       hint: `write a private IPv4 network, for example ${DEMO.subnet}`,
     });
   }
-  if (cidr === undefined || cidr.prefixLength !== LOCAL_PREFIX_LENGTH) {
-    const message = `subnet "${text}" is not an IPv4 network with prefix length ${LOCAL_PREFIX_LENGTH}`;
-    throw new QuorateError('USAGE', message, { hint: `write a private network, for example ${DEMO.subnet}` });
+  if (cidr !== undefined && (driver === 'ssh' || cidr.prefixLength === LOCAL_PREFIX_LENGTH)) return cidr;
+  const size = driver === 'ssh' ? '' : ` with prefix length ${LOCAL_PREFIX_LENGTH}`;
+  throw new QuorateError('USAGE', `subnet "${text}" is not an IPv4 network${size}`, {
+    hint: `write a private network, for example ${DEMO.subnet}`,
+  });
+}
+
+/** Local machines, or examples for hosts. */
+function numberedSite(options: InitOptions, network: Cidr): Site {
+  const { single, controlPlanes = DEMO.controlPlanes, workers = DEMO.workers, loadBalancers = 0 } = options;
+  const counts = single
+    ? { 'control-plane': 1 }
+    : { 'control-plane': controlPlanes, worker: workers, loadbalancer: loadBalancers };
+  const slots = (Object.entries(counts) as [InitRole, number][]).flatMap(([role, length]) =>
+    Array.from({ length }, (_, index) => ({ role, index, offset: FIRST_MACHINE_OFFSET[role] + index })),
+  );
+  const isSsh = options.driver === 'ssh';
+  // The last address is the broadcast address, and the first two are the network's and its router's.
+  const isTight = isSsh && slots.some(({ offset }) => offset >= network.size - 1);
+  if (isTight && slots.length + 4 > network.size) {
+    throw new QuorateError(
+      'USAGE',
+      `${formatCidr(network)} is too small for ${slots.length} machines and the endpoint`,
+      {
+        hint: 'pass a larger --subnet, or name your hosts: quorate init HOST... --endpoint ADDRESS',
+      },
+    );
   }
-  return cidrOf(cidr.first, LOCAL_PREFIX_LENGTH);
+  const machines = slots.map(({ role, index, offset }, position): InitMachine => {
+    const address = nthAddress(network, isTight ? 3 + position : offset) ?? '';
+    const where = isSsh ? { ssh: { host: address } } : { zone: ZONES[index % ZONES.length], address, local: {} };
+    return { name: `${ROLE_PREFIXES[role]}${index + 1}`, role, ...where };
+  });
+  const host = options.loadBalancer === 'none' ? EXAMPLE_NAME : nthAddress(network, isTight ? 2 : VIP_OFFSET);
+  return { endpoint: hostPort(host ?? '', DEFAULTS.port), machines };
 }
 
 function render(options: InitOptions): string {
   const network = subnetOf(options);
-  const host = options.loadBalancer === 'none' ? EXAMPLE_NAME : (nthAddress(network, VIP_OFFSET) ?? '');
-  const isLocal = options.driver !== 'ssh';
-  const sans = DEFAULTS.certSANs.join(', ');
-  return `# A cluster for quorate. Preview changes: quorate plan. Apply them: quorate up
+  const site = options.site ?? numberedSite(options, network);
+  const { machines, virtualIP } = site;
+  const isSsh = options.driver === 'ssh';
+  const type = options.loadBalancer === 'haproxy' ? undefined : options.loadBalancer;
+  const lines = [
+    `kubernetesVersion: ${inline(options.kubernetesVersion ?? DEFAULT_KUBERNETES_VERSION)}`,
+    `controlPlaneEndpoint: ${site.endpoint}  # ${endpointComment(options, site)}`,
+    ...section('loadBalancer', { type, virtualIP }),
+    ...section('networking', { cni: options.cni, ...subnetsOf(options, site, network) }),
+    ...(machines.some(({ role }) => role === 'worker') ? [] : ['allowSchedulingOnControlPlanes: true']),
+    `machines:${isSsh ? '  # if they are in several racks, add zone: RACK to each' : ''}`,
+    ...machines.map((machine) => `  - ${inline(machine)}`),
+  ];
+  const guide = isSsh
+    ? 'Backups, alerts and volumes: docs/get-started/production-cluster.md'
+    : 'Apply changes: quorate up';
+  return `# All settings and their defaults: docs/reference/cluster-yaml.md
+# ${guide}
 apiVersion: quorate/v1alpha1
 kind: Cluster
 metadata:
-  name: ${scalar(options.name ?? DEMO.name)}
+  name: ${inline(options.name ?? DEMO.name)}
 spec:
-  # Version of all machines. Upgrade one minor version at a time.
-  kubernetesVersion: ${scalar(options.kubernetesVersion ?? DEFAULT_KUBERNETES_VERSION)}
-  # ${endpointComment(options)}
-${isLocal ? `  # The machines are in its /24, on a bridge of this host, which has the .1.\n` : ''}  controlPlaneEndpoint: ${hostPort(host, DEFAULTS.port)}
-  # More names and addresses for the API servers' certificates.
-  certSANs: [${sans}]
-  # These must not overlap networks that the machines use. Pod networks: docs/guides/pod-networks.md
-  networking:
-    podSubnet: ${DEFAULTS.podSubnet}
-    serviceSubnet: ${DEFAULTS.serviceSubnet}
-    dnsDomain: ${DEFAULTS.dnsDomain}
-    cni: ${options.cni ?? (isLocal ? 'flannel' : 'cilium')}
-  # ${balancerComment(options)}
-  loadBalancer:
-    type: ${options.loadBalancer ?? 'haproxy'}
-  # An etcd member on each control plane.
-  etcd:
-    topology: stacked
-    # Each control plane makes encrypted backups. Copy them to a bucket, or they are lost with the machines.
-    snapshots:
-      schedule: "0 */6 * * *"
-      retention: 7d
-      # s3: { endpoint: "https://s3.example.com", bucket: backups, credentialsFile: ~/.aws/credentials }
-  # fast replaces a dead etcd leader, scheduler or API server sooner. It needs one LAN, and disks that are not shared.
-  failover: default
-  # Prometheus and Alertmanager in the cluster, and a node exporter on every machine. Enable them for production.
-  monitoring:
-    enabled: false
-    # Where alerts go (docs/guides/monitoring.md).
-    # alertmanagerConfig: ~/alertmanager.yml
-${applicationLines(options, network)}  # Control planes run only the cluster's own pods, unless this is true.
-  allowSchedulingOnControlPlanes: ${options.workers === 0}
-  # ${countComment(options)}
-${isLocal ? '' : `  # ${LOGIN_COMMENT}\n  # ${ADDRESS_COMMENT}\n`}  machines:
-${machineLines(options, network).join('\n')}
-`;
+${lines.map((line) => `  ${line}\n`).join('')}`;
 }
 
-/** Only the owner of real hosts knows which addresses are free, and which disks may hold volumes. */
-function applicationLines({ driver, workers = DEMO.workers }: InitOptions, network: Cidr): string {
-  const isOn = driver !== 'ssh';
-  const isFree = FIRST_MACHINE_OFFSET.worker + workers <= SERVICE_OFFSETS[0];
-  const range = SERVICE_OFFSETS.map((offset) => nthAddress(network, offset)).join('-');
-  return `  # For applications (docs/guides/storage-and-ingress.md).
-  # Free addresses of the machines' network, which MetalLB gives to Services of type LoadBalancer.
-  services:
-    addresses: ${isOn && isFree ? `[${range}]` : `[] # for example: [${range}]`}
-  # A default StorageClass. Its volumes are directories on one node, and do not move with their pod.
-  storage:
-    local: ${isOn}
-  # Two replicas of Traefik for Gateway API and Ingress, at one of those addresses.
-  gateway: false
-`;
-}
-
-function endpointComment({ loadBalancer, loadBalancers = 0 }: InitOptions): string {
-  if (loadBalancer === 'none') return 'A DNS name of yours, with an A record for each control plane.';
-  if (loadBalancer === 'external') return 'The address of your load balancer. With machines over SSH it can be a name.';
-  const holder = loadBalancers > 0 ? 'load balancer' : 'control plane';
-  return `The virtual IP for all clients. If the ${holder} that holds it fails, another takes it.`;
-}
-
-function balancerComment({ loadBalancer, loadBalancers = 0 }: InitOptions): string {
-  if (loadBalancer === 'none') return 'No virtual IP, so the machines can be in different subnets.';
-  if (loadBalancer === 'external') {
-    return 'Your own: forward TCP to port 6443 of control planes whose https://ADDRESS:6443/readyz answers 200, and keep idle connections.';
-  }
-  const where = loadBalancers > 0 ? 'on machines of their own' : 'on the control planes';
-  if (loadBalancer !== 'nginx') return `HAProxy and keepalived ${where}.`;
-  return `NGINX and keepalived ${where}. NGINX notices a dead API server only when connections fail; HAProxy checks them.`;
-}
-
-function countComment({ single, controlPlanes = DEMO.controlPlanes }: InitOptions): string {
-  if (single)
-    return 'While this machine is down, so is everything. Use 3 control planes to survive the loss of any one.';
-  if (controlPlanes === 1) return 'One control plane is not highly available. Use 3 to survive the loss of any one.';
-  return 'Use an odd number of control planes in different zones: 3 survive the loss of any one, 5 of any two.';
-}
-
-function machineLines(options: InitOptions, network: ReturnType<typeof cidrOf>): readonly string[] {
-  const { controlPlanes = DEMO.controlPlanes, workers = DEMO.workers, loadBalancers = 0, driver = 'local' } = options;
-  const line = (name: string, role: keyof typeof FIRST_MACHINE_OFFSET, index: number) => {
-    const address = nthAddress(network, FIRST_MACHINE_OFFSET[role] + index) ?? '';
-    const where = driver === 'local' ? `address: ${address}, local: {}` : `ssh: { host: ${address} }`;
-    return `    - { name: ${name}, role: ${role}, zone: ${ZONES[index % ZONES.length]}, ${where} }`;
-  };
-  return [
-    ...Array.from({ length: controlPlanes }, (_, index) => line(`cp${index + 1}`, 'control-plane', index)),
-    ...Array.from({ length: workers }, (_, index) => line(`worker${index + 1}`, 'worker', index)),
-    ...Array.from({ length: loadBalancers }, (_, index) => line(`lb${index + 1}`, 'loadbalancer', index)),
+/** Empty for the defaults. */
+function subnetsOf({ known, site: own, subnet }: InitOptions, site: Site, network: Cidr): object {
+  const addresses = [
+    site.virtualIP ?? splitEndpoint(site.endpoint).host,
+    ...site.machines.flatMap(({ address, ssh }) => address ?? ssh?.host ?? []),
   ];
+  const given = own === undefined || subnet !== undefined ? [formatCidr(network)] : [];
+  const chosen = clusterSubnets({ ...known, addresses, networks: [...given, ...(known?.networks ?? [])] });
+  return chosen.podSubnet === DEFAULTS.podSubnet && chosen.serviceSubnet === DEFAULTS.serviceSubnet ? {} : chosen;
 }
 
-function scalar(text: string): string {
-  return writeYaml(text).trim();
+/** A line for each field, so that more can be added below. */
+function section(name: string, fields: object): readonly string[] {
+  const set = Object.entries(fields).filter(([, value]) => value !== undefined);
+  return set.length === 0 ? [] : [`${name}:`, ...set.map(([field, value]) => `  ${field}: ${inline(value)}`)];
+}
+
+function endpointComment({ loadBalancer, driver }: InitOptions, { virtualIP }: Site): string {
+  if (loadBalancer === 'none') return 'give this name an A record for each control plane';
+  if (loadBalancer === 'external') return 'your load balancer: docs/get-started/cloud.md';
+  if (virtualIP !== undefined) return 'the name of the virtual IP';
+  return driver === 'ssh' ? 'the virtual IP' : 'the virtual IP; the machines are in its /24';
+}
+
+function inline(value: unknown): string {
+  return writeYaml(value, { flow: true }).trim();
 }

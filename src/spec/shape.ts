@@ -33,7 +33,7 @@ type Source = Pick<SpecDocument, 'value' | 'written'>;
 export function checkSchema(source: Source): Shape {
   const { value } = source;
   if (value === null || value === undefined) {
-    const finding = invalid([], 'the file is empty', 'write a commented one with: quorate init');
+    const finding = invalid([], 'the file is empty', 'write one with: quorate init');
     return { findings: [finding], draft: {} };
   }
   const result = (ownValue(value, ['spec', 'adopted']) === undefined ? clusterSchema : adoptedSchema).safeParse(value);

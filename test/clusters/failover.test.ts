@@ -19,10 +19,7 @@ import { measurePowerLoss } from '../support/faults/dead-worker/power-loss.ts';
 import { buildForSuite } from '../support/suite-cluster.ts';
 import { postgresImages } from '../support/upstream/postgres-images.ts';
 
-const YAML = renderClusterYaml({ name: 'failover', subnet: '10.88.76.0/24' }).replace(
-  'gateway: false',
-  'gateway: true',
-);
+const YAML = `${renderClusterYaml({ name: 'failover', subnet: '10.88.76.0/24' })}  gateway: true\n`;
 const directory = mkdtempSync(join(tmpdir(), 'quorate-failover-'));
 const FILE = join(directory, 'cluster.yaml');
 const WORKERS = ['worker1', 'worker2'];

@@ -40,7 +40,7 @@ const asFormer = (document: Document) => {
 
 const withEverything = (document: Document) => {
   withSettings(document);
-  document.addIn(['spec', 'certSANs'], 'api.example.org');
+  document.setIn(['spec', 'certSANs'], ['localhost', '127.0.0.1', 'api.example.org']);
   document.setIn(['spec', 'machines', 3, 'labels'], { disk: 'ssd' });
   document.setIn(['spec', 'machines', 3, 'taints'], [{ key: 'dedicated', value: 'db', effect: 'NoSchedule' }]);
 };

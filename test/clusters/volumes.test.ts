@@ -82,7 +82,7 @@ beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'quorate-volumes-'));
   reader = await readerIn(directory, { 'https://s3.example.com': `http://${S3}` });
   await reader.run(`quorate init --name volumes --subnet ${NETWORK}0/24 --control-planes 1 --workers 2`);
-  await reader.edit((document) => document.deleteIn(['spec', 'services']));
+  await reader.edit((document) => document.setIn(['spec', 'services'], { addresses: [] }));
   const remove = await buildForSuite('volumes', join(directory, 'cluster.yaml'));
   return async () => {
     await remove();

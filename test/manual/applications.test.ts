@@ -192,7 +192,7 @@ describe('DNS zones and runtimes', () => {
 });
 
 describe('switching off', () => {
-  const KEYS = ['storage', 'services', 'gateway', 'traefik', 'containerd'];
+  const KEYS = ['gateway', 'traefik', 'containerd'];
   const isDefault = () => reader.run(`kubectl get storageclass local-path -o jsonpath='{.metadata.annotations.*}'`);
 
   it("removes the add-ons, and keeps the user's volume, objects and changes", async () => {
@@ -200,6 +200,9 @@ describe('switching off', () => {
       kubectl delete pod gpu; cp cluster.yaml on.yaml`);
     await reader.edit((document) => {
       for (const key of KEYS) document.deleteIn(['spec', key]);
+      // Local machines have these by default.
+      document.setIn(['spec', 'storage'], { local: false });
+      document.setIn(['spec', 'services'], { addresses: [] });
     });
     await up();
     const left = await reader.run(`kubectl get -A -o name \\

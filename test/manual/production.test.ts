@@ -55,7 +55,7 @@ it('describes the cluster', async () => {
   expect(document.toJS().spec.machines).toMatchObject(
     hosts.machines.map(({ address }) => ({ ssh: { host: address } })),
   );
-  document.setIn(['spec', 'monitoring', 'enabled'], true);
+  document.setIn(['spec', 'monitoring'], { enabled: true });
   await writeFile(file, String(document));
 });
 

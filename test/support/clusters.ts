@@ -26,12 +26,16 @@ export interface Differences {
 
 /** Workers are named w1, w2 and so on. Later differences win. */
 export function fromInit(options: InitOptions, ...differences: readonly Differences[]): string {
-  // Tests read `address`, and some give ssh.host a name.
-  const text = renderClusterYaml(options).replace(/ssh: \{ host: (\S+)/g, 'address: $1, $&');
+  // Hosts get zones as local machines do. Tests read `address`, and some give ssh.host a name.
+  const text = renderClusterYaml(options).replace(
+    /(\d+), (role: \S+) (ssh: \{ host: (\S+))/g,
+    (_, number, role, ssh, host) => `${number}, ${role} zone: ${'abc'[(number - 1) % 3]}, address: ${host}, ${ssh}`,
+  );
   const document = parseDocument(text.replaceAll('{ name: worker', '{ name: w'));
   const merge = (path: readonly (string | number)[], value: unknown): void => {
-    if (value === undefined) document.deleteIn(path);
-    else if (typeof value === 'function') {
+    if (value === undefined) {
+      if (document.hasIn(path)) document.deleteIn(path);
+    } else if (typeof value === 'function') {
       const machines: readonly Machine[] = document.toJS().spec.machines;
       // From the end, because a removal moves the later ones.
       for (const [index, machine] of [...machines.entries()].reverse()) merge([...path, index], value(machine));

@@ -44,6 +44,7 @@ const LOOK_UPS: Record<NonNullable<Completion['wants']>, LookUp> = {
   scenarios: scenarioCandidates,
   artifacts: artifactCandidates,
   releases: releaseCandidates,
+  hosts: hostCandidates,
   machines: (words) => machineCandidates('machines', words),
   nodes: (words) => machineCandidates('nodes', words),
   contexts: (words) => kubeconfigCandidates('contexts', words),
@@ -66,6 +67,12 @@ async function accessCandidates(wants: 'namespaces' | 'people' | 'roles' | 'serv
   const { findSpec } = await import('../options/cluster-file.ts');
   const { completionCandidates: candidatesOf } = await import('../kubeconfig/candidates.ts');
   return await candidatesOf(wants, (await findSpec(clusterIn(words))).spec, words.at(-1) ?? '');
+}
+
+async function hostCandidates(words: readonly string[]): Promise<Candidate[]> {
+  const { configuredHosts } = await import('../../machines/ssh/driver.ts');
+  const [nameAndUser = ''] = /^.*[=@]/.exec(words.at(-1) ?? '') ?? [];
+  return (await configuredHosts()).map((host) => ({ word: `${nameAndUser}${host}`, help: '' }));
 }
 
 async function drillRunCandidates(words: readonly string[]): Promise<Candidate[]> {

@@ -27,7 +27,7 @@ import { volume } from './volume/index.ts';
 /** Headings of the help, with the commands below each. */
 export const COMMANDS: Readonly<Record<string, readonly CommandNode[]>> = {
   'Prepare:': [
-    { name: 'init', summary: 'write a commented cluster.yaml', load: () => import('./init.ts') },
+    { name: 'init', summary: 'write a cluster.yaml, for your hosts or for this one', load: () => import('./init.ts') },
     { name: 'validate', summary: 'report every problem of a cluster file', load: () => import('./validate.ts') },
     {
       name: 'doctor',

@@ -1,38 +1,54 @@
-import { InvalidArgumentError, Option } from 'commander';
+import { Argument, InvalidArgumentError, Option } from 'commander';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { createFile, replaceUserFile } from '../../core/files/atomic-file.ts';
+import { groupBy } from '../../core/group-by.ts';
 import { shellJoin } from '../../core/text.ts';
 import { DEMO } from '../../spec/defaults.ts';
-import { freeSubnet, type InitOptions, renderClusterYaml } from '../../spec/init.ts';
+import { type InitOptions, renderClusterYaml } from '../../spec/init.ts';
+import { parseSpec } from '../../spec/load.ts';
+import { freeSubnet } from '../../spec/network/free-subnets.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../command.ts';
-import { clusterNetworks, usedNetworks } from '../operations/used-networks.ts';
+import { type SiteOptions, siteOf } from '../operations/init-site.ts';
+import { clusterNetworks, knownNetworks, usedNetworks } from '../operations/used-networks.ts';
 import { DEFAULT_FILE } from '../options/global-options.ts';
 
 export const command: CommandDefinition = {
   kind: 'Init',
   description:
-    'Writes a cluster file that explains every setting, ready for `quorate up`. Chooses a name and a network that are free on this host. Does not overwrite a file without --force.',
+    'Writes a short cluster file, ready for `quorate up`. With hosts, the first three become control planes and the others workers; of one or two hosts, the first is the control plane. Without workers, control planes run applications. Without hosts, the machines are containers on this host. Chooses pod and Service subnets that overlap neither the machines nor the routes to them. Contacts no host, and does not overwrite a file without --force.',
   examples: [
+    ['quorate init 10.0.0.{11,12,13} --endpoint 10.0.0.10', 'three of your hosts, and a free address'],
+    ['quorate init ops@a b:2222 c --worker d e --endpoint 10.0.0.10', 'names or SSH aliases, and two workers'],
+    ['quorate init a b c --endpoint api.corp --load-balancer none', 'hosts in several subnets'],
     ['quorate init', '3 control planes and 2 workers on this host'],
-    ['quorate init --single', 'one machine for everything, with little memory'],
-    ['quorate init --workers 0', 'three machines that do everything, and survive the loss of any one'],
+    ['quorate init --single', 'one machine on this host, with little memory'],
     ['quorate init --control-planes 5 --workers 3 --name big', 'survives the loss of any two control planes'],
-    ['quorate init --load-balancers 2', 'HAProxy and keepalived on dedicated machines'],
-    ['quorate init --cni cilium', 'a pod network that enforces NetworkPolicy'],
-    ['quorate init --driver ssh --subnet 192.168.7.0/24 -f prod.yaml', 'for machines that you reach over SSH'],
-    ['quorate init --driver ssh --load-balancer none', 'for machines in several subnets'],
+    ['quorate init --driver ssh -f prod.yaml', 'example addresses, to edit later'],
   ],
+  arguments: [new Argument('[hosts...]', 'your hosts, each as [NAME=][USER@]HOST[:PORT]; HOST can be an SSH alias')],
   options: [
-    new Option('--name <name>', 'name of the cluster (default: demo, or demo2 beside a local cluster of that name)'),
+    new Option('--endpoint <address>', "with hosts: the API's HOST[:PORT]; usually a free address of their network"),
+    new Option('--worker <hosts...>', 'these hosts are workers, and the others control planes').conflicts([
+      'workers',
+      'single',
+    ]),
+    new Option(
+      '--address <name=ip>',
+      'the address of a host or the endpoint inside the network (default: from SSH and DNS); repeatable',
+    ).argParser((text, before: readonly string[] = []) => [...before, text]),
+    new Option('--ssh-user <user>', 'root, or a user with sudo (default: as in ~/.ssh/config)'),
+    new Option('--ssh-key <file>', "private key (default: the keys of OpenSSH's configuration and agent)"),
+    new Option('--name <name>', 'name of the cluster (default: kubernetes with hosts, else demo, demo2 and so on)'),
     new Option('--control-planes <count>', 'odd: 3, 5 or 7; 1 survives no failure (default: 3)').argParser(wholeNumber),
-    new Option('--workers <count>', 'machines for workloads; with 0, control planes run them (default: 2)').argParser(
-      wholeNumber,
-    ),
+    new Option(
+      '--workers <count>',
+      'machines for workloads; with 0, control planes run them (default: the remaining hosts, or 2)',
+    ).argParser(workerCount),
     new Option('--single', 'one machine that does everything').conflicts(['controlPlanes', 'workers', 'loadBalancers']),
     new Option(
       '--load-balancers <count>',
-      'machines that only run load balancers, at least two (default: none, control planes run them)',
+      'machines that only run load balancers, at least two; of hosts, the last (default: none, control planes run them)',
     ).argParser(wholeNumber),
     new Option(
       '--load-balancer <type>',
@@ -43,7 +59,10 @@ export const command: CommandDefinition = {
       'cilium enforces NetworkPolicy; none means that you install your own (default: cilium over SSH, else flannel)',
     ).choices(['flannel', 'cilium', 'none']),
     new Option('--driver <driver>', 'local creates machines on this host, ssh uses yours').choices(['local', 'ssh']),
-    new Option('--subnet <cidr>', "the machines' /24 (default: the first free one of 10.87.N.0/24)"),
+    new Option(
+      '--subnet <cidr>',
+      'the network of your hosts, of any size; or a /24 for local machines (default: a free one)',
+    ),
     new Option('--kubernetes-version <version>', 'the Kubernetes version (default: the newest tested release)'),
     new Option('-f, --file <file>', 'where to write; - is standard output').default(DEFAULT_FILE),
     new Option('--force', 'replace an existing file'),
@@ -55,26 +74,66 @@ function wholeNumber(text: string): number {
   return Number(text);
 }
 
-interface Flags extends InitOptions {
+function workerCount(text: string): number {
+  if (/[.@,]/.test(text)) throw new InvalidArgumentError('Expected a whole number. To name hosts, use --worker.');
+  return wholeNumber(text);
+}
+
+interface Flags extends SiteOptions {
   readonly file: string;
   readonly force?: boolean;
 }
 
-export async function run({ ctx }: Session, { options }: Invocation<Flags>): Promise<Result> {
-  const { file, force = false, ...choices } = options;
-  const content = renderClusterYaml(choices.driver === 'ssh' ? choices : await besideLocalClusters(ctx, choices));
+/** As with kubeadm. The demo's name would share its backup key and its records. */
+const NAME_WITH_HOSTS = 'kubernetes';
+
+export async function run({ ctx }: Session, { args, options }: Invocation<Flags, [string[]]>): Promise<Result> {
+  const { file, force = false, ...flags } = options;
+  const choices = await choicesOf(ctx, args[0], flags);
+  const content = renderClusterYaml(choices);
+  const { machines } = choices.site ?? {};
+  for (const { message, fix } of machines ? parseSpec(content, file, { unsupported: 'allow' }).warnings : [])
+    ctx.emit('warning', { text: `${message}; fix: ${fix}` });
   const isPrinted = file === '-';
   if (!isPrinted) await writeNew(file, content, force);
   const fileFlag = isPrinted || file === DEFAULT_FILE ? [] : ['-f', file];
   const next = shellJoin(['quorate', 'up', ...fileFlag]);
   const doctor = shellJoin(['quorate', 'doctor', ...fileFlag]);
-  // The addresses of SSH hosts are only examples.
-  const first = choices.driver === 'ssh' ? `enter your addresses, and check the hosts: ${doctor}\nthen: ` : '';
+  const isExample = choices.driver === 'ssh' && machines === undefined;
+  const first = isExample ? `enter your addresses, and check the hosts: ${doctor}\nthen: ` : '';
+  const roles = [...groupBy(machines ?? [], ({ role }) => role)].map(
+    ([role, group]) =>
+      `  ${role}: ${group.map(({ name, address, ssh }) => `${name} (${address ?? ssh?.host})`).join(', ')}\n`,
+  );
   return {
     data: { file: isPrinted ? null : file, content, next },
     text: ({ style, glyphs }) =>
-      isPrinted ? content : `${style.green(glyphs.ok)} wrote ${file}\nnext: ${first}${style.bold(next)}`,
+      isPrinted
+        ? content
+        : `${style.green(glyphs.ok)} wrote ${file}\n${roles.join('')}next: ${first}${style.bold(next)}`,
   };
+}
+
+/** Throws USAGE. */
+async function choicesOf(ctx: Context, hosts: readonly string[], flags: SiteOptions): Promise<InitOptions> {
+  if (hosts.length === 0) {
+    const { endpoint, worker, address, sshUser, sshKey } = flags;
+    const forHosts = { endpoint, worker, address, 'ssh-user': sshUser, 'ssh-key': sshKey };
+    const [stray] = Object.entries(forHosts).find(([, value]) => value !== undefined) ?? [];
+    if (stray !== undefined) {
+      throw new QuorateError('USAGE', `--${stray} needs the hosts of the control planes`, {
+        hint: 'name them first: quorate init HOST HOST HOST --endpoint ADDRESS',
+      });
+    }
+    return flags.driver === 'ssh' ? { ...flags, known: await knownNetworks(ctx) } : besideLocalClusters(ctx, flags);
+  }
+  if (flags.driver === 'local') {
+    throw new QuorateError('USAGE', '--driver local creates its own machines, and takes no hosts', {
+      hint: 'leave out --driver, or the hosts',
+    });
+  }
+  const site = await siteOf(ctx, hosts, flags);
+  return { name: NAME_WITH_HOSTS, ...flags, driver: 'ssh', site, known: await knownNetworks(ctx) };
 }
 
 /** A cluster's network cannot change, so a name that is taken comes with its network. */

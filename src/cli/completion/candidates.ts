@@ -10,6 +10,7 @@ export interface Candidate {
 const LOOKED_UP = {
   artifact: 'artifacts',
   context: 'contexts',
+  host: 'hosts',
   machine: 'machines',
   node: 'nodes',
   namespace: 'namespaces',

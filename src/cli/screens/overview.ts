@@ -11,7 +11,7 @@ const FIRST_WEEK: Readonly<Record<string, readonly string[]>> = {
 };
 
 const FIRST_STEPS = [
-  ['quorate init --driver ssh', 'write a cluster.yaml for your own hosts'],
+  ['quorate init --help', 'write a cluster.yaml for your own hosts'],
   ['quorate up', 'build it; without a cluster.yaml, a demo'],
   ['quorate machine kill cp1', 'power off a control plane of the demo'],
 ] as const;

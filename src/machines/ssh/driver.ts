@@ -7,6 +7,7 @@ import { sshMachine } from './ssh-machine.ts';
 import { sshTarget } from './target.ts';
 
 export { sshCommand } from './client.ts';
+export { configuredHosts, type HostChoice, parseHostChoice } from './host-choice.ts';
 export { hostNameOf } from './settings.ts';
 
 /** ssh processes in parallel, over all machines; each takes a few MB. */

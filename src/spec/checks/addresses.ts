@@ -53,9 +53,11 @@ function* checkEndpointName(view: SpecView, host: string): Iterable<SpecFinding>
   const message = isExternalLoadBalancer(view)
     ? `spec.controlPlaneEndpoint "${host}" is a name, but local machines are in its /24, so it must be an IPv4 address`
     : `spec.controlPlaneEndpoint "${host}" is a name, but keepalived needs an IPv4 address as virtual IP`;
+  const near = view.machines.find(({ driver, address }) => driver === 'ssh' && address)?.address;
+  const example = near === undefined ? '10.87.0.10' : addressSuggester(view)(near);
   const fix = isExternalLoadBalancer(view)
     ? "write your load balancer's address, for example: controlPlaneEndpoint: 10.87.0.10:6443; add the name to certSANs"
-    : "keep the name, and write a free address of the machines' network: loadBalancer: { virtualIP: 10.87.0.10 }";
+    : `keep the name, and write a free address of the machines' network: loadBalancer: { virtualIP: ${example} }`;
   yield invalid(ENDPOINT_FIELD, message, fix);
 }
 

@@ -1,8 +1,8 @@
 // Checks of services, gateway, dns and containerd.
 
-import { DEFAULTS } from '../defaults.ts';
+import { DEFAULTS, LOCAL_PREFIX_LENGTH } from '../defaults.ts';
 import { type AddressRange, parseRange } from '../network/address-range.ts';
-import { formatCidr, hasHostBits, nthAddress, parseCidr, parseIPv4 } from '../network/cidr.ts';
+import { cidrOf, formatCidr, formatIPv4, hasHostBits, nthAddress, parseCidr, parseIPv4 } from '../network/cidr.ts';
 import { invalid, type SpecFinding, type SpecPath, warning } from '../problem.ts';
 import { canonicalZone, RUNC_SHIM } from '../settings/applications.ts';
 import { hasIPv6, IPV6_UNSUPPORTED, LABEL_NAME, LABEL_VALUE } from '../syntax.ts';
@@ -11,7 +11,6 @@ import { RESERVED } from './networks.ts';
 import type { SpecView } from './view.ts';
 
 const ADDRESSES: SpecPath = ['spec', 'services', 'addresses'];
-const RANGE_FIX = 'write FIRST-LAST, a network or one address, for example: 10.87.0.200-10.87.0.249';
 
 export function* checkApplications(view: SpecView): Iterable<SpecFinding> {
   yield* checkRanges(view);
@@ -39,6 +38,21 @@ function takenAddresses({ spec, machines, vip, gateway }: SpecView): readonly Ta
   ];
 }
 
+/** In the /24 of the machines, and without an address that the file uses. */
+function exampleRange(view: SpecView): string {
+  const near = parseIPv4(view.machines.find(({ address }) => address)?.address ?? view.vip ?? '');
+  if (near === undefined) return 'FIRST-LAST';
+  const { first } = cidrOf(near, LOCAL_PREFIX_LENGTH);
+  const taken = takenAddresses(view).flatMap(([, range]) => range ?? []);
+  const free = [200, 150, 100, 50]
+    .map((offset) => [first + offset, first + offset + 49] as const)
+    .find(([from, to]) => !taken.some((range) => from <= range.last && range.first <= to));
+  return free?.map(formatIPv4).join('-') ?? 'FIRST-LAST';
+}
+
+const rangeFix = (view: SpecView): string =>
+  `write FIRST-LAST, a network or one address, for example: ${exampleRange(view)}`;
+
 function* checkRanges(view: SpecView): Iterable<SpecFinding> {
   if ('services.addresses' in view.omitted) return;
   const taken = [...takenAddresses(view)];
@@ -52,7 +66,7 @@ function* checkRanges(view: SpecView): Iterable<SpecFinding> {
       yield invalid(
         path,
         `"${text}" is ${hasIPv6(text.split('-')[0] ?? '') ? `IPv6, ${IPV6_UNSUPPORTED}` : 'not a range of IPv4 addresses'}`,
-        RANGE_FIX,
+        rangeFix(view),
       );
     } else if (range.first > range.last) {
       yield invalid(path, `range ${text} ends before it begins`, `write: ${text.split('-').reverse().join('-')}`);
@@ -71,7 +85,11 @@ function* checkReachable(view: SpecView, path: SpecPath, text: string, range: Ad
   const network = view.spec.services?.bgp ? undefined : view.machineNetwork;
   // MetalLB is told to skip addresses that end in .0 or .255.
   if (range.last - range.first < 2 && [range.first, range.last].every((one) => [0, 255].includes(one % 256))) {
-    yield invalid(path, `range ${text} has only addresses that end in .0 or .255, which are never assigned`, RANGE_FIX);
+    yield invalid(
+      path,
+      `range ${text} has only addresses that end in .0 or .255, which are never assigned`,
+      rangeFix(view),
+    );
   } else if (network !== undefined && (range.first < network.first || range.last > network.last)) {
     const message = `range ${text} is not inside the machines' network ${formatCidr(network)}, so this host has no route to it`;
     yield warning(path, message, `write, for example: ${nthAddress(network, 200)}-${nthAddress(network, 249)}`);
@@ -81,7 +99,8 @@ function* checkReachable(view: SpecView, path: SpecPath, text: string, range: Ad
   }
 }
 
-function* checkGateway({ spec }: SpecView): Iterable<SpecFinding> {
+function* checkGateway(view: SpecView): Iterable<SpecFinding> {
+  const { spec } = view;
   if (spec.gateway !== true) return;
   const path = ['spec', 'gateway'];
   if (spec.fips === true) {
@@ -89,7 +108,11 @@ function* checkGateway({ spec }: SpecView): Iterable<SpecFinding> {
     yield invalid(path, message, 'remove gateway, and install a gateway that meets your requirements');
   } else if ((spec.services?.addresses ?? []).length === 0 && spec.cloud === undefined) {
     const message = "without services.addresses, the gateway is reachable only at its Service's node ports";
-    yield warning(path, message, 'add a free range, for example: services: { addresses: [10.87.0.200-10.87.0.249] }');
+    yield warning(
+      path,
+      message,
+      `add free addresses of the machines' network, for example: services: { addresses: [${exampleRange(view)}] }`,
+    );
   }
 }
 

@@ -58,7 +58,7 @@ const fake = z.strictObject({
 
 export const machine = z.strictObject({
   /** In an adopted cluster, only the node name. */
-  name: fieldDocs(label(), 'Host name, node name and etcd member name. Unique.', 'cp1', {
+  name: fieldDocs(label(), 'Node name and etcd member name, and the host name of a local machine. Unique.', 'cp1', {
     adopted: 'allowed',
     rke2: 'rendered',
   }),

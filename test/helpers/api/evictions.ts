@@ -18,7 +18,10 @@ interface Layout {
 
 export function layout({ workers, isOpen = workers === 0, zones }: Layout): ClusterSpec {
   const text = renderClusterYaml({ workers })
-    .replace(/(?<=allowSchedulingOnControlPlanes: ).*/, String(isOpen))
+    .replace(
+      /^( {2}allowSchedulingOnControlPlanes: .*\n)?(?= {2}machines:)/m,
+      `  allowSchedulingOnControlPlanes: ${isOpen}\n`,
+    )
     .replace(/(worker(\d+), role: worker, zone: )(\w)/g, (_, head, n, zone) => `${head}${zones?.[n - 1] ?? zone}`);
   return parseSpec(zones === '' ? text.replace(/zone: \w, /g, '') : text).spec;
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { parseHostChoice } from '../../../src/adopt/hosts.ts';
 import { comparisonFindings } from '../../../src/adopt/kubeadm-findings.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
+import { parseHostChoice } from '../../../src/machines/ssh/host-choice.ts';
 import { parseEndpointFacts } from '../../../src/node/facts/endpoint-facts.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import {

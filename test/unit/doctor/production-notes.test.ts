@@ -7,11 +7,12 @@ const FILE = renderClusterYaml({ driver: 'ssh' });
 const notes = (text: string) => productionNotes(parseSpec(text, 'cluster.yaml').spec);
 const ids = (text: string) => notes(text).map(({ id }) => id);
 
-it('the comments of init end each note', () => {
+it('the file of init has notes, which their settings end', () => {
   expect(ids(FILE)).toEqual(['backups-not-copied', 'not-monitored']);
-  const edited = FILE.replace('# s3:', 's3:').replace('enabled: false', 'enabled: true');
+  const s3 = '{ endpoint: "https://s3.example.com", bucket: backups, credentialsFile: ~/.aws/credentials }';
+  const edited = `${FILE}  etcd: { snapshots: { s3: ${s3} } }\n  monitoring:\n    enabled: true\n`;
   expect(ids(edited)).toEqual(['alerts-not-sent']);
-  expect(ids(edited.replace('# alertmanagerConfig:', 'alertmanagerConfig:'))).toEqual([]);
+  expect(ids(`${edited}    alertmanagerConfig: ~/alertmanager.yml\n`)).toEqual([]);
 });
 
 it('a local cluster has none', () => {
@@ -19,7 +20,7 @@ it('a local cluster has none', () => {
 });
 
 it('another directory may be on another host', () => {
-  expect(notes(FILE.replace('retention: 7d', 'directory: /mnt/nas'))[0]?.text).toContain(
+  expect(notes(`${FILE}  etcd: { snapshots: { directory: /mnt/nas } }\n`)[0]?.text).toContain(
     'unless /mnt/nas is a network',
   );
 });
@@ -38,6 +39,6 @@ it.each([
 ])('a control plane at %s puts the virtual IP in doubt', (address, text) => {
   const file = FILE.replaceAll('192.0.2.12', address);
   expect(notes(file)[0]?.text).toContain(text);
-  expect(ids(file.replace('type: haproxy', 'type: external'))).not.toContain('virtual-ip-network');
+  expect(ids(`${file}  loadBalancer: { type: external }\n`)).not.toContain('virtual-ip-network');
   expect(ids(FILE.replaceAll('192.0.2.21', address))).not.toContain('virtual-ip-network');
 });

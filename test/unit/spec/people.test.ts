@@ -61,7 +61,7 @@ describe('a cluster.yaml that was saved again', () => {
   it('is refused in a legacy code page, with the line of the undecodable name', async () => {
     const file = join(directory, 'cluster.yaml');
     writeFileSync(file, Buffer.from(text.replace('name: demo', 'name: zoë'), 'latin1'));
-    await expect(loadSpec(file)).rejects.toThrow(/:5:11: a character that is not UTF-8 \(U\+FFFD\) in column 11\n/);
+    await expect(loadSpec(file)).rejects.toThrow(/:6:11: a character that is not UTF-8 \(U\+FFFD\) in column 11\n/);
   });
 });
 

@@ -1,11 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { QuorateError } from '../../../src/core/errors.ts';
-import { demoSpec, freeSubnet, renderClusterYaml } from '../../../src/spec/init.ts';
+import { demoSpec, renderClusterYaml } from '../../../src/spec/init.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import { didYouMean, editDistance } from '../../../src/spec/mistakes/suggest.ts';
 import { assignAddresses, machineNetworkOf } from '../../../src/spec/network/addresses.ts';
 import * as cidr from '../../../src/spec/network/cidr.ts';
+import { freeSubnet } from '../../../src/spec/network/free-subnets.ts';
 import { type Role, workloadMachines } from '../../../src/spec/types.ts';
 import { KUBERNETES_VERSIONS } from '../../../src/spec/versions/releases.ts';
 import { textDifferences } from '../../helpers/manual/differences.ts';
@@ -146,7 +147,6 @@ describe('renderClusterYaml', () => {
     [{ name: 'Not Valid' }, 'is not a valid name'],
     [{ subnet: '10.0.0.0/16' }, 'prefix length 24'],
     [{ subnet: 'x' }, 'prefix length 24'],
-    [{ subnet: '10.43.1.0/24' }, 'overlaps'],
     [{ kubernetesVersion: 'v1.2' }, 'is not a Kubernetes release'],
   ])('refuses %j as a wrong command line', (wrong, text) => {
     let error: unknown;

@@ -4,7 +4,7 @@ import type { Theme } from '../../../core/terminal/theme.ts';
 import type { Exercise } from '../../../lab/exercise.ts';
 import { findLab, type Lab } from '../../../lab/record.ts';
 import { startLab } from '../../../lab/start.ts';
-import { freeSubnet } from '../../../spec/init.ts';
+import { freeSubnet } from '../../../spec/network/free-subnets.ts';
 import type { CommandDefinition, Invocation, Result, Session } from '../../command.ts';
 import { removeLab } from '../../operations/down.ts';
 import { usedNetworks } from '../../operations/used-networks.ts';

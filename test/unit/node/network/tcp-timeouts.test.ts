@@ -163,8 +163,6 @@ it.each([
   ['cilium\n    cilium: { kubeProxyReplacement: true }', [expect.stringMatching(/not retried.*lease/)]],
   ['none', [expect.stringContaining("pods keep the kernel's TCP timeouts")]],
 ])('validate says what a fast failover with cni %j does not get', (cni, messages) => {
-  const { warnings } = parseSpec(
-    renderClusterYaml({}).replace(/cni: flannel/, `cni: ${cni}\n  applicationFailover: fast`),
-  );
+  const { warnings } = parseSpec(`${renderClusterYaml()}  networking:\n    cni: ${cni}\n  applicationFailover: fast\n`);
   expect(warnings.filter(({ path }) => path === 'spec.networking.cni').map(({ message }) => message)).toEqual(messages);
 });

@@ -1,12 +1,12 @@
 // What the manual says about a test agrees with the test's code, and no case is outside the record.
 
 import { describe, expect, it } from 'vitest';
-import { parse } from 'yaml';
 import { FEATURES, testsIn } from '../../../../scripts/docs/tested.ts';
 import { networksOf } from '../../../../scripts/docs/tested-networks.ts';
 import { stepsOf, testOf } from '../../../../scripts/test/steps.ts';
 import { allTests, SUITES, type Test } from '../../../../scripts/test/suites.ts';
 import { STEP_VARIABLES, UNUSUAL_VARIABLES } from '../../../../scripts/test/variables.ts';
+import { parseSpec } from '../../../../src/spec/load.ts';
 import { planWalk, SPLIT_BRAIN_SEED } from '../../../histories/plan.ts';
 import { CLUSTER_NAMES, type ClusterName, clusterYaml } from '../../../support/clusters.ts';
 import { importsOf, ROOT, resolveImport, sourcesBelow } from '../sources.ts';
@@ -39,7 +39,7 @@ function clusterOf(test: Test): ClusterName {
 
 function networksIn(test: Test): readonly string[] {
   const code = codeOf(test);
-  const { cni } = parse(clusterYaml(clusterOf(test))).spec.networking;
+  const { cni } = parseSpec(clusterYaml(clusterOf(test))).spec.networking;
   if (cni === 'cilium' || /describeCilium\(|cni: 'cilium'|'--cni', 'cilium'/.test(code)) return ['Cilium'];
   return /'(cni'\]|flannel'), 'cilium'/.test(code) ? [cni, 'Cilium'] : [cni];
 }

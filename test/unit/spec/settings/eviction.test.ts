@@ -27,7 +27,7 @@ describe('the rules', () => {
   });
 
   it('hold taints longer in larger and slower clusters', () => {
-    const slow = parseSpec(renderClusterYaml().replace('failover: default', 'timeFactor: 3')).spec;
+    const slow = parseSpec(`${renderClusterYaml()}  timeFactor: 3\n`).spec;
     expect([layout({ workers: 20 }), layout({ workers: 21 }), slow].map(taintHoldSeconds)).toEqual([10, 20, 30]);
   });
 
