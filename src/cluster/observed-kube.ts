@@ -81,6 +81,8 @@ export interface ObservedKube extends KubeState, RecordReading {
   readonly misplaced?: readonly MisplacedService[];
   /** Read only if cluster.yaml has a mesh. */
   readonly meshCertificates?: MeshCertificates;
+  /** Something beside flannel enforces NetworkPolicies. Read only where the API would otherwise refuse them. */
+  readonly hasPolicyEnforcer?: true;
   /** Objects that hold an address of the API. */
   readonly apiUsers?: readonly ApiUser[];
   /** Machines whose applications a run has not seen recover. */

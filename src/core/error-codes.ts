@@ -543,6 +543,11 @@ export const ERRORS = {
     meaning: 'an entry of spec.hostFiles, spec.hostSysctls or spec.hostModules cannot be applied to a machine',
     hint: 'correct or remove the entry in cluster.yaml, or fix the cause; then run the same command again',
   },
+  POLICY_UNENFORCED: {
+    family: 'precondition',
+    meaning: 'a NetworkPolicy of the backup was enforced, and nothing in this cluster would enforce it',
+    hint: 'set networking.cni to cilium in cluster.yaml, or networking.unenforcedPolicies to accept',
+  },
   CREDENTIALS_UNNAMED: {
     family: 'precondition',
     meaning: 'registries.credentialsFile has credentials of registries that cluster.yaml does not name',

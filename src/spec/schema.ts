@@ -57,6 +57,13 @@ const networking = z.strictObject({
     'flannel',
     { neutral: 'none', adopted: KEEP_POD_NETWORK, rke2: 'rendered' },
   ),
+  unenforcedPolicies: fieldDocs(
+    z.enum(['refuse', 'accept']).default('refuse').optional(),
+    'What the API does with a new NetworkPolicy while the pod network is flannel, and nothing else enforces policies. ' +
+      'accept: it stores the policy, which isolates nothing. Default: refuse. See docs/guides/network-policies.md#with-flannel.',
+    'accept',
+    { neutral: 'accept', adopted: KEEP_POD_NETWORK, rke2: 'ignored' },
+  ),
   /** Ask vxlanPortOf what applies. */
   vxlanPort: fieldDocs(
     // Above are the NodePorts, and the ports that Linux gives to clients.

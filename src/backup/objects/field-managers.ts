@@ -1,11 +1,10 @@
 // Who owns which field, for server-side apply. Pure.
+// The API gives every field to the manager that creates the object. A second request hands them back.
 import type { V1ObjectMeta } from '../../cluster/kube/api-types.ts';
 import { FIELD_MANAGER } from '../../cluster/kube/objects.ts';
+import { RESTORE_MANAGER } from '../../node/addons/addon.ts';
 import type { StoredObject } from './catalogue.ts';
 import { RESTORED } from './content.ts';
-
-/** The API gives every field to the manager that creates the object. A second request hands them back. */
-export const RESTORE_MANAGER = 'quorate-restore';
 
 type Entry = NonNullable<V1ObjectMeta['managedFields']>[number];
 interface FieldSet {

@@ -6,8 +6,8 @@ import type { Context } from '../../core/context.ts';
 import { hasCode, messageOf, type QuorateError } from '../../core/errors.ts';
 import { firstLine } from '../../core/text.ts';
 import { sleep } from '../../core/time/wait.ts';
+import { RESTORE_MANAGER } from '../../node/addons/addon.ts';
 import { type StoredObject, titleOf } from './catalogue.ts';
-import { RESTORE_MANAGER } from './field-managers.ts';
 import type { Selected } from './select.ts';
 
 /** Above the API server's own limit of a minute, so that it can say which webhook is slow. */

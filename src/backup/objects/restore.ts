@@ -5,6 +5,7 @@ import { openCluster } from '../../change/open/open-cluster.ts';
 import { type DriverOptions, openFleet } from '../../change/open/open-fleet.ts';
 import { Evidence, type Irreversible } from '../../change/plan/irreversible.ts';
 import { connectKube } from '../../cluster/kube/connect.ts';
+import { hasEnforcer } from '../../cluster/network/unenforced-policies.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { type Timeout, unscaled } from '../../core/time/time-factor.ts';
@@ -20,6 +21,7 @@ import { isToken, rankOf } from './prepare.ts';
 import { awaitReadiness, type Readiness } from './readiness.ts';
 import { withRevisions } from './revisions.ts';
 import { requireSelection, type Selected, selectObjects, type Wanted } from './select.ts';
+import { refuseLostIsolation } from './side-effects.ts';
 import { contentNameOf } from './snapshots.ts';
 import { withDifferences } from './verify.ts';
 import { writeObjects } from './write.ts';
@@ -69,11 +71,11 @@ export interface RestoreObjectsOptions extends BackupApiOptions, DriverOptions, 
 
 /** The decrypted backup is gone when this returns. */
 function read(ctx: Context, fleet: Fleet, wanted: string, options: BackupApiOptions & Wanted) {
-  return withBackupApi(ctx, fleet, wanted, options, async ({ api, archive, meta: { takenAt } }) => ({
-    ...(await selectObjects(api, archive, options)),
-    archive,
-    takenAt,
-  }));
+  return withBackupApi(ctx, fleet, wanted, options, async ({ api, archive, meta: { takenAt } }) => {
+    const selected = await selectObjects(api, archive, options);
+    const hasPolicies = selected.objects.some(({ object }) => object.kind === 'NetworkPolicy');
+    return { ...selected, archive, takenAt, wasEnforced: hasPolicies && (await hasEnforcer(api)) };
+  });
 }
 
 /** Throws USAGE, OBJECT_NOT_FOUND, STILL_TERMINATING, VOLUME_DATA_GONE, LOCKED, and the errors of withBackupApi. */
@@ -86,10 +88,11 @@ export async function restoreObjects(
   requireSelection(options, wanted);
   const fleet = openFleet(ctx, spec, options);
   const kube = await connectKube(ctx, fleet);
-  const { objects, ...source } = await read(ctx, fleet, wanted, options);
+  const { objects, wasEnforced, ...source } = await read(ctx, fleet, wanted, options);
   const { overwrite = false, dryRun = false, confirmed } = options;
   const restore: Restore = { fleet, kube, overwrite, confirmed, takenAt: source.takenAt };
   const planned = await planObjects(ctx, restore, objects);
+  if (wasEnforced) await refuseLostIsolation(restore, planned);
   const about = { cluster: spec.name, ...source, dryRun, newerVolumes: await newerVolumes(ctx, restore, objects) };
   const plan = { ...about, ...resultsOf(planned) };
   if (dryRun) return plan;

@@ -1,8 +1,11 @@
 // Keeps objects from acting again unasked, and names those that come back with another meaning.
 import { type KubeClient, unlessMissing } from '../../cluster/kube/client.ts';
+import { hasEnforcer } from '../../cluster/network/unenforced-policies.ts';
+import { QuorateError } from '../../core/errors.ts';
 import { parseJson, shellJoin } from '../../core/text.ts';
-import { controllerOf, type StoredObject } from './catalogue.ts';
-import { noted, type PlannedObject, warned } from './planned.ts';
+import { refusesNewPolicies, UNENFORCED_POLICY_HINT } from '../../node/addons/refuse-policies.ts';
+import { controllerOf, type StoredObject, titleOf } from './catalogue.ts';
+import { noted, type PlannedObject, type Restore, warned } from './planned.ts';
 import { isToken, withAnnotations, withSpec } from './prepare.ts';
 import { contentNameOf } from './snapshots.ts';
 import { hasFinished, isTask } from './tasks.ts';
@@ -72,4 +75,12 @@ export function withStaleUids(planned: readonly PlannedObject[]): PlannedObject[
     const paths = one.action === 'create' ? pathsOf(one.body, stale) : [];
     return paths.length === 0 ? one : warned(one, `the UID in ${paths.join(', ')} is that of a deleted object`);
   });
+}
+
+/** For a backup of a cluster that enforced its NetworkPolicies. Throws POLICY_UNENFORCED. */
+export async function refuseLostIsolation({ fleet, kube }: Restore, planned: readonly PlannedObject[]): Promise<void> {
+  const policy = planned.find(({ object, action }) => object.kind === 'NetworkPolicy' && action === 'create');
+  if (policy === undefined || !refusesNewPolicies(fleet.spec) || (await hasEnforcer(kube))) return;
+  const message = `${titleOf(policy.object)} was enforced when the backup was taken, and flannel would ignore it`;
+  throw new QuorateError('POLICY_UNENFORCED', message, { hint: UNENFORCED_POLICY_HINT });
 }

@@ -20,6 +20,7 @@ export function inputOf(spec: ClusterSpec, observed: Observed): AddonInput {
     alertmanagerConfig: expectedConfig(spec, observed),
     meshCa: observed.kube?.meshCertificates?.[MESH_CA] ?? observed.meshCaFile?.certificate,
     hasEnvoy: hasEnvoy(spec, observed),
+    hasPolicyEnforcer: observed.kube?.hasPolicyEnforcer,
     manualNodes: manualNodes.sort(),
     applied: Object.keys(observed.kube?.addons ?? {}).map(objectOfKey),
   };

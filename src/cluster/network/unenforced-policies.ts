@@ -1,8 +1,11 @@
-// NetworkPolicies that have no effect. The API accepts them with any pod network, so users assume they are enforced.
+// NetworkPolicies that have no effect. They are older than the refusal of new ones, or the owner has allowed them.
 
+import { CNI_DAEMON_SETS } from '../../node/addons/cni.ts';
 import type { ClusterSpec } from '../../spec/types.ts';
+import { MANAGED_LABEL } from '../kube/addons.ts';
 import type { V1ObjectMeta } from '../kube/api-types.ts';
 import type { KubeClient } from '../kube/client.ts';
+import { METADATA_ONLY } from '../kube/resources.ts';
 
 /** DaemonSets that enforce policies beside flannel, by their upstream names. */
 export const POLICY_ENFORCERS = [
@@ -30,10 +33,13 @@ export async function readUnenforcedPolicies(
   return policies.items.length === 0 || (await hasEnforcer(kube)) ? {} : countByNamespace(policies.items);
 }
 
-/** Whether one of ENFORCERS is installed. Throws API_UNREACHABLE, KUBE_FAILED. */
+/** Whether one of POLICY_ENFORCERS is installed. Throws API_UNREACHABLE, KUBE_FAILED. */
 export async function hasEnforcer(kube: KubeClient): Promise<boolean> {
-  const daemons = await kube.list('DaemonSet', FROM_MEMORY);
-  return daemons.items.some(({ metadata }) => POLICY_ENFORCERS.includes(metadata?.name ?? ''));
+  const { items } = await kube.list('DaemonSet', FROM_MEMORY, METADATA_ONLY);
+  const hasFlannel = items.some(({ metadata }) => metadata?.name === CNI_DAEMON_SETS.flannel.metadata.name);
+  // Beside flannel, quorate's own Cilium is part of a migration, and enforces nothing.
+  const active = items.filter(({ metadata }) => !hasFlannel || metadata?.labels?.[MANAGED_LABEL] !== 'quorate');
+  return active.some(({ metadata }) => POLICY_ENFORCERS.includes(metadata?.name ?? ''));
 }
 
 function countByNamespace(objects: readonly { readonly metadata?: V1ObjectMeta }[]): Record<string, number> {

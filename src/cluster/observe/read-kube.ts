@@ -1,3 +1,4 @@
+import { refusesNewPolicies } from '../../node/addons/refuse-policies.ts';
 import { RECORD_NAME, readRecord } from '../../node/cluster-record.ts';
 import { POD_DIGEST_ANNOTATION } from '../../node/control-plane/static-pod.ts';
 import { meshOf } from '../../spec/network/mesh.ts';
@@ -13,6 +14,7 @@ import type { KubeClient } from '../kube/client.ts';
 import { componentOfLease, machineOfHolder } from '../kube/elections.ts';
 import type { ObjectOf } from '../kube/kinds.ts';
 import { AWAITED_MAP, SPREAD_MAP } from '../kube/progress-map.ts';
+import { hasEnforcer } from '../network/unenforced-policies.ts';
 import { CORDONED_BY_ANNOTATION } from '../nodes/cordon.ts';
 import type { KubeState, ObservedKube, ObservedNode, ObservedStaticPod } from '../observed-kube.ts';
 import { isMirrorPod, isReady, unreadySinceMs } from '../pods/pods.ts';
@@ -29,7 +31,7 @@ export function observedAddons({ addons }: ObservedKube): readonly KubernetesObj
 
 /** Reads everything of ObservedKube. Throws API_UNREACHABLE or KUBE_FAILED. */
 export async function readKube(kube: KubeClient, spec?: ClusterSpec): Promise<ObservedKube> {
-  const [state, addons, config, recorded, apiUsers, awaited, spread, meshCertificates] = await Promise.all([
+  const [state, addons, config, recorded, apiUsers, awaited, spread, meshCertificates, isEnforced] = await Promise.all([
     readKubeState(kube, spec),
     listAddons(kube),
     readConfigMap(kube, 'kubeadm-config'),
@@ -38,6 +40,7 @@ export async function readKube(kube: KubeClient, spec?: ClusterSpec): Promise<Ob
     readConfigMap(kube, AWAITED_MAP),
     readConfigMap(kube, SPREAD_MAP),
     spec && meshOf(spec) && readMeshCertificates(kube),
+    spec && refusesNewPolicies(spec) && hasEnforcer(kube),
   ]);
   const misplaced = spec === undefined ? [] : misplacedServices(spec, addons);
   const clusterConfiguration = config?.ClusterConfiguration;
@@ -49,6 +52,7 @@ export async function readKube(kube: KubeClient, spec?: ClusterSpec): Promise<Ob
     addons: digests,
     ...(misplaced.length === 0 ? {} : { misplaced }),
     ...(meshCertificates && { meshCertificates }),
+    ...(isEnforced && { hasPolicyEnforcer: true }),
     ...(apiUsers.length === 0 ? {} : { apiUsers }),
     ...(awaited === undefined ? {} : { awaited: Object.keys(awaited) }),
     ...(spread === undefined ? {} : { hasSpreadRecord: true }),

@@ -20,6 +20,8 @@ export interface AddonInput {
   readonly meshCa?: string;
   /** false: some Cilium agents lack Envoy. Absent: unknown. */
   readonly hasEnvoy?: boolean;
+  /** Something beside flannel enforces NetworkPolicies. */
+  readonly hasPolicyEnforcer?: boolean;
   /** Names of the nodes that were joined by hand, sorted. */
   readonly manualNodes?: readonly string[];
   /** The add-on objects that the cluster has. */
@@ -97,6 +99,9 @@ export const NAME_ANNOTATION = 'quorate/name';
 
 /** On an admission policy: the resource of its parameters, such as `leases.coordination.k8s.io`. */
 export const PARAMS_ANNOTATION = 'quorate/params';
+
+/** The field manager that creates the objects of `quorate backup restore`. */
+export const RESTORE_MANAGER = 'quorate-restore';
 
 const RBAC = 'rbac.authorization.k8s.io/v1';
 

@@ -21,6 +21,7 @@ import { metricsServerObjects } from './metrics-server.ts';
 import { alertmanagerSecret } from './monitoring/alertmanager.ts';
 import { monitoringObjects } from './monitoring/index.ts';
 import { MONITORING_NAMESPACE } from './monitoring/names.ts';
+import { refusePolicies } from './refuse-policies.ts';
 import { runtimeClasses } from './runtime-classes.ts';
 import { taintHold } from './taint-hold.ts';
 
@@ -137,6 +138,7 @@ export const ADDONS: readonly Addon[] = [
   dns,
   access,
   taintHold,
+  refusePolicies,
   metrics,
   monitoring,
   cloud,
