@@ -34,6 +34,7 @@ import { network } from './network/network.ts';
 import { podNetwork } from './network/pod-network.ts';
 import { podRetry } from './network/pod-retry.ts';
 import { serviceRetry } from './network/service-retry.ts';
+import { sourceFilter } from './network/source-filter.ts';
 import { tcpTimeouts } from './network/tcp-timeouts.ts';
 import { LAST_GOOD_MARK, UNITS_DIR, WRITTEN_DIR } from './paths.ts';
 
@@ -44,6 +45,7 @@ export const CATALOGUE: readonly Component[] = [
   hostKernel,
   lateSysctls,
   podNetwork,
+  sourceFilter,
   tcpTimeouts,
   podRetry,
   registries,

@@ -154,6 +154,8 @@ export const REHEARSAL_DIR = '/var/lib/quorate/rehearsal';
 /** Where the CNI plugin host-local reserves pod addresses: a directory for each network, a file for each address. */
 export const IPAM_DIR = '/run/cni-ipam-state';
 
+export const FILTER_SOURCES_PATH = `${SCRIPTS_DIR}/filter-sources`;
+
 /** local-path-provisioner's default. */
 export const LOCAL_VOLUMES_DIR = '/opt/local-path-provisioner';
 /** The start of a file that takes the place of a missing volume. */

@@ -108,6 +108,7 @@ const CLUSTERS = {
     },
   ],
   kill: ['10.91.0', SMALL],
+  leaks: ['10.184.0', SMALL, { ...DUAL_STACK, ...withApplications('10.184.0'), allowSchedulingOnControlPlanes: true }],
   'mesh-east': ['10.181.0', { ...ALONE, cni: 'cilium' }],
   'mesh-west': ['10.182.0', { ...ALONE, cni: 'cilium' }],
   objects: ['10.171.0', { ...SMALL, kubernetesVersion: PREVIOUS_MINOR }],

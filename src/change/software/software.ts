@@ -18,6 +18,7 @@ import { containerShutdown, stopTimeouts } from '../../node/kubelet/shutdown.ts'
 import { network } from '../../node/network/network.ts';
 import { podNetwork } from '../../node/network/pod-network.ts';
 import { serviceRetry } from '../../node/network/service-retry.ts';
+import { sourceFilter } from '../../node/network/source-filter.ts';
 import { tcpTimeouts } from '../../node/network/tcp-timeouts.ts';
 import { specOn } from '../../spec/settings/held-workers.ts';
 import type { ClusterSpec, MachineSpec } from '../../spec/types.ts';
@@ -31,6 +32,7 @@ import { imageSteps, missingImages } from './images.ts';
 import { registrySteps } from './registries.ts';
 import { putProgram } from './transfer/programs.ts';
 
+const NETWORK = [network, podNetwork, sourceFilter, serviceRetry];
 const SHUTDOWN = [stopTimeouts, containerShutdown];
 
 /**
@@ -55,7 +57,7 @@ export function softwareSteps(spec: ClusterSpec, observed: Observation, machine:
           ...componentSteps(input, SHUTDOWN, { id: 'shutdown', what: 'shutdown settings' }),
           ...volumeExpirySteps(input),
         ]
-      : runtimeSteps(input, [network, podNetwork, serviceRetry, etcdFiles, containerd, ...SHUTDOWN, volumeExpiry], {
+      : runtimeSteps(input, [...NETWORK, etcdFiles, containerd, ...SHUTDOWN, volumeExpiry], {
           id: 'runtime',
           what: 'network and containerd configuration',
         })),
@@ -100,7 +102,7 @@ function runtimeRepairSteps(input: FileGroupInput): readonly Step[] {
 }
 
 export function networkSteps(input: FileGroupInput, lane?: string): readonly Step[] {
-  return componentSteps(input, [network, podNetwork, serviceRetry], undefined, lane);
+  return componentSteps(input, NETWORK, undefined, lane);
 }
 
 /** True if the machine runs a kubelet or an etcd member, which replacing its binaries would disrupt. */

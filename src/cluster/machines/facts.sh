@@ -293,6 +293,7 @@ EOT
 command -v dpkg-query >/dev/null &&
   dpkg-query -W -f='package\t${Package}\t${db:Status-Status}\n' $HOST_PACKAGES ${LISTED_PACKAGES-} 2>/dev/null
 for file in "$IPAM_DIR"/flannel/[0-9]*.*; do [ -f "$file" ] && printf 'reserved\t%s\n' "${file##*/}"; done
+[ -x "$FILTER_SOURCES_PATH" ] && for device in $("$FILTER_SOURCES_PATH" missing 2>/dev/null); do printf 'unfiltered\t%s\n' "$device"; done
 endpoint_facts
 vrrp_facts
 encoded 'backup\tstate' "$BACKUP_STATE_DIR/state.json"

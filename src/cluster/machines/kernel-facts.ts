@@ -19,7 +19,7 @@ export const DATA_DIRECTORIES: readonly string[] = [
 
 type KernelFacts = Pick<
   MachineFacts,
-  'disks' | 'unmeasured' | 'tables' | 'alteredTables' | 'sysctls' | 'unloadedModules'
+  'disks' | 'unmeasured' | 'tables' | 'alteredTables' | 'unfilteredInterfaces' | 'sysctls' | 'unloadedModules'
 >;
 
 export function parseKernelFacts(of: RecordsOf): KernelFacts {
@@ -33,6 +33,7 @@ export function parseKernelFacts(of: RecordsOf): KernelFacts {
     // The script ends a complete list with `listed`.
     ...(tables.at(-1) === 'listed' ? { tables: tables.slice(0, -1).map((line) => line.replace(/^table /, '')) } : {}),
     ...(alteredTables.length === 0 ? {} : { alteredTables }),
+    ...(lines('unfiltered').length === 0 ? {} : { unfilteredInterfaces: lines('unfiltered') }),
     ...(sysctls.length === 0 ? {} : { sysctls: Object.fromEntries(sysctls) }),
     ...(unloadedModules.length === 0 ? {} : { unloadedModules }),
   };

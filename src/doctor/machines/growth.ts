@@ -37,8 +37,10 @@ export const growthOf: (input: MachineCheckInput) => Growth = memoizeByObject((i
     const ends = { api: [to], endpoint: [to], kubelet: [from], etcd: [from, to], vrrp: [from, to], nodes: [] }[kind];
     return ends.some(({ name }) => promoted.has(name));
   };
-  const hasOldFirewall = ({ name }: MachineSpec) =>
-    isOurs(spec, 'host') && !fresh.has(name) && !hasLoadedFirewall(spec, observed.machines[name]?.facts);
+  const hasOldFirewall = (machine: MachineSpec) =>
+    isOurs(spec, 'host') &&
+    !fresh.has(machine.name) &&
+    !hasLoadedFirewall(spec, machine, observed.machines[machine.name]?.facts);
   return {
     isGrowing: fresh.size + promoted.size > 0 || isEndpointNew,
     isJoining: fresh.size + promoted.size > 0,

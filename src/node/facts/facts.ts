@@ -185,6 +185,8 @@ export interface MachineFacts extends CgroupFacts, HardwareReport {
   readonly tables?: readonly string[];
   /** Tables whose rules differ from those that were loaded. */
   readonly alteredTables?: readonly string[];
+  /** Interfaces that lack the filter of network/source-filter.ts, on a machine that has its script. */
+  readonly unfilteredInterfaces?: readonly string[];
   /** Current values of the sysctls that quorate sets, if the machine has them and may change them. */
   readonly sysctls?: Readonly<Record<string, string>>;
   /** Kernel modules that the machine can load on demand but has not loaded. */

@@ -39,6 +39,7 @@ import {
 } from '../host/kernel-settings.ts';
 import { replaceTable, tableFamilies } from '../masquerade.ts';
 import { CLUSTER_PATH, FORMER_SETTINGS_PATH, LOADED_TABLES_DIR, SCRIPTS_DIR } from '../paths.ts';
+import { ownSourceChain, sourceChains } from './source-rules.ts';
 
 const FIREWALL_PATH = '/etc/quorate/nftables/firewall.nft';
 /** Pods reach the outside with their node's address. flannel does not masquerade (addons/flannel/flannel.ts). */
@@ -53,7 +54,8 @@ export const network: Component = {
   id: 'network',
   part: 'firewall',
   what: 'network rules',
-  about: 'Kernel settings, and a firewall that closes internal ports to machines outside the cluster.',
+  about:
+    'Kernel settings, and a firewall that closes internal ports, pods and ClusterIPs to machines outside the cluster.',
   runsOn: PLACEMENTS.all,
   files: [
     textFile(KERNEL_MODULES_PATH, modulesFile, EFFECT),
@@ -65,7 +67,7 @@ export const network: Component = {
       EFFECT,
     ),
     textFile(CILIUM_SYSCTL_PATH, ({ whole, machine }) => ciliumSysctlSettings(whole, machine), EFFECT),
-    textFile(FIREWALL_PATH, ({ whole }) => firewall(whole), EFFECT),
+    textFile(FIREWALL_PATH, ({ whole, machine }) => firewall(whole, machine), EFFECT),
     // Among the first files that a machine gets: it marks the machine as taken.
     textFile(CLUSTER_PATH, ({ spec }) => `${spec.name}\n`),
     textFile(unitPath(UNIT), ({ whole, machine }) => networkUnit(whole, machine)),
@@ -130,15 +132,18 @@ const keepListing = (family: string, table: string): string =>
   `ExecStartPost=-/bin/sh -c 'nft -s list table ${family} ${table} > ${LOADED_TABLES_DIR}/${family}-${table}'\n`;
 
 /** The same on every machine. */
-const firewall = memoizeByObject(firewallRules);
-const firewallDigest = memoizeByObject((spec: ClusterSpec) =>
-  createHash('sha256').update(firewall(spec)).digest('hex'),
-);
+const commonRules = memoizeByObject(firewallRules);
+
+export function firewall(spec: ClusterSpec, machine: MachineSpec): string {
+  const own = ownSourceChain(spec, machine);
+  return own === '' ? commonRules(spec) : `${commonRules(spec)}table inet quorate {\n${own}}\n`;
+}
 
 /** A run may have been killed between the file and the restart. */
-export function hasLoadedFirewall(spec: ClusterSpec, facts: MachineFacts | undefined): boolean {
+export function hasLoadedFirewall(spec: ClusterSpec, machine: MachineSpec, facts: MachineFacts | undefined): boolean {
   const [file, unit] = [facts?.files[FIREWALL_PATH], facts?.units[UNIT]];
-  return file?.sha256 === firewallDigest(spec) && unit?.active === true && file.mtimeMs <= unit.activeSinceMs;
+  const digest = createHash('sha256').update(firewall(spec, machine)).digest('hex');
+  return file?.sha256 === digest && unit?.active === true && file.mtimeMs <= unit.activeSinceMs;
 }
 
 const INTERNAL_PORTS = [
@@ -178,7 +183,7 @@ ${balancers.length === 0 ? '' : `${addressSet('load_balancers', balancers)}\n`} 
         ip saddr ${spec.networking.podSubnet} tcp dport { ${internal} } accept
 ${ipv6Rules(spec)}${peerRules(spec)}        tcp dport { ${ETCD_CLIENT_PORT}, ${ETCD_PEER_PORT}, ${internal} } counter drop
 ${udpRules(spec)}${balancers.length === 0 ? '' : '        ip protocol vrrp ip saddr != @load_balancers counter drop\n'}    }
-`,
+${sourceChains(spec)}`,
   );
 }
 

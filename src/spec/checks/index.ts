@@ -17,7 +17,7 @@ import { checkDrivers, checkLabelsAndTaints, checkResources } from './machines.t
 import { checkDnsNames, checkNames } from './names.ts';
 import { checkNetworks, checkPodSubnet, checkServiceSubnet } from './networks.ts';
 import { checkPinnedVersions } from './pinned-versions.ts';
-import { checkFailoverLimits, checkPodNetwork, checkVxlanPort } from './pod-network.ts';
+import { checkAllowedSources, checkFailoverLimits, checkPodNetwork, checkVxlanPort } from './pod-network.ts';
 import { checkPreviousEndpoints } from './previous-endpoints.ts';
 import { checkProxy, checkRegistries } from './registries.ts';
 import {
@@ -45,6 +45,7 @@ const CHECKS: readonly Check[] = [
   checkPodSubnet,
   checkPodNetwork,
   checkVxlanPort,
+  checkAllowedSources,
   checkFailoverLimits,
   checkCilium,
   checkSnapshots,

@@ -1,6 +1,10 @@
+import { keysAgainstFilter } from '../network/allowed-sources.ts';
+import { formatCidr, parseCidr, parseIPv4 } from '../network/cidr.ts';
+import { canonicalIPv6, parseCidr6 } from '../network/dual-stack.ts';
 import { MEMBERLIST_PORT, SECOND_VXLAN_PORT } from '../network/ports.ts';
 import { wantsShortTcpTimeouts } from '../network/tcp-timeouts.ts';
 import { invalid, type SpecFinding, type SpecPath, warning } from '../problem.ts';
+import { isMap } from '../yaml/values.ts';
 import type { SpecView } from './view.ts';
 
 const CILIUM: SpecPath = ['spec', 'networking', 'cilium'];
@@ -23,6 +27,36 @@ export function* checkPodNetwork({ spec }: SpecView): Iterable<SpecFinding> {
     const fix = 'remove it, or write: kubeProxyReplacement: false';
     yield invalid(['spec', 'kubeProxy'], message, fix, { at: 'key' });
   }
+}
+
+export function* checkAllowedSources({ spec }: SpecView): Iterable<SpecFinding> {
+  const { allowedSources, cilium } = spec.networking ?? {};
+  for (const [index, written] of (allowedSources ?? []).entries()) {
+    if (typeof written !== 'string') continue;
+    const meant = networkOf(written);
+    if (meant === written) continue;
+    const fix = meant === undefined ? 'write, for example: 192.0.2.0/24' : `write: ${meant}`;
+    yield invalid(
+      ['spec', 'networking', 'allowedSources', index],
+      `"${written}" is not the address of a network with its prefix length`,
+      fix,
+    );
+  }
+  if (cilium?.kubeProxyReplacement !== true || !isMap(cilium.extraConfig) || allowedSources?.includes('0.0.0.0/0'))
+    return;
+  for (const key of keysAgainstFilter(cilium.extraConfig)) {
+    const message = `with ${key}, quorate cannot close pod IPs to other networks`;
+    const fix = 'remove it, or write below spec.networking: allowedSources: [0.0.0.0/0, "::/0"]';
+    yield warning([...CILIUM, 'extraConfig', key], message, fix, { at: 'key' });
+  }
+}
+
+/** In its usual spelling, without host bits. */
+function networkOf(text: string): string | undefined {
+  if (parseIPv4(text) !== undefined) return `${text}/32`;
+  if (canonicalIPv6(text) !== undefined) return `${canonicalIPv6(text)}/128`;
+  const ipv4 = parseCidr(text);
+  return ipv4 ? formatCidr(ipv4) : /\/\d+$/.test(text) ? parseCidr6(text)?.network : undefined;
 }
 
 const RESERVED_UDP_PORTS: Readonly<Record<number, string>> = {

@@ -1,6 +1,7 @@
 // The settings of Cilium's agent and operator: one file for each key, which they read when they start.
 
 import { DEFAULTS } from '../../../spec/defaults.ts';
+import { sourceEnforcerOf } from '../../../spec/network/allowed-sources.ts';
 import { nodeEndpointEnv } from '../../../spec/network/node-api.ts';
 import {
   CILIUM_AGENT_METRICS_PORT,
@@ -46,6 +47,8 @@ export function ciliumConfig(spec: ClusterSpec): Record<string, string> {
     'identity-max-jitter': '0s',
     ...routing(cilium, podSubnet, vxlanPortOf(spec.networking)),
     ...services(cilium),
+    // With tcx, Cilium's programs would run before every tc filter (node/network/source-filter.ts).
+    ...(sourceEnforcerOf(spec) === 'tc' && { 'enable-tcx': 'false', 'bpf-filter-priority': '2' }),
     // Without it, Cilium ignores that DNS prefers the pod on the same node.
     ...(spec.applicationFailover && { 'enable-service-topology': 'true' }),
     'enable-policy': 'default',
