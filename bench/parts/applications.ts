@@ -23,7 +23,11 @@ import { type Figures, say } from '../report.ts';
 import { type BenchCluster, benchCluster } from '../spec.ts';
 import type { Tool } from '../tool.ts';
 
-export const withAddons = (tool: Tool): BenchCluster => benchCluster({ ...tool, isDemo: true, hasGateway: true });
+/** The measurement shows what flannel does with NetworkPolicies. */
+const WITH_POLICIES = { networking: { unenforcedPolicies: 'accept' } };
+
+export const withAddons = (tool: Tool): BenchCluster =>
+  benchCluster({ ...tool, isDemo: true, hasGateway: true, ...(tool.name === 'quorate' && { more: WITH_POLICIES }) });
 
 /** Gives a running cluster the add-ons, whose images its machines have. Leaves a worker without power. */
 export async function measureApplications(ctx: Context, fleet: Fleet, tool: Tool): Promise<Figures> {

@@ -14,6 +14,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly Network[]>> = {
   'clusters/cilium': ['Cilium'],
   'clusters/cilium-alone': ['Cilium'],
   'clusters/dual-stack': NETWORKS,
+  'clusters/leaks': NETWORKS,
   'clusters/mesh': ['Cilium'],
   'clusters/node-local': ['Cilium'],
   'clusters/online': ['Cilium'],

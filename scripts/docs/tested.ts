@@ -222,10 +222,15 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
       "upstream's image; [features that need Envoy or further settings](../guides/pod-networks.md#ciliums-features)",
   },
   'Cilium without kube-proxy': { local: 'clusters/cilium-alone', ssh: 'clusters/ssh-cilium' },
+  'pods and volumes that are closed to outsiders': {
+    local: 'clusters/leaks',
+    adopted: NO,
+    never: 'a mesh; an interface that appears while a node runs',
+  },
   'dual stack': {
     local: 'clusters/dual-stack',
     ssh: 'clusters/portable',
-    never: "Cilium's kube-proxy replacement, router advertisements, an IPv6 uplink",
+    never: 'router advertisements, an IPv6 uplink',
   },
   'addresses for Services, the gateway': {
     local: 'manual/applications clusters/reboot',

@@ -20,7 +20,7 @@ const OWN = 'clusters/ssh clusters/patches reports/kept-volume';
 const STATE = `${DIAGNOSES} look`;
 const API = 'main assess/client assess/api-repair life operations clusters/ssh manual/manual vm/laptop';
 const NODES =
-  'main life operations look conformance systems clusters/settings clusters/external clusters/external-balancer clusters/subnets clusters/drift clusters/memory clusters/node-local contract/node-balancer contract/power-cut contract/early-pods contract/tcp-timeouts clusters/dual-stack clusters/failover vm/service-retry';
+  'main life operations look conformance systems clusters/settings clusters/external clusters/external-balancer clusters/subnets clusters/drift clusters/memory clusters/node-local contract/node-balancer contract/power-cut contract/early-pods contract/tcp-timeouts clusters/dual-stack clusters/leaks clusters/failover vm/service-retry';
 /** These also cover the scripts for machines, in whichever folder they lie. */
 const SCRIPTS =
   'main systems contract/coreutils contract/jobs contract/power-cut clusters/ssh loss/backups life operations power adopt/restore vm';

@@ -29,6 +29,20 @@ export const CHANGED_DEFAULTS: readonly ChangedDefault[] = [
     isOfMachines: true,
   },
   {
+    field: 'networking.allowedSources',
+    former: ['0.0.0.0/0', '::/0'],
+    value: () => [],
+    effect: 'only the cluster and its mesh can connect to pod IPs and ClusterIPs',
+    isOfMachines: true,
+  },
+  {
+    field: 'networking.unenforcedPolicies',
+    former: 'accept',
+    // With every pod network, because an omitted one may turn out to be flannel.
+    value: () => 'refuse',
+    effect: 'while the pod network is flannel, the API refuses new NetworkPolicies; existing ones stay',
+  },
+  {
     field: 'versions.runc',
     former: 'v1.5.2',
     value: () => DEFAULTS.runc,

@@ -58,17 +58,14 @@ const networking = z.strictObject({
     { neutral: 'none', adopted: KEEP_POD_NETWORK, rke2: 'rendered' },
   ),
   allowedSources: fieldDocs(
-    z
-      .array(fieldDocs(text(), 'An IPv4 or IPv6 network.', '192.0.2.0/24'))
-      .default([])
-      .optional(),
+    z.array(fieldDocs(text(), 'An IPv4 or IPv6 network.', '192.0.2.0/24')).optional(),
     'Networks that may connect to pod IPs and ClusterIPs through a route, besides the cluster and its mesh. NodePorts, ' +
       'Service addresses and hostPorts need no entry. Default: none. See docs/guides/pod-networks.md#who-reaches-pods.',
     ['192.0.2.0/24'],
     { adopted: { instead: 'the firewall stays yours' }, rke2: 'ignored' },
   ),
   unenforcedPolicies: fieldDocs(
-    z.enum(['refuse', 'accept']).default('refuse').optional(),
+    z.enum(['refuse', 'accept']).optional(),
     'What the API does with a new NetworkPolicy while the pod network is flannel, and nothing else enforces policies. ' +
       'accept: it stores the policy, which isolates nothing. Default: refuse. See docs/guides/network-policies.md#with-flannel.',
     'accept',

@@ -36,7 +36,7 @@ function acceptSources({ family, sources }: SourceRule): readonly string[] {
 /** kube-proxy's default mark for packets that it masquerades. */
 const MASQUERADE_MARK = '0x4000';
 
-/** Without tunnels, other nodes know a machine only by its address in cluster.yaml, and the kernel may choose another. */
+/** Without tunnels, other nodes admit only the address in cluster.yaml, and the kernel may choose another source. */
 export function ownSourceChain(spec: ClusterSpec, machine: MachineSpec): string {
   const { cilium, podSubnet, podSubnetV6 } = spec.networking;
   if (cilium?.routing !== 'native' || !isNode(machine) || sourceEnforcerOf(spec) === undefined) return '';

@@ -105,6 +105,16 @@ describe('a default yields to what the file says', () => {
   );
 });
 
+it.each([
+  ['192.0.2.7', 'write: 192.0.2.7/32'],
+  ['192.0.2.7/24', 'write: 192.0.2.0/24'],
+  ['2001:DB8::1/64', 'write: 2001:db8::/64'],
+  ['192.0.2.0/24 accept', 'write, for example: 192.0.2.0/24'],
+  ['2001:db8::/1e1', 'write, for example: 192.0.2.0/24'],
+])('allowedSources refuses %s', (network, fix) => {
+  expect(() => specOf(bareFile('ssh', { networking: { allowedSources: [network] } }))).toThrow(fix);
+});
+
 describe('a stored copy of an earlier version', () => {
   const first = JSON.stringify(bareFile('ssh', { networking: { podSubnet: '10.42.0.0/16' } }), null, 2);
 

@@ -8,6 +8,7 @@ import { refusedPods } from '../../../cluster/admission/pod-security.ts';
 import type { V1Pod } from '../../../cluster/kube/api-types.ts';
 import type { KubeClient } from '../../../cluster/kube/client.ts';
 import { connectTo, readOperatorKubeconfig } from '../../../cluster/kube/connect.ts';
+import { outsideClients } from '../../../cluster/network/outside-clients.ts';
 import type { Observation } from '../../../cluster/observed.ts';
 import { livePods, podName } from '../../../cluster/pods/pods.ts';
 import { mapLimit } from '../../../core/concurrency.ts';
@@ -36,6 +37,7 @@ type Obstacle = (input: ObstacleInput) => Promise<readonly string[]>;
 
 /** By the field of spec/changed-defaults.ts. The plan only shows a default that has no entry. */
 const OBSTACLES: Readonly<Record<string, Obstacle>> = {
+  'networking.allowedSources': outsideClients,
   'versions.runc': unbundledRunc,
   'fencing.unhealthy': nodesToRestart,
   'security.podSecurity': podsToRefuse,

@@ -138,10 +138,13 @@ describe('the first up', () => {
   it('applies every default but the pod network, and names each with the line that keeps the old value', async () => {
     const observed = await healthyCluster(OLD);
     const spec = withDueDefaults(ctx, await earlier(), observed);
-    expect(plain(spec)).toEqual({ ...NEW, networking: OLD.networking });
+    expect(plain(spec)).toEqual({
+      ...NEW,
+      networking: { ...OLD.networking, allowedSources: [], unenforcedPolicies: 'refuse' },
+    });
     const [warning = ''] = planWarnings(planReport(spec, observed, makePlan(spec, observed, PHASES)));
     const lines = [...warning.matchAll(/add to spec: (.*)/g)].map(([, line = '']) => parse(line));
-    expect(lines).toHaveLength(8);
+    expect(lines).toHaveLength(10);
     for (const [index, line] of lines.entries()) {
       const left = pendingDefaults(await earlier(line)).map(({ field }) => field);
       expect(left).not.toContain(spec.changedDefaults?.[index]?.field);
@@ -175,7 +178,7 @@ describe('a restore', () => {
     const running = withStoredValues(await load(), storedValuesOf(parse(clusterFileText(NEW))));
     const { networking, versions, loadBalancer, security } = asArchived(running, parse(OLD_COPY));
     expect([networking, versions, loadBalancer, security]).toEqual([
-      NEW.networking,
+      { ...NEW.networking, unenforcedPolicies: undefined },
       NEW.versions,
       NEW.loadBalancer,
       undefined,

@@ -22,7 +22,7 @@ afterEach(() => api?.close());
 /** What is read of a cluster with these policies and DaemonSets. */
 async function read(
   policies: readonly object[],
-  daemons: readonly string[],
+  daemons: readonly (string | object)[],
   cni: ClusterSpec['networking']['cni'] = 'flannel',
 ) {
   const list = (items: readonly object[]) => ({
@@ -30,7 +30,8 @@ async function read(
   });
   api = await startApi(silentContext(), ({ path }) => {
     if (path === '/apis/networking.k8s.io/v1/networkpolicies') return list(policies);
-    if (path === '/apis/apps/v1/daemonsets') return list(daemons.map((name) => ({ name, namespace: 'kube-system' })));
+    if (path === '/apis/apps/v1/daemonsets')
+      return list(daemons.map((name) => (typeof name === 'string' ? { name } : name)));
     return undefined;
   });
   const counts = await readUnenforcedPolicies(
@@ -49,6 +50,11 @@ describe('NetworkPolicies that nothing enforces', () => {
     expect(await read([], [])).toEqual({ counts: {}, asked: ['networkpolicies'] });
     await api?.close();
     expect(await read(POLICIES, [], 'none')).toEqual({ counts: {}, asked: [] });
+  });
+
+  it('stay unenforced while nodes migrate to Cilium', async () => {
+    const cilium = { name: 'cilium', labels: { 'app.kubernetes.io/managed-by': 'quorate' } };
+    expect((await read(POLICIES, ['kube-flannel-ds', cilium])).counts).toEqual({ db: 1, web: 2 });
   });
 
   it('are none beside a program that enforces them', async () => {
