@@ -21,7 +21,7 @@ export async function run(
   session: Session,
   { args, options }: Invocation<{ readonly to: string }, [string]>,
 ): Promise<Result> {
-  const report = await fetchBackup(session.ctx, await session.spec(), args[0], options.to);
+  const report = await fetchBackup(session.ctx, await session.spec({ isOffline: true }), args[0], options.to);
   return {
     data: report,
     text: ({ style, glyphs }) => `${style.green(glyphs.ok)} ${report.path}  ${style.dim(bytes(report.sizeBytes))}`,

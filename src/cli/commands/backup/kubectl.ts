@@ -30,7 +30,7 @@ export async function run(
       hint: `write it as: quorate backup kubectl ${shellQuote(wanted)} -- get namespaces`,
     });
   const { ctx } = session;
-  const spec = await session.spec();
+  const spec = await session.spec({ isOffline: true });
   const settings = {
     ...backupApiOptions(options),
     isOfAnyCluster: true,

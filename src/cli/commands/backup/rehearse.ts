@@ -23,7 +23,12 @@ export const command: CommandDefinition = {
 };
 
 export async function run(session: Session, { args, options }: Invocation<BackupApiFlags, [string]>): Promise<Result> {
-  const report = await rehearseBackup(session.ctx, await session.spec(), args[0], backupApiOptions(options));
+  const report = await rehearseBackup(
+    session.ctx,
+    await session.spec({ isOffline: true }),
+    args[0],
+    backupApiOptions(options),
+  );
   const exitCode = report.outcome === 'ok' ? 0 : FAMILIES['drill-failed'];
   return { data: report, text: (theme) => render(report, theme), exitCode };
 }

@@ -26,12 +26,15 @@ export const command: CommandDefinition = {
 };
 
 export async function run(session: Session, { args, options }: Invocation<OpenBackupFlags, [string]>): Promise<Result> {
-  const status = await backupStatus(session.ctx, await session.spec(), args[0], openBackupOptions(options)).catch(
-    (error: unknown) => {
-      refuseWithoutEtcdutl(errorData(error));
-      throw error;
-    },
-  );
+  const status = await backupStatus(
+    session.ctx,
+    await session.spec({ isOffline: true }),
+    args[0],
+    openBackupOptions(options),
+  ).catch((error: unknown) => {
+    refuseWithoutEtcdutl(errorData(error));
+    throw error;
+  });
   return { data: status, text: (theme) => render(status, theme) };
 }
 

@@ -31,7 +31,12 @@ type VerifyFlags = OpenBackupFlags & { readonly all?: boolean };
 
 export async function run(session: Session, { args, options }: Invocation<VerifyFlags, [string]>): Promise<Result> {
   const wanted = options.all === true ? undefined : args[0];
-  const report = await verifyBackups(session.ctx, await session.spec(), wanted, openBackupOptions(options));
+  const report = await verifyBackups(
+    session.ctx,
+    await session.spec({ isOffline: true }),
+    wanted,
+    openBackupOptions(options),
+  );
   const exitCode = exitCodeOf(report);
   return { data: { ...report, ok: exitCode === 0 }, text: (theme) => render(report, theme), exitCode };
 }
