@@ -6,6 +6,7 @@ import { unrenderedSettings } from '../../../src/rke2/unrendered-settings.ts';
 import { clusterFileText } from '../../../src/spec/export.ts';
 import { type JsonSchema, schemaAt } from '../../../src/spec/json-schema.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
+import { formerValuesOf, withFields } from '../../../src/spec/omitted-fields.ts';
 import { machine as machineSchema } from '../../../src/spec/schema/machine.ts';
 import { fieldsWith } from '../../../src/spec/schema/notes.ts';
 import { specSchema } from '../../../src/spec/schema.ts';
@@ -22,7 +23,8 @@ function examplesOf(schema: JsonSchema | undefined, path: readonly string[]): re
   ]);
 }
 
-const specOf = (file: Fields) => parseSpec(JSON.stringify(file)).spec;
+/** With the newer defaults off, as for RKE2, so that their examples make a difference. */
+const specOf = (file: Fields) => parseSpec(JSON.stringify(withFields(file, formerValuesOf(file)))).spec;
 const plain = specOf(clusterWith({}));
 /** Those examples that are valid alone, and differ from the default. */
 const CHANGED = [
