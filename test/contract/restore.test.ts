@@ -137,14 +137,18 @@ it('gives kube-dns its address, and replaces one at another address', async () =
   expect([await read(dns), (await readKube(kube, spec)).misplaced]).toMatchObject([right, undefined]);
 });
 
-it('keeps a token whose ServiceAccount survived, and names a new one', async () => {
+it('brings a token back only if it is named and its ServiceAccount survived', async () => {
   const annotations = { 'kubernetes.io/service-account.name': 'ci' };
   await apply(make('v1 ServiceAccount ci'));
   const secret = await apply(make('v1 Secret token', { type: 'kubernetes.io/service-account-token' }, { annotations }));
   const token = () => until('it has a token', async () => atob(((await read(secret)).data as { token: string }).token));
   const [old, saved] = [await token(), await save()];
   await remove(secret);
-  expect([(await restore(saved)).plan.token?.note, await token()]).toEqual([saying('valid again'), old]);
+  expect((await restore(saved)).plan.token?.note).toContain('may have been revoked');
+  expect(await token()).not.toBe(old);
+  await remove(secret);
+  const named = saved.map((one) => ({ ...one, isNamed: true as const }));
+  expect([(await restore(named)).plan.token?.note, await token()]).toEqual([saying('valid again'), old]);
   const review = { method: 'POST', body: { spec: { token: old } } } as const;
   expect(await kube.request('review', '/apis/authentication.k8s.io/v1/tokenreviews', review)).toMatchObject({
     status: { authenticated: true },

@@ -59,6 +59,12 @@ export async function withToken(kube: KubeClient, one: PlannedObject): Promise<P
   const { object, present, action } = one;
   if (!isToken(object) || action === 'skip' || tokenOf(present) === tokenOf(object)) return one;
   if (action !== 'create' || !(await isStillValid(kube, object))) return warned(one, 'new token: replace its copies');
+  // Deleting its Secret is how a token is revoked.
+  if (!one.isNamed)
+    return warned(
+      one,
+      `new token, because the old one may have been revoked; for the old one, delete this Secret and restore secret/${object.metadata.name}`,
+    );
   const body = { ...withAnnotations(one.body, object.metadata.annotations), data: object.data };
   return warned({ ...one, body }, 'its old token is valid again');
 }

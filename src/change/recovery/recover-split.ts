@@ -35,7 +35,7 @@ export function recoverSplit(
     if (interrupted !== undefined && !isSame(interrupted.leaving, options.discard)) throw unfinishedError(interrupted);
     const { mark, stop } = interrupted
       ? { mark: interrupted, stop: discardPhase(interrupted.leaving, 'the recovery was interrupted') }
-      : recoveryOf(ctx, splitSides(await observe(ctx, fleet)), options.discard);
+      : recoveryOf(splitSides(await observe(ctx, fleet)), options.discard);
     const api =
       mark && (await holdApi(ctx, fleet, observed, { source: KEPT_SIDE_SOURCE, witnesses: mark.leaving, mark, stop }));
     const phases = api ? [...api.phases, api.atEnd] : [stop];
@@ -47,9 +47,8 @@ export function recoverSplit(
 const isSame = (some: readonly string[], others: readonly string[]): boolean =>
   some.toSorted().join() === others.toSorted().join();
 
-/** Even a side without the cluster's data has given its clients a cache that the other side knows nothing of. */
-function recoveryOf(
-  ctx: Context,
+/** Even a side without the cluster's data has given its clients a cache that the other side knows nothing of. Throws USAGE, ETCD_UNAVAILABLE. */
+export function recoveryOf(
   sides: readonly SplitSide[] | undefined,
   discard: readonly string[],
 ): { readonly stop: RepairPhase; readonly mark?: MarkContent } {
@@ -59,11 +58,15 @@ function recoveryOf(
   const members = servingSide(sides ?? [], side)?.machines;
   if (members !== undefined)
     return { stop, mark: { verb: 'recover split', stage: 'begun', members, leaving, seenRevision } };
-  if (!isRebootstrapped(side)) {
-    const text = `no other side has a leader, so pods that only ${leaving.join(', ')} knew are not stopped, and clients keep what they have read there. Reboot all nodes before the API returns. Then revoke again what was revoked during the split: quorate kubeconfig list`;
-    ctx.emit('warning', { text, isLeftUndone: true });
-  }
-  return { stop };
+  if (isRebootstrapped(side)) return { stop };
+  // Its API would start the pods a second time that only the discarded side knew.
+  throw new QuorateError(
+    'ETCD_UNAVAILABLE',
+    `no side but ${leaving.join(', ')} has a leader, so the newer pods cannot be found and stopped`,
+    {
+      hint: `start the other members, then run the same command again; if they are lost, switch ${leaving.join(', ')} off and run: quorate diagnose`,
+    },
+  );
 }
 
 /** Throws USAGE. */

@@ -8,6 +8,7 @@ import { messageOf, QuorateError } from '../../../core/errors.ts';
 import { isPresent } from '../../../core/reading.ts';
 import { firstLine } from '../../../core/text.ts';
 import { controlPlanes, type MachineSpec } from '../../../spec/types.ts';
+import { podsFreed } from '../../lifecycle/free-pods.ts';
 import { takeOut } from '../../lifecycle/out-of-service.ts';
 import { leaveEtcd, removeNode } from '../../lifecycle/retire.ts';
 import { stopApi } from '../../lifecycle/stop-api.ts';
@@ -45,6 +46,8 @@ export async function undoJoin(
   if (staysNode) return isPromotion;
   const kubeadm = facts?.layout.programs.kubeadm?.path ?? '';
   const layout = { ...model.facts.layout, ...(machine.role === 'control-plane' ? {} : { member: undefined }) };
+  if (facts === undefined)
+    await tools.run.evidence.obtain(ctx, await podsFreed(ctx, tools, { name, facts, isReplaced: false }, true));
   await removeNode(ctx, tools, name, facts !== undefined);
   if (facts !== undefined) await resetNode(ctx, tools.fleet.machine(name), kubeadm, layout);
   return facts !== undefined;

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '../../../../src/change/engine/plan.ts';
-import { chosenSide } from '../../../../src/change/recovery/recover-split.ts';
+import { chosenSide, recoveryOf } from '../../../../src/change/recovery/recover-split.ts';
 import { PHASES } from '../../../../src/change/up/phases.ts';
 import { findSplitSides, splitSides } from '../../../../src/cluster/etcd/split.ts';
 import type { SplitSide } from '../../../../src/cluster/etcd/types.ts';
@@ -88,5 +88,11 @@ describe('in a split cluster', () => {
     expect(() => chosenSide(sides, ['cp3', 'cp2'])).toThrow("no other side has the cluster's data");
     expect(() => chosenSide(sides, ['cp2'])).toThrow('all machines of one side');
     expect(() => chosenSide(undefined, ['cp1'])).toThrow('etcd is not split');
+  });
+
+  it('recover split discards no side with workloads while the other has no leader', () => {
+    const leaderless = { ...REAL, leaderId: undefined };
+    expect(() => recoveryOf([{ ...REFOUNDED, recorded }, leaderless], ['cp1'])).toThrow('has a leader');
+    expect(recoveryOf([REFOUNDED, leaderless], ['cp1']).mark).toBeUndefined();
   });
 });
