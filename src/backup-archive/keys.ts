@@ -125,8 +125,8 @@ export interface BackupIdentity {
 }
 
 /**
- * The cluster's newest identity on this host, created if missing. It is written to disk before use: a lost key loses its
- * backups. Concurrent processes get the same identity.
+ * The cluster's newest identity on this host, created if missing. It is written to disk before use: a lost key
+ * loses its backups. Concurrent processes get the same identity.
  */
 export async function ensureIdentity(cluster: string, cipher: CipherName, ctx?: Secrets): Promise<BackupIdentity> {
   const [newest] = await findCreatedKeys(cluster, cipher, ctx);

@@ -106,8 +106,8 @@ export interface VerifyReport {
 }
 
 /**
- * Fully decrypts backups one at a time; all of the cluster if `wanted` is absent. Damage is reported, not thrown. Throws
- * ARCHIVE_NOT_FOUND, USAGE, HOST_TOOL_MISSING, ABORTED.
+ * Fully decrypts backups one at a time; all of the cluster if `wanted` is absent. Damage is reported, not thrown.
+ * Throws ARCHIVE_NOT_FOUND, USAGE, HOST_TOOL_MISSING, ABORTED.
  */
 export async function verifyBackups(
   ctx: Context,

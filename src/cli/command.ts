@@ -8,9 +8,9 @@ import type { Theme } from '../core/terminal/theme.ts';
 import { withTimeFactor } from '../core/time/time-factor.ts';
 import { isTimeout } from '../core/time/timeout-error.ts';
 import { abortError } from '../core/time/wait.ts';
-import { withConfirmHint } from './command-line.ts';
 import { reportError, warningEvents } from './error-report.ts';
 import type { Io } from './io.ts';
+import { withConfirmHint } from './options/command-line.ts';
 import {
   addGlobalOptions,
   CONFIRM_FLAG,

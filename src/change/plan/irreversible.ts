@@ -1,4 +1,4 @@
-// The one gate for what cannot be taken back: it needs evidence, or its name typed out, and --yes is neither (ADR 0034).
+// The one gate for what cannot be taken back: it needs evidence or a typed name, and --yes is neither (ADR 0034).
 import type { Context } from '../../core/context.ts';
 import { hasCode, QuorateError } from '../../core/errors.ts';
 

@@ -47,7 +47,10 @@ export function recoverSplit(
 const isSame = (some: readonly string[], others: readonly string[]): boolean =>
   some.toSorted().join() === others.toSorted().join();
 
-/** Even a side without the cluster's data has given its clients a cache that the other side knows nothing of. Throws USAGE, ETCD_UNAVAILABLE. */
+/**
+ * Even a side without the cluster's data has given its clients a cache that the other side knows nothing of. Throws
+ * USAGE, ETCD_UNAVAILABLE.
+ */
 export function recoveryOf(
   sides: readonly SplitSide[] | undefined,
   discard: readonly string[],

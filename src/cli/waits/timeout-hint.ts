@@ -3,7 +3,7 @@ import { QuorateError } from '../../core/errors.ts';
 import type { QuorateEvent } from '../../core/events.ts';
 import { MAX_TIME_FACTOR, TIME_FACTOR_VARIABLE, timeFactor } from '../../core/time/time-factor.ts';
 import { isTimeout } from '../../core/time/timeout-error.ts';
-import { commandLine } from '../command-line.ts';
+import { commandLine } from '../options/command-line.ts';
 
 const FLAG = '--time-factor';
 const STEP = 3;

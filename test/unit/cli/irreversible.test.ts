@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Irreversible } from '../../../src/change/plan/irreversible.ts';
-import { withConfirmHint } from '../../../src/cli/command-line.ts';
 import { confirmEffects, type Question } from '../../../src/cli/irreversible.ts';
+import { withConfirmHint } from '../../../src/cli/options/command-line.ts';
 import type { GlobalOptions } from '../../../src/cli/options/global-options.ts';
 import { openSession } from '../../../src/cli/session.ts';
 import type { QuorateError } from '../../../src/core/errors.ts';

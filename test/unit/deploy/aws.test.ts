@@ -10,6 +10,7 @@ import {
   HAPROXY_METRICS_PORT,
   KUBE_PROXY_METRICS_PORT,
   SECOND_VXLAN_PORT,
+  TRANSFER_PORT,
   VXLAN_PORT,
 } from '../../../src/spec/network/ports.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../../src/spec/versions/releases.ts';
@@ -83,6 +84,7 @@ describe('the AWS module', () => {
       API_SERVER_PORT,
       VXLAN_PORT,
       SECOND_VXLAN_PORT,
+      TRANSFER_PORT,
     ];
     const ofComponents = CONNECTIONS.filter(({ protocol, ports: [first] }) => protocol !== 'icmp' && first !== 30000);
     const opened = ofComponents.flatMap(({ ports: [first, last] }) =>

@@ -92,8 +92,8 @@ function awsRules({ cni, monitoring }: Shape): readonly { readonly port: string;
     '!var.rke2': true,
     'var.monitoring': monitoring,
     'local.has_cilium': cni === 'cilium',
-    'var.cni != "none"': true,
-    'var.cni == "flannel"': cni === 'flannel',
+    'local.cni != "none"': true,
+    'local.cni == "flannel"': cni === 'flannel',
   };
   const rule =
     /exists = (.+), from = "(machine|control-plane)", to = "(machine|control-plane)", protocol = "(\w+)", ports = \[(\d+), (\d+)\]/g;

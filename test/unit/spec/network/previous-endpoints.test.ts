@@ -76,7 +76,7 @@ describe('the load balancer of a changed endpoint', () => {
   it("needs none of quorate's directories on an adopted host", () => {
     const spec = adopted(NEW);
     const files = filesOn(spec, machineOf(spec, 'cp1'), haproxy, keepalived);
-    expect(files).toHaveLength(8);
+    expect(files).toHaveLength(10);
     expect(JSON.stringify(files)).not.toMatch(/\/(usr\/local\/lib|var\/lib|etc)\/quorate/);
   });
 });

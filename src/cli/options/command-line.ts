@@ -1,6 +1,6 @@
 // Hints that repeat the user's command line.
-import { amended, type QuorateError } from '../core/errors.ts';
-import { shellJoin } from '../core/text.ts';
+import { amended, type QuorateError } from '../../core/errors.ts';
+import { shellJoin } from '../../core/text.ts';
 
 /** `argv`: without the program. */
 export function commandLine(argv: readonly string[], env: NodeJS.ProcessEnv): string {
