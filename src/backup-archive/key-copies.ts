@@ -33,6 +33,5 @@ export async function rescueKeyCopies(ctx: Context, spec: ClusterSpec, keys: rea
   const path = identityPath(spec.name, cipherNameOf(spec));
   ctx.emit('warning', {
     text: `the backup key has moved from the control planes to ${path}; keep a copy elsewhere: quorate backup key export FILE`,
-    isLeftUndone: true,
   });
 }
