@@ -1,6 +1,9 @@
 // A backup of a simulated cluster, as it is once it has been decrypted.
+
 import type { OpenBackup } from '../../../src/backup/open-backup.ts';
+import { CLUSTER_ENTRY } from '../../../src/backup-archive/format.ts';
 import type { SavedFile, SavedMachine } from '../../../src/backup-archive/machine-files.ts';
+import { CLUSTER_FILE_PATH } from '../../../src/node/paths.ts';
 import type { SimulatedCluster } from './cluster.ts';
 import { factsOf } from './facts.ts';
 import type { Host } from './host.ts';
@@ -22,7 +25,12 @@ export function backupOf(cluster: SimulatedCluster, snapshotPath: string, isAdop
   return {
     meta: meta as OpenBackup['meta'],
     snapshotPath,
-    files: new Map([...maker.files].map(([path, { content }]) => [path.slice(1), content])),
+    files: new Map(
+      [...maker.files].map(([path, { content }]) => [
+        path === CLUSTER_FILE_PATH ? CLUSTER_ENTRY : path.slice(1),
+        content,
+      ]),
+    ),
     machines: isAdopted ? planes.map((host) => savedMachine(cluster, host)) : undefined,
   };
 }

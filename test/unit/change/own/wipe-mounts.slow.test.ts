@@ -124,7 +124,7 @@ describe.skipIf(!isPossible)('a wipe (needs user namespaces)', () => {
     const others = ['backup/state.json', 'backup/lock', 'restore/etcdutl', 'backups/a.tar.age', 'copies/a.tar.age'];
     for (const path of [...own, ...others.map((name) => `${state}/${name}`)]) host.put(path);
     await wipe();
-    expect(host.run(['ls', '-A', state]).stdout).toBe('backups\ncopies\n');
+    expect(host.run(['ls', '-A', state]).stdout).toBe('backups\ncopies\nrevocations\n');
   });
 
   it('deletes nothing when a volume cannot be unmounted', async () => {
