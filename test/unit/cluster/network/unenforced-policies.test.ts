@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
+import { refuseLostIsolation } from '../../../../src/backup/objects/side-effects.ts';
 import { renderStatus } from '../../../../src/cli/screens/status.ts';
 import { policyNotes } from '../../../../src/cluster/findings/notes.ts';
 import { readUnenforcedPolicies } from '../../../../src/cluster/network/unenforced-policies.ts';
@@ -81,4 +82,26 @@ describe('the status of a cluster with such policies', () => {
     const [note] = policyNotes({ ...observed, inspection: { unenforcedPolicies } });
     expect(note?.text).toMatch(/: 5 in a, b, c and 2 more namespaces$/);
   });
+});
+
+describe('a restore of a policy that was enforced', () => {
+  async function restore(unenforcedPolicies: 'refuse' | undefined, action: string) {
+    api = await startApi(silentContext(), () => ({ body: { metadata: {}, items: [] } }));
+    const spec = makeSpec({ overrides: { networking: { ...makeSpec().networking, unenforcedPolicies } } });
+    const planned = [{ action, object: { kind: 'NetworkPolicy', metadata: POLICIES[1] } }];
+    return refuseLostIsolation({ fleet: { spec }, kube: api.kube } as never, planned as never);
+  }
+
+  it('is refused where flannel would ignore it', () =>
+    expect(restore('refuse', 'create')).rejects.toMatchObject({
+      code: 'POLICY_UNENFORCED',
+      hint: expect.stringContaining('unenforcedPolicies: accept'),
+    }));
+
+  it.each([
+    [undefined, 'create'],
+    ['refuse', 'keep'],
+  ] as const)('goes on with the setting %s and the action %s', (setting, action) =>
+    expect(restore(setting, action)).resolves.toBeUndefined(),
+  );
 });
