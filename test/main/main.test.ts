@@ -1,19 +1,31 @@
 // The main job on one real cluster, in order: each step needs the one before it, and the first failure ends the run.
+
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import type { QuorateError } from '../../src/core/errors.ts';
+import { LOCAL_VOLUMES_DIR } from '../../src/node/paths.ts';
 import { answerAt, answersByName, startWorkload, workloadPods } from '../support/applications/workload.ts';
 import { expectHealthy } from '../support/checks/health.ts';
 import { clustersOnHost, kernelSettings, traces } from '../support/checks/host-state.ts';
 import { expectOneAfterAnother, lastRun, stepsOf } from '../support/checks/journal.ts';
 import { servedNames } from '../support/checks/served-names.ts';
-import { ADDRESSES, CLUSTER, CLUSTER_FILE, CONTROL_PLANES, json, mustOnMachine, mustRun } from '../support/cli.ts';
+import {
+  ADDRESSES,
+  CLUSTER,
+  CLUSTER_FILE,
+  CONTROL_PLANES,
+  json,
+  mustOnMachine,
+  mustRun,
+  quorate,
+} from '../support/cli.ts';
 import { underLoad } from '../support/clients/load.ts';
 import { startWriting } from '../support/clients/writer.ts';
 import { losePermanently } from '../support/faults/loss.ts';
 import { unpackDebianNode } from '../support/hosts/debian-node.ts';
-import { get, kubectl } from '../support/kubectl.ts';
+import { apply, get, kubectl } from '../support/kubectl.ts';
 import { variant } from '../support/variant.ts';
 import { until } from '../support/wait.ts';
 
@@ -156,6 +168,32 @@ describe('a cluster of three control planes and two workers', () => {
     for (const name of CONTROL_PLANES) await mustOnMachine(name, 'test -d /var/lib/etcd/before-restore-*/member');
     await expectHealthy();
     expect(await get('secret', 'kept')).toMatchObject({ data: { word: Buffer.from('plain').toString('base64') } });
+  });
+
+  it("keeps the only copy of a volume after up --yes without its worker, until the worker's name is given", async () => {
+    const metadata = { name: 'keeper' };
+    const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } };
+    const command = ['sh', '-c', 'echo kept > /data/only-copy; sleep 3600'];
+    const volumeMounts = [{ name: 'data', mountPath: '/data' }];
+    const pod = {
+      nodeSelector: { 'kubernetes.io/hostname': 'w2' },
+      terminationGracePeriodSeconds: 1,
+      containers: [{ name: 'keeper', image: 'busybox:1.37.0-musl', command, volumeMounts }],
+      volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'keeper' } }],
+    };
+    await apply(
+      { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec: claim },
+      { apiVersion: 'v1', kind: 'Pod', metadata, spec: pod },
+    );
+    const read = () => mustOnMachine('w2', `cat ${LOCAL_VOLUMES_DIR}/*_keeper/only-copy`);
+    await until('the pod has written its volume', read);
+    const file = await variant((document) => document.deleteIn(['spec', 'machines', 4]));
+    const { exitCode, stdout, stderr } = await quorate(['up', '--yes', '-f', file, '-o', 'json']);
+    const { hint }: QuorateError = JSON.parse(stdout || stderr).error;
+    expect([exitCode, hint]).toEqual([3, expect.stringContaining(`quorate up --yes -f ${file} -o json --confirm w2`)]);
+    expect(await read()).toContain('kept');
+    const removal = await mustRun(['up', '--yes', '-f', file, '-o', 'json', '--confirm', 'w2']);
+    expect(JSON.parse(removal.stdout).volumes).toMatchObject([{ claim: 'default/keeper', data: 'deleted' }]);
   });
 
   it('is gone after down, and a second down has nothing to do', async () => {

@@ -99,7 +99,7 @@ export const quorum: Step = {
     expect((await quorate([...words, '--yes', '-f', CLUSTER_FILE])).stderr).toContain('code: CONFIRMATION_NEEDED');
     await killRecovery();
     await database.untilWritten();
-    await joinWith(['cp2', 'cp3'], ...words, '--confirm', CLUSTER);
+    await joinWith(['cp2', 'cp3'], ...words, '--confirm', `${CLUSTER},cp2,cp3`);
     expect(
       stepsOf(await lastRun(), 'member')
         .map(({ machine }) => machine)

@@ -176,7 +176,7 @@ export const restoreElsewhere: Step = {
     await installHosts(lost);
     await acceptHosts(lost);
     const startMs = Date.now();
-    await onCluster('restore', join(directory, archive), '--confirm', CLUSTER);
+    await onCluster('restore', join(directory, archive), '--confirm', [CLUSTER, ...lost].join());
     print(`the restore took ${secondsSince(startMs)}`);
     // A kubeconfig of the lost site needs only the new address.
     const read = [

@@ -69,7 +69,7 @@ async function findSuspects(ctx: Context, scene: Scene): Promise<readonly Suspec
     // quorate stops the local machines that leave.
     if (state === 'unreachable' && !(isLeaving && fleet.provider))
       return [{ name, why: `${name} is unreachable`, keepsPods: !isLeaving, isUnreachable: true }];
-    if (facts === undefined || fleet.provider || isMember(facts) || !older?.nodes.has(name)) return [];
+    if (facts === undefined || fleet.provider || isMember(facts) || older?.nodes.has(name) === false) return [];
     if (await isSameHardware(ctx, fleet, name, stored)) return [];
     return [{ name, why: `the host ${name} may not be its former machine`, keepsPods: false, isUnreachable: false }];
   });

@@ -78,6 +78,11 @@ it('a lost site needs evidence: nodes that cluster.yaml lacks, and hosts that ma
   expect(await scene('w2', { nodes }, { ...NO_API, isMember: () => false })(healthy)).toEqual(['w1', 'old']);
 });
 
+it('an empty host needs evidence while the older state cannot be read', async () => {
+  const isMember: Rewind['isMember'] = (facts) => facts !== healthy.machines.cp2?.facts;
+  expect(await scene('w2', {}, { preview: NO_API.present, present: undefined, isMember })(healthy)).toEqual(['cp2']);
+});
+
 it.each([
   ['has the same primary', 2, 'db-1', []],
   ['has failed over', 2, 'db-2', ['shop/db-1']],
