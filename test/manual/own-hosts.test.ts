@@ -54,6 +54,7 @@ it('the cluster has Cilium, and survives a failure', async () => {
   const status = await outputOf('quorate status');
   process.stdout.write(status);
   expect(status).toContain('survives 1 more failure');
+  expect(status).not.toContain('holds the Lease');
   expect(await outputOf('quorate kubectl -n kube-system get daemonset cilium --no-headers')).toMatch(
     /^cilium( +3){5} /,
   );

@@ -6,7 +6,7 @@ import { COMPONENT_LEASES } from '../kube/elections.ts';
 import type { Observation } from '../observed.ts';
 import type { KubeState } from '../observed-kube.ts';
 
-/** A lease names its holder's host, which in an adopted cluster can differ from the node name. */
+/** A lease names its holder's host, which over SSH can differ from the node name. */
 export function withMachineNames<K extends Pick<KubeState, 'leases'>>(
   spec: ClusterSpec,
   kube: K,
@@ -22,21 +22,24 @@ export function withMachineNames<K extends Pick<KubeState, 'leases'>>(
 /** The holder of a component's lease, if that is no machine and no node: a program that uses the same name. */
 export function foreignHolder(
   spec: ClusterSpec,
-  { kube, leaving = [] }: Observation,
+  { kube, machines, leaving = [] }: Observation,
   component: string,
 ): string | undefined {
   const { leases, nodes = [] } = ifPresent(kube) ?? {};
   const holder = leases?.[component]?.holder;
   const isKnown = [...spec.machines, ...leaving, ...nodes].some(({ name }) => name === holder);
-  return holder && !isKnown ? escapeControlCharacters(holder) : undefined;
+  // Hosts from one image can share their host name.
+  const isHost = Object.values(machines).some(({ facts }) => facts?.hostname === holder);
+  return holder && !isKnown && !isHost ? escapeControlCharacters(holder) : undefined;
 }
 
 /** The control plane with this host name; the name itself if there is none. */
 export function machineOfHost(spec: ClusterSpec, host: string, machines: Observation['machines'] = {}): string {
-  if (isOurs(spec, 'host')) return host;
   const names = controlPlanes(spec).map(({ name }) => name);
+  const [named, twin] = names.filter((name) => machines[name]?.facts?.hostname === host);
+  if (named !== undefined && twin === undefined) return named;
+  if (isOurs(spec, 'host')) return host;
   return (
-    names.find((name) => machines[name]?.facts?.hostname === host) ??
     names.find((name) => name === host.toLowerCase()) ??
     names.find((name) => name.split('.')[0] === host.toLowerCase().split('.')[0]) ??
     host
