@@ -1,9 +1,11 @@
 // networking.allowedSources on nodes without kube-proxy. Only a tc filter sees a packet before Cilium does.
+
 import { sourceEnforcerOf, sourceRules } from '../../spec/network/allowed-sources.ts';
 import { type ClusterSpec, isNode } from '../../spec/types.ts';
 import { type Component, PLACEMENTS, unitPath } from '../component.ts';
 import { scriptFile, textFile } from '../file.ts';
 import { FILTER_SOURCES_PATH } from '../paths.ts';
+import { sandbox } from '../scripts/sandbox.ts';
 import { renderScript } from '../scripts/script.ts';
 import script from './filter-sources.sh';
 import { sourceProgram } from './source-program.ts';
@@ -20,10 +22,11 @@ StartLimitIntervalSec=0
 [Service]
 Type=oneshot
 RemainAfterExit=yes
+TimeoutStopSec=15
 ExecStart=${FILTER_SOURCES_PATH} attach
 ExecReload=${FILTER_SOURCES_PATH} attach
 ExecStop=${FILTER_SOURCES_PATH} detach
-
+${sandbox({ capabilities: ['NET_ADMIN'], writes: 'state', hasNetwork: true, memory: '64M' })}
 [Install]
 WantedBy=multi-user.target
 `;

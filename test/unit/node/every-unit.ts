@@ -1,10 +1,12 @@
 // Every service that quorate writes or configures, with its drop-ins.
+
 import { CATALOGUE } from '../../../src/node/catalogue.ts';
 import { UNITS_DIR } from '../../../src/node/paths.ts';
 import { renderClusterYaml } from '../../../src/spec/init.ts';
 import { parseSpec } from '../../../src/spec/load.ts';
 import type { ClusterSpec } from '../../../src/spec/types.ts';
 import { makeSpec } from '../../helpers/spec/spec.ts';
+import { clusterYaml } from '../../support/clusters.ts';
 import { filesOn } from './helpers.ts';
 
 const fromInit = (cni: 'flannel' | 'cilium') => parseSpec(renderClusterYaml({ cni })).spec;
@@ -13,6 +15,7 @@ const reference = fromInit('flannel');
 const SPECS: readonly ClusterSpec[] = [
   { ...reference, monitoring: { enabled: true }, hostSysctls: [{ values: { 'net.core.somaxconn': 8192 } }] },
   fromInit('cilium'),
+  parseSpec(clusterYaml('e2e-cilium')).spec,
   makeSpec({ etcdMachines: 3, loadBalancers: 2, overrides: { loadBalancer: { type: 'nginx' } } }),
   makeSpec({ overrides: { loadBalancer: { type: 'external', preferLocal: true } } }),
 ];

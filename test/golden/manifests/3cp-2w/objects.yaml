@@ -1214,6 +1214,8 @@ spec:
   selector:
     k8s-app: kube-dns
 ---
+# group refuse-policies
+---
 # group metrics
 apiVersion: v1
 kind: ServiceAccount

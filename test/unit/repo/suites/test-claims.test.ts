@@ -40,6 +40,8 @@ function clusterOf(test: Test): ClusterName {
 function networksIn(test: Test): readonly string[] {
   const code = codeOf(test);
   const { cni } = parseSpec(clusterYaml(clusterOf(test))).spec.networking;
+  // A table of networks.
+  if (/title: '[^']*flannel[^']*', networking: /.test(code) && /cni: 'cilium'/.test(code)) return ['flannel', 'Cilium'];
   if (cni === 'cilium' || /describeCilium\(|cni: 'cilium'|'--cni', 'cilium'/.test(code)) return ['Cilium'];
   return /'(cni'\]|flannel'), 'cilium'/.test(code) ? [cni, 'Cilium'] : [cni];
 }
