@@ -4,7 +4,7 @@ import { moveLeader, readMemberStatus } from '../../cluster/etcd/membership.ts';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { COMPONENT_LEASES, machineOfHolder } from '../../cluster/kube/elections.ts';
 import { jsonPatch } from '../../cluster/kube/resources.ts';
-import { machineOfHost } from '../../cluster/observe/lease-holders.ts';
+import { machineOfHost, readHostNames } from '../../cluster/observe/lease-holders.ts';
 import type { Context } from '../../core/context.ts';
 import { messageOf } from '../../core/errors.ts';
 import { throwIfAborted, waitFor } from '../../core/time/wait.ts';
@@ -49,7 +49,9 @@ async function handOver(
   const lease = { namespace: 'kube-system', name };
   const holder = async () => (await kube.get('Lease', lease)).spec?.holderIdentity;
   const leader = await holder();
-  if (machineOfHost(fleet.spec, machineOfHolder(leader)) !== machine) return;
+  const host = machineOfHolder(leader);
+  const isNamed = fleet.controlPlanes.some((plane) => plane.name === host);
+  if (machineOfHost(fleet.spec, host, isNamed ? {} : await readHostNames(ctx, fleet)) !== machine) return;
   // Two leaders would act at once unless this one has provably exited. The kubelet restarts it with a new identity.
   if (!(await stopProgram(ctx, fleet.machine(machine), name))) return;
   // The scheduler releases its lease when it exits. The controller-manager does so only with an alpha feature gate.

@@ -1,16 +1,35 @@
+import type { Context } from '../../core/context.ts';
 import { ifPresent } from '../../core/reading.ts';
 import { escapeControlCharacters } from '../../core/terminal/escape.ts';
+import { throwIfAborted } from '../../core/time/wait.ts';
+import type { Fleet } from '../../machines/fleet.ts';
 import { isOurs } from '../../spec/owners.ts';
 import { type ClusterSpec, controlPlanes } from '../../spec/types.ts';
 import { COMPONENT_LEASES } from '../kube/elections.ts';
 import type { Observation } from '../observed.ts';
 import type { KubeState } from '../observed-kube.ts';
 
+/** By machine, as an observation has them. */
+export type HostNames = Readonly<Record<string, { readonly facts?: { readonly hostname?: string } }>>;
+
+/** Empty unless every control plane responds: one that does not may share its host name. Throws only ABORTED. */
+export async function readHostNames(ctx: Context, { provider, controlPlanes: planes }: Fleet): Promise<HostNames> {
+  // Local machines have their own name.
+  if (provider !== undefined) return {};
+  const read = planes.map(async (plane) => {
+    const { stdout } = await plane.exec(ctx, ['cat', '/proc/sys/kernel/hostname']);
+    return [plane.name, { facts: { hostname: stdout.trim() } }] as const;
+  });
+  const entries = await Promise.all(read).catch(() => []);
+  throwIfAborted(ctx);
+  return Object.fromEntries(entries);
+}
+
 /** A lease names its holder's host, which over SSH can differ from the node name. */
 export function withMachineNames<K extends Pick<KubeState, 'leases'>>(
   spec: ClusterSpec,
   kube: K,
-  machines: Observation['machines'] = {},
+  machines: HostNames = {},
 ): K {
   const leases = Object.entries(kube.leases).map(([name, lease]) => [
     name,
@@ -34,7 +53,7 @@ export function foreignHolder(
 }
 
 /** The control plane with this host name; the name itself if there is none. */
-export function machineOfHost(spec: ClusterSpec, host: string, machines: Observation['machines'] = {}): string {
+export function machineOfHost(spec: ClusterSpec, host: string, machines: HostNames = {}): string {
   const names = controlPlanes(spec).map(({ name }) => name);
   const [named, twin] = names.filter((name) => machines[name]?.facts?.hostname === host);
   if (named !== undefined && twin === undefined) return named;

@@ -4,7 +4,7 @@ import type tls from 'node:tls';
 import type { KubeClient } from '../../cluster/kube/client.ts';
 import { readOperatorKubeconfig } from '../../cluster/kube/connect.ts';
 import { apiIdentity } from '../../cluster/kube/credentials.ts';
-import { machineOfHost } from '../../cluster/observe/lease-holders.ts';
+import { type HostNames, machineOfHost, readHostNames } from '../../cluster/observe/lease-holders.ts';
 import type { Context } from '../../core/context.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { Fleet } from '../../machines/fleet.ts';
@@ -107,12 +107,13 @@ export async function prepareProbes(ctx: Context, tools: ProbeTools, options: Pr
   const own = { ...ctx, signal: AbortSignal.any([ctx.signal, controller.signal]) };
   let atFullRate: readonly string[] | undefined;
   const isSlow = (name: string) => atFullRate !== undefined && !atFullRate.includes(name);
+  const hosts = await readHostNames(ctx, fleet);
   const parts = makeParts(own, fleet, options, { api, etcd, place, guarded }, isSlow);
   return {
     series: parts.infos,
     registers,
     start: (recorder) => {
-      const end = startParts(own, fleet, parts, recorder);
+      const end = startParts(own, fleet, parts, recorder, hosts);
       let stopping: Promise<void> | undefined;
       const stop = () => {
         stopping ??= end().finally(() => controller.abort());
@@ -190,7 +191,7 @@ function makeParts(
 }
 
 /** Returns a function that stops everything. */
-function startParts(ctx: Context, fleet: Fleet, parts: Parts, target: Recorder): () => Promise<void> {
+function startParts(ctx: Context, fleet: Fleet, parts: Parts, target: Recorder, hosts: HostNames): () => Promise<void> {
   const { series, watchLink, etcdLinks, ledger, members, isSlow } = parts;
   let isOver = false;
   // Drop errors caused by closing the connections: clients did not see them.
@@ -206,7 +207,7 @@ function startParts(ctx: Context, fleet: Fleet, parts: Parts, target: Recorder):
   listAndWatch(watchLink, CONFIG_MAPS, {}, watchRecorder(recorder));
   listAndWatch(watchLink, '/api/v1/nodes', {}, nodeStates(write));
   listAndWatch(watchLink, pods, { labelSelector: `app=${WORKLOAD}` }, podStates(write, nodes));
-  const leases = leaseStates(write, (host) => machineOfHost(fleet.spec, host));
+  const leases = leaseStates(write, (host) => machineOfHost(fleet.spec, host, hosts));
   listAndWatch(watchLink, '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases', {}, leases);
   const lines = [...followVip(ctx, fleet, write), ...followBackends(ctx, fleet, write)];
   const links = [watchLink, ...etcdLinks.values()];

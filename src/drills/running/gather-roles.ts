@@ -2,7 +2,7 @@
 
 import { moveLeaderTo } from '../../change/etcd/move-leader.ts';
 import { httpStatus, type KubeClient } from '../../cluster/kube/client.ts';
-import { withMachineNames } from '../../cluster/observe/lease-holders.ts';
+import { readHostNames, withMachineNames } from '../../cluster/observe/lease-holders.ts';
 import { observe } from '../../cluster/observe/observe.ts';
 import { readLeases } from '../../cluster/observe/read-kube.ts';
 import { clusterView } from '../../cluster/view/view.ts';
@@ -73,13 +73,15 @@ async function moveLease(
   const watchdogSeconds = (2 * LEASE_DEADLINE_MS) / 1000;
   const active = { id: entry.id, targets: machinesNamed(tools, others), options, watchdogSeconds };
   const wait = { condition: `${lease} on ${to} leads`, deadlineMs: LEASE_DEADLINE_MS, intervalMs: 500 };
+  const hosts = await readHostNames(ctx, tools.fleet);
   await tools.store.add(entry);
   try {
     await processSignal.prepare?.(ctx, tools, active);
     await processSignal.inject(ctx, tools, active);
     await waitFor(ctx, wait, async () => {
       const kube = await tools.kube(ctx);
-      const holder = withMachineNames(tools.fleet.spec, { leases: await readLeases(kube) }).leases[lease]?.holder;
+      const holder = withMachineNames(tools.fleet.spec, { leases: await readLeases(kube) }, hosts).leases[lease]
+        ?.holder;
       if (holder !== undefined && others.includes(holder)) {
         await processSignal.run(ctx, tools, active, holder, 'replace');
         await release(kube, lease);

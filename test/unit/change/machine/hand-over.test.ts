@@ -37,9 +37,25 @@ describe('the lease of a controller-manager', () => {
   });
 
   it.each([
+    ['is released on a host with a name of its own', ['server-1', 'server-2', 'server-3'], 2],
+    ['stays if two hosts have that name', ['server-1', 'server-1', 'server-3'], 0],
+    ['stays if a host that may have that name does not respond', ['server-1', 'server-2'], 0],
+    ['stays if its name only begins alike', ['server-10', 'server-2', 'server-1'], 0],
+  ])('%s', async (_what, hostNames, patches) => {
+    const left = [...hostNames];
+    const answer = ([program]: readonly string[]) =>
+      program === 'cat' ? (left.shift() ?? expect.fail('no response')) : 'stopped\n';
+    const { tools } = recordingTools(makeSpec(), answer);
+    const api = await startApi(ctx, () => ({ body: { spec: { holderIdentity: 'server-1_a' } } }));
+    onTestFinished(api.close);
+    await handOverLeases(ctx, { ...tools, kube: async () => api.kube }, 'cp1', ['kube-controller-manager']);
+    expect(api.requests.flatMap(({ body }) => body ?? [])).toHaveLength(patches);
+  });
+
+  it.each([
     ['the holder was not seen to exit', { printed: '' }, 1],
     ['its successor on the same machine has it', { after: 'cp1_b' }, 1],
-    ['another machine has it', { before: 'cp10_a' }, 0],
+    ['another machine has it', { before: 'cp2_a' }, 0],
     ['there is no standby', { controlPlanes: 1 }, 0],
   ])('stays if %s', async (_what, situation, stops) => {
     expect(await handOver(situation)).toEqual({ stops, patches: [] });
