@@ -60,7 +60,7 @@ it('a restore is finished with its own backup, and keeps what its API has accept
 
 it('a quorum recovery keeps damaged data, makes clients list again, and does not wait for a stuck pod', async () => {
   const [survivor, ...lost] = CONTROL_PLANES;
-  const missing = { name: 'missing', hostPath: { path: '/missing', type: 'File' } };
+  const missing = { name: 'missing', configMap: { name: 'missing' } };
   const container = {
     name: 'stuck',
     image: 'busybox:1.37.0-musl',
@@ -85,9 +85,7 @@ it('a quorum recovery keeps damaged data, makes clients list again, and does not
 
   const { command } = await untilSituation('quorum-lost-for-good', 'cp2 and cp3 is damaged');
   const recover = [...command.split(' ').slice(1), ...CONFIRM];
-  await killAfter("Stop the pods that the survivor's data lacks", recover, () =>
-    until('etcd has stopped', async () => (await onMachine(survivor, 'pgrep -x etcd')).exitCode === 1 || undefined),
-  );
+  await killAfter("Raise etcd's revision", recover);
   expect.soft(await untilSituation('quorum-recovery-unfinished')).toMatchObject({ command });
   await expectRefused('QUORUM_RECOVERY_UNFINISHED', command, 'up', '--yes');
   const { exitCode, stderr } = await attempt(...recover, '-o', 'plain');

@@ -48,13 +48,11 @@ export async function takeWayOut({ command, kind }: Situation): Promise<void> {
   }
 }
 
-/** Kills a command on the shared cluster once that phase has ended, and `last` has returned. */
-export async function killAfter(phase: string, args: readonly string[], last?: () => Promise<unknown>): Promise<void> {
+/** Kills a command on the shared cluster once that phase has ended. */
+export async function killAfter(phase: string, args: readonly string[]): Promise<void> {
   const run = start([...args, '-o', 'plain', '-f', CLUSTER_FILE]);
   for await (const line of run.iterable({ from: 'stderr' })) {
-    if (!line.startsWith(`${phase}: ok`)) continue;
-    await last?.();
-    run.kill('SIGKILL');
+    if (line.startsWith(`${phase}: ok`)) run.kill('SIGKILL');
   }
   const { signal, stderr } = await run;
   expect(signal, stderr).toBe('SIGKILL');
