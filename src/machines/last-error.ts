@@ -99,9 +99,15 @@ function lastError(lines: readonly string[]): string | undefined {
     if (line === undefined) continue;
     // klog continues a value of several lines after `=<`.
     const rest = line.endsWith('=<') ? lines.slice(at + 1, at + 5).filter((next) => /^\s/.test(next)) : [];
-    return [withoutHeader(line), ...rest].join(' ').replace(/\s+/g, ' ');
+    return [withPanicCause(line, lines[at - 1]), ...rest].join(' ').replace(/\s+/g, ' ');
   }
   return undefined;
+}
+
+/** etcd logs a panic with its cause, and Go then repeats it without. */
+function withPanicCause(line: string, previous = ''): string {
+  const logged = previous.includes('"level":"panic"') ? `panic: ${withoutHeader(previous)}` : '';
+  return logged.startsWith(line) ? logged : withoutHeader(line);
 }
 
 /** The message of a log line, without time, level and source. */

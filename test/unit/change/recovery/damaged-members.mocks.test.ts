@@ -89,6 +89,15 @@ it.each([
   await expect(recover(options, ['cp2', 'cp3'])).rejects.toThrow('cp3: listed in --lost, but');
 });
 
+it('a panic counts with the cause that etcd has logged before it', async () => {
+  const logOf = (error: string) => {
+    const logged = JSON.stringify({ level: 'panic', msg: 'failed to open database', error });
+    return `${logged}\n${new Date(healthy.takenAtMs).toISOString()} stderr F panic: failed to open database`;
+  };
+  expect(await printed(outage({ cp2: DAMAGE, cp3: logOf('invalid database') }))).toContain('recover quorum');
+  expect(await printed(outage({ cp2: DAMAGE, cp3: logOf('permission denied') }))).not.toContain('recover quorum');
+});
+
 it('three damaged members need a backup', async () => {
   expect(await printed(outage({ cp1: DAMAGE, ...BOTH }, []))).toContain('to repair it: quorate restore latest');
 });
