@@ -9,7 +9,7 @@ export function hasJoined({ layout }: Pick<MachineFacts, 'layout'>): boolean {
   );
 }
 
-/** False for a host that was installed anew, or wiped. */
+/** False for a host that was reinstalled or wiped. */
 export function hasClusterFiles(facts: MachineFacts): boolean {
   return hasJoined(facts) || facts.certificates[facts.layout.caFile] !== undefined;
 }

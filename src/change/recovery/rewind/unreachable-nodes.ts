@@ -50,7 +50,7 @@ export async function podsFreedByRewind(ctx: Context, scene: Scene): Promise<rea
   const suspects = await findSuspects(ctx, scene);
   const kube = suspects.length === 0 ? undefined : await scene.present();
   const nodes = kube === undefined ? [] : await collect(kube, 'Node', (node) => node);
-  // The API of a cluster that was built anew knows nothing about the former machines.
+  // The API of a cluster that was rebuilt knows nothing about the former machines.
   const isSame = nodes.some(({ metadata }) => scene.older?.nodes.get(metadata?.name ?? '')?.uid === metadata?.uid);
   const found = await mapLimit(suspects, MACHINES_AT_ONCE, async (suspect) => {
     if (kube === undefined || !isSame) return [freesPods(suspect.name, suspect.why, undefined)];

@@ -1,5 +1,5 @@
 #!/bin/sh
-# local-path-provisioner's setup, in BusyBox: closes the parent directory to the host's users, then runs the user's script.
+# local-path-provisioner's setup, in BusyBox: closes the parent directory to other users, then runs the user's script.
 set -eu
 . lib/private-volumes.sh
 

@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # What was on a host before spec.hostFiles and spec.hostSysctls. Below $ORIGINALS_DIR, each by its own path: `kept` has
-# files and links, `absent` an empty file where there was none, and `sysctls` values. `permissions` has an empty file with the
-# mode and the owner that a replaced file keeps.
+# files and links, `absent` an empty file where there was none, and `sysctls` values. `permissions` has an empty file
+# with the mode and the owner that a replaced file keeps.
 
 # originals KIND: their paths, without the first slash.
 originals() { [ ! -d "$ORIGINALS_DIR/$1" ] || find "$ORIGINALS_DIR/$1" ! -type d -printf '%P\n'; }
