@@ -1,5 +1,6 @@
 // Which lines a change adds and removes, without secrets.
 import { isUtf8 } from 'node:buffer';
+import { diffArrays } from 'diff';
 import type { Context } from '../../core/context.ts';
 import { hideSecrets } from '../../core/secrets/secret-patterns.ts';
 import type { Machine } from '../../machines/machine.ts';
@@ -10,8 +11,8 @@ import type { StepDetail } from '../plan/step.ts';
 import { isChangedByHand, writtenCopyPath } from './written.ts';
 
 const SHOWN = 12;
-/** Comparing longer files line by line would take too long. */
-const LONGEST = 2_000;
+/** The time of a diff grows with the square of its changed lines. */
+const MOST_CHANGES = 4_000;
 
 /** For each file that will be replaced: its path, and the changed lines below it. Changes by hand come first. */
 export async function explainFiles(
@@ -87,25 +88,10 @@ export function textOf(content: string | Uint8Array | undefined): string | undef
 /** `- old` and `+ new`, in the order of the file. */
 export function changedLines(before: string | undefined, after: string | undefined): readonly string[] {
   if (before === undefined || after === undefined) return [];
-  const [old, now] = [before.split('\n'), after.split('\n')];
-  if (old.length > LONGEST || now.length > LONGEST) return [];
-  // kept[i][j]: length of the longest common subsequence of old from i on and now from j on.
-  const kept = Array.from({ length: old.length + 1 }, () => new Uint16Array(now.length + 1));
-  const at = (i: number, j: number) => kept[i]?.[j] ?? 0;
-  for (let i = old.length - 1; i >= 0; i--) {
-    for (let j = now.length - 1; j >= 0; j--) {
-      const row = kept[i];
-      if (row) row[j] = old[i] === now[j] ? at(i + 1, j + 1) + 1 : Math.max(at(i + 1, j), at(i, j + 1));
-    }
-  }
-  const lines: string[] = [];
-  for (let i = 0, j = 0; i < old.length || j < now.length; ) {
-    if (i < old.length && j < now.length && old[i] === now[j]) {
-      i += 1;
-      j += 1;
-    } else if (j >= now.length || (i < old.length && at(i + 1, j) >= at(i, j + 1))) lines.push(`- ${old[i++]?.trim()}`);
-    else lines.push(`+ ${now[j++]?.trim()}`);
-  }
+  const parts = diffArrays(before.split('\n'), after.split('\n'), { maxEditLength: MOST_CHANGES }) ?? [];
+  const lines = parts.flatMap(({ added, removed, value }) =>
+    added || removed ? value.map((line) => `${added ? '+' : '-'} ${line.trim()}`) : [],
+  );
   // Hide the manifest's digest line, which changes with every edit.
   return lines.filter((line) => line.length > 2 && !line.includes(POD_DIGEST_ANNOTATION));
 }
